@@ -19,7 +19,7 @@ internal sealed class NodeStorage : IDisposable
 {
     private readonly SeededRandom _random = new(BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))));
     private readonly DataDirectory? _directory;
-    private readonly List<LibcDisk> _disks = [];
+    private readonly List<LocalDisk> _disks = [];
     private Identity _identity;
 
     private NodeStorage(SettingValues settings)
@@ -118,14 +118,14 @@ internal sealed class NodeStorage : IDisposable
     {
         if (_directory is not null)
             return _directory.ShardDisk(shard);
-        LibcDisk disk = LibcDisk.OpenDirectory(Path.GetTempPath());
+        LocalDisk disk = LocalDisk.OpenDirectory(Path.GetTempPath());
         _disks.Add(disk);
         return disk;
     }
 
     public void Dispose()
     {
-        foreach (LibcDisk disk in _disks)
+        foreach (LocalDisk disk in _disks)
             disk.Dispose();
         _directory?.Dispose();
     }

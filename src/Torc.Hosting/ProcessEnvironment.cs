@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Runtime.InteropServices;
+using Torc.Base;
 using Torc.Commands;
 using Torc.Commands.Backups;
 using Torc.Commands.Migration;
@@ -28,7 +29,7 @@ internal sealed class ProcessEnvironment(LiveSettings settings, int clusterPort,
     private readonly long _startedMicros = HostClock.MonotonicMicros;
     private readonly long _startedUnixSeconds = HostClock.Now.WallMs / 1_000;
     private readonly RateMeter _rates = new(counters: 5);
-    private readonly long _machineBytes = MachineMemory();
+    private readonly long _machineBytes = PortableMode.IsOn ? ProcessLimits.MemoryBytes : MachineMemory();
     private (long Input, long Output) _peersAtReset;
     private long _usedBytesAtStart;
     private long _usedBytesMax;

@@ -91,7 +91,10 @@ internal static class ClientSocket
             socket.Blocking = false;
             BeginConnect(socket, server);
             TimeSpan limit = timeoutMs == 0 ? Timeout.InfiniteTimeSpan : TimeSpan.FromMilliseconds(timeoutMs);
-            int result = socket.Poll(limit, SelectMode.SelectWrite)
+            // On Windows, a socket that failed to connect does not become writable.
+            List<Socket> writable = [socket], failed = [socket];
+            Socket.Select(null, writable, failed, limit);
+            int result = writable.Count + failed.Count > 0
                 ? (int)socket.GetSocketOption(SocketOptionLevel.Socket, SocketOptionName.Error)!
                 : (int)SocketError.TimedOut;
             if (result != (int)SocketError.Success)

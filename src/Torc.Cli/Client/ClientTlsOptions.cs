@@ -106,9 +106,8 @@ internal sealed record ClientTlsOptions
         if (Certificate.Length == 0)
             return Key.Length == 0 ? null : throw new SettingException("--key requires --cert.");
         PemFile file = PemFile.Read("--cert", Certificate);
-        return SslStreamCertificateContext.Create(
+        return CertificateContext.Create(
             file.CertificateWith(Key.Length == 0 ? file : PemFile.Read("--key", Key)),
-            [.. file.Certificates().Skip(1)],
-            offline: true);
+            [.. file.Certificates().Skip(1)]);
     }
 }

@@ -1,5 +1,6 @@
 using System.Net.Security;
 using System.Net.Sockets;
+using Torc.Base;
 using Torc.Platform.Tls;
 using Torc.Protocols.Resp;
 
@@ -18,6 +19,7 @@ internal sealed class RespSocket : IDisposable
     private readonly byte[] _input = new byte[InputBytes];
     private int _inputStart, _inputEnd;
     private int _limitMs;
+    private Task<int>? _readAhead;
 
     private RespSocket(Socket socket, SslStream? tls, RespReplyLimits limits)
     {
@@ -52,6 +54,8 @@ internal sealed class RespSocket : IDisposable
         {
             try
             {
+                if (PortableMode.IsOn && _tls is not null)
+                    return _inputStart == _inputEnd && ReadAheadFindsEnd(_tls);
                 return _inputStart == _inputEnd && _socket.Poll(0, SelectMode.SelectRead) && (_tls is null ? _socket.Available == 0 : !IsEstablished);
             }
             catch (Exception error) when (error is SocketException or ObjectDisposedException)
@@ -113,12 +117,45 @@ internal sealed class RespSocket : IDisposable
     /// <summary>Closes the socket, which makes a <see cref="Read"/> that is blocked on another thread fail.</summary>
     public void Dispose() => _socket.Dispose();
 
+    /// <summary>
+    /// The portable substitute for <see cref="IsEstablished"/>, which decrypts the waiting bytes. The read stays
+    /// pending if they were only a TLS session ticket, and <see cref="Receive"/> takes its result later.
+    /// </summary>
+    private bool ReadAheadFindsEnd(SslStream tls)
+    {
+        if (_readAhead is null && _socket.Poll(0, SelectMode.SelectRead))
+            _readAhead = ReadOrEnd();
+        return _readAhead is { IsCompletedSuccessfully: true, Result: 0 };
+
+        async Task<int> ReadOrEnd()
+        {
+            try
+            {
+                return await tls.ReadAsync(_input);
+            }
+            catch (Exception error) when (error is IOException or ObjectDisposedException)
+            {
+                return 0;
+            }
+        }
+    }
+
+    private int? FinishReadAhead()
+    {
+        if (_readAhead is not { } read)
+            return null;
+        _readAhead = null;
+        return read.Wait(_limitMs == 0 ? Timeout.Infinite : _limitMs)
+            ? read.Result
+            : throw NoResponseException.After(_limitMs);
+    }
+
     private void Receive()
     {
         _inputStart = _inputEnd = 0;
         try
         {
-            _inputEnd = _tls?.Read(_input) ?? _socket.Receive(_input);
+            _inputEnd = FinishReadAhead() ?? _tls?.Read(_input) ?? _socket.Receive(_input);
         }
         catch (Exception error) when (ClientSocket.IsTimeout(error))
         {

@@ -23,8 +23,11 @@ internal sealed class DevProvisioner : IDisposable
     private const int BudgetPercentMax = 50;
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(30);
 
+    private readonly Socket _listener = Socket.OSSupportsUnixDomainSockets
+        ? new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified)
+        : throw new SettingException("--auto needs Unix sockets, which this system does not have. Omit the option.");
+
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("torc-");
-    private readonly Socket _listener = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
     private readonly Dictionary<string, DevNodePlan[]> _nodesByRequest = new(StringComparer.Ordinal);
     private int _nextNode;
 

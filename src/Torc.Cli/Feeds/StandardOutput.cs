@@ -1,5 +1,7 @@
 using Microsoft.Win32.SafeHandles;
+using Torc.Base;
 using Torc.Platform.Disks;
+using Torc.Platform.Runtime;
 
 namespace Torc.Cli.Feeds;
 
@@ -15,7 +17,7 @@ internal static class StandardOutput
     /// </summary>
     internal static Stream Open()
     {
-        var stream = new FileStream(new SafeFileHandle(Descriptor, ownsHandle: false), FileAccess.Write, bufferSize: 0);
+        FileStream stream = OpenAsFile();
         if (!stream.CanSeek)
             return stream;
         stream.Dispose();
@@ -25,8 +27,20 @@ internal static class StandardOutput
     /// <summary>Syncs the output to disk if it is a file. Does nothing for a pipe or a terminal.</summary>
     internal static void Sync()
     {
+        if (PortableMode.IsOn)
+        {
+            using FileStream stream = OpenAsFile();
+            stream.Flush(flushToDisk: stream.CanSeek);
+            return;
+        }
         int error = Libc.Sync(Descriptor) == 0 ? 0 : Libc.LastError;
         if (error is not (0 or Libc.InvalidArgument or Libc.NotSupported))
             throw new IOException($"sync of the output failed: {Libc.Describe(error)}");
+    }
+
+    private static FileStream OpenAsFile()
+    {
+        nint handle = OperatingSystem.IsWindows() ? WindowsConsole.OutputHandle : Descriptor;
+        return new FileStream(new SafeFileHandle(handle, ownsHandle: false), FileAccess.Write, bufferSize: 0);
     }
 }

@@ -25,17 +25,19 @@ internal sealed class WorkDirectory : IDisposable
     {
         Path = path;
         _canBeFoundAgain = canBeFoundAgain;
-        if (!OperatingSystem.IsWindows())
+        if (OperatingSystem.IsWindows())
+            Directory.CreateDirectory(path);
+        else
             Directory.CreateDirectory(path, DurableFile.OwnerOnly | UnixFileMode.UserExecute);
-        if (!Libc.IsPrivateDirectory(path))
+        if (!FileSystem.IsPrivateDirectory(path))
             throw new IOException($"other users have access to {path}");
         _lock = new FileStream($"{path}/{LockName}", FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);
         HasEarlierCopy = HasData;
     }
 
-    /// <summary>TMPDIR, or else /var/tmp, which unlike /tmp is rarely kept in memory.</summary>
+    /// <summary>TMPDIR, or else Linux's /var/tmp, which unlike /tmp is rarely kept in memory.</summary>
     internal static string DefaultParent =>
-        Environment.GetEnvironmentVariable("TMPDIR") is null && Directory.Exists(VarTmp)
+        OperatingSystem.IsLinux() && Environment.GetEnvironmentVariable("TMPDIR") is null && Directory.Exists(VarTmp)
             ? VarTmp
             : System.IO.Path.GetTempPath();
 
@@ -87,7 +89,7 @@ internal sealed class WorkDirectory : IDisposable
             else
                 file.Delete();
         }
-        available += new DriveInfo(Path).AvailableFreeSpace;
+        available += FileSystem.DriveOf(Path).AvailableFreeSpace;
         if (available <= bytes)
         {
             throw new RestoreException($"a copy of the backup needs {ByteSize.Format(bytes)}, but "
@@ -106,6 +108,8 @@ internal sealed class WorkDirectory : IDisposable
 
     public void Dispose()
     {
+        if (OperatingSystem.IsWindows())
+            _lock.Dispose(); // Windows cannot delete a locked file.
         using (_lock)
         {
             if (!_isKept && Directory.Exists(Path))

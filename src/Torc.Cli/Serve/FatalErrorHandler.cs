@@ -1,5 +1,6 @@
-using System.Runtime.InteropServices;
+using Torc.Base;
 using Torc.Cli.Terminal;
+using Torc.Platform.Disks;
 using Torc.Platform.Logging;
 using Torc.Platform.Runtime;
 using Torc.Storage.Disk;
@@ -9,8 +10,9 @@ namespace Torc.Cli.Serve;
 /// <summary>
 /// Terminates the process immediately after a fault that makes further replies unsafe. It calls libc's <c>_exit</c>
 /// instead of .NET's exit, so that no exit handler runs and no other thread can still send an acknowledgment.
+/// Portable mode has only .NET's exit.
 /// </summary>
-internal sealed partial class FatalErrorHandler(ILogger log) : IFatalErrorHandler
+internal sealed class FatalErrorHandler(ILogger log) : IFatalErrorHandler
 {
     private int _failed;
 
@@ -28,9 +30,10 @@ internal sealed partial class FatalErrorHandler(ILogger log) : IFatalErrorHandle
             log.DiskFailed(disk.Message);
         else
             log.Broken(error);
-        ExitNow(disk is null ? ExitCode.Broken : ExitCode.DiskFailed);
+        int code = disk is null ? ExitCode.Broken : ExitCode.DiskFailed;
+        if (PortableMode.IsOn)
+            Environment.Exit(code);
+        else
+            Libc.ExitNow(code);
     }
-
-    [LibraryImport("libc", EntryPoint = "_exit")]
-    private static partial void ExitNow(int code);
 }

@@ -1,5 +1,6 @@
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Torc.Base;
 using Torc.Cli.Client;
 using Torc.Cli.Terminal;
 using Torc.Hosting;
@@ -74,7 +75,10 @@ internal static class ServerProcess
             log.BindAddressSkipped(skipped.Host);
         if (ports.ClusterPortProblem.Length > 0)
             log.NoClusterPort(ports.ClusterPortProblem);
-        if (settings.Get(SettingTable.ProcessorPolicy) == ProcessorChoice.Batch && !CpuScheduling.TrySetBatchPolicy())
+        if (PortableMode.IsOn)
+            log.PortableModeIsOn();
+        else if (settings.Get(SettingTable.ProcessorPolicy) == ProcessorChoice.Batch
+            && !CpuScheduling.TrySetBatchPolicy())
             log.NoBatchPolicy();
         if (BuildInfo.LacksProfile)
             log.NoPrecompiledCode();
@@ -119,7 +123,7 @@ internal static class ServerProcess
     {
         int ringBuffers = settings.Get(SettingTable.IoUring) == SwitchChoice.On ? RingQueue.InputBuffers : 0;
         var transport = new LoopTransport(settings.EventLoops, static () => HostClock.Now, ringBuffers, fatalErrors.Fail);
-        if (ringBuffers > 0 && !transport.UsesRing)
+        if (ringBuffers > 0 && !transport.UsesRing && !PortableMode.IsOn)
             log.NoRing();
         return transport;
     }

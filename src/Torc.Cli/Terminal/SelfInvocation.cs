@@ -1,4 +1,5 @@
 using System.Text;
+using Torc.Base;
 
 namespace Torc.Cli.Terminal;
 
@@ -11,7 +12,7 @@ internal static class SelfInvocation
     private const string Library = "torc.dll";
 
     /// <summary>The script at the root of a source checkout that runs the local build.</summary>
-    private const string Launcher = "torc";
+    private static readonly string Launcher = OperatingSystem.IsWindows() ? "torc.cmd" : "torc";
 
     private const string CommandLineFile = "/proc/self/cmdline";
 
@@ -38,28 +39,39 @@ internal static class SelfInvocation
     internal static string Find(string programDirectory, string shellDirectory, IReadOnlyList<string> start)
     {
         // A checkout's Release build is in src/Torc.Server/bin/Release/net10.0.
-        string[] parts = programDirectory.TrimEnd('/').Split('/');
+        char separator = Path.DirectorySeparatorChar;
+        string[] parts = Path.TrimEndingDirectorySeparator(programDirectory).Split('/', separator);
         if (parts is [.. string[] root, "src", "Torc.Server", "bin", "Release", _]
-            && Path.Combine(string.Join('/', root), Launcher) is { } launcher && File.Exists(launcher))
+            && Path.Combine(string.Join(separator, root), Launcher) is { } launcher && File.Exists(launcher))
         {
             string relative = Path.GetRelativePath(shellDirectory, launcher);
-            return Quoted(relative.StartsWith("../..", StringComparison.Ordinal) ? launcher : relative.Contains('/', StringComparison.Ordinal) ? relative : "./" + relative);
+            if (relative.StartsWith($"..{separator}..", StringComparison.Ordinal))
+                return Quoted(launcher);
+            return Quoted(relative == Launcher ? Path.Combine(".", Launcher) : relative);
         }
         return start.Count == 0 ? "torc" : string.Join(' ', start.Select(Quoted));
     }
 
     private static string[] ReadStart()
     {
-        if (!File.Exists(CommandLineFile))
-            return [];
+        if (PortableMode.IsOn || !File.Exists(CommandLineFile))
+        {
+            (string file, string[] first) = Executable();
+            return first.Length == 0 ? [file] : ["dotnet", .. first];
+        }
         string[] all = Encoding.UTF8.GetString(File.ReadAllBytes(CommandLineFile)).TrimEnd('\0').Split('\0');
         int own = Environment.GetCommandLineArgs().Length - 1;
         return all[..Math.Max(0, all.Length - own)];
     }
 
-    /// <summary>Quotes text if necessary, so that a POSIX shell treats it as one word.</summary>
-    internal static string Quoted(string word) =>
-        word.Length > 0 && word.All(static letter => char.IsLetterOrDigit(letter) || "/._-+=:,@%~".Contains(letter, StringComparison.Ordinal))
-            ? word
+    /// <summary>Quotes text if necessary, so that the system's shell treats it as one word.</summary>
+    internal static string Quoted(string word)
+    {
+        string plain = OperatingSystem.IsWindows() ? @"\/._-+=:~" : "/._-+=:,@%~";
+        if (word.Length > 0 && word.All(letter => char.IsLetterOrDigit(letter) || plain.AsSpan().Contains(letter)))
+            return word;
+        return OperatingSystem.IsWindows()
+            ? $"\"{word.Replace("\"", "\"\"", StringComparison.Ordinal)}\""
             : $"'{word.Replace("'", "'\\''", StringComparison.Ordinal)}'";
+    }
 }

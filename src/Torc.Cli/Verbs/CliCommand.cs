@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Text;
+using Torc.Base;
 using Torc.Cli.Client;
 using Torc.Cli.Shell;
 using Torc.Cli.Shell.Editing;
@@ -100,7 +101,7 @@ internal static class CliCommand
 
 /// <summary>
 /// Recovers the raw bytes of command-line arguments. The runtime decodes arguments as text, which loses bytes that are
-/// not valid UTF-8.
+/// not valid UTF-8. Only Linux has the raw bytes.
 /// </summary>
 internal static class CommandLineBytes
 {
@@ -110,7 +111,8 @@ internal static class CommandLineBytes
     /// <param name="words">The last arguments of this process.</param>
     internal static IEnumerable<byte[]> Of(IReadOnlyList<string> words)
     {
-        if (words.Any(static word => word.Contains(ReplacementChar, StringComparison.Ordinal)) && File.Exists(OwnCommandLine))
+        if (words.Any(static word => word.Contains(ReplacementChar, StringComparison.Ordinal))
+            && !PortableMode.IsOn && File.Exists(OwnCommandLine))
         {
             byte[] all = File.ReadAllBytes(OwnCommandLine);
             var given = new List<byte[]>();

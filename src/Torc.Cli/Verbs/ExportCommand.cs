@@ -80,10 +80,10 @@ internal sealed class ExportCommand
             throw new MigrationException($"{path} exists. Add --replace to overwrite it");
         using var cluster = new FailoverChannel(new TargetCluster(parsed.GetValue(_node)!, access));
         OpenImport.RequireNone(cluster);
-        using var file = new FileStream(partial, FileMode.CreateNew, FileAccess.Write);
+        using var file = new FileStream(partial, FileMode.CreateNew, FileAccess.Write, FileShare.Delete);
         try
         {
-            if (OperatingSystem.IsLinux())
+            if (!OperatingSystem.IsWindows())
                 File.SetUnixFileMode(file.SafeFileHandle, UnixFileMode.UserRead | UnixFileMode.UserWrite);
             using IExportWriter writer = WriterFor(format, path, file);
             Exporter exporter = Export(cluster, writer, databases, cancelled);

@@ -53,7 +53,7 @@ internal static class InspectCommand
             return ExitCode.Usage;
         }
         string directory = Path.GetDirectoryName(full)!;
-        using LibcDisk real = LibcDisk.OpenDirectory(directory);
+        using LocalDisk real = LocalDisk.OpenDirectory(directory);
         StoredName stored = StoredName.Parse(Path.GetFileName(full));
         IDisk disk = stored.IsEncrypted ? new EncryptedDisk(real, readKeys(), directory) : real;
         var lister = new Lister(Console.Out, records);

@@ -3,6 +3,7 @@ using System.CommandLine.Help;
 using Torc.Cli.Shell;
 using Torc.Cli.Terminal;
 using Torc.Platform.Disks;
+using Torc.Platform.Runtime;
 using Torc.Platform.Settings;
 using Torc.Storage.Disk;
 
@@ -16,6 +17,9 @@ public static class TorcCommands
 {
     public static async Task<int> Run(IReadOnlyList<string> arguments)
     {
+        LibcGuard.Install(Environment.FailFast);
+        if (OperatingSystem.IsWindows())
+            WindowsConsole.Configure();
         try
         {
             return arguments switch

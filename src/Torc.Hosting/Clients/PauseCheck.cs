@@ -6,7 +6,8 @@
 // which also covers connections that waited in the accept queue, however late a busy node gets to them.
 //
 // A Unix socket is the opposite: it shows that its client has left, but has no arrival time. Its input is dropped if
-// the client has left and the node resumed recently.
+// the client has left and the node resumed recently. Portable mode treats TCP the same way, but it notices that a
+// client has left only if no unread input remains.
 
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Connections.Features;
@@ -47,9 +48,24 @@ internal sealed class PauseCheck(PauseBarrier barrier, IFeatureCollection connec
         _checkedResumeMicros = barrier.ResumedMicros;
         if (connection.Get<IConnectionSocketFeature>()?.Socket is not { } socket)
             return true;
-        return socket.AddressFamily == AddressFamily.Unix
-            ? readMicros - _checkedResumeMicros > RecentResumeMicros || AcceptsReplies(socket)
+        bool resumedRecently = readMicros - _checkedResumeMicros <= RecentResumeMicros;
+        if (socket.AddressFamily == AddressFamily.Unix)
+            return !resumedRecently || AcceptsReplies(socket);
+        return PortableMode.IsOn
+            ? !resumedRecently || !IsAtEndOfInput(socket)
             : !IsClosedWithoutDataSince(socket, _checkedResumeMicros);
+    }
+
+    private static bool IsAtEndOfInput(Socket socket)
+    {
+        try
+        {
+            return socket.Poll(0, SelectMode.SelectRead) && socket.Available == 0;
+        }
+        catch (Exception error) when (error is SocketException or ObjectDisposedException)
+        {
+            return true;
+        }
     }
 
     private static bool AcceptsReplies(Socket unixSocket)

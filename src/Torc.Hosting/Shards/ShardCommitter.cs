@@ -64,7 +64,7 @@ internal sealed class ShardCommitter
     private readonly bool _syncsFirst;
     private readonly DurabilityGate _gate;
     private readonly Lock _releasing = new(), _syncing = new();
-    private readonly WakeUp _work = new();
+    private readonly WakeUp _work = WakeUp.Create();
     private readonly Thread[] _threads;
     private ShardCommitter[] _team;
     private int _signaled;

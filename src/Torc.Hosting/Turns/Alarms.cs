@@ -14,7 +14,7 @@ internal sealed class Alarms : IDisposable
 
     private readonly Lock _gate = new();
     private readonly PriorityQueue<Action, long> _due = new();
-    private readonly WakeUp _changed = new();
+    private readonly WakeUp _changed = WakeUp.Create();
     private Thread? _thread;
     private bool _isStopped;
 

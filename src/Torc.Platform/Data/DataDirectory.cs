@@ -23,12 +23,12 @@ public sealed record DataDirectoryOptions(string FirstNodes, ushort ShardCount, 
 public sealed class DataDirectory : IDisposable
 {
     private readonly DirectoryLock _lock;
-    private readonly LibcDisk _disk;
+    private readonly LocalDisk _disk;
     private readonly SpaceReserve _reserve;
-    private readonly List<LibcDisk> _shardDisks = [];
+    private readonly List<LocalDisk> _shardDisks = [];
     private readonly Identity _found;
 
-    private DataDirectory(string path, DirectoryLock directoryLock, LibcDisk disk, Identity found, bool isNew)
+    private DataDirectory(string path, DirectoryLock directoryLock, LocalDisk disk, Identity found, bool isNew)
     {
         Path = path;
         _lock = directoryLock;
@@ -64,7 +64,7 @@ public sealed class DataDirectory : IDisposable
     {
         string full = System.IO.Path.GetFullPath(path);
         RefuseForeignFiles(full);
-        LibcDisk disk = LibcDisk.OpenDirectory(full);
+        LocalDisk disk = LocalDisk.OpenDirectory(full);
         DirectoryLock? directoryLock = null;
         try
         {
@@ -96,7 +96,7 @@ public sealed class DataDirectory : IDisposable
         Encryption = new NodeEncryption(keys);
         foreach (string path in Enumerable.Range(0, Identity.ShardCount).Select(LogPath).Where(Directory.Exists))
         {
-            using LibcDisk disk = LibcDisk.OpenDirectory(path);
+            using LocalDisk disk = LocalDisk.OpenDirectory(path);
             Encryption.Check(disk, path);
         }
 
@@ -156,7 +156,7 @@ public sealed class DataDirectory : IDisposable
     public IDisk ShardDisk(int shard)
     {
         Check.That(shard >= 0 && shard < Identity.ShardCount && !Identity.IsSwitchingShards);
-        LibcDisk disk = LibcDisk.OpenDirectory(ShardPath(shard));
+        LocalDisk disk = LocalDisk.OpenDirectory(ShardPath(shard));
         if (Retiring is { } retiring)
             disk.Retiring = (name, usedBytes) => retiring(shard, name, usedBytes);
         _shardDisks.Add(disk);
@@ -165,7 +165,7 @@ public sealed class DataDirectory : IDisposable
 
     public void Dispose()
     {
-        foreach (LibcDisk disk in _shardDisks)
+        foreach (LocalDisk disk in _shardDisks)
             disk.Dispose();
         _shardDisks.Clear();
         _reserve.Dispose();

@@ -6,9 +6,9 @@ using Torc.Storage.Disk;
 namespace Torc.Platform.Data;
 
 /// <summary>The real subdirectories of a data directory. It owns the disks that it opens.</summary>
-internal sealed class LogFolders(string root, LibcDisk rootDisk, NodeEncryption encryption) : ILogFolders, IDisposable
+internal sealed class LogFolders(string root, LocalDisk rootDisk, NodeEncryption encryption) : ILogFolders, IDisposable
 {
-    private readonly List<LibcDisk> _opened = [];
+    private readonly List<LocalDisk> _opened = [];
 
     public bool Exists(string name) => Directory.Exists(Path.Combine(root, name));
 
@@ -16,7 +16,7 @@ internal sealed class LogFolders(string root, LibcDisk rootDisk, NodeEncryption 
     public IDisk Open(string name)
     {
         string path = Path.Combine(root, name);
-        _opened.Add(LibcDisk.OpenDirectory(path));
+        _opened.Add(LocalDisk.OpenDirectory(path));
         var folder = new DirectoryInfo(path);
         if (folder.LinkTarget is not null || IsMountPoint(path))
             throw new CopyRefusedException($"{path} is a link or a mount point; make it an ordinary directory");
@@ -54,5 +54,5 @@ internal sealed class LogFolders(string root, LibcDisk rootDisk, NodeEncryption 
 
     /// <summary>The mount table has real paths, but the path of a data directory may pass through links.</summary>
     internal static bool IsMountPoint(string path) => Directory.GetLogicalDrives().Contains(
-        Libc.RealPath(path) ?? throw new CopyRefusedException($"the path {path} cannot be resolved"));
+        FileSystem.RealPath(path) ?? throw new CopyRefusedException($"the path {path} cannot be resolved"));
 }

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Torc.Base;
 using Torc.Storage.Disk;
 
 namespace Torc.Platform.Disks;
@@ -13,15 +14,17 @@ public sealed class DirectoryLock : IDisposable
 {
     public const string FileName = "LOCK";
     private const int ProcessIdBytesMax = 32;
-    private readonly LibcFile _file;
+    private readonly IDiskFile _file;
 
-    private DirectoryLock(LibcFile file) => _file = file;
+    private DirectoryLock(IDiskFile file) => _file = file;
 
     /// <summary>Takes the lock, or returns null and the process id of the holder (0 when it cannot be read).</summary>
     public static DirectoryLock? TryTake(string directory, out int holder)
     {
         holder = 0;
         string path = Path.Combine(Path.GetFullPath(directory), FileName);
+        if (PortableMode.IsOn)
+            return TryOpenExclusively(path);
         const int flags = Libc.ReadWrite | Libc.MakeFile | Libc.CloseOnExecute;
         int descriptor = LibcDisk.Retry(() => Libc.Open(path, flags, Libc.DataFileMode));
         if (descriptor < 0)
@@ -41,7 +44,27 @@ public sealed class DirectoryLock : IDisposable
 
     public void Dispose() => _file.Dispose();
 
-    private static void WriteProcessId(LibcFile file)
+    /// <summary>
+    /// The portable lock, which .NET implements with the same flock except on Windows. It also keeps .NET from reading
+    /// the holder's process ID.
+    /// </summary>
+    private static DirectoryLock? TryOpenExclusively(string path)
+    {
+        try
+        {
+            var file = new PortableFile(path, FileMode.OpenOrCreate, FileShare.None);
+            WriteProcessId(file);
+            return new DirectoryLock(file);
+        }
+        catch (Exception error) when (FileErrors.IsFileError(error))
+        {
+            return FileErrors.IsLocked(error)
+                ? null
+                : throw new DiskFailedException($"{path} cannot be opened: {error.Message}", error);
+        }
+    }
+
+    private static void WriteProcessId(IDiskFile file)
     {
         // Ignore a full disk, because the process ID is used only in another process's error message.
         if (file.SetLength(0) == DiskOutcome.Done)

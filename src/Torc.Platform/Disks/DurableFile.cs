@@ -1,3 +1,4 @@
+using Torc.Base;
 using Torc.Storage.Disk;
 
 namespace Torc.Platform.Disks;
@@ -18,7 +19,7 @@ internal static class DurableFile
     {
         try
         {
-            LibcDisk.OpenDirectory(path).Dispose();
+            LocalDisk.OpenDirectory(path).Dispose();
         }
         catch (DiskFailedException error)
         {
@@ -42,13 +43,13 @@ internal static class DurableFile
                 file.Write(bytes);
                 Sync(file);
             }
-            using LibcDisk directory = LibcDisk.OpenDirectory(Path.GetDirectoryName(target)!);
+            using LocalDisk directory = LocalDisk.OpenDirectory(Path.GetDirectoryName(target)!);
             directory.Rename(Path.GetFileName(temporary), Path.GetFileName(target));
             directory.SyncDirectory();
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException or DiskFailedException)
         {
-            TryDelete(temporary);
+            FileSystem.TryDelete(temporary);
             if (error is DiskFailedException)
                 throw new IOException(error.Message, error);
             throw;
@@ -58,8 +59,8 @@ internal static class DurableFile
     /// <summary>Use this instead of <c>FileStream.Flush(true)</c>, which ignores a failed fsync.</summary>
     internal static void Sync(FileStream file)
     {
-        file.Flush();
-        if (Libc.Sync((int)file.SafeFileHandle.DangerousGetHandle()) == 0)
+        file.Flush(flushToDisk: PortableMode.IsOn);
+        if (PortableMode.IsOn || Libc.Sync((int)file.SafeFileHandle.DangerousGetHandle()) == 0)
             return;
         string cause = Libc.Describe(Libc.LastError);
         throw new IOException($"sync of {file.Name} failed: {cause}");
@@ -71,24 +72,12 @@ internal static class DurableFile
         File.Move(from, to, overwrite);
         try
         {
-            using LibcDisk directory = LibcDisk.OpenDirectory(Path.GetDirectoryName(Path.GetFullPath(to))!);
+            using LocalDisk directory = LocalDisk.OpenDirectory(Path.GetDirectoryName(Path.GetFullPath(to))!);
             directory.SyncDirectory();
         }
         catch (DiskFailedException error)
         {
             throw new IOException(error.Message, error);
-        }
-    }
-
-    private static void TryDelete(string file)
-    {
-        try
-        {
-            File.Delete(file);
-        }
-        catch (Exception error) when (error is IOException or UnauthorizedAccessException)
-        {
-            // The directory is not writable, so the file was never created.
         }
     }
 }

@@ -3,7 +3,7 @@ using System.Runtime.InteropServices;
 namespace Torc.Platform.Disks;
 
 /// <summary>
-/// The calls of the C library that the disk needs, on 64-bit Linux. .NET's own file types are not used for data:
+/// The calls of the C library for files and the process on Linux. .NET's own file types are not used for data:
 /// <c>RandomAccess.FlushToDisk</c> and <c>FileStream.Flush(true)</c> swallow the error of a failed fsync.
 /// Numbers are those of x86-64 and arm64 Linux, which agree for everything named here.
 /// </summary>
@@ -42,9 +42,6 @@ internal static partial class Libc
 
     /// <summary>POSIX_FADV_DONTNEED: remove clean pages from the page cache.</summary>
     internal const int DontNeed = 4;
-
-    /// <summary>AT_FDCWD: a directory descriptor that stands for the current working directory.</summary>
-    internal const int WorkingDirectory = -100;
 
     internal const int SeekEnd = 2;
     internal const int LockExclusive = 2;
@@ -126,6 +123,12 @@ internal static partial class Libc
 
     [LibraryImport("libc", EntryPoint = "realpath", StringMarshalling = StringMarshalling.Utf8)]
     private static unsafe partial nint Resolve(string path, byte* resolved);
+
+    [LibraryImport("libc", EntryPoint = "memfd_create", SetLastError = true)]
+    internal static partial int CreateMemoryFile([MarshalAs(UnmanagedType.LPUTF8Str)] string name, uint flags);
+
+    [LibraryImport("libc", EntryPoint = "_exit")]
+    internal static partial void ExitNow(int code);
 
     [LibraryImport("libc", EntryPoint = "geteuid")]
     internal static partial uint UserId();

@@ -3,27 +3,17 @@ using Torc.Storage.Disk;
 namespace Torc.Platform.Disks;
 
 /// <summary>
-/// An <see cref="IDisk"/> backed by one real directory. Every libc call is checked. Errors that the storage engine can
+/// The <see cref="LocalDisk"/> for Linux. Every libc call is checked. Errors that the storage engine can
 /// handle are returned as a <see cref="DiskOutcome"/>, and all others throw a <see cref="DiskFailedException"/> that
 /// names the file, the call and the error. The directory is kept open, so renaming a parent does not affect access to
 /// the files. Thread-safe, because the system calls take explicit offsets and names, and there is no other state.
 /// </summary>
-public sealed class LibcDisk : IDisk, IDisposable
+internal sealed class LibcDisk(string path) : LocalDisk(path)
 {
-    private readonly string _path;
-    private readonly int _directory;
+    private readonly int _directory = Descriptor(path);
     private bool _disposed;
 
-    private LibcDisk(string path, int directory)
-    {
-        _path = path;
-        _directory = directory;
-    }
-
-    /// <summary>An optional callback that implements <see cref="Retire"/>.</summary>
-    internal Func<string, int, bool>? Retiring { get; set; }
-
-    public long FreeBytes
+    public override long FreeBytes
     {
         get
         {
@@ -34,39 +24,17 @@ public sealed class LibcDisk : IDisk, IDisposable
         }
     }
 
-    /// <summary>Opens the directory, making it (and syncing its parent) when it is missing.</summary>
-    public static LibcDisk OpenDirectory(string path)
-    {
-        string full = Path.GetFullPath(path);
-        Make(full);
-        return new LibcDisk(full, Descriptor(full));
-    }
-
-    public IReadOnlyList<DiskFileInfo> List()
-    {
-        try
-        {
-            var files = new List<DiskFileInfo>();
-            foreach (FileInfo file in new DirectoryInfo(_path).EnumerateFiles())
-                files.Add(new DiskFileInfo(file.Name, file.Length));
-            files.Sort(static (a, b) => string.CompareOrdinal(a.Name, b.Name));
-            return files;
-        }
-        catch (Exception error) when (error is IOException or UnauthorizedAccessException)
-        {
-            throw new DiskFailedException($"listing {_path} failed: {error.Message}", error);
-        }
-    }
-
-    public IDiskFile Open(string name)
+    public override IDiskFile Open(string name)
     {
         int file = OpenAt(name, Libc.ReadWrite | Libc.CloseOnExecute, 0);
-        return file >= 0 ? new LibcFile(Path.Combine(_path, name), file) : throw Failure("open", name);
+        return file >= 0 ? new LibcFile(Path.Combine(FullPath, name), file) : throw Failure("open", name);
     }
 
-    public DiskOutcome Create(string name, long length, out IDiskFile? file) => Make(name, length, writesZeros: true, out file);
+    public override DiskOutcome Create(string name, long length, out IDiskFile? file) =>
+        Make(name, length, writesZeros: true, out file);
 
-    public DiskOutcome Allocate(string name, long length, out IDiskFile? file) => Make(name, length, writesZeros: false, out file);
+    public override DiskOutcome Allocate(string name, long length, out IDiskFile? file) =>
+        Make(name, length, writesZeros: false, out file);
 
     private DiskOutcome Make(string name, long length, bool writesZeros, out IDiskFile? file)
     {
@@ -75,7 +43,7 @@ public sealed class LibcDisk : IDisk, IDisposable
         int descriptor = OpenAt(name, flags, Libc.DataFileMode);
         if (descriptor < 0)
             return Libc.IsFull(Libc.LastError) ? DiskOutcome.Full : throw Failure("create", name);
-        var made = new LibcFile(Path.Combine(_path, name), descriptor);
+        var made = new LibcFile(Path.Combine(FullPath, name), descriptor);
         DiskOutcome outcome;
         try
         {
@@ -96,31 +64,29 @@ public sealed class LibcDisk : IDisk, IDisposable
         return outcome;
     }
 
-    public void Rename(string from, string to)
+    public override void Rename(string from, string to)
     {
         if (Retry(() => Libc.RenameAt(_directory, CheckedName(from), _directory, CheckedName(to))) != 0)
             throw Failure($"rename to {to}", from);
     }
 
-    public void Delete(string name)
+    public override void Delete(string name)
     {
         if (Retry(() => Libc.DeleteAt(_directory, CheckedName(name), 0)) != 0)
             throw Failure("delete", name);
     }
 
-    public bool Retire(string name, int usedBytes) => Retiring?.Invoke(name, usedBytes) ?? true;
-
     /// <summary>
     /// Syncs the directory. A failed sync is never retried, because the kernel may have discarded the data that it
     /// could not write.
     /// </summary>
-    public void SyncDirectory()
+    public override void SyncDirectory()
     {
         if (Libc.Sync(_directory) != 0)
             throw Failure("sync of the directory", ".");
     }
 
-    public void Dispose()
+    public override void Dispose()
     {
         if (_disposed)
             return;
@@ -155,38 +121,6 @@ public sealed class LibcDisk : IDisk, IDisposable
         }
     }
 
-    private static string CheckedName(string name)
-    {
-        if (name.Length == 0 || name is "." or ".." || name.Contains('/', StringComparison.Ordinal) || name.Contains('\0', StringComparison.Ordinal))
-            throw new ArgumentException($"'{name}' is not a plain file name");
-        return name;
-    }
-
-    private static void Make(string path)
-    {
-        if (Directory.Exists(path))
-            return;
-        string? parent = Path.GetDirectoryName(path);
-        if (parent is not null)
-            Make(parent);
-        try
-        {
-            Directory.CreateDirectory(path);
-        }
-        catch (Exception error) when (error is IOException or UnauthorizedAccessException)
-        {
-            throw new DiskFailedException($"the directory {path} cannot be created: {error.Message}", error);
-        }
-        if (parent is null)
-            return;
-        int descriptor = Descriptor(parent);
-        int synced = Libc.Sync(descriptor);
-        int error2 = synced == 0 ? 0 : Libc.LastError;
-        _ = Libc.Close(descriptor);
-        if (synced != 0)
-            throw new DiskFailedException($"sync of the directory {parent} failed: {Libc.Describe(error2)}");
-    }
-
     private static int Descriptor(string path)
     {
         int descriptor = Retry(() => Libc.Open(path, Libc.ReadOnly | Libc.CloseOnExecute, 0));
@@ -198,6 +132,6 @@ public sealed class LibcDisk : IDisk, IDisposable
     private DiskFailedException Failure(string call, string name)
     {
         int error = Libc.LastError;
-        return new DiskFailedException($"{call} of {Path.Combine(_path, name)} failed: {Libc.Describe(error)}");
+        return new DiskFailedException($"{call} of {Path.Combine(FullPath, name)} failed: {Libc.Describe(error)}");
     }
 }

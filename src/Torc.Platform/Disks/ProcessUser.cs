@@ -1,4 +1,5 @@
 using System.Globalization;
+using Torc.Base;
 
 namespace Torc.Platform.Disks;
 
@@ -18,7 +19,7 @@ internal static class ProcessUser
             {
                 // The user database is missing or cannot be read.
             }
-            return Libc.UserId().ToString(CultureInfo.InvariantCulture);
+            return PortableMode.IsOn ? "unknown" : Libc.UserId().ToString(CultureInfo.InvariantCulture);
         }
     }
 }

@@ -214,6 +214,11 @@ internal static partial class LogMessages
         "io_uring is not available on this system; using epoll, which needs more CPU time")]
     internal static partial void NoRing(this ILogger log);
 
+    [LoggerMessage(64, LogLevel.Warning,
+        "this node runs in portable mode, which is for development only: it is slower, and a power loss or a failing "
+        + "disk can lose acknowledged writes. Run production nodes on Linux, without TORC_FORCE_PORTABLE")]
+    internal static partial void PortableModeIsOn(this ILogger log);
+
     [LoggerMessage(62, LogLevel.Information,
         "the system does not allow this process to use the SCHED_BATCH policy, so requests need more CPU time when "
         + "clients run on the same machine")]

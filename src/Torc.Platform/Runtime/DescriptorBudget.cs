@@ -1,3 +1,4 @@
+using Torc.Base;
 using Torc.Platform.Disks;
 using Torc.Platform.Settings;
 
@@ -36,9 +37,9 @@ internal sealed record DescriptorBudget(long Limit, int Files, int Peers, int Ht
     private const int HttpMax = 256;
     private const int FilesMax = 65_536;
 
-    /// <summary>Returns the budget for this process's open file limit.</summary>
+    /// <summary>Returns the budget for this process's open file limit, which portable mode cannot read.</summary>
     /// <exception cref="SettingException">The limit is too low for a node.</exception>
-    internal static DescriptorBudget OfProcess() => Share(Libc.OpenFilesMax());
+    internal static DescriptorBudget OfProcess() => Share(PortableMode.IsOn ? long.MaxValue : Libc.OpenFilesMax());
 
     internal static DescriptorBudget Share(long limit)
     {

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Runtime.InteropServices;
 using Torc.Base;
 
@@ -6,7 +7,7 @@ namespace Torc.Platform.Runtime;
 /// <summary>
 /// The only place where a node reads the machine's clocks. The time is read once per batch of inputs and passed down.
 /// Unlike <c>Stopwatch</c>, the monotonic time includes periods in which the machine was suspended, because the other
-/// nodes keep running.
+/// nodes keep running. Portable mode has only <c>Stopwatch</c>, which also stands in for the CPU time of a thread.
 /// </summary>
 internal static partial class HostClock
 {
@@ -29,6 +30,8 @@ internal static partial class HostClock
 
     private static unsafe long NanosOf(int clock)
     {
+        if (PortableMode.IsOn)
+            return Stopwatch.GetElapsedTime(0).Ticks * TimeSpan.NanosecondsPerTick;
         TimeSpec time;
         return ReadClock(clock, &time) == 0 ? (time.Seconds * 1_000_000_000) + time.Nanos : 0;
     }

@@ -1,5 +1,6 @@
 using System.Buffers.Text;
 using Microsoft.Win32.SafeHandles;
+using Torc.Base;
 
 namespace Torc.Platform.Runtime;
 
@@ -10,7 +11,8 @@ internal static class ResidentMemory
     private const int PagesFileBytesMax = 128;
 
     /// <summary>The file is kept open, because the process may run out of descriptors later.</summary>
-    private static readonly SafeFileHandle? Pages = File.Exists(PagesFile) ? File.OpenHandle(PagesFile) : null;
+    private static readonly SafeFileHandle? Pages =
+        !PortableMode.IsOn && File.Exists(PagesFile) ? File.OpenHandle(PagesFile) : null;
 
     internal static long ReadBytes()
     {

@@ -2,6 +2,8 @@ using System.Diagnostics.CodeAnalysis;
 using Torc.Node;
 using static Torc.Platform.Settings.SettingTypes;
 
+using Torc.Base;
+
 namespace Torc.Platform.Settings;
 
 /// <summary>What counts toward <c>maxmemory</c>.</summary>
@@ -39,9 +41,12 @@ public static class CacheSettings
         string.Join(" | ", EvictionPolicy.All.Select(static policy => policy.Name)), Group, TryParse, static policy => policy.Name)
     { IsLive = true };
 
-    /// <summary>Returns <c>maxmemory</c> if it has this scope, and otherwise 0.</summary>
+    /// <summary>
+    /// Returns <c>maxmemory</c> if it has this scope, and otherwise 0. Portable mode always limits the data, because it
+    /// cannot return pages to the system, so no eviction would bring the process back under its limit.
+    /// </summary>
     internal static long LimitOf(SettingValues settings, MemoryScope scope) =>
-        settings.Get(Scope) == scope ? settings.Get(MaxMemory) : 0;
+        (PortableMode.IsOn ? MemoryScope.Data : settings.Get(Scope)) == scope ? settings.Get(MaxMemory) : 0;
 
     private static bool TryParse(string text, [NotNullWhen(true)] out EvictionPolicy? policy)
     {

@@ -86,7 +86,8 @@ internal sealed class SettingDraft
         ? $"{scheme}://...{rest[end..]}"
         : text;
 
-    private static string Home(Setting setting, string source) => Environment.GetEnvironmentVariable("HOME") is { Length: > 0 } home
+    private static string Home(Setting setting, string source) =>
+        Environment.GetEnvironmentVariable(OperatingSystem.IsWindows() ? "USERPROFILE" : "HOME") is { Length: > 0 } home
         ? home.TrimEnd('/')
         : throw new SettingException(
             $"{setting.Name} ({source}) begins with ~, but HOME is not set. Write the full path.");

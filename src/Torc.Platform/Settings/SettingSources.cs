@@ -1,3 +1,5 @@
+using Torc.Base;
+
 namespace Torc.Platform.Settings;
 
 /// <summary>
@@ -13,7 +15,7 @@ public static class SettingSources
     private static readonly string[] ToolVariables =
     [
         "TORC_CI_SEEDS", "TORC_DEEP_CHECKS", "TORC_FIGURES", "TORC_KILL_TEST", "TORC_NIGHTLY_SEEDS",
-        "TORC_REWRITE_GOLDEN", "TORC_SIDEKIQ_PORT", "TORC_SYSTEM_TESTS"
+        "TORC_REWRITE_GOLDEN", "TORC_SIDEKIQ_PORT", "TORC_SYSTEM_TESTS", PortableMode.Variable
     ];
 
     /// <param name="options">Options of the command line, by setting name.</param>

@@ -1,13 +1,14 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
+using Torc.Base;
 
 namespace Torc.Platform.Sockets;
 
 /// <summary>
 /// Connects sockets that an event loop will own. It avoids <see cref="Socket.ConnectAsync(string, int)"/>, which
 /// registers the socket permanently with the runtime's poller. That poller and a thread-pool thread would then wake up
-/// whenever the loop receives data.
+/// whenever the loop receives data. Portable mode accepts that cost.
 /// </summary>
 internal static class Connector
 {
@@ -17,9 +18,16 @@ internal static class Connector
 
     internal static async Task<Socket> Connect(IPEndPoint endpoint, CancellationToken cancelled)
     {
-        Socket socket = Begin(endpoint);
+        Socket socket = PortableMode.IsOn
+            ? new Socket(endpoint.AddressFamily, SocketType.Stream, ProtocolType.Tcp)
+            : Begin(endpoint);
         try
         {
+            if (PortableMode.IsOn)
+            {
+                await socket.ConnectAsync(endpoint, cancelled);
+                return socket;
+            }
             for (int pauseMs = 1; !socket.Poll(0, SelectMode.SelectWrite); pauseMs = Math.Min(pauseMs * 2, PauseMsMax))
                 await Task.Delay(pauseMs, cancelled);
             if (socket.GetSocketOption(SocketOptionLevel.Socket, SocketOptionName.Error) is int error && error != 0)

@@ -56,7 +56,7 @@ internal sealed class EventLoop : IDisposable
     private static EventLoop? _current;
 
     private readonly int _ringBuffers;
-    private readonly WakeUp _wakeUp = new();
+    private readonly WakeUp _wakeUp = WakeUp.Create();
     private readonly Thread _thread;
     private readonly Func<Instant> _clock;
     private readonly Action<Exception> _fail;
@@ -98,7 +98,7 @@ internal sealed class EventLoop : IDisposable
     /// <summary>The time at which the current round began.</summary>
     internal Instant Now { get; private set; }
 
-    /// <summary>The I/O backend, io_uring or epoll. Use it only on the loop's thread.</summary>
+    /// <summary>The I/O backend: io_uring, epoll or select. Use it only on the loop's thread.</summary>
     internal ISocketQueue Queue => _queue!;
 
     internal InputBacklog Backlog { get; } = new();
@@ -204,14 +204,21 @@ internal sealed class EventLoop : IDisposable
         }
     }
 
+    private ISocketQueue OpenQueue()
+    {
+        if (_wakeUp is SocketWakeUp portable)
+            return new SelectQueue(this, portable.Receiver);
+        int eventFd = ((EventFdWakeUp)_wakeUp).Descriptor;
+        return (_ringBuffers > 0 ? RingQueue.TryOpen(this, _ringBuffers, eventFd) : null)
+            ?? (ISocketQueue)new EpollQueue(this, eventFd);
+    }
+
     private void Run()
     {
         _current = this;
         try
         {
-            using ISocketQueue queue =
-                (_ringBuffers > 0 ? RingQueue.TryOpen(this, _ringBuffers, _wakeUp.Descriptor) : null)
-                ?? (ISocketQueue)new EpollQueue(this, _wakeUp.Descriptor);
+            using ISocketQueue queue = OpenQueue();
             using var backlogTimer = new Timer(_ => WakeUpSoon());
             _queue = queue;
             _started.Set();

@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Connections.Features;
+using Torc.Base;
 
 namespace Torc.Platform.Sockets;
 
@@ -20,6 +21,8 @@ internal sealed class LoopSocket : IConnectionSocketFeature
         _socket = socket;
         _closed = closed;
         Descriptor = (int)socket.Handle;
+        if (PortableMode.IsOn)
+            socket.Blocking = false; // The Linux code passes MSG_DONTWAIT with each call instead.
         Reader = new LoopReader(this);
         Writer = new LoopWriter(this);
     }
@@ -28,7 +31,7 @@ internal sealed class LoopSocket : IConnectionSocketFeature
 
     internal EventLoop Loop => _loop;
 
-    Socket IConnectionSocketFeature.Socket => _socket;
+    public Socket Socket => _socket;
 
     internal LoopReader Reader { get; }
 

@@ -1,6 +1,8 @@
 using System.Buffers;
 using System.IO.Pipelines;
+using System.Net.Sockets;
 using System.Threading.Tasks.Sources;
+using Torc.Base;
 using Torc.Platform.Disks;
 
 namespace Torc.Platform.Sockets;
@@ -157,6 +159,8 @@ internal sealed class LoopWriter(LoopSocket socket) : PipeWriter, IValueTaskSour
     /// <summary>Sends as much as possible without blocking. Returns true if everything was sent.</summary>
     private unsafe bool SendAll()
     {
+        if (PortableMode.IsOn)
+            return SendAllPortably();
         while (_sent < _length)
         {
             nint sent;
@@ -182,6 +186,18 @@ internal sealed class LoopWriter(LoopSocket socket) : PipeWriter, IValueTaskSour
         }
         Release();
         return true;
+    }
+
+    private bool SendAllPortably()
+    {
+        SocketError error = SocketError.Success;
+        while (_sent < _length && error == SocketError.Success)
+            _sent += socket.Socket.Send(_bytes.AsSpan(_sent, _length - _sent), SocketFlags.None, out error);
+        if (error == SocketError.WouldBlock)
+            return false;
+        _isEnded |= error != SocketError.Success;
+        Release();
+        return error == SocketError.Success;
     }
 
     private void Release()

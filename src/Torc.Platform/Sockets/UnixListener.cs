@@ -13,6 +13,8 @@ internal static class UnixListener
     internal static Socket Open(SettingValues settings, int backlog)
     {
         string path = settings.Get(UnixSocketSettings.File);
+        if (!Socket.OSSupportsUnixDomainSockets)
+            throw new SettingException("unixsocket: this system has no Unix sockets. Remove the setting.");
         Socket socket = NewSocket();
         try
         {
@@ -43,7 +45,7 @@ internal static class UnixListener
             throw new IOException("its directory does not exist");
         if (!Path.Exists(path))
             return;
-        if (!Libc.IsSocket(path))
+        if (!FileSystem.IsSocket(path))
             throw new IOException("it exists and is not a socket");
         if (IsInUse(path))
             throw new SocketException((int)SocketError.AddressAlreadyInUse, "another process is listening on it");

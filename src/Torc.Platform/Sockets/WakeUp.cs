@@ -1,48 +1,21 @@
-using Microsoft.Win32.SafeHandles;
-using Torc.Platform.Disks;
+using Torc.Base;
 
 namespace Torc.Platform.Sockets;
 
 /// <summary>
-/// An eventfd that wakes one thread, which can wait for it alone or together with sockets. Repeated signals cause a
-/// single wake-up. Setting it takes one system call and waiting takes two, whereas the runtime's events take several
-/// more.
+/// An event that wakes one thread, which can wait for it alone or together with sockets. Repeated signals cause a
+/// single wake-up. Finalizers release its resources, so it is safe to signal after the thread has ended.
 /// </summary>
-internal sealed unsafe class WakeUp
+internal abstract class WakeUp
 {
-    // Closed only by its finalizer, so that a late call cannot reach a reused descriptor.
-    private readonly SafeFileHandle _counter;
-
-    internal WakeUp()
-    {
-        int counter = Epoll.CreateCounter(0, Epoll.CloseOnExecute | Epoll.NonBlocking);
-        _counter = counter >= 0 ? new SafeFileHandle(counter, ownsHandle: true) : throw new IOException($"eventfd failed: {Libc.Describe(Libc.LastError)}");
-    }
-
-    internal int Descriptor => (int)_counter.DangerousGetHandle();
+    internal static WakeUp Create() => PortableMode.IsOn ? SocketWakeUp.Open() : new EventFdWakeUp();
 
     /// <summary>Signals the event. Thread-safe.</summary>
-    internal void Set()
-    {
-        ulong one = 1;
-        Epoll.Write(Descriptor, (byte*)&one, sizeof(ulong));
-        GC.KeepAlive(this);
-    }
+    internal abstract void Set();
 
     /// <summary>Resets the event.</summary>
-    internal void Clear()
-    {
-        ulong count;
-        Epoll.Read(Descriptor, (byte*)&count, sizeof(ulong));
-        GC.KeepAlive(this);
-    }
+    internal abstract void Clear();
 
     /// <summary>Waits until the event is signaled or the timeout expires, and resets the event.</summary>
-    internal void Wait(int timeoutMs)
-    {
-        ulong interest = (uint)Descriptor | (ulong)Epoll.Readable << 32; // struct pollfd; POLLIN is EPOLLIN
-        if (Epoll.Poll((byte*)&interest, 1, timeoutMs) > 0)
-            Clear();
-        GC.KeepAlive(this);
-    }
+    internal abstract void Wait(int timeoutMs);
 }

@@ -23,7 +23,10 @@ internal sealed class TlsRejectedException(string message, Exception? inner = nu
 /// <param name="ClientCertificate">The client certificate to present if the server requests one, or null.</param>
 internal sealed record TlsClient(X509Certificate2Collection? Authorities, string AuthoritiesName, SslStreamCertificateContext? ClientCertificate)
 {
-    internal const SslProtocols Protocols = SslProtocols.Tls12 | SslProtocols.Tls13;
+    internal static readonly SslProtocols Protocols =
+        OperatingSystem.IsLinux() || OperatingSystem.IsWindowsVersionAtLeast(10, 0, 20_348)
+            ? SslProtocols.Tls12 | SslProtocols.Tls13
+            : SslProtocols.Tls12; // A .NET server has no TLS 1.3 on macOS or Windows 10.
 
     /// <summary>The name that the server's certificate must match. If it is empty, the dialed host is used.</summary>
     internal string ServerName { get; init; } = "";

@@ -134,7 +134,7 @@ internal sealed class TlsPolicy
                 $"contains the client certificate {CertificateInfo.Name(own)}. Use a node certificate");
         if (TlsSettings.ModeOf(settings, TlsSettings.Peers) != TlsMode.Off)
             CheckForPeers(files.Certificate, own, intermediates, authorities!);
-        var context = SslStreamCertificateContext.Create(own, intermediates, offline: true);
+        SslStreamCertificateContext context = CertificateContext.Create(own, intermediates);
         return new TlsPolicy(settings, files)
         {
             NodeCertificate = context,

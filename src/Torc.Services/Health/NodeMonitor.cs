@@ -6,6 +6,7 @@ using Torc.Core.Maps;
 using Torc.Hosting.Shards;
 using Torc.Node;
 using Torc.Node.Cluster.Control;
+using Torc.Platform.Disks;
 using Torc.Platform.Runtime;
 using Torc.Services.Backups;
 
@@ -65,7 +66,7 @@ internal sealed class NodeMonitor(TorcNode node, string? directory)
             return default;
         try
         {
-            var disk = new DriveInfo(directory);
+            DriveInfo disk = FileSystem.DriveOf(directory);
             return (disk.AvailableFreeSpace, disk.TotalSize);
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)

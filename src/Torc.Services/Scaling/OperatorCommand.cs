@@ -19,6 +19,8 @@ internal static class OperatorCommand
     internal static async Task<string[]> Run(
         string setting, string command, IEnumerable<string> arguments, CancellationToken cancelled)
     {
+        if (OperatingSystem.IsWindows())
+            throw new ProvisionerException($"{setting} needs /bin/sh, which Windows does not have.");
         var start = new ProcessStartInfo("/bin/sh", ["-c", $"{command.TrimEnd()} \"$@\"", setting, .. arguments])
         {
             RedirectStandardInput = true,

@@ -1,6 +1,8 @@
 using System.Reflection;
 using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
+using Torc.Base;
+using Torc.Platform.Disks;
 using Torc.Sql.Sqlite;
 
 namespace Torc.Services.Sql;
@@ -9,7 +11,7 @@ namespace Torc.Services.Sql;
 /// Loads the SQLite library from memory in the single-file build, which embeds it as a resource. The runtime's own
 /// mechanism would extract it on first start into a home directory, which a service account may not have.
 /// </summary>
-internal static partial class EmbeddedSqlite
+internal static class EmbeddedSqlite
 {
     private const string Resource = "libe_sqlite3.so";
     private const uint CloseOnExecute = 1;
@@ -30,7 +32,9 @@ internal static partial class EmbeddedSqlite
     private static nint Load()
     {
         using Stream bytes = Assembly.GetEntryAssembly()!.GetManifestResourceStream(Resource)!;
-        int descriptor = MakeMemoryFile(Resource, CloseOnExecute);
+        if (PortableMode.IsOn)
+            return LoadFromTemporaryFile(bytes);
+        int descriptor = Libc.CreateMemoryFile(Resource, CloseOnExecute);
         if (descriptor < 0)
             throw new IOException($"SQLite cannot be loaded: {Marshal.GetLastPInvokeErrorMessage()}");
         using (var file = new FileStream(new SafeFileHandle(descriptor, ownsHandle: false), FileAccess.Write))
@@ -38,6 +42,19 @@ internal static partial class EmbeddedSqlite
         return NativeLibrary.Load($"/proc/self/fd/{descriptor}");
     }
 
-    [LibraryImport("libc", EntryPoint = "memfd_create", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
-    private static partial int MakeMemoryFile(string name, uint flags);
+    private static nint LoadFromTemporaryFile(Stream bytes)
+    {
+        DirectoryInfo directory = Directory.CreateTempSubdirectory("torc-");
+        try
+        {
+            string path = Path.Combine(directory.FullName, Resource);
+            using (FileStream file = File.Create(path))
+                bytes.CopyTo(file);
+            return NativeLibrary.Load(path);
+        }
+        finally
+        {
+            directory.Delete(recursive: true);
+        }
+    }
 }

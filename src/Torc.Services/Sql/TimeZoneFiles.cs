@@ -1,3 +1,5 @@
+using Torc.Sql;
+
 namespace Torc.Services.Sql;
 
 /// <summary>The system's time zone database.</summary>
@@ -10,6 +12,11 @@ internal static class TimeZoneFiles
     public static byte[]? Read(string name)
     {
         string? path = Environment.GetEnvironmentVariable("TZDIR") ?? "/usr/share/zoneinfo";
+        if (!Directory.Exists(path))
+        {
+            throw new SqlException(SqlState.BadParameter, $"time zone {SqlException.Quote(name)} not recognized, "
+                + "because the node has no time zone database; install tzdata, or set TZDIR to a zoneinfo directory");
+        }
         foreach (string part in name.Split('/'))
         {
             path = !Directory.Exists(path) ? null : Directory.EnumerateFileSystemEntries(path)

@@ -5,7 +5,7 @@ namespace Torc.Storage.Memory;
 
 /// <summary>
 /// Allocates aligned, zero-filled anonymous memory. On Linux it uses mmap, with madvise to request huge pages and to
-/// prefault pages. Other systems use the C allocator, which guarantees neither.
+/// prefault pages. Portable mode uses the C allocator, which guarantees neither.
 /// </summary>
 internal static unsafe partial class MemoryMap
 {
@@ -24,7 +24,7 @@ internal static unsafe partial class MemoryMap
     public static byte* Map(long bytes, long alignmentBytes)
     {
         Check.That(bytes > 0 && long.IsPow2(alignmentBytes));
-        if (!OperatingSystem.IsLinux())
+        if (PortableMode.IsOn)
             return MapPortable(bytes, alignmentBytes);
 
         // Map more than requested, and then unmap the excess before and after the aligned range.
@@ -45,38 +45,55 @@ internal static unsafe partial class MemoryMap
 
     public static void Unmap(byte* start, long bytes)
     {
-        if (OperatingSystem.IsLinux())
+        if (!PortableMode.IsOn)
             Check.That(UnmapPages((nint)start, (nint)bytes) == 0);
         else
-            NativeMemory.AlignedFree(start);
+            NativeMemory.Free(((void**)start)[-1]);
     }
 
     /// <summary>Prefaults a page-aligned range without changing its contents, to avoid page faults later.</summary>
     public static void Populate(byte* start, long bytes)
     {
-        if (IsLazy || (OperatingSystem.IsLinux() && Advise((nint)start, (nint)bytes, AdvisePopulateWrite) == 0))
+        if (IsLazy || (!PortableMode.IsOn && Advise((nint)start, (nint)bytes, AdvisePopulateWrite) == 0))
             return;
         for (long offset = 0; offset < bytes; offset += Environment.SystemPageSize)
             Volatile.Write(ref start[offset], Volatile.Read(ref start[offset]));
     }
 
     /// <summary>
-    /// Returns the pages of a page-aligned range to the OS. The range stays mapped and reads as zeros.
+    /// Returns the pages of a page-aligned range to the OS. The range stays mapped and reads as zeros. Portable mode
+    /// can only zero the range.
     /// </summary>
     public static void Discard(byte* start, long bytes)
     {
-        if (OperatingSystem.IsLinux())
+        if (!PortableMode.IsOn)
             Check.That(Advise((nint)start, (nint)bytes, AdviseDontNeed) == 0);
         else
-            NativeMemory.Clear(start, (nuint)bytes);
+            ClearUsedPages(start, bytes);
     }
 
+    /// <summary>Skips pages of zeros, because writing to an untouched page would make it resident.</summary>
+    private static void ClearUsedPages(byte* start, long bytes)
+    {
+        for (long offset = 0; offset < bytes; offset += Environment.SystemPageSize)
+        {
+            var page = new Span<byte>(start + offset, (int)Math.Min(Environment.SystemPageSize, bytes - offset));
+            if (page.ContainsAnyExcept((byte)0))
+                page.Clear();
+        }
+    }
+
+    /// <summary>
+    /// Aligns a block from calloc, which leaves untouched pages out of physical memory. An aligned allocation would
+    /// have to be cleared in full. The block's address is stored just before the aligned range.
+    /// </summary>
     private static byte* MapPortable(long bytes, long alignmentBytes)
     {
         try
         {
-            var start = (byte*)NativeMemory.AlignedAlloc((nuint)bytes, (nuint)alignmentBytes);
-            NativeMemory.Clear(start, (nuint)bytes);
+            void* block = NativeMemory.AllocZeroed((nuint)(bytes + alignmentBytes + sizeof(void*)));
+            var start = (byte*)(((long)block + sizeof(void*) + alignmentBytes - 1) & -alignmentBytes);
+            ((void**)start)[-1] = block;
             return start;
         }
         catch (OutOfMemoryException)

@@ -28,7 +28,8 @@ public sealed class DataDirectoryTests
         client.Text("SET", "k", "v").ShouldBe("OK");
 
         using TorcNode second = Node(root.Sub("data"));
-        StartupError(second).ShouldContain($"in use by process {first.Process.Id}");
+        StartupError(second).ShouldContain(
+            PortableMode.IsOn ? "in use by another process" : $"in use by process {first.Process.Id}");
 
         client.Text("GET", "k").ShouldBe("v");
         client.Text("SET", "k", "w").ShouldBe("OK");

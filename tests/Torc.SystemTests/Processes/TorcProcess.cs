@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Text;
+using Torc.Base;
 using Torc.SystemTests.Harness;
 
 namespace Torc.SystemTests.Processes;
@@ -62,6 +63,8 @@ internal sealed class TorcProcess : IDisposable
         };
         foreach (string variable in start.Environment.Keys.Where(static name => name.StartsWith(VariablePrefix, StringComparison.Ordinal)).ToArray())
             start.Environment.Remove(variable);
+        if (PortableMode.IsOn)
+            start.Environment[PortableMode.Variable] = "1";
         start.Environment["PWD"] = directory; // A shell would set this too.
         return new TorcProcess(Process.Start(start)!);
     }

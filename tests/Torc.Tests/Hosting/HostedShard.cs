@@ -32,7 +32,7 @@ internal sealed class HostedShard : IDisposable, IFatalErrorHandler
 
     private static readonly TimeSpan FormationTimeout = TimeSpan.FromSeconds(10);
     private readonly TemporaryDirectory _directory = new();
-    private readonly LibcDisk _disk;
+    private readonly LocalDisk _disk;
     private readonly ColdReaders _coldReaders;
     private readonly MemoryBrake _brake = new(static () => 0);
     private readonly TorcNode _node;
@@ -51,7 +51,7 @@ internal sealed class HostedShard : IDisposable, IFatalErrorHandler
     /// <param name="residentBytesMax">The most memory that log records may occupy.</param>
     public HostedShard(Durability durability = Durability.Always, bool starts = true, bool onLoop = false, long residentBytesMax = 1L << 30)
     {
-        _disk = LibcDisk.OpenDirectory(_directory.Path);
+        _disk = LocalDisk.OpenDirectory(_directory.Path);
         Disk = new FailingDisk(_disk);
         _coldReaders = new ColdReaders(this, _brake);
         Budget = new ClientBudget(_brake);

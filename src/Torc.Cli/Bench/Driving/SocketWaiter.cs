@@ -1,90 +1,31 @@
 using System.Net.Sockets;
 using Torc.Base;
-using Torc.Platform.Disks;
-using Torc.Platform.Sockets;
 
 namespace Torc.Cli.Bench.Driving;
 
 /// <summary>
-/// Waits with epoll for a thread's sockets, using a timerfd for nanosecond timeouts. With async sockets, the load
-/// generator would spend its CPU time on thread switches, and include them in its measurements.
+/// Waits for the sockets of one thread. With async sockets, the load generator would spend its CPU time on thread
+/// switches, and include them in its measurements.
 /// </summary>
-internal sealed class SocketWaiter : IDisposable
+internal abstract class SocketWaiter : IDisposable
 {
-    /// <summary>The index that is reported when the timer fires.</summary>
+    /// <summary>The index that may be reported when the timeout expires.</summary>
     internal const int TimerIndex = -1;
 
-    private const int EventsMax = 256;
+    internal static SocketWaiter Create() => PortableMode.IsOn ? new SelectWaiter() : new EpollWaiter();
 
-    private readonly int _epoll;
-    private readonly int _timer;
-    private readonly byte[] _events = new byte[EventsMax * Epoll.EventBytes];
-
-    internal SocketWaiter()
-    {
-        _epoll = Checked(Epoll.Create(Epoll.CloseOnExecute));
-        _timer = Checked(Epoll.CreateTimer(Epoll.ClockMonotonic, Epoll.CloseOnExecute | Epoll.NonBlocking));
-        Control(Epoll.Add, _timer, TimerIndex, Epoll.Readable);
-    }
-
-    internal void Watch(Socket socket, int index) => Control(Epoll.Add, (int)socket.Handle, index, Epoll.Readable);
+    internal abstract void Watch(Socket socket, int index);
 
     /// <summary>Enables or disables writability events for a socket.</summary>
-    internal void WatchWritable(Socket socket, int index, bool wanted) =>
-        Control(Epoll.Modify, (int)socket.Handle, index, wanted ? Epoll.Readable | Epoll.Writable : Epoll.Readable);
+    internal abstract void WatchWritable(Socket socket, int index, bool wanted);
 
-    internal void Unwatch(Socket socket) => Control(Epoll.Remove, (int)socket.Handle, 0, 0);
+    internal abstract void Unwatch(Socket socket);
 
     /// <summary>
     /// Writes the indexes of the ready sockets, or <see cref="TimerIndex"/>, to <paramref name="ready"/> and returns
-    /// their count. Waits at most <paramref name="nanoseconds"/>, or indefinitely if that is negative.
+    /// their count. Waits at most <paramref name="nanoseconds"/>.
     /// </summary>
-    internal unsafe int Wait(Span<int> ready, long nanoseconds)
-    {
-        if (nanoseconds > 0)
-            SetTimer(nanoseconds);
-        int count;
-        fixed (byte* events = _events)
-        {
-            do
-                count = Epoll.Wait(_epoll, events, Math.Min(EventsMax, ready.Length), nanoseconds == 0 ? 0 : -1);
-            while (count < 0 && Libc.LastError == Libc.Interrupted);
-            Checked(count);
-            for (int i = 0; i < count; i++)
-                ready[i] = (int)Epoll.DataOf(events + i * Epoll.EventBytes);
-        }
-        if (nanoseconds > 0)
-            SetTimer(0);
-        return count;
-    }
+    internal abstract int Wait(Span<int> ready, long nanoseconds);
 
-    public void Dispose()
-    {
-        _ = Libc.Close(_timer);
-        _ = Libc.Close(_epoll);
-    }
-
-    /// <summary>Arms the timer, or disarms it for 0. Either clears an unread expiration.</summary>
-    private unsafe void SetTimer(long nanoseconds)
-    {
-        // struct itimerspec: the interval (0 for a one-shot timer) and the first expiration, each as seconds and
-        // nanoseconds.
-        long* times = stackalloc long[4];
-        times[0] = times[1] = 0;
-        (times[2], times[3]) = Math.DivRem(nanoseconds, 1_000_000_000);
-        Checked(Epoll.SetTimer(_timer, 0, times, null));
-    }
-
-    private unsafe void Control(int operation, int file, int index, uint events)
-    {
-        byte* record = stackalloc byte[16];
-        Epoll.WriteEvent(record, events, (ulong)(long)index);
-        Checked(Epoll.Control(_epoll, operation, file, record));
-    }
-
-    private static int Checked(int result)
-    {
-        Check.That(result >= 0);
-        return result;
-    }
+    public abstract void Dispose();
 }

@@ -41,7 +41,7 @@ internal sealed class Worker
 
     internal void Run()
     {
-        using var waiter = new SocketWaiter();
+        using var waiter = SocketWaiter.Create();
         foreach (Connection connection in _connections)
         {
             waiter.Watch(connection.Socket, connection.Index);

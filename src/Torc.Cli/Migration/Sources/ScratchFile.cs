@@ -12,6 +12,7 @@ internal static class ScratchFile
         {
             Mode = FileMode.CreateNew,
             Access = FileAccess.ReadWrite,
+            Share = FileShare.Delete,
             BufferSize = 0,
         };
         if (!OperatingSystem.IsWindows())

@@ -1,4 +1,5 @@
 using System.Runtime.ExceptionServices;
+using Torc.Platform.Disks;
 
 namespace Torc.Cli.Migration.Sources;
 
@@ -64,7 +65,7 @@ internal sealed class SnapshotSpool : Stream
     {
         try
         {
-            long capacityBytes = new DriveInfo(directory).AvailableFreeSpace / 2 / spoolsAtOnce;
+            long capacityBytes = FileSystem.DriveOf(directory).AvailableFreeSpace / 2 / spoolsAtOnce;
             if (capacityBytes > MemoryBytesMax)
                 return new SnapshotSpool(ScratchFile.Create(directory), capacityBytes, receive, Warn);
         }

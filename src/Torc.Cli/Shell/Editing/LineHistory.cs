@@ -33,13 +33,14 @@ internal sealed class LineHistory
     internal IReadOnlyList<string> Lines => _lines;
 
     /// <summary>
-    /// Returns the history file's path under <c>$XDG_STATE_HOME</c> or else <c>~/.local/state</c>, or null if there is
-    /// no home directory.
+    /// Returns the history file's path under <c>$XDG_STATE_HOME</c>, <c>~/.local/state</c> or, on Windows,
+    /// <c>%LOCALAPPDATA%</c>. Returns null if there is no home directory.
     /// </summary>
     internal static string? DefaultPath(Func<string, string?> variable)
     {
         string? state = variable("XDG_STATE_HOME") is { Length: > 0 } given && Path.IsPathRooted(given) ? given
-            : variable("HOME") is { Length: > 0 } home ? Path.Combine(home, ".local", "state") : null;
+            : variable("HOME") is { Length: > 0 } home ? Path.Combine(home, ".local", "state")
+            : variable("LOCALAPPDATA");
         return state is null ? null : Path.Combine(state, "torc", "history");
     }
 

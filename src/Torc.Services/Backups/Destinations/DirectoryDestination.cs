@@ -49,7 +49,7 @@ internal sealed class DirectoryDestination(string root) : IBackupDestination
 
     public Task Write(string name, ArraySegment<byte> content, CancellationToken cancelled) => Try(name, path =>
     {
-        using LibcDisk folder = LibcDisk.OpenDirectory(Path.GetDirectoryName(path)!);
+        using LocalDisk folder = LocalDisk.OpenDirectory(Path.GetDirectoryName(path)!);
         string unfinished = UnfinishedPrefix + RandomNumberGenerator.GetHexString(16, lowercase: true);
         DiskOutcome outcome = folder.Create(unfinished, 0, out IDiskFile? file);
         using (file)
@@ -127,7 +127,8 @@ internal sealed class DirectoryDestination(string root) : IBackupDestination
 
     private Task<T> Try<T>(string name, Func<string, T> call)
     {
-        if (name.Split('/').Contains("..") || Path.IsPathRooted(name) || name.Contains('\0', StringComparison.Ordinal))
+        if (name.Split('/', Path.DirectorySeparatorChar).Contains("..") || Path.IsPathRooted(name)
+            || name.Contains('\0', StringComparison.Ordinal))
             throw new BackupException($"'{name}' is not a valid file name in {Address}");
         RequireRoot();
         try

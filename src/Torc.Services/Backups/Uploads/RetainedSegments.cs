@@ -141,8 +141,7 @@ internal sealed class RetainedSegments(IReadOnlyList<string> shardPaths, string 
         if (DropIfOverLimit(Bytes + segmentBytes))
             return;
         string link = Path.Combine(Directory.CreateDirectory(log.LinkPath).FullName, name);
-        if (Libc.Link(Path.Combine(log.Path, name), link) != 0)
-            throw new IOException($"{link} cannot be created: {Libc.Describe(Libc.LastError)}");
+        FileSystem.LinkOrCopy(Path.Combine(log.Path, name), link);
         log.Links.Add(sequence, (link, usedBytes));
         Interlocked.Add(ref _bytes, segmentBytes);
     }
@@ -178,7 +177,7 @@ internal sealed class RetainedSegments(IReadOnlyList<string> shardPaths, string 
         {
             log.Links.Remove(sequence, out (string Path, int) link);
             Interlocked.Add(ref _bytes, -segmentBytes);
-            _ = Libc.DeleteAt(Libc.WorkingDirectory, link.Path, 0); // If this fails, the next startup deletes the link.
+            FileSystem.TryDelete(link.Path); // If this fails, the next startup deletes the link.
         }
     }
 

@@ -86,6 +86,7 @@ public sealed class ResumedDownloadTests : IDisposable
     [Fact]
     public void A_work_directory_that_is_in_use_or_is_a_symlink_is_not_reused()
     {
+        Requires.Unix();
         string usual;
         using (var first = WorkDirectory.Open(_parent.Path, "source"))
         using (var second = WorkDirectory.Open(_parent.Path, "source"))
@@ -102,9 +103,12 @@ public sealed class ResumedDownloadTests : IDisposable
 
     /// <summary>Not even root can create a directory in /proc.</summary>
     [Fact]
-    public void The_error_for_an_unwritable_directory_names_the_path_and_the_option() =>
+    public void The_error_for_an_unwritable_directory_names_the_path_and_the_option()
+    {
+        Requires.Linux();
         Should.Throw<RestoreException>(() => WorkDirectory.Open("/proc", "source")).Message
             .ShouldMatch("cannot be written to /proc .*--work-dir");
+    }
 
     private string PathOf(SegmentChunk chunk) => _folder.PathOf($"{BackupFolder.PiecesOf(Node)}/{chunk.Name}");
 

@@ -43,6 +43,7 @@ public sealed class PipedCommandsTests
     [Fact]
     public void An_output_error_reports_that_the_command_was_answered()
     {
+        Requires.Linux();
         var server = new ScriptedServer(["+PONG\r\n", ":1\r\n"]);
         using var full = new FileStream("/dev/full", FileMode.Open, FileAccess.Write, FileShare.ReadWrite, bufferSize: 0);
         Should.Throw<UnwrittenReplyException>(() => Run(server, "incr a\nincr a\n", full)).Message.ShouldStartWith("line 1 was answered");

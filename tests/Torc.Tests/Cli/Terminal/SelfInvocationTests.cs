@@ -10,6 +10,7 @@ public sealed class SelfInvocationTests : IDisposable
     [Fact]
     public void A_build_in_a_source_checkout_suggests_the_torc_script_in_the_checkout_root()
     {
+        Requires.Unix();
         string root = _checkout.FullName, build = $"{root}/src/Torc.Server/bin/Release/net10.0/";
         string[] start = [$"{build}torc"];
         SelfInvocation.Find(build, root, start).ShouldBe($"{build}torc", "there is no script");
@@ -25,7 +26,11 @@ public sealed class SelfInvocationTests : IDisposable
     [InlineData("./out/torc", "./out/torc")]
     [InlineData("dotnet|out/torc.dll", "dotnet out/torc.dll")]
     [InlineData("/my tools/torc", "'/my tools/torc'")]
-    public void An_installed_build_suggests_the_command_that_started_it(string start, string typed) => SelfInvocation.Find("/opt/torc/", "/home/ada", start.Split('|')).ShouldBe(typed);
+    public void An_installed_build_suggests_the_command_that_started_it(string start, string typed)
+    {
+        Requires.Unix();
+        SelfInvocation.Find("/opt/torc/", "/home/ada", start.Split('|')).ShouldBe(typed);
+    }
 
     public void Dispose() => _checkout.Delete(recursive: true);
 }

@@ -18,6 +18,7 @@ public sealed class CertificatesCommandTests : IDisposable
     [Fact]
     public void The_generated_certificates_work_with_the_printed_settings()
     {
+        Requires.Unix();
         string output = Run("DB1.example.org,10.0.0.1", "*.torc.svc", "--client", "billing");
 
         Names().ShouldBe(

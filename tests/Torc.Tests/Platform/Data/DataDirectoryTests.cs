@@ -102,7 +102,9 @@ public sealed class DataDirectoryTests : IDisposable
     {
         using DataDirectory first = Open(DefaultOptions);
         Should.Throw<DataDirectoryException>(() => Open(DefaultOptions)).Message
-            .ShouldBe($"{Data} is in use by process {Environment.ProcessId}. Stop that node, or start this one with another --data.");
+            .ShouldBe(
+                $"{Data} is in use by {(PortableMode.IsOn ? "another process" : $"process {Environment.ProcessId}")}"
+                + ". Stop that node, or start this one with another --data.");
     }
 
     [Fact]

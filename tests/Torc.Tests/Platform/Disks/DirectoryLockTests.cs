@@ -1,3 +1,4 @@
+using Torc.Base;
 using Torc.Platform.Disks;
 
 namespace Torc.Tests.Platform.Disks;
@@ -11,7 +12,7 @@ public sealed class DirectoryLockTests
         DirectoryLock? first = DirectoryLock.TryTake(directory.Path, out _);
         first.ShouldNotBeNull();
         DirectoryLock.TryTake(directory.Path, out int holder).ShouldBeNull();
-        holder.ShouldBe(Environment.ProcessId);
+        holder.ShouldBe(PortableMode.IsOn ? 0 : Environment.ProcessId);
         first.Dispose();
         using DirectoryLock? second = DirectoryLock.TryTake(directory.Path, out _);
         second.ShouldNotBeNull();

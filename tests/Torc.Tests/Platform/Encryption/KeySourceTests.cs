@@ -14,6 +14,7 @@ public sealed class KeySourceTests : IDisposable
     [Fact]
     public void The_first_key_is_current_and_keys_may_be_base64_or_hex()
     {
+        Requires.Unix();
         string file = _temporary.File("keys");
         File.WriteAllText(file, $"# since May\r\n {Convert.ToBase64String(Convert.FromHexString(Key))}\r\n\r\n{TestKeys.Text(0xcd).ToUpperInvariant()}");
         foreach (KeyRing keys in (KeyRing[])[
@@ -45,6 +46,7 @@ public sealed class KeySourceTests : IDisposable
     [InlineData("yes KEY | head -n 20000", "has more than 65536 characters")]
     public void A_failing_key_command_gives_a_one_line_error_without_key_material(string command, string cause)
     {
+        Requires.Unix();
         string message = Should.Throw<SettingException>(() => KeySource.FromCommand(command.Replace("KEY", Key), "setting", MaxWait)).Message;
         message.ShouldContain(cause);
         message.ShouldNotContain("abababab");
@@ -55,15 +57,21 @@ public sealed class KeySourceTests : IDisposable
     [InlineData("exit 7", true)]
     [InlineData("/nowhere/get-key", false)]
     [InlineData("echo nonsense", false)]
-    public void Only_a_command_that_ran_and_failed_is_a_transient_error(string command, bool isTransient) =>
+    public void Only_a_command_that_ran_and_failed_is_a_transient_error(string command, bool isTransient)
+    {
+        Requires.Unix();
         Should.Throw<SettingException>(() => KeySource.FromCommand(command, "setting", MaxWait))
             .IsTransient.ShouldBe(isTransient);
+    }
 
     [Fact]
-    public void A_command_that_hangs_times_out() =>
+    public void A_command_that_hangs_times_out()
+    {
+        Requires.Unix();
         Should.Throw<SettingException>(
             () => KeySource.FromCommand("sleep 100", "setting", TimeSpan.FromMilliseconds(50)))
             .Message.ShouldContain("did not finish");
+    }
 
     [Fact]
     public void The_error_for_an_unreadable_file_shows_its_path_unless_the_path_is_a_key()

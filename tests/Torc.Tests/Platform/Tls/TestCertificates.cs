@@ -1,4 +1,3 @@
-using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 using Microsoft.Extensions.Logging;
 using Torc.Platform.Logging;
@@ -61,7 +60,7 @@ internal sealed class TestCertificates : IDisposable
     /// </summary>
     internal TlsClient CreateTlsClient(CertificatePair? pair = null) => new(
         [X509Certificate2.CreateFromPem(Authority.Pair.Certificate)], "the test's",
-        pair is null ? null : SslStreamCertificateContext.Create(X509Certificate2.CreateFromPem(pair.Certificate, pair.Key), null, offline: true));
+        pair is null ? null : CertificateContext.Create(X509Certificate2.CreateFromPem(pair.Certificate, pair.Key), null));
 
     public void Dispose() => _directory.Dispose();
 }

@@ -62,6 +62,7 @@ public sealed class DestinationTests
     [Fact]
     public async Task An_unreadable_folder_is_not_mistaken_for_an_empty_one()
     {
+        Requires.Unix();
         using var directory = new TemporaryDirectory();
         using var destination = new DirectoryDestination(directory.Path);
         File.CreateSymbolicLink(directory.File("loop"), "loop");

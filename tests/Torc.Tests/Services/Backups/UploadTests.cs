@@ -19,7 +19,7 @@ public sealed class UploadTests : IDisposable
     private readonly TemporaryDirectory _directory = new();
     private readonly BackupFolder _folder;
     private readonly RetainedSegments _retained;
-    private LibcDisk _rawDisk = null!;
+    private LocalDisk _rawDisk = null!;
     private IDisk _disk = null!;
     private ShardStore _store = null!;
     private long _retainedBytesMax = long.MaxValue, _ms;
@@ -132,7 +132,7 @@ public sealed class UploadTests : IDisposable
 
     private void Open(KeyRing keys)
     {
-        _rawDisk = LibcDisk.OpenDirectory(_directory.File("shard"));
+        _rawDisk = LocalDisk.OpenDirectory(_directory.File("shard"));
         _rawDisk.Retiring = (name, usedBytes) => _retained.Retire(0, name, usedBytes);
         _disk = keys.IsEmpty ? _rawDisk : new EncryptedDisk(_rawDisk, keys, "shard");
         ShardStore.Open(

@@ -15,6 +15,7 @@ public sealed class CommandMachineCheckTests
     [InlineData("echo gone; echo no token >&2; exit 1", false, "exited with status 1 and printed 'no token'.")]
     public async Task Only_exit_status_0_with_the_output_gone_confirms_a_lost_machine(string script, bool isGone, string evidence)
     {
+        Requires.Unix();
         var check = new CommandMachineCheck($"f() {{ {script}; }}; f", NullLogger.Instance, CancellationToken.None);
         var inquiry = new MachineInquiry(SampleCluster.Node(4));
 
@@ -26,6 +27,7 @@ public sealed class CommandMachineCheckTests
     [Fact]
     public async Task A_command_that_hangs_confirms_nothing()
     {
+        Requires.Unix();
         var check = new CommandMachineCheck("echo gone; sleep 600; :", NullLogger.Instance, CancellationToken.None)
         {
             Timeout = TimeSpan.FromMilliseconds(50),
@@ -39,6 +41,7 @@ public sealed class CommandMachineCheckTests
     [Fact]
     public async Task Canceling_a_check_stops_its_command()
     {
+        Requires.Unix();
         var check = new CommandMachineCheck("sleep 100; echo gone; :", NullLogger.Instance, CancellationToken.None);
         var inquiry = new MachineInquiry(SampleCluster.Node(4));
         Task<MachineFinding> running = check.Answer(inquiry);

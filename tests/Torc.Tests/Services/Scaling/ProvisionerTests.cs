@@ -17,6 +17,7 @@ public sealed class ProvisionerTests : IDisposable
     [Fact]
     public async Task A_command_gets_each_call_as_its_arguments_and_prints_the_new_nodes()
     {
+        Requires.Unix();
         string command = Script($"printf '[%s]' \"$@\" >> {ArgumentsFile}; echo working >&2; printf 'DB4:7379\\n\\n db5:7379'") + " 'its own'";
 
         (await Call(new CommandProvisioner(command), wanted: 2)).Started.ShouldBe(["db4:7379", "db5:7379"]);
@@ -31,16 +32,23 @@ public sealed class ProvisionerTests : IDisposable
         "echo db4:7379; echo token=hidden",
         "line 2 of the output of autoscale-command is not host:port. The command must print only the peer addresses "
         + "of the new nodes, and send everything else to standard error.")]
-    public async Task A_failed_command_is_reported_without_its_standard_output(string script, string failure) =>
+    public async Task A_failed_command_is_reported_without_its_standard_output(string script, string failure)
+    {
+        Requires.Unix();
         (await Call(new CommandProvisioner(Script(script)), wanted: 1)).Failure.ShouldBe(failure);
+    }
 
     [Fact]
-    public async Task A_command_that_hangs_times_out() =>
+    public async Task A_command_that_hangs_times_out()
+    {
+        Requires.Unix();
         (await Call(new CommandProvisioner(Script("sleep 600")) { CallTimeout = TimeSpan.FromMilliseconds(50) }, wanted: 1)).Failure.ShouldBe("it timed out.");
+    }
 
     [Fact]
     public async Task Canceling_a_node_removal_stops_its_command()
     {
+        Requires.Unix();
         var call = new ProvisionerCall("order-1", 0, ["db4:7379"], ["db1:7379"]);
         Task running = new CommandProvisioner(Script("sleep 300")).Complete(call);
         call.Revoke();
@@ -49,8 +57,11 @@ public sealed class ProvisionerTests : IDisposable
     }
 
     [Fact]
-    public async Task The_process_provisioner_reports_that_torc_dev_is_no_longer_running() =>
+    public async Task The_process_provisioner_reports_that_torc_dev_is_no_longer_running()
+    {
+        Requires.Unix();
         (await Call(new ProcessProvisioner(ArgumentsFile), wanted: 1)).Failure!.ShouldContain("is no longer running");
+    }
 
     [Theory]
     [InlineData("autoscale-command")]

@@ -4,12 +4,12 @@ using Torc.Storage.Disk;
 
 namespace Torc.Tests.Platform.Disks;
 
-public sealed class LibcDiskTests : IDisposable
+public sealed class LocalDiskTests : IDisposable
 {
     private readonly TemporaryDirectory _directory = new();
-    private readonly LibcDisk _disk;
+    private readonly LocalDisk _disk;
 
-    public LibcDiskTests() => _disk = LibcDisk.OpenDirectory(_directory.Path);
+    public LocalDiskTests() => _disk = LocalDisk.OpenDirectory(_directory.Path);
 
     public void Dispose()
     {
@@ -60,6 +60,7 @@ public sealed class LibcDiskTests : IDisposable
     [Fact]
     public void A_nonblocking_read_returns_cached_data_and_fails_past_the_end()
     {
+        Requires.Linux();
         _disk.Create("a", 10_000, out IDiskFile? file).ShouldBe(DiskOutcome.Done);
         using (file)
         {
@@ -89,17 +90,41 @@ public sealed class LibcDiskTests : IDisposable
     }
 
     [Fact]
+    public void An_open_file_can_replace_another_and_is_listed_with_its_current_length()
+    {
+        File.WriteAllText(_directory.File("old"), "old");
+        _disk.Create("new", 1, out IDiskFile? file).ShouldBe(DiskOutcome.Done);
+        using (file)
+        {
+            _disk.Rename("new", "old");
+            file!.Write(0, "longer"u8).ShouldBe(DiskOutcome.Done);
+            _disk.List().ShouldBe([new("old", 6)]);
+        }
+        Should.Throw<DiskFailedException>(() => _disk.Delete("new"));
+    }
+
+    [Fact]
+    public void The_portable_disk_recognizes_a_full_device()
+    {
+        Requires.Linux();
+        using var devices = new PortableDisk("/dev");
+        using IDiskFile full = devices.Open("full");
+        full.Write(0, [1]).ShouldBe(DiskOutcome.Full);
+    }
+
+    [Fact]
     public void Creating_an_existing_file_fails_and_leaves_it_unchanged()
     {
         File.WriteAllText(_directory.File("a"), "mine");
-        Should.Throw<DiskFailedException>(() => _disk.Create("a", 10, out _)).Message.ShouldContain("File exists");
+        Should.Throw<DiskFailedException>(() => _disk.Create("a", 10, out _)).Message.ShouldContain("exists");
         File.ReadAllText(_directory.File("a")).ShouldBe("mine");
     }
 
     [Fact]
     public void A_full_device_is_reported_and_a_sync_error_names_the_file()
     {
-        using LibcDisk devices = LibcDisk.OpenDirectory("/dev");
+        Requires.Linux();
+        using LocalDisk devices = LocalDisk.OpenDirectory("/dev");
         using IDiskFile full = devices.Open("full");
         full.Write(0, [1]).ShouldBe(DiskOutcome.Full);
         DiskFailedException failure = Should.Throw<DiskFailedException>(full.Sync);
@@ -110,6 +135,7 @@ public sealed class LibcDiskTests : IDisposable
     [Fact]
     public void The_error_for_a_missing_file_has_its_path_and_errno()
     {
+        Requires.Linux();
         Should.Throw<DiskFailedException>(() => _disk.Open("missing")).Message
             .ShouldBe($"open of {_directory.File("missing")} failed: No such file or directory (errno 2)");
     }
@@ -125,7 +151,7 @@ public sealed class LibcDiskTests : IDisposable
     [Fact]
     public void Missing_parent_directories_are_created()
     {
-        using LibcDisk deep = LibcDisk.OpenDirectory(_directory.File("x/y/z"));
+        using LocalDisk deep = LocalDisk.OpenDirectory(_directory.File("x/y/z"));
         Directory.Exists(_directory.File("x/y/z")).ShouldBeTrue();
         deep.FreeBytes.ShouldBeGreaterThan(0);
     }
