@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using Torc.Base;
 
@@ -28,10 +29,16 @@ internal static partial class HostClock
     /// <summary>The CPU time of the calling thread. Reading it takes a system call.</summary>
     internal static long ThreadCpuNanos => NanosOf(ThreadCpuClock);
 
-    private static unsafe long NanosOf(int clock)
+    private static long NanosOf(int clock) =>
+        PortableMode.IsOn ? Stopwatch.GetElapsedTime(0).Ticks * TimeSpan.NanosecondsPerTick : LinuxNanosOf(clock);
+
+    /// <summary>
+    /// Portable mode must not even compile this call, because the JIT compiler resolves an import that has
+    /// <c>SuppressGCTransition</c> before it is called.
+    /// </summary>
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private static unsafe long LinuxNanosOf(int clock)
     {
-        if (PortableMode.IsOn)
-            return Stopwatch.GetElapsedTime(0).Ticks * TimeSpan.NanosecondsPerTick;
         TimeSpec time;
         return ReadClock(clock, &time) == 0 ? (time.Seconds * 1_000_000_000) + time.Nanos : 0;
     }
