@@ -13,6 +13,8 @@ internal static class DevHints
     /// <summary>With fewer replicas, losing one leaves no majority.</summary>
     private const int ReplicasMin = 3;
 
+    private static readonly string KillCommand = OperatingSystem.IsWindows() ? "taskkill /f /pid" : "kill -9";
+
     /// <param name="nodes">The running nodes.</param>
     /// <param name="torc">The command with which the user invoked this program.</param>
     /// <param name="isCluster">
@@ -28,7 +30,7 @@ internal static class DevHints
         bool isDefault = first.HttpAddress.ToString() == ConnectionOptions.LocalHttpAddress;
         yield return $"  {torc} status{(isDefault ? "" : $" --node {first.HttpAddress}")}{first.TlsOptions}";
         if (!isCluster || (nodes.Count >= ReplicasMin && SurvivesNodeLoss(first)))
-            yield return $"  kill -9 {nodes[^1].ProcessId}        kill a node; the others keep serving";
+            yield return $"  {KillCommand} {nodes[^1].ProcessId}        kill a node; the others keep serving";
         yield return $"The dashboard: {httpScheme}://{first.HttpAddress}/";
         if (first.SqlPort > 0)
             yield return "PostgreSQL clients can connect too: "
