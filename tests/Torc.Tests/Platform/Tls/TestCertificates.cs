@@ -60,7 +60,9 @@ internal sealed class TestCertificates : IDisposable
     /// </summary>
     internal TlsClient CreateTlsClient(CertificatePair? pair = null) => new(
         [X509Certificate2.CreateFromPem(Authority.Pair.Certificate)], "the test's",
-        pair is null ? null : CertificateContext.Create(X509Certificate2.CreateFromPem(pair.Certificate, pair.Key), null));
+        pair is null
+            ? null
+            : CertificateContext.Create(X509Certificate2.CreateFromPem(pair.Certificate, pair.Key), null));
 
     public void Dispose() => _directory.Dispose();
 }
