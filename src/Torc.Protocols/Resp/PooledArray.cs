@@ -59,7 +59,7 @@ internal static class PooledArray<T>
         if (released.Length == 0)
             return;
 #if DEBUG
-        System.Runtime.InteropServices.MemoryMarshal.AsBytes(given.AsSpan()).Fill(0xDD);
+        System.Runtime.InteropServices.MemoryMarshal.AsBytes(released.AsSpan()).Fill(0xDD);
 #endif
         // A rented array may be longer than asked for, up to the next power of two, which is pooled as well.
         if (IsPooled(released.Length))
