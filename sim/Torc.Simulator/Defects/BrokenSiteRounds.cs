@@ -1,7 +1,6 @@
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Paxos;
 using Torc.Node.Replication.Paxos.OneRound;
-using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
 using Torc.Node.Replication.Transactions.Commits;
 using Torc.Simulator.Runs;
