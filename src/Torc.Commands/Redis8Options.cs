@@ -5,8 +5,9 @@ using Torc.Protocols.Resp;
 namespace Torc.Commands;
 
 /// <summary>
-/// Guards the options that cluster level 7 added to existing commands. A coordinator trusts the arguments that another
-/// node forwards, so an older version would misread such an option instead of refusing it.
+/// Refuses the options that came with Redis 8 support until every node is new enough for them, as the cluster level
+/// (the feature version of the whole cluster) shows. A coordinator trusts the arguments that another node forwards, so
+/// an older version would misread such an option instead of refusing it.
 /// </summary>
 internal static class Redis8Options
 {

@@ -137,6 +137,7 @@ internal ref struct BloomRow
         BloomLayout.PackEmptyBlocks(to, Layout.Blocks - packed);
     }
 
+    /// <summary>The index of a block among the row's elements, which begin with the settings and the layers.</summary>
     private readonly int RankOf(int block) => 1 + _storedLayers + block;
 
     private readonly int OffsetOf(int rank) => (int?)_large?.OffsetOf(rank) ?? (_starts![rank] - _starts[0]);

@@ -144,6 +144,7 @@ internal static class ChangeCommands
     /// </summary>
     private static bool TryMap(in SessionContext context, out ClusterMap map)
     {
+        // Removed and all later states mean that this node is no longer a member.
         if (context.View.Membership < MembershipState.Removed)
             return ClusterCommands.TryMap(context, out map);
         map = null!;
@@ -186,6 +187,7 @@ internal static class ChangeCommands
         else if (ChangeArguments.Read(context.Arguments, at, context.View, out string problem) is { } request)
         {
             plan = ScalingSteps.PlanOperatorChange(map, request);
+            // Attach the plan that the operator is shown, and the map on which that plan is based.
             change = new OperatorRequest.Change(request) { Shown = (map, plan) };
         }
         else

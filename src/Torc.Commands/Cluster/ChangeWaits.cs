@@ -10,6 +10,7 @@ public static class ChangeWaits
     public static IReadOnlyList<string> Of(ClusterView view)
     {
         ClusterMap map = view.Map!;
+        // Removed and all later states mean that this node is no longer a member.
         if (view.Membership >= MembershipState.Removed)
             return [MembershipErrors.ForFormerMember(view.Membership)];
         var waits = new List<string>();

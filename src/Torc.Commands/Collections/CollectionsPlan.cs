@@ -12,8 +12,8 @@ namespace Torc.Commands.Collections;
 /// that stores its result runs as a transaction (<see cref="CommandSpec.IsTransaction"/>).
 /// </summary>
 /// <remarks>
-/// If the command <see cref="ReadsSubsets"/>, the first phase only counts the members of long sets and sorted sets, and
-/// a second phase reads those members that can affect the result (<see cref="SubsetCommands"/>).
+/// If the command <see cref="ReadsSubsets"/>, the first phase only counts the members of large sets and sorted sets,
+/// and a second phase reads those members that can affect the result (<see cref="SubsetCommands"/>).
 /// </remarks>
 internal abstract class CollectionsPlan : PartsPlan
 {
@@ -52,12 +52,14 @@ internal abstract class CollectionsPlan : PartsPlan
     /// <param name="rows">The row of each source, or null for a missing key.</param>
     protected abstract void Combine(PlanContext context, MovedRow?[] rows);
 
-    /// <summary>Requests the needed members of a long source. Returns false if the command needs all of them.</summary>
+    /// <summary>
+    /// Requests the needed members of a large source. Returns false if the command needs all of them.
+    /// </summary>
     protected virtual bool TryAskForSubset(PlanContext context, int keyAt) => false;
 
     /// <summary>
-    /// Requests the members that are also in the shortest source of an intersection, or in the first source of a
-    /// difference. Returns false if that source is long too.
+    /// Requests the members that are also in the smallest source of an intersection, or in the first source of a
+    /// difference. Returns false if that source is large too.
     /// </summary>
     protected bool TryAskForCommonMembers(PlanContext context, int keyAt, Combination combination)
     {

@@ -31,6 +31,7 @@ internal static class RandomElements
     {
         long micros = isPaged ? request.SeedMicros ??= now.MonotonicMicros : now.MonotonicMicros;
         ulong seed = StableHash.Combine((ulong)micros, request.KeyHash);
+        // Mix in the numbers that identify the request, so that simultaneous commands on a key get different seeds.
         return new SeededRandom(StableHash.Combine(seed, (ulong)request.Ticket ^ request.OriginOperation ^ ((ulong)request.Part << 40)));
     }
 

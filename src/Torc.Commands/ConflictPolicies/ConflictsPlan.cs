@@ -48,7 +48,7 @@ internal sealed class ConflictsPlan : CommandPlan
         {
             TaskCommand.Issue(context, new TaskRequest(TaskPurpose.Conflicts, node.Id, [0])
             {
-                Subject = (ulong)_count + 1, // to find out whether there are more
+                Subject = (ulong)_count + 1, // the limit, plus one to detect that there are more
                 MsLeft = context.Session.Node.Options.OperationTimeoutMs,
             });
         }

@@ -48,7 +48,10 @@ internal static class TrackingCommands
         Summary = summary,
     };
 
-    /// <summary>Only ON needs the cluster level. OFF has always been accepted, and connection pools send it.</summary>
+    /// <summary>
+    /// Checks that all nodes are new enough for CLIENT TRACKING ON. OFF is always accepted, because connection pools
+    /// send it.
+    /// </summary>
     private static bool CheckLevel(Request request, ByteWriter reply)
     {
         if (!request.Arguments[2].Is("ON"u8) || request.Session!.View.Map is not { Level: < ClusterLevel.Publications } map)

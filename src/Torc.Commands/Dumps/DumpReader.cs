@@ -85,6 +85,9 @@ internal ref struct DumpReader
 
     public static byte[] Digits(long number) => Encoding.ASCII.GetBytes(number.ToString(CultureInfo.InvariantCulture));
 
+    /// <summary>
+    /// Marks the input as malformed by attempting an invalid read. Returns 0 as a placeholder result.
+    /// </summary>
     public int Fail()
     {
         _input.Take(-1);

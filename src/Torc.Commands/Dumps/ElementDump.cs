@@ -155,6 +155,7 @@ internal static class ElementDump
         return isValid;
     }
 
+    /// <summary>Reads a score stored as text. The lengths 254 and 255 stand for the infinities.</summary>
     private static double ReadScore(ref DumpReader dump)
     {
         byte length = dump.Byte();

@@ -27,7 +27,7 @@ internal sealed class ListPackWriter : IDisposable
         }
         else
         {
-            _to.WriteByte(0xF4);
+            _to.WriteByte(0xF4); // 64-bit integer
             _to.WriteInt64(number);
         }
         EndItem(start);
@@ -38,16 +38,16 @@ internal sealed class ListPackWriter : IDisposable
         int start = _to.Length;
         if (text.Length < 1 << 6)
         {
-            _to.WriteByte((byte)(0x80 | text.Length));
+            _to.WriteByte((byte)(0x80 | text.Length)); // string with a 6-bit length
         }
         else if (text.Length < 1 << 12)
         {
-            _to.WriteByte((byte)(0xE0 | text.Length >> 8));
+            _to.WriteByte((byte)(0xE0 | text.Length >> 8)); // string with a 12-bit length
             _to.WriteByte((byte)text.Length);
         }
         else
         {
-            _to.WriteByte(0xF0);
+            _to.WriteByte(0xF0); // string with a 32-bit length
             _to.WriteUInt32((uint)text.Length);
         }
         _to.Write(text);

@@ -18,7 +18,7 @@ internal static class PackedItems
     public static bool TryReadListPack(ReadOnlySpan<byte> packed, List<byte[]> items)
     {
         var reader = new ByteReader(packed);
-        reader.Take(6);
+        reader.Take(6); // skip the header
         while (true)
         {
             int before = reader.Remaining;
@@ -37,14 +37,14 @@ internal static class PackedItems
     public static bool TryReadZipList(ReadOnlySpan<byte> packed, List<byte[]> items)
     {
         var reader = new ByteReader(packed);
-        reader.Take(10);
+        reader.Take(10); // skip the header
         while (true)
         {
             byte first = reader.ReadByte();
             if (first == End || reader.Failed)
                 return reader.Complete;
             if (first == 0xFE)
-                reader.Take(4);
+                reader.Take(4); // skip the 32-bit form of the previous item's length
             items.Add(ReadZipListItem(reader.ReadByte(), ref reader));
         }
     }
@@ -111,7 +111,7 @@ internal static class PackedItems
 
     private static byte[] Fail(ref ByteReader reader)
     {
-        reader.Take(-1);
+        reader.Take(-1); // an invalid length marks the reader as failed
         return [];
     }
 }

@@ -189,11 +189,11 @@ internal static class StreamDump
             {
                 first = entries.Id;
                 list.Number(count);
-                list.Number(0);
+                list.Number(0); // deleted entries
                 list.Number(0); // no shared names: each entry has its own
-                list.Number(0);
+                list.Number(0); // end of the listpack's header entry
             }
-            list.Number(0);
+            list.Number(0); // flags
             list.Number(unchecked((long)(entries.Id.Ms - first.Ms)));
             list.Number(unchecked((long)(entries.Id.Number - first.Number)));
             list.Number(names);
@@ -202,7 +202,7 @@ internal static class StreamDump
                 list.Text(fields.Name);
                 list.Text(fields.Value);
             }
-            list.Number(names * 2 + 4);
+            list.Number(names * 2 + 4); // item count: names and values, plus the four numbers before them
         }
         to.WriteByte(IdBytes);
         WriteRawId(to, first);

@@ -11,7 +11,10 @@ internal static class ValueDump
     private const int HeaderBytesMax = 16 << 20;
 
     /// <summary>Writes the RDB type and the value, and returns the oldest RDB version that can read them.</summary>
-    /// <remarks>See <see cref="ModuleType.DumpKey"/> for the key and the limit.</remarks>
+    /// <remarks>
+    /// Only module types use <paramref name="key"/> and <paramref name="convertedBytesMax"/>, which limits the size of
+    /// the value after conversion to Redis's encoding. See <see cref="ModuleType.DumpKey"/>.
+    /// </remarks>
     public static ushort Write(
         ByteWriter to, RowKind kind, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long wallMs,
         int convertedBytesMax = FullValueLimit.BytesMax)

@@ -10,7 +10,7 @@ namespace Torc.Commands.Feeds;
 internal sealed class ChangeFormat : IChangeFormat
 {
     /// <summary>
-    /// How many times the entry size limit a comparison may use, because it collects both old and new elements,
+    /// Diffing two values may use this multiple of the entry size limit, because it collects both old and new elements,
     /// including those that only moved.
     /// </summary>
     private const int ComparedPerWrittenByte = 4;

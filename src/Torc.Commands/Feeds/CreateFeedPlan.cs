@@ -9,8 +9,9 @@ using Torc.Node.Replication.Contracts;
 namespace Torc.Commands.Feeds;
 
 /// <summary>
-/// TORC.FEED CREATE. It first checks that no ordinary key has the name of one of the streams. That includes the other
-/// databases, because <see cref="FeedStreamGuard"/> would make such a key read-only there too.
+/// TORC.FEED CREATE. A change feed records writes in streams, so the command first checks that no ordinary key has the
+/// name of one of those streams. It checks all databases, because <see cref="FeedStreamGuard"/> would make such a key
+/// read-only in any of them.
 /// </summary>
 internal sealed class CreateFeedPlan : FeedChangePlan
 {
@@ -104,6 +105,7 @@ internal sealed class CreateFeedPlan : FeedChangePlan
     {
         for (; _uncheckedKeys < _feed.Streams; _uncheckedKeys++)
         {
+            // Read only the key's metadata, to find out whether the key exists.
             Request request = context.NewRequest(InternalCommands.Head);
             request.Keyspace = _checkedDatabase;
             request.ReadLevel = ConsistencyLevel.Quorum;

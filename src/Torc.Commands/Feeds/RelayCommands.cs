@@ -55,7 +55,7 @@ internal static class RelayCommands
 
     private static void OnTrim(ref WriteContext context)
     {
-        context.IsBookkeeping = true;
+        context.IsBookkeeping = true; // INFO does not count this write as a change
         if (FindFeed(context) is not { } feed || !context.TryStream(out StreamView stream))
             return;
         var edit = new StreamEdit(stream);
@@ -64,7 +64,7 @@ internal static class RelayCommands
         int removed = 0;
         if (!context.IsLive)
         {
-            // All replicas have lost the stream, so every earlier position has a gap.
+            // All replicas have lost the stream. Mark all earlier IDs as deleted, so that consumers see the gap.
             edit.LastId = new StreamId((ulong)Math.Max(context.Now.WallMs, feed.StartMs + 1), 0);
             edit.RemovedId = edit.LastId;
             context.Store(edit);

@@ -57,6 +57,7 @@ internal static class GeoSearchCommands
     private static int FindStore(CommandBuffer arguments, int from)
     {
         int found = 0;
+        // Skip the command name and the required arguments, of which there are at least four.
         for (int at = from + 5; at < arguments.Count - 1; at++)
         {
             if (arguments[at].Is("STORE"u8) || arguments[at].Is("STOREDIST"u8))

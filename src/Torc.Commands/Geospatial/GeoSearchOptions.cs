@@ -69,6 +69,7 @@ internal struct GeoSearchOptions
     {
         options = default;
         string? error = null;
+        // The index of the first option, which follows the required arguments.
         int at = form switch { GeoSearchForm.Search => 2, GeoSearchForm.Store => 3, GeoSearchForm.Radius => 6, _ => 5 };
         bool isSearch = form is GeoSearchForm.Search or GeoSearchForm.Store;
         if (form == GeoSearchForm.Store)
@@ -93,6 +94,9 @@ internal struct GeoSearchOptions
         return error ?? options.Conflict(arguments, form, dialect ?? Dialect.Redis);
     }
 
+    /// <summary>
+    /// Parses an option that has no value. Returns the number of arguments consumed, or 0 if it is not such an option.
+    /// </summary>
     private int TakeWord(ReadOnlySpan<byte> word)
     {
         if (word.Is("WITHDIST"u8))

@@ -21,7 +21,7 @@ internal struct FieldOptions
     private FieldCommand _command;
     private ExpiryUnit _unit;
     private long _expiryMs;
-    private string? _redis8Feature;
+    private string? _redis8Feature; // names any syntax in the call that older Torc nodes do not support
     private bool _combinesConditions;
 
     public FieldList Fields { readonly get; private set; }

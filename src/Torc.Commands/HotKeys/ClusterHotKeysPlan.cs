@@ -91,6 +91,7 @@ internal sealed class ClusterHotKeysPlan : CommandPlan
 
     private static void Write(ByteWriter reply, RespProtocol protocol, HotKey key, bool isShown)
     {
+        // "cut" means that the key's name was truncated, and "tamed" that its requests are being coalesced.
         (string Name, double Value)[] figures =
         [
             ("cut", key.IsTruncated ? 1 : 0), ("db", key.Database), ("tamed", key.IsCoalesced ? 1 : 0),

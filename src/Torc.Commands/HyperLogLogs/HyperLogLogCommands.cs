@@ -25,7 +25,7 @@ internal static class HyperLogLogCommands
         Family.Plan("pfcount", -2, "2.8.9", "key [key ...]", static () => new Plan(isMerge: false), KeyPositions.All, ["RW access"],
             "Estimates the number of distinct elements in the union of the given HyperLogLogs." + AccuracyNote) with
         {
-            Traits = CommandTraits.Propagated,
+            Traits = CommandTraits.Propagated, // Redis replicates PFCOUNT, so CLIENT PAUSE WRITE delays it
             KindFor = static arguments => arguments.Count == 2 ? CommandKind.Read : CommandKind.Plan,
             OnRead = OnCount,
         },

@@ -4,7 +4,10 @@ using Torc.Search.Json;
 
 namespace Torc.Commands.Json;
 
-/// <summary>Commands on the arrays of a document. A negative index counts from the end.</summary>
+/// <summary>
+/// Commands on the arrays of a JSON document. A negative index counts from the end. Values are identified by their
+/// index in the parsed tree, and a legacy path is a RedisJSON 1.0 path, which does not start with <c>$</c>.
+/// </summary>
 internal static class JsonArrayCommands
 {
     private const string NoArray = "not an array";

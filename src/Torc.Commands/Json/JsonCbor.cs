@@ -77,7 +77,7 @@ internal static class JsonCbor
     {
         int first = from.ReadByte(), detail = first % (1 << MajorShift);
         if (detail > EightBytes)
-            from.Take(-1);
+            from.Take(-1); // an invalid length marks the reader as failed
         ulong argument = detail switch
         {
             OneByte => from.ReadByte(),

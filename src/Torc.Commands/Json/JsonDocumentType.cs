@@ -51,7 +51,7 @@ internal sealed class JsonDocumentType() : ModuleType(RowKind.Json, "ReJSON-RL")
         }
         byte[] text = dump.ReadTextItem();
         if (version == TextWithIndex && dump.ReadNumberItem() > 0)
-            dump.SkipItems(2); // The names of the key and of an index, which RedisJSON no longer uses either.
+            dump.SkipItems(2); // the names of the key and of an index, both obsolete in RedisJSON
         return TryCompact(text, value);
     }
 

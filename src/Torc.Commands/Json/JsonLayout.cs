@@ -53,6 +53,7 @@ internal sealed class JsonLayout(JsonCall call)
     public void Write(int value, int depth, ByteWriter to)
     {
         ReadOnlySpan<byte> text = Tree.Text(value);
+        // Values are indexed in document order, so a subtree that ends at the next index has no children.
         if (IsCompact || Tree.SubtreeEnd(value) == value + 1)
         {
             to.Write(text);
@@ -102,6 +103,7 @@ internal sealed class JsonLayout(JsonCall call)
     public void Answer(int value)
     {
         JsonType type = Tree.TypeOf(value);
+        // The types before String are null, boolean and number.
         if (Format == JsonFormat.Expand || (Format == JsonFormat.Expand1 && type < JsonType.String))
         {
             Expand(value, isJsonResp: false);

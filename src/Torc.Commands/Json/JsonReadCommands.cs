@@ -5,8 +5,9 @@ using Torc.Search.Json;
 namespace Torc.Commands.Json;
 
 /// <summary>
-/// Commands that read a document. As in RedisJSON, the reply for a missing key or value at a legacy path differs from
-/// command to command.
+/// Commands that read a JSON document. Values are identified by their index in the parsed tree. As in RedisJSON, the
+/// reply for a missing key or value at a legacy path (one that does not start with <c>$</c>) differs from command to
+/// command.
 /// </summary>
 internal static class JsonReadCommands
 {

@@ -5,7 +5,9 @@ using Torc.Search.Json;
 namespace Torc.Commands.Json;
 
 /// <summary>
-/// Commands that set, remove and change values in a document. The key keeps its TTL, even if the root is replaced.
+/// Commands that set, remove and change values in a JSON document. The key keeps its TTL, even if the root is replaced.
+/// Values are identified by their index in the parsed tree, and a legacy path is a RedisJSON 1.0 path, which does not
+/// start with <c>$</c>.
 /// </summary>
 internal static class JsonWriteCommands
 {
@@ -125,6 +127,7 @@ internal static class JsonWriteCommands
         DocumentPath path = call.LastPathAt(2);
         JsonTree tree = call.Tree;
         List<int> found = path.Find(tree);
+        // Skip values with nothing to clear: the number 0, and other values without children.
         found.RemoveAll(value => tree.TypeOf(value) == JsonType.Number ? JsonNumber.Of(tree.Text(value)).Real == 0 : tree.SubtreeEnd(value) == value + 1);
         call.Reply.Integer(call.Rewrite(found, (rewrite, value) => rewrite.To.Write(
             tree.TypeOf(value) switch { JsonType.Object => "{}"u8, JsonType.Array => "[]"u8, _ => "0"u8 })));

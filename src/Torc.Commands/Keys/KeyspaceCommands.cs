@@ -99,6 +99,7 @@ internal static class KeyspaceCommands
         public override void Start(PlanContext context)
         {
             _partitions = context.Session.IsClusterClient ? ClusterClientPartitions(context.Session) : context.Partitions;
+            // First ask the nodes which partitions have records (a survey), so that empty partitions can be skipped.
             _survey = PartitionSurvey.TryStart(context, TaskPurpose.SurveyRecords);
             if (_survey is null)
                 BeginFlushing(context);

@@ -45,7 +45,7 @@ internal abstract class PartitionWalk : CommandPlan
         }
         var reader = new ReplyReader(reply);
         int keys = reader.ArrayHeader() - 1;
-        ulong end = reader.BulkNumber();
+        ulong end = reader.BulkNumber(); // the key hash at which to continue, or 0 at the end of the partition
         for (int i = 0; i < keys && !context.Finished; i++)
             OnKey(context, reader.Bulk());
         if (context.Finished)
@@ -63,6 +63,7 @@ internal abstract class PartitionWalk : CommandPlan
         if (partitions.Count > PartitionsAtOnceMax)
         {
             _scale = Math.Min(context.Session.View.Map?.PartitionScale ?? 1, ScaleMax);
+            // First ask the nodes which partitions have keys (a survey), so that empty partitions can be skipped.
             _survey = PartitionSurvey.TryStart(context, TaskPurpose.SurveyKeys);
         }
         if (_survey is null)

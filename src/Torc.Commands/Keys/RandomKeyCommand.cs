@@ -76,7 +76,7 @@ internal static class RandomKeyCommand
             }
             var reader = new ReplyReader(reply);
             int keys = reader.ArrayHeader() - 1;
-            ulong end = reader.BulkNumber();
+            ulong end = reader.BulkNumber(); // the key hash at which to continue, or 0 at the end of the partition
             List<byte[]> candidates = [];
             for (; keys > 0; keys--)
             {

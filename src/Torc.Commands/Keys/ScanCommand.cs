@@ -243,7 +243,7 @@ internal static class ScanCommand
         {
             var reader = new ReplyReader(reply);
             int keys = reader.ArrayHeader() - 1;
-            ulong end = reader.BulkNumber();
+            ulong end = reader.BulkNumber(); // the key hash at which to continue, or 0 at the end of the partition
             ulong aligned = ScanCursor.Align(end, context.Session.Node.PartitionCount);
             if (end != 0 && aligned <= _hash)
             {

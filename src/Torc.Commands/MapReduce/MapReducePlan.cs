@@ -30,7 +30,7 @@ internal sealed class MapReducePlan : CommandPlan
     // Written by the script's thread, and read after the request numbered _pausePart has completed.
     private MapReduceStep _step;
     private bool _needsInput;
-    private int _pausePart = -1, _tickPart = -1;
+    private int _pausePart = -1, _tickPart = -1; // request numbers of the pending script step and timer tick, or -1
 
     public override bool EndsWithClient => true;
 

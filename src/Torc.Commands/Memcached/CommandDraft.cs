@@ -54,6 +54,7 @@ internal sealed class CommandDraft : IDisposable
     public void Send(Session session, Instant now)
     {
         Span<byte> header = _bytes.Patch(0, HeaderBytesMax);
+        // A one-digit count needs one byte less, so the header then starts at the second byte.
         (header[1], header[2]) = (_count < 10 ? (byte)'*' : (byte)('0' + (_count / 10)), (byte)('0' + (_count % 10)));
         var command = new ReadOnlySequence<byte>(_bytes.WrittenMemory[(_count < 10 ? 1 : 0)..]);
         session.Receive(ref command, now);

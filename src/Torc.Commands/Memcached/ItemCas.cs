@@ -26,6 +26,7 @@ internal static class ItemCas
     public static ulong ForWrite(in WriteContext context, in ItemOptions options)
     {
         RequestId requestId = context.Request.RequestId;
+        // Inside a transaction the timestamp is provisional, and only the salt makes it unique.
         ulong write = StableHash.Combine(Hash(context.Stamp) ^ context.StampSalt, requestId.Node);
         return options.NewCas != 0 ? options.NewCas : Fit(StableHash.Combine(write, requestId.Number));
     }

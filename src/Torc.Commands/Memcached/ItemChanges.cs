@@ -202,7 +202,7 @@ internal static class ItemChanges
 
     /// <summary>
     /// Starts writing an item, and returns the buffer for its value. If the expiry time has passed, it deletes the key
-    /// and returns null.
+    /// and returns null. A relative write, such as an append, depends on the old value and must not be applied twice.
     /// </summary>
     private static ByteWriter? Begin(ref WriteContext context, ItemAttributes attributes, long expiryMs, bool isRelative)
     {

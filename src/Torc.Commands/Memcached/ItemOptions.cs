@@ -62,7 +62,7 @@ internal struct ItemOptions
     public static long ExpiryOf(long time, Instant now) => time switch
     {
         0 => 0,
-        < 0 => 1,
+        < 0 => 1, // already expired
         <= RelativeSecondsMax => now.WallMs + (time * 1000),
         _ => time * 1000,
     };

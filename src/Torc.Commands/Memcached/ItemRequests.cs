@@ -28,7 +28,7 @@ internal static class ItemRequests
                 if (isAuthenticated)
                     AddWriteOptions(request, draft).With(ItemOption.Invalidate, request.Invalidates).With(ItemOption.Empty, request.Empties);
                 return request.IsMeta ? ReplyForm.MetaDelete : ReplyForm.Deleted;
-            case MemcachedVerb.Count:
+            case MemcachedVerb.Count: // incr, decr and ma
                 draft.Begin(ItemCommands.Increment, request.Key).Add(request.Delta);
                 if (isAuthenticated)
                     AddCount(request, draft);
@@ -37,6 +37,7 @@ internal static class ItemRequests
                 draft.Begin(ItemCommands.Peek, request.Key).With(ItemOption.WithCas);
                 return ReplyForm.Description;
             default:
+                // A passive read does not count as an access of the item.
                 draft.Begin(Touches(request) ? ItemCommands.Touch : request.IsPassive ? ItemCommands.Peek : ItemCommands.Get, request.Key);
                 if (isAuthenticated)
                     AddRead(request, draft);
@@ -56,6 +57,7 @@ internal static class ItemRequests
             MemcachedMode.Prepend => ItemOption.Prepend,
             _ => ItemOption.None,
         };
+        // WITHCAS returns all of the item's metadata, which the meta flag s (size) needs too.
         AddWriteOptions(request, draft).With(mode, mode != ItemOption.None).With(ItemOption.Flags, request.Flags == 0 ? null : (uint?)request.Flags)
             .With(ItemOption.Vivify, request.VivifyTtl).With(ItemOption.Invalidate, request.Invalidates)
             .With(ItemOption.WithCas, request.WantsCas || request.ReplyFlags.Written.IndexOf(" s"u8) >= 0);

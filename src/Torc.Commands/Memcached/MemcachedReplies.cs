@@ -52,6 +52,7 @@ internal static class MemcachedReplies
     /// <param name="value">The item's value, or empty if the command did not return it.</param>
     public static void Write(ByteWriter to, in PendingReply pending, ReadOnlySpan<byte> echo, ItemOutcome outcome, in ItemReply item, ReadOnlySpan<byte> value)
     {
+        // MetaGet and the forms after it belong to the meta commands mg, ms, md and ma.
         if (pending.Form >= ReplyForm.MetaGet)
             WriteMeta(to, pending, echo, outcome, item, value);
         else if (pending.IsQuiet || (pending.Form is ReplyForm.Value or ReplyForm.ValueWithCas && outcome != ItemOutcome.Done))
@@ -128,6 +129,7 @@ internal static class MemcachedReplies
 
     private static void WriteFlag(ByteWriter to, ReadOnlySpan<byte> flag, in ItemReply item, bool hasItem)
     {
+        // The flags k (key), b (Base64 key) and O (opaque token) are echoed. All others report a number.
         bool isNumber = flag[0] is not ((byte)'k' or (byte)'b' or (byte)'O');
         if (isNumber && !hasItem)
             return;

@@ -25,7 +25,7 @@ public sealed class MemcachedSession(Session session) : IDisposable
     private readonly CommandDraft _draft = new();
     private readonly PendingReplies _pending = new();
     private readonly ByteWriter _output = new(4096);
-    private readonly Queue<(byte[] Key, ulong Cas)> _claims = new();
+    private readonly Queue<(byte[] Key, ulong Cas)> _claims = new(); // stale items that this client will refresh
     private bool _isHalfSent; // the current request needs two commands, and only the first has been sent
     private bool _hasGetFailed; // an error has ended the reply to a multi-key get
     private BinaryRequests? _binary;
@@ -35,6 +35,7 @@ public sealed class MemcachedSession(Session session) : IDisposable
     /// <summary>Whether more input can be accepted now. See <see cref="Session.TakesCommands"/>.</summary>
     public bool TakesCommands => session.TakesCommands && _pending.Count < PendingMax;
 
+    /// <summary>Whether enough of the queue is free for a host that has stopped reading to resume.</summary>
     public bool TakesManyCommands => session.TakesManyCommands && _pending.Count <= PendingMax / 2;
 
     private bool IsAuthenticated => session.Login.IsAuthenticated;
@@ -258,6 +259,7 @@ public sealed class MemcachedSession(Session session) : IDisposable
     {
         ReadOnlySpan<byte> error = ReplyReader.ErrorText(replies);
         bool isGet = pending.Form is ReplyForm.Value or ReplyForm.ValueWithCas;
+        // noreply suppresses errors, but the quiet flag of meta commands (MetaGet and later forms) does not.
         bool isSilent = isGet ? _hasGetFailed : pending is { IsQuiet: true, Form: < ReplyForm.MetaGet };
         if (!isSilent && pending.Form == ReplyForm.LiteralAlways)
             _output.Write(literal);

@@ -8,9 +8,9 @@ namespace Torc.Commands.Migration;
 
 /// <summary>
 /// Keeps keys from expiring while an import replays commands. A replayed command runs later than it did on the source,
-/// so a session whose TTL was renewed just in time there would already be gone here. Like a Redis replica, the import
-/// therefore waits for the source's DEL. It holds an expiry time by moving it about 1,100 years into the future, and
-/// moves it back when it finishes. A held time is recognizable, so releasing it twice does no harm.
+/// so a key whose TTL was renewed just in time there would already be gone here. Like a Redis replica, the import
+/// therefore waits for the source's DEL. It postpones each expiry time by about 1,100 years, and undoes that when it
+/// finishes. A postponed time is recognizable, so undoing it twice does no harm.
 /// </summary>
 public static class HeldExpiry
 {
@@ -33,7 +33,7 @@ public static class HeldExpiry
 
     public static SavedValue Release(SavedValue value) => Convert(value, Release);
 
-    /// <summary>Holds the expiry time that a command sets, by replacing that argument.</summary>
+    /// <summary>Postpones the expiry time that a command sets, by replacing that argument.</summary>
     /// <param name="name">The command's name in lowercase.</param>
     /// <param name="command">The name and the arguments.</param>
     /// <param name="nowMs">The time from which a relative TTL counts.</param>

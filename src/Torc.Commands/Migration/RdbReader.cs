@@ -23,7 +23,7 @@ public sealed class RdbReader(SourceInput input, SpoolOptions? spool = null) : I
     private readonly RdbScanner _scanner = new(input);
     private readonly ByteWriter _payload = new();
     private readonly long _start = input.Offset;
-    private RdbSpooler? _spooler;
+    private RdbSpooler? _spooler; // moves large collections to a scratch file
     private ulong _checksum;
     private long _database, _expiryMs;
     private bool _isValkey, _isFromServer, _hasSlots;

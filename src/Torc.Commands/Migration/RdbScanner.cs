@@ -144,22 +144,24 @@ internal sealed class RdbScanner(SourceInput input)
     /// <summary>Skips everything after a stream's blocks. <see cref="StreamDump"/> documents this format.</summary>
     public void SkipStreamEnd(DumpType type)
     {
+        // The length and the last ID; since Redis 7.0 also the first ID, the max deleted ID and the count of added
+        // entries. Each ID is two numbers.
         SkipNumbers(type == DumpType.OldStream ? 3 : 8);
         for (ulong groups = ReadNumber(); groups > 0; groups--)
             SkipGroup(type);
         if (type < DumpType.StreamWithProducers)
             return;
-        SkipNumbers(2);
+        SkipNumbers(2); // the idempotency settings: duration, and IDs per producer
         for (ulong producers = ReadNumber(); producers > 0; producers--)
         {
             SkipText();
             for (ulong entries = ReadNumber(); entries > 0; entries--)
             {
                 SkipText();
-                SkipNumbers(2);
+                SkipNumbers(2); // the entry ID
             }
         }
-        SkipNumbers(2);
+        SkipNumbers(2); // the counts of added IDs and of duplicates
     }
 
     private void SkipElements(DumpType type)
@@ -171,6 +173,7 @@ internal sealed class RdbScanner(SourceInput input)
     private void SkipGroup(DumpType type)
     {
         SkipText();
+        // The group's last ID and, since Redis 7.0, its count of entries read.
         SkipNumbers(type == DumpType.OldStream ? 2 : 3);
         for (ulong pending = ReadNumber(); pending > 0; pending--)
         {

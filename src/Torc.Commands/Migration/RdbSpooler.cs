@@ -1,6 +1,6 @@
-// Reads a long collection of an RDB file in batches. The file does not say how long a value is, so the spooler scans
-// batch after batch, and opens a scratch file only if the value has not ended at SpoolOptions.FlatBytesMax. It decodes
-// each batch as if it were a whole value, so the elements pass the same checks as those of a short collection.
+// Reads a large collection of an RDB file in batches. The file does not say how long a value is, so the spooler scans
+// batch after batch, and opens a scratch file only if the value exceeds the size limit in SpoolOptions. It decodes each
+// batch as if it were a whole value, so the elements pass the same checks as those of a small collection.
 
 using Torc.Commands.Dumps;
 using Torc.Commands.Restore;

@@ -67,7 +67,7 @@ public sealed class RdbWriter : IExportWriter
         BeginKey(database, start.Head);
         _pending.WriteByte((byte)type.DumpTypes[0]);
         DumpWriter.Text(_pending, start.Key);
-        DumpWriter.Number(_pending, header >> 1);
+        DumpWriter.Number(_pending, header >> 1); // the element count, without the flag in the lowest bit
         List<byte> unwritten = [];
         foreach (ReadOnlyMemory<byte> piece in rest.Prepend(start.Bytes.AsMemory(^first.Length..)))
         {

@@ -1,8 +1,8 @@
 namespace Torc.Commands.Migration;
 
 /// <summary>
-/// Lets an <see cref="RdbReader"/> keep long collections in a scratch file instead of memory. Such a key has
-/// <see cref="Restore.Reading.SavedValue.Trees"/>, which are valid only until the next record is read.
+/// Lets an <see cref="RdbReader"/> keep large collections in a scratch file instead of memory. Such a value is read
+/// through <see cref="Restore.Reading.SavedValue.Trees"/>, which is valid only until the next record is read.
 /// </summary>
 /// <param name="OpenFile">Returns an empty seekable stream, or null if the value has to stay in memory.</param>
 /// <param name="FlatBytesMax">A collection is spooled if its uncompressed RDB encoding continues beyond this.</param>

@@ -103,6 +103,8 @@ internal static class TransferCommands
             return;
         }
         var large = context.Row.Large as LargeRow;
+        // The whole value, or only the header of a large row. The flag that marks a hash or set as sorted for disk
+        // storage is removed, because TORC.LOAD refuses it.
         ReadOnlySpan<byte> front =
             NameOrder.WithoutFlag(context.Row.Kind, large is null ? ValueHead.ValueOf(context.Row) : large.Header);
         if (large?.Paged is { } paged)

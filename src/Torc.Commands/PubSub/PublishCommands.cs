@@ -11,6 +11,10 @@ internal static class PublishCommands
 {
     private const CommandFlags Flags = CommandFlags.PubSub | CommandFlags.Loading | CommandFlags.Stale | CommandFlags.Fast;
 
+    /// <summary>
+    /// In Channels, <c>AreAll: false</c> means that only the first argument is a channel for ACL checks. Propagated
+    /// commands are those that Redis sends to its replicas, so CLIENT PAUSE WRITE delays them.
+    /// </summary>
     public static IEnumerable<CommandSpec> Specs =>
     [
         new()

@@ -39,6 +39,7 @@ internal static class SubscribeCommands
         Kind = CommandKind.Broker,
         OnBroker = arity == -1 ? (broker, request) => broker.Unsubscribe(request, kind) : (broker, request) => broker.Subscribe(request, kind),
         Flags = Flags,
+        // ACLs check all arguments as channel names, except when unsubscribing (arity -1).
         Channels = arity == -1 ? null : (kind, AreAll: true),
         Keys = kind == TopicKind.ShardChannel ? KeyPositions.All : KeyPositions.None,
         KeyUses = kind == TopicKind.ShardChannel ? ShardChannels.KeyUses : [],

@@ -20,9 +20,10 @@ internal enum AuditState : byte
 }
 
 /// <summary>
-/// One replica's task in a <see cref="PagedLoad"/>. It starts the audit (validation) of the uploaded value's trees,
-/// which outlives the task, and reports the audit's state. Trees that pass get a lease, which protects them from
-/// cleanup and marks them as complete, so the write of their manifest does not have to wait.
+/// One replica's task in restoring a large value that was uploaded as trees of disk pages (<see cref="PagedLoad"/>). It
+/// starts the audit (validation) of those trees, which outlives the task, and reports the audit's state. Trees that
+/// pass get a lease, which protects them from cleanup and marks them as complete, so the write of their manifest (the
+/// row that points to them) does not have to wait.
 /// </summary>
 internal sealed class AuditJob : ShardJob
 {
@@ -136,6 +137,7 @@ internal sealed class AuditJob : ShardJob
 
         private IEnumerable<PendingIoWait> Check(TreeAudit audit, ChunkId[] nodes)
         {
+            // Protect the tree nodes from cleanup while they are checked.
             owner.Trees.InUseUntilMicros = Shard.Deadline(ChunkSweep.UnusedGraceMs(Shard));
             Array.ForEach(nodes, owner.Trees.Claim);
             var search = new ChunkSearch(this, owner.Trees, nodes);

@@ -10,8 +10,8 @@ namespace Torc.Commands.Restore;
 /// <summary>Computes the <see cref="ContentRoot"/> of one key after another. Values may come in pieces.</summary>
 /// <remarks>
 /// A cluster that can page collections to disk may reorder a hash or a set at any time. In such a cluster, the value is
-/// hashed as the sum of its elements' hashes, unless it has field TTLs. Clusters at a lower level may have older nodes,
-/// so they hash the value's bytes.
+/// hashed as the sum of its elements' hashes, unless it has field TTLs. A cluster that may still contain older nodes
+/// hashes the value's bytes, as those nodes do.
 /// </remarks>
 internal sealed class ContentHasher
 {
@@ -42,6 +42,7 @@ internal sealed class ContentHasher
         _hash.Append(key);
         _hash.Append(encoded);
         _kind = head.Kind;
+        // NameOrder is the order of elements on disk, and applies to hashes and sets.
         _phase = level >= ClusterLevel.PagedRows && NameOrder.AppliesTo(_kind) ? Phase.Header : Phase.Bytes;
         _sum = 0;
         _partialElement.Clear();

@@ -9,5 +9,6 @@ public interface IPagedContent
     /// <summary>Reads the bytes that follow the header. Each piece is valid until the next.</summary>
     IEnumerable<ReadOnlyMemory<byte>> Pieces();
 
+    /// <summary>Returns the collection as the tree nodes and manifest that a restore sends to the cluster.</summary>
     ValueTrees ForUpload();
 }

@@ -13,8 +13,9 @@ using Torc.Protocols.Resp;
 namespace Torc.Commands.Restore;
 
 /// <summary>
-/// <c>TORC.RESTORE LONG key head piece…</c>. The receiving node joins the pieces a few at a time, and another thread
-/// validates and splits the value. A value that needs chunks is then written like a <see cref="LongSet"/>.
+/// <c>TORC.RESTORE LONG key head piece…</c> restores a value of any size. The head holds the value's type and expiry
+/// time. The receiving node joins the pieces a few at a time, and another thread validates and splits the value. As for
+/// a large SET (<see cref="LongSet"/>), any chunks are written first, and then the manifest that lists them.
 /// </summary>
 internal sealed class LongLoad : CommandPlan
 {

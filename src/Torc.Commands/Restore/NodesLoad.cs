@@ -7,8 +7,9 @@ using Torc.Protocols.Resp;
 namespace Torc.Commands.Restore;
 
 /// <summary>
-/// <c>TORC.RESTORE NODES key node…</c> stores tree nodes on the key's replicas for a later <see cref="PagedLoad"/>.
-/// Nothing reads them before that, and the replicas delete them if no more follow for a minute.
+/// <c>TORC.RESTORE NODES key node…</c> uploads part of a large collection, which is stored on disk as trees. The key's
+/// replicas store the tree nodes, but nothing reads them until <see cref="PagedLoad"/> assigns the collection to the
+/// key. The replicas delete them if the upload stalls for a minute.
 /// </summary>
 internal sealed class NodesLoad : CommandPlan
 {

@@ -17,6 +17,7 @@ internal sealed class NotePlan(byte[] key) : CommandPlan
     public override void Start(PlanContext context)
     {
         CommandBuffer arguments = context.Arguments;
+        // ScriptStore.Issue runs a command on the system database, where scripts are stored too.
         if (arguments.Count == 2)
         {
             ScriptStore.Issue(context, "get", key);

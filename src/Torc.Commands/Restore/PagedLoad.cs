@@ -9,9 +9,10 @@ using Torc.Protocols.Resp;
 namespace Torc.Commands.Restore;
 
 /// <summary>
-/// <c>TORC.RESTORE PAGED key head manifest</c> gives a key the value whose nodes <see cref="NodesLoad"/> has stored.
-/// The replicas first have to read all nodes (<see cref="AuditJob"/>), which takes longer than a write may. So the
-/// reply is 0 while they do, and the client repeats the command until the key is written and the reply is 1.
+/// <c>TORC.RESTORE PAGED key head manifest</c> completes the restore of a paged (disk-backed) collection, whose tree
+/// nodes <see cref="NodesLoad"/> has stored. The head holds the type and expiry time, and the manifest names the tree
+/// roots. The replicas first validate all tree nodes (<see cref="AuditJob"/>), which can exceed the timeout of a write.
+/// The reply is 0 during that audit, and the client repeats the command until the key is written and the reply is 1.
 /// </summary>
 internal sealed class PagedLoad : CommandPlan
 {

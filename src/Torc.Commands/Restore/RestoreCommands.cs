@@ -169,6 +169,7 @@ internal static class RestoreCommands
             ("argument-bytes", Math.Min(node.ShortCommandBytes - ChunkedRows.HeadBytes, node.Limits.BulkBytesMax)),
             ("on-cluster-port", context.Session.IsClusterClient ? 1 : 0),
             ("record-bytes", node.Shards[0].RecordBytesMax),
+            // The size limit of a chunked value.
             ("parted-bytes", node.Shards[0].Chunks.BytesMaxOf(default)),
             ("command-bytes", node.Limits.CommandBytesMax),
             ("cluster", (long)(map.ClusterId >> 1)),

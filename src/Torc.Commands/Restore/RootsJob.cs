@@ -11,8 +11,8 @@ using Torc.Storage;
 namespace Torc.Commands.Restore;
 
 /// <summary>
-/// Computes the <see cref="ContentRoot"/> of each database on one replica from its records and chunks. It skips a key
-/// if the key or any of its hash fields expires by the time given in the task.
+/// Computes the key count and content hash (<see cref="ContentRoot"/>) of each database on one replica, so that a
+/// restore can be verified. It skips a key if the key or any of its hash fields expires by the time given in the task.
 /// </summary>
 internal sealed class RootsJob : ShardJob
 {
@@ -87,7 +87,7 @@ internal sealed class RootsJob : ShardJob
     {
         if (row.IsLive(WallMs) && ValueHead.Of(row) is var head && head.EarliestExpiryMs(row.Value) > WallMs)
             _root += ContentRoot.Of(key, head, ValueHead.ValueOf(row), Shard.View.Map!.Level);
-        (row.Large as LargeRow)?.ReleaseFlattened();
+        (row.Large as LargeRow)?.ReleaseFlattened(); // free the contiguous copy made by reading the whole value
     }
 
     private IEnumerable<PendingIoWait> AddLong(byte[] key)

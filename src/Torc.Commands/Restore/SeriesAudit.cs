@@ -15,6 +15,10 @@ internal sealed class SeriesAudit(int elements) : IContentAudit
     private int _accepted;
     private long _lastTime = -1;
 
+    /// <summary>
+    /// Validates the elements of one tree leaf. <paramref name="isSide"/>, which marks a leaf of a collection's
+    /// secondary tree, is ignored.
+    /// </summary>
     public bool TryAccept(ReadOnlyMemory<byte> packed, bool isSide)
     {
         for (ReadOnlySpan<byte> rest = packed.Span; !rest.IsEmpty;)

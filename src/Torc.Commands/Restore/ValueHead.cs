@@ -76,7 +76,10 @@ public readonly record struct ValueHead(RowKind Kind, long ExpiryMs, ItemAttribu
     /// <summary>Returns whether the value can be stored in chunks.</summary>
     public bool MayBeChunked(ReadOnlySpan<byte> value) => Item.IsNone && DataTypes.Find(Kind)?.MayBeChunked(value) == true;
 
-    /// <summary>Returns whether untrusted bytes are a valid stored value of this kind.</summary>
+    /// <summary>
+    /// Returns whether untrusted bytes are a valid stored value of this kind. A hash or set must not be flagged as
+    /// already sorted for disk storage (<see cref="NameOrder"/>).
+    /// </summary>
     public bool IsValidValue(ReadOnlyMemory<byte> value) =>
         Kind == RowKind.Sibling ? SiblingsIn(value.Span) is not null
         : !NameOrder.IsFlagged(Kind, value.Span) && DataTypes.Of(Kind).IsValid(value);

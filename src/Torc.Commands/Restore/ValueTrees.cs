@@ -6,9 +6,12 @@ using Torc.Node.Replication.Paging;
 
 namespace Torc.Commands.Restore;
 
-/// <summary>A collection in the form that <see cref="NodesLoad"/> and <see cref="PagedLoad"/> accept.</summary>
+/// <summary>
+/// A large collection as trees of disk pages, the form in which a restore uploads it (<see cref="NodesLoad"/> and
+/// <see cref="PagedLoad"/>).
+/// </summary>
 /// <param name="Nodes">The nodes of its trees in any order, which are produced as they are enumerated.</param>
-/// <param name="Manifest">Returns its manifest, after the nodes have been enumerated.</param>
+/// <param name="Manifest">Returns the row that points to the tree roots. Call it after enumerating the nodes.</param>
 public sealed record ValueTrees(IEnumerable<byte[]> Nodes, Func<byte[]> Manifest)
 {
     public static bool Supports(RowKind kind, ReadOnlySpan<byte> value) =>
@@ -18,6 +21,7 @@ public sealed record ValueTrees(IEnumerable<byte[]> Nodes, Func<byte[]> Manifest
     public static ValueTrees Of(RowKind kind, byte[] value)
     {
         int headerBytes = ValuePatch.HeaderBytesOf(kind, value);
+        // The trees sort a hash or set by the hashes of its element names, which a flag in the header records.
         byte[] header = NameOrder.WithFlag(kind, value.AsSpan(0, headerBytes));
         var trees = new TreeConversion(kind, value, new PagingOptions().Shape);
         return new ValueTrees(Enumerate(), () => ManifestOf(kind, header, trees.Roots, value.Length - headerBytes));

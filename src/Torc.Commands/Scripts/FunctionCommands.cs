@@ -61,7 +61,7 @@ internal static class FunctionCommands
                     MakePlan = null,
                     OnSession = ScriptCommands.OnKill,
                     Flags = CommandFlags.NoScript | CommandFlags.AllowBusy,
-                    Level = 0,
+                    Level = 0, // needs no support from other nodes
                     Tips = CommandTips.OneShardSucceeds,
                 },
                 HelpCommand.Make("function", "7.0.0", Categories, Help, "scripting"),

@@ -3,7 +3,10 @@ using Torc.Node.Replication.Contracts;
 
 namespace Torc.Commands.Scripts;
 
-/// <summary>One run of a script between MULTI and EXEC. It is suspended only for commands such as KEYS.</summary>
+/// <summary>
+/// One run of a script between MULTI and EXEC. It is suspended only for commands that must run outside the transaction,
+/// such as KEYS.
+/// </summary>
 internal sealed class QueuedScript(TransactionExecutor commands, Request call, ScriptCall script, int seed)
     : ISuspendedScript
 {

@@ -26,6 +26,7 @@ internal sealed class ScriptCommand(FunctionTable? functions) : IScriptCommand
         return !ScriptCall.TryFind(session, call, ignored, out ScriptCall? found, functions) || !found.IsReadOnly;
     }
 
+    /// <summary>Whether the call can be sent to another node, which would run it identically.</summary>
     public bool IsPortable(Session session, Request call)
     {
         using var ignored = new ByteWriter();
@@ -36,6 +37,7 @@ internal sealed class ScriptCommand(FunctionTable? functions) : IScriptCommand
     public ulong LimitsDigestOf(TorcNode node) =>
         StableHash.Combine((ulong)node.Options.Scripts.StepsMax, (ulong)node.Options.Scripts.MemoryBytesMax);
 
+    /// <summary>Rewrites EVALSHA as EVAL. Returns null for other commands, or if the script is not cached.</summary>
     public CommandBuffer? WithSource(Session session, Request call)
     {
         const string byHash = "evalsha";

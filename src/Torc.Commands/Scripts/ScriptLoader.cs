@@ -13,7 +13,7 @@ internal sealed class ScriptLoader : IScriptLoader
 {
     private readonly PlanContext _context;
     private readonly Queue<string?> _wanted; // script hashes, and null for the libraries
-    private readonly int _firstPart;
+    private readonly int _firstPart; // the number of the first request that this loader issues
     private ScriptLookup? _lookup;
 
     /// <summary>Issues the first lookup. <see cref="IsNeededFor"/> must be true for every call.</summary>

@@ -21,10 +21,10 @@ internal sealed class ScriptPlan : CommandPlan, ITransactionBody
     private Transaction? _transaction;
     private ScriptRun? _run;
     private TransactionExecutor _commands = null!;
-    private ExternalCommands? _external;
-    private HoldRenewal? _renewal;
+    private ExternalCommands? _external; // runs commands such as KEYS outside the transaction
+    private HoldRenewal? _renewal; // extends the holds (expiring locks) on the script's keys
     private long _cpuNanos; // CPU time used by the current run
-    private int _yieldPart = -1;
+    private int _yieldPart = -1; // the number of the request whose reply resumes the script, or -1
     private ScriptLoader? _loader;
     private long _startedMicros;
     private int? _seed; // the random seed, which stays the same when the script runs again
@@ -34,6 +34,7 @@ internal sealed class ScriptPlan : CommandPlan, ITransactionBody
 
     private ScriptCache Cache => _context.Session.Node.Scripts;
 
+    /// <summary>Another node can run the script from its command alone.</summary>
     bool ITransactionBody.IsPortable => true;
 
     public override void Start(PlanContext context)
@@ -143,8 +144,8 @@ internal sealed class ScriptPlan : CommandPlan, ITransactionBody
     }
 
     /// <summary>
-    /// Returns the round-trip limit of a remote row that has reached it and is too large to fetch, or null if there is
-    /// no such row.
+    /// Commands on a large row are evaluated on the node that coordinates it, in a limited number of round trips.
+    /// Returns that limit if a row has reached it and is too large to fetch instead, and otherwise null.
     /// </summary>
     private static int? ExceededRoundLimit(TransactionRows rows)
     {
@@ -200,6 +201,7 @@ internal sealed class ScriptPlan : CommandPlan, ITransactionBody
             case ScriptWait.Yield:
                 if (_running is null)
                     Cache.Running.Add(_running = new(ScriptCall.IsFunctionCommand(_context.Call.Spec), _startedMicros));
+                // Yield by issuing a request that has no effect. Its reply resumes the script.
                 _yieldPart = _context.Issue(HoldCommands.NewRequest(_context, HoldCommands.Release, _context.Call.Keyspace, default, holdId: 0));
                 return TransactionOutcome.Waits;
             default:

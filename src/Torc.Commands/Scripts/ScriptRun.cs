@@ -91,6 +91,7 @@ internal sealed class ScriptRun : IDisposable
     public ScriptWait Start(TransactionExecutor commands, ByteWriter reply)
     {
         Request.Keyspace = _keyspace;
+        // The part number seeds the random choices of SPOP and similar commands.
         Request.Part = (int)StableHash.Combine((ulong)_session.Id, (ulong)_seed);
         Lua.Limits = _session.Node.Options.Scripts;
         Lua.Dialect = _session.Node.Options.Dialect;
@@ -153,7 +154,7 @@ internal sealed class ScriptRun : IDisposable
             if (_step == ScriptStep.AsksPermission)
                 AnswerPermission();
             else if (!TryAdmit(commands))
-                CountError(commands.IsTrial);
+                CountError(commands.IsTrial); // a trial run will be repeated, so its errors are not counted
             else if (!TryRun(commands))
                 return commands.IsIncomplete ? ScriptWait.None : ScriptWait.Command;
             _step = Lua.Resume(_reply.Written);
@@ -176,6 +177,7 @@ internal sealed class ScriptRun : IDisposable
         long bytesBefore = commands.BytesWorkedOn;
         commands.Show(Request, isFromScript: true);
         Trace?.BeginCommand();
+        // PUBLISH and SPUBLISH join the transaction. Other pub/sub commands run outside it.
         if (Request.Kind == CommandKind.Broker && Request.Spec.IsPropagated)
             _reply.Integer(commands.Publish(Request));
         else if (Request.Kind == CommandKind.Broker || TransactionExecutor.IsDatabaseWide(Request))

@@ -106,11 +106,15 @@ internal sealed class CreateIndex : IndexChange
         else if (!IndexDefinition.TryParse(context.Arguments, out _definition, out string? error))
             context.Reply.Error(error);
         else
+            // Some options can be parsed only by nodes with feature level 7 (Redis 8 support).
             return _definition.Level7Option is not { } name || Redis8Options.Check(context.Call, name, context.Reply);
         return false;
     }
 
-    /// <summary>An index named after its own prefix replaces the table that SQL derives from those keys.</summary>
+    /// <summary>
+    /// SQL treats the keys with a common prefix as an implicit table. An index that is named after its prefix replaces
+    /// that table for all users, so creating it also requires write access.
+    /// </summary>
     protected override IEnumerable<PrefixRight> RightsNeeded(IndexCatalog catalog)
     {
         byte[] table = TableNames.PrefixOf(_definition!.Name);

@@ -39,7 +39,8 @@ internal static class SavedCommits
     private static bool IsCommitted(BatchId batch, ClusterMap map, SavedProposals[] proposals)
     {
         ulong?[] accepted = Array.ConvertAll(proposals, log => log.Of(batch));
-        // A majority whose history is compacted may have chosen an abort that no log shows any more.
+        // Null means that compaction may have removed a replica's proposal. If that is true of a majority, they may
+        // have chosen an abort that no log shows any more.
         return 2 * accepted.Count(static proposal => proposal is null) <= map.ReplicasOf(batch.Home).Length
             && Proposals.Commits(accepted.Max() ?? 0);
     }

@@ -61,6 +61,7 @@ public sealed class SavedLog : IDisposable
         }
         _gcWatermarks = GcWatermarks.Open(_store, Files, new HybridClock(default),
             SyncState.Open(_store, Files, options.Durability, partitions, report, incarnation: 0));
+        // The turn log records the transactions that ran on a single shard.
         Unwritten = TurnLog.ReadUnwritten(_store, Files, _gcWatermarks);
         foreach ((_, PrepareMessage? part) in PreparedLog.Read(_store, Files))
         {
@@ -71,6 +72,7 @@ public sealed class SavedLog : IDisposable
         }
     }
 
+    /// <summary>A read-only view of the log's files as they were at the backup's end offset.</summary>
     internal PastLog Files { get; }
 
     /// <summary>This shard's share of each write batch that is prepared but unresolved at the end of the log.</summary>

@@ -5,7 +5,7 @@
 // - A write that a replica lacks at or below its GC watermark (up to which tombstones were collected) counts as
 //   deleted, unless the replica that has the write has reached that watermark too (docs/internals/tombstones.md).
 // - Writes below the flush watermark, which is the version of the last FLUSHDB, are dropped.
-// - Committed transactions are completed (SavedCommits). Below cluster level 7, the rule of BatchRecovery applies.
+// - Committed transactions are completed: by SavedCommits, or by BatchRecovery for the legacy commit protocol.
 //
 // The replicas are merged in key hash order, so only a few rows of each are in memory.
 
@@ -57,6 +57,7 @@ internal sealed class SavedPartition
                     _hints.Add((keyspace, StableHash.Hash64(key), name, log));
             }
         }
+        // Several replicas log the same batch. Identify it by its ID and the hash of its first key.
         IEnumerable<LegacyBatch> batches = _logs.SelectMany(log => log.LegacyBatchesOf(partition))
             .OrderByDescending(static batch => batch.Newest)
             .DistinctBy(static batch => (batch.Id, batch.Entries[0].GateKey));
@@ -155,6 +156,7 @@ internal sealed class SavedPartition
     {
         RowView before = stored.View();
         BatchEntry full = entry;
+        // The entry may be a patch. To patch a chunked value, its chunks must be loaded first.
         if (!entry.IsFor(before) || before.Large?.Manifest is not { Trees: null })
             full = entry.WithFullRow(before);
         else if (Load(entry.Keyspace, entry.Key, before) is { } value)
@@ -201,8 +203,8 @@ internal sealed class SavedPartition
     }
 
     /// <summary>
-    /// Reads a row's value, or returns null if chunks are missing. A value that is returned in one piece loses its
-    /// <see cref="NameOrder"/> flag, which older nodes cannot read.
+    /// Reads a row's value, or returns null if chunks are missing. A value that is returned in one piece loses the flag
+    /// that marks it as sorted for disk storage (<see cref="NameOrder"/>), because older nodes cannot read that flag.
     /// </summary>
     private SavedValue? Read(byte keyspace, byte[] key, in RowView row, int flatBytesMax)
     {

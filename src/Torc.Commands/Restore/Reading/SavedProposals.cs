@@ -44,6 +44,10 @@ internal sealed class SavedProposals : IInspectionVisitor
         }
     }
 
+    /// <summary>
+    /// Decodes a commit record's version, whose timestamp field holds the batch's sequence number and whose actor field
+    /// holds the proposal. Returns null if a later batch has reused the record.
+    /// </summary>
     private static ulong? ProposalIn(Version accepted, BatchId batch) =>
         accepted.Stamp > batch.Sequence ? null : accepted.Stamp == batch.Sequence ? accepted.ActorValue : 0;
 }

@@ -89,6 +89,7 @@ internal sealed class IndexJob(IndexQueryParser parse, bool hasQuery) : ShardJob
             return Indexes.UnloadedError;
         if (_index.Unbuilt > 0)
             refused.AddRange(Partitions.Where(partition => _index.StateOf(partition) != BuildState.Built));
+        // A stale key still has to be reindexed, so its partition cannot be queried yet.
         if (Indexes.Stale.IsAnyDue(Shard.Now.WallMs))
         {
             refused.AddRange(Indexes.Stale.Due(Shard.Now.WallMs).Where(stale => stale.Error is null || Covers(stale))
@@ -123,7 +124,7 @@ internal sealed class IndexJob(IndexQueryParser parse, bool hasQuery) : ShardJob
         while (Step(run) is { } wait)
             yield return wait;
         foreach ((byte[] key, DocumentVersion version) in Error is null ? ((KeysPartial)run.Result).Keys : [])
-            keys.Add(PartitionOf(key), key, version.Low);
+            keys.Add(PartitionOf(key), key, version.Low); // the low half of the version is the row's digest
     }
 
     public DocumentRead Read(ReadOnlySpan<byte> key, out Document document) => Read(key, fields: null, out document);

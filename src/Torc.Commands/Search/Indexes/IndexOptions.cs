@@ -36,7 +36,10 @@ public sealed record IndexOptions
     /// <summary>Queries must name and load their fields as Redis requires.</summary>
     public bool HasStrictFields { get; init; }
 
-    /// <summary>The limits with which a query is parsed at this cluster level.</summary>
+    /// <summary>
+    /// The limits for parsing a query. The newer syntax is disabled until the cluster level (the feature version that
+    /// all nodes support) reaches 7, which added Redis 8 support.
+    /// </summary>
     internal SearchLimits LimitsAt(int level) =>
         level < ClusterLevel.Redis8 ? Limits with { HasLevel7Syntax = false } : Limits;
 }

@@ -7,9 +7,9 @@ using Torc.Storage;
 namespace Torc.Commands.Search.Indexes;
 
 /// <summary>
-/// A shard's background index work, in priority order: stale keys, builds, and then the search engine's own
-/// maintenance. Each tick grants a budget of rows, and the work yields between steps. One scan of a partition serves
-/// all indexes that still need it.
+/// A shard's background work on search indexes, in priority order: stale keys (those that await reindexing), builds,
+/// and then the search engine's own maintenance. Each tick grants a budget of rows, and the work yields between steps.
+/// One scan of a partition serves all indexes that still need it.
 /// </summary>
 internal sealed class IndexUpkeep(Shard shard, ShardIndexes indexes) : PendingIo(shard.For.Chunks)
 {
@@ -37,7 +37,7 @@ internal sealed class IndexUpkeep(Shard shard, ShardIndexes indexes) : PendingIo
         get
         {
             _sleeps = true;
-            return PendingIoWait.ForPeers;
+            return PendingIoWait.ForPeers; // no peer is involved: this wait lasts until OnTick calls Resume
         }
     }
 

@@ -25,6 +25,7 @@ public sealed class ShardIndex
     internal ShardIndex(Shard shard, byte keyspace, IndexEntry entry)
     {
         (_shard, _keyspace, Entry) = (shard, keyspace, entry);
+        // The second argument is a seed that differs for each node and index revision.
         Part = new IndexPart(entry.Definition, StableHash.Combine(shard.Node.Actor.Value, entry.Revision));
         _states = new BuildState[shard.ClusterPartitionCount];
         for (ushort partition = 0; partition < _states.Length; partition++)

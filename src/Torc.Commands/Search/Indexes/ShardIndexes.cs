@@ -276,6 +276,7 @@ public sealed class ShardIndexes : IRowObserver
 
     private ShardIndex ReuseOrCreate(ShardIndex? known, IndexEntry entry)
     {
+        // Redefine returns true if the new definition requires indexing all rows again.
         if (known is null || (known.Entry.Revision != entry.Revision && known.Part.Redefine(entry.Definition)))
             return new ShardIndex(_shard, Keyspace, entry);
         known.Entry = entry;
