@@ -5,8 +5,9 @@ namespace Torc.Base;
 
 /// <summary>
 /// Arrays for buffers and disk reads. The shared pool keeps dozens of arrays of every size for a minute, which adds up
-/// to more than 100 MB after a burst of large values. It also rounds up to a power of two, so a row with a value of
-/// 4 MB takes 8 MB. Under a low memory limit, long arrays therefore come from a <see cref="FrugalPool"/>.
+/// to more than 100 MB after a burst of large values. It also rounds up to a power of two, so a value of 4 MB plus its
+/// header takes 8 MB. Under a low memory limit, long arrays therefore come from a <see cref="FrugalPool"/>, which keeps
+/// few arrays and rounds up less.
 /// </summary>
 public static class BytePool
 {

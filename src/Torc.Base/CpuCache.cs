@@ -4,8 +4,8 @@ using System.Runtime.Intrinsics.X86;
 namespace Torc.Base;
 
 /// <summary>
-/// Prefetches memory into the CPU cache. Objects that have waited for other nodes are no longer cached, and many
-/// overlapping loads take hardly longer than a single load.
+/// Prefetches memory into the CPU cache. A request's objects drop out of the cache while it waits for replies from
+/// other nodes, and many overlapping loads take hardly longer than a single load.
 /// </summary>
 public static unsafe class CpuCache
 {

@@ -24,7 +24,7 @@ public static class Varint
                 break;
             return value;
         }
-        from.Take(-1);
+        from.Take(-1); // a negative count marks the reader as failed
         return 0;
     }
 

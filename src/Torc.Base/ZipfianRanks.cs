@@ -12,10 +12,10 @@ public sealed class ZipfianRanks
 
     private const int ExactTermsMax = 10_000;
     private readonly double _exponent;
-    private readonly double _alpha;
-    private readonly double _firstTwo;
-    private double _sum;
-    private double _eta;
+    private readonly double _alpha; // alpha in the paper
+    private readonly double _firstTwo; // the total weight of ranks 0 and 1
+    private double _sum; // the total weight of all ranks, which the paper calls zeta(n)
+    private double _eta; // eta in the paper
 
     public ZipfianRanks(long count, double exponent = ExponentDefault)
     {

@@ -159,6 +159,8 @@ internal sealed class ClusterChange(NodeConnection node, CancellationToken cance
     {
         RespValue status = node.Call(["TORC.CLUSTER", "STATUS"]);
         string waitReasons = string.Join(' ', status["waits"]!.Items.Select(static wait => wait.Text));
+        // A failover is "merging" while the surviving replicas exchange their data. "standing" is the membership status
+        // of the connected node.
         _isFailingOver = status["failovers"]?.Items.Any(static entry => entry.Items[1].Text == "merging") == true;
         if (status["standing"]?.Text is "removed" or "lost")
             _removed = (status["self"]!.Integer, waitReasons);

@@ -5,8 +5,8 @@ using Torc.Protocols.Resp;
 namespace Torc.Cli.Client;
 
 /// <summary>
-/// Runs a failover or a failback: shows the plan, asks for confirmation, and follows the change. A repeated command
-/// only follows what the earlier one has started.
+/// Runs a failover, which declares a data center lost, or a failback, which adds it again. Shows the plan, asks for
+/// confirmation, and displays the progress. If the change has already started, the command only displays its progress.
 /// </summary>
 internal sealed class DataCenterChange(NodeConnection node, string name, CancellationToken cancelled)
 {

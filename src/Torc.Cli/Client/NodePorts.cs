@@ -16,7 +16,10 @@ internal static class NodePorts
     /// <summary>The limit for identifying an unknown program, which may never respond.</summary>
     private const int ProbeTimeoutMs = 2_000;
 
-    /// <summary>The members' Redis addresses in a reply to TORC.CLUSTER STATUS. Older versions report none.</summary>
+    /// <summary>
+    /// Returns the members' Redis addresses from a reply to TORC.CLUSTER STATUS. Items 5 and 6 of a node's entry are
+    /// its host and port, which older versions omit.
+    /// </summary>
     internal static IEnumerable<HostAndPort> MembersIn(RespValue status) => (status["nodes"]?.Items ?? [])
         .Where(static node => node.Items.Count > 6)
         .Select(static node => new HostAndPort(node.Items[5].Text, (int)node.Items[6].Integer));

@@ -78,7 +78,10 @@ internal sealed record DevData(string Root, string FirstNodes, IReadOnlyList<int
         }
     }
 
-    /// <summary>Whether a node founded or joined the cluster and has not been removed since.</summary>
+    /// <summary>
+    /// Whether a node founded or joined the cluster and has not been removed since. Removed nodes are recognized by the
+    /// random ID that their data directory got when it was created.
+    /// </summary>
     private static bool IsMember(Identity identity, ClusterMap? newest)
     {
         if (MapOf(identity) is null)

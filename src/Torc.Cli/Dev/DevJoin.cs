@@ -42,6 +42,7 @@ internal sealed class DevJoin
                     + "and --tls as the running cluster.");
         if (await NodeClient.Get($"{endpoint}", access, "/v1/status", StatusJson.Default.ClusterStatus, cancelled) is not { } answer)
             return null;
+        // An "incomplete" node is running, but some of its replicas are still catching up.
         NodeStatus[] up = [.. answer.Value.Nodes.Where(static node => node.State is "up" or "incomplete")];
         HostAndPort member = NodePorts.ForClients(endpoint, access)
             ?? throw new IOException($"the node at {endpoint} no longer responds");

@@ -30,7 +30,7 @@ internal sealed record DevNodePlan(
 /// </summary>
 internal sealed class DevNode : IDisposable
 {
-    private const int SignalBase = 128;
+    private const int SignalBase = 128; // a process that signal N (1 to 64) kills has the exit code 128 + N
     private readonly Process _process;
     private readonly LastLines _lastLines = new();
     private readonly Task _logPump;

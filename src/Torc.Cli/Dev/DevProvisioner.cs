@@ -64,6 +64,7 @@ internal sealed class DevProvisioner : IDisposable
         try
         {
             using NodeConnection node = NodeConnection.Open($"{nodes[0].RespAddress}", Options.AccessWithPassword);
+            // "notes" is the autoscaler's history, which is empty until it is first configured.
             if (node.Call("TORC.AUTOSCALE", "STATUS")["notes"]!.Items.Count == 0)
             {
                 node.Call(

@@ -9,8 +9,9 @@ using Torc.Protocols.Resp;
 namespace Torc.Cli.Feeds;
 
 /// <summary>
-/// Writes a feed entry as a line of JSON. The fields of elements, such as <c>new:NAME</c>, become one object for each
-/// prefix. If any part of the entry is not UTF-8, then its key, its element names and its values are all in Base64.
+/// Writes a change feed entry as a line of JSON. An entry describes a changed collection element with a field such as
+/// <c>new:NAME</c>, and the fields with the same prefix are grouped under one JSON property. If any part of the entry
+/// is not UTF-8, then its key, its element names and its values are all in Base64.
 /// </summary>
 internal static class EntryJson
 {

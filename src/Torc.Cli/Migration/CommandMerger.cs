@@ -42,6 +42,7 @@ internal sealed class CommandMerger
         byte[][] args = write.Arguments;
         return write.Name switch
         {
+            // Redis replicates: XCLAIM key group consumer 0 id TIME ms RETRYCOUNT n FORCE JUSTID LASTID id
             "xclaim" when args.Length >= 14 && Is(4, "0") && Is(6, "TIME") && Is(12, "LASTID") =>
                 new Shape(Family.PendingEntries, 5, 6, LastIdAt: 13),
             "xack" => TrailingItems(Family.PendingEntries, 3, 1),

@@ -5,8 +5,9 @@ using Torc.Services.Migration;
 namespace Torc.Cli.Migration;
 
 /// <summary>
-/// Applies the write commands of one primary or append-only file, in order and exactly once. It collects consecutive
-/// commands into a batch, which a <see cref="WriteRunner"/> applies together with a <see cref="Checkpoint"/>.
+/// Applies the write commands of one Redis primary or append-only file to the cluster, in order and exactly once. It
+/// collects consecutive commands into a batch, which a <see cref="WriteRunner"/> applies together with a
+/// <see cref="Checkpoint"/> that records the position in the source.
 /// </summary>
 internal sealed class CommandReplay : IDisposable
 {
@@ -24,8 +25,8 @@ internal sealed class CommandReplay : IDisposable
     private readonly ImportOptions _options;
     private readonly ImportReport _report;
     private readonly SourceKeys? _source;
-    private readonly StaleKeys? _stale;
-    private readonly InexactKeys? _inexact;
+    private readonly StaleKeys? _stale; // keys to copy from the source, because a command on them failed
+    private readonly InexactKeys? _inexact; // keys whose replayed commands may give a different result than in Redis
     private readonly WriteRunner _runner;
     private readonly List<PreparedWrite> _pending = [];
     private long _pendingArguments, _pendingBytes;

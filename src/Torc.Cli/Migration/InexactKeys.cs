@@ -4,9 +4,9 @@ using Torc.Services.Migration;
 namespace Torc.Cli.Migration;
 
 /// <summary>
-/// The keys whose values may differ from the source's because a command's result depends on Redis's memory layout,
-/// or on an option that the cluster lacks. Such commands can be frequent, so they are replayed as usual and the keys
-/// are copied only once, at the cut-over.
+/// The keys of a live import whose values may differ from those in the source Redis, because a command's result depends
+/// on Redis's memory layout, or on an option that the cluster lacks. Such commands can be frequent, so they are
+/// replayed as usual and the keys are copied only once, at the cut-over.
 /// </summary>
 /// <remarks>
 /// The names are also kept in a set next to the checkpoint, so that they survive a restart of the import. A name is

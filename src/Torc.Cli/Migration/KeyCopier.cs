@@ -5,7 +5,9 @@ using Torc.Services.Migration;
 
 namespace Torc.Cli.Migration;
 
-/// <summary>Replaces keys of the cluster with their values on the source.</summary>
+/// <summary>
+/// Copies individual keys from the source Redis of an import, and overwrites them in the Torc cluster.
+/// </summary>
 internal sealed class KeyCopier(
     SourceKeys source, bool isCluster, ICommandChannel cluster, int argumentBytes, ImportOptions options,
     ImportReport report)

@@ -43,7 +43,7 @@ internal sealed class SourceKeys(Func<ICommandChannel> connect, ValueLimits limi
         foreach ((KeyName key, RespValue[] parts) in keys.Zip(replies.Skip(2).Chunk(RepliesPerKey)))
         {
             long expiresAtMs = parts[2].Integer < 0 ? 0 : ttlStartMs + parts[2].Integer;
-            bool isMissing = parts[1].IsNull || parts[2].Integer == -2;
+            bool isMissing = parts[1].IsNull || parts[2].Integer == -2; // -2 is the TTL of a missing key
             values[key] = isMissing ? null : Decode(key, expiresAtMs, parts[1].Bytes.Span);
         }
         return long.TryParse(FieldOf(replies[0], "master_repl_offset"), out long offset)

@@ -61,7 +61,7 @@ internal sealed class StaleKeys(KeyCopier copier)
         _copy = null;
     }
 
-    /// <summary>Reads and stores copies. Every command up to the position must have been applied or absorbed.</summary>
+    /// <summary>Reads and stores copies. Every command up to the position must have been applied or skipped.</summary>
     /// <exception cref="IOException">The keys cannot be copied individually.</exception>
     internal void Advance(Checkpoint position)
     {

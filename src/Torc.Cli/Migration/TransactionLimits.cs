@@ -122,6 +122,7 @@ internal sealed class TransactionLimits(ICommandChannel cluster, int argumentByt
         return args.Length;
     }
 
+    /// <summary>Looks up the length of each value, which is the third item in the reply to TORC.READ.</summary>
     private Dictionary<KeyName, long> SizesOf(KeyName[] keys)
     {
         if (keys.Length == 0)

@@ -51,8 +51,9 @@ internal sealed class BackupContent : IDisposable
         _point.UncoveredIf((node, shard) => IsDamaged(node, shard) ? shard.AsDamaged() : shard);
 
     /// <summary>
-    /// Whether the backup is complete only under an assumption: that nodes too old to record their hinted handoffs were
-    /// not delivering hints during the backup.
+    /// Whether the backup is complete only under an assumption: that nodes whose version does not record hinted
+    /// handoffs were not delivering hints during the backup. The check assumes the worst for those nodes, namely that
+    /// their deliveries never finished, and tests whether a partition could then lack writes.
     /// </summary>
     internal bool DependsOnUnrecordedHints => Uncovered.Count == 0 && _point.UncoveredIf((node, shard) =>
         IsDamaged(node, shard) ? shard.AsDamaged()

@@ -2,8 +2,8 @@
 //
 // Consumers may have seen changes that the restore undoes, so continuing the saved streams would leave them wrong
 // without an error. The new streams begin after every old position, and the saved consumer groups are created at a
-// position before that, so every consumer gets FEEDGAP. Without the groups they would get NOGROUP, which many stream
-// libraries answer by silently creating the group again.
+// position before that, so every consumer gets the FEEDGAP error, which reports missed entries. Without the groups they
+// would get NOGROUP, which many stream libraries answer by silently creating the group again.
 
 using Torc.Cli.Client;
 using Torc.Commands.Feeds;

@@ -8,8 +8,9 @@ using Torc.Services.Migration;
 namespace Torc.Cli.Restore;
 
 /// <summary>
-/// Sends a collection as tree nodes followed by a manifest, so that no node of the cluster has to hold it in memory.
-/// The key keeps its old value until the last step, and every step is safe to repeat.
+/// Uploads a large collection in its paged form: first the nodes of the trees that store its elements, and then a
+/// manifest that refers to those trees. No server has to hold the whole collection in memory. The key keeps its old
+/// value until the last step, and every step is safe to repeat.
 /// </summary>
 internal sealed class PagedUpload(Func<CommandBatch, RespValue[]> call, int database, SavedValue value)
 {
@@ -33,7 +34,7 @@ internal sealed class PagedUpload(Func<CommandBatch, RespValue[]> call, int data
             CommandBatch.In(database).Add("TORC.RESTORE", "PAGED", value.Key, value.Head.Encode(), trees.Manifest());
         while (Call(commit).Integer == 0)
         {
-            // The replicas are still checking the nodes. Each call waits for them for a while.
+            // The replicas are still checking the tree nodes. Each call blocks for a while, so this loop does not spin.
         }
     }
 

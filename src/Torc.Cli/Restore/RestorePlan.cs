@@ -81,6 +81,7 @@ internal sealed class RestorePlan(RestoreOptions request, ChosenBackup chosen, B
             Console.Out.WriteLine($"Note that {chosen.Kind} {chosen.Name} dates from a time when an import was "
                 + "unfinished, so it may lack some of the source's data. Its keys get their real expiry times back.");
         }
+        // An unfinished restore leaves a progress note of the form "options|partitions written".
         if (_definitions.RestoreNote.Split('|') is not [string options, _])
             return;
         string warning = $"{chosen.Kind} {chosen.Name} dates from a time when a restore into its cluster was unfinished";

@@ -65,6 +65,7 @@ internal sealed class RestoreRun(RestorePlan plan, RestoreTarget target, Cancell
     /// <returns>False on a failure, which has already been reported to the operator.</returns>
     internal async Task<bool> Run()
     {
+        // A target that cannot store collections as pages needs each value in one piece, up to its size limit.
         if (!target.Limits.SupportsPaging)
             plan.Content.Cluster.FlatBytesMax = target.Limits.ChunkedBytes;
         if (_request.Mode == RestoreMode.Check)
@@ -286,8 +287,8 @@ internal sealed class RestoreRun(RestorePlan plan, RestoreTarget target, Cancell
     }
 
     /// <summary>
-    /// Deletes the target's data. The flush also invalidates pending hints, and later writes get versions above the
-    /// flush watermark.
+    /// Deletes the target's data. The flush also invalidates older writes that still await hinted handoff. The restored
+    /// keys get newer versions than the flush, so it does not affect them.
     /// </summary>
     private void ClearTarget()
     {

@@ -108,6 +108,7 @@ internal sealed class RestoreTarget : IDisposable
     /// </summary>
     internal void RequireAllNodes()
     {
+        // At lower feature levels, a policy change does not have to block (fence) the database on every node.
         if (GetInt("level") < ClusterLevel.KeyspaceFences)
             return;
         if (Node.Call("TORC.RESTORE", "TARGET")["nodes-down"]!.Integer is > 0 and long down)

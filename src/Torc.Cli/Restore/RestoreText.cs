@@ -2,7 +2,7 @@ using Torc.Cli.Terminal;
 
 namespace Torc.Cli.Restore;
 
-/// <summary>Formats counts and cluster sizes for the output of a restore.</summary>
+/// <summary>Formats counts and cluster sizes for the output of restores, imports and exports.</summary>
 internal static class RestoreText
 {
     /// <summary>Formats a count with its noun, such as "1 key" or "2,000 keys".</summary>

@@ -5,9 +5,9 @@ using Torc.Services.Backups.Repository;
 namespace Torc.Cli.Restore;
 
 /// <summary>
-/// Assembles one segment from its pieces in a local file. A piece that the file already has, with the right checksum,
-/// is not downloaded. A missing or damaged piece costs only the records in it. A piece that cannot be downloaded says
-/// nothing about the backup, so that failure ends the download.
+/// Assembles one log segment of a backup from its stored pieces in a local file. A piece that the file already has,
+/// with the right checksum, is not downloaded. A missing or damaged piece loses only the records in it. A failed
+/// request does not prove that the backup is damaged, so it aborts the download instead.
 /// </summary>
 internal sealed class SegmentDownload(BackupFolder folder, string node, StoredSegment segment, SafeFileHandle file)
 {

@@ -6,7 +6,9 @@ namespace Torc.Cli.Restore;
 
 /// <summary>The target cluster's limits on the size of a value.</summary>
 /// <param name="RecordBytes">The maximum combined size of the key and value in one log record.</param>
-/// <param name="ChunkedBytes">The maximum size of a chunked value.</param>
+/// <param name="ChunkedBytes">
+/// The maximum size of a value that is split into chunks ("parted-bytes" in the reply).
+/// </param>
 /// <param name="CommandBytes">The maximum combined size of a command's arguments.</param>
 internal sealed record ValueLimits(int RecordBytes, int ChunkedBytes, int CommandBytes)
 {

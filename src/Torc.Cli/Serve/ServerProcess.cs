@@ -67,7 +67,7 @@ internal static class ServerProcess
         log.Starts(BuildInfo.Version,
             storage.NodeId == Torc.Core.Maps.NodeInfo.NoId ? "a node without a cluster" : $"node {storage.NodeId}",
             Environment.ProcessId, storage.Name);
-        storage.BeginStart();
+        storage.BeginStart(); // persists a new incarnation number for this run
         reloader.LogStartupWarnings(storage);
         if (storage.Directory is { } directory && DataDirectory.FindRedisData(directory.Path) is { } redisData)
             log.RedisDataIgnored(redisData);
@@ -80,12 +80,12 @@ internal static class ServerProcess
         else if (settings.Get(SettingTable.ProcessorPolicy) == ProcessorChoice.Batch
             && !CpuScheduling.TrySetBatchPolicy())
             log.NoBatchPolicy();
-        if (BuildInfo.LacksProfile)
+        if (BuildInfo.LacksProfile) // the code runs without profile-guided optimization
             log.NoPrecompiledCode();
 
         var fatalErrors = new FatalErrorHandler(log);
         using var tls = new NodeTls(live, firstTls, loggers.CreateLogger("Tls"), fatalErrors.Fail);
-        var exposure = new Exposure(() => live.Now);
+        var exposure = new Exposure(() => live.Now); // detects whether other machines can connect without a password
         var clients = new ClientRegistry();
         var listener = new RespListener(clients, () => live.Now.Get(SettingTable.MaxClients), exposure, descriptors, loggers.CreateLogger("Clients"));
         var http = new HttpConnections(descriptors.Http, loggers.CreateLogger("Http"));
@@ -128,7 +128,10 @@ internal static class ServerProcess
         return transport;
     }
 
-    /// <summary>Sets up the health monitor, the autoscaler's measurements and the check for self-healing.</summary>
+    /// <summary>
+    /// Sets up the health monitor, the autoscaler's measurements, and the check with which self-healing confirms that a
+    /// failed node's machine is permanently lost.
+    /// </summary>
     private static NodeMonitor StartMonitoring(NodeHost host, NodeStorage storage, ILoggerFactory loggers)
     {
         var monitor = new NodeMonitor(host.Parts.Node, storage.DataPath);
@@ -191,7 +194,7 @@ internal static class ServerProcess
         Task<bool> drained = host.Drain(DrainTimeout);
         await host.Clients.FinishAll(DrainTimeout);
         if (!await drained)
-            log.LetGoTimedOut();
+            log.LetGoTimedOut(); // other nodes still await replies to commands that they forwarded here
         if (backups is not null)
             await backups.Stop();
         await host.StopCleanly();
@@ -246,8 +249,9 @@ internal static class ServerProcess
         web.UseRouting();
         web.Use(HttpEndpoints.CheckRoute);
         var gate = new HttpAuthorization(host.Parts.Node.Access, host.Settings, host.PauseBarrier);
-        web.Use(gate.WaitAfterPause);
+        web.Use(gate.WaitAfterPause); // after the process was suspended, requests wait until the node may serve again
         web.Use(gate.Guard);
+        // The status lists busy keys that lack a hash tag, and shows their names only to authorized callers.
         HttpEndpoints.Map(web, report, statusCollector, context => UntaggedKeysView.For(context, host));
         new CommandEndpoints(host, report, statusCollector).Map(web);
         new WatchEndpoint(host, http.ConnectionsMax / 2).Map(web);

@@ -125,7 +125,7 @@ internal sealed class BackupCommand(Func<NodeConnection> connect, CancellationTo
             ? "The backup is complete: it contains every write that was acknowledged before it started."
             : $"The backup is INCOMPLETE: {backup["uncovered_partitions"]!.Integer} partitions may lack acknowledged "
                 + "writes. Take another when more nodes are up and in sync.");
-        if (backup["missed_cut"]?.Integer == 1)
+        if (backup["missed_cut"]?.Integer == 1) // the nodes' logs were not all saved at one consistent point
             Console.Out.WriteLine($"Warning: it {BackupReplies.MissedCutWarning}.");
         return isComplete ? ExitCode.Done : ExitCode.Failed;
     }
@@ -159,6 +159,7 @@ internal sealed class BackupCommand(Func<NodeConnection> connect, CancellationTo
         Line("last complete", status["last_complete"]!.Text is { Length: > 0 } id ? id : "none");
         Line("in progress", status["under_way"]!.Text);
         Line("PROBLEM", status["problem"]!.Text);
+        // MOMENTS lists the time ranges that each node's archive covers.
         foreach (RespValue period in Call("MOMENTS").Items)
             Line($"archive of node {period["node"]!.Text.Split('-').ElementAtOrDefault(1)}",
                 $"{TimeFormat.Timestamp(period["from_ms"]!.Integer)} to {TimeFormat.Timestamp(period["to_ms"]!.Integer)}");

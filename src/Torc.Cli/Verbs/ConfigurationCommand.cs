@@ -188,6 +188,7 @@ internal sealed class ConfigurationCommand(NodeConnection node, string author, s
         var values = new SortedDictionary<string, string>(StringComparer.Ordinal);
         for (string? revision = "0"; revision is not null;)
         {
+            // The reply alternates names and values. Its values are: [1] revision, [3] reset, [5] more, [7] changes.
             RespValue answer = node.Call("TORC.WATCH", prefix, "FROM", revision, "WAIT", "0");
             if (answer.Items[3].Integer == 1)
                 values.Clear();

@@ -89,6 +89,7 @@ internal static class HotKeysCommand
         return ExitCode.Failed;
     }
 
+    /// <summary>Formats a key's name. "cut" in the reply means that the node truncated a long name.</summary>
     internal static string NameOf(RespValue key)
     {
         if (key["key"] is not { IsNull: false } name)

@@ -28,7 +28,8 @@ internal static class StatusCommand
     {
         if (await NodeClient.Get(node, access, "/v1/status", StatusJson.Default.ClusterStatus, cancelled) is not { } answer)
             return ExitCode.Failed;
-        // With requirepass alone, the status needs no login, but the names of keys do.
+        // The status lists busy keys that lack a hash tag. With requirepass alone, it needs no login, but then omits
+        // the names of those keys, so ask again with the password.
         if (access is { Password.Length: > 0, WasAskedToLogIn: false }
             && answer.Value.UntaggedKeys.Any(static keys => keys.Examples.Count == 0))
             return await Run(node, access with { WasAskedToLogIn = true }, json, cancelled);
@@ -73,8 +74,9 @@ internal static class StatusCommand
     }
 
     /// <summary>
-    /// A node reports its own state over HTTP, and is listed as down if that request fails. If its heartbeats still
-    /// arrive it is up, and calling it down could lead an operator to remove it.
+    /// A node reports its own state over HTTP, and is listed as down if that request fails. If the answering node's
+    /// view of the members (Outlook) shows that its heartbeats still arrive, it is up, and calling it down could lead
+    /// an operator to remove it.
     /// </summary>
     private static string StateOf(NodeStatus node, ClusterStatus cluster) =>
         node.State == "down" && cluster.Outlook?.Members.Any(member => member.Id == node.Id && member.IsUp) == true

@@ -81,6 +81,7 @@ internal static class ConfigCommand
             if (patterns.Exists(pattern => pattern.Matches(nameBytes)))
                 matching[name] = EffectiveValue(context, name, value);
         }
+        // Remember that this client has been told that there are several databases.
         context.Session.KnowsDatabases |= matching.ContainsKey("databases") && !context.Session.IsClusterClient;
         context.Reply.MapHeader(matching.Count, context.Request.Protocol);
         foreach ((string name, string value) in matching)

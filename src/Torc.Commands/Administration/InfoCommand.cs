@@ -26,6 +26,9 @@ internal static class InfoCommand
         },
     ];
 
+    /// <summary>
+    /// Runs INFO in steps: requests the key counts, scans the key sizes if asked to, and then replies.
+    /// </summary>
     private sealed class Plan() : CountPlan(isDetailed: true)
     {
         private readonly long[] _keys = new long[KeyspaceSettings.UserKeyspacesMax];
@@ -66,6 +69,7 @@ internal static class InfoCommand
                 return;
             }
             var reader = new ReplyReader(reply);
+            // Each database has two or three counts: keys, keys with a TTL and, optionally, hashes with field TTLs.
             bool countsHashes = reader.ArrayHeader() == 3 * _keys.Length;
             for (int physicalDb = 0; physicalDb < _keys.Length; physicalDb++)
             {

@@ -127,7 +127,7 @@ internal static class InfoSections
         Line(text, "lazyfree_pending_objects", 0);
         Line(text, "lazyfreed_objects", session.Node.Keys.Flushed);
         Line(text, "torc_managed_bytes", process.ManagedBytes);
-        Line(text, "torc_directory_bytes", storage.DirectoryBytes);
+        Line(text, "torc_directory_bytes", storage.DirectoryBytes); // the in-memory index of the keys
         Line(text, "torc_resident_bytes", storage.ResidentBytes);
         Paging(text, storage.Paging);
     }
@@ -231,6 +231,11 @@ internal static class InfoSections
             Line(text, "torc_repair_" + name, value);
     }
 
+    /// <summary>
+    /// Writes the counters of writes and transactions. A hold reserves a key for a transaction. Transactions on busy
+    /// keys are routed to a single shard, in messages called envelopes, and commit there in groups. An envelope is
+    /// returned if that shard does not run it, and settled if its outcome must be determined without that shard.
+    /// </summary>
     private static void Writes(Session session, StringBuilder text)
     {
         var counts = WriteCounters.Of(session.Node.Shards);

@@ -5,7 +5,10 @@ using Torc.Node.Replication.Chunks;
 
 namespace Torc.Commands.Administration;
 
-/// <summary>One shard's part of a <see cref="KeySizesQuery"/>: visits the rows of all databases in steps.</summary>
+/// <summary>
+/// One shard's part of a <see cref="KeySizesQuery"/>, which computes INFO keysizes. It visits the rows of all databases
+/// in steps, and between steps either yields or waits for a disk read.
+/// </summary>
 internal sealed class KeySizesJob : ShardJob
 {
     private readonly KeySizes _sizes = new();
@@ -28,7 +31,9 @@ internal sealed class KeySizesJob : ShardJob
         _sizes.Write(partial);
     }
 
-    /// <summary>The query reads one replica, so there is nothing to compare or repair.</summary>
+    /// <summary>
+    /// Lists no keys. Key listings serve to compare and repair replicas, but this query reads only one replica.
+    /// </summary>
     public override IEnumerable<PendingIoWait> List(KeyListing keys) => [];
 
     private void Visit(ReadOnlySpan<byte> key, in RowView row)

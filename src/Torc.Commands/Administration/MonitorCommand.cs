@@ -3,7 +3,10 @@ using Torc.Protocols.Resp;
 
 namespace Torc.Commands.Administration;
 
-/// <summary>MONITOR: see <see cref="Torc.Node.Clients.PubSub.Monitors"/>.</summary>
+/// <summary>
+/// MONITOR: subscribes the client to this node's commands, through the pub/sub broker's
+/// <see cref="Torc.Node.Clients.PubSub.Monitors"/>.
+/// </summary>
 internal static class MonitorCommand
 {
     public static IEnumerable<CommandSpec> Specs =>

@@ -64,7 +64,7 @@ internal static class RepairCommand
 
     private static void OnStart(in SessionContext context)
     {
-        if (context.View.Membership >= MembershipState.Removed)
+        if (context.View.Membership >= MembershipState.Removed) // this node was removed, replaced or declared lost
         {
             context.Reply.Error(context.View.Refusal!);
             return;

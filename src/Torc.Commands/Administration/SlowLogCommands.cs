@@ -116,7 +116,7 @@ internal static class SlowLogCommands
         reply.ArrayHeader(6);
         reply.Integer(entry.Id);
         reply.Integer(entry.UnixSeconds);
-        reply.Integer(entry.Cost);
+        reply.Integer(entry.Cost); // microseconds in the slow log, and bytes in the other logs
         reply.ArrayHeader(entry.Arguments.Count);
         foreach (byte[] argument in entry.Arguments)
             reply.Bulk(argument);

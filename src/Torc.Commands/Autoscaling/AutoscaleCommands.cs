@@ -177,6 +177,9 @@ internal static class AutoscaleCommands
         };
     }
 
+    /// <summary>
+    /// Submits the policy change as an update of the cluster map, and replies once the nodes have it.
+    /// </summary>
     private sealed class Plan(PolicySubcommand subcommand) : MapPlan("the scaling rules")
     {
         public override void Start(PlanContext context)

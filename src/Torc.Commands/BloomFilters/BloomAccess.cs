@@ -13,6 +13,7 @@ internal static class BloomAccess
     public static bool HasFilter(this scoped in ReadContext context) =>
         IsFilter(context.IsLive, context.Row.Kind, context.Reply);
 
+    /// <summary>If a large filter cannot be edited in place, it must also be small enough to rewrite whole.</summary>
     public static bool HasFilter(this scoped in WriteContext context) =>
         IsFilter(context.IsLive, context.Row.Kind, context.Reply)
         && (context.AllowsEdits || FullValueLimit.Fits(context.Row, context.Reply));

@@ -19,6 +19,7 @@ internal static class BloomChunks
 
     private static ReadOnlySpan<byte> IteratorError => "ERR Second argument must be numeric"u8;
 
+    /// <summary>Chooses how BF.LOADCHUNK runs: as a multi-step plan for a long chunk, or else as one update.</summary>
     public static CommandKind KindOfLoad(CommandBuffer arguments) =>
         arguments[3].Length > ChunkBytesMax && ArgumentText.TryInteger(arguments[2], out _)
             ? CommandKind.Plan

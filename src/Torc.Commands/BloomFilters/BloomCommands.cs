@@ -4,7 +4,10 @@ using Torc.Node.Replication.Contracts;
 
 namespace Torc.Commands.BloomFilters;
 
-/// <summary>The Bloom filter commands of Redis (docs/guides/bloom-filters.md).</summary>
+/// <summary>
+/// The Bloom filter commands of Redis (docs/guides/bloom-filters.md). Strings such as "RW insert" are the flags of
+/// Redis key specifications.
+/// </summary>
 internal static class BloomCommands
 {
     private const string Since = "1.0.0";

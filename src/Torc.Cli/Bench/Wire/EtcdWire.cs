@@ -120,6 +120,7 @@ internal sealed class EtcdWire(string authority) : IWireProtocol
         {
             _hasMessage = true;
             ReadOnlySpan<byte> message = payload[MessageHeadBytes..];
+            // 0x0A is the protobuf tag of field 1, the response header. A one-byte length follows it.
             int header = message is [0x0A, var bytes, ..] && bytes < 0x80 ? 2 + bytes : 0;
             _isEmptyRange = _isRange && message.Length <= header;
         }

@@ -78,7 +78,10 @@ internal sealed class FileSource(string path, FileFormat? format) : IImportSourc
         }
     }
 
-    /// <summary>redis-cli cannot truncate a pipe, so it leaves the mark that ends a diskless transfer.</summary>
+    /// <summary>
+    /// Skips the random marker that ends a diskless replication transfer. <c>redis-cli --rdb</c> normally truncates it,
+    /// but cannot do so when it writes to a pipe.
+    /// </summary>
     private static void SkipTransferMark(SourceInput input, long bytesLeft, string name)
     {
         if (input.Peek() is < 0 or '*' or '#' or '\r' or '\n')

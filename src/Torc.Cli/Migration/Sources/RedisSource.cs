@@ -137,6 +137,7 @@ internal sealed class RedisSource : IImportSource
         foreach (HostAndPort primary in Shares.Where(static share => share.Slots is not null).Select(AddressOf))
         {
             string nodes = CallIfAllowed(primary, "CLUSTER", "NODES");
+            // CLUSTER NODES marks a migrating slot with "->-" and an importing slot with "-<-".
             if (nodes.Contains("->-", StringComparison.Ordinal) || nodes.Contains("-<-", StringComparison.Ordinal))
                 throw SlotShare.Resharded();
             if (new InfoFields(CallIfAllowed(primary, "CLUSTER", "INFO"))["cluster_state"] == "fail")

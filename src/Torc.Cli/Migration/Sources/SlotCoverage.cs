@@ -82,6 +82,7 @@ internal sealed class SlotCoverage
         int[] gaps = [.. Gaps().Select(static gap => gap.Length)];
         if (gaps.Length == 0 || (_isStandalone && !_isCluster))
             return Verdict.Complete;
+        // Count the slots in gaps that are too long to occur by chance among evenly spread keys.
         int missing = gaps.Where(length => length >= GapSlotsMin
             && gaps.Length * Math.Pow(1 - ((double)length / Slots.Count), gaps.Length - 1) < ChanceMax).Sum();
         int halfOfAPrimary = Slots.Count / (2 * (_files + 1));

@@ -30,7 +30,10 @@ internal enum CommitState
 /// <param name="Errors">Each error with its command's index, or with -1 if it belongs to none of the commands.</param>
 internal sealed record CommitResult(CommitState State, params (int Index, string Text)[] Errors);
 
-/// <summary>Applies commands together with the <see cref="Checkpoint"/> that follows them.</summary>
+/// <summary>
+/// Applies an import's commands in one transaction with the <see cref="Checkpoint"/>, a key that records the position
+/// in the source after those commands.
+/// </summary>
 internal sealed class CheckpointWriter(IRetryingChannel cluster, int firstSlot, Checkpoint stored)
 {
     private readonly string _key = Checkpoint.KeyOf(firstSlot);
@@ -65,7 +68,7 @@ internal sealed class CheckpointWriter(IRetryingChannel cluster, int firstSlot, 
     internal CommitResult Commit(IReadOnlyList<ReplayedCommand> commands, Checkpoint next)
     {
         using CommandBatch transaction = new CommandBatch().Add("MULTI").Add("SET", _key, next.Failed);
-        List<int> queued = [-1];
+        List<int> queued = [-1]; // for each queued command, its index in commands, or -1 for bookkeeping
         for (int index = 0, database = 0; index < commands.Count; index++)
         {
             if (commands[index].Database != database)

@@ -17,7 +17,7 @@ internal sealed class ClusterSweeps(ICommandChannel cluster)
 
     /// <summary>
     /// Counts the imported keys in one source primary's slots, or all imported keys if <paramref name="slots"/> is
-    /// null.
+    /// null. The import's own keys, which hold its checkpoint and the names to copy again, are not counted.
     /// </summary>
     internal long CountImportedKeys(BitArray? slots) => slots is null
         ? CountKeys(ClusterReader.Databases)
@@ -60,7 +60,9 @@ internal sealed class ClusterSweeps(ICommandChannel cluster)
         return start;
     }
 
-    /// <summary>Restores the expiry times that were suspended for the replay, and deletes the checkpoints.</summary>
+    /// <summary>
+    /// Restores the expiry times that were suspended for the replay (TORC.UNHOLD), and deletes the checkpoints.
+    /// </summary>
     internal void FinishReplay(string source)
     {
         // Keys expire by themselves from now on, so the import must never resume, even if this step is interrupted.
