@@ -15,6 +15,7 @@ namespace Torc.Commands.Search;
 /// </summary>
 internal class QueryPlan(IndexQueryParser parse) : CommandPlan
 {
+    /// <summary>The timeout error ends with this hint at how to raise the limit.</summary>
     private const string TimeLimit = "TIMEOUT, or the setting search-timeout";
 
     private ScatterGatherQuery? _gather;
@@ -91,7 +92,8 @@ internal class QueryPlan(IndexQueryParser parse) : CommandPlan
         }
         (Index, ParsedQuery, Merged) = (index, query, query.NewPartial());
         _timeoutMs = (query.TimeoutMs ?? options.TimeoutMs) is > 0 and < IndexOptions.TimeoutMsMax and long given ? (int)given : IndexOptions.TimeoutMsMax;
-        // The replicas' counts differ during a build, so comparing them would only start needless repairs.
+        // FT.INFO asks only one replica while any index is unbuilt or unloaded. The replicas' document counts differ
+        // during a build, so comparing them would only start needless repairs.
         _asksOneReplica = query is InfoQuery && !isKnownToBeBuilt
             && context.Session.Node.Indexes.Stats is not { Unbuilt: 0, Unloaded: 0 };
         var gatherOptions = new GatherOptions(_timeoutMs)

@@ -11,7 +11,10 @@ using Torc.Search.Running;
 
 namespace Torc.Commands.Search;
 
-/// <summary>The FT.* commands, which manage and query indexes (docs/internals/indexes.md).</summary>
+/// <summary>
+/// The FT.* commands, which manage and query indexes (docs/internals/indexes.md). A command's plan runs for the
+/// client's connection, and its job runs on each shard that the plan queries.
+/// </summary>
 internal static class SearchCommands
 {
     public const string Group = "search";

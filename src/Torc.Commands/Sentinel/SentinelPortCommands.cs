@@ -17,7 +17,10 @@ internal static class SentinelPortCommands
     private static readonly string[] ClientSubcommands =
         ["client|id", "client|getname", "client|setname", "client|setinfo"];
 
-    /// <summary>The specs are copies of the node's own, so that they share their statistics.</summary>
+    /// <summary>
+    /// Builds the port's command table. Each spec is copied from the node's main table, so a command has the same
+    /// statistics on both ports.
+    /// </summary>
     public static Dictionary<string, CommandSpec> Build(CommandTable table)
     {
         CommandSpec client = Find("client");

@@ -45,6 +45,7 @@ internal static class CombinationCommands
 
     private sealed class Plan(Combination combination, bool isStoring = false, bool isCounting = false) : CollectionsPlan
     {
+        // An intersection or difference needs only some members of a large set, so only those are fetched.
         protected override bool ReadsSubsets => combination != Combination.Union;
 
         protected override bool TryAskForSubset(PlanContext context, int keyAt) =>

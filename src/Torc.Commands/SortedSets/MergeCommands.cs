@@ -77,6 +77,7 @@ internal static class MergeCommands
     /// <param name="isCounting">Whether to return only the number of members.</param>
     private sealed class Plan(Combination combination, int countAt, bool isCounting = false) : CollectionsPlan
     {
+        // An intersection or difference needs only some members of a large set, so only those are fetched.
         protected override bool ReadsSubsets => combination != Combination.Union;
 
         protected override bool TryAskForSubset(PlanContext context, int keyAt) =>
@@ -196,6 +197,7 @@ internal static class MergeCommands
             ReadOnlySpan<byte> all = rows[0] is { } row ? row.Value : default;
             var members = new ElementReader(RowKind.SortedSet, all, 0);
             MemberRange.TryParse(context.Arguments, 3, RangeBy.Index, isReversed: false, isZRange: true, out MemberRange range);
+            // For a large sorted set, only the requested range was fetched.
             (int first, int count) = IsLong(0) ? (0, members.Left) : range.Locate(members);
             members.Skip(first);
             int start = members.End;

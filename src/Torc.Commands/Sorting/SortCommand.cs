@@ -36,6 +36,7 @@ internal static class SortCommand
         Check = (request, reply) => Check(request, mayStore, reply),
         Flags = CommandFlags.MovableKeys | (mayStore ? CommandFlags.Write | CommandFlags.DenyOutOfMemory : CommandFlags.ReadOnly),
         Keys = mayStore ? KeyPositions.One with { FindLast = FindDestination } : KeyPositions.One,
+        // Redis's key spec flags. A leading ? marks keys whose positions depend on the options.
         KeyUses = mayStore ? ["RO access", "? RO access", "? OW update"] : ["RO access", "? RO access"],
         Categories = [mayStore ? "write" : "read", "set", "sortedset", "list", "slow", "dangerous"],
         Level = ClusterLevel.Collections,

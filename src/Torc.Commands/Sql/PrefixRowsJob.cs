@@ -9,8 +9,8 @@ using Torc.Search.SqlScans;
 namespace Torc.Commands.Sql;
 
 /// <summary>
-/// Scans a prefix without an index, reading each row from memory or disk. Its partial result has the format of a
-/// <see cref="RowsQuery"/>.
+/// One shard's part of an SQL scan over a key prefix. It uses no index, and reads each row from memory or disk. Its
+/// partial result has the format of a <see cref="RowsQuery"/>.
 /// </summary>
 internal sealed class PrefixRowsJob : PrefixJob
 {

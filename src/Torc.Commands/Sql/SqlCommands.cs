@@ -101,6 +101,7 @@ internal static class SqlCommands
             context.Reply.Integer((long)index.CreatedEpoch);
             context.Reply.Bulk(index.Definition.Encode());
         }
+        // The last element says whether every node supports scans with exact decimals and column type checks.
         context.Reply.Integer(context.Session.View.Map?.Level >= ClusterLevel.CheckedScans ? 1 : 0);
     }
 

@@ -10,6 +10,7 @@ internal sealed class SqlPlan : CommandPlan, IUnblockable
     private PlanContext _context = null!;
     private SqlCall _call = null!;
 
+    // The reply comes from the hosting process's SQL runner, not from requests to shards.
     public override bool IsAnsweredByHost => true;
 
     public override void Start(PlanContext context)

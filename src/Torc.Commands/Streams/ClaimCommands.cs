@@ -9,6 +9,7 @@ namespace Torc.Commands.Streams;
 internal static class ClaimCommands
 {
     private const int IdsAt = 5;
+    // CountMax is Redis's limit for COUNT.
     private const long CountDefault = 100, CountMax = long.MaxValue / 16;
 
     /// <summary>XAUTOCLAIM scans at most COUNT times this many pending entries.</summary>
@@ -111,6 +112,9 @@ internal static class ClaimCommands
         group.Dispose();
     }
 
+    /// <summary>
+    /// On a change feed's stream, writes an error and returns true if a claimed entry has been trimmed.
+    /// </summary>
     private static bool RefusesTrimmed(
         in WriteContext context, in StreamView stream, StreamGroup group, in Options options)
     {

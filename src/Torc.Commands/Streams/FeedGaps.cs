@@ -24,6 +24,8 @@ internal readonly struct FeedGaps
         _reply = reply;
         _isLive = isLive;
         _feed = feeds.OwnerOfStream(request.Key);
+        // RetiredMs is positive once any feed has been removed. A missing key with the name of a feed's stream is then
+        // assumed to belong to a removed feed.
         _isDropped = _feed is null
             ? !isLive && feeds.RetiredMs > 0 && FeedKeys.TryParseStream(request.Key, out _, out _)
             : !_feed.IsCapturing;
@@ -32,8 +34,8 @@ internal readonly struct FeedGaps
     private string Key => GroupAccess.DisplayText(_request.Key);
 
     /// <summary>
-    /// Compares both numbers, because a request carries the database number inside a transaction, and otherwise the
-    /// storage keyspace to which that database is mapped.
+    /// Whether the request is for another database than the feed's. A request carries the database number inside a
+    /// transaction, and otherwise the storage keyspace to which that database is mapped, so both are compared.
     /// </summary>
     private bool IsInOtherDatabase =>
         _feed is not null && _request.Keyspace != _feed.Database && _request.Keyspace != _feed.StorageId;
@@ -80,7 +82,8 @@ internal readonly struct FeedGaps
     }
 
     /// <summary>
-    /// Checks a range that includes its first ID. A range from 0 asks for all retained entries, so it has no gap.
+    /// Checks a range that includes its first ID. A range from 0 asks for all retained entries, so it has no gap. The
+    /// feed's origin is the ID just before its first entry ever.
     /// </summary>
     public bool RefusesFrom(StreamId first, in StreamView stream) => first == StreamId.Zero || _feed is null
         ? RefusesDropped()

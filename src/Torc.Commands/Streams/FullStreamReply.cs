@@ -22,6 +22,7 @@ internal static class FullStreamReply
             return;
         reply.Bulk("groups"u8);
         var progress = new StreamProgress(stream);
+        // Only a stream that has used features of Redis 8 stores a section for idempotent producers.
         bool hasRedis8Fields = stream.Producers(nowMs: 0).IsStored;
         StreamGroups groups = stream.GroupList;
         reply.ArrayHeader(groups.Count);

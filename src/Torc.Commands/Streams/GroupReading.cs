@@ -43,6 +43,7 @@ internal static class GroupReading
                 ? DeliverNew(context.Request, context.Reply, stream, group, consumer, options, nowMs)
                 : Redeliver(context.Request, context.Reply, stream, group, consumer, options, after, nowMs);
             bool deliversNew = after == StreamId.Max && delivered is true;
+            // As in Redis, INFO does not count a write that only updates times or delivery counts.
             context.IsBookkeeping = !deliversNew && group.Consumers.Length == consumersBefore;
             if (delivered is true || (consumerChanged && delivered is false))
                 GroupAccess.Store(ref context, stream, name, group);

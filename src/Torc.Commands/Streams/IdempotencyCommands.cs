@@ -50,7 +50,9 @@ internal static class IdempotencyCommands
         return true;
     }
 
-    /// <summary>The stream's producers after an XADD. The caller disposes of the buffer.</summary>
+    /// <summary>
+    /// Encodes the stream's idempotency records, including that of a new entry. The caller disposes of the buffer.
+    /// </summary>
     public static ByteWriter WithEntry(
         in WriteContext context, in StreamView stream, in TrimOptions options, StreamId id)
     {

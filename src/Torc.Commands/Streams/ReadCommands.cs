@@ -11,8 +11,9 @@ namespace Torc.Commands.Streams;
 internal static class ReadCommands
 {
     /// <summary>
-    /// <c>torc.group key group [consumer id claims]</c>: OK, or XREADGROUP's error for a missing group. The optional
-    /// arguments are for the stream of a feed, and make it check for a gap too.
+    /// <c>torc.group key group [consumer id claims]</c>: replies with OK, or with XREADGROUP's error for a missing
+    /// group. The optional arguments are for the stream of a change feed. With them, the command also fails if the read
+    /// would skip entries that the feed has lost.
     /// </summary>
     public const string HasGroup = "torc.group";
 

@@ -8,6 +8,7 @@ namespace Torc.Commands.Streams;
 /// <summary>Parses and formats entry IDs: <c>milliseconds-number</c>, or only the milliseconds.</summary>
 internal static class StreamIdText
 {
+    /// <summary>Two numbers of up to 20 digits, and a dash.</summary>
     private const int BytesMax = 41;
 
     public static ReadOnlySpan<byte> Invalid => "ERR Invalid stream ID specified as stream command argument"u8;

@@ -8,7 +8,10 @@ namespace Torc.Commands.Streams;
 
 internal sealed class StreamType() : DataType(RowKind.Stream, "stream")
 {
-    /// <summary>The RDB versions of Redis 7.0, 8.6 and 8.8.</summary>
+    /// <summary>
+    /// The RDB versions of Redis 7.0, of 8.6 (which added idempotent producers), and of 8.8 (which added entries
+    /// released by XNACK).
+    /// </summary>
     private const ushort StreamDumpVersion = 10, ProducersDumpVersion = 13, ReleasedDumpVersion = 14;
 
     public override IReadOnlyList<DumpType> DumpTypes { get; } =

@@ -33,7 +33,7 @@ internal struct TrimOptions
     /// <summary>REPLAY: the command comes from a replication stream, in a form that clients may not send.</summary>
     public bool IsReplay { readonly get; private set; }
 
-    /// <summary>The index of an option that needs cluster level 7, or 0.</summary>
+    /// <summary>The index of a Redis 8 option, which every node of the cluster must support, or 0.</summary>
     public int Redis8OptionAt { readonly get; private set; }
 
     /// <returns>The error, or an empty span on success.</returns>

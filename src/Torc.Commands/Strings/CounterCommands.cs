@@ -157,6 +157,7 @@ internal static class CounterCommands
     private static void OnSum(ref WriteContext context)
     {
         var sums = new ByteReader(context.Arguments[2]);
+        // The total of the increments, and the lowest and highest running totals, which must not overflow either.
         (long sum, long lowest, long highest) = (sums.ReadInt64(), sums.ReadInt64(), sums.ReadInt64());
         if (!TryNumber(ref context, out long old))
             return;

@@ -5,7 +5,7 @@ using Torc.Protocols.Resp;
 namespace Torc.Commands.Strings;
 
 /// <summary>
-/// LCS: reads the two strings separately and compares them in the connection's plan, so that no shard is blocked.
+/// LCS: reads the two strings separately and compares them on the connection's side, so that no shard is blocked.
 /// </summary>
 internal static class LongestCommonSubsequence
 {

@@ -64,7 +64,7 @@ internal static class SetCommands
         },
     ];
 
-    /// <summary>SET under another name, for the requests that plans issue.</summary>
+    /// <summary>SET under an internal name, for use as a step of another command, such as RENAME.</summary>
     private static CommandSpec Internal(string name, string eventName) => PublicSpecs.First() with
     {
         Name = name,

@@ -10,6 +10,7 @@ namespace Torc.Commands.Strings;
 
 internal sealed class StringType() : DataType(RowKind.String, "string")
 {
+    /// <summary>The longest string that Redis stores in its embstr encoding.</summary>
     private const int EmbeddedBytesMax = 44;
 
     public override IReadOnlyList<DumpType> DumpTypes { get; } = [DumpType.String];

@@ -21,7 +21,8 @@ internal sealed class AddManyPlan : CommandPlan
 
     /// <summary>
     /// A large call does not overlap with the connection's other commands. They could overtake writes that it has not
-    /// issued yet, and a pipeline of large calls could close buckets faster than the roll-ups receive them.
+    /// issued yet, and a pipeline of large calls could produce aggregates faster than they are delivered to the
+    /// roll-ups (the downsampled series of TS.CREATERULE).
     /// </summary>
     public override bool IsExclusive(CommandBuffer arguments) => arguments.Count / 3 > OverlappingSamplesMax;
 
@@ -41,6 +42,7 @@ internal sealed class AddManyPlan : CommandPlan
     {
         int count = context.Arguments.Count / 3;
         (_next, _times) = (new int[count], new long[count]);
+        // The actor ID differs in each run of the node, so it serves as the hash seed.
         Dictionary<byte[], int>.AlternateLookup<ReadOnlySpan<byte>> byKey =
             new Dictionary<byte[], int>(new NameComparer(context.Session.Node.Actor.Value))
             .GetAlternateLookup<ReadOnlySpan<byte>>();
@@ -100,6 +102,8 @@ internal sealed class AddManyPlan : CommandPlan
     /// <summary>Records the results for one series. Returns true if it has pending updates for its roll-ups.</summary>
     private bool OnSeriesReply(PlanContext context, int first, ReadOnlySpan<byte> reply)
     {
+        // The reply is [has pending updates, current time, (sample index, result)...], and omits samples whose result
+        // is their own timestamp. An error for the whole series comes in a one-element array if updates are pending.
         var answer = new ReplyReader(reply);
         int count = ReplyReader.IsError(reply) ? 0 : answer.ArrayHeader();
         if (count < 2)

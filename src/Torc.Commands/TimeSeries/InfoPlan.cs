@@ -29,6 +29,7 @@ internal sealed class InfoPlan : LinksPlan
         context.Finish();
     }
 
+    /// <summary>Called when the series' metadata (its head) and its links to other series have been read.</summary>
     protected override void OnLinks(PlanContext context)
     {
         OnStep(FirstHead);

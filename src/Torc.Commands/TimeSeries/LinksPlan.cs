@@ -6,9 +6,9 @@ using Torc.Protocols.Resp;
 namespace Torc.Commands.TimeSeries;
 
 /// <summary>
-/// A command that needs the roll-up links of its series. A key can be deleted or renamed without notifying the series
-/// linked to it, so a link is valid only if both ends record it. The plan therefore reads the series first, and then
-/// the series that they link to.
+/// A command that needs the links between its series and their roll-ups (the downsampled series of TS.CREATERULE). A
+/// key can be deleted or renamed without notifying the series linked to it, so a link is valid only if both ends record
+/// it. The plan therefore reads the series first, and then the series that they link to.
 /// </summary>
 internal abstract class LinksPlan : PartsPlan
 {

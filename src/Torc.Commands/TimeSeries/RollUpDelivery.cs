@@ -5,9 +5,9 @@ using Torc.Node.Replication.Contracts;
 namespace Torc.Commands.TimeSeries;
 
 /// <summary>
-/// Delivers a series' pending samples to its roll-ups, as part of a plan: it reads them, writes them and marks them as
-/// delivered. Each step is safe to repeat, or to run from several clients at once. If a step fails, the samples stay
-/// pending and a later write to the series retries.
+/// Delivers a series' pending samples to its roll-ups (the downsampled series of TS.CREATERULE) during a client's
+/// command: it reads them, writes them and marks them as delivered. Each step is safe to repeat, or to run from several
+/// clients at once. If a step fails, the samples stay pending and a later write to the series retries.
 /// </summary>
 internal sealed class RollUpDelivery(PlanContext context)
 {

@@ -8,7 +8,8 @@ using Torc.Protocols.Resp;
 namespace Torc.Commands.TimeSeries;
 
 /// <summary>
-/// TS.CREATERULE and TS.DELETERULE. They run as transactions, so the links cannot change between read and write.
+/// TS.CREATERULE and TS.DELETERULE. The source and the destination series each store a link to the other. The commands
+/// run as transactions, so the links cannot change between read and write.
 /// </summary>
 internal sealed class RulePlan(bool creates) : LinksPlan
 {
@@ -56,6 +57,10 @@ internal sealed class RulePlan(bool creates) : LinksPlan
         return null;
     }
 
+    /// <summary>
+    /// Returns the time just after the source's newest sample, from which the new rule aggregates. Returns 0 if the
+    /// source is empty, or if older nodes in the cluster cannot store a start time.
+    /// </summary>
     private long FindRuleStart(PlanContext context) =>
         context.Session.View.Map!.Level >= ClusterLevel.RuleStarts && RollUpCommands.NewestTimeIn(FirstHead) is { } time
             ? Math.Min(time, long.MaxValue - 1) + 1

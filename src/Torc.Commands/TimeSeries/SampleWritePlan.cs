@@ -28,6 +28,7 @@ internal sealed class SampleWritePlan(string command) : CommandPlan
 
     public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
     {
+        // The write wraps its reply in a one-element array if it has left updates to deliver to the roll-ups.
         bool hasPending = part == 0 && reply.StartsWith("*1\r\n"u8);
         if (part == 0)
             context.Reply.Write(hasPending ? reply["*1\r\n"u8.Length..] : reply);

@@ -27,8 +27,8 @@ internal static class SampleWrites
         + "is full; check their nodes, or use TS.DELETERULE";
 
     /// <summary>
-    /// The argument to send for a sample's value. Below cluster level 7, NaN becomes an invalid value, because older
-    /// nodes would not leave it out of aggregates.
+    /// The argument to send for a sample's value. Until every node supports the features of Redis 8, NaN becomes an
+    /// invalid value, because older nodes would not leave it out of aggregates.
     /// </summary>
     public static ReadOnlySpan<byte> ValueFor(PlanContext context, ReadOnlySpan<byte> value) =>
         value.Is("NAN"u8) && context.Session.View.Map!.Level < ClusterLevel.Redis8 ? [] : value;

@@ -9,7 +9,7 @@ namespace Torc.Commands.TimeSeries;
 
 /// <summary>
 /// A time series. It is dumped in the encoding of RedisTimeSeries, which can be 30 times longer than the stored form.
-/// If that would be too long, or a node below cluster level 7 may have to load it, the stored form is dumped instead.
+/// If that would be too long, or an older node may have to load it, the stored form is dumped instead.
 /// </summary>
 internal sealed class SeriesType() : ModuleType(RowKind.Series, "TSDB-TYPE")
 {

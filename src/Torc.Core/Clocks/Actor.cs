@@ -18,8 +18,8 @@ public readonly record struct Actor(ulong Value)
     public ulong Incarnation => Value & IncarnationMax;
 
     /// <summary>
-    /// The actor under which a shard writes the keys of other shards. Each shard has its own clock, so two of them
-    /// could otherwise give two writes of one key the same version. It differs from this actor only in the seed.
+    /// Returns the actor under which a shard writes the keys of other shards. Each shard has its own clock, so two
+    /// shards could otherwise give two writes of one key the same version. It differs from this actor only in the seed.
     /// </summary>
     public Actor OfShard(int shard) => new(Value ^ ((ulong)(shard + 1) << (IncarnationBits - 16)));
 

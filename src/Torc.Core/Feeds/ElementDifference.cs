@@ -5,7 +5,10 @@ using Torc.Core.Rows.Streams;
 
 namespace Torc.Core.Feeds;
 
-/// <summary>An element as its row stores it. A stream entry has its ID and its fields (see FeedEntry).</summary>
+/// <summary>
+/// An element as its row stores it. For a stream entry, the name is its ID, and the value is its fields in the format
+/// of <see cref="FeedEntry"/>.
+/// </summary>
 public readonly record struct ChangedElement(byte[] Name, byte[] Value, double Score = 0, long ExpiryMs = 0)
 {
     /// <summary>The index in a list: before the change if it was removed, and afterward if it was added.</summary>
@@ -58,7 +61,9 @@ public sealed class ElementDifference(RowKind kind, int bytesMax)
         }
     }
 
-    /// <summary>Reads only the parts of a large row that an edit touches. It may throw a page fault.</summary>
+    /// <summary>
+    /// Reads only the parts of a large row that an edit touches. It throws if a page must first be read from disk.
+    /// </summary>
     public void Compare(LargeEdit edit)
     {
         if (kind == RowKind.Stream)
@@ -171,6 +176,7 @@ public sealed class ElementDifference(RowKind kind, int bytesMax)
             }
         }
         Copy(content, copied, blockEnd, after);
+        // The edit's summary is the new row without its content, and includes the stream's new header.
         long gained = new StreamHeader(LargeRow.HeaderIn(edit.Summary)).BlocksLength - blocks.Length;
         after.Truncate((int)(before.Length + gained));
         CompareEntries(new StreamBlocks(before.Written), new StreamBlocks(after.Written));

@@ -17,8 +17,8 @@ public enum FeedValues : byte
 public enum FeedState : byte
 {
     /// <summary>
-    /// Covered writes run as transactions, but get no entries, because nodes without this map may still write the same
-    /// keys in other ways. The streams may not exist yet.
+    /// Writes to the feed's keys already run as transactions, but get no entries yet, because nodes with an older
+    /// cluster map may still write those keys without a transaction. The streams may not exist yet.
     /// </summary>
     Starting = 1,
 

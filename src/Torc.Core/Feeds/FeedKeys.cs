@@ -1,4 +1,5 @@
-// The keys of a change feed's rows. An outbox queues one key's changes until they are relayed to a stream.
+// The keys of a change feed's rows. An outbox queues one key's changes until they are relayed to a stream. The numbers
+// below are sizes in bytes.
 //
 //   stream   __feed__:NAME:INDEX                 in the feed's database
 //   outbox   '{' tag 2 '}' | feed ID 8 | key     in the outbox keyspace, which clients cannot select

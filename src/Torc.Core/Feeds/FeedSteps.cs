@@ -16,6 +16,7 @@ public static class FeedSteps
         {
             Id = draft.Epoch,
             StorageId = map.StorageIds.StorageIdOf(feed.Database),
+            // RetiredMs bounds the entry IDs of removed feeds, so a new feed never reuses one of their IDs.
             StartMs = Math.Max(feed.StartMs, map.Feeds.RetiredMs + 1),
         };
         draft.Feeds = new FeedTable(map.Feeds.All.Add(feed), map.Feeds.RetiredMs);

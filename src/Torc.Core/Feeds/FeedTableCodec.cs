@@ -4,7 +4,8 @@ using Torc.Core.Maps;
 namespace Torc.Core.Feeds;
 
 /// <summary>
-/// The feeds' part of a cluster map. It is empty until the first feed is created.
+/// The change feeds' part of a cluster map. It is empty until the first feed is created. The numbers below are sizes in
+/// bytes. RetiredMs is an upper bound on the time in the entry IDs of all removed feeds.
 /// <code>
 ///  table: FeedTable.RetiredMs 8, then the feeds
 ///  feed:  ID 8, name, database 1, storage number 1, prefix, state 1, streams 2, values 1, snapshot 1,

@@ -60,7 +60,10 @@ internal sealed class HealingRules
         return hasOnlyReplica ? $"node {dead} has the only replica of some keys" : null;
     }
 
-    /// <summary>A node that waits to join is a spare. It must be in the same data center, and preferably rack.</summary>
+    /// <summary>
+    /// Plans to replace the dead node with a spare, which is a node that is waiting to join. The spare must be in the
+    /// same data center, and preferably in the same rack.
+    /// </summary>
     private HealingPlan.Ready? Replacement(ClusterSnapshot cluster, ushort dead)
     {
         NodeInfo old = cluster.Map.NodeOf(dead)!;

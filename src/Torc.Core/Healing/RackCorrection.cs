@@ -16,6 +16,7 @@ public static class RackCorrection
     /// <summary>How many replicas the first node of a rack may get, relative to the fullest member.</summary>
     private const double GrowthMax = 1.5;
 
+    /// <summary>Whether the map lists this node, with its current birth (data directory ID), in another rack.</summary>
     public static bool IsNeeded(ClusterMap map, NodeInfo self) =>
         map.NodeOf(self.Id) is { } listed && listed.Birth == self.Birth && listed.Rack != self.Rack;
 
@@ -30,8 +31,9 @@ public static class RackCorrection
     }
 
     /// <summary>
-    /// Every partition gets a replica in each rack, so the first node of a new rack would store all of them. Members
-    /// move one at a time, which would do that to one of them when a larger cluster gets racks for the first time.
+    /// Whether the move would give this node far too many replicas. Every partition gets a replica in each rack, so the
+    /// first node of a new rack would store all partitions. That happens when a large cluster gets racks for the first
+    /// time, because its members move one at a time.
     /// </summary>
     private static bool OverloadsNewRack(ClusterMap map, ClusterMap planned, NodeInfo self)
     {

@@ -26,7 +26,7 @@ public sealed class SelfHealer
 {
     private const long MicrosPerSecond = 1_000_000;
 
-    /// <summary>The time from an answer of the check until it is asked again. An older answer is not used.</summary>
+    /// <summary>How long an answer of the machine check stays valid. After that, the check runs again.</summary>
     private const long AnswerLifetimeMicros = 30 * MicrosPerSecond;
 
     /// <summary>A longer gap between observations means that this node was paused, and does not count as waiting.</summary>
@@ -67,7 +67,7 @@ public sealed class SelfHealer
             : HealingStatus.Idle;
     }
 
-    /// <summary>Revokes the inquiry, because this node is not the driver or must not act.</summary>
+    /// <summary>Revokes the inquiry, because this node does not drive cluster changes, or must not act now.</summary>
     public void Yield()
     {
         _inquiry?.Revoke();

@@ -117,7 +117,10 @@ public static class ClusterLevel
     /// <summary>From this level on a row records the version of a plain write, and of each retry of a request.</summary>
     public const byte AttemptTags = 7;
 
-    /// <summary>From this level on a replica reports a plain write that its newer row was not built on.</summary>
+    /// <summary>
+    /// From this level on a replica reports when a plain write, such as SET, is superseded by a newer row that was
+    /// computed without seeing that write.
+    /// </summary>
     public const byte OverlookedWrites = 7;
 
     /// <summary>A cluster that is formed at this level or later places replicas on neighbors in a ring.</summary>
@@ -146,28 +149,33 @@ public static class ClusterLevel
     /// </summary>
     public const byte Homes = 8;
 
-    /// <summary>From this level on a map can give a database a pipeline order.</summary>
+    /// <summary>From this level on a database has a setting for how strictly pipelined commands are ordered.</summary>
     public const byte PipelineOrders = 8;
 
     /// <summary>From this level on a write batch tells replicas which of its reads count as key accesses.</summary>
     public const byte BatchAccesses = 8;
 
-    /// <summary>From this level on a WATCH that keeps failing claims its keys, and waits for its turn.</summary>
+    /// <summary>
+    /// From this level on a client whose WATCH keeps failing reserves its keys, so that competing clients take turns.
+    /// </summary>
     public const byte WatchClaims = 8;
 
     /// <summary>From this level on a transaction on one key can commit as a compare-and-set.</summary>
     public const byte SingleKeyCommits = 8;
 
     /// <summary>
-    /// From this level on a manifest can refer to trees, a hash or a set can be ordered by name, and a value can be
-    /// longer than 1 GB.
+    /// From this level on a large collection can be stored as trees of pages on disk, a hash or a set can be ordered by
+    /// name, and a value can be longer than 1 GB.
     /// </summary>
     public const byte PagedRows = 9;
 
     /// <summary>From this level on a cluster can be rebalanced, with moves that may only reorder replicas.</summary>
     public const byte Rebalancing = 9;
 
-    /// <summary>From this level on a node that is not a replica can ask a read's quorum itself.</summary>
+    /// <summary>
+    /// From this level on a node that is not a replica can query the replicas of a read directly, instead of forwarding
+    /// it.
+    /// </summary>
     public const byte DirectReads = 9;
 
     /// <summary>From this level on a forwarded read-modify-write can commit in one round.</summary>
@@ -196,7 +204,7 @@ public static class ClusterLevel
     /// <summary>From this level on a database can be active-active, and nodes can list their conflicts.</summary>
     public const byte ActiveActive = 9;
 
-    /// <summary>From this level on a map and a link's greeting can say that a data center was declared lost.</summary>
+    /// <summary>From this level on a map and a peer handshake can say that a data center was declared lost.</summary>
     public const byte Failovers = 9;
 
     /// <summary>From this level on a large cluster opens links on demand, and its voters relay heartbeats.</summary>

@@ -11,7 +11,8 @@ public sealed record LostNode(ushort Id, ulong Birth, string PeerAddress);
 public sealed record Failover(ulong Id, string DataCenter, int Replicas, IReadOnlyList<LostNode> Nodes)
 {
     /// <summary>
-    /// The total replication factor before the earliest failover that was still awaiting its failback.
+    /// The total replication factor before the failover. If earlier failovers were still awaiting their failbacks, this
+    /// is the factor from before the earliest of them.
     /// </summary>
     public int FormerTotal { get; init; }
 

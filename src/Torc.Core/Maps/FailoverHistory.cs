@@ -6,9 +6,9 @@ namespace Torc.Core.Maps;
 /// <summary>All failovers that led to a cluster map, oldest first.</summary>
 /// <remarks>
 /// A data center that was wrongly declared lost may keep deciding maps, so epochs cannot order the maps of the two
-/// sides. Their histories can, which is why a record is never dropped.
+/// sides. Their histories can, which is why a record is never dropped. The numbers below are sizes in bytes.
 /// <code>
-///  failover:  id 8, data center, replicas 1, former total 1, lost nodes 2
+///  failover:  id 8, data center, replicas 1, former replication factor 1, lost node count 2
 ///  lost node: id 2, birth (data directory ID) 8, peer address
 /// </code>
 /// </remarks>

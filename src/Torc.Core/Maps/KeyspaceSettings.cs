@@ -45,7 +45,10 @@ public sealed record KeyspaceSettings(byte Id, ConsistencyLevel Read, Consistenc
     /// <summary>The epoch of the map that fenced the database for a change of its policy; 0 if none has.</summary>
     public ulong FenceEpoch { get; init; }
 
-    /// <summary>The default for connections. Orders other than Bulk need cluster level 8.</summary>
+    /// <summary>
+    /// How strictly a connection's pipelined commands are ordered by default. Any value other than Bulk needs
+    /// <see cref="ClusterLevel.PipelineOrders"/>.
+    /// </summary>
     public PipelineOrder PipelineOrder { get; init; }
 
     /// <summary>

@@ -25,7 +25,7 @@ public static class AddressCorrection
         if (!HasMoved(map, self))
             return false;
         string[] others = [.. ConfiguredPeers(self, settings)];
-        // the original list of first nodes says nothing about their current addresses
+        // The addresses that the initial members had when the cluster formed say nothing about where they are now.
         bool hasNewAddress = !others.All(address => settings.Founders?.Contains(address) == true);
         return others.Length > 0 && hasNewAddress && !map.Nodes.Any(node => node.Id != self.Id && others.Contains(node.PeerAddress));
     }

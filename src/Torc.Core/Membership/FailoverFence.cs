@@ -4,7 +4,8 @@ namespace Torc.Core.Membership;
 
 /// <summary>
 /// Decides what a peer's map means for this node when the two have different <see cref="FailoverHistory"/> values.
-/// Epochs are ignored, because each side of a network partition may have decided any number of maps.
+/// Epochs are ignored, because each side of a network partition may have decided any number of maps. A node's birth is
+/// the random ID of its data directory.
 /// </summary>
 public static class FailoverFence
 {

@@ -64,6 +64,7 @@ public enum FormationOutcome
 /// </remarks>
 public sealed class Formation
 {
+    /// <summary>The ID of the node that collects the identities if <see cref="IsCoordinated"/> is set.</summary>
     public const ushort Coordinator = 0;
 
     private readonly FormationSettings _settings;
@@ -116,7 +117,9 @@ public sealed class Formation
     /// </summary>
     public Greeting Greet() => GreetWithoutMap() with { Identities = [.. _identities], Map = Map };
 
-    /// <summary>See <see cref="Greeting.OmitsMap"/>.</summary>
+    /// <summary>
+    /// Returns a short greeting, without the map and the identities. See <see cref="Greeting.OmitsMap"/>.
+    /// </summary>
     public Greeting GreetWithoutMap() => new(_settingsDigest, _self, _settings.LevelMax, [], null)
     {
         AllowsDefaultPartitions = _settings.AllowsDefaultPartitions,
@@ -224,7 +227,10 @@ public sealed class Formation
         return FormationOutcome.Made;
     }
 
-    /// <summary>All first nodes choose the same count, because the identities that they confirm cover it.</summary>
+    /// <summary>
+    /// All first nodes choose the same count, because each node's AllowsDefaultPartitions flag is hashed into the
+    /// identities that they confirm.
+    /// </summary>
     private int ChoosePartitions() =>
         _settings.AllowsDefaultPartitions && _greetings.All(static peer => peer is not { AllowsDefaultPartitions: false })
             ? FormationSettings.DefaultPartitions

@@ -60,8 +60,8 @@ public sealed record FormationSettings(
                 + PartitionRemedy(map);
 
     /// <summary>
-    /// A first node's <see cref="Digest"/> must match that of the members. If they use the default count, it would not
-    /// match with that count set explicitly.
+    /// Advises how to fix the partition count. A first node's <see cref="Digest"/> must match that of the members, and
+    /// an unset count hashes differently from an explicit default. So if they left the count unset, this node must too.
     /// </summary>
     private string PartitionRemedy(ClusterMap map) =>
         FirstNodes.Count > 0 && PartitionCount == LegacyPartitions && map.PartitionCount == DefaultPartitions

@@ -4,10 +4,12 @@ using Torc.Core.Maps;
 namespace Torc.Core.Membership;
 
 /// <summary>
-/// The message that nodes exchange while a cluster forms.
+/// The message that nodes exchange while a cluster forms. It starts with a format byte, whose value is 2. The numbers
+/// below are sizes in bytes.
 /// <code>
 /// +----------+--------------------+----------------------------+----------+-------------------+-------------------+-------------+
-/// | format 2 | settings digest  8 | sender, as in cluster map  | level  1 | identity count  2 | identities  8 each | map, a blob |
+/// | format 1 | settings digest  8 | sender, as in cluster map  | level  1 | identity count  2 | identities  8 each |
+/// map, a blob |
 /// +----------+--------------------+----------------------------+----------+-------------------+-------------------+-------------+
 /// </code>
 /// The highest bit of the level is <see cref="AllowsDefaultPartitions"/>. Older versions read it as part of a level
@@ -26,7 +28,7 @@ public sealed record Greeting(ulong SettingsDigest, NodeInfo Sender, byte Level,
     private const byte Format = 2;
     private const byte DefaultPartitionsFlag = 0x80;
 
-    /// <inheritdoc cref="FormationSettings.AllowsDefaultPartitions"/>
+    /// <summary>Whether the sender has no configured partition count, and supports the newer, larger default.</summary>
     public bool AllowsDefaultPartitions { get; init; }
 
     internal byte EncodedLevel => AllowsDefaultPartitions ? (byte)(Level | DefaultPartitionsFlag) : Level;

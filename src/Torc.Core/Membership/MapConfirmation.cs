@@ -5,7 +5,8 @@ namespace Torc.Core.Membership;
 
 /// <summary>
 /// Chooses the map that a member adopts after it has lost its disk. The member has forgotten any failover, and a data
-/// center that was declared lost may not know that yet. A map from one other data center is therefore not enough.
+/// center that was declared lost may not know that yet. A map from one other data center is therefore held back until a
+/// peer's greeting (handshake) from this node's own data center, or from a third one, confirms or replaces it.
 /// </summary>
 internal sealed class MapConfirmation(NodeInfo self)
 {

@@ -21,6 +21,7 @@ public sealed class SlowDisks
     /// </summary>
     public const int SlowRatio = 4;
 
+    // How long a disk must look slow, or fast again, before the verdict changes.
     public const long SlowAfterMicros = 1_500_000;
     public const long FastAfterMicros = 5_000_000;
 

@@ -1,8 +1,9 @@
 namespace Torc.Core.Placement;
 
 /// <summary>
-/// Decides which failure domains get a partition's replicas where <see cref="ReplicaPlacement"/> has a choice. Shares
-/// and failure domains are respected in any order, so the order only decides which nodes share partitions.
+/// Decides which failure domains (data centers, racks and nodes) get a partition's replicas where
+/// <see cref="ReplicaPlacement"/> has a choice. Every order gives each node its quota of replicas and keeps a
+/// partition's replicas apart, so the order only decides which nodes have partitions in common.
 /// </summary>
 internal interface IFillOrder
 {

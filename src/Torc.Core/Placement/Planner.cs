@@ -53,7 +53,8 @@ public static class Planner
     public const ulong FirstEpoch = 1;
 
     /// <summary>
-    /// Returns the node indices of each partition's replicas, by combining the placements of all parts.
+    /// Returns the node indices of each partition's replicas, by combining the placements of all parts. A part is a
+    /// separately planned data center, or the whole cluster.
     /// </summary>
     internal static int[][] Choose(
         List<PlacementPart> parts, int partitionCount, byte level, out IReadOnlyList<string> warnings)

@@ -37,6 +37,7 @@ internal static class PreferenceOrder
             MakeFirst(members, best);
             firsts[best]++;
         }
+        // A shift moves one first position away from a node, or to it, along a chain of partitions.
         var shifts = new FirstReplicaShifts(partitions, firsts);
         for (int node = 0; node < nodes; node++)
         {

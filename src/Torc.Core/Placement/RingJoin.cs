@@ -27,7 +27,8 @@ internal static class RingJoin
         if (Array.Find(ring, HasOnlyMembers) is not [_, ..] unmoved)
             return ring;
 
-        // A partition that does not move keeps its first replica, so choose those that have the right one already.
+        // A partition that does not move keeps its first replica, which should be the middle one of its ring neighbors.
+        // So the partitions that already have that node first are the ones that stay.
         var shared = new SharedPartitions(ring, part.Nodes.Length);
         int middle = unmoved.MaxBy(node => shared.With(node, unmoved));
         IEnumerable<int> partitions =

@@ -3,7 +3,8 @@ using Torc.Core.Maps;
 namespace Torc.Core.Placement;
 
 /// <summary>
-/// Plans the move from any placement to the ring that a new cluster of the same nodes would have. Nodes are indices.
+/// Plans the move from any placement to the one that a new cluster of the same nodes would have: a ring, in which each
+/// partition is stored on neighboring nodes. Nodes are identified by index.
 /// </summary>
 /// <remarks>
 /// Two choices leave the ring's balance and failure domains as they are, and are used to copy less. Nodes with the same
@@ -16,7 +17,10 @@ internal sealed class RingRebalance
     /// <summary>Limits the planning time: the greedy arrangements have at most this many partitions in total.</summary>
     private const int SearchedPartitionsMax = 4_096;
 
-    /// <summary>A placement with up to this many times the ring's peers is not worth changing.</summary>
+    /// <summary>
+    /// A placement is not worth changing if its nodes have at most this many times as many peers as they would in the
+    /// ring.
+    /// </summary>
     private const double PeersTolerance = 1.05;
 
     private readonly NodeInfo[] _nodes;

@@ -4,8 +4,8 @@ namespace Torc.Core.Placement;
 
 /// <summary>
 /// Lets every node share partitions with as many other nodes as possible. Releases below
-/// <see cref="Maps.ClusterLevel.RingPlacement"/> use this order, and all first nodes of a cluster must compute the same
-/// map, so it must never change.
+/// <see cref="Maps.ClusterLevel.RingPlacement"/> use this order, and all initial members of a cluster must compute the
+/// same map, so it must never change.
 /// </summary>
 internal sealed class ScatteredOrder(int partitions) : IFillOrder
 {

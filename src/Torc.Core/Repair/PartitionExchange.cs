@@ -39,7 +39,7 @@ public enum ExchangeStep
 /// ranges in which the trees differ. After <see cref="ExchangeStep.Finished"/>, the local replica has merged every row
 /// that the peer had when the exchange began.
 /// <code>
-///  AskRoots ──PeerRoots──► AskNodes ──PeerNodes──► (level after level) ──► for each range that differs:
+///  AskRoots ──OnPeerRoots──► AskNodes ──OnPeerNodes──► (level after level) ──► for each range that differs:
 ///  AskPeer ──PeerListed──► ScanLocal ──LocalListed──► FetchRows ──RowsMerged──► next range or keyspace ──► Finished
 ///                              ▲                          │
 ///                              └── the peer's listing reaches further than the local one

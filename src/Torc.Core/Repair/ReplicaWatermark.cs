@@ -9,8 +9,8 @@ namespace Torc.Core.Repair;
 /// <see cref="BecameUnknown"/> resets it to 0.
 /// </param>
 /// <param name="Held">
-/// The replica has merged all data at or below this timestamp that any replica had once all nodes had closed the
-/// timestamp. It is reset to 0 when the replica falls out of sync.
+/// After all nodes had closed this timestamp (see <paramref name="Closed"/>), the replica pulled from the other
+/// replicas, so it holds all data at or below it. It is reset to 0 when the replica falls out of sync.
 /// </param>
 /// <param name="Closed">
 /// This node no longer issues timestamps at or below this one, and stores no hints that old.

@@ -38,7 +38,8 @@ public struct RowHashInput
 
 /// <summary>
 /// Computes <see cref="RowHash.Of"/> for many rows at once, with vector instructions. The hash of a
-/// <see cref="SimpleRow"/> takes about fifty multiplications, and every update needs two hashes on each replica.
+/// <see cref="SimpleRow"/> (a row that a single write produced) takes about fifty multiplications, and every update
+/// needs two hashes on each replica.
 /// </summary>
 /// <param name="sums">
 /// The accumulators. Each hash is XORed into one of them no later than the next <see cref="Flush"/>.
@@ -75,6 +76,7 @@ public sealed class RowHashBatch(ulong[] sums)
         _actors[index] = row.Version.ActorValue;
         _expiries[index] = (ulong)row.ExpiryMs;
         _shapes[index] = (ulong)row.Kind | (row.HasExpiry ? ExpiryFlag : 0) | (row.HasChanges ? ChangesFlag : 0);
+        // A cell is a separately versioned part of a row. The hash of the value's cell starts from a seed for its type.
         _cellSeeds[index] = RowCell.ValueKeyHash(row.Kind);
         if (_count == RowsMax)
             Flush();

@@ -34,6 +34,7 @@ internal struct Element
 /// <summary>The pooled buffers of an <see cref="ElementTable"/>.</summary>
 internal sealed class ElementBuffers
 {
+    /// <summary>Buffers that have grown beyond these sizes are not kept for reuse.</summary>
     private const int KeptElementsMax = 4_096;
     private const int KeptBytesMax = 64 * 1024;
     private int[] _index = [];

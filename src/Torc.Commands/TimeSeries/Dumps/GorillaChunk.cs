@@ -6,7 +6,7 @@ namespace Torc.Commands.TimeSeries.Dumps;
 
 /// <summary>
 /// A compressed chunk of RedisTimeSeries, which is a variant of Gorilla (Pelkonen et al. 2015). A step is the time
-/// between two samples:
+/// between two samples, and a window is the bits between the leading and the trailing zeros of an XOR:
 /// <code>
 ///  chunk   size of the data | sample count | bits used | first value | first time | the encoder's state | data
 ///  state   last time | last step | last value | leading zeros | trailing zeros
@@ -35,9 +35,10 @@ internal sealed class GorillaChunk(int chunkBytes) : IChunkEncoder
     private static ReadOnlySpan<byte> StepWidths => [0, 5, 8, 11, 15, 32, 64];
 
     /// <summary>
-    /// How many samples the rest of a dump may hold. A sample can take two bits, which LZF shrinks 88 times more, so
-    /// without this limit a small payload would keep a shard busy for seconds. Samples beyond those that fit without
-    /// LZF count as decompressed data, and none takes less than a byte when it is stored.
+    /// The maximum number of samples to accept from the rest of a dump. A sample can take only two bits, and LZF can
+    /// compress that by another factor of 88, so without a limit a small payload could block a shard for seconds. The
+    /// limit is what the payload could hold without LZF, plus what its decompression budget could hold as plain
+    /// samples. It is at most one sample per byte of that budget, because a stored sample takes at least a byte.
     /// </summary>
     public static long SamplesMaxOf(in DumpReader dump) => Math.Min(
         dump.ExpandedBytesMax,

@@ -35,6 +35,7 @@ internal sealed class OpenBucket
 
     public static void Skip(ref DumpReader dump, Aggregator kind, int version)
     {
+        // The number of items in which RedisTimeSeries dumps each aggregator's state. Twa is the time-weighted average.
         int totals = kind switch
         {
             Aggregator.Sum or Aggregator.Count or Aggregator.Last =>

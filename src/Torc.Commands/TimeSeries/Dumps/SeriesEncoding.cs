@@ -14,6 +14,7 @@ namespace Torc.Commands.TimeSeries.Dumps;
 /// </summary>
 internal static class SeriesEncoding
 {
+    // Encoding versions, each named after its change. The overflow and reset flags are part of a bucket's state.
     public const int WithOptions = 1, WithChunks = 2, WithPolicy = 3, WithOverflowFlag = 4, WithAlignment = 6;
     public const int WithoutResetFlag = 7, WithIgnore = 8, WithNaN = 9, Newest = WithNaN;
 

@@ -6,6 +6,7 @@ namespace Torc.Commands.TimeSeries.Samples;
 /// </summary>
 internal sealed class DecodedBlocks
 {
+    /// <summary>Buffers that have grown beyond these capacities are not reused.</summary>
     private const int KeptSamplesMax = 4 * SampleBlock.SamplesMax, KeptRanksMax = 64;
 
     private List<Sample> _first = [];

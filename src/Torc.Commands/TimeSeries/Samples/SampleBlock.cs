@@ -24,6 +24,7 @@ internal readonly ref struct SampleBlock
     public const int SamplesMax = 192;
 
     private const byte XorEncoded = 255, HasStep = 128;
+    /// <summary>An XOR sample has 0 to 8 significant bytes, which makes 9 possible lengths.</summary>
     private const int LengthCodes = sizeof(double) + 1;
     private const double ScaledMax = 1L << 52;
 

@@ -1,6 +1,8 @@
 namespace Torc.Commands.TimeSeries.Samples;
 
-/// <summary>Iterates over the samples in a time range, decoding only the blocks that it reaches.</summary>
+/// <summary>
+/// Iterates over the samples in a time range, decoding only the blocks that it reaches. A rank is a block's index.
+/// </summary>
 internal ref struct SampleCursor
 {
     private readonly SeriesRow _row;

@@ -77,6 +77,7 @@ internal sealed record SampleQuery(long From, long To)
 
     private void Aggregate(scoped in SeriesRow row, Aggregation buckets, (long Floor, long From, long To) range, List<Sample> found)
     {
+        // Empty buckets and time-weighted averages (Twa) depend on the samples just outside the range.
         bool needsNeighbors = ReportsEmpty || buckets.Kind == Aggregator.Twa;
         Sample? earlier = needsNeighbors && row.NumberBefore(range.From) is { } before
             && before.Time >= range.Floor && Accepts(before) ? before : null;

@@ -3,8 +3,8 @@ using Torc.Core.Rows;
 namespace Torc.Commands.TimeSeries.Samples;
 
 /// <summary>
-/// Iterates once over the samples of a packed series. <see cref="SampleCursor"/> looks up each block by its rank, which
-/// would take quadratic time on a long series that is not in pages.
+/// Iterates once over the samples of a packed series. <see cref="SampleCursor"/> looks up each block by its index,
+/// which would take quadratic time on a long series that is stored as one contiguous value.
 /// </summary>
 /// <param name="series">The stored value.</param>
 /// <param name="from">Blocks that end before this time are skipped.</param>
@@ -20,6 +20,7 @@ internal ref struct SampleScan(ReadOnlySpan<byte> series, long from = 0)
     {
         for (_index++; _index >= _samples.Count; _index = 0)
         {
+            // The series is a list of blocks, whose last element is the metadata. An element's Name is its bytes.
             if (_blocks.Left <= 1)
                 return false;
             _blocks.MoveNext();

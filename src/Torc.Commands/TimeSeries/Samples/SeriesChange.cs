@@ -153,6 +153,7 @@ internal ref struct SeriesChange
             _row.DropBefore(KeptFrom(cutoff));
     }
 
+    /// <summary>An update's sequence number is based on the time at which it was queued, in microseconds.</summary>
     private static bool IsOverdue(SeriesLinks links, long number) => links.Rules.Exists(rule => rule.Pending.Count > 0 && rule.Pending[0].Number < number);
 
     private static double Merged(DuplicatePolicy policy, double old, double given) => policy switch
@@ -210,7 +211,7 @@ internal ref struct SeriesChange
             AddIfClosed(time);
         if (buckets.Kind != Aggregator.Twa)
             return closed;
-        // A time-weighted average interpolates between neighboring numbers, across buckets and NaN samples.
+        // A time-weighted average interpolates between neighboring values, across buckets and NaN samples.
         foreach (long time in _changedNumbers!)
         {
             AddIfClosed(_row.NumberBefore(time)?.Time);

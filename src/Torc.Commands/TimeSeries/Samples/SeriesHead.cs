@@ -35,7 +35,7 @@ internal readonly record struct SeriesSettings(
 /// <summary>
 /// A series' metadata: its settings, labels and roll-up links. Numbers are varints, and strings are length-prefixed.
 /// <code>
-///  retention | chunk bytes | policy u8 | uncompressed u8 | ignored ms | ignored difference f64
+///  retention | chunk bytes | policy u8 | uncompressed u8 | IGNORE's time difference | its value difference f64
 ///  | labels: one string of packed names and values | links (<see cref="SeriesLinks"/>)
 /// </code>
 /// </summary>

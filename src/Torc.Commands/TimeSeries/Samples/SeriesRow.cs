@@ -212,6 +212,7 @@ internal readonly ref struct SeriesRow
                 if (block == 0 && Blocks > 0)
                     elements.SetName(elements.At(rank), _decoded.Packed.Written);
                 else
+                    // A partial table edits a large row, and takes the ranks from before the edit.
                     elements.Insert(elements.IsPartial ? Math.Min(rank + 1, Blocks) : rank + block, _decoded.Packed.Written);
             }
         }

@@ -15,8 +15,10 @@ namespace Torc.Core.Rows.Chunks;
 ///  root      height u8 | ID (20 bytes) | length i64 | elements i32 | checksum u64
 ///  journal   skipped bytes, which the checkpoint already includes | a ValuePatch blob for each change
 /// </code>
-/// The summary is the encoded row without its content. No other row encoding starts with 7. A manifest has the version
-/// and the digest of its row, but replicas may have different manifests for the same row.
+/// A paged value keeps its checkpoint in trees on disk. The main tree has the elements, and the side tree has a sorted
+/// set's members by name or a stream's consumer groups. The summary is the encoded row without its content. No other
+/// row encoding starts with 7. A manifest has the version and the digest of its row, but replicas may have different
+/// manifests for the same row.
 /// </summary>
 public sealed class ChunkManifest
 {

@@ -6,8 +6,9 @@ using Torc.Core.Rows.Streams;
 namespace Torc.Core.Rows.Chunks;
 
 /// <summary>
-/// Rebuilds a row's content from the chunks in its <see cref="ChunkManifest"/>. <see cref="Consume"/> does not access the
-/// row, so a single background thread may call it while the row is being modified.
+/// Rebuilds a row's content from the chunks in its <see cref="ChunkManifest"/>: a checkpoint, followed by a journal of
+/// later patches. <see cref="Consume"/> does not access the row, so a single background thread may call it while the
+/// row is being modified.
 /// </summary>
 public sealed class RowLoader
 {
