@@ -18,7 +18,7 @@ namespace Torc.Hosting;
 /// <summary>Turns a user's settings into the options of the layers below.</summary>
 internal static class NodeConfiguration
 {
-    /// <summary>How much longer a forwarder waits than the coordinator it asked.</summary>
+    /// <summary>How much longer a node that forwards a request waits than the coordinator that runs it.</summary>
     private const int ForwardGraceMs = 500;
 
     internal static NodeOptions Options(SettingValues settings) => new()
@@ -101,6 +101,7 @@ internal static class NodeConfiguration
         };
     }
 
+    /// <summary>Describes this node. Its birth is the random ID of its data directory.</summary>
     internal static NodeInfo Self(SettingValues settings, ushort id, ulong birth) => new(
         id, settings.PeerAddress.ToString(), settings.AdvertisedHost,
         settings.AdvertisedRespPort, settings.AdvertisedHttpPort,
@@ -138,6 +139,7 @@ internal static class NodeConfiguration
     {
         BulkBytesMax = (int)settings.BulkBytesMax,
         CommandBytesMax = (int)Math.Min(settings.CommandBytesMax, int.MaxValue / 2),
+        // Whether text right after a closing quote in an inline command continues the same argument.
         JoinsQuotedText = ValkeySettings.DialectOf(settings).JoinsQuotedText,
     };
 

@@ -37,6 +37,7 @@ internal sealed class NodeHost : IDisposable
     /// </summary>
     private const int SilenceFactor = 2;
 
+    /// <summary>The smallest memory budget of a shard for rows whose updates are logged as diffs (edits).</summary>
     private const long EditedBytesMin = 1 << 20;
 
     private readonly LiveSettings _live;
@@ -80,6 +81,7 @@ internal sealed class NodeHost : IDisposable
         _clientBudget = new ClientBudget(_brake);
         ProcessEnvironment = new ProcessEnvironment(live, clusterPort, clients, Totals) { Encryption = storage.Encryption };
         Identity identity = storage.Identity;
+        // The birth identifies the data directory, and the incarnation identifies this run of the node.
         NodeInfo self = NodeConfiguration.Member(settings, NodeConfiguration.Self(settings, storage.NodeId, identity.Birth), storage.Map);
         var node = new TorcNode(
             new NodeIdentity(self, identity.Incarnation, storage.Map, identity.ShardCount, storage.Vote)
@@ -440,6 +442,7 @@ internal sealed class NodeHost : IDisposable
     private void Housekeep()
     {
         long now = HostClock.MonotonicMicros;
+        // The trimmer uses the allocation total and the count of throttled pipelines to judge the node's activity.
         _collector.Tick(GC.GetTotalAllocatedBytes(), _parts.Node.Pipelines.Waits);
         Clients.EndOverdue(now, _live.Now.Get(SettingTable.Timeout), _live.Now.Get(SettingTable.OutputStallSeconds));
         Clients.DivideOutput(_governor!.IsEnforcing ? _clientBudget.SharedOutputBytes : long.MaxValue);

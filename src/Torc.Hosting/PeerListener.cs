@@ -24,6 +24,7 @@ internal sealed class PeerListener(
     int unauthenticatedMax, ILogger log, CancellationToken stopping)
 {
     private readonly RefusalLog _refusals = new();
+    // Picks one connection when two nodes dial each other at the same time.
     private readonly CrossedLinks _crossed = new(peer => links.Of(peer) is not null);
     private int _unauthenticated;
 
@@ -86,6 +87,7 @@ internal sealed class PeerListener(
         }
         catch (PeerRefusedException refused)
         {
+            // The peer may have a different cluster secret, so try the next one before logging a refusal.
             if (handshake is { IsSecretInDoubt: true } && secrets.TryNext(address))
                 return refused.Message;
             if (handshake is not { IsJoinInProgress: true })
@@ -168,6 +170,8 @@ internal sealed class PeerListener(
         while (reader.TryRead(out PeerMessage message))
         {
             count++;
+            // Background work waits for the event loop's next iteration (round), after the current output has been
+            // sent.
             waitsForNextRound |= message.Kind is PeerMessageKind.Wake or PeerMessageKind.BackgroundReply;
             ref bool seen = ref toControl;
             if (message.Partition != PeerFrame.ControlPartition && link is { IsGuest: true })

@@ -28,6 +28,7 @@ internal sealed class ProcessEnvironment(LiveSettings settings, int clusterPort,
     private const long MicrosPerSecond = 1_000_000;
     private readonly long _startedMicros = HostClock.MonotonicMicros;
     private readonly long _startedUnixSeconds = HostClock.Now.WallMs / 1_000;
+    // The rates of commands, client input, client output, peer input and peer output, in that order.
     private readonly RateMeter _rates = new(counters: 5);
     private readonly long _machineBytes = PortableMode.IsOn ? ProcessLimits.MemoryBytes : MachineMemory();
     private (long Input, long Output) _peersAtReset;
@@ -106,6 +107,7 @@ internal sealed class ProcessEnvironment(LiveSettings settings, int clusterPort,
         (long Input, long Output) peers = Links?.Traffic ?? default;
         _rates.Sample(HostClock.MonotonicMicros, traffic.Commands, traffic.InputBytes, traffic.OutputBytes, peers.Input, peers.Output);
         StorageTotals totals = storage();
+        // The stores' cached records and key directories (hash indexes) are outside the managed heap.
         long allocated = GC.GetTotalMemory(forceFullCollection: false)
             + totals.Sum(static shard => shard.ResidentBytes) + totals.Sum(static shard => shard.DirectoryBytes);
         long used = Math.Min(allocated, Environment.WorkingSet);

@@ -18,7 +18,8 @@ namespace Torc.Core.Rows;
 /// <remarks>
 /// A write repacks the entire collection (<see cref="ElementTable"/>), which is efficient for up to a few hundred
 /// elements. A <see cref="LargeRow"/> splits its elements into pages instead, and can seek to a name or a rank without
-/// scanning the earlier elements.
+/// scanning the earlier elements. A paged collection keeps its pages on disk as the leaves of a B+ tree, and loads them
+/// on demand.
 /// </remarks>
 public ref struct ElementReader
 {

@@ -74,6 +74,7 @@ public ref struct ElementTable
     /// <summary>Whether the table edits a large row, and therefore holds only some of the elements.</summary>
     public readonly bool IsPartial => _large is not null;
 
+    /// <summary>Whether the collection is stored on disk and loaded on demand.</summary>
     public readonly bool IsPaged => _large?.Paged is not null;
 
     /// <summary>The number of used slots, including those of removed elements.</summary>
@@ -120,6 +121,7 @@ public ref struct ElementTable
     public void Insert(int slot, scoped ReadOnlySpan<byte> name)
     {
         Put(_large is null ? slot : SlotCount, name, default, 0, 0);
+        // For a new element, OldLocation holds the number of content bytes after its insertion point.
         if (_large is not null)
             _buffers.Elements[SlotCount - 1].OldLocation = _large.Elements.Length - _large.Elements.OffsetOf(slot);
     }

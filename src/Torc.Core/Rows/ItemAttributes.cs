@@ -16,8 +16,8 @@ public enum ItemMarks : byte
 }
 
 /// <summary>
-/// The metadata of a string that a memcached client wrote. It is stored in the row's head and versioned with the row's
-/// base (its last full overwrite). It requires cluster level 5.
+/// The metadata of a string that a memcached client wrote. It is stored in the row's header and versioned with the
+/// row's base (its last full overwrite). It requires cluster level (feature version) 5.
 /// </summary>
 /// <param name="Cas">
 /// The compare-and-swap token, which changes with the value. 0 means that there are no attributes.

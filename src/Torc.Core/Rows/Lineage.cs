@@ -5,11 +5,11 @@ namespace Torc.Core.Rows;
 /// built on. It never affects a merge. It only lets a replica tell a successor of its row from a concurrent write.
 /// </summary>
 /// <remarks>
-/// It is stored as a request ID (<see cref="RowRequestIds"/>) of a node that cannot exist, so edits, manifests and
-/// tombstones carry it. That ID has a very old timestamp, so a new row drops it like any expired ID, and appends its
-/// own lineage. A site is a data center.
+/// A row records the IDs of recent requests to detect retries (<see cref="RowRequestIds"/>). The lineage is stored as
+/// an entry of that list under a reserved node ID, so every form of the row, even a tombstone, carries it. The entry
+/// has the timestamp 1, so the next write drops it as expired, and appends its own lineage. A site is a data center.
 /// <code>
-/// node 0xFFFC | 1 u64 | length | origin u64 | writer u32 |
+/// node 0xFFFC | timestamp 1 u64 | length | discarded up to u64 | writer site u32 |
 /// for each site: site u32, written u64, touched u64, count u32
 /// </code>
 /// An instance is a reusable buffer.
@@ -20,6 +20,7 @@ public sealed class Lineage
     public const uint AllSites = 0;
 
     private const int HeaderBytes = 12, EntryBytes = 24;
+    /// <summary>The entry's request ID. Its node is 0xFFFC, one of the reserved IDs at the top of the range.</summary>
     private static readonly RequestId Id = new(RequestId.ByVersion - 2, 1);
 
     private readonly List<Entry> _entries = [];
@@ -53,7 +54,9 @@ public sealed class Lineage
 
     /// <summary>Loads a row's lineage. A row without one starts a new lineage.</summary>
     /// <param name="row">The row, which may be absent.</param>
-    /// <param name="collectedUpTo">The GC watermark, which stands in for a missing tombstone.</param>
+    /// <param name="collectedUpTo">
+    /// The timestamp up to which tombstones have been garbage-collected. It stands in for a missing tombstone.
+    /// </param>
     public void Load(in RowView row, ulong collectedUpTo = 0)
     {
         _entries.Clear();
@@ -109,7 +112,7 @@ public sealed class Lineage
         return Math.Max(1, unchecked((int)(current.Count - keptCount)));
     }
 
-    /// <summary>Whether another data center has written the row at a local level, at this timestamp or later.</summary>
+    /// <summary>Whether another data center has made a local write to the row at this timestamp or later.</summary>
     public bool HasOtherSiteSince(uint site, ulong stamp)
     {
         foreach (Entry entry in _entries)

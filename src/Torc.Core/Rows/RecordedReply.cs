@@ -3,13 +3,13 @@ using System.Buffers.Binary;
 namespace Torc.Core.Rows;
 
 /// <summary>
-/// The bytes that a row records with a request ID (<see cref="RowRequestEntry.Reply"/>). They hold the client's reply, and
-/// identify the attempt that produced it: two records are of the same attempt if their bytes are equal.
+/// The reply that a row stores with the ID of a request (<see cref="RowRequestEntry.Reply"/>), so that a retry can
+/// return it without running again. The bytes also identify the attempt that ran: equal bytes mean the same attempt.
 /// </summary>
 /// <remarks>
-/// A first attempt records only its reply. From cluster level 7 on, any other attempt puts a tag in front, because two
-/// attempts can have the same reply. The record of a plain write has a tag too, which shows how old that write is. No
-/// RESP reply starts with a zero byte.
+/// A first attempt records only its reply. From cluster level (feature version) 7 on, a retry puts a tag in front,
+/// because two attempts can have the same reply. The record of an unconditional write such as SET has a tag too, which
+/// shows how old that write is. The tag is unambiguous, because no RESP reply starts with a zero byte.
 /// <code>0 u8 | timestamp of the attempt's version u64 | hash of that version u32 | reply</code>
 /// </remarks>
 public static class RecordedReply

@@ -50,7 +50,7 @@ public readonly ref struct RowCell(RowKind kind, ReadOnlySpan<byte> subKey, Vers
         return order != 0 ? order : left.Value.SequenceCompareTo(right.Value);
     }
 
-    /// <summary>The <see cref="Digest"/> of a cell in a <see cref="SimpleRow"/>.</summary>
+    /// <summary>A faster <see cref="Digest"/> for a live cell with no sub-key.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     internal static ulong DigestOfValueCell(RowKind kind, Version version) =>
         StableHash.Combine(StableHash.Combine(ValueKeyHash(kind), version.Stamp), version.ActorValue);

@@ -25,7 +25,7 @@ namespace Torc.Core.Rows;
 /// +--------+------------------+----------------+---------+------------------------+--------+
 ///  cell flags:  bits 0-2 kind of the cell     bit 3 tombstone
 ///               bits 4-5 version: 0 = max, 1 = base version, 2 explicit     bit 6 adds 8 to the kind
-///  version:     timestamp u64, actor u64
+///  version:     timestamp u64, actor (the writing process) u64
 ///  extension:   a varint. If odd, it is kind * 2 + 1, for a kind above 7. If even, it is flags * 8 + marks * 2,
 ///               for a string with memcached attributes, and a nonzero CAS u64 follows.
 ///  request IDs: varint length, then RowRequestIds. The general form stores them as a cell of kind 0 instead,
@@ -56,11 +56,12 @@ internal static class RowCodec
     public const int CellAtMax = 0, CellAtBase = 1, CellExplicit = 2;
 
     /// <summary>In the kind bits of the flags, this value means that the extension holds the actual kind.</summary>
-    private const int ExtendedKind = (int)RowKind.Counter;
+    private const int ExtendedKind = (int)RowKind.Counter; // free for this use, because only cells have that kind
 
     private const int FirstHighKind = KindMask + 1, LastKind = (int)RowKind.Bloom;
     private const byte CellHighKind = 0x40;
 
+    /// <summary>The width of the marks, which are memcached's stale and recache flags.</summary>
     private const int MarkBits = 2;
 
     public static bool IsExtended(byte flags) => (flags & KindMask) == ExtendedKind;
@@ -207,6 +208,7 @@ internal static class RowCodec
         if ((first & 1) != 0)
         {
             (kind, item) = ((RowKind)rest, default);
+            // Sibling is a kind of cell, and is invalid for a row.
             return rest is >= FirstHighKind and <= LastKind and not (int)RowKind.Sibling;
         }
         (kind, item) = (RowKind.String, new ItemAttributes(from.ReadUInt64(), (uint)(rest >> MarkBits), (ItemMarks)(rest & ((1 << MarkBits) - 1))));

@@ -35,6 +35,8 @@ public enum RowKind : byte
     /// </summary>
     Sibling = 11,
 
-    /// <summary>A Bloom filter, in blocks that are packed as a list. It exists from cluster level 7 on.</summary>
+    /// <summary>
+    /// A Bloom filter, in blocks that are packed as a list. It requires cluster level (feature version) 7.
+    /// </summary>
     Bloom = 12,
 }

@@ -53,8 +53,8 @@ public static class RowMerge
         }
 
         RowHead head = MergeHeads(left.Head, right.Head, max);
-        // A delete must not hide a later sibling, so replace it with the lowest string base above it, which covers the
-        // same versions.
+        // A delete must not hide a later sibling (one of several concurrent values that a key keeps). Replace the
+        // delete with a string base at the next version, which supersedes the same versions.
         if (head.Kind == RowKind.None && !head.Covers(Version.Max(left.SiblingsVersion, right.SiblingsVersion)))
             head = head with { Base = head.Base.Next, Kind = RowKind.String };
         MergeAnalysis analysis = default;
@@ -68,10 +68,10 @@ public static class RowMerge
     }
 
     /// <summary>
-    /// Whether a row replaces a chunked row, which is never combined with another. Only a delete of exactly that
-    /// version, or a newer value based on it, does so. A concurrent write that another data center based on an older
-    /// version is treated as the earlier write. Replicas that receive such rows in different orders may differ until
-    /// they exchange their rows.
+    /// Whether a row replaces a chunked row (a large value stored in several records), which is never combined with
+    /// another. Only a delete of exactly that version, or a newer value based on it, does so. A concurrent write that
+    /// another data center based on an older version is treated as the earlier write. Replicas that receive such rows
+    /// in different orders may differ until they exchange their rows.
     /// </summary>
     private static bool Replaces(in RowView other, in RowView chunked) =>
         other.BaseVersion == chunked.MaxVersion && (other.IsDeleted || (other.MaxVersion > chunked.MaxVersion && other.HasValue));

@@ -24,7 +24,10 @@ public readonly record struct RequestId(ushort Node, ulong Number)
 
     public static RequestId None => default;
 
-    /// <summary>Returns the ID under which an update records the plain write that it is based on.</summary>
+    /// <summary>
+    /// Returns the ID under which an update records the plain write that it is based on. The number is a hash of the
+    /// version, made odd because 0 means no ID.
+    /// </summary>
     public static RequestId OfWrite(Version version) => new(ByVersion, StableHash.Combine(version.Stamp, version.ActorValue) | 1);
 
     /// <summary>Whether the number is the timestamp at which the request started.</summary>
@@ -82,6 +85,7 @@ public static class RowRequestIds
         ulong number = BinaryPrimitives.ReadUInt64LittleEndian(entries[sizeof(ushort)..]);
         var id = new RequestId(BinaryPrimitives.ReadUInt16LittleEndian(entries), number);
         ReadOnlySpan<byte> rest = entries[IdBytes..];
+        // A hybrid logical clock timestamp holds Unix milliseconds above its counter bits.
         long writtenMs = (long)(number >> Version.CounterBits);
         if (!id.HasTime)
         {
@@ -128,8 +132,9 @@ public static class RowRequestIds
     /// the older row's request IDs.
     /// </summary>
     /// <remarks>
-    /// A row that is built on a plain write starts a new list with that write's ID, and later IDs are appended. So only
-    /// the first ID counts. The ID of a plain write further on belongs to a retry, which kept the IDs before it.
+    /// An update of a plainly written row starts a new list with the plain write's ID, and later updates append theirs.
+    /// Only the first entry is therefore checked. A plain write's ID elsewhere in the list was added by a retry of that
+    /// write, which kept the earlier entries.
     /// </remarks>
     public static bool FollowsPlainWrite(in RowView newer, ReadOnlySpan<byte> olderEntries)
     {

@@ -18,7 +18,10 @@ namespace Torc.Core.Rows;
 /// </remarks>
 public ref struct RowView
 {
-    /// <summary>Only a paged row can be longer. This is above every limit that a length is compared with.</summary>
+    /// <summary>
+    /// The cap on reported lengths (1.5 GiB), which exceeds every limit that they are compared with. Only a paged row,
+    /// which is loaded from disk on demand, can be longer.
+    /// </summary>
     private const int LengthMax = 3 << 29;
 
     private ReadOnlySpan<byte> _encoded;
@@ -121,7 +124,9 @@ public ref struct RowView
         : SimpleRow.Is(_encoded) ? SimpleRow.ExpiryMsOf(_encoded)
         : Head.ExpiryMs;
 
-    /// <summary>The recorded request IDs, in the format of <see cref="RowRequestIds"/>. Usually empty.</summary>
+    /// <summary>
+    /// The IDs of recent requests, recorded to detect retries (see <see cref="RowRequestIds"/>). Usually empty.
+    /// </summary>
     public readonly ReadOnlySpan<byte> RequestIds
     {
         get
@@ -231,6 +236,9 @@ public ref struct RowView
     /// <summary>Whether this is the common result of a plain SET: a string with no TTL or other metadata.</summary>
     public readonly bool IsPlainString => !_encoded.IsEmpty && _encoded[0] == RowCodec.PlainString;
 
+    /// <summary>
+    /// Whether the row uses the short encoding, which has just one value. The general encoding has a list of cells.
+    /// </summary>
     private readonly bool IsShort => _encoded.IsEmpty || !RowCodec.IsGeneral(_encoded[0]);
 
     /// <summary>

@@ -65,7 +65,7 @@ public static class RowWriter
     {
         Check.That(version.IsValid && baseVersion.IsValid && baseVersion < version && expiryMs >= 0 && kind != RowKind.None);
         RowCodec.WriteHead(to, new RowHead(version, baseVersion, kind, version, expiryMs), isShort: false);
-        Varint.Write(to, 0);
+        Varint.Write(to, 0); // the cell count
         return version;
     }
 
@@ -110,7 +110,8 @@ public static class RowWriter
         String(to, version, value, replaced.HasExpiry ? replaced.ExpiryMs : 0);
 
     /// <summary>
-    /// Copies a single-version row, adding a possibly empty list of request IDs (<see cref="RowRequestIds"/>).
+    /// Copies a single-version row, adding a possibly empty list of request IDs (<see cref="RowRequestIds"/>). They let
+    /// a retry detect that its request was already applied.
     /// </summary>
     public static void WithRequestIds(ByteWriter to, in RowView row, ReadOnlySpan<byte> requestIds)
     {

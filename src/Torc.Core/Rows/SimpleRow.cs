@@ -9,6 +9,10 @@ namespace Torc.Core.Rows;
 /// </summary>
 internal static class SimpleRow
 {
+    /// <summary>
+    /// The flag bits that identify a simple row. The general (multi-cell) form must be off. The base tag must be odd,
+    /// and the expiry tag below 2, which means that neither has a version other than the row's own.
+    /// </summary>
     private const int Mask =
         RowCodec.GeneralForm | (RowCodec.BaseAtMax << RowCodec.BaseTagShift) | (2 << RowCodec.ExpiryTagShift);
 

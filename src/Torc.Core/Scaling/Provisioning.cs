@@ -6,9 +6,10 @@ using static Torc.Core.Scaling.ScalingWords;
 namespace Torc.Core.Scaling;
 
 /// <summary>
-/// Carries out the autoscaler's current <see cref="ScalingTask"/>, which is stored in the cluster map. The provisioner
-/// is called only after the voters have committed a map that authorizes that specific call. Otherwise a controller that
-/// was partitioned or suspended could terminate a node that its successor has since started.
+/// Carries out the autoscaler's current <see cref="ScalingTask"/>, which is stored in the cluster map. It asks the
+/// provisioner to start nodes (an order) or to terminate them (a release), but only after the voters (the consensus
+/// group) have committed a map that authorizes that specific call. Otherwise a controller that was partitioned or
+/// suspended could terminate a node that its successor has since started.
 /// </summary>
 internal sealed class Provisioning(IProvisioner? provisioner)
 {

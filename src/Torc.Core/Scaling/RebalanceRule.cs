@@ -12,8 +12,8 @@ namespace Torc.Core.Scaling;
 internal sealed class RebalanceRule
 {
     /// <summary>
-    /// A rebalance is worthwhile when the average node shares partitions with more than this many times as many peers
-    /// as it would in a ring layout.
+    /// A rebalance moves replicas into a ring layout, where a node shares partitions only with its neighbors. It is
+    /// worthwhile if the average node's number of peers exceeds the ring's by this factor.
     /// </summary>
     private const double PeersFactor = 1.25;
 
@@ -58,6 +58,9 @@ internal sealed class RebalanceRule
         return _cached.Value.Plan;
     }
 
+    /// <summary>
+    /// Whether CPU usage and latency are below their limits by the safety margins of the scaling rules.
+    /// </summary>
     private static bool HasHeadroom(LoadSlice slice, ScalingPolicy policy)
     {
         Resource processor = Resource.Processor(policy);

@@ -1,10 +1,10 @@
 // The autoscaling controller. From the nodes' load and the cluster map, it produces the next map, calls to the
 // provisioner (which starts and terminates nodes), and an explanation for the operator. Its states (ScalingTask) are:
 //
-//   None ──► Ordering ──► Awaiting ◄──► Joining ──► None
-//     │                      └── nodes never joined ──► Withdrawing ──► None
-//     ├────► Draining ──► GivingBack ──► None
-//     └────► Weighing or Rebalancing ──► None
+//   None ──► Ordering ──► AwaitingNodes ◄──► Joining ──► None
+//     │                      └── nodes never joined ──► ReleasingUnjoined ──► None
+//     ├────► Draining ──► Releasing ──► None
+//     └────► MovingWeight or Rebalancing ──► None
 //
 // Every member runs a controller, and the map names the active one. Each step is a new map that the voters commit, so
 // two controllers that both believe they are active cannot both take a step, and a successor resumes where a failed

@@ -160,6 +160,7 @@ internal sealed class ScalingRules
         (ushort busy, NodeLoad high) = resource.Highest(slice);
         double mean = resource.Mean(slice);
         int weight = WeightOf(busy);
+        // A weight that the operator has set is pinned, and cannot be reduced.
         int spare = OriginalWeightOf(busy) == OriginalWeight.Pinned ? 0 : weight - (OriginalWeightOf(busy) + WeightFactorMax - 1) / WeightFactorMax;
         int excess = Math.Min(Math.Min(spare, weight / StepDivisor), (int)(weight * (1 - mean / resource.ShareOf(high))));
         foreach ((ushort idle, NodeLoad low) in slice.Nodes.OrderBy(node => resource.ShareOf(node.Value)))
@@ -249,6 +250,7 @@ internal sealed class ScalingRules
     private bool WouldSuffice(int nodes, LoadSlice mean, LoadSlice[] windows)
     {
         double peak = windows.Max(_processor.Total);
+        // Do not shrink to a size at which latency was too high, unless the load is now clearly lower than it was then.
         if (nodes <= _state.StrainedNodes && peak * 100 >= _state.StrainedNodes * _state.StrainedPercent * AfterDrainFraction)
             return false;
         double latency = Math.Max(mean.P99Micros / NearGoalFraction, mean.Slowest.Value.P99Micros) * mean.Nodes.Count / nodes;

@@ -9,8 +9,8 @@ namespace Torc.Core.Scaling;
 /// followed by the items.
 /// <code>
 ///  policy:  Mode 1, IsPaused 1, NodesMin 2, NodesMax 2, P99GoalMs 4, CoolDownSeconds 4, ProcessorPercent 1
-///  state:   Controller 2, Task 1, Orders 4, Calls 4, Attempts 1, Wanted 2, FirstIdOfOrder 2,
-///           StrainedPercent 2, StrainedNodes 2
+///  state:   Controller 2, Task 1, ClosedOrders 4, AuthorizedCalls 4, Attempts 1, OrderedNodes 2,
+///           FirstNodeIdAfterOrder 2, CpuPercentAtHighLatency 2, NodesAtHighLatency 2
 ///  lists:   addresses (text), added (id 2), weights (id 2, weight 4), notes (wall clock in ms 8, text)
 /// </code>
 /// </summary>

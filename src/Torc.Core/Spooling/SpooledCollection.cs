@@ -96,6 +96,10 @@ public sealed class SpooledCollection(RowKind kind, Stream file)
     /// </summary>
     public IEnumerable<ReadOnlyMemory<byte>> Pieces() => _main.Merge().Append(_groups);
 
+    /// <summary>
+    /// Builds and returns the encoded B+ tree nodes: those of the main tree of elements, and of the side tree with a
+    /// sorted set's name index or a stream's consumer groups.
+    /// </summary>
     public IEnumerable<byte[]> Nodes(TreeShape shape)
     {
         var built = new Queue<byte[]>();

@@ -56,6 +56,7 @@ internal static class ChangeOrder
             Predicate<int> canGive = other => Deficit(other) + replicaCount < Deficit(node);
             bool hasShifted = true;
             while (hasShifted && Array.Exists(involved, canGive))
+                // Makes this node first in one more partition, at the expense of a node that can give one up.
                 hasShifted = shifts.TryShift(node, canGive, away: false);
         }
 

@@ -40,6 +40,7 @@ public static class ChangePlanner
         };
         if (refusal is null && draft.Nodes.All(node => node.IsDeparting))
             refusal = "At least one node must remain in the cluster.";
+        // A placement part is a group of nodes with its own replica count: a data center, or the whole cluster.
         if (refusal is null && PlacementPart.TotalReplicas(PlacementPart.Of(draft.Nodes, draft.WantedReplicas)) == 0)
             refusal = $"No node would remain in a data center that stores replicas ({draft.WantedReplicas}). "
                 + "Assign replicas to another data center first.";
@@ -74,6 +75,7 @@ public static class ChangePlanner
         {
             if (draft.Nodes.FirstOrDefault(member => member.PeerAddress == node.PeerAddress && !member.IsDeparting) is { } same)
                 return $"{node.PeerAddress} is already the address of node {same.Id}.";
+            // A node's birth is the random ID of its data directory.
             if (draft.Nodes.Any(member => member.Birth == node.Birth) || draft.Removed.Any(member => member.Birth == node.Birth))
                 return $"The data directory of {node.PeerAddress} belongs to a current or former member. "
                     + "Start the node with an empty data directory.";
@@ -143,11 +145,16 @@ public static class ChangePlanner
             if (keyspace.PipelineOrder != PipelineOrder.Bulk && draft.Level < ClusterLevel.PipelineOrders)
                 return LevelRefusal(draft, ClusterLevel.PipelineOrders, "A database's pipeline order");
             KeyspaceSettings present = draft.Keyspaces[index]; // the request may come from a node with an older map
+            // Keep the conflict policy and the state of any change to it, which have their own procedure.
             draft.Keyspaces[index] = keyspace with { Policy = present.Policy, FenceEpoch = present.FenceEpoch };
         }
         return settings.Count == 0 ? "No database was specified." : null;
     }
 
+    /// <summary>
+    /// Computes the new replica sets. The scope limits which replicas may move: only to joining nodes, only those that
+    /// have to move anyway (displaced), or any.
+    /// </summary>
     private static List<int>[] Balanced(ClusterMapDraft draft, List<int>[] present, MoveScope scope)
     {
         List<int>[] sets = [.. present.Select(_ => new List<int>())];

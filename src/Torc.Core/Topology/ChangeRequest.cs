@@ -30,16 +30,20 @@ public abstract record ChangeRequest
     /// <summary>Assigns a member to another rack in its data center.</summary>
     public sealed record Rack(ushort Node, string Name) : ChangeRequest;
 
-    /// <summary>Replicas move to neighbors in a ring, as in a new cluster of the same nodes.</summary>
+    /// <summary>Moves replicas into a ring layout, as in a new cluster of the same nodes.</summary>
     public sealed record Rebalance : ChangeRequest;
 
-    /// <summary>A lost data center gets its replicas back, on these new nodes and on any that have joined.</summary>
+    /// <summary>
+    /// Restores the replicas of a data center that was declared lost, on these new nodes and on any that have already
+    /// joined.
+    /// </summary>
     public sealed record Failback(string DataCenter, IReadOnlyList<NodeInfo> Nodes) : ChangeRequest;
 
-    /// <summary>A lost data center is no longer expected back.</summary>
+    /// <summary>Gives up a lost data center permanently, so that no failback is expected.</summary>
     public sealed record ForgetLost(string DataCenter) : ChangeRequest;
 
     public sealed record ReplicationFactor(Maps.ReplicationFactor Factor) : ChangeRequest;
 
+    /// <summary>Changes the settings of databases.</summary>
     public sealed record Keyspaces(IReadOnlyList<KeyspaceSettings> Settings) : ChangeRequest;
 }

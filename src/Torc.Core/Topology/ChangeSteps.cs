@@ -158,7 +158,8 @@ public static class ChangeSteps
     }
 
     /// <summary>
-    /// Fences a database for a change of its conflict policy. Replaces the fence of an earlier attempt.
+    /// Marks a database as fenced, which is the first step in changing its conflict policy. The mark is the new map's
+    /// epoch, and replaces that of an earlier attempt.
     /// </summary>
     public static ClusterMap Fence(ClusterMap map, byte keyspace) => WithFence(map, keyspace, map.Epoch + 1);
 

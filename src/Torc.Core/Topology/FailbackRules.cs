@@ -5,8 +5,8 @@ using Torc.Core.Replication;
 namespace Torc.Core.Topology;
 
 /// <summary>
-/// Takes back or gives up a data center that a failover declared lost. The methods that edit a draft map return an
-/// error message, or null on success.
+/// Restores (fails back) or permanently gives up a data center that a failover declared lost. The methods that edit a
+/// draft map return an error message, or null on success.
 /// </summary>
 public static class FailbackRules
 {
@@ -16,6 +16,7 @@ public static class FailbackRules
         if (map.IsChanging || map.Nodes.All(node => node.DataCenter != dataCenter)
             || map.Failovers.All.LastOrDefault(past => past.DataCenter == dataCenter) is not { AwaitsFailback: false })
             return false;
+        // This is the replication factor, limited by the number of available nodes.
         int wanted = PlacementPart.TotalReplicas(PlacementPart.Of([.. map.Nodes], map.WantedReplicas));
         return Enumerable.Range(0, map.PartitionCount).Any(partition => map.ReplicasOf(partition).Length < wanted);
     }

@@ -6,15 +6,16 @@ namespace Torc.Core.Topology;
 /// Spreads the rebuilding of a gone (permanently lost) node's replicas over all nodes that still have the data.
 /// </summary>
 /// <remarks>
-/// A new replica gets nearly all rows from the first source that it asks, and only differences from the others. In the
-/// order of preference, that would always be one of the two neighbors that have also taken over the gone node's
-/// requests. Only the order changes here, so the rules for when a replica is in sync are not affected.
+/// A new replica gets nearly all rows from the first source that it asks, and only differences from the others. If it
+/// followed the partition's preference order, that source would always be one of the gone node's two ring neighbors,
+/// which have also taken over its requests. Only the order of the sources changes here, so the rules for when a replica
+/// is in sync are not affected.
 /// </remarks>
 public static class RecoverySources
 {
     /// <summary>
-    /// Whether a gone node is being rebuilt under ring placement. Older cluster levels scatter their replicas, and
-    /// therefore have many sources anyway.
+    /// Whether a gone node is being rebuilt while replicas are placed on neighbors in a ring. Clusters at an older
+    /// level (feature version) scatter their replicas, and therefore have many sources anyway.
     /// </summary>
     public static bool AppliesTo(ClusterMap map) =>
         map.Level >= ClusterLevel.RingPlacement && map.Nodes.Any(static node => node.State == NodeState.Gone);

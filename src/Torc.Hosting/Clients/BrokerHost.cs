@@ -71,6 +71,7 @@ internal sealed class BrokerHost(HostParts parts, EventLoop? defaultLoop) : Seri
             AddAndPump(new BrokerWork(BrokerWorkKind.Tick));
     }
 
+    /// <summary>Runs the queued work during an iteration (round) of the event loop.</summary>
     void IRoundWork.RunInRound() => Pump();
 
     protected override void HandOver()
@@ -221,6 +222,7 @@ internal sealed class BrokerHost(HostParts parts, EventLoop? defaultLoop) : Seri
         if (outbox.Events.Count > 0)
             parts.Events.Record(outbox.Events);
         parts.Links.SendOnOpenLinks(outbox);
+        // The broker puts the frames that may be dropped, such as published messages, in the outbox's gated list.
         foreach (ushort node in outbox.GatedNodes)
         {
             if (parts.Links.Of(node) is { WaitingBytes: <= PeerWaitingBytesMax } link)

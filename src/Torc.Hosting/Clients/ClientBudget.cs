@@ -4,7 +4,7 @@
 //
 // There are two limits. The lower one covers the connections that were admitted in the last interval, and so bounds how
 // fast the process can grow. The higher one covers all connections. With only the lower limit, a few slow clients would
-// hold up all others; their memory does no harm once the stores have made room for it.
+// block all others, although their memory is harmless once the storage caches have shrunk to compensate.
 //
 // If no connection has been admitted for a while, one is admitted despite the limits, so that stuck clients cannot
 // starve the others.
@@ -14,13 +14,15 @@ using Torc.Hosting.Shards;
 namespace Torc.Hosting.Clients;
 
 /// <summary>
-/// Thread-safe. While it holds its lock, it calls only <see cref="MemoryBrake"/> and the wake-up callbacks.
+/// Thread-safe. While it holds its lock, it calls only the wake-up callbacks and <see cref="MemoryBrake"/>, which
+/// reports whether the process is above its memory limit.
 /// </summary>
 internal sealed class ClientBudget(MemoryBrake brake)
 {
     internal const long IntervalMicros = 100_000;
     internal const long StandstillMicrosMax = 500_000;
 
+    /// <summary>The lower and the higher limit are the process's memory limit divided by these numbers.</summary>
     private const int RecentDivisor = 16;
     private const int TotalDivisor = 8;
 
@@ -40,7 +42,10 @@ internal sealed class ClientBudget(MemoryBrake brake)
     /// <summary>The memory for all connections together.</summary>
     internal long BytesMax => Volatile.Read(ref _limitBytes) / TotalDivisor;
 
-    /// <summary>The memory for <see cref="OutputShares"/>. It leaves room to admit other connections.</summary>
+    /// <summary>
+    /// The memory for the unread replies of clients that send a whole pipeline before reading
+    /// (<see cref="OutputShares"/>). It leaves room to admit other connections.
+    /// </summary>
     internal long SharedOutputBytes => BytesMax / 2;
 
     /// <summary>Reserves bytes for a connection, or returns false if it has to call <see cref="Wait"/>.</summary>

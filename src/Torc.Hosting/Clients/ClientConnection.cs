@@ -347,6 +347,7 @@ internal sealed class ClientConnection : IRequestSource
                 return;
             foreach (ref readonly Delivery delivery in deliveries)
             {
+                // A delivery is either the reply to a request, whose bytes are in Head, or a pushed message.
                 if (delivery.Answered is { } request)
                     DeliverToSession(bytes, [SessionReply.Of(request, delivery.Head)], now);
                 else
@@ -463,6 +464,8 @@ internal sealed class ClientConnection : IRequestSource
             if (length > 0 && _session.UpdateThrottlePause(now) is > 0 and long pauseMicros)
                 return WhenPauseIsOver(pauseMicros);
             InputBacklog? backlog = EventLoop.Current?.Backlog;
+            // Connections with long pipelines take turns in the event loop's backlog, so that they do not starve
+            // others.
             if (backlog is not null && _pacer.TryDefer(backlog, length))
                 return WhenTurnComes(backlog, length);
             if (length > 0 && !_sender.IsBehind && !_account.TryAdmit())

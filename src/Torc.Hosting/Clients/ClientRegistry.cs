@@ -129,6 +129,7 @@ internal sealed class ClientRegistry : IReplySink
     internal void EndOverdue(long nowMicros, long idleSecondsMax, long stallSecondsMax)
     {
         foreach ((_, ClientConnection client) in _clients)
+            // SQL uses in-process connections, which have no event loop.
             client.EndIfOverdue(nowMicros, idleSecondsMax > 0 && client.Loop is null && IsBusy(client.Id) ? 0 : idleSecondsMax, stallSecondsMax);
     }
 

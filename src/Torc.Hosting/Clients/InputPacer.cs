@@ -3,9 +3,10 @@ using Torc.Platform.Sockets;
 namespace Torc.Hosting.Clients;
 
 /// <summary>
-/// Decides when a connection waits in its loop's <see cref="InputBacklog"/>. Only a connection that has used up its
-/// share of the pipeline budget starts a backlog. While there is one, other long pipelines join it, but short pipelines
-/// and single commands of any size do not.
+/// Decides when a connection waits in its event loop's <see cref="InputBacklog"/>, a queue in which connections take
+/// turns to submit commands. Only a connection that has used up its share of the node's limit on pipelined commands
+/// starts a backlog. While there is one, other long pipelines join it, but short pipelines and single commands of any
+/// size do not.
 /// </summary>
 internal struct InputPacer
 {
@@ -58,6 +59,7 @@ internal struct InputPacer
     internal void OnTaken(InputBacklog? backlog, long bytes, long commands, bool isShareUsedUp)
     {
         long costBytes = bytes + (commands * CommandOverheadBytes);
+        // A turn uses up the backlog's credit. Input that skipped the queue adds credit, so the backlog cannot starve.
         if (_state == State.TakingTurn)
             backlog?.Charge(costBytes);
         else

@@ -121,6 +121,7 @@ internal sealed class LoopDeliveries(HostParts parts)
             Loop!.Post(this);
         }
 
+        /// <summary>Called by the event loop in its next iteration (round).</summary>
         public void RunInRound()
         {
             LoopQueue queue = _queue!;

@@ -50,6 +50,7 @@ internal sealed class RequestDispatch(ClientConnection client, Session session, 
 
     private RequestBatch? TakeBatch(int shard)
     {
+        // An exclusive command, such as a transaction, must finish even if the client disconnects.
         RequestBatch batch = RequestBatch.Rent(client, mustRun: session.IsStalled);
         session.TakeDispatched(shard, batch.Requests);
         if (batch.Requests.Count > 0)
@@ -76,13 +77,16 @@ internal sealed class RequestDispatch(ClientConnection client, Session session, 
             batch.Return();
     }
 
-    /// <summary>Lets the shards run the queued requests. The caller must not hold the client's lock.</summary>
+    /// <summary>
+    /// Lets the shards run the queued requests, at the end of the event loop's iteration (round). The caller must not
+    /// hold the client's lock.
+    /// </summary>
     internal void Pump(int requests)
     {
         foreach (ShardHost shard in shards)
         {
             shard.PumpInRound(requests);
-            requests = 0;
+            requests = 0; // report the count to the loop only once
         }
     }
 }

@@ -28,7 +28,9 @@ internal sealed class RespListener(ClientRegistry clients, Func<int> clientsMax,
     private PauseBarrier? _barrier;
     private volatile bool _isStopping;
 
-    /// <summary>The connection limit that the client ports share.</summary>
+    /// <summary>
+    /// The connection limit that the client ports share, with a few extra slots for sending errors to rejected clients.
+    /// </summary>
     internal ConnectionLimit Limit { get; } = new(descriptors.Clients + DescriptorBudget.RejectionSlots, TooMany);
 
     internal bool IsStarted => _open is not null;
@@ -61,7 +63,9 @@ internal sealed class RespListener(ClientRegistry clients, Func<int> clientsMax,
         long id = clients.NextId();
         if (_open is null && !await ServeEarly(connection, id, isClusterClient))
             return;
-        await _barrier!.WhenOpen(); // The current users decide whether a new connection has to log in.
+        // After the process was suspended, wait until it has caught up with the cluster, because the current ACL users
+        // decide whether a new connection has to log in.
+        await _barrier!.WhenOpen();
         if (_isStopping)
         {
             await LingeringClose.Close(connection.Transport, MemcachedPort.TranslateError(connection, Stopping));

@@ -26,7 +26,8 @@ internal sealed class CatchUpLog(ILogger log)
             return;
         bool isFirstCheck = _nextCheckMicros is null;
         _nextCheckMicros = nowMicros + CheckIntervalMicros;
-        // The partitions of a new cluster lack nothing, but the shards may not have marked them as in sync yet.
+        // If this process has just founded the cluster, its partitions lack nothing, but the shards may not have marked
+        // them as in sync yet.
         bool isNewCluster = node.Control.IsFoundingRun && map.Epoch == Planner.FirstEpoch;
         if (isFirstCheck && (isNewCluster || map.ReplicasPerPartition == 1))
             return;

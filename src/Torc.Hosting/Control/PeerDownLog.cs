@@ -56,6 +56,7 @@ internal sealed class PeerDownLog(ILogger log)
     {
         if (before.PeerOf(node) is { IsStopping: true })
             return "it was shut down";
+        // In a cluster that opens links only when needed, a peer with no measured latency has no direct link.
         if (before.UsesLinksOnDemand && before.PeerOf(node) is { LatencyMicros: 0 })
             return "the voters have lost contact with it, or a new connection to it failed";
         return _work.Kind == ControlWorkKind.LinkDown && _work.Node == node

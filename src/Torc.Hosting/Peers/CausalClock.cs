@@ -16,7 +16,7 @@ namespace Torc.Hosting.Peers;
 /// <summary>Thread-safe.</summary>
 /// <param name="wallMs">Reads the wall clock.</param>
 /// <param name="skewMsMax">How far a trusted clock can be from the cluster's.</param>
-/// <param name="isShared">Whether the cluster level lets the time be sent.</param>
+/// <param name="isShared">Whether all nodes are new enough to receive the time.</param>
 internal sealed class CausalClock(Func<long> wallMs, Func<long> skewMsMax, Func<bool> isShared)
 {
     /// <summary>Allows for the error with which nodes measure each other's clocks.</summary>

@@ -71,7 +71,9 @@ internal sealed class PeerLink : IDisposable
     /// </summary>
     internal bool IsGuest { get; }
 
-    /// <summary>The clock whose time travels on this link. A guest's link has none.</summary>
+    /// <summary>
+    /// The logical clock whose time is sent ahead of frames, to give backups a causal order. Null for a guest.
+    /// </summary>
     internal CausalClock? Clock { get; init; }
 
     internal long WaitingBytes => _sender.WaitingBytes;

@@ -84,6 +84,9 @@ internal sealed class PeerLinks(Action<ushort> onUp, Action<ushort> onDown)
             Transmit(outbox.ImmediateNodes[i], outbox.ImmediateFrames(outbox.ImmediateNodes[i]));
     }
 
+    /// <summary>
+    /// Applies the control plane's decision to a queue of frames that are waiting for a link to open.
+    /// </summary>
     internal void Apply(LinkQueue queue, LinkQueueAction action)
     {
         lock (queue)

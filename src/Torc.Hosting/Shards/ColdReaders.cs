@@ -88,6 +88,8 @@ internal sealed class ColdReaders : IDisposable
                 long allocatedBefore = GC.GetAllocatedBytesForCurrentThread();
                 read.Run(host.Disk);
                 long allocatedBytes = GC.GetAllocatedBytesForCurrentThread() - allocatedBefore;
+                // The objects of a large value all survive, so the pacer triggers small, frequent collections to keep
+                // each garbage collection pause short.
                 if (read.BuildsValue)
                     _pacer.OnAllocated(allocatedBytes);
                 host.OnColdRead(read);

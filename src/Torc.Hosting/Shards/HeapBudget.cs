@@ -1,8 +1,9 @@
 // Decides how much of the .NET heap the data may take, so that the process never reaches the heap's limit.
 //
-// Large rows track their own size. Everything else on the heap, such as indexes and client buffers, is estimated as the
-// minimum heap size, excluding large rows, since the last full collection, because anything above that may be garbage.
-// Near the limit, the budget requests a collection whenever the estimate may be out of date.
+// Large rows (big collections and strings that are kept as heap objects) track their own size. Everything else on the
+// heap, such as indexes and client buffers, is estimated as the minimum heap size, excluding large rows, since the last
+// full collection, because anything above that may be garbage. Near the limit, the budget requests a collection
+// whenever the estimate may be out of date.
 
 namespace Torc.Hosting.Shards;
 

@@ -3,9 +3,10 @@ using Torc.Platform.Runtime;
 namespace Torc.Hosting.Shards;
 
 /// <summary>
-/// The last resort when the stores cannot bring the process below its limit, or make room for a command. A background
-/// collection leaves the free space between objects resident, and only a compaction returns it to the system.
-/// That stops the node, so it is done only while the heap has few small objects, and for a small part of the time.
+/// Compacts the .NET heap, as a last resort when shrinking the storage caches cannot bring the process below its memory
+/// limit or make room for a command. A background collection leaves the free space between objects resident, and only a
+/// compaction returns it to the system. That pauses the node, so it is rate-limited, and is done only while the heap
+/// has few small objects.
 /// </summary>
 internal sealed class HeapCompactor
 {

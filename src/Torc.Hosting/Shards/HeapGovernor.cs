@@ -6,7 +6,7 @@ namespace Torc.Hosting.Shards;
 
 /// <summary>
 /// Measures the .NET heap, and gives each shard its share of the <see cref="HeapBudget"/>. This applies whether or not
-/// <c>maxmemory</c> is set.
+/// <c>maxmemory</c> is set. The budget covers large rows (big values that are kept as heap objects) and indexes.
 /// </summary>
 internal sealed class HeapGovernor(IReadOnlyList<Shard> shards, ILogger log)
 {

@@ -28,10 +28,15 @@ internal sealed class MemoryGovernor(
 
     private const long WarningIntervalMicros = 600_000_000;
 
-    /// <summary>The log suggests <c>maxmemory-scope</c> if the overhead exceeds this fraction of the limit.</summary>
+    /// <summary>
+    /// The log suggests <c>maxmemory-scope</c> if the overhead exceeds the limit divided by this number.
+    /// </summary>
     private const int OverheadDivisor = 3;
 
-    /// <summary>Below this limit, the arrays that the shared pool keeps would take too much of it.</summary>
+    /// <summary>
+    /// Below this memory limit, the byte pool is frugal (it retains fewer large arrays), because they would take too
+    /// much of the limit.
+    /// </summary>
     private const long FrugalBelowBytes = 2L << 30;
 
     private const long CompactedAfterBytes = 32L << 20;
@@ -71,8 +76,11 @@ internal sealed class MemoryGovernor(
         (long share, long storesBytes) = IsEnforcing ? ShareOf(limits, resident + wanted, now) : (0, long.MaxValue);
         for (int index = 0; index < shards.Count; index++)
         {
+            // An implied limit is one that the user did not configure, and never makes a disk-backed store evict keys.
             // Set this first, or a concurrent shard tick could evict keys to meet the new share.
             shards[index].Store.Cache.IsLimitImplied = !hasMaxMemory;
+            // Limit the data loaded from disk to an equal share, or after a restart all shards would claim the spare
+            // memory.
             shards[index].Store.Cache.LimitLoading(storesBytes / shards.Count);
             shards[index].Eviction.BytesMax = share;
         }
@@ -102,7 +110,9 @@ internal sealed class MemoryGovernor(
         return Math.Max(0, heap.TotalCommittedBytes - gaps - GC.GetTotalMemory(forceFullCollection: false));
     }
 
-    /// <summary>Whether a compaction would free much. Collections that have just been evicted count as free.</summary>
+    /// <summary>
+    /// Whether a compaction would free much memory. Everything on the heap except live large values counts as free.
+    /// </summary>
     private bool HasMuchFreeHeap(long limitBytes) =>
         GC.GetGCMemoryInfo().TotalCommittedBytes - shards.Sum(static shard => shard.Eviction.LargeBytes)
             > limitBytes / FreeHeapDivisor;

@@ -4,6 +4,7 @@ namespace Torc.Hosting.Shards;
 /// Computes how much memory the shards' stores may use so that the process stays within its limit. Their budget is the
 /// limit minus the overhead, which is all resident memory that the stores do not own. Measuring the overhead avoids
 /// accounting at each allocation, and covers everything: the runtime, its heap, client buffers and preallocated pages.
+/// Large rows are big values that the stores keep on the garbage-collected heap.
 /// </summary>
 internal sealed class MemoryShares
 {
@@ -65,6 +66,8 @@ internal sealed class MemoryShares
         long other = residentBytes;
         foreach (long used in usedBytes)
             other -= used;
+        // How fast the estimate may rise, from 0 to 1. It is raised to the fourth power below, so that it falls steeply
+        // as the share of large rows grows.
         double responsiveness = residentBytes > limitBytes + (limitBytes / MarginDivisor) ? 1 : 1 - (largeBytes / (double)Math.Max(1, residentBytes - other));
         if (_samples == 0)
             Array.Fill(_recentOverhead, OtherBytes = other);

@@ -29,6 +29,7 @@ internal sealed class ReplyDelivery : IRoundWork
         loop.Post(delivery);
     }
 
+    /// <summary>Called by the event loop in its next iteration (round).</summary>
     public void RunInRound()
     {
         ShardHost host = _host!;

@@ -52,7 +52,10 @@ internal sealed class ShardCommitter
     /// </summary>
     private const long SharedSyncMicrosMax = 1_000;
 
-    /// <summary>The values of the signal: which thread has been woken for this shard.</summary>
+    /// <summary>
+    /// The values of <see cref="_signaled"/>: no thread has been woken for this shard, its own thread has, or the
+    /// thread of the first committer in <see cref="_team"/> has.
+    /// </summary>
     private const int NotSignaled = 0, OwnThread = 1, FirstThread = 2;
 
     /// <summary>Weight of the newest sync in the running mean of their durations: one eighth.</summary>
@@ -66,7 +69,7 @@ internal sealed class ShardCommitter
     private readonly Lock _releasing = new(), _syncing = new();
     private readonly WakeUp _work = WakeUp.Create();
     private readonly Thread[] _threads;
-    private ShardCommitter[] _team;
+    private ShardCommitter[] _team; // the committers that may share a sync thread, including this one
     private int _signaled;
     private long _lastSyncMicros;
     private long _flushedTo;

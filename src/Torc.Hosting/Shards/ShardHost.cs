@@ -293,6 +293,7 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
                 appended = Store.AppendedOffset;
                 if (Observers.Count > 0)
                     NotifyObservers(before, appended, outbox);
+                // Whether eviction has more to do, and whether maintenance should prefault memory pages for the log.
                 (isBehind, wantsPages) = (Store.Cache.IsBehind, Store.Cache.WantsPages);
             }
             Perform(outbox, appended);
@@ -476,6 +477,7 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
         _parts.Links.SendImmediate(outbox);
         if (outbox.WakeMicros is { } micros)
             _parts.Alarms.Set(OnStorageProgress, micros);
+        // Ready replies were coordinated by other nodes, so they do not depend on this log.
         if (outbox.ReadyReplies.Count > 0)
             _parts.Clients.Deliver(outbox, outbox.ReadyReplies);
         for (int i = 0; i < outbox.ColdReads.Count; i++)

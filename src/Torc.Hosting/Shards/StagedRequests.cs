@@ -30,7 +30,9 @@ internal sealed class StagedRequests(ShardHost shard) : IStagedWork
         }
     }
 
-    /// <summary>Moves the requests to the shard's queue. The caller must pump the shard afterwards.</summary>
+    /// <summary>
+    /// Moves the requests to the shard's queue. The caller must then call <c>Pump</c> on the shard to run them.
+    /// </summary>
     internal void Release()
     {
         lock (_gate)
@@ -43,6 +45,7 @@ internal sealed class StagedRequests(ShardHost shard) : IStagedWork
 
     bool IStagedWork.IsBlocked => shard.IsRunning;
 
+    /// <summary>Called by the event loop during an iteration (round).</summary>
     void IRoundWork.RunInRound()
     {
         Release();

@@ -9,7 +9,8 @@ internal sealed class EventSink(ILogger log)
     private readonly ILogger _log = log;
 
     /// <summary>
-    /// The event kinds that the server counts. The excluded kinds are emitted only for the simulator's checkers.
+    /// The event kinds that the server counts. The excluded kinds (a write got its timestamp, or met its consistency
+    /// level) are emitted only for the simulator's checkers.
     /// </summary>
     private static readonly NodeEventKind[] Kinds = [.. Enum.GetValues<NodeEventKind>()
         .Where(static kind => kind is not (NodeEventKind.Stamped or NodeEventKind.LevelMet))];

@@ -1,6 +1,9 @@
 namespace Torc.Core.Rows.Large;
 
-/// <summary>Stands for the content of a chunked row that is not loaded. It accepts any change, and tracks its length.</summary>
+/// <summary>
+/// A placeholder for the content of a large row whose chunks have not been loaded from disk. It accepts any change, but
+/// tracks only the resulting length.
+/// </summary>
 internal sealed class AbsentContent(RowKind kind, long length) : LargeContent
 {
     public override RowKind Kind => kind;

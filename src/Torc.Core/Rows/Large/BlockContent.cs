@@ -3,8 +3,8 @@ using Torc.Core.Rows.Streams;
 namespace Torc.Core.Rows.Large;
 
 /// <summary>
-/// The blocks and the consumer groups of a large stream, either all in memory or paged.
-/// <see cref="LargeContent.From"/> returns at least an entire block, or all groups.
+/// The entry blocks and the consumer groups of a large stream, either all in memory or paged (loaded from disk on
+/// demand). <see cref="LargeContent.From"/> returns at least an entire block, or all groups.
 /// </summary>
 internal abstract class BlockContent : LargeContent
 {
@@ -14,12 +14,15 @@ internal abstract class BlockContent : LargeContent
 
     public abstract int BlockCount { get; }
 
-    /// <summary>The offset of the last block that does not begin above an ID, or else of the first block.</summary>
+    /// <summary>
+    /// Returns the offset of the last block whose first ID is at most this ID, or else of the first block.
+    /// </summary>
     public abstract long Find(StreamId id);
 
     /// <summary>
-    /// Measures some of the first blocks without reading them, but never the last block. Only a paged stream can do
-    /// that, and it stops within one leaf of the limits. The stream must have a block.
+    /// Returns the length and entry count of leading blocks that can be trimmed without reading them, never including
+    /// the last block. A paged stream adds up whole leaves of its B+ tree until the next would exceed a limit. Other
+    /// streams return zero. The stream must have at least one block.
     /// </summary>
     /// <param name="before">The measured blocks contain only IDs below this one.</param>
     /// <param name="entriesMax">The maximum number of entries in the measured blocks.</param>

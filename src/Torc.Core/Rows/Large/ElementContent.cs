@@ -3,7 +3,7 @@ namespace Torc.Core.Rows.Large;
 /// <summary>An element of a large collection. It is valid until the collection changes.</summary>
 /// <param name="packed">The element's bytes.</param>
 /// <param name="location">Identifies the element: see <see cref="ElementContent.OffsetOfLocation"/>.</param>
-/// <param name="rank">The element's rank, which is set only in a paged collection.</param>
+/// <param name="rank">The element's rank, which is set only if the collection is loaded from disk on demand.</param>
 internal readonly ref struct FoundElement(ReadOnlySpan<byte> packed, long location, int rank = 0)
 {
     public ReadOnlySpan<byte> Packed { get; } = packed;
@@ -13,10 +13,10 @@ internal readonly ref struct FoundElement(ReadOnlySpan<byte> packed, long locati
     public int Rank { get; } = rank;
 }
 
-/// <summary>The elements of a large collection, either all in memory or paged.</summary>
+/// <summary>The elements of a large collection, either all in memory or paged (loaded from disk on demand).</summary>
 internal abstract class ElementContent : LargeContent
 {
-    /// <summary>See <see cref="NameOrder"/>.</summary>
+    /// <summary>Whether the elements are sorted by the hashes of their names (<see cref="NameOrder"/>).</summary>
     public abstract bool IsOrderedByName { get; }
 
     /// <summary>Refuses a command that has collected too many bytes, if the collection is paged.</summary>
@@ -29,6 +29,7 @@ internal abstract class ElementContent : LargeContent
 
     public abstract FoundElement Find(int rank);
 
+    /// <summary>Converts an element's opaque location to its byte offset in the content.</summary>
     public abstract long OffsetOfLocation(long location);
 
     /// <summary>

@@ -1,8 +1,9 @@
 namespace Torc.Core.Rows.Large;
 
 /// <summary>
-/// What follows the header of a <see cref="LargeRow"/>: the elements of a collection, the blocks of a stream, or the
-/// bytes of a string. Paged content is only read through this class; <see cref="Trees.PagedValue"/> changes it.
+/// The data after the header of a <see cref="LargeRow"/>: the elements of a collection, the blocks of a stream, or the
+/// bytes of a string. Paged content (loaded from disk on demand) is read-only through this class, and is changed by
+/// <see cref="Trees.PagedValue"/>.
 /// </summary>
 internal abstract class LargeContent
 {

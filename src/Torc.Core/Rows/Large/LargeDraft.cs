@@ -45,10 +45,13 @@ public sealed class LargeDraft(LargeRow row)
 
     public RowKind Kind => row.Kind;
 
-    /// <summary>Null unless the row is paged.</summary>
+    /// <summary>The row's B+ trees if it is paged (loaded from disk on demand), or null.</summary>
     public PagedValue? Paged => row.Paged;
 
-    /// <summary>The row with all changes so far. After a page fault, the draft can only be ended.</summary>
+    /// <summary>
+    /// Returns the row with all changes so far. If this throws a page fault because a tree node is not in memory, the
+    /// only valid call afterward is <see cref="End"/>.
+    /// </summary>
     public void View(Version version, out RowView view)
     {
         EndQueueRun();
@@ -58,8 +61,8 @@ public sealed class LargeDraft(LargeRow row)
     }
 
     /// <summary>
-    /// Returns the run for the next pop or push at one end of a list, or null if the row is not a live list. Any other
-    /// use of the draft ends the run.
+    /// Returns the batch that collects consecutive pops or pushes at one end of a list, or null if the row is not a
+    /// live in-memory list. Any other use of the draft ends the batch.
     /// </summary>
     public QueueRun? QueueRunAt(Version version, long wallMs, bool atHead, bool pops)
     {

@@ -15,8 +15,8 @@ public sealed class LargeEdit : LargeValue
     private const int KeptBytesMax = 16 * 1024;
 
     /// <summary>
-    /// A longer summary is diffed instead of copied, because it holds request IDs, most of which are also in the
-    /// previous summary.
+    /// A summary longer than this is diffed instead of copied. Its length comes from the IDs of recent requests, which
+    /// the row records to detect retries, and most of them are also in the previous summary.
     /// </summary>
     private const int ShortSummaryBytes = 64;
 
@@ -185,6 +185,9 @@ public sealed class LargeEdit : LargeValue
     /// <summary>A difference begins with the low 31 bits of the new row's length.</summary>
     internal static int LengthField(long length) => (int)(length & int.MaxValue);
 
+    /// <summary>
+    /// Writes the list of the row's stored chunks and its journal of later changes, including this edit.
+    /// </summary>
     protected override void WriteManifest(ByteWriter to)
     {
         Manifest!.WriteManifest(to, _summary.Written, _length);

@@ -37,7 +37,7 @@ internal sealed class LargeElements : ElementContent
     /// <summary>The maximum number of index buckets that a scan visits for each requested element.</summary>
     private const int EmptyStepsMax = 10;
 
-    /// <summary>How many elements the bookmark trails the element that was found.</summary>
+    /// <summary>The number of elements by which <see cref="_bookmark"/> trails the last element found.</summary>
     private const int BookmarkDistance = 8;
 
     private readonly PageTree _tree;
@@ -71,7 +71,7 @@ internal sealed class LargeElements : ElementContent
     /// <summary>Bytes of all packed elements.</summary>
     public override long Length => _tree.Length;
 
-    /// <summary>The estimated memory use.</summary>
+    /// <summary>The estimated memory use, with 96 bytes of object overhead for each page.</summary>
     public override long MemoryBytes => _capacityBytes + (_names?.Bytes ?? 0) + (_pages.Count * 96L);
 
     /// <summary>The sum of the elements' hashes: an order-independent checksum for comparing replicas.</summary>
@@ -296,8 +296,8 @@ internal sealed class LargeElements : ElementContent
     }
 
     /// <summary>
-    /// Prefetches the pages and index entries that the next pieces of a difference will change. Each load depends on
-    /// the previous one, so the pieces advance in lockstep to overlap their cache misses.
+    /// Prefetches the pages and index entries that the next pieces (replacements) of a binary diff will change. Each
+    /// load depends on the previous one, so the pieces advance in lockstep to overlap their cache misses.
     /// </summary>
     /// <param name="pieces">A copy of the reader, positioned before those pieces.</param>
     /// <param name="length">The content length before the difference.</param>

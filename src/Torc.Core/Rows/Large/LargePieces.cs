@@ -10,6 +10,7 @@ namespace Torc.Core.Rows.Large;
 /// </summary>
 internal ref struct LargePieces
 {
+    /// <summary>The minimum size of a piece: its source offset, copied length and added length, each a u32.</summary>
     private const int PieceBytes = 12;
 
     private readonly int _summaryBytes; // the length of the old summary

@@ -13,7 +13,9 @@ namespace Torc.Core.Rows.Large;
 /// and hashes see the same bytes as for an ordinary row, or a difference (binary diff) of them.
 /// </summary>
 /// <remarks>
-/// The content of a paged row is a cache of its manifest and journal, so it can always be dropped and opened again.
+/// A chunked row is stored as a checkpoint in several chunks, plus a journal of later changes. Its manifest lists both.
+/// A paged row is a chunked row whose chunks are B+ tree nodes that are loaded on demand. Reading a node that is not in
+/// memory may throw a page fault. The nodes in memory are only a cache, and can always be dropped.
 /// A hash with field TTLs is never a large row, because every read of it checks the time of every field.
 /// </remarks>
 public sealed class LargeRow : LargeValue
@@ -26,7 +28,7 @@ public sealed class LargeRow : LargeValue
     /// <summary>A shorter difference has too few pieces for their cache misses to overlap.</summary>
     private const int PrefetchedBytesMin = 256;
 
-    /// <summary>The objects and buffers of an open paged row.</summary>
+    /// <summary>The estimated memory for the objects and buffers of an open paged row.</summary>
     private const int PagedOverheadBytes = 8 << 10;
 
     private readonly ByteWriter _flattened = new(0);
@@ -104,7 +106,7 @@ public sealed class LargeRow : LargeValue
     /// <summary>Whether the content is stored in trees on disk, whose nodes are loaded on demand.</summary>
     public bool IsPaged => _manifest?.Trees is not null;
 
-    /// <summary>Null unless the row is paged and has been opened.</summary>
+    /// <summary>Applies the journal to the trees. Null unless the row is paged and has been opened.</summary>
     public JournalReplay? Replay { get; private set; }
 
     /// <summary>
@@ -237,6 +239,7 @@ public sealed class LargeRow : LargeValue
     /// <param name="tryWrite">Writes the row to the log. If that fails, the row stays paged.</param>
     public bool TryUnpage(Func<bool> tryWrite)
     {
+        // Any valid version works here, because it is not part of the row's bytes.
         Check.That(TryMake(new RowView(new Version(1, 0), Flattened), out LargeRow? resident));
         (LargeContent Content, JournalReplay? Replay) before = (Content, Replay);
         Content = resident.Content;
@@ -563,6 +566,10 @@ public sealed class LargeRow : LargeValue
 
     private static uint Combine(ulong sum, long length) => (uint)StableHash.Combine(sum, (ulong)length);
 
+    /// <summary>
+    /// Whether the bytes are a valid summary for this row: the same type, a single version, the compact encoding
+    /// instead of the general one, and no field TTLs (bit 0 of a collection's header).
+    /// </summary>
     private bool IsSummary(Version version, ReadOnlySpan<byte> summary, out int count)
     {
         var rest = new ByteReader(summary);

@@ -28,6 +28,7 @@ internal sealed class LargeText : LargeContent
 
     public override long Length => _length;
 
+    /// <summary>The estimated memory use, with 48 bytes of bookkeeping for each block.</summary>
     public override long MemoryBytes => (_blocks.Count * 48L) + ((long)_filledBlocks * BlockBytes);
 
     public override ulong Sum

@@ -3,8 +3,9 @@ using System.Buffers.Binary;
 namespace Torc.Core.Rows.Large;
 
 /// <summary>
-/// The order in which a paged hash or set keeps its elements: by the hash of their names, arranged as a scan of the
-/// <see cref="NameIndex"/> visits them, so that cursors are valid in both forms. Names break ties.
+/// The element order of a hash or set that is stored in a B+ tree on disk. Elements are sorted by the hashes of their
+/// names, in the order in which a scan of the in-memory <see cref="NameIndex"/> visits them, so a SCAN cursor stays
+/// valid when the collection moves between memory and disk. Names break ties.
 /// </summary>
 /// <remarks>
 /// Edits address elements by offset, so all replicas must have the same order. A hash therefore changes from insertion
@@ -15,6 +16,10 @@ public static class NameOrder
     /// <summary>Added to the header of a value that has this order.</summary>
     internal const ulong HeaderFlag = 1UL << 40;
 
+    /// <summary>
+    /// From its high bits down, a sort key holds the hash's top 4 bits (the index segment), its low 32 bits reversed
+    /// (the bucket), and its other 28 bits. A cursor holds the segment in its high half and the bucket in its low half.
+    /// </summary>
     private const int SegmentShift = 60, BucketShift = 28;
 
     public static bool AppliesTo(RowKind kind) => kind is RowKind.Hash or RowKind.Set;
@@ -87,7 +92,7 @@ public static class NameOrder
         return BinaryPrimitives.ReverseEndianness(bits);
     }
 
-    /// <summary>Returns the elements of some pieces one by one, in this order.</summary>
+    /// <summary>Sorts the packed elements of several buffers into this order, and returns them one by one.</summary>
     internal static IEnumerable<ReadOnlyMemory<byte>> Sort(RowKind kind, List<ReadOnlyMemory<byte>> pieces)
     {
         List<(ulong Key, int Piece, int Start)> entries = [];

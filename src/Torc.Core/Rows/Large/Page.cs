@@ -38,7 +38,7 @@ internal sealed class Page(int id) : PageTreeNode
 
     public ReadOnlySpan<byte> Packed => _buffer.AsSpan(0, Length);
 
-    /// <summary>Loads all its bytes at once, because a search would wait for one cache line after another.</summary>
+    /// <summary>Prefetches the whole page, because a search would otherwise stall on each cache line in turn.</summary>
     public void Prefetch() => CpuCache.Prefetch(_buffer, Math.Min(Length, BytesMax));
 
     /// <summary>

@@ -3,8 +3,8 @@ using System.Runtime.InteropServices;
 namespace Torc.Core.Rows.Large;
 
 /// <summary>
-/// Consecutive pops, or consecutive pushes, at one end of a large list. They leave the list unchanged and become a
-/// single edit, so a <see cref="LargeDraft"/> does not have to apply and undo each of them.
+/// A batch of consecutive pops, or consecutive pushes, at one end of a large list. They leave the list unchanged and
+/// become a single edit, so a transaction (<see cref="LargeDraft"/>) does not have to apply and undo each of them.
 /// </summary>
 public sealed class QueueRun
 {

@@ -3,9 +3,9 @@ using Torc.Core.Rows.Chunks;
 namespace Torc.Core.Rows.Large;
 
 /// <summary>
-/// The elements that a hash or a set had when a write switched it to <see cref="NameOrder"/>. The conversion to paged
-/// trees sorts them from here, which saves reloading the row. They no longer change, because later edits wait in the
-/// journal.
+/// The elements that a hash or a set had when a write switched it from insertion order to <see cref="NameOrder"/>. The
+/// conversion to on-disk B+ trees sorts them from here, which saves reloading the row. They no longer change, because
+/// later edits wait in the journal: the list of changes since the last checkpoint, kept in the row's chunk manifest.
 /// </summary>
 public sealed class UnsortedContent
 {

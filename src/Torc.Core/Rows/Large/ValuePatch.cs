@@ -40,6 +40,7 @@ public ref struct ValuePatch
     public static byte[] Unchanged(in RowView row)
     {
         ReadOnlySpan<byte> value = row.WithoutElements.Value;
+        // The four zero bytes are the length of an empty list of splices.
         return [0, 0, 0, 0, .. value[..HeaderBytesOf(row.Kind, value)]];
     }
 

@@ -5,7 +5,7 @@ namespace Torc.Core.Rows.Large;
 
 /// <summary>
 /// An offset or a length within a value: a u32 if it is below 2^31, and otherwise 0xFFFFFFFF followed by an i64. Only
-/// paged values are that long, so nodes that are too old to support paging never see the long form.
+/// values that are paged from disk are that long, so nodes that are too old to support paging never see the long form.
 /// </summary>
 internal static class WideNumber
 {

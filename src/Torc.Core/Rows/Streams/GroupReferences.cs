@@ -38,7 +38,9 @@ public sealed class GroupReferences : IDisposable
     /// <summary>Whether a group has lost a pending entry.</summary>
     public bool IsChanged { get; private set; }
 
-    /// <summary>The policy keeps all later entries, because some group has not read them.</summary>
+    /// <summary>
+    /// The greatest ID that may be deleted. With ACKED, some group has not yet read the later entries.
+    /// </summary>
     internal StreamId LastDeletableId { get; } = StreamId.Max;
 
     /// <summary>Entries with lower IDs can be deleted without <see cref="PrepareDeletion"/>.</summary>

@@ -63,7 +63,10 @@ internal readonly ref struct StreamBlocks
     /// <summary>Returns the previous block. The given block must not be the first.</summary>
     public long Before(long start) => Find(At(start).FirstId.Previous);
 
-    /// <summary>See <see cref="BlockContent.MeasurePrefix"/>.</summary>
+    /// <summary>
+    /// Returns the length and entry count of leading blocks that can be trimmed without reading them from disk. See
+    /// <see cref="BlockContent.MeasurePrefix"/>.
+    /// </summary>
     public (long Length, int Entries) MeasurePrefix(StreamId before, long entriesMax, int allEntries) =>
         _large is null || Length == 0 ? default : _large.MeasurePrefix(before, entriesMax, allEntries);
 

@@ -55,7 +55,7 @@ public ref struct StreamEdit
     /// <summary>Replaces all groups if they have changed. It cannot be combined with <see cref="SetGroup"/>.</summary>
     public GroupReferences? References { readonly get; init; }
 
-    /// <summary>Replaces the section of <see cref="StreamProducers"/>.</summary>
+    /// <summary>If set, replaces the stream's records for idempotent XADD (<see cref="StreamProducers"/>).</summary>
     public ByteWriter? Producers { readonly get; init; }
 
     /// <summary>
@@ -147,6 +147,7 @@ public ref struct StreamEdit
         }
         else if (_groups.IsEmpty)
         {
+            // A new stream needs a group count of 0.
             patch.Splice(0, 0).Number(0);
         }
         new StreamHeader
@@ -171,8 +172,8 @@ public ref struct StreamEdit
     }
 
     /// <summary>
-    /// Removes the blocks of a paged stream that the trim would remove completely and that no group refers to. It reads
-    /// none of them, and leaves the last few to the caller.
+    /// For a stream that is stored in a B+ tree on disk, removes the leading leaves that the trim covers completely and
+    /// that no group refers to, without reading their blocks. The caller trims the rest.
     /// </summary>
     private void TrimWholeLeaves(in StreamTrim trim)
     {
@@ -298,6 +299,7 @@ public ref struct StreamEdit
     private readonly void PackNewBlock(ByteWriter to, NewStreamFields added)
     {
         int start = to.ReserveNumber();
+        // The block has one live entry and no deleted ones.
         to.Number(1);
         to.Number(0);
         to.Id(LastId);

@@ -56,8 +56,8 @@ public struct PendingEntry
 ///  consumer  length | name | seen ms | active ms + 1, or 0 for never
 ///  pending   ms since the previous ID | sequence number | consumer index | delivered ms | deliveries
 /// </code>
-/// Pending entries are sorted by ID. An entry that XNACK has released (cluster level 7) stores the consumer count as
-/// its consumer index, and its release order as its delivery time.
+/// Pending entries are sorted by ID. An entry that XNACK has released from its consumer stores the consumer count as
+/// its consumer index, and its release order as its delivery time. That requires cluster level (feature version) 7.
 /// </summary>
 /// <remarks>
 /// Consumers and pending entries are addressed by index. The index of a pending entry is stable until another one is

@@ -27,7 +27,9 @@ public ref struct StreamGroups
     /// <summary>The offset of the next group. Before the first move, this is the offset of the first group.</summary>
     internal int End { readonly get; private set; }
 
-    /// <summary>The bytes after the last group, which hold the stream's <see cref="StreamProducers"/>.</summary>
+    /// <summary>
+    /// The bytes after the last group, which hold the records for idempotent XADD (<see cref="StreamProducers"/>).
+    /// </summary>
     internal readonly ReadOnlySpan<byte> Trailer()
     {
         StreamGroups rest = this;

@@ -5,6 +5,7 @@ namespace Torc.Core.Rows.Streams;
 /// <summary>The header that precedes a stream's blocks. <see cref="StreamView"/> documents the format.</summary>
 public readonly record struct StreamHeader
 {
+    /// <summary>The varints after the two leading fields: two counts, and two IDs with two parts each.</summary>
     private const int VarintCount = 6;
 
     /// <param name="packed">Bytes that start with a header, or no bytes for a missing key.</param>
@@ -47,6 +48,7 @@ public readonly record struct StreamHeader
     {
         if (WideNumber.Read(ref packed) < 0 || WideNumber.Read(ref packed) < 0)
             return false;
+        // The last byte of each varint is below 0x80.
         int numbers = 0;
         foreach (byte part in packed)
             numbers += part < 0x80 ? 1 : 0;

@@ -16,9 +16,10 @@ namespace Torc.Core.Rows.Streams;
 ///  groups   count | for each, in name order: length | name | length u32 | group (<see cref="StreamGroup"/>)
 ///  ID       milliseconds | sequence number
 /// </code>
-/// From cluster level 7 on, the groups may be followed by <see cref="StreamProducers"/>. The first two numbers are
-/// <see cref="WideNumber"/>s, so they are longer in a stream of 2 GB or more. Numbers that are not marked u32 are
-/// LEB128 with up to 64 bits. An empty stream still exists, and keeps its last ID and its groups.
+/// From cluster level (feature version) 7 on, the groups may be followed by records for idempotent XADD
+/// (<see cref="StreamProducers"/>). The first two numbers are <see cref="WideNumber"/>s, so they are longer in a stream
+/// of 2 GB or more. Numbers that are not marked u32 are LEB128 with up to 64 bits. An empty stream still exists, and
+/// keeps its last ID and its groups.
 /// </summary>
 /// <remarks>
 /// Adding an entry changes only the header and the last block, whose offset is stored, so <see cref="StreamEdit"/> does

@@ -54,6 +54,8 @@ internal static class CommandMemory
     {
         if (bytes > cache.CommandBytesMax)
             throw new PageFaultException(PageFault.TooLarge);
+        // WantedBytes is what an earlier attempt of the command failed to reserve, and GrantedBytes is what this
+        // attempt has reserved. A NoRoom fault makes the command wait and run again.
         long neededBytes = Math.Max(bytes * copies, cache.Access.WantedBytes);
         if (neededBytes > UnreservedBytesMax && neededBytes > cache.Access.GrantedBytes && cache.Access.WaitsForRoom)
             Reserve(cache, Math.Min(bytes * growthFactor, cache.CommandBytesMax) * copies);

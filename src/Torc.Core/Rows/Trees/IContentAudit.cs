@@ -1,9 +1,9 @@
 namespace Torc.Core.Rows.Trees;
 
 /// <summary>
-/// The part of a <see cref="TreeAudit"/> that depends on the value's type. It receives the leaves of the main tree from
-/// left to right, and then those of the side tree (a sorted set's name index, or a stream's consumer groups). It may
-/// throw an <see cref="InvariantException"/> to reject them.
+/// The type-specific part of a <see cref="TreeAudit"/>, which validates the B+ trees of a large value from a client. It
+/// receives the leaves of the main tree from left to right, and then those of the side tree (a sorted set's name index,
+/// or a stream's consumer groups). It may throw an <see cref="InvariantException"/> to reject them.
 /// </summary>
 public interface IContentAudit
 {

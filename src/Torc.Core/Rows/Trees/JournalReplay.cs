@@ -20,9 +20,10 @@ public enum ReplayStep
 }
 
 /// <summary>
-/// A paged value and its position in the row's journal. A change normally reaches the value at once. If it would have
-/// to wait for the disk or for memory, it stays in the journal as a backlog, and the row counts as not loaded until the
-/// backlog has been replayed. So applying a logged change never fails and never waits.
+/// Applies a row's journal (its changes since the last checkpoint) to a paged value, whose B+ trees are loaded from
+/// disk on demand. A change is normally applied at once. If it would have to wait for the disk or for memory, it stays
+/// in the journal as a backlog, and the row counts as not loaded until the backlog has been replayed. So applying a
+/// logged change never fails and never waits.
 /// </summary>
 /// <remarks>The position counts from the end of the journal, because a checkpoint drops its beginning.</remarks>
 public sealed class JournalReplay
@@ -86,6 +87,7 @@ public sealed class JournalReplay
         Value.ReadPinned();
         if (_buffer.Count < BacklogBytes && !HasEntryAt(0))
         {
+            // Older journal bytes are stored in chunks, and the newest are in memory, in its tail.
             long position = PositionIn(journal);
             if (journal.Locate(position) is not null)
                 return ReplayStep.NeedsChunk;

@@ -3,7 +3,7 @@ using Torc.Core.Rows.Chunks;
 namespace Torc.Core.Rows.Trees;
 
 /// <summary>
-/// Caches the clean B+ tree nodes of all paged values of a shard, with clock eviction. Nodes are immutable and
+/// Caches the clean B+ tree nodes of a shard's disk-backed collections, with clock eviction. Nodes are immutable and
 /// content-addressed, so any of them can be evicted at any time, and none is ever stale. Dirty nodes belong to their
 /// trees. A turn is one batch of requests that the shard handles under its lock.
 /// </summary>
@@ -22,6 +22,7 @@ public sealed class NodeCache(TreeShape shape)
     private readonly Queue<ChunkId> _scanned = new();
     private readonly List<TreeNode> _clock = [];
     private readonly BufferPool<byte> _buffers = new(Math.Min(BufferUnitBytes, shape.LeafBytesMax), 1);
+    // ChildBytes also counts the node that a reference points to, so the reference alone is estimated as half.
     private readonly BufferPool<NodeRef> _branches = new(shape.ChildrenMax / 4, TreeNode.ChildBytes / 2);
     private long _nodeBytes;
     private long _turnEvictedBytes;
@@ -34,7 +35,8 @@ public sealed class NodeCache(TreeShape shape)
     public long BytesMax { get; private set; } = long.MaxValue;
 
     /// <summary>
-    /// Dirty nodes have used up their memory, or the process is above its limit, so changes wait in the journal.
+    /// Whether writes are left in their row's journal and applied to the trees later, because dirty nodes have used up
+    /// their memory or the process is above its limit.
     /// </summary>
     public bool DefersChanges { get; set; }
 
@@ -89,6 +91,7 @@ public sealed class NodeCache(TreeShape shape)
 
     internal TreeNode? Find(ChunkId id) => _byId.GetValueOrDefault(id);
 
+    /// <summary>Decodes and caches a stored node. Its first byte is 0 for a leaf.</summary>
     internal TreeNode Decode(ChunkId id, ReadOnlySpan<byte> stored)
     {
         // Buffers are not reused within a turn. A scan therefore evicts its own leaves, which are young enough for the

@@ -3,11 +3,11 @@ using Torc.Core.Rows.Chunks;
 namespace Torc.Core.Rows.Trees;
 
 /// <summary>
-/// The stored form of a paged value's B+ tree nodes. Like any chunk, a node is identified by the hash of its bytes.
+/// The stored form of the B+ tree nodes of a disk-backed collection. A node's ID is a hash of its bytes.
 /// <code>
 ///  leaf     0 | whole elements, packed as in the row
 ///  branch   level u8 | child ...
-///  child    id 20 | bytes i64 | elements i32 | sum of the elements' hashes u64 | key of the first element 16
+///  child    ID (20 bytes) | length i64 | element count i32 | sum of element hashes u64 | first key (16 bytes)
 /// </code>
 /// A branch above the blocks of a stream adds 128 to its level, and each child ends with its entry count as an i32.
 /// </summary>

@@ -3,8 +3,9 @@ using Torc.Core.Rows.Large;
 namespace Torc.Core.Rows.Trees;
 
 /// <summary>
-/// Checks that the elements of a hash, a set or a sorted set are in the order in which their trees are searched, and
-/// that both trees of a sorted set have the same elements. A strict order by name also rules out duplicate names.
+/// Checks that the elements of a hash, a set or a sorted set from a client are in the order in which their B+ trees are
+/// searched. A sorted set's main tree (by score) and side tree (by name) must also have the same elements. A strict
+/// order by name rules out duplicate names.
 /// </summary>
 /// <remarks>
 /// Looking up each member in the other tree would take a random read, so the trees are compared by the sums of their

@@ -2,6 +2,9 @@ using Torc.Core.Rows.Chunks;
 
 namespace Torc.Core.Rows.Trees;
 
+/// <summary>
+/// The reason why a command cannot continue on a collection whose B+ tree nodes are loaded from disk on demand.
+/// </summary>
 public enum PageFault
 {
     None,
@@ -23,8 +26,9 @@ public enum PageFault
 }
 
 /// <summary>
-/// Stops code that has touched a node which is not in memory. It is an exception, because any read of an element can
-/// fault, deep inside a handler. Handlers change nothing, so they can run again when the node has been read.
+/// Aborts code that needs a tree node which is not in memory. It is an exception, because any read of an element can
+/// fault, deep inside a command handler. Handlers only compute their writes without applying them, so they can run
+/// again when the node has been read.
 /// </summary>
 /// <param name="fault">The reason.</param>
 /// <param name="nodes">The node that is needed, followed by those that are worth reading ahead.</param>

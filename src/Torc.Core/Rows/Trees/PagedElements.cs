@@ -2,12 +2,15 @@ using Torc.Core.Rows.Large;
 
 namespace Torc.Core.Rows.Trees;
 
-/// <summary>Applies patches to a paged hash, set, sorted set, list or series.</summary>
+/// <summary>
+/// Applies patches (lists of byte range replacements) to a hash, set, sorted set, list or time series whose B+ trees
+/// are loaded from disk on demand.
+/// </summary>
 /// <remarks>
 /// A sorted set has a side tree that maps each member to its score, and thus to its position in the main tree. A draft
 /// (a transaction's uncommitted changes) does not remove entries from the side tree, so its lookups must be confirmed
 /// in the main tree. A large removal drops its side entries in several steps before the main tree changes. A checkpoint
-/// between those steps is valid, because its journal still begins with that patch.
+/// between those steps is valid, because the unfinished patch is replayed on top of it.
 /// </remarks>
 internal sealed class PagedElements : PagedValue
 {

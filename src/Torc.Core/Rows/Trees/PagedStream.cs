@@ -4,10 +4,14 @@ using Torc.Core.Rows.Streams;
 namespace Torc.Core.Rows.Trees;
 
 /// <summary>
-/// A paged stream. Its blocks are the elements of the main tree. Its consumer groups are always in memory, because
-/// commands decode them whole, and a checkpoint stores them in the side tree if they have changed.
+/// A stream that is stored in two B+ trees and loaded from disk on demand. Its entry blocks are the elements of the
+/// main tree. Its consumer groups are always in memory, because commands decode them whole, and a checkpoint stores
+/// them in the second (side) tree if they have changed.
 /// </summary>
-/// <remarks>A stream's patch replaces arbitrary bytes, so it is first widened to replace whole blocks.</remarks>
+/// <remarks>
+/// A patch is a list of splices that replace arbitrary bytes, so they are first widened to regions of whole blocks. A
+/// draft is a transaction's tentative changes, which are undone afterward.
+/// </remarks>
 internal sealed class PagedStream : PagedValue
 {
     private const int KeptBytesMax = 16 << 10;

@@ -21,8 +21,8 @@ internal readonly ref struct Leaf(ReadOnlySpan<byte> packed, int rank, long offs
 /// </summary>
 /// <remarks>
 /// The shape depends only on the sequence of changes, never on what is in memory. Replicas that start from the same
-/// tree therefore store the same nodes. A change that faults leaves the tree inconsistent, so callers first
-/// <see cref="Touch"/> its range, and discard the tree if it faults nevertheless.
+/// tree therefore store the same nodes. A page fault (a node that cannot be read at once) during a change leaves the
+/// tree inconsistent, so callers first call <see cref="Touch"/>, and discard the tree if the change still faults.
 /// </remarks>
 internal sealed class PagedTree(TreeLayout layout, TreeRoot stored, TreeNodes nodes)
 {
@@ -93,6 +93,7 @@ internal sealed class PagedTree(TreeLayout layout, TreeRoot stored, TreeNodes no
         var path = new Path(nodes, ref _root);
         while (path.Children is { IsEmpty: false } children)
         {
+            // The last element of a time series holds its metadata, and has no key to search by.
             bool endsWithHead = layout.Order == TreeOrder.Time && path.EndRank == Count && children[^1].Count == 1;
             int low = 1, high = children.Length - (endsWithHead ? 1 : 0);
             while (low < high)
@@ -110,7 +111,9 @@ internal sealed class PagedTree(TreeLayout layout, TreeRoot stored, TreeNodes no
         return path.Leaf;
     }
 
-    /// <summary>See <see cref="BlockContent.MeasurePrefix"/>. The prefix consists of whole leaves.</summary>
+    /// <summary>
+    /// Returns the length and the stream entry count of the leading whole leaves that fit the limits.
+    /// </summary>
     public (long Length, int Entries) MeasurePrefix(long lengthMax, long entriesMax, int allEntries)
     {
         var path = new Path(nodes, ref _root);

@@ -29,9 +29,10 @@ public abstract class PagedValue
     /// <summary>The memory that cannot be freed now, such as the nodes of a running checkpoint.</summary>
     public virtual long PinnedBytes => FrozenBytes;
 
+    /// <summary>The memory of the nodes that the running checkpoint has yet to store.</summary>
     internal long FrozenBytes { get; set; }
 
-    /// <summary>A change has failed halfway. The value has to be opened again from its manifest.</summary>
+    /// <summary>Whether a change has failed halfway, so that the value must be reopened from its stored form.</summary>
     internal bool IsBroken { get; private set; }
 
     /// <summary>The value as commands read it.</summary>
@@ -39,8 +40,10 @@ public abstract class PagedValue
 
     internal TreeNodes Nodes { get; }
 
+    /// <summary>The tree of the elements, or of a stream's blocks.</summary>
     internal PagedTree Main { get; }
 
+    /// <summary>The secondary tree: a sorted set's members by name, or a stream's consumer groups.</summary>
     internal PagedTree Side { get; }
 
     public bool IsDraftLarge => DraftBytes > Cache.CommandBytesMax / 4;
@@ -55,6 +58,7 @@ public abstract class PagedValue
     /// </summary>
     public bool HasRoomFor(LargeEdit edit)
     {
+        // Each replaced range may copy one leaf, and in a sorted set one leaf in each tree.
         long splices = Main.Layout.Order == TreeOrder.Score ? 2L * edit.Splices : edit.Splices;
         long bytes = Math.Min(splices * Main.Layout.LeafBytesMax(Cache.Shape), Main.Length + Side.Length);
         return Math.Max(bytes, DraftBytes) <= Cache.CommandBytesMax && !WouldOverflow(edit);

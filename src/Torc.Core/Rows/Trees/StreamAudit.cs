@@ -5,8 +5,9 @@ using Torc.Core.Rows.Streams;
 namespace Torc.Core.Rows.Trees;
 
 /// <summary>
-/// Applies the rules of <see cref="PackedCheck"/> to a paged stream, one block at a time. The consumer groups are
-/// collected and checked whole, as commands read them, so the caller has to limit <see cref="GroupsLengthOf"/>.
+/// Validates a stream that is stored in B+ trees, with the rules of <see cref="PackedCheck"/>. The main tree's entry
+/// blocks are checked one at a time. The consumer groups, from the side tree, are collected in memory and checked
+/// together, so the caller has to limit <see cref="GroupsLengthOf"/>.
 /// </summary>
 public sealed class StreamAudit(LargeRow row) : IContentAudit
 {
@@ -18,7 +19,7 @@ public sealed class StreamAudit(LargeRow row) : IContentAudit
     private long _lastBlock;
     private long _blocksLength;
 
-    /// <summary>The length of the consumer groups according to a stream's manifest.</summary>
+    /// <summary>The length of the consumer groups according to the stream's metadata.</summary>
     public static long GroupsLengthOf(LargeRow stream) =>
         stream.ContentLength - new StreamHeader(stream.Header).BlocksLength;
 

@@ -5,8 +5,9 @@ using Torc.Core.Rows.Streams;
 namespace Torc.Core.Rows.Trees;
 
 /// <summary>
-/// Checks trees that came from a client: every leaf has whole elements, and every node has the level, the totals and
-/// the first key that its parent claims. An <see cref="IContentAudit"/> checks the elements themselves.
+/// Validates the B+ trees of a large value that came from a client: the main tree of elements, and the side tree with a
+/// sorted set's name index or a stream's consumer groups. Every leaf must have whole elements, and every node the
+/// level, totals and first key that its parent claims. An <see cref="IContentAudit"/> checks the elements themselves.
 /// </summary>
 /// <remarks>
 /// The walk is depth first, and each step reads neighbors of one level. The leaves therefore arrive in order, and the
@@ -54,13 +55,14 @@ public sealed class TreeAudit
     }
 
     /// <summary>
-    /// Decodes the manifest of a paged row. Returns null if it has a journal, or if its header does not match its
-    /// roots.
+    /// Decodes a manifest, which holds the value's header and the roots of its trees. Returns null if it has a journal
+    /// of changes that are not in the trees, or if its header does not match its roots.
     /// </summary>
     public static LargeRow? ReadManifest(ReadOnlySpan<byte> encoded)
     {
         try
         {
+            // Any valid version works here, because it is not part of the manifest's bytes.
             return ChunkManifest.IsManifest(encoded) && LargeRow.FromManifest(new Version(1, 0), encoded) is { } row && IsWellFormed(row)
                 ? row
                 : null;

@@ -45,6 +45,7 @@ internal sealed class TreeBuilder(TreeLayout layout, TreeShape shape, Action<Chu
     private void EndLeaf(int length)
     {
         ReadOnlySpan<byte> packed = CollectionsMarshal.AsSpan(_leaf)[..length];
+        // A stored node begins with its level, which is 0 for a leaf.
         Store(level: 0, layout.Summarize(packed), [0, .. packed]);
         _leaf.RemoveRange(0, length);
     }

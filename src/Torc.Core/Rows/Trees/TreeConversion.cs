@@ -5,7 +5,8 @@ using Torc.Core.Rows.Streams;
 namespace Torc.Core.Rows.Trees;
 
 /// <summary>
-/// Converts a snapshot of an in-memory value to paged B+ trees. It may run on any thread, but is not thread-safe.
+/// Converts a snapshot of an in-memory value to on-disk B+ trees: the main tree of elements, and a side tree with a
+/// sorted set's name index or a stream's consumer groups. It may run on any thread, but is not thread-safe.
 /// </summary>
 public sealed class TreeConversion : INodeSequence
 {

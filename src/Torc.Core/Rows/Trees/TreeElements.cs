@@ -3,8 +3,8 @@ using Torc.Core.Rows.Large;
 namespace Torc.Core.Rows.Trees;
 
 /// <summary>
-/// Finds the elements of a paged collection. An element's location is its byte offset in the main tree. The side tree
-/// indexes a sorted set's members by name.
+/// Finds the elements of a collection whose B+ trees are loaded from disk on demand. An element's location is its byte
+/// offset in the main tree. The side tree indexes a sorted set's members by name.
 /// </summary>
 internal sealed class TreeElements(PagedTree main, PagedTree side, TreeNodes nodes) : ElementContent
 {
@@ -36,6 +36,7 @@ internal sealed class TreeElements(PagedTree main, PagedTree side, TreeNodes nod
         return false;
     }
 
+    /// <summary>Returns the rank and the byte offset at which an element would be inserted.</summary>
     public static (int Rank, long Offset) Before(PagedTree tree, double score, scoped ReadOnlySpan<byte> name) =>
         Before(tree, tree.Layout.KeyOf(score, name), name);
 
@@ -85,7 +86,9 @@ internal sealed class TreeElements(PagedTree main, PagedTree side, TreeNodes nod
     public override (int Rank, long Offset) Before(double score, scoped ReadOnlySpan<byte> name) =>
         Before(main, score, name);
 
-    /// <summary>The ranks of a series' blocks in the leaf that covers a time.</summary>
+    /// <summary>
+    /// For a time series, returns the ranks of the sample blocks in the leaf that covers a timestamp.
+    /// </summary>
     public (int First, int Count) RanksAround(long time)
     {
         Leaf leaf = main.Search(new TreeKey((ulong)Math.Max(time, 0), 0), default);

@@ -9,7 +9,7 @@ internal enum TreeOrder
     /// <summary>Elements are found only by their rank or offset.</summary>
     None,
 
-    /// <summary>See <see cref="NameOrder"/>.</summary>
+    /// <summary>By the hashes of the elements' names (<see cref="NameOrder"/>).</summary>
     Name,
 
     Score,
@@ -41,6 +41,9 @@ internal readonly record struct TreeLayout(RowKind Kind, TreeOrder Order)
         _ => TreeOrder.None,
     });
 
+    /// <summary>
+    /// The layout of a value's secondary tree: a sorted set's name index, or a stream's consumer groups.
+    /// </summary>
     public static TreeLayout SideOf(RowKind kind) =>
         new(kind, kind == RowKind.SortedSet ? TreeOrder.Name : TreeOrder.None);
 
@@ -115,6 +118,7 @@ internal readonly record struct TreeLayout(RowKind Kind, TreeOrder Order)
     {
         if (Order == TreeOrder.Name)
             return new TreeKey(NameOrder.KeyOf(name), 0);
+        // Adding 0.0 turns -0 into 0. The bits are flipped below so that scores sort as unsigned integers.
         ulong bits = BitConverter.DoubleToUInt64Bits(score + 0.0);
         Span<byte> prefix = stackalloc byte[sizeof(ulong)];
         prefix.Clear();

@@ -64,12 +64,16 @@ internal sealed class TreeNode(int level)
     /// <summary>The bytes of a leaf's elements, or the number of a branch's children.</summary>
     public int Size { get; set; }
 
-    /// <summary>A tree changes a dirty node in place only if it has created it in its current generation.</summary>
+    /// <summary>
+    /// The copy-on-write generation in which the node was created. A snapshot starts a new generation, and only dirty
+    /// nodes of the current one are changed in place.
+    /// </summary>
     public int Generation { get; set; }
 
+    /// <summary>The reference bit for the cache's clock eviction.</summary>
     public bool IsReferenced { get; set; }
 
-    /// <summary>The position in the cache's clock.</summary>
+    /// <summary>The node's index in the cache's eviction list.</summary>
     public int Slot { get; set; }
 
     public bool IsDirty => Id.Length == 0;

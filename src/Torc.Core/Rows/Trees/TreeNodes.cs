@@ -19,7 +19,9 @@ internal sealed class TreeNodes(NodeCache cache, INodeSource source)
     /// </summary>
     public long DirtyBytes { get; set; }
 
-    /// <summary>The changes will be undone, so the nodes that they replace are still needed.</summary>
+    /// <summary>
+    /// Whether the changes are a transaction's and will be undone, so the nodes that they replace are still needed.
+    /// </summary>
     public bool IsDraft { get; set; }
 
     /// <summary>Returns a subtree's top node, and reads it if necessary.</summary>

@@ -34,7 +34,7 @@ public readonly record struct TreeRoot(NodeAddress Node, long Length, int Count,
     }
 }
 
-/// <summary>The trees of a paged value.</summary>
+/// <summary>The B+ trees of a collection that is loaded from disk on demand.</summary>
 /// <param name="Main">The elements, or a stream's blocks.</param>
 /// <param name="Side">A sorted set's members in the order of their names, or a stream's consumer groups.</param>
 public sealed record TreeRoots(TreeRoot Main, TreeRoot Side)

@@ -17,7 +17,8 @@ public interface INodeSequence
 }
 
 /// <summary>
-/// The dirty nodes of a frozen value. Each becomes clean, and moves to the cache, when it has been stored.
+/// Enumerates the dirty nodes of a value's two B+ trees (the main tree and the secondary, or side, tree) as they were
+/// frozen for a checkpoint. Each node becomes clean, and moves to the cache, when it has been stored.
 /// </summary>
 internal sealed class TreeSnapshot : INodeSequence
 {

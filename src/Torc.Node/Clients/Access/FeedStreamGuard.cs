@@ -23,6 +23,7 @@ internal static class FeedStreamGuard
         foreach (int position in spec.Keys.Of(request.Arguments))
         {
             ReadOnlySpan<byte> key = request.Arguments[position];
+            // Internal background sessions may write to the stream, and clients may change its consumer groups.
             if (FeedKeys.IsReserved(key) && session.Background is null && !spec.ChangesOnlyGroups
                 && needs.Of(index, request.Arguments, 0) != KeyRights.Read && WhyReadOnly(feeds, key) is { } reason)
                 return $"ERR '{spec.Name}' cannot change '{key.Text()}', {reason}";

@@ -103,6 +103,7 @@ internal sealed class Selector
         }
         if (_hasAllChannels || spec.Channels is not { } channels)
             return default;
+        // Either all arguments are channels, or only the first is.
         for (int position = from + 1; position < (channels.AreAll ? arguments.Count : from + 2); position++)
         {
             if (!AllowsTopic(channels.Kind, arguments[position]))

@@ -102,6 +102,7 @@ internal sealed class Throttle
     private static bool MayRefuse(Request request) => request.Kind switch
     {
         CommandKind.Session => false,
+        // Among pub/sub commands, only those that publish a message are refused.
         CommandKind.Broker => request.Spec.IsPropagated,
         _ => !request.Spec.Keys.IsNone || request.Spec.Has(CommandTraits.RunsTransaction)
             || !(request.Spec.Has(CommandFlags.Admin) || request.Spec.Has(CommandFlags.Loading)),

@@ -17,6 +17,10 @@ internal static class NodeNames
     /// <summary>Returns the run ID, which changes each time the node starts.</summary>
     public static string RunId(TorcNode node) => Name(node.Actor.Value, 0x72756E, 0);
 
+    /// <summary>
+    /// Hashes the inputs into an ID. The kind is the ASCII code of "data", "node" or "run", which keeps the IDs
+    /// distinct.
+    /// </summary>
     private static string Name(ulong scope, ulong kind, ulong number)
     {
         ulong first = StableHash.Combine(StableHash.Combine(scope, kind), number);
