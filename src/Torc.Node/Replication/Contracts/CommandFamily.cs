@@ -16,6 +16,6 @@ public sealed record CommandFamily(IEnumerable<CommandSpec> Specs)
     /// <summary>Creates the family's derived data in a shard; see <see cref="RowObservers.Get{T}"/>.</summary>
     internal Func<Shard, IRowObserver>? CreateObserver { get; init; }
 
-    /// <summary>Describes values for change feeds. Only one family has it.</summary>
+    /// <summary>Encodes values for change feed entries. Only one family sets this property.</summary>
     internal IChangeFormat? ChangeFormat { get; init; }
 }

@@ -33,7 +33,7 @@ public enum CommandKind
     /// <summary>Internal: counts one replica's live keys in one partition of a database.</summary>
     PartitionCount = 5,
 
-    /// <summary>Internal: a hash-ordered range of the keys of one partition, joined over a read quorum.</summary>
+    /// <summary>Internal: lists a hash-ordered range of one partition's keys, merged from a read quorum.</summary>
     PartitionScan = 6,
 
     /// <summary>

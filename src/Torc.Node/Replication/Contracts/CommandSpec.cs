@@ -276,7 +276,7 @@ public sealed record CommandSpec
                 || PolicyOf(call, map) is KeyspacePolicy.Siblings or KeyspacePolicy.ActiveActive) ? new MultiKeyPlan()
         : Has(CommandTraits.AtomicAtQuorum) && IsAtomicAt(call, map)
             ? new MultiKeyPlan(Has(CommandFlags.ReadOnly) ? new KeyUsage() : null)
-        : MakePlan?.Invoke() ?? new LongSet();
+        : MakePlan?.Invoke() ?? new LongSet(); // a SET whose value must be split into chunks
 
     private static KeyspacePolicy PolicyOf(Request call, ClusterMap map) =>
         map.PolicyAt(map.StorageIds.StorageIdOf(call.Keyspace));

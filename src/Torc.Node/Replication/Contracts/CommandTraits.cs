@@ -81,7 +81,9 @@ internal enum CommandTraits
     /// <summary>Changes the key's TTL and not its value: EXPIRE.</summary>
     ChangesOnlyExpiry = 1 << 22,
 
-    /// <summary>Is internal, but needs no particular coordinator, like a client's command: a step of TS.ADD.</summary>
+    /// <summary>
+    /// An internal command that, like a client's command, may run at any coordinator: a step of TS.ADD.
+    /// </summary>
     OrdinaryStep = 1 << 23,
 
     /// <summary>Changes how a value is stored and nothing that clients see, so change feeds ignore it.</summary>

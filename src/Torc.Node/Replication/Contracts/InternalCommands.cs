@@ -23,7 +23,10 @@ public static class InternalCommands
     /// </summary>
     public const string Count = "torc.count";
 
-    /// <summary><c>torc.scan from budget [kind [pattern]]</c>: see ScanOperation.</summary>
+    /// <summary>
+    /// <c>torc.scan from budget [kind [pattern]]</c>: lists a partition's keys, starting at the hash <c>from</c> and
+    /// examining about <c>budget</c> rows.
+    /// </summary>
     public const string Scan = "torc.scan";
 
     /// <summary>
@@ -49,7 +52,7 @@ public static class InternalCommands
 
     /// <summary>
     /// <c>torc.head key [absence]</c>: like <see cref="Row"/> without the value, for WATCH. With the option, the reply
-    /// for a missing key is its encoded <see cref="Absence"/>.
+    /// for a missing key is an encoded <see cref="Absence"/>, which says when the key was last deleted.
     /// </summary>
     public const string Head = "torc.head";
 
@@ -145,7 +148,9 @@ public static class InternalCommands
         },
     ];
 
-    /// <summary>Whether a request overwrites its key unconditionally.</summary>
+    /// <summary>
+    /// Whether a request overwrites its key unconditionally: torc.store without NX, or a plain torc.set.
+    /// </summary>
     internal static bool Replaces(Request request) => request is { Spec.Name: Put, Arguments.Count: 5 } or { Spec.Name: Set, Kind: CommandKind.Write };
 
     private static void OnPut(ref WriteContext context)

@@ -19,7 +19,7 @@ internal static class NumberArgument
 
     public static void Add(CommandBuffer arguments, ulong value)
     {
-        Span<byte> text = stackalloc byte[20];
+        Span<byte> text = stackalloc byte[20]; // the digits of ulong.MaxValue
         bool fits = value.TryFormat(text, out int length, default, CultureInfo.InvariantCulture);
         Check.That(fits);
         arguments.Add(text[..length]);

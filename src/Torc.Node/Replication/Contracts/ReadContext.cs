@@ -42,8 +42,8 @@ public ref struct ReadContext(Request request, Instant now, ByteWriter reply)
     public long? UnusedSeconds { readonly get; internal set; }
 
     /// <summary>
-    /// The key's approximate access frequency, or null unless the eviction policy is LFU. Set only for passive
-    /// commands.
+    /// The key's approximate access frequency, or null unless the eviction policy is LFU. Set only for
+    /// <see cref="CommandFlags.Passive"/> commands.
     /// </summary>
     public int? Uses { readonly get; internal set; }
 
@@ -63,6 +63,7 @@ public ref struct ReadContext(Request request, Instant now, ByteWriter reply)
     [UnscopedRef]
     public readonly ref readonly RowView Row => ref _row;
 
+    /// <summary>Lets the caller fill in <see cref="Row"/> before the handler runs.</summary>
     [UnscopedRef]
     internal ref RowView Found => ref _row;
 

@@ -51,7 +51,10 @@ public sealed class Request
     /// <summary>The dialect of a request that arrived in a <see cref="ForwardMessage"/>.</summary>
     internal bool IsForwardedAsValkey { get; set; }
 
-    /// <summary>For a <see cref="DirectRead"/>, the partition's epoch at the sender. Otherwise 0.</summary>
+    /// <summary>
+    /// For a <see cref="DirectRead"/> (a forwarded read whose sender checks the quorum itself), the partition's epoch
+    /// at the sender. Otherwise 0.
+    /// </summary>
     internal ulong DirectReadEpoch { get; set; }
 
     public ConsistencyLevel ReadLevel { get; set; } = ConsistencyLevel.Quorum;
@@ -158,23 +161,25 @@ public sealed class Request
     /// <summary>Identifies a read-modify-write over all its attempts (<see cref="RowRequestIds"/>), or is none.</summary>
     internal RequestId RequestId { get; set; }
 
-    /// <summary>See <see cref="AttemptState.InProgressNumber"/>.</summary>
+    /// <summary>The number under which this node tracks the request as in progress, or 0.</summary>
     internal ulong InProgressNumber => _hasAttempt ? _attempt!.InProgressNumber : 0;
 
     /// <summary>Work that a paused plan runs outside the shard's lock before this request is answered.</summary>
     internal Action? BackgroundWork { get; set; }
 
-    /// <summary>See <see cref="AttemptState.MayBeApplied"/>.</summary>
+    /// <summary>Whether an earlier attempt may already have applied the write.</summary>
     internal bool MayBeApplied
     {
         get => _hasAttempt && _attempt!.MayBeApplied;
         set => Attempt.MayBeApplied = value;
     }
 
-    /// <summary>See <see cref="AttemptState.Work"/>.</summary>
+    /// <summary>Work for a shard of this node, in place of a command.</summary>
     internal IShardWork? Work => _hasAttempt ? _attempt!.Work : null;
 
-    /// <summary>See <see cref="AttemptState.IsUnwrittenHedge"/>.</summary>
+    /// <summary>
+    /// Whether this is a hedge (a duplicate sent because a coordinator stalled) that has written nothing yet.
+    /// </summary>
     internal bool IsUnwrittenHedge => _hasAttempt && _attempt!.IsUnwrittenHedge;
 
     /// <summary>The retry state, which is created on first use.</summary>

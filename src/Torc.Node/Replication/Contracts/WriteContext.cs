@@ -131,7 +131,9 @@ public ref struct WriteContext
     /// <summary>The version of the change.</summary>
     internal readonly Version Stamp => _stamp;
 
-    /// <summary>In a transaction, <see cref="Stamp"/> is provisional, and unique only together with this.</summary>
+    /// <summary>
+    /// In a transaction, <see cref="Stamp"/> is provisional, and is unique only in combination with this salt.
+    /// </summary>
     internal ulong StampSalt { readonly get; set; }
 
     /// <summary>
@@ -145,6 +147,7 @@ public ref struct WriteContext
     [UnscopedRef]
     public readonly ref readonly RowView Row => ref _row;
 
+    /// <summary>Lets the caller fill in <see cref="Row"/> before the handler runs.</summary>
     [UnscopedRef]
     internal ref RowView Found => ref _row;
 
@@ -384,11 +387,11 @@ public ref struct WriteContext
             ValuePatch.Apply(kind, Row.Value, patch, SetValue(kind, expiryMs));
     }
 
-    /// <summary>Applies <see cref="LargeRow.Push"/>.</summary>
+    /// <summary>Adds an element at the head or the tail of a large list.</summary>
     public void Push(LargeRow large, bool atHead, scoped ReadOnlySpan<byte> element) =>
         SetEdit(large.Push(_stamp, Row.ExpiryMs, atHead, element));
 
-    /// <summary>Applies <see cref="LargeRow.Rotate"/>, and returns the element that moves.</summary>
+    /// <summary>Moves an element from one end of a large list to the other, and returns it.</summary>
     public ReadOnlySpan<byte> Rotate(LargeRow large, bool fromHead)
     {
         SetEdit(large.Rotate(_stamp, Row.ExpiryMs, fromHead, out ReadOnlySpan<byte> element));
@@ -470,7 +473,7 @@ public ref struct WriteContext
         Changed = true;
     }
 
-    /// <summary>Applies <see cref="LargeRow.OrderByName"/>.</summary>
+    /// <summary>Sorts a large hash or set by the hashes of its element names, so that it can be paged.</summary>
     internal void OrderByName(LargeRow large) => SetEdit(large.OrderByName(_stamp, Row.ExpiryMs));
 
     [MethodImpl(MethodImplOptions.NoInlining)]

@@ -53,7 +53,7 @@ internal ref struct WriteResult
 /// <summary>What a write adds to the keyspace statistics. It is counted once, however often the handler runs.</summary>
 /// <param name="IsHit">Whether the key existed, or null if the command does not return the old value.</param>
 /// <param name="IsChange">Whether INFO counts the write as a change.</param>
-/// <param name="Expired">See <see cref="WriteContext.Expired"/>.</param>
+/// <param name="Expired">The key or hash fields that the command removed by giving them a TTL in the past.</param>
 internal readonly record struct WriteStatistics(bool? IsHit, bool IsChange, ExpiredParts Expired)
 {
     public void AddTo(KeyCounters keys)

@@ -79,6 +79,7 @@ public sealed class ShardEviction : IKeyOwner
 
     bool IKeyOwner.TryEvict(in RecordKey key)
     {
+        // Do not evict a key that a running operation holds.
         if (_shard.View is not { Refusal: null, Map: { } map } || !_shard.IsMemberOf(key.Partition) || _shard.Gate.HolderOf(Promises.GateOf(key)) is not null)
             return false;
         if (map.PolicyAt(key.Keyspace) == KeyspacePolicy.Linearizable || !_shard.Rows.TryFindValue(key, _shard.Outbox, out RowView row, out RecordLocation place))
@@ -112,6 +113,7 @@ public sealed class ShardEviction : IKeyOwner
         (_needsExpiry, _isConfigured) = (policy.NeedsExpiry, true);
         _shard.Store.Cache.LimitHeap(LargeBytesMax);
         _shard.Store.Cache.Configure(BytesMax, policy.Rule with { ExemptKeyspaces = _shard.View.Map?.LinearizableMask ?? 0 }, _shard.Now);
+        // Protect the values of Paxos updates that are recent enough to be still running.
         ulong inFlightFrom = (ulong)Math.Max(0, _shard.Now.WallMs - _shard.Options.OperationTimeoutMs) << Version.CounterBits;
         _shard.Promises.ProtectsValuesFrom = _shard.Store.Cache.Evicts ? inFlightFrom : null;
     }

@@ -7,7 +7,8 @@ namespace Torc.Node.Replication.Feeds;
 /// A change of a key that change feeds cover, before it becomes an entry for each feed. If only the key's coordinator
 /// has the value, it sends this record to the transaction that has locked the key.
 /// <code>
-///  event u8 | kind u8 | expiry time i64 | feed of a snapshot u64 | old, deleted, new: is present u8 | blob
+///  event u8 | kind u8 | expiry time i64 | snapshot feed ID u64 | old value | deleted elements | new value
+///  Each of the last three is: is present u8 | blob
 /// </code>
 /// </summary>
 /// <param name="Event">

@@ -48,6 +48,7 @@ internal sealed class HintDelivery(
         int owner = Array.IndexOf(_owners, from);
         if (owner < 0 || _isRemoving)
             return;
+        // Promised means that a Paxos promise for a newer version made the replica reject the write.
         if (reply.Status is WriteStatus.Refused or WriteStatus.Promised)
             End();
         else

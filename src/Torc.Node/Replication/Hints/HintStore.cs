@@ -132,7 +132,7 @@ internal sealed class HintStore(ShardForHints shard) : IScanVisitor
     /// <summary>Merges a hint with the stored one for the same key and target, and appends the result.</summary>
     public HintResult Accept(in HintMessage hint, ushort partition, ColdRead? finished)
     {
-        // Refuse a write at or below the timestamp that tombstone GC has closed, because raising the GC watermark
+        // Refuse a write at or below the cutoff of tombstone garbage collection, because raising the GC watermark
         // relies on no node having such a hint.
         bool isClosed = hint.Delta.MaxVersion.Stamp <= shard.GcWatermarks.Of(partition).Closed;
         if (!shard.View.IsFormed || hint.Target == shard.View.Self || isClosed || !AcceptsHintsFor(hint.Target))

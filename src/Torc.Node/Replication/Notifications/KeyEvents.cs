@@ -144,7 +144,7 @@ internal static class KeyEvents
         expired.Fields == 0 ? new KeyEventList().With(expired.EndsKey ? Expired : default)
         : new KeyEventList().With(FieldsExpired).With(expired.EndsKey ? Deleted : default);
 
-    /// <summary>Leaves out the notifications whose numbers a node below cluster level 7 does not know.</summary>
+    /// <summary>Leaves out the notifications whose numbers are unknown to older nodes, below feature level 7.</summary>
     public static KeyEventList ForOlderNodes(KeyEventList events)
     {
         var known = new KeyEventList();

@@ -17,6 +17,7 @@ internal sealed class ColdRecords(ShardForChunks shard, PagedRows paging)
 {
     /// <summary>The maximum number of concurrent conversions. More would delay requests.</summary>
     private const int RunningMax = 8;
+    // Running conversions, and the queue of written keys, may each use the memory budget divided by these numbers.
     private const int RunningBudgetDivisor = 16;
     private const int QueueBudgetDivisor = 64;
     private const int EntryOverheadBytes = 80;

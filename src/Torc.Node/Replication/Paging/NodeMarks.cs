@@ -97,8 +97,10 @@ internal sealed class NodeMarks : IDisposable
 
     public void Dispose() => _owner.Trees.Marks.Remove(this);
 
+    /// <summary>Returns a check for whether the work that is running on the key now is still unfinished.</summary>
     private Func<bool> EarlierWork()
     {
+        // A gate key is a hash of the database and the key.
         ulong gateKey = Promises.GateOf(_owner.Key);
         PendingIo[] tasks =
             [.. _owner.Tasks.Where(static task => task is TreeCheckpoint or ChunkFetch or TreeStaging)];

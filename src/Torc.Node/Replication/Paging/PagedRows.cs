@@ -18,8 +18,8 @@ namespace Torc.Node.Replication.Paging;
 //   - At a given version, a row has the same bytes on every replica. Its division into nodes is local.
 //   - A manifest is logged only after every node that it reaches (TreeCheckpoint, TreeFetch).
 //   - Only clean nodes are evicted. A checkpoint makes nodes clean.
-//   - A node is deleted only after a complete walk of the row's trees and of all leased trees has not reached it, and
-//     nothing has stored or claimed it since that walk was announced (NodeMarks).
+//   - A node is deleted only after a complete walk of the row's trees and of all leased (temporarily retained) trees
+//     has not reached it, and nothing has stored or reserved it since that walk was announced (NodeMarks).
 internal sealed class PagedRows
 {
     /// <summary>A record must be able to hold this many nodes.</summary>

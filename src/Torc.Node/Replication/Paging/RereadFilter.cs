@@ -23,7 +23,7 @@ internal sealed class RereadFilter
             return false;
         read.IsCountedByOwner = true;
         _marks ??= new uint[Slots];
-        uint mark = (uint)(key.Hash >> 32) | 1;
+        uint mark = (uint)(key.Hash >> 32) | 1; // never 0, which means an empty slot
         bool isKnown = _marks[key.Hash % Slots] == mark;
         _marks[key.Hash % Slots] = mark;
         return isKnown;

@@ -83,7 +83,7 @@ internal sealed class RowMemory(ShardForChunks shard, PagedRows paging)
         return true;
     }
 
-    /// <summary>See <see cref="NodeCache.TryReserveMemory"/>.</summary>
+    /// <summary>Reserves memory for a command on a paged row. Returns false if the command has to wait.</summary>
     public bool TryTakeRoom(long bytes)
     {
         if (shard.TransactionMemory.TryTakeRoom(bytes, shard.Now.MonotonicMicros))
@@ -107,7 +107,7 @@ internal sealed class RowMemory(ShardForChunks shard, PagedRows paging)
         long budget = BytesMax;
         _releases.RemoveAll(static release => release.Work.IsOver);
         bool wasFull = IsFull;
-        // Do not wait for an OrderCommand. It is a write, so it may be queued behind a write that waits for memory.
+        // Do not wait for a sort. It is a write, so it may be queued behind a write that waits for memory.
         bool isOverBudget = Rows.Bytes > budget && _releases.Exists(static release => release.Work is not OrderCommand);
         cache.DefersChanges = isOverBudget || (wasFull && cache.ShouldThrottle(0));
         if (IsFull)

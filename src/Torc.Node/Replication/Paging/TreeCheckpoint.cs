@@ -37,6 +37,9 @@ internal sealed class TreeCheckpoint(ChunkOwner owner, LargeRow row) : PendingIo
 
     public static bool CanConvert(LargeRow row) => row.IsLoaded || row.Unsorted?.BelongsTo(row.Manifest) == true;
 
+    /// <summary>
+    /// The bytes of journaled edits applied since the last checkpoint. Negative if the row is not open.
+    /// </summary>
     public static long AppliedBytes(LargeRow row) =>
         row.Manifest!.JournalBytes - row.Manifest.Skipped - (row.Replay?.BacklogBytes ?? long.MaxValue / 2);
 
@@ -70,6 +73,7 @@ internal sealed class TreeCheckpoint(ChunkOwner owner, LargeRow row) : PendingIo
 
     private IEnumerable<PendingIoWait> Convert()
     {
+        // A hash or set that is being sorted for paging still has its elements in their old order.
         UnsortedContent? unsorted = row.IsLoaded ? null : row.Unsorted;
         using ContentSnapshot snapshot = unsorted?.Freeze() ?? row.Freeze();
         var nodes = new TreeConversion(row.Kind, snapshot, Shard.Paging.Options.Shape, sorts: unsorted is not null);

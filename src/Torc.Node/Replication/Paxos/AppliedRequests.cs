@@ -63,6 +63,7 @@ internal static class AppliedRequests
         unrecorded.Clear();
         shard.InDoubt.RecordUnwritten(request, to);
         WriteOwn(shard, request, reply, to);
+        // An active-active database also records which writes this one was built on, to detect conflicts.
         shard.Conflicts.WriteLineage(request, row, stamp, isChange: true, to);
     }
 

@@ -56,6 +56,7 @@ internal sealed class BatchedUpdates(ReadModifyWriteOperation first)
     public void Take(ref RowView newRow, Version stamp, bool skippedRead, ByteWriter row)
     {
         ByteWriter last = row;
+        // A gate key is a hash of the database and the key.
         foreach (KeyOperation waiter in first.Shard.Gate.WaitersOf(first.GateKey))
         {
             if (_members.Count == CountMax || newRow.Length > RowBytesMax || newRow.IsChunked || HasExpirations(newRow)

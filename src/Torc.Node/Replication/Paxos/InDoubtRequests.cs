@@ -56,7 +56,7 @@ internal sealed class InDoubtRequests(ShardForPaxos shard)
     private ulong _newestUnwritten;
     private readonly Dictionary<ushort, ulong> _stoppedAt = []; // the timestamp of each node's last stop
     private ulong _start; // this node's first timestamp since it started; lower IDs predate the restart
-    private readonly Dictionary<ulong, KeyRequests> _byKey = [];
+    private readonly Dictionary<ulong, KeyRequests> _byKey = []; // by gate key (hash of database and key)
     private readonly Stack<KeyRequests> _free = new();
     private readonly Queue<(ulong Key, ulong Number, long UntilMicros)> _repeated = new();
 
@@ -282,6 +282,7 @@ internal sealed class InDoubtRequests(ShardForPaxos shard)
         long ageMs = shard.Now.WallMs - recorded.WrittenMs;
         if (recorded.Id.Node == RequestId.ByClient)
             return ageMs < ClientIdLifetimeMs;
+        // A rewrite mark is not a request. It only records that the row was written back unchanged.
         if (ageMs >= shard.Options.UpdateLifetimeMs || RewriteMarks.IsMark(recorded))
             return false;
         if (recorded.Id.Node == RequestId.ByVersion || IsFromStoppedNode(recorded.Id))

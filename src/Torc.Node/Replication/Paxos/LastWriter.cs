@@ -19,7 +19,7 @@ internal static class LastWriter
 {
     /// <summary>
     /// The maximum number of consecutive updates without a quorum read. Each keeps the timestamp and increments the
-    /// version's actor value, within the range reserved for this run of the node.
+    /// version's actor value (its writer ID), within the range reserved for this run of the node.
     /// </summary>
     private const ulong StepsMax = 200;
 
@@ -37,7 +37,7 @@ internal static class LastWriter
             return false;
         if (operation.Request.Policy == KeyspacePolicy.ActiveActive)
             return false; // active-active conflict detection needs a distinct timestamp for each write
-        // Acknowledged by this replica alone, the write could lose to a one-round command on the other two.
+        // If only this replica acknowledged the write, the other two could commit a conflicting one-round-trip update.
         bool isAcknowledgedAlone = operation.Request.WriteLevel is ConsistencyLevel.One or ConsistencyLevel.LocalOne;
         if (isAcknowledgedAlone && row.Large is null && OneRoundCommands.AreEnabled(operation.Map))
             return false;

@@ -49,7 +49,7 @@ internal sealed class Promises : IResumable
     private readonly ShardStore _store;
     private readonly KeyLocks _locks;
     private readonly long _lifeMicros;
-    private Dictionary<ulong, Version> _recent = [], _older = []; // by key hash; colliding keys share a promise
+    private Dictionary<ulong, Version> _recent = [], _older = []; // by gate key, so colliding keys share a promise
     private readonly Dictionary<ulong, Version> _pinned = [];
     private readonly Dictionary<ulong, Bypass> _bypassed = [];
     private readonly ExpiredPromises _expired = new();

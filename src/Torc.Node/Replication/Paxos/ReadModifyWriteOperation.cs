@@ -246,6 +246,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         LargeEdit edit = RowWriter.Rewrite(Delta, _promise, row)!;
         AppliedRequests.Write(Shard, Request, row, null, _requestIds);
         MarkAsRewrite(row, _promise);
+        // An active-active database also records which writes this one was built on, to detect conflicts.
         Shard.Conflicts.WriteLineage(Request, row, _promise, isChange: false, _requestIds);
         edit.AddRequestIds(_promise, _requestIds.Written, out RowView newRow);
         PreviousWrite previous = LastWriter.Describe(Shard, row, newRow, Version.None, edit, _difference);
@@ -254,6 +255,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         Wait();
     }
 
+    /// <summary>Records that the row is written back unchanged, so that WATCH does not see a modification.</summary>
     private void MarkAsRewrite(in RowView row, Version stamp)
     {
         if (Map.Level >= ClusterLevel.AtomicCommits && row.HasValue && _expired == default)
@@ -504,7 +506,9 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         Reading.Begin(row, RuleOf(ReadLevel), _promise, PromiseRequestId, checksFlush: !IsNew && ChecksFlush);
     }
 
-    /// <summary>Replaces the first quorum read of a forwarded command with a proposal, to save a round trip.</summary>
+    /// <summary>
+    /// Hands a forwarded command to the one-round-trip protocol instead of starting its first quorum read.
+    /// </summary>
     private bool TryProposeInstead(in RowView row)
     {
         Request request = Request;

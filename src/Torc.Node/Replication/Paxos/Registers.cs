@@ -22,6 +22,7 @@ internal sealed class Registers
 {
     private const int CacheSlots = 1 << 14;
 
+    // Direct-mapped by gate key, a hash of the database and the key.
     private (ulong Gate, Version Version)[]? _chosen;
 
     /// <summary>

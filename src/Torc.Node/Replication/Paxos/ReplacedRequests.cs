@@ -24,6 +24,7 @@ internal sealed class ReplacedRequests(long lifeMicros, long clientIdLifeMicros)
 
     private readonly Queue<Entry> _inOrder = new(), _byClients = new();
     private long _nowMicros, _wallMs;
+    // Indexed by gate key (a hash of the database and the key) and request ID.
     private readonly Dictionary<(ulong Key, RequestId Name), Record> _answers = [];
 
     public bool IsEmpty => _answers.Count == 0;

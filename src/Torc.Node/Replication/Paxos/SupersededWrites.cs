@@ -5,8 +5,8 @@ using Torc.Node.Replication.Contracts;
 namespace Torc.Node.Replication.Paxos;
 
 /// <summary>
-/// Remembers, for each key, the latest write that a <see cref="SupersededWriteOperation"/> has committed, so that the
-/// retry of an earlier write does not overwrite it.
+/// Remembers, for each key, the latest write that lost to a newer version and was then committed by a retry
+/// (<see cref="SupersededWriteOperation"/>), so that the retry of an earlier write does not overwrite it.
 /// </summary>
 internal sealed class SupersededWrites(long lifeMicros)
 {
@@ -14,7 +14,7 @@ internal sealed class SupersededWrites(long lifeMicros)
 
     private readonly record struct Write(Version Stamp, ConsistencyLevel Level, long UntilMicros);
 
-    private readonly Dictionary<ulong, Write> _last = [];
+    private readonly Dictionary<ulong, Write> _last = []; // by gate key (hash of database and key)
 
     public void OnCommitted(Request request, Version order, Instant now)
     {

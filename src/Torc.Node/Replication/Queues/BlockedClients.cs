@@ -16,7 +16,7 @@ namespace Torc.Node.Replication.Queues;
 /// </summary>
 internal sealed class BlockedClients(AwaitedKeys awaited, KeyGate gate)
 {
-    private readonly Dictionary<ulong, List<HoldOperation>> _byKey = [];
+    private readonly Dictionary<ulong, List<HoldOperation>> _byKey = []; // by gate key (hash of database and key)
     private HashSet<ulong> _cancelled = [], _cancelledBefore = [];
     private long _rotatedMicros;
     private long _redirectsUntilMicros;

@@ -32,7 +32,7 @@ internal sealed class KeyGate(int waitersPerKeyMax)
         public bool IsDraining; // the waiters are being started one by one, until one of them holds the key
     }
 
-    private readonly Dictionary<ulong, Held> _held = [];
+    private readonly Dictionary<ulong, Held> _held = []; // by gate key (hash of database and key)
     private readonly Stack<WaitQueue> _free = new();
     private readonly LinkedList<KeyOperation> _noWaiters = new();
 

@@ -17,16 +17,24 @@ namespace Torc.Node.Replication.Queues;
 /// <summary>Why a request waits in <see cref="KeyQueues"/>.</summary>
 internal enum WaitReason
 {
-    /// <summary>An earlier write from this node is running as a <see cref="Paxos.OneRound.OneRoundOperation"/>.</summary>
+    /// <summary>
+    /// An earlier write from this node is running as a Paxos proposal (<see cref="Paxos.OneRound.OneRoundOperation"/>).
+    /// </summary>
     Proposal,
 
     /// <summary>The conflict policy of the database is being changed (<see cref="KeyspaceFence"/>).</summary>
     Fence,
 
-    /// <summary>The key is in an unfinished batch of the <see cref="Transactions.LegacyCommits.PendingBatches"/>.</summary>
+    /// <summary>
+    /// The key is in an unfinished write batch of the older commit protocol
+    /// (<see cref="Transactions.LegacyCommits.PendingBatches"/>).
+    /// </summary>
     LegacyBatch,
 
-    /// <summary>A read waits for a <see cref="PreparedPart"/> that writes the key, and may have committed.</summary>
+    /// <summary>
+    /// A read waits for a prepared transaction (<see cref="PreparedPart"/>) that writes the key, and may have
+    /// committed.
+    /// </summary>
     Lock,
 
     /// <summary>A write waits for its turn among the transactions on the key (<see cref="WriteClaims"/>).</summary>
@@ -41,7 +49,7 @@ internal sealed class KeyQueues(ShardForQueues shard)
 
     private static readonly WaitReason[] Reasons = Enum.GetValues<WaitReason>();
 
-    // contains no empty queues
+    // A gate key is a hash of the database and the key. Empty queues are removed.
     private readonly Dictionary<(ulong GateKey, WaitReason Reason), Queue<Waiter>> _queues = [];
 
     public bool IsEmpty => _queues.Count == 0;

@@ -37,7 +37,7 @@ internal static class KeyspaceFence
     private static bool IsNewWork(ShardForQueues shard, Request request) => request.Owner is null && request.Kind switch
     {
         CommandKind.Read or CommandKind.Write => true,
-        CommandKind.Lock => request.Spec.Name == HoldCommands.Hold,
+        CommandKind.Lock => request.Spec.Name == HoldCommands.Hold, // acquires a new lock
         CommandKind.ReadModifyWrite when CommitBatchCommand.Is(request.Spec) => request.MayBeApplied,
         CommandKind.ReadModifyWrite => !HoldOperation.IsLockedFor(shard.ForHolds, request),
         _ => false,

@@ -34,6 +34,7 @@ internal sealed class PipelinesBehindHolds(ShardForQueues shard) : IReplyListene
             later.Add(request);
             return true;
         }
+        // Nothing to do if the connection needs only per-key order, or if no operation holds the key's queue (gate).
         if (call.Order == PipelineOrder.Key || !shard.View.IsStandalone || shard.ShardCount > 1
             || shard.Gate.HolderOf(request.GateKey) is null)
             return false;

@@ -10,8 +10,8 @@ namespace Torc.Node.Replication.Quorum;
 
 /// <summary>
 /// The weaker read-modify-write that <see cref="RequestDispatcher"/> uses when <see cref="ReadModifyWriteOperation"/>
-/// does not apply, chiefly at the consistency levels of one data center and in clusters below level 4. It holds the
-/// key, reads at quorum, runs the handler and writes, all without Paxos promises.
+/// does not apply, chiefly at the consistency levels of one data center and in clusters whose nodes are too old for
+/// atomic updates. It holds the key, reads at quorum, runs the handler and writes, all without Paxos promises.
 /// </summary>
 /// <remarks>
 /// It is atomic only among the commands that one coordinator runs (<see cref="Router"/>). Hints never count toward its
@@ -26,6 +26,10 @@ internal sealed class LocalUpdateOperation(ShardForQuorum shard) : ReadThenWrite
 
     protected override WriteRoute Route => WriteRoute.LocalUpdate;
 
+    /// <summary>
+    /// Nonzero if counters keep one total per coordinator, so that concurrent increments merge. A new counter must
+    /// begin above the cutoff of tombstone garbage collection.
+    /// </summary>
     protected override ulong CountsAbove => Map.Level >= ClusterLevel.Totals && Replicas.Length > 1 ? Shard.GcWatermarks.Of(Request.Partition).Closed + 1 : 0;
 
     protected override void OnStart()

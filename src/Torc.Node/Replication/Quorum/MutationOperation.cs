@@ -422,7 +422,7 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
     /// <param name="version">The delta's version.</param>
     /// <param name="delta">The bytes to send to the replicas.</param>
     /// <param name="applied">The result of applying the delta locally.</param>
-    /// <param name="last">See <see cref="WritePhase.Begin"/>.</param>
+    /// <param name="last">The previous write that the delta builds on, if any.</param>
     protected void Send(Version version, ByteWriter delta, in ApplyResult applied, in PreviousWrite last)
     {
         Check.That(applied.Outcome == ApplyOutcome.Applied); // scans and tombstone collection rely on the local copy

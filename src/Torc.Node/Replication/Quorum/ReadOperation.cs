@@ -36,7 +36,7 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
     private const int RereadsMax = 50;
 
     private readonly ReadPhase _read;
-    private readonly List<(ReadOperation Operation, ulong Id)> _followers = [];
+    private readonly List<(ReadOperation Operation, ulong Id)> _followers = []; // the reads that share this one
     private readonly ByteWriter _earlyReply = new(0); // the reply, built early because a large row may change
     private ulong _rowDigest;
     private bool _earlyReplyIsLive, _lackedChunks;
@@ -44,7 +44,7 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
     private bool _isFollowing;
     private int _preemptions, _rereads;
     private Version _seen; // the local version at the previous try
-    private long _asksAllUntilMicros; // when to stop waiting for all replicas (see Registers), or 0
+    private long _asksAllUntilMicros; // when a linearizable read stops waiting for all replicas, or 0
 
     public ReadOperation(ShardForQuorum shard)
         : base(shard) => _read = new ReadPhase(this, this);
@@ -94,6 +94,7 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
             shard.Store.NoteUse(record.Location, shard.Accesses.Second);
         else
             (context.UnusedSeconds, context.Uses) = (shard.Accesses.SecondsSince(shard.Store.LastUse(record.Location)), KeyAccessTracker.FrequencyOf(shard, request));
+        // Runs the handler, including for a GET of a chunked string. A non-null result is a page fault.
         if (LongGet.Read(shard, context, default) is not null)
             return false;
         Count(shard, request, context.IsLive);
@@ -152,6 +153,7 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
 
     private void Reply(in RowView row, bool isConfirmed)
     {
+        // A linearizable row may be shown only if it is chosen, as in Paxos. Agreement of all replicas proves that.
         if (_asksAllUntilMicros > 0)
             Shard.Registers.OnChosen(GateKey, row.MaxVersion);
         if (!Shard.Registers.MayShow(this, row))
@@ -323,6 +325,7 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
             Reply(row, isConfirmed: false);
             return;
         }
+        // A gate key is a hash of the database and the key.
         if (Shard.ReadsThisTurn.TryGetValue(GateKey, out ReadOperation? first) && first.TryAdd(this))
             return;
         Shard.ReadsThisTurn[GateKey] = this;

@@ -234,6 +234,7 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
             Fail(replica);
             return;
         }
+        // The repair lost to a newer promise, or to a newer update that was built without the repaired row.
         if (reply.Status is WriteStatus.Promised or WriteStatus.Overlooked
             || (reply.Status == WriteStatus.Superseded && MayLack(reply.Winner)))
         {

@@ -33,7 +33,7 @@ internal sealed class ScanOperation : Operation, IResumable
 
     /// <summary>The value type to filter by, or null for all types.</summary>
     private readonly int? _kind;
-    private readonly bool _listsAnyReplica;
+    private readonly bool _listsAnyReplica; // list a key if it is live on any replica, even if the merge is not
     private ulong _end;
     private Version _flushWatermark;
     private bool _hasRange;

@@ -73,7 +73,7 @@ internal sealed class WriteOperation(ShardForQuorum shard) : MutationOperation(s
             request.RequestId = RequestId.OfWrite(Stamp);
             request.MayBeApplied = true;
         }
-        // The key's waiters arrived after this write, unless they are superseded writes too.
+        // The operations in the key's queue (its gate) arrived after this write, unless they are superseded writes too.
         bool isNext = Shard.Gate.WaitersOf(GateKey).First?.Value is not SupersededWriteOperation;
         var update = new SupersededWriteOperation(
             Shard.ForPaxos, WasSent ? Stamp : Shard.Clock.Stamp(Shard.Now, VersionLowerBound), _merged);

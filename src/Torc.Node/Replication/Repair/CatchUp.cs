@@ -250,7 +250,8 @@ internal sealed class CatchUp(ShardForRepair shard)
         _inLog.Clear();
         foreach ((ushort partition, (long offset, _)) in _awaitingLog)
         {
-            if (shard.IsLogSafe(offset) && !shard.Promises.IsAnyBypassed(partition)) // see PromisedRows
+            // Also wait for the end of any Paxos promise that the catch-up has ignored (see PromisedRows).
+            if (shard.IsLogSafe(offset) && !shard.Promises.IsAnyBypassed(partition))
                 _inLog.Add(partition);
         }
         foreach (ushort partition in _inLog)

@@ -72,6 +72,7 @@ internal sealed class FetchOperation(ExchangeOperation owner, PartitionExchange 
         if (!Torc.Core.Rows.RowView.TryDecode(_version, _row.Written, out Torc.Core.Rows.RowView row))
             throw new InvariantException("a fetched row does not decode");
         var key = new RecordKey(_keyspace, owner.Partition, _key);
+        // A row below the untrusted timestamp may be deleted data whose tombstone has already been collected.
         ApplyResult applied = Shard.Restore(key, row, owner.DoubtedBelow(exchange), finished);
         _transfer = applied.Outcome == ApplyOutcome.Stalled ? Shard.Chunks.TransferOf(key) : null;
         if (applied.Outcome is ApplyOutcome.Cold or ApplyOutcome.Stalled)

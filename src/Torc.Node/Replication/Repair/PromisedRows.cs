@@ -24,7 +24,7 @@ namespace Torc.Node.Replication.Repair;
 
 internal sealed class PromisedRows(ShardForRepair shard) : IRequestOwner
 {
-    private readonly HashSet<ulong> _beingRead = [];
+    private readonly HashSet<ulong> _beingRead = []; // by gate key (hash of database and key)
 
     /// <summary>
     /// Merges a fetched row. The outcome is <see cref="ApplyOutcome.Promised"/> if it must wait. A row at or below

@@ -43,8 +43,9 @@ internal sealed class ShardRepair
         StartExchanges();
         _builder.Awaited = CatchUp.AwaitsTrees;
         _builder.Run();
+        // Damaged log segments may be cleaned up once their lost records have been restored from other replicas.
         _shard.Store.MaySalvage = _shard.Store.HasDamage && IsDamageRepaired();
-        int keyspaces = RowTrees.UsedKeyspaces(_shard.Store);
+        int keyspaces = RowTrees.UsedKeyspaces(_shard.Store); // a bit mask
         for (int count = 0; count < RootsPerTick * scale; count++)
         {
             _nextRoot = (_nextRoot + 1) % _shard.ClusterPartitionCount;

@@ -30,11 +30,11 @@ internal sealed class LocalState(int partitionCount, int oldShards)
 
     private readonly bool[] _wasInSync = new bool[partitionCount];
     private readonly ReplicaWatermark[] _watermarks = new ReplicaWatermark[partitionCount];
-    private readonly List<LogRuns> _runs = [];
+    private readonly List<LogRuns> _runs = []; // for each old log, how far it got in recent runs of the process
     private readonly List<PrepareMessage> _prepared = [];
     private readonly List<LegacyBatch> _legacyBatches = [];
-    private readonly List<BatchKey> _unwritten = [];
-    private Version _promised;
+    private readonly List<BatchKey> _unwritten = []; // writes of each log's last transaction that a crash cut off
+    private Version _promised; // an upper bound on all Paxos promises
     private bool _isLogProvedComplete = true;
 
     public void Read(int shard, ShardStore store, IDisk disk, RecoveryReport report)

@@ -29,7 +29,7 @@ public sealed class Resharder(StorageOptions options, int partitionCount, Instan
     public void Run(IReadOnlyList<IDisk> sources, IReadOnlyList<IDisk> targets)
     {
         var state = new LocalState(partitionCount, sources.Count);
-        // A running shard also needs an active segment, the next one, and its reserve.
+        // A running shard also needs an active segment, the next one, and its reserved segments.
         long neededBytes = targets.Count * (2L + options.ReservedSegments) * options.SegmentBytes;
         long offsets = 0;
         for (int shard = 0; shard < sources.Count; shard++)

@@ -17,7 +17,8 @@ namespace Torc.Node.Replication.Routing;
 /// argument count u32 | argument blobs
 /// </code>
 /// From <see cref="ClusterLevel.Dialects"/> on, the highest bit of the protocol selects <see cref="Dialect.Valkey"/>.
-/// From <see cref="ClusterLevel.DirectReads"/> on, the next bit marks a <see cref="DirectRead"/>.
+/// From <see cref="ClusterLevel.DirectReads"/> on, the next bit marks a <see cref="DirectRead"/>, for which the sender
+/// itself confirms the reply with the rest of the quorum.
 /// </remarks>
 public static class ForwardMessage
 {

@@ -10,8 +10,8 @@ using Torc.Node.Replication.Transactions.Holds;
 namespace Torc.Node.Replication.Routing;
 
 /// <summary>
-/// A sequence of requests that must stay in order: those of one connection or one peer on one key. Keys whose hashes
-/// collide share a sequence.
+/// A sequence of requests that must stay in order: those of one connection or one peer on one key. The gate key is a
+/// hash of the database and the key, so keys whose hashes collide share a sequence.
 /// </summary>
 internal readonly record struct ForwardSequence(Session? Session, ushort Origin, ulong GateKey)
 {
@@ -37,7 +37,7 @@ internal readonly record struct ForwardSequence(Session? Session, ushort Origin,
 internal sealed class ForwardOperation(ShardForRouting shard) : Operation(shard)
 {
     private readonly List<ushort> _excluded = [];
-    private readonly DirectRead _directRead = new(shard);
+    private readonly DirectRead _directRead = new(shard); // a read whose quorum this node checks itself
     private Request _request = null!;
     private long _startedMicros;
     private ushort _node;
@@ -48,8 +48,8 @@ internal sealed class ForwardOperation(ShardForRouting shard) : Operation(shard)
     private bool _wasRetried;
     private bool _wasLate;
     private bool _isRerouted;
-    private bool _isHedged;
-    private bool _isOffer;
+    private bool _isHedged; // the coordinator has stalled, so a duplicate goes to another one
+    private bool _isOffer; // the receiver must commit in one round trip or decline
     private bool _waitsForMove;
 
     private ShardForRouting Shard { get; } = shard;

@@ -11,10 +11,11 @@ namespace Torc.Node.Replication.Routing;
 /// </summary>
 /// <remarks>
 /// <code>
-/// may be applied u8 | node u16 | number u64 | first unsettled u64 | count u8 | repeated u64 ... | forward message
+/// attempt kind u8 | ID node u16 | ID number u64 | first unsettled u64 | count u8 | resent u64 ... | forward message
 /// </code>
-/// The first byte is 2 for a hedged request (<see cref="HedgedWrites"/>), and 3 for an offer, which the receiver
-/// must either commit in one round or refuse.
+/// The attempt kind is 1 if an earlier attempt may have been applied, 2 for a hedged request
+/// (<see cref="HedgedWrites"/>), 3 for an offer, which the receiver must either commit in one round or refuse, and
+/// otherwise 0.
 /// </remarks>
 public static class IdentifiedForwardMessage
 {
@@ -26,7 +27,7 @@ public static class IdentifiedForwardMessage
     /// <param name="request">The read-modify-write to forward.</param>
     /// <param name="firstUnsettled">The ID number of the sender's oldest unanswered request on the key.</param>
     /// <param name="repeated">The ID numbers of earlier requests that were resent, and so may still be running.</param>
-    /// <param name="isOffer">See <see cref="AttemptState.IsOffer"/>.</param>
+    /// <param name="isOffer">Whether the receiver must refuse the request unless it can commit it in one round.</param>
     public static void Write(
         PeerBuffer to, ulong operation, Request request, ulong firstUnsettled, ReadOnlySpan<ulong> repeated,
         bool isOffer = false)

@@ -34,7 +34,9 @@ internal sealed class RequestReplies(ShardForRouting shard, RequestRouting routi
     /// <param name="request">The request to answer.</param>
     /// <param name="refused">The reply proves that nothing was applied.</param>
     /// <param name="isReady">The reply reveals no local record, and so need not wait for the log.</param>
-    /// <param name="unconfirmed">See <see cref="ForwardReply.Unconfirmed"/>.</param>
+    /// <param name="unconfirmed">
+    /// The row behind a read's reply, if the forwarding node must still confirm it with a quorum.
+    /// </param>
     public void End(Request request, bool refused = false, bool isReady = false, UnconfirmedRow? unconfirmed = null)
     {
         shard.InDoubt.Ended(request);

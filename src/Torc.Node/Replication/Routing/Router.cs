@@ -13,8 +13,8 @@ namespace Torc.Node.Replication.Routing;
 /// nodes agree on who is healthy. Other requests stay on this node if it qualifies, and otherwise go to the nearest
 /// replica. Requests at a local consistency level stay in the data center.
 /// <para>
-/// A replica that reports a slow or full disk, or that is stopping, has a higher reluctance (a routing penalty). It is
-/// the last choice, because its reply waits for its own log and might never come.
+/// A replica that reports a slow or full disk, or that is stopping, has a routing penalty. It is the last choice,
+/// because its reply waits for its own log and might never come.
 /// </para>
 /// </remarks>
 public static class Router

@@ -17,7 +17,7 @@ internal sealed class AwaitedKeys
     public bool HasChanged => _changed.Count > 0;
 
     /// <summary>Adds a waiter to a key's reference count.</summary>
-    /// <param name="key">The hash of the key and its database.</param>
+    /// <param name="key">The gate key, a hash of the key and its database.</param>
     public void Add(ulong key) => _keys[key] = _keys.GetValueOrDefault(key) + 1;
 
     public bool Has(ulong key) => _keys.ContainsKey(key);

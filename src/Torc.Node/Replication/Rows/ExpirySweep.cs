@@ -19,10 +19,12 @@ internal sealed class ExpirySweep(ShardForRows shard) : IScanVisitor, IRequestOw
     /// <summary>The number of (keyspace, partition) pairs examined per tick.</summary>
     private const int PairsPerTickMax = 16 * RowTrees.Keyspaces;
 
+    /// <summary>The length of the longest 64-bit integer in decimal.</summary>
     private const int NumberBytesMax = 20;
 
     private readonly List<(byte[] Key, bool HasTotals, ExpiredParts Parts)> _expired = [];
-    // The running deletes, by key. A second delete of a key would only time out behind the first.
+    // The running deletes, by gate key (a hash of database and key). A second delete of a key would only time out
+    // behind the first.
     private readonly Dictionary<ulong, ExpiredParts> _inProgress = [];
     private int _position;
     private ulong _from;
@@ -150,8 +152,8 @@ internal sealed class ExpirySweep(ShardForRows shard) : IScanVisitor, IRequestOw
             DeleteCovered(keyspace, key, parts);
             return;
         }
-        // For a linearizable key, or a hash that still has live fields, a read removes the expired data (see
-        // Registers).
+        // For a linearizable key, or a hash that still has live fields, a read removes the expired data by writing the
+        // row back without it.
         bool isByRead = !parts.EndsKey || shard.View.Map!.PolicyAt(keyspace) == KeyspacePolicy.Linearizable;
         CommandSpec spec = shard.Commands.Find(isByRead ? InternalCommands.Head : InternalCommands.Expire)!;
         var request = new Request { Spec = spec, Kind = spec.Kind, Keyspace = keyspace, Protocol = RespProtocol.Resp2 };

@@ -60,11 +60,13 @@ internal sealed class LocalRows(
 
     public required ConflictDetector Conflicts { private get; init; }
 
+    /// <summary>Tracks the rows of undelivered change feed entries, which are unrelated to the turn's outbox.</summary>
     public required OutboxTracker Outboxes { get; init; }
 
     /// <summary>Null until a database with a change feed has expiring keys on disk.</summary>
     public ColdExpirySweep? ColdExpiries { private get; set; }
 
+    /// <summary>Is notified of writes, for the keys that clients WATCH.</summary>
     public required WatchedWrites Watched { get; init; }
 
     /// <summary>The ID of the local client whose write is being stored, or 0.</summary>

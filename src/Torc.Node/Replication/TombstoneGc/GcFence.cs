@@ -8,9 +8,10 @@ using Torc.Storage;
 namespace Torc.Node.Replication.TombstoneGc;
 
 /// <summary>
-/// Protects a partition from a replica that was left out of a GC watermark (<see cref="LeftOutRule"/>) and does not
-/// know it yet. Such a replica may have rows whose tombstones the others have collected, and may still issue timestamps
-/// below the watermark. <see cref="ReplicaRequests"/> consults the fence before it applies a write or answers a read.
+/// Protects a partition from a replica that was left out when the others agreed on a GC watermark, the timestamp up to
+/// which tombstones may be collected (<see cref="LeftOutRule"/>), and that does not know it yet. Such a replica may
+/// have rows whose tombstones the others have collected, and may still issue timestamps below the watermark.
+/// <see cref="ReplicaRequests"/> consults the fence before it applies a write or answers a read.
 /// </summary>
 internal sealed class GcFence(ShardForTombstoneGc shard)
 {
@@ -38,6 +39,7 @@ internal sealed class GcFence(ShardForTombstoneGc shard)
     public void Restore(ushort partition)
     {
         ReplicaWatermark own = shard.GcWatermarks.Of(partition);
+        // An agreement has three steps, and the replica stores a timestamp for each.
         foreach (ulong stamp in (ReadOnlySpan<ulong>)[own.Floor, own.Held, own.Closed])
         {
             if (LeftOutRule.IsWithoutGone(stamp))
@@ -76,6 +78,8 @@ internal sealed class GcFence(ShardForTombstoneGc shard)
     public bool MayAnswer(ushort from, ushort partition, in RequesterWatermarks requester, bool hasRecord)
     {
         ReplicaWatermark own = shard.GcWatermarks.Of(partition);
+        // A replica was left out if the other's watermark is above the timestamp up to which its own rows are proven
+        // not to be deleted.
         if (requester.Watermark > own.Proven && shard.IsReplicaOf(partition))
         {
             shard.Tombstones.Participant.OnPeerWatermark(partition, requester.Watermark);

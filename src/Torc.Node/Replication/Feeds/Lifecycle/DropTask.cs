@@ -25,6 +25,7 @@ internal sealed class DropTask(ShardForFeeds shard, FeedDefinition feed)
             Progress = new FeedProgress(Feed.Id, Feed.State) { LastMs = _lastMs };
     }
 
+    /// <summary>Builds a glob for the feed's outbox keys: a two-byte hash tag, the feed ID, and any user key.</summary>
     private static byte[] PatternOfOutboxes(FeedDefinition feed) =>
         [.. "{??}"u8, .. Escape(FeedKeys.OutboxKey(feed.Id, key: [])[^sizeof(ulong)..]), (byte)'*'];
 }

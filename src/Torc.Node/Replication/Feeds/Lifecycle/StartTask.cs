@@ -5,8 +5,9 @@ using Torc.Node.Cluster.Messages;
 namespace Torc.Node.Replication.Feeds.Lifecycle;
 
 /// <summary>
-/// Takes every shard of the cluster through the <see cref="StartBarrier"/>, and then creates the feed's streams, which
-/// an earlier flush can no longer delete.
+/// Starts a change feed. It takes every shard of the cluster through the <see cref="StartBarrier"/>, in which the
+/// shards finish their earlier writes (Drain) and then fetch what other replicas have (Pull). It then creates the
+/// feed's streams, which an earlier flush can no longer delete.
 /// </summary>
 internal sealed class StartTask(ShardForFeeds shard, FeedDefinition feed) : FeedTask(shard, feed)
 {

@@ -5,7 +5,7 @@ namespace Torc.Node.Replication.Feeds.Relay;
 /// <summary>
 /// Reports that a key's outbox (its undelivered change feed entries) is not empty. A replica sends it to the relay,
 /// which moves the entries into the feed's stream. It is advisory, and may be lost, repeated or outdated.
-/// <code>version 16 | bytes u32 | key</code>
+/// <code>outbox version (16 bytes) | outbox size u32 | outbox key</code>
 /// </summary>
 internal readonly record struct OutboxReport(Version Version, int Bytes, byte[] Key)
 {

@@ -104,6 +104,7 @@ internal sealed class OutboxTracker(ShardForFeeds shard)
 
     private bool IsOverLimit(FeedStreamId stream) => _backlogs[stream].Count >= RefusalFactor * BacklogMax;
 
+    /// <summary>The time of the next repeated report, which allows for four round trips between data centers.</summary>
     private long NextRepeat() => shard.Deadline(shard.View.WithRoundTrips(RepeatMs, 4));
 
     private Tracked? TryAdd(in RecordKey key)
@@ -137,7 +138,7 @@ internal sealed class OutboxTracker(ShardForFeeds shard)
         _countsByPartition[outbox.Partition]--;
         outbox.Backlog.EmptiedMicros = shard.Now.MonotonicMicros;
         if (outbox.Backlog.Count-- == BacklogMax)
-            shard.Transactions.Rescan();
+            shard.Transactions.Rescan(); // resume the writes that the backlog has delayed
     }
 
     /// <summary>

@@ -1,9 +1,10 @@
 // One write batch, over all its attempts, that moves the entries of many outboxes into a change feed's stream. An
 // outbox is the row that holds a key's undelivered entries. The batch works on copies of other shards' rows.
 //
-// It is not a TransactionSeries, because a transaction waits for all of its keys, and one hot or locked key would then
-// stall the feed. This batch leaves out an outbox that is in use. The next batch claims that outbox (KeyClaims), and
-// waits briefly until it is free, so a hot key cannot starve either.
+// It does not run as an ordinary transaction, because a transaction waits for all of its keys, and one hot or locked
+// key would then stall the feed. This batch leaves out an outbox that is in use. The next batch claims that outbox
+// (reserves it ahead of younger transactions), and waits briefly until it is free, so a hot key cannot starve either.
+// Keys are identified by their gate key, a hash of the database and the key.
 
 using Torc.Core.Feeds;
 using Torc.Core.Replication;
@@ -154,7 +155,7 @@ internal sealed class RelayBatch(ShardForFeeds shard, StreamRelay relay)
     private void OnResult(BatchKey[] keys, BatchResult result)
     {
         Fetched.Release(keys);
-        shard.Transactions.Rescan();
+        shard.Transactions.Rescan(); // resume the transactions that waited for these keys
         bool mayRetry = result.Outcome is BatchOutcome.Conflict or BatchOutcome.TooSlow && relay.CanRun;
         if (result.Outcome == BatchOutcome.Committed)
         {

@@ -47,6 +47,7 @@ internal sealed class RelayDraft(ShardForFeeds shard)
             _entries.Truncate(before);
         if (_entries.Length == before)
             _workspace.DiscardTransaction();
+        // NeedsHolds means that only a pessimistic transaction, which locks its keys first, can move this outbox.
         return isRead || _workspace.Obstacle != Obstacle.None ? _workspace.Obstacle : Obstacle.NeedsHolds;
     }
 
@@ -65,6 +66,7 @@ internal sealed class RelayDraft(ShardForFeeds shard)
         _step.Arguments.Add(_entries.Written);
         if (!TryRunStep(stream) || !_workspace.TryEndDrafts())
             return null;
+        // Moving entries does not count as a change in the keyspace statistics.
         BatchKey[] keys =
             [.. _workspace.Rows.Select(row => row.ToBatchKey(shard.Now.WallMs, shard.Delta) with { Changes = 0 })];
         Array.Reverse(keys); // the commit record is placed with the first key, which is then the stream

@@ -25,14 +25,14 @@ internal sealed class StreamRelay(ShardForFeeds shard, FeedDefinition feed, byte
     /// </summary>
     private const int PauseMs = 2, PauseShiftMax = 7;
 
-    /// <summary>Every batch trims the stream. An idle stream is trimmed this often within its maximum age.</summary>
+    /// <summary>Every batch trims the stream. An idle stream is trimmed this many times per retention period.</summary>
     private const int TrimsPerMaxAge = 16, TrimIntervalMsMin = 1_000, TrimIntervalMsMax = 60_000;
 
-    private readonly Dictionary<ulong, PendingOutbox> _pending = [];
+    private readonly Dictionary<ulong, PendingOutbox> _pending = []; // by gate key (hash of database and key)
     private readonly Queue<PendingOutbox> _queue = new();
     private RelayBatch? _batch;
     private long _resumeMicros, _trimMicros = shard.Deadline(TrimIntervalMsMin);
-    private ulong _endedTurn;
+    private ulong _endedTurn; // the shard's event loop iteration in which the last batch ended
     private int _failedBatches;
     private bool _hasBacklog, _skipsPause, _hasAlarm, _isTrimming, _isStopped;
 

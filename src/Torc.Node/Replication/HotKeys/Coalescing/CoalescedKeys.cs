@@ -31,7 +31,7 @@ internal sealed class CoalescedKeys(ShardForHotKeys shard, HotKeySampler sampler
     private const int SharedBytesDivisor = 16;
     private const int BurstMin = 12;
 
-    private readonly Dictionary<ulong, CoalescedKey> _byId = [];
+    private readonly Dictionary<ulong, CoalescedKey> _byId = []; // by gate key (hash of database and key)
     private readonly List<CoalescedKey> _all = [];
     private readonly Stack<CoalescedKey> _free = new();
     private readonly Queue<CoalescedKey> _due = new();

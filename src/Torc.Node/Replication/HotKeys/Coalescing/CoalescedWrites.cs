@@ -32,7 +32,7 @@ internal sealed class CoalescedWrites(CoalescedKey key, KeyLane lane)
     private Request? _leader; // the request that is sent on behalf of all
     private long _readReplyBytes; // the estimated size of the replies to the batch's reads
     private bool _isMerged;
-    private bool _isReady;
+    private bool _isReady; // the reply need not wait for the local log
     private bool _isContended; // a write was superseded, so other nodes write the key too
 
     public bool IsEmpty => _members.Count == 0;
@@ -101,6 +101,7 @@ internal sealed class CoalescedWrites(CoalescedKey key, KeyLane lane)
         {
             Request[] requests = [.. _members.Select(static member => member.Request)];
             Array.ForEach(requests, lane.AwaitInSeries);
+            // The series runs at the key's home, the shard that runs all transactions on a busy key.
             Shard.Homes.Run(new CommandSeries(key, requests));
         }
         else

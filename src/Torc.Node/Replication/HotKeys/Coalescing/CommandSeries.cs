@@ -79,6 +79,10 @@ internal sealed class CommandSeries : TransactionSeries
         _results[index] = (_replies.Length, default, false);
     }
 
+    /// <summary>
+    /// Answers the committed commands, fails the next <paramref name="unknown"/> commands, whose outcome is unknown,
+    /// and routes the rest as usual.
+    /// </summary>
     public override void OnEnded(int unknown)
     {
         ShardForHotKeys shard = _key.Shard;

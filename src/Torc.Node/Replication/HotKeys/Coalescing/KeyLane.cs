@@ -1,10 +1,10 @@
 // A lane is the queue that orders the requests for a hot key that is being written, on the node of their clients.
 //
 // Writes leave in batches (CoalescedWrites), one batch at a time, and new writes wait for the next one. Only batches
-// that run as a CommandSeries may overlap, if they are from different connections. A read leaves immediately, unless
-// its own connection has a request that is waiting or being written. Each connection's requests therefore take effect
-// in order, and its session does not have to hold any back (KeyOrder). Without the lane, a pipeline would need a round
-// trip for every switch between reading and writing.
+// that run as a series of optimistic transactions (CommandSeries) may overlap, if they are from different connections.
+// A read leaves immediately, unless its own connection has a request that is waiting or being written. Each
+// connection's requests therefore take effect in order, and its session does not have to hold any back (KeyOrder).
+// Without the lane, a pipeline would need a round trip for every switch between reading and writing.
 //
 // For this to work, every request for the key uses the lane while it is open, and the lane opens behind the requests in
 // progress. Connections take turns: those that did not fit into a batch come first in the next.

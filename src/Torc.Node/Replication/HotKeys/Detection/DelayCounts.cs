@@ -5,8 +5,8 @@ namespace Torc.Node.Replication.HotKeys.Detection;
 /// </summary>
 /// <remarks>
 /// Replies leave in order, so each such wait stalls a whole pipeline for a round trip. That lowers the request rate,
-/// and <see cref="HotKeySampler"/> would find these keys late or never. Keys that share a slot count each other down,
-/// so the key with the majority of the delays keeps the slot.
+/// and <see cref="HotKeySampler"/> would find these keys late or never. A key that collides with a slot's owner
+/// decrements its count (a majority vote), so the key with the majority of the delays keeps the slot.
 /// </remarks>
 internal sealed class DelayCounts
 {

@@ -63,6 +63,7 @@ internal sealed class HotKeySampler(ShardForHotKeys shard)
     /// <param name="heat">Whether the request's key is hot for reads, writes or both.</param>
     public Sample Begin(Request request, out Heat heat)
     {
+        // A gate key is a hash of the database and the key.
         var sample = new Sample(request.GateKey, request.Slot, IsWrite(request), _sampler.Take(RatioMax));
         heat = Heat.None;
         if (request.Session is null || !HasKey(request))

@@ -12,8 +12,9 @@ using Torc.Storage;
 namespace Torc.Node.Replication.Paxos.OneRound;
 
 /// <summary>
-/// Decides which requests run as a <see cref="OneRoundOperation"/>: those of this node's clients before they are
-/// routed, and those of nodes that are not replicas when they arrive.
+/// Decides which read-modify-writes run as a <see cref="OneRoundOperation"/>, which combines both phases of Paxos in
+/// one round trip. It checks the requests of this node's clients before they are routed, and those of nodes that are
+/// not replicas when they arrive.
 /// </summary>
 /// <remarks>
 /// A session lets its writes of a key overlap, because it expects all of them to go to the key's usual coordinator. To
@@ -44,6 +45,7 @@ internal sealed class OneRoundCommands(ShardForPaxos shard)
 
     private const int ContendedSlots = 256;
 
+    // A gate key is a hash of the database and the key.
     private readonly (ulong GateKey, long UntilMicros)[] _contended = new (ulong, long)[ContendedSlots];
     private readonly ProposalRoutes _routes = new(shard.ClusterPartitionCount);
 

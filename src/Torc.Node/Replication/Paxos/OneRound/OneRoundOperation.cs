@@ -516,6 +516,10 @@ internal sealed class OneRoundOperation(ShardForPaxos shard) : KeyOperation(shar
         }
     }
 
+    /// <summary>
+    /// Whether a healthy peer in this site has yet to answer. With both peers' answers, the reply need not wait for the
+    /// local disk sync.
+    /// </summary>
     private bool IsSecondPeerDue() => Shard.WaitsForSync && _route.Near.Contains(_outstanding.First)
         && Shard.View.RoutingPenaltyOf(Replicas[_outstanding.First]) == 0;
 

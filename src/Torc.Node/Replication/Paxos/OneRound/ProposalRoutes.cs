@@ -16,7 +16,10 @@ internal readonly record struct ProposalRoute(
     /// <summary>The number of nodes at the ends of a proposal chain: the coordinator and the acceptor.</summary>
     public const int ChainEnds = 2;
 
-    /// <summary>Whether proposals travel in chains (<see cref="ChainedProposals"/>).</summary>
+    /// <summary>
+    /// Whether a proposal must pass through a chain of further replicas to collect a majority of promises
+    /// (<see cref="ChainedProposals"/>).
+    /// </summary>
     public bool IsChained => Majority > ChainEnds;
 
     /// <summary>The peers that get the row as an ordinary write, as soon as another has accepted it.</summary>
