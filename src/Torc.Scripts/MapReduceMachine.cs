@@ -82,6 +82,7 @@ public sealed class MapReduceMachine
         if (_lua is null)
         {
             _lua = new ScriptMachine(new ScriptLimits { StepsPerSlice = StepsPerSlice, StepsMax = long.MaxValue, MemoryBytesMax = _memoryBytesMax });
+            // The driver is the Lua main loop that calls the script's functions. These are its native helpers.
             NativeBody[] helpers = [call => call.Return(_replyProtocol is null), Take, Fill, Put, ExposeEmit, call => throw new LuaError(call.Text(1))];
             _step = _lua.StartWithDriver(Driver.Code, _script, new ScriptArguments(_arguments, 0, 0, Seed: _seed), helpers);
         }

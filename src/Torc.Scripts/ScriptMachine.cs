@@ -36,6 +36,7 @@ public sealed class ScriptMachine : IDisposable
         _operators = new Operators(_state);
         var slow = new SlowPath(_state, _operators.Calls, _operators);
         _interpreter = new Interpreter(_state, _operators.Calls, slow);
+        // The prelude defines the library functions that are written in Lua.
         var prelude = new Prelude(_state);
         prelude.Run(_state, _operators.Calls, _interpreter);
         (slow.Next, slow.NextItem) = (prelude.Next, prelude.NextItem);

@@ -23,6 +23,7 @@ internal sealed unsafe class DirectInput
         int error = received < 0 ? Libc.LastError : 0;
         if (error is Libc.WouldBlock or Libc.Interrupted)
             return false;
+        // True means that the socket has taken ownership of the buffer.
         if (socket.OnReceived(_bytes, 0, error == 0 ? (int)received : -error))
             _bytes = NewBytes();
         return true;

@@ -98,6 +98,7 @@ internal sealed unsafe class EpollQueue : ISocketQueue
             SetInterest(socket, socket.Interest | direction);
             return;
         }
+        // The low half is the socket's slot. The generation in the high half distinguishes reuses of a slot.
         socket.Registration = (ulong)++_generation << 32 | (uint)_sockets.Add(socket);
         socket.Interest = direction;
         Control(Epoll.Add, socket.Descriptor, direction, socket.Registration);

@@ -101,6 +101,7 @@ internal sealed class EventLoop : IDisposable
     /// <summary>The I/O backend: io_uring, epoll or select. Use it only on the loop's thread.</summary>
     internal ISocketQueue Queue => _queue!;
 
+    /// <summary>Connections with long pipelines whose input is throttled under overload.</summary>
     internal InputBacklog Backlog { get; } = new();
 
     internal bool UsesRing => _queue is RingQueue;
@@ -244,8 +245,8 @@ internal sealed class EventLoop : IDisposable
     }
 
     /// <summary>
-    /// Runs work once although it was posted several times. Each disk read posts its shard, and each turn of the shard
-    /// can start many reads. With a turn for every post, reading a long value would make each round longer.
+    /// Runs the posted work, merging repeated posts of the same item. Each disk read posts its shard, and each turn of
+    /// the shard can start many reads. With a turn for every post, reading a long value would make each round longer.
     /// </summary>
     private void RunPosted()
     {

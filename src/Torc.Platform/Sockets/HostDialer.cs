@@ -22,7 +22,7 @@ internal sealed class HostDialer(Func<string, Task<IPAddress[]>> lookUp)
 
     private readonly Dictionary<string, KnownHost> _hosts = new(StringComparer.OrdinalIgnoreCase);
 
-    /// <summary>Uses the system's resolver. Status requests reuse what peer links have learned.</summary>
+    /// <summary>Uses the system's resolver. HTTP requests and peer links share its cached addresses.</summary>
     internal static HostDialer Shared { get; } = new(Dns.GetHostAddressesAsync);
 
     /// <summary>Connects a socket that an event loop will own.</summary>

@@ -1,11 +1,14 @@
-// Under overload, connections with long pipelines take turns, and each round of the event loop serves only one or two
-// of them. The loop therefore reads from its peers, which finishes commands, faster than it starts new commands.
+// Under overload, connections with long pipelines take turns, and each round (iteration) of the event loop serves only
+// one or two of them. The loop therefore reads the replies of other nodes, which finish commands, faster than it starts
+// new commands.
 //
-// Serving every connection as soon as its window has room would keep thousands of commands in flight, in small batches.
-// They would fall out of the CPU caches and the object pools, and other clients would wait behind all of them.
+// Serving every connection as soon as it is below its own limit of unanswered commands would keep thousands of commands
+// in flight, in small batches. They would fall out of the CPU caches and the object pools, and other clients would wait
+// behind all of them.
 //
-// A loop whose peers are slower than itself would still start too much, so turns pause while recent ones have many
-// commands in flight. Older turns do not count, because their commands may be waiting for a lock or a dead peer.
+// If the other nodes are slower than this one, the loop would still start too much, so turns pause while recent ones
+// have many commands in flight. Older turns do not count, because their commands may be waiting for a lock or a dead
+// node.
 
 namespace Torc.Platform.Sockets;
 

@@ -31,7 +31,9 @@ internal sealed class PipeSender(PipeWriter pipe, long waitingBytesMax, Action<s
     /// </summary>
     private const int PartBytes = 256 * 1024;
 
-    /// <summary>A fast reader never fills the socket, so without this limit it would keep the loop to itself.</summary>
+    /// <summary>
+    /// A fast reader never fills the socket, so without this limit it would monopolize the event loop.
+    /// </summary>
     private const int PartsPerRoundMax = 4;
 
     private readonly Lock _gate = new();

@@ -20,6 +20,7 @@ internal readonly record struct Completion(ulong Data, int Result, int Buffer)
 /// </summary>
 internal sealed unsafe partial class Ring : IDisposable
 {
+    // These constants and the byte offsets below come from the kernel's headers, mainly linux/io_uring.h.
     private const int SetupCall = 425;
     private const int EnterCall = 426;
     private const int RegisterCall = 427;
@@ -127,6 +128,7 @@ internal sealed unsafe partial class Ring : IDisposable
     /// <summary>Provides a receive buffer, which the kernel owns until a completion returns it.</summary>
     internal void ProvideBuffer(int index, byte* bytes, int count)
     {
+        // struct io_uring_buf: address, length and buffer ID. Bytes 14 and 15 of the first entry hold the tail.
         byte* entry = _buffers + ((_buffersTail & (_bufferCount - 1)) * CompletionBytes);
         *(byte**)entry = bytes;
         *(int*)(entry + 8) = count;
@@ -180,6 +182,7 @@ internal sealed unsafe partial class Ring : IDisposable
             completion = default;
             return false;
         }
+        // struct io_uring_cqe: user data, result, and flags whose upper half is the buffer ID.
         byte* entry = _completions + ((head & _completionMask) * CompletionBytes);
         uint flags = *(uint*)(entry + 12);
         completion = new Completion(*(ulong*)entry, *(int*)(entry + 8), (flags & HasBuffer) != 0 ? (int)(flags >> 16) : Completion.NoBuffer);
@@ -204,6 +207,10 @@ internal sealed unsafe partial class Ring : IDisposable
         _ = Unmap(_buffers, _bufferCount * CompletionBytes);
     }
 
+    /// <summary>
+    /// Appends a struct io_uring_sqe. Its byte offsets are: 0 opcode, 1 flags, 2 ioprio, 4 file descriptor, 16 address,
+    /// 24 length, 28 flags of the operation, 32 user data.
+    /// </summary>
     private byte* Next(byte operation, int file, ulong data)
     {
         if (_tail - Volatile.Read(ref *_submittedHead) > _submissionMask)

@@ -127,6 +127,7 @@ internal sealed unsafe class RingQueue : ISocketQueue
         }
     }
 
+    /// <summary>Returns the buffer to the kernel afterward, or replaces it if the socket has kept it.</summary>
     private void DeliverInput(LoopSocket socket, in Completion completion)
     {
         if (completion.Buffer == Completion.NoBuffer)

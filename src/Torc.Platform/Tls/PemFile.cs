@@ -69,6 +69,7 @@ internal sealed record PemFile(string Name, string Path, string Text)
         using X509Certificate2 first = Certificates()[0];
         if (!HasUsableKey(first))
             throw Error($"contains a certificate whose key is neither ECDSA nor RSA with at least {RsaBitsMin} bits");
+        // These strings mark an encrypted key in PKCS #8 and in OpenSSL's traditional format.
         if (key.Text.Contains("BEGIN ENCRYPTED", StringComparison.Ordinal) || key.Text.Contains("4,ENCRYPTED", StringComparison.Ordinal))
             throw key.Error(
                 "contains a key with a passphrase. Remove the passphrase: openssl pkey -in FILE -out OTHER");

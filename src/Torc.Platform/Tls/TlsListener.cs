@@ -82,6 +82,7 @@ internal sealed class TlsListener(TlsPort port, Func<TlsPolicy> currentPolicy, I
 
     private async Task ServeTls(ConnectionContext connection, TlsPolicy policy, ConnectionDelegate serve)
     {
+        // A handshake is CPU-intensive, so it must not run on an event loop.
         if (EventLoop.Current is not null)
             await Task.Yield();
         IDuplexPipe inner = connection.Transport;

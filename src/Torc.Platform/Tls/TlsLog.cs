@@ -3,7 +3,7 @@ namespace Torc.Platform.Tls;
 /// <summary>The log messages for TLS. Their event IDs must not change.</summary>
 internal static partial class TlsLog
 {
-    /// <summary>Logs the TLS modes and the certificate that are now in effect.</summary>
+    /// <summary>Logs the TLS modes and the certificate that now count, that is, are in effect.</summary>
     [LoggerMessage(200, LogLevel.Information,
         "TLS for clients {Clients}, peers {Peers}, HTTP {Http}, with the certificate {Name}, which is valid until "
         + "{End}")]

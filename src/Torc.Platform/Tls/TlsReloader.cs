@@ -75,6 +75,7 @@ internal sealed class TlsReloader
         if (all == _logged && utcNow - _loggedAt < ReminderInterval)
             return;
         (_logged, _loggedAt) = (all, utcNow);
+        // Log each as a security warning.
         foreach (string warning in warnings)
             _log.Unsafe(warning);
     }
@@ -87,6 +88,7 @@ internal sealed class TlsReloader
             return;
         string name = CertificateInfo.Name(own), end = CertificateInfo.FormatTime(CertificateInfo.Expiry(own));
         string[] modes = [.. new[] { TlsSettings.Clients, TlsSettings.Peers, TlsSettings.Http }.Select(port => port.Show(policy.ModeOf(port)))];
+        // Log the modes and the certificate that are now in effect.
         _log.TlsCounts(modes[0], modes[1], modes[2], name, end);
     }
 }

@@ -93,6 +93,7 @@ internal sealed class BinaryRequestReader(MemcachedRequest request)
         request.Verb = verb;
         request.Cas = cas == 0 ? null : cas;
         request.WantsCas = true;
+        // The verb Count stands for increment and decrement.
         request.WantsValue = verb is MemcachedVerb.Get or MemcachedVerb.Count;
         bool isFramed = _front[0] == Magic && _valueLeft >= 0 && KeyBytes <= MemcachedRequest.KeyBytesMax;
         if (!isFramed || Extras.Length != extrasBytes || !HasBodyFor(verb))

@@ -79,6 +79,7 @@ public sealed class MemcachedReader : IDisposable
         if (!TryGatherWord(ref input, out ReadOnlySpan<byte> name))
             return false;
         Request.Clear();
+        // Only get, gets, gat and gats (get and touch) take a list of keys.
         if (name is not ([(byte)'g', (byte)'e' or (byte)'a', (byte)'t'] or [(byte)'g', (byte)'e' or (byte)'a', (byte)'t', (byte)'s']))
         {
             _stage = Stage.Line;

@@ -34,6 +34,7 @@ public ref struct MemcachedWords(ReadOnlySpan<byte> line)
         return word;
     }
 
+    /// <summary>Parses a number. The last byte is checked because .NET ignores trailing NUL bytes.</summary>
     public static bool TryUnsigned(ReadOnlySpan<byte> word, out ulong number) =>
         ulong.TryParse(word, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out number) && word[^1] != 0;
 

@@ -20,6 +20,7 @@ internal static class MetaLine
     public static int Read(ReadOnlySpan<byte> name, MemcachedWords words, MemcachedRequest request)
     {
         request.IsMeta = true;
+        // Count is ma, which increments or decrements. Describe is me, which returns an item's metadata.
         request.Verb = (char)name[1] switch
         {
             'g' => MemcachedVerb.Get,
@@ -146,6 +147,8 @@ internal static class MetaLine
 
     private static void AddReplyFlag(ReadOnlySpan<byte> flag, ReadOnlySpan<byte> key, bool isEncoded, MemcachedRequest request)
     {
+        // The flags that each command returns: k key, O opaque token, c CAS, f client flags, h whether the item was
+        // read before, l time since its last access, s size, t TTL.
         ReadOnlySpan<byte> returned = request.Verb switch
         {
             MemcachedVerb.Get => "kOcfhlst"u8,

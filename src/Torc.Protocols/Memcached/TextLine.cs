@@ -75,6 +75,7 @@ internal static class TextLine
     /// </summary>
     private static int ReadStore(MemcachedMode mode, bool isCas, MemcachedWords words, MemcachedRequest request)
     {
+        // Key, flags, expiry time and length, plus the CAS value for cas.
         int count = isCas ? 5 : 4;
         if (!TryBegin(MemcachedVerb.Store, words, count, count, request))
             return NoValue;
@@ -106,6 +107,7 @@ internal static class TextLine
             request.Refuse(MemcachedErrors.Format);
     }
 
+    /// <summary>Parses incr or decr, which share the verb Count.</summary>
     private static void ReadArithmetic(MemcachedMode mode, MemcachedWords words, MemcachedRequest request)
     {
         if (!TryBegin(MemcachedVerb.Count, words, 2, 2, request))

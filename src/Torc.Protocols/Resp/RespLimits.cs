@@ -34,7 +34,7 @@ public sealed record RespLimits
     public int ArgumentsMax { get; init; } = 1024 * 1024;
 
     /// <summary>
-    /// The maximum length of one argument. The default is the size of the largest log record, which is half a segment.
+    /// The maximum length of one argument. The default is the size of the largest record in the storage log.
     /// </summary>
     public int BulkBytesMax { get; init; } = 32 * 1024 * 1024;
 

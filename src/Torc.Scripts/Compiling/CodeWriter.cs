@@ -51,6 +51,7 @@ internal sealed class CodeWriter(FunctionExpression function, string chunk)
     /// <summary>Sets a jump's target to the next instruction.</summary>
     public void PatchJump(int jump) => PatchJump(jump, Here);
 
+    /// <summary>Sets a jump's target, which is the instruction's operand D.</summary>
     public void PatchJump(int jump, int target) => _code[jump] = _code[jump] with { D = target };
 
     public void PatchJump(List<int> jumps)
@@ -80,6 +81,7 @@ internal sealed class CodeWriter(FunctionExpression function, string chunk)
     public int Constant(in LuaValue value)
     {
         (object?, double) key = (value.Object ?? this, value.IsNumber ? value.Number : 0);
+        // Negative zero equals zero, so it needs a different key to get its own constant.
         if (value.IsNumber && value.Number == 0 && double.IsNegative(value.Number))
             key = (value.Object, double.NaN);
         if (_constantIndexes.TryGetValue(key, out int index))
@@ -96,6 +98,7 @@ internal sealed class CodeWriter(FunctionExpression function, string chunk)
 
     public Prototype Finish() => new()
     {
+        // A memory estimate, from the approximate sizes of an instruction, an operand name and a constant.
         Bytes = _code.Count * 24L + _names.Count * 80L
             + _constants.Sum(item => 16 + (item.Text is { } text ? text.Length + LuaString.OverheadBytes : 0))
             + _functions.Sum(item => item.Bytes),
@@ -107,6 +110,7 @@ internal sealed class CodeWriter(FunctionExpression function, string chunk)
         Captures = [.. function.Scope.Captures.Select(capture => new CaptureSource(capture.Local is not null, capture.Local?.Register ?? capture.OuterIndex))],
         ParameterCount = function.Scope.Parameters.Count,
         IsVararg = function.Scope.IsVararg,
+        // Includes a few spare registers.
         RegisterCount = _registers + 3,
         Chunk = chunk,
     };

@@ -4,6 +4,8 @@ namespace Torc.Scripts.Compiling;
 
 /// <summary>
 /// Compiles Lua expressions to bytecode, which yields a value in a register, an operand, or a conditional jump.
+/// Operands a to c of an instruction are registers, constants or counts, and d is a jump target or an index. A cell is
+/// the heap box of a local variable that a closure captures.
 /// </summary>
 internal sealed class ExpressionCompiler(CodeWriter code)
 {

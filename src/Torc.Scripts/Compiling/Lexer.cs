@@ -125,6 +125,7 @@ internal sealed class Lexer
         ('>', '=') => (TokenKind.GreaterEqual, 2),
         ('.', '.') => Byte(2) == '.' ? (TokenKind.Dots, 3) : (TokenKind.Concat, 2),
         ('=', _) => (TokenKind.Assign, 1),
+        // The characters before and after "<>" are in the same order as their token kinds.
         _ => "+-*/%^#<>(){}[];:,.".IndexOf((char)first) switch
         {
             < 0 => (TokenKind.Unknown, 1),

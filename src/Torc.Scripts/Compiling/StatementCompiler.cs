@@ -1,6 +1,9 @@
 namespace Torc.Scripts.Compiling;
 
-/// <summary>Compiles the statements of a Lua function to bytecode.</summary>
+/// <summary>
+/// Compiles the statements of a Lua function to bytecode. Operand d of an instruction is a jump target or a constant's
+/// index. A cell is the heap box of a local variable that a closure captures.
+/// </summary>
 internal sealed class StatementCompiler
 {
     private readonly CodeWriter _code;
@@ -245,6 +248,7 @@ internal sealed class StatementCompiler
     private void WriteFor(GenericForStatement loop)
     {
         int locals = _code.Locals, state = _code.Free;
+        // Three registers hold the iterator function, its state and the control variable.
         _expressions.CompileExactly(loop.Iterator, 3);
         int enter = _code.Emit(Op.Jump), start = _code.Here;
         _code.Reserve(3); // make sure that the frame has room for calling the iterator

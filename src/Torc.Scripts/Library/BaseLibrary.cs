@@ -4,7 +4,10 @@ using Torc.Scripts.Values;
 
 namespace Torc.Scripts.Library;
 
-/// <summary>Lua's base library, without the functions that read files, print, or change environments.</summary>
+/// <summary>
+/// Lua's base library, without the functions that read files, print, or change environments. The prelude has the
+/// library functions that are written in Lua.
+/// </summary>
 internal static class BaseLibrary
 {
     private const int UnpackMax = 8000;
@@ -80,6 +83,7 @@ internal static class BaseLibrary
         if (source.StartsWith('='))
             return source.Length > NameMax + 1 ? source[1..(NameMax + 1)] : source[1..];
         if (source.StartsWith('@'))
+            // Lua 5.1 shows only the end of a long file name.
             return source.Length > NameMax - 7 ? "..." + source[^(NameMax - 10)..] : source[1..];
         int end = source.AsSpan().IndexOfAny('\n', '\r');
         string line = end < 0 ? source : source[..end];

@@ -56,6 +56,7 @@ internal sealed class GlobalTables
         RedisLibrary.Add(redis);
         globals.Add("server", redis.Table); // Valkey's alias for the redis table
         LibraryTable clock = AddLibrary("os");
+        // To be deterministic, os.clock assumes 10 ns per interpreter step instead of reading a clock.
         clock.Add("clock", call => call.Return(state.StepsTaken / 1e8));
         state.StringMetatable = new LibraryTable(state).Add("__index", text.Table).Table;
         LibraryTable.Protect(state.StringMetatable);

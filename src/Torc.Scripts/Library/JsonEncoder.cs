@@ -12,6 +12,7 @@ namespace Torc.Scripts.Library;
 internal sealed class JsonEncoder(NativeCall call, JsonOptions options) : IDisposable
 {
     private readonly TextBuilder _to = new(call.Heap);
+    /// <summary>Lets a table that occurs again be copied from its earlier output.</summary>
     private WrittenTables _tables = new(options.EncodeDepthMax);
 
     public ReadOnlySpan<byte> Written => _to.Written;
@@ -133,6 +134,7 @@ internal sealed class JsonEncoder(NativeCall call, JsonOptions options) : IDispo
         }
         else if (options.Precision == 14)
         {
+            // This is Lua's default format, %.14g, which needs at most 40 bytes.
             _to.Advance(NumberText.Format(value, _to.GetSpan(40)));
         }
         else

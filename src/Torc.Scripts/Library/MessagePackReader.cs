@@ -3,7 +3,10 @@ using Torc.Scripts.Values;
 
 namespace Torc.Scripts.Library;
 
-/// <summary>Decodes a sequence of MessagePack values into Lua values.</summary>
+/// <summary>
+/// Decodes a sequence of MessagePack values into Lua values. The hexadecimal numbers are the type bytes of the
+/// MessagePack specification.
+/// </summary>
 internal ref struct MessagePackReader(ReadOnlySpan<byte> text, int offset, Heap heap)
 {
     private readonly ReadOnlySpan<byte> _text = text;

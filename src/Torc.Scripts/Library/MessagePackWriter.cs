@@ -6,12 +6,13 @@ namespace Torc.Scripts.Library;
 
 /// <summary>
 /// Encodes Lua values in their shortest MessagePack form. Unsupported values, such as functions, and tables that are
-/// nested too deeply become nil.
+/// nested too deeply become nil. The hexadecimal numbers are the type bytes of the MessagePack specification.
 /// </summary>
 internal ref struct MessagePackWriter(NativeCall call, TextBuilder to)
 {
     private const int DepthMax = 16;
 
+    /// <summary>Lets a table that occurs again be copied from its earlier output.</summary>
     private WrittenTables _tables = new(DepthMax);
 
     public void Write(in LuaValue value, int depth)

@@ -52,6 +52,7 @@ internal static class StructLibrary
     /// </summary>
     private static void WriteInteger(TextBuilder to, double value, int size, bool isBigEndian)
     {
+        // The two limits are 2^63 and 2^64.
         ulong bits = value < 0 || value < 9.2233720368547758E18 ? (ulong)LuaArithmetic.ToInt64(value) : value < 1.8446744073709552E19 ? (ulong)value : 0;
         Span<byte> bytes = to.GetSpan(size);
         for (int at = 0; at < size; at++)

@@ -30,6 +30,7 @@ internal sealed class ValueReader
                 _ => new LuaValue(kind == ValueWriter.True),
             };
         }
+        // Taking a negative length marks the reader as failed.
         if (kind > ValueWriter.Table || _open.Count == ValueWriter.DepthMax)
             from.Take(-1);
         var table = new LuaTable(heap);

@@ -11,6 +11,7 @@ namespace Torc.Scripts.Replies;
 /// </summary>
 internal sealed class ReplyWriter(ByteWriter to, Heap heap)
 {
+    /// <summary>The nesting depth at which a reply reports Lua's stack limit.</summary>
     private const int DepthMax = 7995;
     private const int ChargeIntervalBytes = 1 << 16;
 
@@ -73,6 +74,7 @@ internal sealed class ReplyWriter(ByteWriter to, Heap heap)
             to.Null(Protocol);
     }
 
+    /// <summary>Writes a table, or copies its earlier output if the same table was already written.</summary>
     private void WriteOrRepeat(LuaTable table, int depth)
     {
         if (_tables.TryFind(table, depth, out Range bytes))

@@ -10,7 +10,9 @@ namespace Torc.Scripts.Running;
 /// </summary>
 internal sealed class Calls(LuaState state, Operators operators)
 {
-    /// <summary>The steps charged for an error, because a .NET exception costs as much as many instructions.</summary>
+    /// <summary>
+    /// The CPU steps charged for an error, because a .NET exception costs as much as many instructions.
+    /// </summary>
     private const int StepsPerError = 1000;
 
     private readonly NativeCall _native = new(state);
@@ -28,6 +30,7 @@ internal sealed class Calls(LuaState state, Operators operators)
                 int results = _native.Run(native.Body, function + 1, count);
                 if (results < 0)
                 {
+                    // The native function forwards the call to its Lua implementation.
                     thread.Stack[function] = native.Upvalue;
                     Call(function, count, destination);
                     break;
@@ -99,6 +102,7 @@ internal sealed class Calls(LuaState state, Operators operators)
     {
         state.Steps -= StepsPerError;
         LuaValue value = error.Value;
+        // A constant message is copied into the script's heap, with the source location in front if needed.
         if (value.Text is { MarkEpoch: Heap.Uncounted } text && text != LuaError.OutOfMemoryText)
             value = state.Heap.NewString((state.NeedsLinePrefix(error) ? state.Where() : "") + text);
         string? location = null;

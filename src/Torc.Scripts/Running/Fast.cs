@@ -6,7 +6,8 @@ namespace Torc.Scripts.Running;
 
 /// <summary>
 /// The fast paths of Lua instructions, for operands that need no metamethod or conversion. Each returns true if it
-/// executed the instruction, and otherwise changes nothing.
+/// executed the instruction, and otherwise changes nothing. A comparison jumps to the instruction's operand D if its
+/// result equals the instruction's flag.
 /// </summary>
 internal static class Fast
 {

@@ -40,7 +40,7 @@ internal struct Frame
     public LuaClosure? Closure;
     public Destination Destination;
     public int Base;
-    public int Next; // the next instruction
+    public int Next;
     public int VarargCount; // the variable arguments are stored just below Base
     public FrameKind Kind;
 }

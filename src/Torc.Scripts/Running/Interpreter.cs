@@ -59,7 +59,9 @@ internal sealed class Interpreter(LuaState state, Calls calls, SlowPath slow)
     }
 
     /// <summary>
-    /// Runs instructions until one needs the slow path. Returns false if the time slice ran out of steps first.
+    /// Runs instructions until one needs the slow path. Returns false if the time slice ran out of steps first. As in
+    /// Lua's source, r is the registers, k is the constants, and i is the instruction, with operands A to D. A cell is
+    /// the heap box of a captured variable.
     /// </summary>
     private bool RunFast(ref Frame frame, Prototype prototype, Span<LuaValue> r)
     {

@@ -3,8 +3,9 @@ using Torc.Scripts.Values;
 namespace Torc.Scripts.Running;
 
 /// <summary>
-/// Measures the memory that is reachable from a script, like the mark phase of a garbage collector. The built-in
-/// library is excluded, because scripts cannot change it.
+/// Measures the memory that is reachable from a script, like the mark phase of a garbage collector. Each pass marks
+/// objects with its own number, the mark epoch. Object sizes are estimates. The built-in library is excluded, because
+/// scripts cannot change it.
 /// </summary>
 internal sealed class LiveBytes
 {

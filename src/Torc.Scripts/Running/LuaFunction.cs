@@ -13,6 +13,7 @@ internal sealed class LuaClosure : LuaFunction
 {
     public LuaClosure(Heap heap, Prototype prototype)
     {
+        // The estimated size of the object and its references.
         heap.Charge(64 + prototype.Captures.Length * 8);
         Identity = heap.NextIdentity();
         Prototype = prototype;
@@ -69,9 +70,8 @@ internal sealed class NativeFunction : LuaFunction
 }
 
 /// <summary>
-/// The built-in functions that affect control flow, and so are handled by the interpreter. Call, ProtectedCall and
-/// Permission are redis.call, redis.pcall and redis.acl_check_cmd. ToText is tostring, and WrappedResume is a function
-/// returned by coroutine.wrap.
+/// The built-in functions that affect control flow, and so are handled by the interpreter. AclCheck is
+/// redis.acl_check_cmd, and WrappedResume is a function returned by coroutine.wrap.
 /// </summary>
 internal enum Special : byte
 {

@@ -62,6 +62,7 @@ internal sealed class LuaThread : LuaObject
     /// <summary>Where to store the values that the next resume passes in.</summary>
     public Destination Awaited { get; set; }
 
+    /// <summary>The estimated memory: the object, 16 bytes per stack slot, and 48 per frame.</summary>
     public long Bytes => 160 + (Stack?.Length ?? 64) * 16L + (Frames?.Length ?? 8) * 48L;
 
     /// <summary>The part of the stack that may contain live values.</summary>

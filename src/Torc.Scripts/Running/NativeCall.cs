@@ -129,6 +129,7 @@ internal sealed class NativeCall(LuaState state)
         LuaString text => text,
         null => NilText,
         LuaOpaque => NullText,
+        // Lua prints an address, so derive a plausible and deterministic one from the object's ID.
         LuaObject other => heap.NewString($"{value.TypeName}: 0x{0x7f00_0000_0000 + other.Identity * 64UL:x}"),
         _ => value.IsNumber ? NumberText.ToText(value.Number, heap) : value.IsTrue ? TrueText : FalseText,
     };

@@ -161,6 +161,7 @@ internal sealed class Operators
             CompareByHandler(instruction, left, right);
     }
 
+    /// <summary>Concatenates registers B through C into register A.</summary>
     public void Concat(in Instruction instruction)
     {
         int start = _state.Thread.Current.Base;
@@ -188,6 +189,7 @@ internal sealed class Operators
         Branch(instruction, order < 0 || (order == 0 && instruction.Op == Op.LessEqual));
     }
 
+    /// <summary>Jumps to the target in operand D if the answer is the one that the instruction tests for.</summary>
     private void Branch(in Instruction instruction, bool answer)
     {
         if (answer == instruction.Flag)

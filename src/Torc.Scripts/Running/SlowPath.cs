@@ -3,11 +3,15 @@ using Torc.Scripts.Values;
 
 namespace Torc.Scripts.Running;
 
-/// <summary>Executes the Lua instructions that call functions, allocate memory or may raise errors.</summary>
+/// <summary>
+/// Executes the Lua instructions that call functions, allocate memory or may raise errors. As in Lua's source, r is the
+/// registers, k is the constants, and i is the instruction, whose operands A to D are described at <see cref="Op"/>. A
+/// count operand of 0 means all values up to the stack top.
+/// </summary>
 internal sealed class SlowPath(LuaState state, Calls calls, Operators operators)
 {
     /// <summary>
-    /// A built-in iterator: Next for <c>pairs</c>, and NextItem for <c>ipairs</c>. A for loop recognizes it, and
+    /// A built-in iterator: Next for <c>pairs</c>, and IpairsNext for <c>ipairs</c>. A for loop recognizes it, and
     /// iterates without a call.
     /// </summary>
     public NativeFunction? Next { get; set; }
@@ -149,6 +153,7 @@ internal sealed class SlowPath(LuaState state, Calls calls, Operators operators)
 
     private void StepIterator(in Instruction i, Span<LuaValue> r, int a)
     {
+        // Registers 0 to 2 hold the iterator, its state and the control variable. The loop variables follow.
         Span<LuaValue> loop = r.Slice(i.A, 3 + Math.Max(i.C, (ushort)3));
         object? iterator = loop[0].Object;
         if (iterator is not null && loop[1].Object is LuaTable table)

@@ -45,6 +45,7 @@ internal sealed class LuaTable : LuaObject
 
     public override string TypeName => "table";
 
+    /// <summary>The estimated memory: 96 bytes for the object, 16 per array slot, and the hash part.</summary>
     public long Bytes => 96 + _array.Length * 16L + _nodes.Bytes;
 
     /// <summary>The array part, which has the values of the keys 1 to its length.</summary>

@@ -28,7 +28,7 @@ internal sealed class ColumnGroups
     private ColumnGroups(Groups groups, Source[] properties, (ColumnReducer, Field?)[] columns) =>
         (_groups, _properties, _columns) = (groups, properties, columns);
 
-    /// <summary>The cost of one document, in quarters of a <see cref="Budget"/> work unit.</summary>
+    /// <summary>The cost of four documents, in <see cref="Budget"/> work units.</summary>
     public int QuarterWork => 1 + _columns.Length + (IsByCode ? 1 : 16 * _properties.Length);
 
     private bool IsByCode => _properties is [{ Field.Type: FieldType.Tag }];

@@ -11,6 +11,7 @@ namespace Torc.Search.Aggregates;
 /// </summary>
 public sealed class DocumentFilter
 {
+    /// <summary>A filter retains no rows, groups or memory, so these limits are all zero.</summary>
     private static readonly AggregateLimits Limits = new(0, 0, 0);
 
     private readonly Expression _expression;

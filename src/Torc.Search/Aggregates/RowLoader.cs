@@ -112,11 +112,13 @@ internal sealed class RowLoader(int width, int dialect, Budget budget)
         if (!document.IsJson)
             return document.TryFind(source.Path!.Name, out ReadOnlySpan<byte> value) ? Value.Of(value.ToArray()) : Value.Missing;
         using var text = new ByteWriter();
+        // A JSON value other than a string is converted directly. Only null begins with 'n'.
         if (source.Kind == SourceKind.Path && source.Path!.TrySelect(document.Bytes, _pathWork, text)
             && new ByteReader(text.Written).ReadBlob() is var first and not [(byte)'"', ..])
             return first.IsEmpty ? Value.Missing : first[0] == 'n' ? Value.Null
                 : RespDouble.TryParse(first, out double number) ? Value.Of(number) : Value.Of(first.ToArray());
         text.Clear();
+        // Query dialect 2 yields only the path's first match, with a string unquoted.
         return document.TryWrite(source.Path!, source.Kind == SourceKind.Formatted ? dialect : 2, _pathWork, text)
             ? Value.Of(text.Written.ToArray())
             : Value.Missing;

@@ -41,6 +41,7 @@ internal static class Values
     {
         if (value.IsText)
             return StableHash.Hash64(value.Text, seed);
+        // Adding 0.0 turns negative zero into zero, and all NaNs get the same hash.
         if (value.IsNumber)
             return StableHash.Combine(seed, double.IsNaN(value.Number) ? 1 : BitConverter.DoubleToUInt64Bits(value.Number + 0.0));
         foreach (Value item in value.Items)
@@ -73,6 +74,7 @@ internal static class Values
         return 0;
     }
 
+    /// <summary>Marks the reader as failed, by asking it for a negative length.</summary>
     public static void Fail(this ref ByteReader from) => from.Take(-1);
 
     public static void WriteValue(this ByteWriter to, in Value value)

@@ -264,6 +264,7 @@ public sealed class IndexDefinition
     private void ReadLanguage(ArgumentReader reader)
     {
         Language = LanguageNames.Read(reader);
+        // Older nodes know only the languages up to Turkish in the enum.
         if (Language > Language.Turkish)
             Level7Option = $"LANGUAGE {Language.ToString().ToLowerInvariant()}";
     }

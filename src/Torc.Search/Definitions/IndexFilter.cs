@@ -29,6 +29,9 @@ internal sealed class IndexFilter
     /// <summary>The path of each field that the expression uses. The entry for <c>__key</c> is null.</summary>
     public FieldPath?[] Paths { get; }
 
+    /// <summary>
+    /// Evaluates the filter. Fields are read as in query dialect 2, which yields a path's first match.
+    /// </summary>
     public bool Accepts(ReadOnlySpan<byte> key, Document document, PathBudget work, ByteWriter scratch)
     {
         var values = new Value[Paths.Length];

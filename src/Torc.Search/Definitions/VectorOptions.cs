@@ -5,7 +5,9 @@ public enum VectorAlgorithm
     Flat,
     Hnsw,
 
-    /// <summary>Served by the same graph as HNSW, without compression. Needs cluster level 7.</summary>
+    /// <summary>
+    /// Served by the same graph as HNSW, without compression. All nodes must support cluster feature level 7.
+    /// </summary>
     SvsVamana,
 }
 
@@ -22,7 +24,7 @@ public enum VectorElement
 public enum VectorMetric
 {
     L2,
-    Ip,
+    Ip, // inner product
     Cosine,
 }
 
@@ -51,6 +53,7 @@ public sealed record VectorOptions(
 
     internal static VectorOptions Read(ArgumentReader arguments)
     {
+        // The numbers are the defaults of M, EF_CONSTRUCTION and EF_RUNTIME.
         var options = new VectorOptions(ReadAlgorithm(arguments), default, 0, default, 16, 200, 10);
         bool hasType = false, hasMetric = false;
         int end = arguments.Count("the vector's attributes") + arguments.At;
@@ -125,6 +128,7 @@ public sealed record VectorOptions(
         return this;
     }
 
+    /// <summary>The vector quantization schemes of Redis, which are parsed and ignored.</summary>
     private enum Compression
     {
         Lvq4,

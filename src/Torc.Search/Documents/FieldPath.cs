@@ -36,10 +36,10 @@ public sealed class FieldPath
     /// <summary><see cref="Text"/> encoded as UTF-8.</summary>
     public byte[] Name { get; }
 
-    /// <inheritdoc cref="DocumentPath.FilterError"/>
+    /// <summary>The error for a filter in the path that cannot be evaluated, or null.</summary>
     public string? FilterError => _path?.FilterError;
 
-    /// <inheritdoc cref="DocumentPath.NeedsLevel7"/>
+    /// <summary>Whether the path has syntax that older nodes (below cluster feature level 7) cannot parse.</summary>
     public bool NeedsLevel7 => _path is { NeedsLevel7: true };
 
     /// <exception cref="SearchException">The text is not a valid JSONPath.</exception>

@@ -123,8 +123,8 @@ internal sealed class DocumentTable(ulong seed)
     }
 
     /// <summary>
-    /// Removes from the window the documents that are expired, dropped, in other partitions, or inserted after sequence
-    /// number <paramref name="lastInsert"/>. Returns the cost in work units.
+    /// Removes from the window (a bitmap of candidate IDs) the documents that are expired, dropped, in other
+    /// partitions, or inserted after sequence number <paramref name="lastInsert"/>. Returns the cost in work units.
     /// </summary>
     /// <param name="partitions">The partitions that the query covers, or null for all.</param>
     public int KeepVisible(Window window, PartitionSet? partitions, long nowMs, long lastInsert)

@@ -17,7 +17,7 @@ internal abstract class FieldIndex(Field field)
     /// </summary>
     public Bits Unindexed { get; } = new();
 
-    /// <summary>Null if the field has no ordered index.</summary>
+    /// <summary>The value bounds that speed up ORDER BY with LIMIT, or null if the field has none.</summary>
     public virtual OrderedIndex? Order => null;
 
     /// <summary>The original text of values that cannot be recovered from the other index structures.</summary>
@@ -37,7 +37,9 @@ internal abstract class FieldIndex(Field field)
     /// </summary>
     public abstract bool TrySet(int id, ReadOnlySpan<byte> values, IndexingContext context);
 
-    /// <summary>Returns the ordered-index entry for a document that has no indexed value in this field.</summary>
+    /// <summary>
+    /// Returns the bounds to record in the ordered index for a document that has no indexed value in this field.
+    /// </summary>
     protected Extremes WithoutValue(int id) =>
         Extremes.Of(Unindexed.Contains(id) ? ValueFlags.Unindexed : ValueFlags.Missing);
 }

@@ -161,6 +161,7 @@ public sealed class IndexPart(IndexDefinition definition, ulong seed)
         }
         long lastInsert = Contents.Documents.LastInsert;
         int id = Contents.Documents.FindOrAdd(key, partition);
+        // A new key of a SQL table also goes into the ordered indexes of the primary key.
         if (Contents.Documents.LastInsert != lastInsert)
             Contents.KeyOrders?.Add(id);
         Contents.Prefetch(id);

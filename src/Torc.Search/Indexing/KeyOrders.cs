@@ -3,7 +3,10 @@ using Torc.Search.Tables;
 
 namespace Torc.Search.Indexing;
 
-/// <summary>The ordered indexes of a table's primary key, which is the part of each key after the prefix.</summary>
+/// <summary>
+/// The ordered indexes of a SQL table's primary key, which is the part of each key after the prefix. They keep the
+/// minimum and maximum (<see cref="Extremes"/>) of each block of documents, for ORDER BY with LIMIT.
+/// </summary>
 internal sealed class KeyOrders
 {
     public KeyOrders(NameTable keys, int prefixLength)

@@ -6,6 +6,7 @@ using Torc.Search.Tables;
 
 namespace Torc.Search.Indexing;
 
+/// <summary>The index of a NUMERIC field: a column of doubles, and their bounds for ORDER BY.</summary>
 internal sealed class NumericField(Field field) : FieldIndex(field)
 {
     /// <summary>The scale of a value whose decimal digits cannot be recovered from its double.</summary>

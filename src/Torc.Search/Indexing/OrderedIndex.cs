@@ -2,7 +2,10 @@ using Torc.Search.Tables;
 
 namespace Torc.Search.Indexing;
 
-/// <summary>Keeps an <see cref="ExtremesTree"/> over one value of each document, for ORDER BY with LIMIT.</summary>
+/// <summary>
+/// Keeps the minimum and maximum (<see cref="Extremes"/>) of one value for each block of documents, in a tree, so that
+/// ORDER BY with LIMIT can skip blocks. A write only widens the bounds.
+/// </summary>
 /// <param name="valueOf">Describes the current value of a document.</param>
 internal sealed class OrderedIndex(Func<int, Extremes> valueOf)
 {
@@ -31,6 +34,7 @@ internal sealed class OrderedIndex(Func<int, Extremes> valueOf)
     {
         int start = block * ExtremesTree.BlockSize;
         Extremes exact = Extremes.Empty;
+        // Iterates over the IDs in use in the block, which is one word of the bitmap.
         foreach (int id in new Window(start, [used.Word(start)]))
             exact = exact.With(valueOf(id));
         Tree.Tighten(block, exact);

@@ -32,7 +32,7 @@ internal sealed class PartContents
 
     public IReadOnlyList<FieldIndex> Fields => _fields;
 
-    /// <summary>Null unless CREATE TABLE made the index.</summary>
+    /// <summary>The ordered indexes of the primary key. Null unless CREATE TABLE made the index.</summary>
     public KeyOrders? KeyOrders { get; }
 
     /// <summary>A counter that is incremented whenever a document is updated or removed.</summary>
@@ -103,6 +103,8 @@ internal sealed class PartContents
         {
             if (!TrySet(id, index, document, context))
             {
+                // An invalid value rejects the document, unless the field is a SQL column, which SQL reads from the row
+                // instead.
                 if (index.Field.Declaration is null)
                     return index;
                 index.Unindexed.Add(id);
@@ -157,6 +159,7 @@ internal sealed class PartContents
         _lengths.At(id) = length;
     }
 
+    /// <summary>Reads both fields as in query dialect 2, which yields a path's first match.</summary>
     private void ReadLanguageAndScore(int id, Document document, IndexingContext context)
     {
         context.Language = Definition.Language;

@@ -4,6 +4,7 @@ using Torc.Search.Vectors;
 
 namespace Torc.Search.Indexing;
 
+/// <summary>The index of a VECTOR field: the vectors and, unless the algorithm is FLAT, their HNSW graph.</summary>
 internal sealed class VectorField : FieldIndex
 {
     public VectorField(Field field, ulong seed)

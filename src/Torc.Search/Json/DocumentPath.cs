@@ -43,8 +43,8 @@ public sealed class DocumentPath
     public string? FilterError { get; }
 
     /// <summary>
-    /// Nodes below cluster level 7 cannot parse the path, because it has a function, a filter in a list of selectors,
-    /// or white space other than spaces.
+    /// Whether older nodes (below cluster feature level 7) cannot parse the path, because it has a function, a filter
+    /// in a list of selectors, or white space other than spaces.
     /// </summary>
     public bool NeedsLevel7 { get; }
 

@@ -4,8 +4,8 @@ using Torc.Search.Json.Patterns;
 namespace Torc.Search.Json;
 
 /// <summary>
-/// The results that filters reuse from element to element of one document. They are not kept in the filters, because
-/// the shards share the paths of an index.
+/// Caches the compiled regular expressions and constant subexpressions of JSONPath filters while one document is
+/// evaluated. They are not kept in the filters, because several threads share the parsed paths of a search index.
 /// </summary>
 internal sealed class FilterCache(JsonLimits limits)
 {

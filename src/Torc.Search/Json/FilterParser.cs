@@ -26,6 +26,7 @@ internal sealed class FilterParser(PathScanner scanner, Func<PathStep[]> readSte
     {
         bool outer = _readsChildren;
         _readsChildren = false;
+        // A condition that uses only @ itself, as in [?(@ > 0)], can also be applied to a scalar.
         var selector = new Selector.Children(ReadJoined(isOr: true), TestsScalar: !_readsChildren);
         _readsChildren = outer;
         return selector;

@@ -3,7 +3,7 @@ using System.Text;
 
 namespace Torc.Search.Json;
 
-/// <summary>An operand in a filter: a literal, a path or a function. Immutable.</summary>
+/// <summary>An operand in a JSONPath filter: a literal, a path or a function. Immutable.</summary>
 internal abstract class FilterTerm
 {
     /// <summary>False if the term has the same values for every element that the filter tests.</summary>
@@ -64,6 +64,7 @@ internal abstract class FilterTerm
             if (values.Count == 0)
                 return default;
             ReadOnlySpan<byte> text = values.Text(tree, 0);
+            // An array or an object.
             if (JsonText.TypeOf(text) >= JsonType.Array)
                 return Number(tree.CountChildren(values.Node(0)));
             if (JsonText.TypeOf(text) != JsonType.String)

@@ -109,6 +109,7 @@ public sealed class JsonTree : IDisposable
         JsonType type = TypeOf(value);
         if (AreSame(Text(value), otherTree.Text(other)))
             return true;
+        // The types below Array are the scalars, which are equal only if their text is.
         if (type < JsonType.Array || type != otherTree.TypeOf(other) || Text(value).Length != otherTree.Text(other).Length
             || CountChildren(value) != otherTree.CountChildren(other))
             return false;

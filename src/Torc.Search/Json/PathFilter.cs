@@ -4,7 +4,10 @@ namespace Torc.Search.Json;
 
 internal enum Relation { Equal, Less, LessOrEqual, Greater, GreaterOrEqual }
 
-/// <summary>The condition of <c>[?…]</c>. Immutable, because the shards share the paths of an index.</summary>
+/// <summary>
+/// The condition of a JSONPath filter, <c>[?…]</c>. It is immutable, because several threads share the parsed paths of
+/// a search index.
+/// </summary>
 public abstract class PathFilter
 {
     public abstract bool Accepts(JsonTree tree, int value);
@@ -70,6 +73,7 @@ public abstract class PathFilter
             tree.Limits.Spend();
             if (type != JsonText.TypeOf(other))
                 return false;
+            // Arrays and objects can only be compared for equality.
             if (type >= JsonType.Array)
                 return relation == Relation.Equal && tree.IsEqual(lefts.Node(first), tree, rights.Node(second));
             if (type == JsonType.String && relation == Relation.Equal && one.Length != other.Length)

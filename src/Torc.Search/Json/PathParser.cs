@@ -22,8 +22,10 @@ internal sealed class PathParser
 
     /// <param name="text">Begins with <c>$</c>.</param>
     /// <param name="added">The length of the prefix that was added to turn a legacy path into a JSONPath.</param>
-    /// <param name="filterError">See <see cref="DocumentPath.FilterError"/>.</param>
-    /// <param name="needsLevel7">See <see cref="DocumentPath.NeedsLevel7"/>.</param>
+    /// <param name="filterError">The error for a filter that is well-formed but cannot be evaluated, or null.</param>
+    /// <param name="needsLevel7">
+    /// Whether the path has syntax that older nodes (below cluster feature level 7) cannot parse.
+    /// </param>
     public static PathStep[] Parse(string text, int added, out string? filterError, out bool needsLevel7)
     {
         var parser = new PathParser(new PathScanner(text, added));

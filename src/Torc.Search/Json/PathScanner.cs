@@ -6,7 +6,9 @@ namespace Torc.Search.Json;
 
 /// <summary>A position in the text of a path, which <see cref="PathParser"/> and its filters share.</summary>
 /// <param name="text">Begins with <c>$</c>.</param>
-/// <param name="added">The length of the prefix that was added to a legacy path, which error messages omit.</param>
+/// <param name="added">
+/// The length of the prefix that was added to a RedisJSON legacy path (one without <c>$</c>). Error messages omit it.
+/// </param>
 internal sealed class PathScanner(string text, int added)
 {
     public const string WhiteSpace = " \t\n\r";
@@ -15,7 +17,7 @@ internal sealed class PathScanner(string text, int added)
 
     public int Position { get; set; } = 1;
 
-    /// <inheritdoc cref="DocumentPath.NeedsLevel7"/>
+    /// <summary>Whether the path has syntax that older nodes (below cluster feature level 7) cannot parse.</summary>
     public bool NeedsLevel7 { get; set; }
 
     public bool IsAtEnd => Position == text.Length;

@@ -96,6 +96,7 @@ public abstract record Selector
     {
         public override void Select(JsonTree tree, int value, List<int> found)
         {
+            // The types below Array are the scalars.
             if (TestsScalar && tree.TypeOf(value) < JsonType.Array && Filter!.Accepts(tree, value))
                 found.Add(value);
             foreach (int child in tree.Children(value))

@@ -59,6 +59,7 @@ internal abstract class ParentMatcher(Matcher[] children) : Matcher
     }
 }
 
+/// <summary>An intersection. The optional proximity check tests word positions, as for a phrase.</summary>
 internal sealed class AndMatcher(Matcher[] children, Proximity? proximity) : ParentMatcher(children)
 {
     private Matcher[]? _ordered;
@@ -84,11 +85,14 @@ internal sealed class AndMatcher(Matcher[] children, Proximity? proximity) : Par
     }
 }
 
-/// <param name="tracksBranches">Evaluates every branch and remembers its matches, for <see cref="Proximity"/>.</param>
+/// <param name="tracksBranches">
+/// Evaluates every branch and remembers its matches, which the check of word positions (<see cref="Proximity"/>) needs.
+/// </param>
 internal sealed class OrMatcher(Matcher[] children, QueryBudget budget, bool tracksBranches) : ParentMatcher(children)
 {
     /// <summary>
-    /// Each branch's matches in the last window. 64 bits suffice, because a heavy matcher limits windows to that size.
+    /// Each branch's matches in the last window. 64 bits suffice, because an expensive matcher limits windows to that
+    /// size.
     /// </summary>
     private readonly ulong[]? _matched = tracksBranches ? new ulong[children.Length] : null;
 

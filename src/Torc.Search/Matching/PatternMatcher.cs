@@ -51,6 +51,7 @@ internal sealed class PatternMatcher(TermField[] fields, TermPattern pattern, Pa
         return _documents.Next(from);
     }
 
+    /// <summary>Removes the documents that do not match from the window, a bitmap of candidate IDs.</summary>
     public override void Filter(Window window)
     {
         if (contents.Changes == _changes)

@@ -56,6 +56,7 @@ internal sealed class Plan
         if (isScored && matcher is TermsMatcher { Fields: [TextField, ..] } words)
             _scored.Add(words);
         _isHeavy |= matcher.IsHeavy;
+        // A geo radius counts as 16 times the cost of a numeric range.
         _scanCost += matcher is RangeMatcher ? 1 : matcher is CircleMatcher ? 16 : 0;
         return matcher;
     }

@@ -55,8 +55,8 @@ internal sealed class Proximity
     public static bool NeedsBranches(Matcher[] branches) => branches.Any(HasWords) && !branches.All(IsWord);
 
     /// <summary>
-    /// Removes the documents whose words are too far apart or out of order. The child matchers must have just been
-    /// evaluated on the same window.
+    /// Removes the documents whose words are too far apart or out of order from the window, a bitmap of candidate IDs.
+    /// The child matchers must have just been evaluated on the same window.
     /// </summary>
     public void Filter(Window window)
     {

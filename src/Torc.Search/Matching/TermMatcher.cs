@@ -83,6 +83,7 @@ internal sealed class TermMatcher(TermField[] fields, TermClause clause, Languag
         return _next;
     }
 
+    /// <summary>Removes the documents that do not match from the window, a bitmap of candidate IDs.</summary>
     public override void Filter(Window window)
     {
         if (Next(window.Start) >= window.End)

@@ -5,6 +5,11 @@ using Torc.Search.Vectors;
 
 namespace Torc.Search.Matching;
 
+/// <summary>
+/// Matches a numeric range. Like every matcher, it removes the documents that do not match from a window, a bitmap of
+/// candidate IDs. Matchers run in the order of their estimates, so the constant estimates in this file put numeric
+/// ranges before geo searches, and vector ranges last.
+/// </summary>
 internal sealed class RangeMatcher(DoubleColumn numbers, double min, double max, QueryBudget budget) : Matcher
 {
     public override long Estimate => int.MaxValue / 4;

@@ -22,7 +22,8 @@ internal sealed class ExpressionParser
     private const int ComparisonStrength = 3, PowerStrength = 6;
 
     /// <summary>
-    /// The binary operators. The first match wins, so an operator must come before any shorter one that is its prefix.
+    /// The binary operators and their binding strength (precedence). The first match wins, so an operator must come
+    /// before any shorter one that is its prefix.
     /// </summary>
     private static readonly (string Text, Operator Kind, int Strength)[] Operators =
     [

@@ -43,6 +43,7 @@ internal ref struct TimeReader(ReadOnlySpan<byte> text)
             case 'Y':
                 return ReadNumber(4, 1, 9999, out _year);
             case 'y' when ReadNumber(2, 0, 99, out _year):
+                // As in POSIX, two-digit years cover 1969 to 2068.
                 _year += _year < 69 ? 2000 : 1900;
                 return true;
             case 'm':

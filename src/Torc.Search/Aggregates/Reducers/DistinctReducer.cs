@@ -9,6 +9,7 @@ namespace Torc.Search.Aggregates.Reducers;
 /// </summary>
 internal sealed class DistinctReducer(int slot, bool isList, Budget budget) : Reducer
 {
+    /// <summary>The distinct pairs of group number and item.</summary>
     private readonly ValueTable _items = new(2, budget);
 
     /// <summary>For each item, the index of the previous item of the same group.</summary>
