@@ -5,7 +5,7 @@
 // current time, which is called a turn. The part writes its effects to an Outbox, and the host performs them after it
 // has released the lock. The parts do no I/O of their own, so the simulator can replay any run from its seed.
 //
-//   control plane   Start, Tick, OnLinkUp, OnLinkDown, OnPeerMessage, OnMapPersisted, OnVoteSaved, Ask   (one lock)
+//   control plane   Start, Tick, OnLinkUp, OnLinkDown, OnPeerMessage, OnMapPersisted, OnVoteSaved, Submit (one lock)
 //   each shard      BeginTurn,
 //                   { Execute | OnPeerMessage | OnColdRead | OnStorageProgress | OnViewChanged | Tick },
 //                   EndTurn                                                                              (a lock each)
@@ -46,7 +46,9 @@ using Torc.Storage.Disk;
 namespace Torc.Node;
 
 /// <summary>The identity of this node, taken from its data directory and configuration.</summary>
-/// <param name="Self">The node's entry for the cluster map. Its ID is its index among the first nodes.</param>
+/// <param name="Self">
+/// The node's entry for the cluster map. Its ID is its index among the nodes that create the cluster.
+/// </param>
 /// <param name="Incarnation">48 bits that are new at every start, so that no two runs issue the same versions.</param>
 /// <param name="Map">The cluster map that an earlier run saved, or null.</param>
 /// <param name="ShardCount">The number of shards in the data directory.</param>
@@ -180,6 +182,7 @@ public sealed class TorcNode
     /// <summary>The number of keys whose transactions this node currently sends to a home.</summary>
     public int RoutedKeys => Routes.Count;
 
+    /// <summary>Reports of busy keys that a common hash tag would make faster.</summary>
     public UntaggedKeyReports UntaggedKeys { get; } = new();
 
     /// <summary>
@@ -285,7 +288,7 @@ public sealed class TorcNode
         }
     }
 
-    /// <summary>The current run of the node, and the earlier runs that the shards' logs record.</summary>
+    /// <summary>The history of process starts that the shards' logs record, including the current one.</summary>
     public LogRuns Runs => LogRuns.Sum([.. _shards.Select(static shard => shard!.Runs)]);
 
     /// <summary>
@@ -377,6 +380,7 @@ public sealed class TorcNode
     /// <summary>Numbers the transactions that write feed entries. Any thread may call it.</summary>
     internal long NextCapturedTransaction() => Interlocked.Increment(ref _capturedTransactions);
 
+    /// <summary>Creates the runner for transactions that other nodes send to a shard.</summary>
     internal IGuestRunner NewGuestRunner(int shard) => new GuestRunner(this, shard);
 
     internal static IBackgroundCommands NewBackgroundCommands(Shard shard) => new BackgroundSessions(shard);

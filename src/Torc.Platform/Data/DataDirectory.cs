@@ -46,8 +46,9 @@ public sealed class DataDirectory : IDisposable
     internal NodeEncryption Encryption { get; private set; } = new(KeyRing.Empty);
 
     /// <summary>
-    /// Handles <see cref="IDisk.Retire"/> for the shard disks that are opened after it is set. It receives the shard,
-    /// the file's name on disk and its used bytes.
+    /// Called before a log segment is removed (<see cref="IDisk.Retire"/>), for the shard disks that are opened after
+    /// it is set. It receives the shard, the file's name on disk and its used bytes, and returns whether the file may
+    /// be reused.
     /// </summary>
     internal Func<int, string, int, bool>? Retiring { get; set; }
 
@@ -107,7 +108,10 @@ public sealed class DataDirectory : IDisposable
         }
     }
 
-    /// <summary>Runs <see cref="ShardSwitch"/>. Call it at every start, before <see cref="ShardDisk"/>.</summary>
+    /// <summary>
+    /// Completes or undoes an interrupted change of the shard count, and rewrites the logs if the count differs. Call
+    /// it at every start, before <see cref="ShardDisk"/>.
+    /// </summary>
     internal void ChangeShardCount(int count, ShardSwitch.Copier copy)
     {
         using var folders = new LogFolders(Path, _disk, Encryption);
@@ -177,7 +181,7 @@ public sealed class DataDirectory : IDisposable
 
     internal static Identity CreateIdentity(DataDirectoryOptions options, SeededRandom random)
     {
-        uint birth = (uint)random.Next();
+        uint birth = (uint)random.Next(); // the directory's ID, by which the cluster detects a wiped node
         return new Identity
         {
             Birth = birth,

@@ -21,7 +21,10 @@ public static class VoteFile
         "Nothing was changed. Start the node with an empty data directory: it rejoins under the same address and "
             + "fetches its data from the other replicas.";
 
-    /// <summary>The state of a node that has never voted. It belongs to no epoch, so it constrains no vote.</summary>
+    /// <summary>
+    /// The state of a node that has never voted. It belongs to no epoch and has no birth (the random ID of a data
+    /// directory), so it constrains no vote.
+    /// </summary>
     public static AcceptorState None { get; } = new(Epoch: 0, Birth: 0, Ballot.None, Ballot.None, ReadOnlyMemory<byte>.Empty);
 
     /// <summary>

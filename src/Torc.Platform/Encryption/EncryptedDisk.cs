@@ -89,6 +89,7 @@ internal sealed class EncryptedDisk : IDisk
             if (!_entries.TryGetValue(name, out entry))
                 return _disk.Open(name);
             _entries[name] = entry with { IsUnwritten = false };
+            // A segment also counts as outdated if its hint file (its index of keys) is.
             isOutdated = IsOutdated(entry.Stored)
                 || (LogFiles.HintOf(name) is { } hint && _entries.TryGetValue(hint, out Entry index)
                 && IsOutdated(index.Stored));
@@ -133,6 +134,7 @@ internal sealed class EncryptedDisk : IDisk
             _entries.Remove(name);
     }
 
+    /// <summary>Called before a segment is removed. Returns whether its file may be reused.</summary>
     public bool Retire(string name, int usedBytes) => _disk.Retire(Find(name).OnDisk, usedBytes);
 
     public void SyncDirectory() => _disk.SyncDirectory();

@@ -130,6 +130,7 @@ internal static partial class KeySource
 
     private static string Describe(SettingValues settings, Setting setting) => $"{setting.Name} ({settings.SourceOf(setting)})";
 
+    // Matches 32 bytes in hexadecimal or Base64.
     [GeneratedRegex("[0-9a-fA-F]{64,}|[0-9a-zA-Z+/]{43}=")]
     private static partial Regex LikeKey();
 }

@@ -67,7 +67,7 @@ public sealed class PrometheusWriter
     /// </summary>
     internal PrometheusWriter Log2Histogram(int buckets, Func<int, long> countOf, long sumMicros, params ReadOnlySpan<(string Label, string Value)> labels)
     {
-        const int firstShown = 5;
+        const int firstShown = 5; // the lowest boundary written is 2^5 microseconds
         long cumulative = 0;
         for (int bucket = 0; bucket < buckets; bucket++)
         {

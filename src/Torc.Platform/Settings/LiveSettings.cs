@@ -154,6 +154,9 @@ internal sealed class LiveSettings(SettingValues start, Func<SettingValues> read
         }
     }
 
+    /// <summary>
+    /// Compares the values, and also the raw text that Torc's first version would have used as the value.
+    /// </summary>
     private static bool IsSame(Setting setting, WrittenValue one, WrittenValue other) => setting.IsSame(one.Value, other.Value) && one.LegacyText == other.LegacyText;
 
     internal static string Failed(string name, string why) => $"CONFIG SET failed (possibly related to argument '{name}') - {why}";

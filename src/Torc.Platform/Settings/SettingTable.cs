@@ -21,7 +21,10 @@ public enum StorageChoice { Log, Memory }
 
 public enum ConsistencyChoice { One, Two, Quorum, All, LocalOne, LocalQuorum, EachQuorum }
 
-/// <summary>Every setting of a node, in the order the help lists them.</summary>
+/// <summary>
+/// Every setting of a node, in the order the help lists them. HadLegacyParsing marks the settings for which Torc's
+/// first version treated quotes and trailing comments as part of the value.
+/// </summary>
 public static class SettingTable
 {
     private const string Network = "Network";

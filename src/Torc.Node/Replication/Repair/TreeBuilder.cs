@@ -36,6 +36,7 @@ internal sealed class TreeBuilder(ShardForRepair shard) : IScanVisitor, IResumab
     /// </summary>
     private const int PairsPerSearchMax = 32;
 
+    // The FLUSHDB markers that the current step has found. Each deletes a database's rows up to its version.
     private readonly List<(byte Keyspace, Version Version)> _flushWatermarks = [];
     private PartitionTree? _tree;
     private byte _keyspace;

@@ -35,6 +35,6 @@ internal sealed class ParkedMessage(ShardForRows shard, ushort from, in PeerMess
         }
         shard.Replicas.Parked--;
         shard.Replicas.Handle(from, new PeerMessage(_kind, _partition, _epoch, _body), finished);
-        shard.Contacts.OnHandled(from);
+        shard.Contacts.OnHandled(from); // records when this peer's last message was handled
     }
 }

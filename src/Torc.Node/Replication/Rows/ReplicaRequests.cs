@@ -23,7 +23,8 @@ namespace Torc.Node.Replication.Rows;
 /// <remarks>
 /// An answer about a row is gated: it leaves only when the log is durable past that row, so a coordinator never counts
 /// a write that a crash could lose. A message that needs the disk is parked (<see cref="ParkedMessage"/>) and handled
-/// again from the start.
+/// again from the start. A GC fence is the version up to which peers' writes are rejected, because tombstones were
+/// collected without some replica. A gate key is a hash of the database and the key.
 /// </remarks>
 internal sealed class ReplicaRequests(ShardForRows shard)
 {
@@ -65,6 +66,7 @@ internal sealed class ReplicaRequests(ShardForRows shard)
             PeerMessageKind.ProposalChain => ChainedProposals.TryHandle(shard.ForPaxos, from, message, finished),
             PeerMessageKind.Edit => TryEdit(from, message, finished),
             PeerMessageKind.Promise => TryPromise(from, message, finished),
+            // older commit protocol
             PeerMessageKind.ChangeSet => _batchRequests.TryHandle(from, message, finished),
             PeerMessageKind.Read => TryRead(from, message, finished),
             PeerMessageKind.RowWanted => TrySendRow(from, message),
@@ -73,7 +75,7 @@ internal sealed class ReplicaRequests(ShardForRows shard)
             PeerMessageKind.List => TryList(from, message, finished),
             PeerMessageKind.TreeRoots => TryTreeRoots(from, message),
             PeerMessageKind.TreeNodes => TryTreeNodes(from, message),
-            PeerMessageKind.Floor => TryWatermark(from, message),
+            PeerMessageKind.Floor => TryWatermark(from, message), // tombstone GC
             _ => false,
         };
         if (!valid)
@@ -184,9 +186,11 @@ internal sealed class ReplicaRequests(ShardForRows shard)
             AnswerWrite(from, message, write.Operation, new ApplyResult(ApplyOutcome.Promised, false, promised, false, null));
             return true;
         }
+        // A local Paxos proposal for the same key must learn of this write.
         OneRoundOperation? proposer = shard.OneRound.ProposerOf(key);
         ApplyResult applied = shard.ApplyReplicated(key, write.Delta, finished);
         proposer?.OnPeerWrite(write.Delta, applied);
+        // A write is overlooked if a newer read-modify-write has superseded it without having seen it.
         if (applied is { Outcome: ApplyOutcome.Applied, Reflected: false }
             && shard.View.Map!.Level >= ClusterLevel.OverlookedWrites
             && OverlookedWrites.IsOverlooked(shard, key, write.Delta, finished))
@@ -200,7 +204,8 @@ internal sealed class ReplicaRequests(ShardForRows shard)
 
     /// <summary>
     /// The lowest version that a write may have. Linearizable keys also honor expired promises, because they do not
-    /// rely on clocks. Other keys cannot, because read repairs arrive as the same message and must pass. Siblings have
+    /// rely on clocks. Other keys cannot, because read repairs arrive as the same message and must pass, so they honor
+    /// only the bound that replaces promises lost in a restart. Databases that keep concurrent values as siblings have
     /// no promises.
     /// </summary>
     private Version MinWriteVersion(in RecordKey key) => shard.View.Map!.PolicyAt(key.Keyspace) switch
@@ -235,8 +240,8 @@ internal sealed class ReplicaRequests(ShardForRows shard)
     }
 
     /// <summary>
-    /// The version that a last writer must have seen. An eviction keeps the row's version, so it counts as one version
-    /// newer.
+    /// The version that a write must be based on if it skips the quorum read. An eviction keeps the row's version, so
+    /// it counts as one version newer.
     /// </summary>
     private Version NewestFor(in RecordKey key, in RowView row) =>
         Version.Max(
@@ -496,7 +501,7 @@ internal sealed class ReplicaRequests(ShardForRows shard)
         ScanOutcome outcome = _scan.Run(list.Keyspace, message.Partition, list.From, list.To, list.Budget, finished, out ColdRead? cold);
         if (outcome == ScanOutcome.Cold)
         {
-            // An exchange retries by itself if it gets no answer.
+            // The sender's repair exchange retries if it gets no answer.
             TryPark(from, message, cold);
             return true;
         }

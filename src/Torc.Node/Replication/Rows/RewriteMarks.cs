@@ -17,7 +17,7 @@ namespace Torc.Node.Replication.Rows;
 /// </remarks>
 internal static class RewriteMarks
 {
-    private const ushort Node = RequestId.ByVersion - 1;
+    private const ushort Node = RequestId.ByVersion - 1; // 0xFFFD, just below the other reserved node IDs
 
     public static bool IsMark(in RowRequestEntry change) => change.Id.Node == Node;
 

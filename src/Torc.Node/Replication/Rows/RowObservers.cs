@@ -33,6 +33,10 @@ internal sealed class RowObservers(IRowObserver[] all)
         return false;
     }
 
+    /// <summary>
+    /// Whether some observer would ignore a write of the key with this timestamp, so that the write needs a fresh
+    /// timestamp.
+    /// </summary>
     public bool Ignores(in RecordKey key, long stampedMs)
     {
         foreach (IRowObserver observer in all)
@@ -51,12 +55,14 @@ internal sealed class RowObservers(IRowObserver[] all)
 
     public void OnRemoved(in RecordKey key) => OnStored(key, RowView.Absent, hasSameContent: false);
 
+    /// <summary>Reports that the partition was flushed, or has moved to another node.</summary>
     public void OnEmptied(byte keyspace, ushort partition)
     {
         foreach (IRowObserver observer in all)
             observer.OnEmptied(keyspace, partition);
     }
 
+    /// <summary>Reports that a record that could not be read earlier is readable again.</summary>
     public void OnReadable(byte keyspace, ushort partition)
     {
         foreach (IRowObserver observer in all)

@@ -12,12 +12,13 @@ namespace Torc.Node.Replication.Rows;
 /// <see cref="Repair.ExchangeOperation"/> compares them.
 /// </summary>
 /// <remarks>
-/// A write finds its tree outside the CPU cache, so changes are collected and applied together, at the latest when a
-/// tree is read. Their cache misses then overlap, and their hashes are computed with vector instructions.
+/// A tree is rarely in the CPU cache when a row is written, so changes are collected and applied together, at the
+/// latest when a tree is read. Their cache misses then overlap, and their hashes are computed with vector instructions.
 /// <para>
 /// A missing tree means an empty tree if there are no records. Otherwise it has not been built yet, and an exchange
 /// lists the rows instead. A corrupt record or a new flush watermark discards the tree, because the old hashes of the
-/// affected rows are unknown. Trees are switched off, and cost nothing, when each key has only one replica.
+/// affected rows are unknown. Trees are switched off, and cost nothing, when each key has only one replica. A flush
+/// watermark is the version up to which FLUSHDB has deleted data.
 /// </para>
 /// </remarks>
 internal sealed class RowTrees(ShardStore store, FlushWatermarks flushWatermarks, int partitions)
@@ -41,7 +42,7 @@ internal sealed class RowTrees(ShardStore store, FlushWatermarks flushWatermarks
     private RowHashBatch Hashes => field ??= new RowHashBatch(_differences);
 
     /// <summary>
-    /// The number of replicated keyspaces: the databases, the change feeds' outboxes, and the system keyspace.
+    /// The number of replicated keyspaces: the databases, the undelivered change feed entries, and the system keyspace.
     /// </summary>
     public const int Keyspaces = KeyspaceSettings.DataKeyspacesMax + 1;
 

@@ -1,10 +1,11 @@
 // Records which of a shard's replicas are in sync, and which may lack acknowledged writes and must not count toward a
 // consistency level. CatchUp brings the latter back in sync.
 //
-// One record in the local keyspace holds the durability setting of the process run that wrote it, one bit for each
-// in-sync partition, and the runs that the log has had (LogRuns). It is a single record so that it changes atomically:
-// a crash during the update leaves the old run's flags, which are judged by the old run's durability. Without that
-// record, or without proof that the log is complete, no partition is in sync until it has caught up.
+// A run is one lifetime of the process, from start to exit. One record in the local keyspace holds the durability
+// setting of the run that wrote it, one bit for each in-sync partition, and the history of recent runs (LogRuns). It is
+// a single record so that it changes atomically: a crash during the update leaves the old run's flags, which are judged
+// by the old run's durability. Without that record, or without proof that the log is complete, no partition is in sync
+// until it has caught up.
 
 using System.Diagnostics.CodeAnalysis;
 using Torc.Core.Maps;
@@ -94,8 +95,8 @@ internal sealed class SyncState : IResumable
     }
 
     /// <summary>
-    /// Writes the record of a copied log. If the originals were not proved complete, it names a durability that proves
-    /// nothing, so the next start treats the copy as it would have treated them.
+    /// Writes the record into a new log that is copied from existing logs. If those may have lost writes, the record
+    /// stores the weakest durability setting, so that the next start does not trust the copy either.
     /// </summary>
     public static void Write(LogBuilder log, bool[] flags, bool isProved, LogRuns runs)
     {

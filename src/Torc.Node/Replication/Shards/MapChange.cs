@@ -96,6 +96,7 @@ internal sealed class MapChange(Shard shard)
         {
             shard.SetLocallyInSync(partition, false);
             shard.Tombstones.Abandon(partition);
+            // A replica that stays in a changing replica set may have to catch up too.
             shard.SetBehind(partition, RetainedReplicaRule.MustCatchUp(map, partition, self));
         }
     }

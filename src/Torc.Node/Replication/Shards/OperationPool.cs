@@ -7,7 +7,7 @@ using Torc.Node.Replication.Transactions.Holds;
 namespace Torc.Node.Replication.Shards;
 
 /// <summary>
-/// Reuses finished operations on keys, so that a request allocates nothing. An operation may come back
+/// Reuses finished operations on keys, so that a request allocates nothing. An operation may be returned to the pool
 /// only when none of its methods is on the stack and nothing will call it again. That is why its callers return it, and
 /// not the operation itself.
 /// </summary>
@@ -22,8 +22,8 @@ internal sealed class OperationPool(Shard shard)
     private readonly Stack<WriteOperation> _writes = new();
     private readonly Stack<LocalUpdateOperation> _localUpdates = new();
     private readonly Stack<ReadModifyWriteOperation> _readModifyWrites = new();
-    private readonly Stack<OneRoundOperation> _oneRounds = new();
-    private readonly Stack<HoldOperation> _holds = new();
+    private readonly Stack<OneRoundOperation> _oneRounds = new(); // atomic updates in one round trip
+    private readonly Stack<HoldOperation> _holds = new(); // reservations of keys for transactions
     private readonly Stack<ForwardOperation> _forwards = new();
 
     public ReadOperation TakeRead() =>

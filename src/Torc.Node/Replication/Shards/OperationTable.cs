@@ -9,9 +9,9 @@ using Torc.Node.Replication.Transactions.Holds;
 namespace Torc.Node.Replication.Shards;
 
 /// <summary>
-/// The operations in progress in one shard, by ID: <c>generation (32 bits) | slot (32 bits)</c>. Removing or renewing
-/// an operation raises its slot's generation, so <see cref="PeerReplies"/> finds nothing for a stale answer. The table
-/// also notifies its operations of ticks, timeouts, new maps and peer failures.
+/// The operations in progress in one shard, by ID: <c>generation (32 bits) | slot (32 bits)</c>. Removing an operation
+/// or giving it a new ID raises its slot's generation, so <see cref="PeerReplies"/> finds nothing for a stale answer.
+/// The table also notifies its operations of ticks, timeouts, new maps and peer failures. $GK
 /// </summary>
 internal sealed class OperationTable(int operationsMax)
 {
@@ -123,7 +123,7 @@ internal sealed class OperationTable(int operationsMax)
     }
 
     /// <summary>
-    /// Whether a request of the given line (one connection's or peer's requests on one key) has been forwarded to
+    /// Whether a request of the given sequence (one connection's or peer's requests on one key) has been forwarded to
     /// another node and is still unanswered.
     /// </summary>
     public bool IsForwarding(in ForwardSequence line)

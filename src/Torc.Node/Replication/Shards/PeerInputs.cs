@@ -15,6 +15,8 @@ internal sealed class PeerInputs(Shard shard, RequestRouting routing)
     {
         switch (message.Kind)
         {
+            // Requests to this node as a replica. Besides plain reads, writes and repair, they include Paxos steps,
+            // updates by a key's last writer (Follow), tombstone GC (Floor) and legacy write batches (ChangeSet).
             case PeerMessageKind.Proposal or PeerMessageKind.EditProposal or PeerMessageKind.ProposalChain:
             case PeerMessageKind.Write or PeerMessageKind.Follow or PeerMessageKind.Edit or PeerMessageKind.Read
                 or PeerMessageKind.Promise or PeerMessageKind.Hint or PeerMessageKind.Scan or PeerMessageKind.List
@@ -22,27 +24,30 @@ internal sealed class PeerInputs(Shard shard, RequestRouting routing)
                 or PeerMessageKind.Relay or PeerMessageKind.ChangeSet or PeerMessageKind.RowWanted:
                 shard.Replicas.Handle(from, message, null);
                 break;
-            case PeerMessageKind.PassedWrite:
+            case PeerMessageKind.PassedWrite: // a write relayed within this data center
                 shard.Replicas.HandleRelayed(from, message);
                 break;
+            // A client's command, without or with a request ID.
             case PeerMessageKind.Forward or PeerMessageKind.NamedForward:
                 routing.OnForward(from, message);
                 break;
-            case PeerMessageKind.Barrier or PeerMessageKind.BarrierReply:
+            case PeerMessageKind.Barrier or PeerMessageKind.BarrierReply: // a step in starting a change feed
                 shard.FeedLifecycle.Handle(from, message);
                 break;
+            // The commit protocol for transactions.
             case PeerMessageKind.SiteVote:
             case >= PeerMessageKind.Prepare and <= PeerMessageKind.Wake:
                 if (message.Kind is PeerMessageKind.Vote or PeerMessageKind.FetchReply)
                     shard.Stalls.OnAnswered(from, shard.Now);
                 shard.Commits.Handle(from, message);
                 break;
+            // Transactions that are sent, in envelopes, to the one shard that runs all work on their keys (the home).
             case >= PeerMessageKind.Envelope and <= PeerMessageKind.RecordReply:
                 if (message.Kind is PeerMessageKind.EnvelopeReply or PeerMessageKind.RecordReply)
                     shard.Stalls.OnAnswered(from, shard.Now);
                 shard.Homes.Handle(from, message);
                 break;
-            case PeerMessageKind.OutboxReport:
+            case PeerMessageKind.OutboxReport: // keys with undelivered change feed entries
                 shard.FeedRelays.Handle(from, message);
                 break;
             case PeerMessageKind.BackgroundReply when from == shard.View.Self:

@@ -18,7 +18,7 @@ internal sealed class PeerReplies(Shard shard)
                     shard.RemoteWrites.Answered(write.Operation, from);
                 if (!shard.Relays.IsEmpty)
                     shard.Relays.Answered(write.Operation, from);
-                if (write.Status == WriteStatus.NeedsWhole)
+                if (write.Status == WriteStatus.NeedsWhole) // the replica lacked the base row of a diff
                     shard.LaggingReplicas.Note(from, shard.Now);
                 Operation? writing = shard.Operations.Find(write.Operation);
                 writing?.OnWriteReply(from, write);
@@ -76,7 +76,7 @@ internal sealed class PeerReplies(Shard shard)
     private void OnHintReply(ushort from, in HintReply reply)
     {
         if (reply.Status == WriteStatus.Refused)
-            shard.Fallbacks.OnRefused(from, reply.Target);
+            shard.Fallbacks.OnRefused(from, reply.Target); // that node cannot store hints
         Operation? writing = shard.Operations.Find(reply.Operation);
         writing?.OnHintReply(from, reply);
         shard.Pool.Return(writing);

@@ -133,7 +133,7 @@ public sealed class Prefetcher
             Begin(key, use, ref prefetch);
         else if (message.Kind == PeerMessageKind.Forward)
             BeginForwarded(message.Partition, message.Body, ref prefetch);
-        else if (message.Kind == PeerMessageKind.NamedForward)
+        else if (message.Kind == PeerMessageKind.NamedForward) // a forward with a request ID
             BeginForwarded(message.Partition, IdentifiedForwardMessage.ForwardBodyOf(message.Body), ref prefetch);
         else if (PeerReplies.TryOperationOf(message, out ulong operation))
             BeginAnswered(operation);

@@ -5,7 +5,7 @@
 // code as the server. The host takes the shard's lock, calls BeginTurn, feeds it inputs (Execute, OnPeerMessage, Tick,
 // OnColdRead), calls EndTurn, releases the lock, and performs the effects in the Outbox. Nothing blocks within a turn.
 // Work that has to wait is an Operation in the OperationTable, an entry in ParkedOperations, or a request in the
-// KeyQueues. Operations on one key take turns in the KeyGate.
+// KeyQueues. The KeyGate lets operations on one key run one at a time.
 //
 // PROTOCOLS. This folder creates the protocols, and passes inputs to them. They do not receive the Shard. Instead, each
 // protocol's folder has one class, such as ShardForHints or ShardForPaxos, that lists what the protocol may use besides
@@ -104,6 +104,7 @@ public sealed class Shard
     private readonly SyncState _syncState;
     private readonly bool[] _behind;
     private readonly RequestRouting _routing;
+    // Keeps a pipeline in order while one of its commands waits for a key that a transaction has reserved (holds).
     private readonly PipelinesBehindHolds _behindHolds;
     private readonly RequestDispatcher _dispatcher;
     private readonly PeerInputs _peerInputs;
@@ -255,7 +256,7 @@ public sealed class Shard
     /// </summary>
     public IReadOnlyList<bool> InSyncPartitions => _syncState.Flags;
 
-    /// <summary>The runs of the process (one per start) that the log records, including the current run.</summary>
+    /// <summary>The history of process starts that the log records, including the current one.</summary>
     public LogRuns Runs => _syncState.Runs;
 
     /// <summary>
@@ -317,6 +318,7 @@ public sealed class Shard
 
     internal HybridClock Clock { get; }
 
+    /// <summary>The versions up to which FLUSHDB has deleted data.</summary>
     internal FlushWatermarks FlushWatermarks { get; }
 
     internal LocalRows Rows { get; }
@@ -327,10 +329,12 @@ public sealed class Shard
 
     internal RowTrees Trees { get; }
 
+    /// <summary>The timestamps up to which tombstones may be collected.</summary>
     internal GcWatermarks GcWatermarks { get; }
 
     internal ReplicaRequests Replicas { get; }
 
+    /// <summary>Checks that the sender of a message uses the same placement of the partition.</summary>
     internal PlacementGate Placement { get; }
 
     internal OperationTable Operations { get; }
@@ -348,6 +352,7 @@ public sealed class Shard
     /// <summary>Coalesces the requests of this node's clients on hot keys.</summary>
     internal CoalescedKeys Coalescing { get; }
 
+    /// <summary>Ranks peers by how much traffic already goes to them, to choose replicas for reads.</summary>
     internal PeerAffinities Affinities { get; } = new();
 
     internal KeyGate Gate { get; }
@@ -366,8 +371,10 @@ public sealed class Shard
 
     internal StalledForwards StalledForwards { get; }
 
+    /// <summary>Remembers at which node each key is reserved for a local client's transaction.</summary>
     internal LockLocations HoldLocations { get; }
 
+    /// <summary>Records when each peer's last message was handled.</summary>
     internal PeerContacts Contacts { get; }
 
     internal StallDetector Stalls => Node.Control.Stalls;
@@ -382,12 +389,15 @@ public sealed class Shard
 
     internal Promises Promises { get; }
 
+    /// <summary>Detects conflicting writes from different data centers.</summary>
     internal ConflictDetector Conflicts { get; }
 
+    /// <summary>Caches which versions of linearizable keys Paxos is known to have chosen.</summary>
     internal Registers Registers { get; } = new();
 
     internal PendingBatches LegacyBatches => Replicas.LegacyBatches;
 
+    /// <summary>Turns writes into transactions if a change feed covers their key.</summary>
     internal DivertedWrites Diverted { get; }
 
     internal TurnLog Turns { get; }
@@ -398,6 +408,7 @@ public sealed class Shard
 
     internal TransactionGroups Transactions { get; }
 
+    /// <summary>Sends transactions on busy keys to their home, the one shard that runs them all.</summary>
     internal ShardHomes Homes { get; }
 
     internal IBackgroundCommands Background { get; }
@@ -405,22 +416,27 @@ public sealed class Shard
     /// <summary>Whether replies wait until the log is synced, and not only until it is written.</summary>
     internal bool WaitsForSync => DurabilityGate.ModeFor(_storage) == GateMode.UntilSynced;
 
+    /// <summary>The request IDs that overwritten rows had recorded, kept to detect retries.</summary>
     internal ReplacedRequests ReplacedRequests { get; }
 
+    /// <summary>Assigns request IDs, and tracks which requests may still be running somewhere.</summary>
     internal InDoubtRequests InDoubt { get; }
 
     internal OneRoundCommands OneRound { get; }
 
+    /// <summary>Measures the replication lag of other data centers.</summary>
     internal RemoteWrites RemoteWrites { get; } = new();
 
     internal LaggingReplicas LaggingReplicas { get; } = new();
 
+    /// <summary>Sends a write to each remote data center once, through a replica that forwards it there.</summary>
     internal Relays Relays { get; }
 
     internal FeedLifecycle FeedLifecycle { get; }
 
     public FeedMonitor FeedMonitor { get; }
 
+    /// <summary>Moves pending change feed entries from their outboxes to the feeds' streams.</summary>
     internal ShardRelays FeedRelays { get; }
 
     internal int ShardCount => Node.Shards.Count;
@@ -543,11 +559,12 @@ public sealed class Shard
     /// <summary>Sends a request to the given coordinator, or by default to the one that the router chooses.</summary>
     internal void Route(Request request, int coordinator = Router.None) => _routing.Route(request, mayForwardAgain: false, coordinator);
 
+    /// <summary>Forwards an update to a replica that either commits it in one round trip or declines it.</summary>
     internal void Offer(Request request, ushort proposer) => _routing.Offer(request, proposer);
 
     public void OnPeerMessage(ushort from, in PeerMessage message)
     {
-        if (View.IsFenced(from))
+        if (View.IsFenced(from)) // a former member
             return;
         if (Sampler.IsDue())
             HandleSampled(from, message);
@@ -744,7 +761,8 @@ public sealed class Shard
         NoteDamage(key.Partition, Rows.ApplyReplicated(key, delta, finished, Outbox));
 
     /// <summary>
-    /// Like <see cref="Apply"/>, for a row that a repair exchange has fetched; see <see cref="PromisedRows"/>.
+    /// Like <see cref="Apply"/>, for a row that a repair exchange has fetched. A row at or below
+    /// <paramref name="doubtedBelow"/> may be deleted data, and is accepted only if this replica has the key.
     /// </summary>
     internal ApplyResult Restore(in RecordKey key, in RowView fetched, ulong doubtedBelow, ColdRead? finished) =>
         NoteDamage(key.Partition, _repair.Promised.Restore(key, fetched, doubtedBelow, finished));

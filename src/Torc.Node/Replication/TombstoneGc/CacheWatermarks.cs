@@ -8,7 +8,8 @@ namespace Torc.Node.Replication.TombstoneGc;
 /// Raises GC watermarks for a shard that evicts keys, on behalf of <see cref="WatermarkScheduler"/>. Every eviction
 /// leaves a tombstone, so waiting for tombstones to age would fill the memory. Watermarks therefore rise according to
 /// the memory that tombstones take: for several partitions at a time, up to about a second ago, and eventually without
-/// the nodes that are down (<see cref="LeftOutRule"/>).
+/// the nodes that are down (<see cref="LeftOutRule"/>). A GC watermark is the timestamp up to which a partition's
+/// tombstones may be collected.
 /// </summary>
 internal sealed class CacheWatermarks(ShardForTombstoneGc shard)
 {
@@ -80,6 +81,7 @@ internal sealed class CacheWatermarks(ShardForTombstoneGc shard)
         int rank = 0;
         foreach (ushort node in map.ReplicasOf(partition)[..map.ReplicasOf(partition).IndexOf(shard.View.Self)])
             rank += _leftOut.Contains(node) ? 0 : 1;
+        // The timestamp that the latest attempt proposed, whether or not it succeeded.
         long closedMs = (long)(shard.GcWatermarks.Of(partition).Closed >> Version.CounterBits);
         return shard.Now.WallMs - _ageMs - closedMs >= StepMs + (rank * StaggerMs) && shard.Tombstones.Young.CountTombstones(partition) > 0;
     }

@@ -6,11 +6,11 @@
 //
 // ReplicaWatermark has the rules for changing it. This class logs each change before any node acts on it:
 //
-//   record  | format u8 | watermark u64 | held u64 | closed u64 |
+//   record  | format u8 | watermark u64 | merged u64 | closed u64 |
 //   in the local keyspace, named "garbage-floor" followed by the partition as a u16
 //
-// The last two fields are the steps toward a new watermark. The node issues no more timestamps up to "closed", and has
-// all other replicas' data up to "held".
+// The watermark in effect is also called the floor. The last two fields are the steps toward a new watermark. The node
+// issues no more timestamps up to "closed", and has merged all other replicas' data up to "merged".
 //
 // An unreadable record takes the replica out of sync. Catching up then adopts the other replicas' watermark, and drops
 // the data that they have deleted.
@@ -156,6 +156,7 @@ internal sealed class GcWatermarks
         if (!TrySave(shard, partition, watermark))
             return false;
         shard.Clock.Observe(VersionOf(watermark.Closed));
+        // If the watermark was agreed without failed nodes, their old writes must be rejected here too.
         shard.Replicas.Fence.Restore((ushort)partition);
         return true;
     }

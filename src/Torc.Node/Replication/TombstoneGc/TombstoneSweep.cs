@@ -15,8 +15,8 @@ namespace Torc.Node.Replication.TombstoneGc;
 /// </summary>
 /// <remarks>
 /// A tombstone can arrive later with an old version, because an expired or evicted row becomes a delete of its own
-/// versions. Other replicas may not have it yet, so it waits for the next watermark (<see cref="YoungTombstones"/>). So
-/// does whatever is left after a restart.
+/// versions. Other replicas may not have such a "young" tombstone yet, so it waits for the next watermark
+/// (<see cref="YoungTombstones"/>). So does whatever is left after a restart.
 /// </remarks>
 internal sealed class TombstoneSweep(ShardForTombstoneGc shard) : IScanVisitor, IResumable
 {

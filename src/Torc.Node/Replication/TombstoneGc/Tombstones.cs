@@ -4,7 +4,7 @@ namespace Torc.Node.Replication.TombstoneGc;
 /// The entry point for a shard's tombstone collection. <see cref="WatermarkScheduler"/> starts attempts to raise GC
 /// watermarks, <see cref="WatermarkParticipant"/> takes part in every node's attempts, and
 /// <see cref="YoungTombstones"/> and <see cref="TombstoneSweep"/> remove the tombstones that a watermark has made
-/// unnecessary.
+/// unnecessary. A GC watermark is the timestamp up to which the nodes have agreed to collect tombstones.
 /// </summary>
 public sealed class Tombstones
 {
@@ -34,6 +34,7 @@ public sealed class Tombstones
 
     internal TombstoneSweep Sweep { get; }
 
+    /// <summary>The recently arrived tombstones, which other replicas may not have yet.</summary>
     internal YoungTombstones Young { get; }
 
     /// <summary>Called each tick.</summary>

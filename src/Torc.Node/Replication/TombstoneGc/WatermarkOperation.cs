@@ -9,7 +9,7 @@ internal enum WatermarkAttemptKind
 {
     Ordinary,
 
-    /// <summary>Started by <see cref="CacheWatermarks"/>.</summary>
+    /// <summary>Started by <see cref="CacheWatermarks"/>, to free the tombstones of evicted keys quickly.</summary>
     Cache,
 
     /// <summary>
@@ -24,7 +24,9 @@ internal enum WatermarkAttemptKind
 /// One attempt to raise a partition's GC watermark, started by <see cref="WatermarkScheduler"/>.
 /// <see cref="WatermarkAgreement"/> decides on the steps, and this class sends them to each node's
 /// <see cref="WatermarkParticipant"/>. A new map, a node failure or a timeout ends the attempt. Nothing has to be
-/// undone, because the steps that nodes have completed are harmless.
+/// undone, because the steps that nodes have completed are harmless. The watermark is the timestamp up to which
+/// tombstones may be collected. The steps are Close (stop writing at or below it), Hold (pull the other replicas' data)
+/// and Raise (put it into effect).
 /// </summary>
 internal sealed class WatermarkOperation : Operation
 {

@@ -9,7 +9,7 @@ namespace Torc.Node.Replication.TombstoneGc;
 /// This node's side of every attempt to raise a GC watermark (<see cref="WatermarkOperation"/>). There are three steps.
 /// Close stops new writes and hints at or below the timestamp. Hold pulls from every other replica, and confirms when
 /// that is done. Raise puts the watermark into effect (<see cref="GcWatermarks"/>). A replica that misses the last step
-/// learns the watermark from a peer.
+/// learns the watermark from a peer. The watermark is the timestamp up to which tombstones may be collected.
 /// </summary>
 internal sealed class WatermarkParticipant(ShardForTombstoneGc shard)
 {
@@ -136,7 +136,7 @@ internal sealed class WatermarkParticipant(ShardForTombstoneGc shard)
         if (!shard.GcWatermarks.TrySave(shard, partition, shard.GcWatermarks.Of(partition).Close(stamp)))
             return WatermarkAnswer.NotYet;
         if (leftOut.Length > 0)
-            shard.Replicas.Fence.Raise(partition, stamp);
+            shard.Replicas.Fence.Raise(partition, stamp); // rejects old writes from those nodes
         YoungTombstones young = shard.Tombstones.Young;
         if (isReplica && !(_closed.GetValueOrDefault(partition)?.Stamp >= stamp))
             _closed[partition] = new Closing(stamp, young.MarkOf(partition), young.ListsAll ? long.MaxValue : shard.Store.AppendedOffset, leftOut);

@@ -14,8 +14,9 @@ namespace Torc.Node.Replication.TombstoneGc;
 /// A shard makes one attempt at a time, unless space is short or it evicts keys (<see cref="CacheWatermarks"/>). The
 /// first replica goes first, and each further replica waits one more such fraction, so that attempts rarely collide.
 /// <para>
-/// The age keeps watermarks from rising for a handful of tombstones, and away from writes in progress. Safety does not
-/// depend on it.
+/// The GC watermark is the timestamp up to which tombstones may be collected, and the tombstone age is how far it stays
+/// in the past. The age keeps watermarks from rising for a handful of tombstones, and away from writes in progress.
+/// Safety does not depend on it.
 /// </para>
 /// </remarks>
 internal sealed class WatermarkScheduler(ShardForTombstoneGc shard)
@@ -82,6 +83,8 @@ internal sealed class WatermarkScheduler(ShardForTombstoneGc shard)
     public void Begin(ushort partition, long ageMs, ushort[] leftOut, WatermarkAttemptKind kind)
     {
         long wallMs = shard.Now.WallMs - ageMs;
+        // The highest counter values of a timestamp mark a watermark as agreed without the gone nodes. Hints are
+        // drained up to just below those values, and OnHintsDrained then proposes a marked timestamp.
         ulong stamp = kind == WatermarkAttemptKind.DrainHints
             ? LeftOutRule.LastUnmarked(wallMs)
             : (ulong)wallMs << Version.CounterBits | (uint)OwnIndex(partition);

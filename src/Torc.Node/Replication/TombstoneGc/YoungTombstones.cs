@@ -32,6 +32,7 @@ internal sealed class YoungTombstones(ShardForTombstoneGc shard)
     /// </summary>
     private const int EntriesPerTurn = 8, EntriesPerTick = 512;
 
+    /// <summary>The smoothing window of the moving average of key lengths.</summary>
     private const int MeanWindow = 64;
 
     private readonly Dictionary<ushort, Arrivals> _byPartition = [];

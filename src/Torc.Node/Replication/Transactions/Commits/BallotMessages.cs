@@ -3,7 +3,8 @@ using Torc.Node.Cluster.Messages;
 namespace Torc.Node.Replication.Transactions.Commits;
 
 /// <summary>
-/// A Paxos request on a commit record: <c>batch ID | sender's shard u16 | accept u8 | epoch u64 | proposal u64</c>.
+/// A Paxos request on a commit record, the replicated row that decides whether a write batch commits: <c>batch ID |
+/// sender's shard u16 | accept u8 | epoch u64 | proposal u64</c>.
 /// </summary>
 /// <param name="Batch">The batch whose outcome is being decided.</param>
 /// <param name="Shard">The shard that gets the <see cref="BallotReply"/>.</param>
@@ -33,7 +34,9 @@ internal readonly record struct BallotMessage(BatchId Batch, ushort Shard, bool 
 /// <param name="IsInSync">Whether its replica of the record's partition is in sync.</param>
 /// <param name="Promised">The sequence number and ballot of its highest promise before the request.</param>
 /// <param name="Accepted">The sequence number and proposal that it had accepted before the request.</param>
-/// <param name="CatchUps">See <see cref="ServedCatchUps"/>.</param>
+/// <param name="CatchUps">
+/// The nodes that recently began to catch up from the acceptor, and so may have lost their own answers.
+/// </param>
 internal readonly record struct BallotReply(
     BallotMessage Request, bool IsGranted, bool IsInSync, Version Promised, Version Accepted, ServedCatchUp[] CatchUps)
 {

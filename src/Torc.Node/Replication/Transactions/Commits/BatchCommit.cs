@@ -1,4 +1,5 @@
-// The coordinator of one write batch. docs/internals/transactions.md explains the protocol.
+// The coordinator of one write batch. docs/internals/transactions.md explains the protocol. A part is the share of the
+// batch that goes to one shard of one node. The commit record is a replicated row on which Paxos decides the outcome.
 //
 // 1. Prepare: every replica of every key validates, locks and logs its part (PreparedPart).
 // 2. Commit: when a quorum has prepared each key, the commit record decides the outcome (CommitDecision).
@@ -17,7 +18,10 @@ namespace Torc.Node.Replication.Transactions.Commits;
 
 internal sealed class BatchCommit
 {
-    /// <summary>The patience is how long replicas let a batch block other work before they recover it.</summary>
+    /// <summary>
+    /// How long replicas let a batch block other work before they recover it. Large batches get extra time for their
+    /// transfer.
+    /// </summary>
     private const int PatienceMs = 150, BytesPerPatienceMs = 8 << 10, BackoffShiftMax = 8;
 
     /// <summary>How long outstanding votes may take after another replica has reported a conflict.</summary>
@@ -100,6 +104,7 @@ internal sealed class BatchCommit
         ? (_isSecondRound ? 2 : 1)
         : (_sites?.HasUnanimousSite ?? _votes.Parts.Exists(static part => part.Vote is { HasCommitted: true })) ? 1 : 2;
 
+    /// <summary>Whether the transactions ran without first reserving their keys with Paxos promises.</summary>
     private bool IsOptimistic =>
         !_proposal!.Priority.IsNone && !Array.Exists(_proposal.Keys, static key => key.IsPromised);
 
@@ -149,6 +154,7 @@ internal sealed class BatchCommit
         if (part is not { Vote: null } || part.Node != from || vote.Votes.Length != part.Keys.Count)
             return;
         part.Vote = vote;
+        // A node that began to catch up after the batch started may have lost its vote along with its log.
         foreach (ServedCatchUp served in vote.CatchUps)
         {
             if (_shard.Commits.CatchUps.Invalidates(served, _startedMicros))

@@ -106,6 +106,7 @@ internal sealed record BatchEntry(byte Keyspace, byte[] Key, Version Stamp, byte
         bool grows = addsKey || (result.HasValue && (shard.IsPersistent || result.ValueLength > row.ValueLength));
         int bytes = BytesOf(shard, row, result);
         long freedBytes = grows || !row.HasValue ? 0 : row.ValueLength - (result.HasValue ? result.ValueLength : 0);
+        // The outbox keyspace stores undelivered change feed entries, whose space is counted separately.
         need = Keyspace == FeedKeys.OutboxKeyspace
             ? new SpaceNeed(bytes, Grows: false, addsKey) { OutboxBytes = grows ? bytes : 0 }
             : new SpaceNeed(bytes, grows, addsKey) { FreedBytes = freedBytes };

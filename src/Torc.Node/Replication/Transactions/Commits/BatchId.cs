@@ -3,7 +3,8 @@ using Torc.Core.Clocks;
 namespace Torc.Node.Replication.Transactions.Commits;
 
 /// <summary>
-/// Identifies a write batch and its commit record: <c>actor u64 | record u32 | home u16 | sequence u64</c>.
+/// Identifies a write batch and its commit record, the replicated row that decides whether the batch commits: <c>actor
+/// u64 | record u32 | record partition u16 | sequence u64</c>.
 /// </summary>
 /// <param name="Actor">Identifies the coordinator's node and its current process start.</param>
 /// <param name="Record">The coordinator's shard in the high 10 bits, and the number of one of its records.</param>

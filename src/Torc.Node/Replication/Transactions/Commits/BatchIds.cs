@@ -4,7 +4,8 @@ namespace Torc.Node.Replication.Transactions.Commits;
 
 /// <summary>
 /// Issues write batch IDs, and reuses their commit records so that batches leave no rows behind. After a restart the
-/// node uses new records, because it cannot know whether replicas still need the old ones.
+/// node uses new records, because it cannot know whether replicas still need the old ones. A commit record is the
+/// replicated row that decides whether a batch commits.
 /// </summary>
 internal sealed class BatchIds(ShardForCommits shard)
 {
@@ -13,8 +14,8 @@ internal sealed class BatchIds(ShardForCommits shard)
     private uint _records;
 
     /// <summary>
-    /// Returns a new batch ID. The partition of its commit record (the home) has the same replicas as the given
-    /// partition, so the record is available whenever that partition is.
+    /// Returns a new batch ID. The partition of its commit record has the same replicas as the given partition, so the
+    /// record is available whenever that partition is.
     /// </summary>
     public BatchId Next(ushort partition, bool needsRecord)
     {

@@ -9,7 +9,7 @@ namespace Torc.Node.Replication.Transactions.Commits;
 /// <summary>
 /// One key of a write batch: the rows that a replica may have for the batch to be valid, and the new row, if any.
 /// <code>
-/// partition u16 | epoch u64 | below 16 | digest u64 | flags u8 | keyspace u8 | version 16 | patched version 16
+/// partition u16 | epoch u64 | valid below 16 | digest u64 | flags u8 | keyspace u8 | version 16 | patch base 16
 ///     | key blob | row blob
 /// flags: 1 promised, 2 access (from cluster level 8 on)
 /// </code>
@@ -27,7 +27,7 @@ internal readonly record struct BatchKey(ushort Partition, ulong Epoch, Version 
 
     public bool IsWrite => Entry.Row.Length > 0;
 
-    /// <summary>A quorum promised the entry's version when the key was read.</summary>
+    /// <summary>When the key was read, a quorum promised to reject writes older than the entry's version.</summary>
     public bool IsPromised { get; init; }
 
     /// <summary>A command such as GET has read the key, which resets its idle time and counts for eviction.</summary>
@@ -36,7 +36,10 @@ internal readonly record struct BatchKey(ushort Partition, ulong Epoch, Version 
     /// <summary>How many changes the coordinator's statistics count for the key. This is not sent.</summary>
     public int Changes { get; init; }
 
-    /// <summary>The key is a <see cref="Homes.RequestRecord"/>, which only <see cref="Below"/> constrains.</summary>
+    /// <summary>
+    /// The key stores the results of forwarded transactions (<see cref="Homes.RequestRecord"/>). It is validated only
+    /// by its version, and not by its digest.
+    /// </summary>
     public bool IsRecord => Entry.Keyspace == KeyspaceSettings.SystemId;
 
     /// <summary>A hash of the database and the key, which identifies the key in locks and queues.</summary>

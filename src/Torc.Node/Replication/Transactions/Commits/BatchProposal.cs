@@ -35,7 +35,9 @@ internal enum BatchOutcome
 {
     Committed,
 
-    /// <summary>The commit record has no quorum. The batch will be applied entirely or not at all.</summary>
+    /// <summary>
+    /// Too few replicas answered to decide the outcome. The batch will be applied entirely or not at all.
+    /// </summary>
     Unknown,
 
     /// <summary>A key was changed or in use, so running the transactions again may succeed.</summary>

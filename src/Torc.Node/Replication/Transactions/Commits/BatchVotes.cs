@@ -21,8 +21,8 @@ internal sealed class BatchPart(ushort node, ushort partition, ushort number)
     public int Bytes { get; set; }
 
     /// <summary>
-    /// See <see cref="PrepareMessage.SiteParts"/>. It is 0 unless the part also reports its vote within its site (data
-    /// center).
+    /// The number of parts in this part's site (data center) that must be prepared before that site may accept the
+    /// commit by itself, or 0 if it may not.
     /// </summary>
     public ushort SiteParts { get; set; }
 

@@ -5,10 +5,10 @@ using Torc.Node.Cluster.Messages;
 namespace Torc.Node.Replication.Transactions.Commits;
 
 /// <summary>
-/// The Paxos proposer of a commit record (<see cref="CommitRecords"/>), whose acceptors are the replicas of the batch's
-/// home partition. The coordinator uses it to commit a batch, and any shard that has waited too long for a batch uses
-/// it to find out the outcome, or to abort the batch. It retries until an outcome is chosen, and then calls
-/// <see cref="ShardCommits.OnDecided"/>.
+/// The Paxos proposer of a commit record (<see cref="CommitRecords"/>), which decides whether a write batch commits.
+/// The acceptors are the replicas of the record's partition. The coordinator uses this class to commit a batch, and any
+/// shard that has waited too long for a batch uses it to find out the outcome, or to abort the batch. It retries until
+/// an outcome is chosen, and then calls <see cref="ShardCommits.OnDecided"/>.
 /// </summary>
 internal sealed class CommitDecision(ShardForCommits shard, BatchId batch)
 {
@@ -17,7 +17,7 @@ internal sealed class CommitDecision(ShardForCommits shard, BatchId batch)
     private ClusterMap _map = null!;
     private BallotMessage _request;
     private Phase _phase;
-    private ReplicaSet _granted, _counted, _failed;
+    private ReplicaSet _granted, _counted, _failed; // _counted: the grants that count toward a majority
     private ulong _highest, _accepted;
     private long _sentMicros, _retryMicros;
     private int _rounds;
@@ -90,6 +90,7 @@ internal sealed class CommitDecision(ShardForCommits shard, BatchId batch)
 
     public void OnReply(ushort from, in BallotReply reply)
     {
+        // These versions encode a batch's sequence number in Stamp, and a proposal in ActorValue.
         Version highest = Version.Max(reply.Promised, reply.Accepted);
         ulong accepted = reply.Accepted.Stamp == batch.Sequence ? reply.Accepted.ActorValue : 0;
         // A record is reused only after an abort, or after a quorum has applied the batch. Nothing is left to do then.
@@ -103,6 +104,7 @@ internal sealed class CommitDecision(ShardForCommits shard, BatchId batch)
         int member = Members.IndexOf(from);
         if (_phase != Phase.Voting || reply.Request != _request || member < 0 || IsDue)
             return;
+        // A node that began to catch up during this round may have lost its answer along with its log.
         foreach (ServedCatchUp served in reply.CatchUps)
         {
             if (shard.Commits.CatchUps.Invalidates(served, _sentMicros))

@@ -1,6 +1,6 @@
 // The acceptor's side of commit records. A commit record decides, with single-decree Paxos, whether a write batch
-// commits. Its state is two empty rows of the system keyspace in the batch's home partition, which carry their
-// information in their versions:
+// commits. Its state is two empty rows in the system keyspace of one partition, which carry their information in their
+// versions:
 //
 //   name     | 0 | 'p' (promised) or 'a' (accepted) | actor u64 | record u32 |
 //   version  | the batch's sequence number | the proposal |
@@ -80,6 +80,7 @@ internal sealed class CommitRecords(ShardForCommits shard)
             bool isGranted = request.IsAccept ? asked >= highest : asked > highest;
             if (isGranted && !TryWrite(asked))
                 return false;
+            // Nodes that are catching up from this replica may have lost their answers, which the proposer must know.
             ServedCatchUp[] catchUps = shard.Commits.CatchUps.Of([home]);
             reply = new BallotReply(request, isGranted, shard.IsInSync(home), promised, accepted, catchUps);
             return true;

@@ -32,7 +32,10 @@ internal sealed class KeyLocks
     /// <summary>Set while a lock holder writes its own keys.</summary>
     public bool IsBypassed { get; set; }
 
-    /// <summary>A lock or a claim (<see cref="KeyClaims"/>) has ended, so waiting work should retry.</summary>
+    /// <summary>
+    /// A lock or a claim (a place in a key's queue; see <see cref="KeyClaims"/>) has ended, so waiting work should
+    /// retry.
+    /// </summary>
     public bool HasReleased { get; set; }
 
     /// <summary>Some work was parked because of a lock or a claim.</summary>

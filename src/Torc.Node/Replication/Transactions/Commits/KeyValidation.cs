@@ -57,6 +57,7 @@ internal sealed class KeyValidation(ShardForCommits shard)
             return KeyVote.Conflict;
         }
         ClusterMap map = shard.View.Map!;
+        // Refuse if the database is changing its conflict policy, or keeps concurrent values as siblings.
         if (map.IsFenced(key.Entry.Keyspace) || map.PolicyAt(key.Entry.Keyspace) == KeyspacePolicy.Siblings)
             return KeyVote.Conflict;
         if (shard.LegacyBatches.BlocksPromise(key.GateKey, RequestId.None) || shard.Commits.Claims.Refuses(prepare, key))

@@ -29,8 +29,8 @@ internal enum PrepareMode : byte
 /// <summary>
 /// A part of a write batch: keys that one shard of one node stores. The answer is a <see cref="VoteMessage"/>.
 /// <code>
-/// batch ID | part u16 | mode u8 | attempt u8 | patience ms u32 | home epoch u64 | priority 16
-///     | slow attempts u8 | other bytes u32 | count u32 | keys | site parts u16, only in the mode LockAndReport
+/// batch ID | part u16 | mode u8 | attempt u8 | recovery delay ms u32 | record epoch u64 | priority 16
+///     | slow attempts u8 | other parts' bytes u32 | count u32 | keys | site parts u16, only for LockAndReport
 /// </code>
 /// </summary>
 /// <param name="Batch">The batch.</param>
@@ -38,7 +38,9 @@ internal enum PrepareMode : byte
 /// <param name="Mode">What the replica does with the keys.</param>
 /// <param name="Attempt">How often the batch's transactions have been aborted.</param>
 /// <param name="PatienceMs">The value of <see cref="PatienceMsFor"/> on a first attempt.</param>
-/// <param name="HomeEpoch">The epoch of the commit record's partition in the coordinator's map.</param>
+/// <param name="HomeEpoch">
+/// The epoch, in the coordinator's map, of the partition that stores the batch's outcome (its commit record).
+/// </param>
 /// <param name="Priority">
 /// The batch's age. It yields to older work that has claimed its keys (<see cref="KeyClaims"/>), unless this is none.
 /// </param>
@@ -55,7 +57,7 @@ internal sealed record PrepareMessage(
 {
     private const int BackoffShiftMax = 4;
 
-    /// <summary>See <see cref="BatchProposal.SlowAttempts"/>.</summary>
+    /// <summary>How many earlier attempts were aborted for holding their locks too long.</summary>
     public byte SlowAttempts { get; init; }
 
     /// <summary>The size of the batch's other parts for the same shard.</summary>

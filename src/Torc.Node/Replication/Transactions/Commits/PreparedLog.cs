@@ -11,7 +11,7 @@ namespace Torc.Node.Replication.Transactions.Commits;
 /// <summary>
 /// Logs this shard's prepared parts of write batches, so that their locks and rows survive a restart. Each part is a
 /// record of the local keyspace. Its key is "prepared" and a u16 slot number, and its value is <c>format u8 |
-/// </c><see cref="PrepareMessage"/>.
+/// </c><see cref="PrepareMessage"/>. A part is the share of a batch that goes to one shard.
 /// </summary>
 internal sealed class PreparedLog(ShardStore store, bool isPersistent)
 {

@@ -3,7 +3,7 @@
 // A key that passes validation is locked at once, so its row cannot change while later keys wait for the disk. Before
 // the replica votes, it reserves the space for the new rows and logs the locked keys, so that nothing can keep it from
 // applying them later. Refused keys stay in memory: if the other replicas commit the batch, they are applied like a
-// repair, which keeps this replica from falling behind.
+// repair, which keeps this replica from falling behind. A gate key is a hash of the database and the key.
 
 using Torc.Core.Maps;
 using Torc.Core.Rows;
@@ -225,7 +225,8 @@ internal sealed class PreparedPart(ShardForCommits shard, PrepareMessage prepare
         var vote = new VoteMessage(
             Batch, prepare.Part, HasCommitted: false, (ushort)shard.ShardCount, _newest, _votes,
             catchUps.IsEmpty ? [] : catchUps.Of(prepare.Keys.Select(static key => key.Partition).Append(Batch.Home)));
-        // Only the coordinator can decide whether it may have lost its own vote (see ServedCatchUps).
+        // A coordinator that has begun to catch up from this replica may have lost its own vote, and only it can tell.
+        // So this replica must not accept the commit early.
         bool mayCommit = prepare.Mode == PrepareMode.LockAndCommit && BatchVotes.IsInFavor(vote)
             && !Array.Exists(vote.CatchUps, served => served.Node == Batch.Node);
         if (mayCommit && shard.Commits.Records.TryCommit(Batch, prepare.HomeEpoch))

@@ -6,7 +6,8 @@ namespace Torc.Node.Replication.Transactions.Commits;
 
 /// <summary>
 /// The unresolved parts of write batches on this replica (<see cref="PreparedPart"/>). It starts the recovery of a
-/// batch whose coordinator has failed or is too slow. Recovery is always safe, so it can start early.
+/// batch whose coordinator has failed or is too slow. Recovery is always safe, so it can start early. A part is the
+/// share of a batch that goes to one shard, and a commit record is the replicated row that decides the batch's outcome.
 /// </summary>
 internal sealed class PreparedParts(ShardForCommits shard)
 {

@@ -3,7 +3,7 @@ using Torc.Node.Cluster.Messages;
 namespace Torc.Node.Replication.Transactions.Commits;
 
 /// <summary>
-/// Notifies a replica of the outcome of a write batch: <c>batch ID | part u16 | committed u8 | author i64</c>. The
+/// Notifies a replica of the outcome of a write batch: <c>batch ID | part u16 | committed u8 | client ID i64</c>. The
 /// replica confirms a commit with the same body, as <see cref="PeerMessageKind.Resolved"/>.
 /// </summary>
 /// <param name="Batch">The batch.</param>

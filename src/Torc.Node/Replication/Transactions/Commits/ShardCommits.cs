@@ -8,7 +8,9 @@ namespace Torc.Node.Replication.Transactions.Commits;
 /// <summary>
 /// One shard's share of the commit protocol, in all three roles: it coordinates batches (<see cref="BatchCommit"/>),
 /// prepares their parts (<see cref="PreparedParts"/>), and stores and decides commit records
-/// (<see cref="CommitRecords"/>, <see cref="CommitDecision"/>). This class passes each message to the right one.
+/// (<see cref="CommitRecords"/>, <see cref="CommitDecision"/>). This class passes each message to the right one. A part
+/// is one shard's share of a batch, and a commit record is the replicated row that decides its outcome. A claim
+/// reserves a contended key for older work. A gate key is a hash of the database and the key.
 /// </summary>
 internal sealed class ShardCommits(ShardForCommits shard)
 {
@@ -26,8 +28,10 @@ internal sealed class ShardCommits(ShardForCommits shard)
 
     public CommitRecords Records { get; } = new(shard);
 
+    /// <summary>Counts the votes within this data center for batches that are coordinated in another.</summary>
     public SiteVotes SiteVotes { get; } = new(shard);
 
+    /// <summary>The nodes that recently began to catch up from this shard, and so may have lost their votes.</summary>
     public ServedCatchUps CatchUps { get; } = new(shard);
 
     public KeyClaims Claims { get; } = new(shard);
@@ -117,7 +121,7 @@ internal sealed class ShardCommits(ShardForCommits shard)
             if (!_results.TryDequeue(out (Action<BatchResult> OnEnded, BatchResult Result) ended))
                 return;
             if (!shard.WaitsForSync)
-                shard.Outbox.Observe(shard.Store.AppendedOffset); // see CommitLinks
+                shard.Outbox.Observe(shard.Store.AppendedOffset); // this shard's vote was counted before it was logged
             ended.OnEnded(ended.Result);
         }
     }
@@ -187,7 +191,7 @@ internal sealed class ShardCommits(ShardForCommits shard)
             case PeerMessageKind.Claim:
                 return Claims.TryHandle(from, message.Body);
             default:
-                return message.Kind == PeerMessageKind.Wake;
+                return message.Kind == PeerMessageKind.Wake; // an empty message that only makes the shard run
         }
     }
 

@@ -1,5 +1,6 @@
 // Lets a write batch commit in one round trip between sites (data centers), however its keys are spread over nodes and
-// shards. A part is the share of the batch that goes to one shard of one node.
+// shards. A part is the share of the batch that goes to one shard of one node. The commit record is a replicated row on
+// which Paxos decides the batch's outcome.
 //
 // The coordinator's site votes first. If those votes and all the parts of another site would be a quorum for every key,
 // these parts report their votes to the commit record's replicas in their own site too (SiteVotes). Such a replica

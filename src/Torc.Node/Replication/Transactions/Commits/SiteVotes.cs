@@ -4,8 +4,9 @@ using Torc.Node.Cluster.Messages;
 namespace Torc.Node.Replication.Transactions.Commits;
 
 /// <summary>
-/// Reports that one shard has prepared its part of a write batch: <c>batch ID | home epoch u64 | part u16 | site parts
-/// u16</c>. The home is the partition of the batch's commit record.
+/// Reports that one shard has prepared its part of a write batch: <c>batch ID | record epoch u64 | part u16 | site
+/// parts u16</c>. The epoch is that of the partition with the commit record, the row that decides the batch's outcome.
+/// The last field is the number of parts in this data center that must report.
 /// </summary>
 internal readonly record struct SiteVoteMessage(BatchId Batch, ulong HomeEpoch, ushort Part, ushort SiteParts)
 {
@@ -31,8 +32,8 @@ internal sealed class SiteVotes(ShardForCommits shard)
     private readonly Dictionary<BatchId, (HashSet<ushort> Parts, long UntilMicros)> _tallies = [];
 
     /// <summary>
-    /// Whether a vote is reported within the site. A vote that lists catch-ups is not, because only the coordinator can
-    /// decide whether those nodes may have lost their votes (<see cref="ServedCatchUps"/>).
+    /// Whether a vote is reported within the site. A vote that lists nodes that are catching up is not, because only
+    /// the coordinator can decide whether those nodes may have lost their votes (<see cref="ServedCatchUps"/>).
     /// </summary>
     public static bool IsReported(VoteMessage vote) => BatchVotes.IsInFavor(vote) && vote.CatchUps.Length == 0;
 

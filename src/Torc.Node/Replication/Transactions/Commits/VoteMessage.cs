@@ -38,7 +38,9 @@ internal enum KeyVote : byte
 /// <param name="Shards">The number of shards on the replica's node.</param>
 /// <param name="Newest">The newest version that made the replica refuse a key.</param>
 /// <param name="Votes">One vote for each key of the part.</param>
-/// <param name="CatchUps">See <see cref="ServedCatchUps"/>.</param>
+/// <param name="CatchUps">
+/// The nodes that recently began to catch up from the replica, and so may have lost their own votes.
+/// </param>
 internal sealed record VoteMessage(
     BatchId Batch,
     ushort Part,

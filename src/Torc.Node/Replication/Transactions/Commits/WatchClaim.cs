@@ -4,7 +4,8 @@
 // The claim goes to every replica of each key (KeyClaims), which grants it when no older claim is left. WATCH reads the
 // keys once all responsive replicas have done so. A majority would not do, because any replica may be coordinating a
 // write. Younger writes wait until EXEC has ended, but only for a short lease, because the client may never send EXEC.
-// EXEC checks the watched keys as always, so a claim that is lost, late or overtaken costs only another attempt.
+// EXEC checks the watched keys as always, so a claim that is lost, late or overtaken costs only another attempt. A gate
+// key is a hash of the database and the key.
 
 using Torc.Core.Maps;
 using Torc.Core.Replication;

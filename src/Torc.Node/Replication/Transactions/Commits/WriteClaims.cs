@@ -108,6 +108,7 @@ internal sealed class WriteClaims(ShardForCommits shard)
     private bool IsTaken(ulong gateKey, Version priority)
     {
         if (shard.Locks.HolderOf(gateKey) is not { } holder)
+            // Of this shard's claims, only those of optimistic transactions count.
             return shard.Commits.Claims.HasOlder(gateKey, priority, Claimants.Group, ~Claimants.Writes);
         holder.IsContended = true;
         return true;

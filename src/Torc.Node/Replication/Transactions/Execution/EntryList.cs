@@ -5,10 +5,11 @@ using Torc.Node.Replication.Transactions.Commits;
 namespace Torc.Node.Replication.Transactions.Execution;
 
 /// <summary>
-/// The encoding of a transaction's new rows in <see cref="TurnLog"/>. An entry may have a patch of an existing row in
-/// place of a full row. The patch is preceded by an empty blob and the version that it applies to.
+/// The encoding of a transaction's request ID and new rows in a redo record (<see cref="TurnLog"/>). An entry may have
+/// a patch of an existing row in place of a full row. The patch is preceded by an empty blob and the version that it
+/// applies to.
 /// <code>
-/// node u16 | number u64 | count u32 | keyspace u8, version 16, key blob, row blob | ...
+/// request ID (node u16, number u64) | count u32 | keyspace u8, version 16, key blob, row blob | ...
 /// </code>
 /// </summary>
 internal static class EntryList

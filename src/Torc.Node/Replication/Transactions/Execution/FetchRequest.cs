@@ -11,7 +11,8 @@ namespace Torc.Node.Replication.Transactions.Execution;
 /// <summary>
 /// Serves another shard's request for a copy of a row (<see cref="FetchedRows"/>), at the shard that stores the row.
 /// The request waits until the key is neither locked nor claimed by an older transaction, and its row is in memory. A
-/// large row is sent as an update to the requester's cached copy, which is called a mirror.
+/// large row is sent as an update to the requester's cached copy, which is called a mirror. A gate key is a hash of the
+/// database and the key.
 /// </summary>
 internal sealed class FetchRequest(
     ShardForExecution shard, ShardAddress from, Version priority, RowMirrors.Position? mirror, FetchedRow wanted)
@@ -96,7 +97,7 @@ internal sealed class FetchRequest(
             body.WriteUInt32(MayMirror(row) ? (uint)row.Length : 0);
         if (state is not (FetchState.Ready or FetchState.Mirrored))
             return;
-        RowBounds.Of(shard, key, row).Write(body);
+        RowBounds.Of(shard, key, row).Write(body); // the version limits for writing the key
         body.WriteVersion(row.MaxVersion);
         if (state == FetchState.Ready)
             body.Write(row.Encoded);

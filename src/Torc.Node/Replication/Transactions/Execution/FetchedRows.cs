@@ -38,6 +38,7 @@ internal sealed class FetchedRow(byte keyspace, ushort partition, byte[] key)
 
     public byte[] Key => key;
 
+    /// <summary>A hash of the database and the key.</summary>
     public ulong GateKey { get; } = Request.GateKeyOf(keyspace, StableHash.Hash64(key));
 
     public FetchState State { get; set; }
@@ -50,6 +51,7 @@ internal sealed class FetchedRow(byte keyspace, ushort partition, byte[] key)
 
     public bool WasAskedByRead { get; set; }
 
+    /// <summary>The version limits that the replica has reported for the key.</summary>
     public RowBounds Bounds { get; set; }
 
     public Version Version { get; set; }
@@ -74,7 +76,8 @@ internal sealed class FetchedRow(byte keyspace, ushort partition, byte[] key)
 /// <summary>
 /// Copies small rows from other shards and nodes, so that a transaction whose keys are spread out can still run in a
 /// <see cref="Workspace"/>. A copy comes from one replica and takes no lock, because the batch validates it anyway.
-/// <see cref="FetchRequest"/> is the replica's side.
+/// <see cref="FetchRequest"/> is the replica's side. A priority is a transaction's age, by which it claims (queues for)
+/// contended keys. A direct copy is one that was read from another shard of this node without a message.
 /// <code>
 /// request  sender's shard u16 | priority 16 | has mirror u8 | if so: position | keyspace u8 | key
 /// reply    state u8 | keyspace u8 | key blob | if ready: bounds | version 16 | row

@@ -40,7 +40,7 @@ internal sealed class ReturningClients(ShardCore shard)
     /// <summary>Returns true if the delay has ended just now.</summary>
     public bool TryEndDelay()
     {
-        bool areBack = _returned >= _expected - (_expected / 8);
+        bool areBack = _returned >= _expected - (_expected / 8); // seven eighths are enough
         if (!AreAwaited || !(areBack || shard.Now.MonotonicMicros >= _untilMicros))
             return false;
         _undelayedCommits = 2 * _returned >= _expected ? 0 : CommitsBetweenTrials;

@@ -26,7 +26,7 @@ namespace Torc.Node.Replication.Transactions.Execution;
 internal readonly record struct RowBase(
     Version WriteBelow, Version ReadBelow, Version ReadVersion, ulong Digest, byte[] RequestIds)
 {
-    /// <summary>See <see cref="BatchKey.IsPromised"/>.</summary>
+    /// <summary>When the key was read, a quorum promised to reject writes older than the transaction's.</summary>
     public bool IsPromised { get; private init; }
 
     /// <summary>
@@ -84,6 +84,7 @@ internal readonly record struct RowBase(
         {
             bool isByClient = change.Id.Node == RequestId.ByClient;
             long lifetimeMs = isByClient ? InDoubtRequests.ClientIdLifetimeMs : shard.Options.UpdateLifetimeMs;
+            // A request is settled once no attempt of it can still run.
             bool isSettled =
                 shard.IsHere(key.Partition) && shard.InDoubt.IsSettledHere(Promises.GateOf(key), change.Id);
             bool isKept = RewriteMarks.IsMark(change)
@@ -92,6 +93,8 @@ internal readonly record struct RowBase(
             if (isKept)
                 RowRequestIds.Write(kept, change);
         }
+        // Also record the plain write that made the row, which may be retried too, and the row's ancestry, which
+        // reveals conflicts between data centers.
         AppliedRequests.WritePlainWrite(shard, row, kept);
         shard.Conflicts.WriteLineage(key.Keyspace, row, collectedUpTo, kept);
         return kept.Written.ToArray();

@@ -17,7 +17,7 @@ namespace Torc.Node.Replication.Transactions.Execution;
 /// </summary>
 /// <remarks>
 /// The command is <c>torc.swap key digest was-live value</c>. Its reply is null if the key no longer has the row that
-/// the transactions read.
+/// the transactions read. A series is an ordered run of transactions, such as one connection's pipeline.
 /// </remarks>
 internal sealed class SingleKeyCommit(ShardForExecution shard, TransactionSeries series, Action<BatchResult> onEnded)
     : IReplyListener
@@ -59,7 +59,7 @@ internal sealed class SingleKeyCommit(ShardForExecution shard, TransactionSeries
         request.Keyspace = row.StorageKeyspace;
         request.ReadLevel = request.WriteLevel = ConsistencyLevel.Quorum;
         request.Session = series.Client!.Session;
-        request.IsCoalesced = true;
+        request.IsCoalesced = true; // sends the reply only to the listener, and not to the session
         request.ReplyListener = this;
         request.Arguments.Add(row.Key);
         NumberArgument.Add(request.Arguments, row.Base!.Value.Digest);
@@ -83,7 +83,7 @@ internal sealed class SingleKeyCommit(ShardForExecution shard, TransactionSeries
         BatchResult result = reply.StartsWith("+"u8) ? BatchResult.Committed
             : reply.StartsWith("-TIMEOUT"u8) ? BatchResult.Unknown
             : new BatchResult(BatchOutcome.Conflict, []);
-        series.AwaitsLog |= !isReady;
+        series.AwaitsLog |= !isReady; // a ready reply does not depend on the local log
         shard.Commits.Report(onEnded, result);
     }
 

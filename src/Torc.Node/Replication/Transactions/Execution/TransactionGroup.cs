@@ -63,7 +63,7 @@ internal sealed class TransactionGroup(Workspace workspace)
                     Add(series, count);
             }
         }
-        return workspace.TryEndDrafts();
+        return workspace.TryEndDrafts(); // turns the edits of large rows into patches
     }
 
     public void Clear()
@@ -77,7 +77,7 @@ internal sealed class TransactionGroup(Workspace workspace)
     private Obstacle Run(TransactionSeries series, int index)
     {
         workspace.BeginTransaction();
-        if (!workspace.Shard.Commits.IsIdle)
+        if (!workspace.Shard.Commits.IsIdle) // some key is locked or reserved
             series.DeclareKeys(index, workspace);
         if (workspace.Obstacle == Obstacle.None && series.TryRun(index, workspace)
             && workspace.Obstacle == Obstacle.None)

@@ -3,12 +3,14 @@
 // what they read. Transactions whose keys are in use wait, and form the next group. So the busier a key is, the larger
 // its groups get. Transactions arrive as a series, such as one connection's pipeline, and keep that order.
 //
-// Small rows of other shards and nodes are copied first (FetchedRows), and busy large rows are mirrored (RowMirrors).
+// Small rows of other shards and nodes are copied first (FetchedRows), and busy large rows are mirrored (RowMirrors). A
+// dry run treats rows that have not been copied yet as missing, only to discover which keys are needed.
 //
 // A transaction that waits or was aborted claims its keys (KeyClaims), which makes newer transactions on all nodes wait
 // for it. It also gives the keys a route, so that later transactions on them all run at one shard, their home
 // (ShardHomes). After repeated aborts, or when it needs something that the shard does not have, it returns to its
-// owner, which runs it with holds (pessimistic reservations of its keys).
+// owner, which runs it with holds (pessimistic reservations of its keys). A gate key is a hash of the database and the
+// key.
 
 using Torc.Core.Maps;
 using Torc.Core.Replication;
@@ -233,6 +235,7 @@ internal sealed class TransactionGroups
         void OnResult(BatchResult result)
         {
             Rescan();
+            // The single-key write has already counted one change.
             _shard.Keys.Change(result.Outcome == BatchOutcome.Committed ? changes - 1 : 0);
             OnEnded(waiter, count, result, isWide: false);
         }
@@ -372,7 +375,7 @@ internal sealed class TransactionGroups
         if (result.Outcome == BatchOutcome.Committed)
         {
             _shard.WriteCounts.CountGroup(size);
-            _shard.Homes.UntaggedKeys.OnCommitted(keys, size);
+            _shard.Homes.UntaggedKeys.OnCommitted(keys, size); // finds keys that need a hash tag
         }
         Fetched.Release(keys);
         Rescan();

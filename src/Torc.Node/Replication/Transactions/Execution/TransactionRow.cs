@@ -162,13 +162,15 @@ internal sealed class TransactionRow : ITurnRow
     /// <summary>The changes that INFO counts: one for each command, or one in all if they ran elsewhere.</summary>
     public int Changes => _changes ?? 1;
 
-    /// <summary>See <see cref="BatchKey.IsAccess"/>.</summary>
+    /// <summary>Whether a command such as GET has read the key, which resets its idle time.</summary>
     public bool IsAccessed { get; set; }
 
     /// <summary>The row's version when it was read, or None if the key did not exist.</summary>
     public Version Version { get; private set; }
 
-    /// <summary>Like <see cref="Version"/>, but ignores rewrites (<see cref="RewriteMarks"/>).</summary>
+    /// <summary>
+    /// Like <see cref="Version"/>, but ignores rewrites, which store the same value under a new version.
+    /// </summary>
     public Version LastChange => RewriteMarks.LastChangeOf(Version, Base?.RequestIds);
 
     /// <summary>
@@ -220,6 +222,7 @@ internal sealed class TransactionRow : ITurnRow
         Version = new Version(reader.BulkNumber(), reader.BulkNumber());
         _commitVersion = new Version(reader.BulkNumber(), reader.BulkNumber());
         _isOnQuorum = reader.BulkNumber() != 0 || (!Version.IsNone && Version == _rewritten);
+        // Eight strings are always present, and these two are optional (see HoldCommands.WriteReply).
         Base = strings > 8 ? RowBase.Decode(reader.Bulk(), _commitVersion) : null;
         Capture?.Expired = strings > 9 ? CapturedChange.Decode(reader.Bulk())[0] : null;
         IsHeld = true;
@@ -499,6 +502,7 @@ internal sealed class TransactionRow : ITurnRow
         if (Capture is not null)
         {
             context.HidesExpiredValue = Capture.Expired is not null && !_isChanged;
+            // Provisional versions repeat across transactions, so the salt makes them unique.
             context.StampSalt = StableHash.Combine(_commitVersion.Stamp, _commitVersion.ActorValue);
         }
         WriteResult write = context.Run(Version.Max(_version, FirstVersion).Following, faults);
@@ -536,6 +540,7 @@ internal sealed class TransactionRow : ITurnRow
     public bool TryPop(bool atHead, long wallMs, out ReadOnlySpan<byte> element)
     {
         element = default;
+        // A queue run collects consecutive pops or pushes at one end of the list.
         if (Capture is not null || _draft?.QueueRunAt(_version, wallMs, atHead, pops: true) is not { } run
             || !run.TryPop(out element))
             return false;

@@ -34,7 +34,8 @@ internal enum Obstacle
 
 /// <summary>
 /// Working copies (drafts) of a shard's rows and of rows fetched from other shards. A group of transactions runs on
-/// them within a single turn, that is, without releasing the shard's lock.
+/// them within a single turn, that is, without releasing the shard's lock. A claim reserves a contended key for older
+/// work. A gate key is a hash of the database and the key.
 /// </summary>
 /// <remarks>
 /// A large row is edited in place and restored afterward, so nothing else may use the shard between the first
@@ -42,7 +43,10 @@ internal enum Obstacle
 /// </remarks>
 internal sealed class Workspace(ShardForExecution shard, FetchedRows fetched)
 {
-    /// <summary>Limits on a group's work, which keep turns and messages short.</summary>
+    /// <summary>
+    /// Limits on a group's work, which keep turns and messages short. A command is also charged a fraction of its row's
+    /// size, and a script one command for every StepsPerCommand interpreter steps.
+    /// </summary>
     private const int CommandsMax = 4096, BytesMax = 512 << 10, RowBytesPerByte = 16, StepsPerCommand = 500;
 
     /// <summary>Up to this number of rows, a linear search is faster than hashing the key.</summary>
@@ -84,7 +88,7 @@ internal sealed class Workspace(ShardForExecution shard, FetchedRows fetched)
     /// <summary>The unfetched rows that were treated as missing keys.</summary>
     public List<FetchedRow> GuessedRows { get; } = [];
 
-    /// <summary>Whether the results depend on a guess, and will be discarded.</summary>
+    /// <summary>Whether unfetched rows were treated as missing, so that the results will be discarded.</summary>
     public bool IsDryRun => GuessedRows.Count > 0;
 
     /// <summary>Rises with each command that may have changed a row.</summary>

@@ -6,7 +6,8 @@ namespace Torc.Node.Replication.Transactions.Holds;
 /// <summary>
 /// The claim of a <see cref="HoldOperation"/>. A hold reserves a key for a transaction, but blocks only the requests
 /// that pass through the key's coordinator. Under contention it therefore also claims the key, which makes newer
-/// optimistic transactions and plain writes on the other replicas wait.
+/// optimistic transactions and plain writes on the other replicas wait. A gate key is a hash of the database and the
+/// key.
 /// </summary>
 internal sealed class HoldClaim(ShardForHolds shard)
 {
@@ -44,6 +45,7 @@ internal sealed class HoldClaim(ShardForHolds shard)
         if ((holdId & IsRetry) == 0 && !claims.IsClaimed(request.GateKey))
             return false;
         Make(request);
+        // Yield to this shard's optimistic transactions, and to all other shards' claims except those of WATCH.
         bool yields = (holdId & HoldsOthers) == 0 && shard.Now.MonotonicMicros < _yieldsUntilMicros
             && claims.HasOlder(_key.GateKey, _priority, own: Claimants.Group, others: ~Claimants.Watch);
         shard.Locks.HasParked |= yields;

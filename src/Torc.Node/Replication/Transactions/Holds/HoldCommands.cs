@@ -165,6 +165,7 @@ internal static class HoldCommands
         ByteWriter reply, in RowView row, in LockedValue value, Version newVersion, bool isOnQuorum, byte[]? rowBase,
         byte[]? expired)
     {
+        // Eight strings are always present: the length, two each for the value and both versions, and the quorum flag.
         reply.ArrayHeader(rowBase is null ? 8 : expired is null ? 9 : 10);
         reply.BulkInteger(row.Length);
         value.WriteReply(reply);

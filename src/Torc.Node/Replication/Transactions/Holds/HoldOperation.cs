@@ -22,7 +22,8 @@ namespace Torc.Node.Replication.Transactions.Holds;
 /// (<see cref="HoldCommands"/>). It is a <see cref="ReadModifyWriteOperation"/> that pauses in the middle: it reads the
 /// row from a quorum, whose replicas promise to reject older writes, and returns it. The transaction's commit is the
 /// write. Until then, this coordinator lets nothing else read or write the key. A write through another coordinator
-/// preempts the promise.
+/// preempts the promise. Under contention the hold also claims the key, which makes newer work on other replicas wait.
+/// The key gate is the shard's queue of operations per key, indexed by gate key (a hash of the database and the key).
 /// </summary>
 internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperation(shard.ForPaxos)
 {
@@ -200,6 +201,7 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
         _state = State.InBatch;
         DeadlineMicros = long.MaxValue;
         (Request.RequestId, Request.Session, Request.OriginNode) = (commit.RequestId, commit.Session, commit.OriginNode);
+        // The origin's oldest unfinished update of the key, which decides which request IDs the row must keep.
         Request.Attempt.FirstUnsettled = commit.Attempt.FirstUnsettled;
         Delta.Clear();
         value.WriteRow(Delta, _stamp);
@@ -320,6 +322,7 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
         Request.Arguments.Add(holdRequest.Key);
         Request.RouteByKey(1, Map);
         Request.ApplyPolicy(Map);
+        // Whether the row is safe to reveal without first writing it back to a quorum.
         bool isAgreed = (Replicas.Length == 1 || Reading.IsAgreed || row.HasTotals) && Shard.Registers.MayShowToTransaction(this, row);
         // If the replicas disagree, the row may have to be written back, which requires its value.
         bool omitsValue = HoldCommands.IsNoValue(holdRequest) && isAgreed && Request.Policy == KeyspacePolicy.Lww
@@ -401,7 +404,7 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
     /// Returns whether this request may be in a deadlock that lock ordering does not prevent. A blocked client can get
     /// ahead of a request that must not wait. Two transactions can also get the keys of one partition in opposite
     /// orders when their requests are rerouted, and nodes of earlier releases use another order altogether. The timeout
-    /// varies with the lock ID, so that one side of a deadlock gives up before the other.
+    /// varies with the hold ID, so that one side of a deadlock gives up before the other.
     /// </summary>
     private bool MayBeDeadlocked()
     {

@@ -6,9 +6,9 @@ using Torc.Node.Replication.Routing;
 namespace Torc.Node.Replication.Transactions.Holds;
 
 /// <summary>
-/// Remembers which node has each lock of this node's clients. A key's coordinator changes whenever a node stalls or
-/// recovers, and a release that went to the new coordinator would leave the key locked at the old one until the lock
-/// timed out.
+/// Remembers which node has each hold of this node's clients. A hold is a transaction's lock on a key at the key's
+/// coordinator. The coordinator changes whenever a node stalls or recovers, and a release that went to the new
+/// coordinator would leave the key locked at the old one until the lock timed out.
 /// </summary>
 internal sealed class LockLocations(ShardForHolds shard)
 {
@@ -81,5 +81,6 @@ internal sealed class LockLocations(ShardForHolds shard)
         release.Arguments.Dispose();
     }
 
+    /// <summary>Identifies a hold by the hash of its database and key, and by its ID.</summary>
     private static (ulong, ulong) IdOf(Request request) => (request.GateKey, HoldCommands.HoldIdOf(request));
 }

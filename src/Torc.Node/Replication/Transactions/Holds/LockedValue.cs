@@ -13,13 +13,13 @@ namespace Torc.Node.Replication.Transactions.Holds;
 /// </summary>
 /// <remarks>
 /// <code>
-/// kind u8 | expiry time i64 | base 16 | is a manifest u8 | optional: CAS u64, flags u32, marks u8
+/// kind u8 | expiry time i64 | base version 16 | is a manifest u8 | for memcached: CAS u64, flags u32, marks u8
 /// </code>
 /// </remarks>
 /// <param name="kind">The value's type, or None if the key does not exist.</param>
 /// <param name="value">
-/// The entire value, or a <see cref="ValuePatch"/>. When a transaction reads a missing key, this is the encoded
-/// <see cref="Rows.Absence"/>.
+/// The entire value, or a <see cref="ValuePatch"/>. When a transaction reads a missing key, this is the key's version
+/// history for WATCH (<see cref="Rows.Absence"/>).
 /// </param>
 /// <param name="deadlineMs">The key's expiry time, or 0.</param>
 /// <param name="baseVersion">The version that the patch applies to, or none if the value is not a patch.</param>

@@ -12,7 +12,7 @@ namespace Torc.Node.Replication.Transactions.Holds;
 /// One run of the transaction collects the commands, the coordinator evaluates them (<see cref="RemoteRunCommand"/>),
 /// and the transaction runs again with their replies. A script may then issue different commands, so this repeats until
 /// a run issues exactly the commands that were evaluated. The row cannot change while it is held, so reads that precede
-/// the first write are evaluated only once.
+/// the first write are evaluated only once. A hold is a transaction's reservation of a key at the key's coordinator.
 /// </remarks>
 /// <param name="rowBytes">The size of the row.</param>
 /// <param name="capture">Receives the commands' changes, if a change feed covers the row.</param>
@@ -114,7 +114,7 @@ internal sealed class RemoteCommands(int rowBytes, RowCapture? capture = null)
         // The last command is always sent, because a request without any asks for the whole row.
         _skipped = Math.Min(Math.Min(_leadingReads, _answers.Count), Math.Max(_commands.Count - 1, 0));
         if (capture is not null && _commands.Count > 0)
-            arguments.Add([(byte)capture.Values]);
+            arguments.Add([(byte)capture.Values]); // which values the change feeds want
         foreach (byte[] command in _commands.Skip(_skipped))
             arguments.Add(command);
     }

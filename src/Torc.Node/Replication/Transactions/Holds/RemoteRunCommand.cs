@@ -106,7 +106,7 @@ internal static class RemoteRunCommand
             reply.Bulk(answer.Written);
             if (shard.View.Map!.Level < ClusterLevel.Redis8)
                 events = KeyEvents.ForOlderNodes(events);
-            reply.BulkInteger((long)events.Numbers);
+            reply.BulkInteger((long)events.Numbers); // the event codes, packed into one number
             reply.BulkInteger((int)row.KindsAt(now.WallMs).Now);
             if (capture is not null)
                 reply.Bulk(CapturedChange.Encode(capture.Pending));

@@ -25,11 +25,13 @@ internal enum EnvelopeOutcome : byte
 
 /// <summary>
 /// The beginning of an envelope, which <see cref="PortableCall"/>s follow. The message's partition is the home's.
-/// <code>ID 16 | origin's shard u16 | settings u64 | record name blob</code>
+/// <code>ID 16 | origin's shard u16 | settings digest u64 | record name blob</code>
 /// </summary>
-/// <param name="Record">The request record, which has the envelope's ID.</param>
+/// <param name="Record">The replicated row that will store the envelope's results. It has the envelope's ID.</param>
 /// <param name="Shard">The shard that gets the reply.</param>
-/// <param name="Settings">See <see cref="ShardHomes.SettingsDigest"/>.</param>
+/// <param name="Settings">
+/// A hash of the settings that affect results. The home runs the calls only if its own hash matches.
+/// </param>
 internal readonly record struct EnvelopeHeader(RequestRecord Record, ushort Shard, ulong Settings)
 {
     public static EnvelopeHeader Read(ushort partition, ref ByteReader from)

@@ -262,7 +262,7 @@ internal sealed class Envelopes(ShardForHomes shard)
     {
         public ushort Partition => partition;
 
-        /// <summary>See <see cref="RequestRecord.TagOf"/>.</summary>
+        /// <summary>The hash tag that puts the request records into this partition.</summary>
         public int Tag => tag;
 
         public Queue<Entry> Waiting { get; } = new();

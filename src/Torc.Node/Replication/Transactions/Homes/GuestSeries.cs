@@ -8,7 +8,8 @@ namespace Torc.Node.Replication.Transactions.Homes;
 /// <summary>
 /// Runs an envelope: the transactions (calls) that another node, the origin, has sent to this shard because it is the
 /// home of their keys. The calls are batched like those of a local pipeline, but only one batch may commit any of them,
-/// because that batch writes the <see cref="RequestRecord"/>. The other calls go back to the origin.
+/// because that batch writes the <see cref="RequestRecord"/>. The other calls go back to the origin. The record is a
+/// replicated row with the results, which makes the envelope commit at most once.
 /// </summary>
 internal sealed class GuestSeries : TransactionSeries
 {

@@ -2,7 +2,10 @@ using Torc.Node.Replication.Transactions.Execution;
 
 namespace Torc.Node.Replication.Transactions.Homes;
 
-/// <summary>Turns the calls from other nodes into transactions. Each shard has its own.</summary>
+/// <summary>
+/// Turns calls (serialized transactions of other nodes' clients) into guest transactions that can run on this node.
+/// Each shard has its own runner.
+/// </summary>
 internal interface IGuestRunner
 {
     /// <summary>

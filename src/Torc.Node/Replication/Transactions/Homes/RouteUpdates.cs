@@ -59,7 +59,10 @@ internal sealed class RouteUpdates(ShardForHomes shard)
         }
     }
 
-    /// <summary>Routes a transaction's keys to the partition of a row that is too large to copy.</summary>
+    /// <summary>
+    /// Routes a transaction's keys to the partition of a row that is too large to copy. The route is pinned there
+    /// unless other shards can keep a cached copy (mirror) of the row.
+    /// </summary>
     public HomeRoute OnLargeRow(ushort partition, bool canMirror, List<ClaimedKey> keys)
     {
         HomeRoute route = NewRoute(partition, isPinned: !canMirror) with { IsBusy = Find(keys)?.IsBusy ?? false };

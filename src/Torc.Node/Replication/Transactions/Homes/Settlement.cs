@@ -14,7 +14,9 @@ namespace Torc.Node.Replication.Transactions.Homes;
 /// An ordinary read would not do, because the record's partition can belong to another shard of this node.
 /// </remarks>
 /// <param name="shard">The shard that sent the envelope.</param>
-/// <param name="record">The envelope's record.</param>
+/// <param name="record">
+/// The replicated row that stores the envelope's results or its cancellation, whichever commits first.
+/// </param>
 /// <param name="onEnded">
 /// Receives the results, which are empty if nothing has run, or null if the outcome is unknown.
 /// </param>

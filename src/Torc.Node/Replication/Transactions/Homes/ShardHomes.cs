@@ -20,6 +20,7 @@ internal sealed class ShardHomes(ShardForHomes shard)
 
     public RouteUpdates Routes { get; } = new(shard);
 
+    /// <summary>Finds busy keys that a common hash tag would make faster.</summary>
     public UntaggedKeyDetector UntaggedKeys { get; } = new(shard);
 
     public EnvelopeCounts Counts => _envelopes.Counts;
@@ -41,7 +42,8 @@ internal sealed class ShardHomes(ShardForHomes shard)
     /// </summary>
     public void Run(TransactionSeries series)
     {
-        // An envelope carries no priority, so the transactions would wait behind their own connection's claims.
+        // A priority means that the connection's WATCH has reserved the keys. An envelope carries no priority, so the
+        // transactions would wait behind their own reservation.
         if (!series.Priority.IsNone || RemoteHomeOf(series) is null)
             shard.Transactions.Add(series);
         else

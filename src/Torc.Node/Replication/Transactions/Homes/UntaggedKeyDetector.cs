@@ -3,7 +3,8 @@
 // Contended keys that transactions use together share a route to their home, the shard that runs those transactions. If
 // a batch commits such keys on different shards or replicas, the home has to copy rows and needs a second round of
 // messages. The other keys of a batch prove nothing, because a batch also contains unrelated transactions. Keys with a
-// hash tag are left out for the same reason: two tagged queues can share a route by accident.
+// hash tag are left out for the same reason: two tagged queues can share a route by accident. A gate key is a hash of
+// the database and the key.
 //
 //   message  | UntaggedKeys | ...
 

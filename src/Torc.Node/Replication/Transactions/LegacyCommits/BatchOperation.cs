@@ -69,6 +69,7 @@ internal abstract class BatchOperation(ShardForLegacyCommits shard, LegacyBatch 
     private void Acknowledge(int replica, ushort node, bool isInSync)
     {
         bool counts = JointRules.Counts(Map, batch.Partition, node, isInSync);
+        // "Reflected" means that no newer write has superseded this one.
         _quorum.Acknowledge(replica, reflected: true, Version.None, counts);
     }
 

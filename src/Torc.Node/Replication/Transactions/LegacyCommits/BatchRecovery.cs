@@ -12,7 +12,7 @@
 //
 // A later plain write replaces the batch's row for its key. A patch needs the row that it applies to, but a quorum may
 // show a newer row from an uncommitted write. Then only a replica that stores the batch can finish it, because it has
-// preserved that row.
+// preserved that row. A gate key is a hash of the database and the key.
 
 using Torc.Core.Rows;
 using Torc.Node.Replication.Contracts;
@@ -128,7 +128,7 @@ internal sealed class BatchRecovery(ShardForLegacyCommits shard, LegacyBatch bat
         {
             End(isDone: false);
         }
-        else if (isObsolete || commit.Arguments.Count == 1)
+        else if (isObsolete || commit.Arguments.Count == 1) // only the command's name, so no key
         {
             Drop();
             End(isDone: !isObsolete);

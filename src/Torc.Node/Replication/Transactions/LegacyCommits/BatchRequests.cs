@@ -28,6 +28,7 @@ internal sealed class BatchRequests(ShardForLegacyCommits shard)
                 if ((step.Batch ?? batches.Find(step.BatchId)) is { } batch)
                     Answer(from, message, step, batches.Apply(batch, finished));
                 else
+                    // Ask the sender for the entire batch.
                     Answer(from, message, step.Operation, WriteStatus.NeedsWhole, Version.None);
                 break;
             case BatchStep.End when batches.Find(step.BatchId) is { } ended:
@@ -53,7 +54,7 @@ internal sealed class BatchRequests(ShardForLegacyCommits shard)
         WriteStatus status = result.Outcome switch
         {
             ApplyOutcome.Applied => WriteStatus.Applied,
-            ApplyOutcome.Promised => WriteStatus.Promised,
+            ApplyOutcome.Promised => WriteStatus.Promised, // blocked by a newer Paxos promise
             ApplyOutcome.LacksBase when step.Batch is { HasPatches: true } => WriteStatus.NeedsWhole,
             _ => WriteStatus.Refused,
         };

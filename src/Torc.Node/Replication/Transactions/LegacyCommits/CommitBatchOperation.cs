@@ -6,7 +6,8 @@
 //      all of it. When a quorum has logged the batch, it is committed, and the client is answered.
 //   3. The replicas apply the rows. When a quorum has done so, the batch is finished, and the holds are released.
 //
-// If the operation cannot continue, the batch stays on the replicas that have it, and BatchRecovery finishes it.
+// If the operation cannot continue, the batch stays on the replicas that have it, and BatchRecovery finishes it. A gate
+// key is a hash of the database and the key.
 
 using Torc.Core.Maps;
 using Torc.Node.Replication.Contracts;

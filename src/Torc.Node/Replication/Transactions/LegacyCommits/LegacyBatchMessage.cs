@@ -34,7 +34,7 @@ internal enum BatchStep : byte
 /// <remarks>
 /// <code>
 /// operation u64 | step u8 | batch                    steps that carry the entries
-/// operation u64 | step u8 | node u16 | number u64    other steps
+/// operation u64 | step u8 | node u16 | number u64    other steps, which carry only the batch's ID
 /// </code>
 /// </remarks>
 internal readonly record struct LegacyBatchMessage(ulong Operation, BatchStep Step, RequestId BatchId, LegacyBatch? Batch)

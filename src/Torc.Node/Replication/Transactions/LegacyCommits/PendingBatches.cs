@@ -16,7 +16,8 @@
 //   3. Finished: a quorum has applied it, and it is forgotten.
 //
 // Until then, requests and promises for its keys wait. So a reader sees all of a batch or none of it, whichever quorum
-// answers. If the coordinator dies between the steps, a replica that has the batch finishes it (BatchRecovery).
+// answers. If the coordinator dies between the steps, a replica that has the batch finishes it (BatchRecovery). A gate
+// key is a hash of the database and the key.
 //
 // In the log, a batch is a record of the local keyspace, named "set" followed by a number:
 //
@@ -45,6 +46,10 @@ internal sealed class PendingBatches(ShardForLegacyCommits shard)
     /// <summary>The maximum number of unfinished batches per shard.</summary>
     private const int SlotsMax = 1024;
 
+    /// <summary>
+    /// The delays before recovery starts: if the sender is up, if it is down, and extra for each position in the
+    /// replica list. The total doubles with each attempt, at most AttemptsShiftMax times.
+    /// </summary>
     private const int FinishAfterMs = 1_000, FinishAfterDownMs = 100, StaggerMs = 300, AttemptsShiftMax = 4;
 
     private readonly Dictionary<RequestId, PendingBatch> _batches = [];
