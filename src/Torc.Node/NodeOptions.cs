@@ -119,7 +119,9 @@ public sealed record NodeOptions
     /// </summary>
     public long TombstoneAgeMs { get; init; } = 3_600_000;
 
-    /// <summary>How long a member must be down before self-healing may give it up. 0 turns self-healing off.</summary>
+    /// <summary>
+    /// How long a member must be down before self-healing may treat it as lost. 0 turns self-healing off.
+    /// </summary>
     public long SelfHealAfterMs { get; init; }
 
     /// <summary>Whether a member whose rack differs from the one in the cluster map proposes to move.</summary>
@@ -153,7 +155,7 @@ public sealed record NodeOptions
     /// <summary>INFO reports <c>cluster_enabled:1</c> to standalone clients too.</summary>
     public bool ReportsClusterEnabled { get; init; } = true;
 
-    /// <summary>The options of the command families; null for their defaults.</summary>
+    /// <summary>The options of the command families (groups of related commands), or null for their defaults.</summary>
     public IFamilyOptions? Families { get; init; }
 
     /// <summary>A map-reduce query that has not finished within this time fails with TIMEOUT.</summary>
@@ -194,7 +196,9 @@ public sealed record NodeOptions
     /// <summary>Hints that could not be delivered are tried again after this.</summary>
     public int HintRetryMs { get; init; } = 1_000;
 
-    /// <summary>A fallback that refused a hint is not asked to keep another for the same target for this long.</summary>
+    /// <summary>
+    /// A node that refused to store a hint is not asked to store another for the same target for this long.
+    /// </summary>
     public int HintRefusalMs { get; init; } = 1_000;
 
     /// <summary>

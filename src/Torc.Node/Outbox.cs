@@ -89,6 +89,7 @@ public sealed class Outbox
     /// </summary>
     public long? WakeMicros { get; set; }
 
+    /// <summary>The disk reads and background work that the host must start.</summary>
     public List<ColdRead> ColdReads { get; } = [];
 
     /// <summary>Events for metrics, logs and the simulator's checkers.</summary>
@@ -131,14 +132,19 @@ public sealed class Outbox
 
     public bool HasGated => _gatedNodes.Count > 0 || Replies.Count > 0 || KeyEvents.Length > 0;
 
+    /// <summary>Returns the buffer for messages to a node that are sent at once.</summary>
     public PeerBuffer Immediate(ushort node) => Buffer(ref _immediate, _immediateNodes, node);
 
+    /// <summary>
+    /// Returns the buffer for messages to a node that are gated, which means that they wait for the log.
+    /// </summary>
     public PeerBuffer Gated(ushort node) => Buffer(ref _gated, _gatedNodes, node);
 
     public ReadOnlySpan<byte> ImmediateFrames(ushort node) => _immediate[GuestLinks.IndexOf(node)]!.Seal();
 
     public ReadOnlySpan<byte> GatedFrames(ushort node) => _gated[GuestLinks.IndexOf(node)]!.Seal();
 
+    /// <summary>Makes the replies and gated frames wait until the log is durable up to this offset.</summary>
     public void Observe(long logOffset) => Barrier = Math.Max(Barrier, logOffset);
 
     internal void WakeBy(long micros) => WakeMicros = Math.Min(micros, WakeMicros ?? micros);

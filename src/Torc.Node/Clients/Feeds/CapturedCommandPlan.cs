@@ -60,6 +60,7 @@ internal sealed class CapturedCommandPlan : CommandPlan, ITransactionBody
 
     public override void Start(PlanContext context)
     {
+        // Marking the optimistic attempt as rejected makes the transaction hold its keys from the start.
         _transaction ??= Prepare(context)
             ?? new Transaction(context, this) { UsesKeysOfCall = true, OptimisticOutcome = BatchOutcome.Rejected };
         _transaction.Begin();
@@ -88,6 +89,7 @@ internal sealed class CapturedCommandPlan : CommandPlan, ITransactionBody
         TransactionRow? row = call.RequestId.IsNone
             ? null
             : transaction.Find(call.Keyspace, call.Arguments[call.Spec.FirstKeyIn(call.Arguments)]);
+        // If the stored row already has this request ID, the command is a retry, and gets its original reply.
         if (RowRequestIds.TryFind(row?.Base?.RequestIds, call.RequestId, out ReadOnlySpan<byte> recorded))
         {
             reply.Write(RecordedReply.ReplyOf(recorded));

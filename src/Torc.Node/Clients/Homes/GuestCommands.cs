@@ -15,6 +15,7 @@ internal sealed class GuestCommands(PortableCall call) : CommandPlan, ITransacti
     private PlanContext _context = null!;
     private int _seed;
 
+    /// <summary>Whether a blocking command, such as BLPOP, found no data, so that later commands must wait.</summary>
     public bool EndsSeries => !call.Has(CallTraits.Queued) && _context.Call.Spec.Blocking is { IsOptional: false }
         && ReplyReader.IsNull(_context.Reply.Written);
 

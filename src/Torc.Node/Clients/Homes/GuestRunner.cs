@@ -13,6 +13,7 @@ namespace Torc.Node.Clients.Homes;
 /// </summary>
 internal sealed class GuestRunner(TorcNode node, int shard) : IGuestRunner
 {
+    // One session per user and kind of client. IsOfCluster is true for Redis Cluster clients.
     private readonly Dictionary<(User User, bool IsOfCluster), Session> _sessions = [];
     private EffectiveUsers? _users;
     private long _calls;
@@ -63,6 +64,7 @@ internal sealed class GuestRunner(TorcNode node, int shard) : IGuestRunner
         bool isClusterClient = call.Has(CallTraits.ClusterClient);
         if (_sessions.TryGetValue((user, isClusterClient), out Session? session))
             return session;
+        // The ID is negative, so that it differs from those of real clients.
         long id = -(long)(StableHash.Combine(node.Actor.Value, (ulong)shard) >> 1);
         session = new Session(node, id, address: "", localAddress: "", isClusterClient) { IsGuest = true };
         if (!session.Login.TryActFor(new Identity(user.Name, user.CreatedEpoch)) || session.Login.User != user)

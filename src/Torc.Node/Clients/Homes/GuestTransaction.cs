@@ -7,6 +7,7 @@ namespace Torc.Node.Clients.Homes;
 /// <summary>Runs a transaction for another node. That node replies to the client, and publishes its messages.</summary>
 internal sealed class GuestTransaction(Transaction transaction) : IGuestTransaction
 {
+    /// <summary>Whether the transaction is a blocking command, such as BLPOP, that found no data.</summary>
     public bool MustBlock => transaction.EndsSeries;
 
     public void DeclareKeys(Workspace workspace) => transaction.DeclareKeys(workspace);

@@ -30,7 +30,10 @@ internal static class PortableTransactions
         return true;
     }
 
-    /// <summary>See <see cref="Replication.Transactions.Execution.TransactionSeries.TryWriteCall"/>.</summary>
+    /// <summary>
+    /// Serializes the transaction, with the source text of its scripts if requested. Returns false if it cannot run on
+    /// another node.
+    /// </summary>
     public static bool TryWrite(Transaction transaction, CallTraits traits, bool withScripts, ByteWriter to)
     {
         if (!IsPortable(transaction))

@@ -16,7 +16,9 @@ public sealed class ErrorCounts
 
     public long Total => Volatile.Read(ref _counters).Sum(static counter => counter.Count);
 
-    /// <summary>The counts of the codes that have occurred, ordered by code.</summary>
+    /// <summary>
+    /// The count of each error code (the first word of the error) that has occurred, ordered by code.
+    /// </summary>
     public IEnumerable<(string Word, long Count)> ByCode => Volatile.Read(ref _counters)
         .Select(static counter => (Encoding.ASCII.GetString(counter.Code), counter.Count))
         .Where(static counted => counted.Count > 0)

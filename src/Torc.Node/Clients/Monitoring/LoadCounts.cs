@@ -39,6 +39,7 @@ public sealed class LoadCounts
             for (int i = 0; i < command.Subcommands.Count; i++)
                 Add(command.Subcommands[i], metrics);
         }
+        // An error's code is its first word.
         Failures = metrics.Errors.ByCode.Where(static errors => Faults.Contains(errors.Word)).Sum(static errors => errors.Count);
     }
 

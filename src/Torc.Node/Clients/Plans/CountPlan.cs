@@ -81,6 +81,7 @@ internal abstract class CountPlan(bool isDetailed) : PartsPlan
             int shard = replica != view.Self && node.TaskLayouts.ShardsOf((ushort)replica) is { } shards
                 ? partition % shards
                 : node.ShardOf(partition);
+            // The dictionary key combines the node ID (high bits) and its shard (low 16 bits).
             (CollectionsMarshal.GetValueRefOrAddDefault(byShard, (replica << 16) | shard, out _) ??= []).Add(partition);
         }
         return [.. byShard.OrderBy(static group => group.Key).Select(static group => group.Value)];

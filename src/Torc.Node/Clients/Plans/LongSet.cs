@@ -87,6 +87,7 @@ internal sealed class LongSet : CommandPlan
     private void Write(PlanContext context)
     {
         using ByteWriter summary = new(), manifest = new();
+        // A manifest begins with a row header. Its version is a placeholder, because the write assigns the real one.
         RowWriter.BeginValue(summary, new Version(1, 0), RowKind.String, expiryMs: 0);
         new ChunkManifest().With([], _chunks, journalBytes: 0).WriteManifest(manifest, summary.Written, _sentBytes);
         Request request = context.NewRequest(InternalCommands.SetLong);

@@ -73,6 +73,7 @@ internal sealed class MovedRow
         if (ReplyReader.IsNull(reply))
             return null;
         var reader = new ReplyReader(reply);
+        // The five fields are the kind, the value, the expiry time, and the version's timestamp and writer ID.
         Check.That(reader.ArrayHeader() == 5);
         return new MovedRow(ref reader);
     }

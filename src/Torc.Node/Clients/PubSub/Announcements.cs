@@ -31,7 +31,7 @@ internal sealed class Announcements(Topics topics)
 
     private readonly SortedDictionary<ushort, Listener> _listeners = [];
     private readonly List<ushort> _uninformed = []; // members that have not been sent the full list yet
-    private readonly Dictionary<ushort, int> _linkNumbers = []; // see ClosingLinks
+    private readonly Dictionary<ushort, int> _linkNumbers = []; // counts the links opened to each node
     private readonly List<Topic> _changed = [];
     private int _announcedTopics;
 
@@ -52,6 +52,7 @@ internal sealed class Announcements(Topics topics)
 
     public void LinkUp(ushort node)
     {
+        // A guest is a linked node that is not a member of the cluster.
         if (GuestLinks.IsGuest(node))
             return;
         _listeners[node] = default;

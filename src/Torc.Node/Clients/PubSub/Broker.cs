@@ -459,6 +459,7 @@ public sealed class Broker
         }
     }
 
+    /// <summary>Applies a peer's announcement of its subscriber counts. Returns false if it is malformed.</summary>
     private bool TryInterest(ushort from, in PeerMessage message)
     {
         var interest = InterestMessage.Read(message.Body);

@@ -35,6 +35,7 @@ internal sealed class KeyNotifications(TorcNode node, Topics topics, Announcemen
         if (_announcedKinds == KeyEventKinds.None)
             return;
         _settingTopic = topics.Of(TopicKind.KeyEvents).FindOrAdd(Encoding.ASCII.GetBytes(((int)_announcedKinds).ToString(CultureInfo.InvariantCulture)));
+        // The setting counts as one pending subscriber, so that the topic is announced.
         _settingTopic.PendingCount++;
         announcements.MarkChanged(_settingTopic);
     }

@@ -82,6 +82,7 @@ internal sealed class Tracker
         if (_topic is not null)
             return;
         _topic = _broker.Topics.Of(TopicKind.KeyEvents).FindOrAdd(TopicName);
+        // Tracking counts as one pending subscriber, so that the topic is announced.
         _topic.PendingCount++;
         _announcements.MarkChanged(_topic);
         _mustAnnounce = true;
@@ -138,6 +139,7 @@ internal sealed class Tracker
     /// <summary>Handles a write or flush that another node has reported.</summary>
     public void Handle(in PublicationMessage stored)
     {
+        // The channel is the key that was written. A nonempty payload means that any key may have changed.
         if (stored.Payload.IsEmpty)
             OnChanged(stored.Channel, author: 0, Numbers.Next());
         else

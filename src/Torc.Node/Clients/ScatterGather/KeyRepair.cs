@@ -49,6 +49,7 @@ internal sealed class KeyRepair(ShardJob job, ConsistencyLevel level, IResumable
             Refusal ??= ReplyReader.ErrorText(reply).Text();
         else
             _answered.Add((request, ReplyReader.IsNull(reply) ? Version.None : VersionIn(reply)));
+        // After the last reply, schedule the waiting task to resume.
         if (--_inFlight == 0 && _waits)
             Shard.Park(run, PendingIoWait.Yield.Cold);
     }

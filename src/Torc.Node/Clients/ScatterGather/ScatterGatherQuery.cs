@@ -1,8 +1,9 @@
 // Runs a query over many partitions, on the node that received the command. It sends each partition to one in-sync
 // replica, and collects the partial results.
 //
-// TaskLayout assigns the partitions to shards, and a TaskComparison follows each assignment. Its TaskRequests reach a
-// shard's TaskDispatcher, where a TaskRun executes the command's ShardJob.
+// TaskLayout assigns the partitions to shards. In each assignment one replica (the worker) computes the result, and a
+// TaskComparison checks that enough others (the witnesses) have the same data. Its TaskRequests reach a shard's
+// TaskDispatcher, where a TaskRun executes the command's ShardJob.
 //
 // Invariant: each partition is in exactly one place, which is a running assignment, an assignment that waits for its
 // shard, the list to retry at the next tick, or a partial result that was accepted. If any replica refuses an
@@ -33,6 +34,7 @@ internal sealed class ScatterGatherQuery(PlanContext context, GatherOptions opti
     private readonly long _wallMs = context.Session.View.Clock.Correct(context.Session.Now).WallMs;
     private TaskErrors? _refusals;
     private string? _lastRefusal; // the error text of the last refused task
+    // The number of the pending request that waits for the next timer tick, or -1.
     private int _tickPart = -1;
 
     /// <summary>

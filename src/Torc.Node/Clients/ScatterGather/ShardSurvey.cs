@@ -7,7 +7,7 @@ using Torc.Storage;
 namespace Torc.Node.Clients.ScatterGather;
 
 /// <summary>
-/// A shard's answer to a <see cref="PartitionSurvey"/>, taken from the store's counters. The task's subject is the
+/// A shard's answer to a <see cref="PartitionSurvey"/>, taken from the store's counters. The task's argument is the
 /// number of shards that the sender assumes this node to have.
 /// </summary>
 /// <remarks>

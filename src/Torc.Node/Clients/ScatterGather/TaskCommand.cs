@@ -44,6 +44,8 @@ internal static class TaskCommand
         using var bytes = new ByteWriter();
         task.Write(bytes);
         request.Arguments.Add(bytes.Written);
+        // Only the purposes that are numbered below ConfirmReplicaSets work on the query's rows, and so need the
+        // client's command.
         for (int index = 0; task.Purpose < TaskPurpose.Confirm && index < context.Arguments.Count; index++)
             request.Arguments.Add(context.Arguments[index]);
         return context.IssueToPartition(request, task.Partitions[0]);

@@ -1,14 +1,14 @@
 // Runs one assignment of a ScatterGatherQuery at its consistency level. One replica, the worker, computes the result,
 // and the others, the witnesses, only confirm that they have the same data. Each round queries them in parallel.
 //
-//   ComputeAndMark   The worker computes the result, and all replicas return digests ("marks") of their data. If
-//                    the digests agree, the result is accepted. This is the usual case, with one round trip.
-//   Roots            Compares the Merkle roots of the partitions that differed, at most twice. Writes that were
-//                    in flight have arrived by then.
-//   List, Mend       For the partitions that still differ, a few at a time, the replicas list their keys, and the
-//                    worker repairs the differing keys by reading them at the consistency level.
-//   Compute          Computes again without comparing, because the worker now has every write that had been
-//                    acknowledged at that level when the query began.
+//   ComputeWithDigests  The worker computes the result, and all replicas return digests of their data. If the
+//                       digests agree, the result is accepted. This is the usual case, with one round trip.
+//   MerkleRoots         Compares the Merkle roots of the partitions that differed, at most twice. Writes that were
+//                       in flight have arrived by then.
+//   List, Repair        For the partitions that still differ, a few at a time, the replicas list their keys, and the
+//                       worker repairs the differing keys by reading them at the consistency level.
+//   Compute             Computes again without comparing, because the worker now has every write that had been
+//                       acknowledged at that level when the query began.
 //
 // A partition is settled once the worker is seen to have the witnesses' data, at any time after the query began.
 // Replicas never go back to older data, so it stays settled.
@@ -33,7 +33,7 @@ internal sealed class TaskComparison(ScatterGatherQuery query, TaskAssignment as
     public TaskAssignment Assignment => assignment;
 
     /// <summary>
-    /// When the worker replied in this round, or null unless only the witnesses' digests are outstanding.
+    /// When the worker replied, if this round is still waiting for the witnesses' digests. Otherwise null.
     /// </summary>
     public long? WorkerRepliedMicros { get; private set; }
 

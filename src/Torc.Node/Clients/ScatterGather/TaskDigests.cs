@@ -11,8 +11,8 @@ namespace Torc.Node.Clients.ScatterGather;
 /// Digests are unaffected by writes to other keys. Roots do not require running the query, and are all taken at one
 /// instant.
 /// <code>
-/// | count u16 | (partition u16 | root u64) …   of trees that are built
-/// | has digests u8 | count u16 | (partition u16 | digest u64) …   of partitions with matches
+/// | count u16 | (partition u16 | root u64) …   for partitions whose Merkle tree is built
+/// | has digests u8 | count u16 | (partition u16 | digest u64) …   for partitions with matching rows
 /// </code>
 /// </remarks>
 internal sealed class TaskDigests
@@ -39,7 +39,8 @@ internal sealed class TaskDigests
         || (_roots.TryGetValue(partition, out ulong root) && other._roots.TryGetValue(partition, out ulong others) && root == others);
 
     /// <summary>
-    /// A fast path that returns whether both encodings contain digests but no roots, and are identical.
+    /// A fast path that returns whether both encodings are identical and contain digests but no roots. Such an encoding
+    /// begins with a root count of 0 (two bytes) and a "has digests" byte of 1.
     /// </summary>
     public static bool AreSameDigests(ReadOnlySpan<byte> one, ReadOnlySpan<byte> other) => one is [0, 0, 1, ..] && one.SequenceEqual(other);
 

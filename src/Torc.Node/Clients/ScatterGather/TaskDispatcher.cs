@@ -41,6 +41,7 @@ internal sealed class TaskDispatcher(Shard shard)
             ListHotKeys(request, (byte)task.Subject);
         else if (task.Purpose == TaskPurpose.Conflicts)
             ListConflicts(request, int.CreateSaturating(task.Subject));
+        // The remaining kinds of task read rows, so they wait for the locks of transactions that are being committed.
         else if (shard.Commits.Parts.MustWaitForLocks(partition: null))
             shard.Commits.Parts.WaitForLocks(partition: null, new WaitingScan(shard.For.Commits, request));
         else if (task.Purpose is TaskPurpose.SurveyKeys or TaskPurpose.SurveyRecords)

@@ -15,7 +15,8 @@ internal sealed record TaskLocation(ushort Node, ushort[] Partitions, bool IsNew
 
 /// <summary>
 /// The partitions that one shard (the worker) computes, and the additional replicas (witnesses) whose data the
-/// consistency level requires to match.
+/// consistency level requires to match. KnownEpoch is the epoch of this node's cluster map, and NeededEpoch is the last
+/// epoch at which one of the partitions changed.
 /// </summary>
 internal sealed record TaskAssignment(TaskLocation Worker, TaskLocation[] Witnesses, ulong NeededEpoch, ulong KnownEpoch);
 

@@ -10,7 +10,7 @@ public enum TaskPurpose : byte
     Compute = 1,
 
     /// <summary>
-    /// Compute the partial result, and also return the hashes ("marks") by which replicas are compared
+    /// Compute the partial result, and also return the hashes by which replicas are compared
     /// (<see cref="TaskDigests"/>).
     /// </summary>
     ComputeAndMark = 2,
@@ -62,7 +62,7 @@ public enum TaskPurpose : byte
 /// </summary>
 /// <remarks>
 /// <code>
-/// | purpose u8 | node u16 | id u64 | needed epoch u64 | known epoch u64 | subject u64 |
+/// | purpose u8 | node u16 | id u64 | needed epoch u64 | known epoch u64 | argument u64 |
 /// | wall clock ms i64 | ms left u32 | count u16 | partitions u16 … | key blobs … |
 /// </code>
 /// </remarks>

@@ -93,6 +93,7 @@ internal sealed class BackgroundSessions(Shard shard) : IBackgroundCommands
     private Session Open()
     {
         ulong hash = StableHash.Combine(StableHash.Combine(shard.Node.Actor.Value, Index), ++_lastSession);
+        // The ID is negative, so that it differs from those of real clients.
         var session = new Session(shard.Node, -(long)(hash >> 1), address: "", localAddress: "", isClusterClient: false)
         {
             Background = this,
@@ -141,6 +142,7 @@ internal sealed class BackgroundSessions(Shard shard) : IBackgroundCommands
     {
         if (reply.Request.Session?.Background is not { } owner)
             return false;
+        // The shard index in the low 16 bits makes the number unique within the node.
         ulong number = (++_lastReply << 16) | Index;
         owner._replies[number] =
             (reply.Request, shard.Outbox.ReplyBytes.Written.Slice(reply.Start, reply.Length).ToArray());

@@ -31,6 +31,7 @@ internal static class ClientLine
         return text.ToString();
     }
 
+    /// <summary>Returns the letters of the "flags" field, as Redis defines them for CLIENT LIST.</summary>
     public static string FlagsOf(ClientDescription client)
     {
         string flags = (client.IsMonitor ? "O" : "") + (client.IsSubscriber ? "P" : "")

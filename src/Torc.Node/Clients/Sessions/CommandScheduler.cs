@@ -177,8 +177,8 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
 
     /// <summary>
     /// Whether the shard itself preserves the command order, as the only shard of a standalone node does. A request
-    /// that has to wait enters its key's queue before the next request runs, so no client can read the key in between
-    /// (but see <c>PipelinesBehindHolds</c>).
+    /// that has to wait enters its key's queue before the next request runs, so no client can read the key in between.
+    /// <c>PipelinesBehindHolds</c> handles the exception, a transaction that has already read the key.
     /// </summary>
     private bool IsOrderedByShard => session.View.IsStandalone && session.Node.Identity.ShardCount == 1;
 
@@ -272,6 +272,7 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
         bool joins = IsOnOneKey(request.Kind)
             ? (request.Order != PipelineOrder.Key || CapturedCommandPlan.IsFor(request, session.View.Map!)) && !mayDelay
             : request.Kind == CommandKind.Plan && MayPipeline(request.Spec, request);
+        // With two unfinished commands, the waiting call and this request, the call is alone and can start directly.
         if (waiting == 1 && _unfinished == 2 && !joins)
             StartWaitingCalls();
         else
@@ -450,7 +451,7 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
 
     /// <summary>
     /// Passes a reply to its plan. The plan may already have finished, and another command or session may have reused
-    /// the pooled call object, so the session and the ticket (sequence number) are checked first.
+    /// the pooled call object, so the session and the command number are checked first.
     /// </summary>
     private void Deliver(Request request, Request call, ReadOnlySpan<byte> reply)
     {
@@ -517,7 +518,7 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
             session.Send(plan.Call);
             return;
         }
-        // Those two plans publish their notifications when they commit.
+        // MultiKeyPlan and BlockingPlan publish their notifications when they commit.
         if (plan.Plan is not (MultiKeyPlan or BlockingPlan))
             PlanEvents.Publish(plan);
         if (plan.LogPart < 0)

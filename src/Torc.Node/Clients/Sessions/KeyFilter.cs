@@ -16,7 +16,7 @@ internal struct KeyFilter
     public bool Add(ulong keyHash)
     {
         ref ulong word = ref this[(int)(keyHash % Words)];
-        // A shift uses only the low six bits of its count.
+        // Set three bits, each chosen by another byte of the hash. A shift uses only the low six bits of its count.
         ulong bits = 1UL << (int)(keyHash >> 8) | 1UL << (int)(keyHash >> 16) | 1UL << (int)(keyHash >> 24);
         bool isNew = (word & bits) != bits;
         word |= bits;

@@ -69,6 +69,7 @@ internal sealed class KeyOrder
         }
     }
 
+    // Indexed by the hash of the key and its database.
     private readonly Dictionary<ulong, KeyUse> _uses = [];
     private readonly List<Request> _delayed = [];
     private readonly Queue<Request> _commands;

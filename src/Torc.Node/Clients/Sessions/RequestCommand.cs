@@ -48,6 +48,7 @@ internal static class RequestCommand
             reply.Error(NotSingleKeyWriteError);
             return false;
         }
+        // Setting the low bit keeps the number from being 0.
         request.RequestId = new RequestId(RequestId.ByClient, NumberOf(request) | 1);
         request.Arguments.RemoveFirst(WrapperArguments);
         return true;

@@ -47,7 +47,7 @@ public sealed class Session
     private ReadWindow _window = new();
     private PipelineWindow _pipeline;
     private readonly CommandScheduler _scheduler;
-    private long _tickets; // the last ticket, which is a command's sequence number on this connection
+    private long _tickets; // commands are numbered from 1 on each connection
     private int _readsInFlight; // may overcount after a started read is refused; reset when the session is idle
     private ulong _holdIds;
     private readonly CommandLookup _lookup;
@@ -605,7 +605,10 @@ public sealed class Session
 
     private void Enqueue(Request request) => _dispatched.Add(_node.ShardOf(request.Partition), request);
 
-    /// <summary>Returns a cluster-wide unique ID, such as a transaction needs to hold (reserve) its keys.</summary>
+    /// <summary>
+    /// Returns a cluster-wide unique ID, such as a transaction needs to hold (reserve) its keys. Its lowest bits are
+    /// left clear for flags.
+    /// </summary>
     internal ulong NextHoldId() =>
         StableHash.Combine(_node.Actor.Value, StableHash.Combine((ulong)Id, ++_holdIds)) & ~HoldClaim.Flags;
 
@@ -704,13 +707,13 @@ public sealed class Session
     internal bool IsNext(Request request) => _queue.Peek() == request;
 
     /// <summary>
-    /// The ticket of the oldest pending command, or <see cref="long.MaxValue"/> if there is none or a command may
+    /// The number of the oldest pending command, or <see cref="long.MaxValue"/> if there is none or a command may
     /// block.
     /// </summary>
     internal long AwaitedTicket =>
         _queue.TryPeek(out Request? head) && !IsWaiting && !IsBlocked ? head.Ticket : long.MaxValue;
 
-    /// <summary>The ticket of the last pending command that may write or publish, or 0.</summary>
+    /// <summary>The number of the last pending command that may write or publish, or 0.</summary>
     internal long FindLastWriteTicket()
     {
         long ticket = 0;

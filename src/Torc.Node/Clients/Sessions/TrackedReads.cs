@@ -5,8 +5,9 @@ namespace Torc.Node.Clients.Sessions;
 
 /// <summary>Reports to the broker's <see cref="Tracker"/> which keys a client with CLIENT TRACKING has read.</summary>
 /// <remarks>
-/// A key is reported when the reply is sent, so that an invalidation always follows the reply. The report includes the
-/// last change number from before the command started, because the key may have changed since.
+/// A key is reported when the reply is sent, so that an invalidation always follows the reply. The node numbers all key
+/// changes, and the report includes the last number from before the command started, because the key may have changed
+/// since.
 /// </remarks>
 internal sealed class TrackedReads(Session session)
 {

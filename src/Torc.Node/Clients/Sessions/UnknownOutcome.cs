@@ -34,7 +34,7 @@ internal sealed class UnknownOutcome
     }
 
     /// <summary>
-    /// Records parsed bytes of the command that will get the given ticket. The command is refused if those bytes had
+    /// Records parsed bytes of the command that will get the given number. The command is refused if those bytes had
     /// arrived before the timeout.
     /// </summary>
     public void OnParsed(int bytes, long ticket)

@@ -1,8 +1,9 @@
 namespace Torc.Node.Clients.Transactions;
 
 /// <summary>
-/// Decides who publishes a transaction's keyspace notifications if its client disconnects during the commit. The shard
-/// departs when the commit ends, and the session when it closes. The second of the two publishes them.
+/// Decides whether the shard or the session publishes a transaction's keyspace notifications if the client disconnects
+/// during the commit. The shard finishes when the commit ends, and the session when it closes. Whichever finishes last
+/// publishes them.
 /// </summary>
 internal struct Departures
 {
@@ -10,6 +11,6 @@ internal struct Departures
 
     public bool HasAny => Volatile.Read(ref _count) > 0;
 
-    /// <summary>Records a departure, and returns whether the other side has departed already.</summary>
+    /// <summary>Records that one of the two has finished, and returns whether the other had finished already.</summary>
     public bool IsLast() => Interlocked.Increment(ref _count) == 2;
 }

@@ -9,6 +9,9 @@ namespace Torc.Node.Clients.Transactions;
 /// </summary>
 internal static class EvaluationOrder
 {
+    /// <summary>
+    /// A round that relies on estimated reply sizes has at most this many rows for each row that was already evaluated.
+    /// </summary>
     private const int GrowthFactor = 16;
 
     /// <summary>

@@ -37,6 +37,8 @@ internal sealed class FlushState
         HasFlushed = true;
         foreach (TransactionRow row in rows)
         {
+            // Remember the version that the first run read of each row that it used, so that retries can be compared
+            // with it.
             if (!_isReplay && !row.IsFlushed && row.LastCommand > 0)
                 row.UsedBeforeFlush = row.LastChange;
             _hasReadAfterFlush |= row.UsedBeforeFlush is { } used && used != row.LastChange;

@@ -48,6 +48,10 @@ internal sealed class HeldCommit : IShardWork
     /// </summary>
     public bool FollowsMove { get; private set; }
 
+    /// <summary>
+    /// Called when the client disconnects. If the batch has already committed, the session publishes its notifications
+    /// here. Otherwise the shard does so when the commit ends.
+    /// </summary>
     public void Abandon()
     {
         if (_departures.IsLast() && Result!.Outcome == BatchOutcome.Committed)
@@ -102,8 +106,11 @@ internal sealed class HeldCommit : IShardWork
         Result = result;
         FollowsMove = result.Outcome == BatchOutcome.Unavailable
             && Array.Exists(_proposal.Keys, key => _shard.HasJustMoved(key.Partition));
+        // If the client has already disconnected, the shard must publish the notifications in place of the session.
         if (_departures.IsLast() && result.Outcome == BatchOutcome.Committed)
             _shard.Outbox.KeyEvents.Write(_transaction.PendingEvents);
+        // The reply only wakes the session, which reads the outcome from Result. With isReady, it does not wait for the
+        // local log.
         _shard.Replies.Send(_request, "+OK\r\n"u8, refused: false, isReady: _shard.WaitsForSync);
     }
 }

@@ -37,8 +37,9 @@ internal sealed class HoldOrder(TransactionRows rows)
     public bool MayWait { get; private set; }
 
     /// <summary>
-    /// A partition's position in the order. Below cluster level 7 every transaction takes holds, and nodes of earlier
-    /// releases order them by first replica and shard, so a rolling upgrade needs the same order here.
+    /// A partition's position in the order. Below the cluster level (feature version) of atomic commits, every
+    /// transaction takes holds, and nodes of earlier releases order them by first replica and shard, so a rolling
+    /// upgrade needs the same order here.
     /// </summary>
     public static int RankOf(Session session, int partition) => session.View.Map!.Level >= ClusterLevel.AtomicCommits
         ? partition

@@ -41,6 +41,8 @@ internal sealed class KeyUsage
             workspace.Shard.Sampler.Count(row.StorageKeyspace, request, replyBytes);
         if (!isRead || !KeyAccessTracker.IsAccess(request))
             return;
+        // The commit reports the access to all replicas if the cluster supports that. Otherwise only the local replica
+        // records it.
         if (!workspace.IsOnlyReplica && workspace.Shard.View.Map!.Level >= ClusterLevel.BatchAccesses)
             row.IsAccessed = true;
         else if (workspace.Shard.IsReplicaOf(request.Partition))

@@ -119,6 +119,7 @@ internal sealed class MemoryReservation(TransactionMemory memory)
     /// </summary>
     private void Queue(long nextBytes, long allBytes, long nowMicros)
     {
+        // Reserve twice the next round's need, but no more than the estimate for all keys plus an eighth.
         long bytes = Math.Max(2 * _bytes, Math.Min(2 * nextBytes, allBytes + (allBytes / 8)));
         Release();
         _bytes = Math.Min(bytes, memory.BytesMax);

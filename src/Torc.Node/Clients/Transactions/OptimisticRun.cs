@@ -87,6 +87,10 @@ internal sealed class OptimisticRun : TransactionSeries, IShardWork
         return run;
     }
 
+    /// <summary>
+    /// Called when the client disconnects. If the run has already ended, the session publishes its notifications here.
+    /// Otherwise the shard does so in <see cref="OnEnded"/>.
+    /// </summary>
     public void Abandon()
     {
         if (_departures.IsLast())
@@ -180,11 +184,13 @@ internal sealed class OptimisticRun : TransactionSeries, IShardWork
         return true;
     }
 
+    /// <summary>Called with the number of transactions, after the committed ones, whose outcome is unknown.</summary>
     public override void OnEnded(int unknown)
     {
         _unknown = unknown;
         if (_departures.IsLast())
             WriteEvents(_shard.Outbox.KeyEvents);
+        // A ready reply is sent without waiting for the local log.
         bool isReady = _isOnlyReplica || (_shard.WaitsForSync && !AwaitsLog);
         _shard.Replies.Send(_request, "+OK\r\n"u8, refused: false, isReady);
     }

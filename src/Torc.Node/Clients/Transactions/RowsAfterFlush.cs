@@ -54,6 +54,7 @@ internal sealed class RowsAfterFlush(
         return entry with { Kind = value.Kind, Value = value.Value.ToArray(), ExpiryMs = value.DeadlineMs };
     }
 
+    /// <summary>One key of the script. Capture lists the change feeds that covered it when the script ran.</summary>
     /// <param name="Read">The version that the script read, or null if it has flushed the key.</param>
     /// <param name="Value">Null if the script did not write the key.</param>
     private readonly record struct Entry(

@@ -28,6 +28,7 @@ internal sealed class TransactionChunks(PlanContext context)
     private readonly Dictionary<int, PendingChunk> _inFlight = [];
     private readonly int _inFlightMax = ChunkCommand.InFlightMaxFor(context.Session, stores: true);
     private PendingChunk? _roots; // the tree roots of the paged collection that was added last
+    // The request with which the replicas confirm that they have the whole tree. It is repeated until they do.
     private PendingChunk? _staging;
     private long _journalFreshUntilMicros;
 

@@ -165,6 +165,7 @@ internal static class TransactionCommands
             Request request = context.NewRequest(InternalCommands.Head);
             request.ReadLevel = Levels.AtLeastQuorum(context.Call.ReadLevel);
             request.Arguments.Add(watched.Key);
+            // With the "absence" option, the reply for a missing key says when it was last written or deleted.
             if (context.Session.View.Map!.Level >= ClusterLevel.Absences)
                 request.Arguments.Add("absence"u8);
             context.Issue(request);

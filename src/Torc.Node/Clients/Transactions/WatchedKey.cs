@@ -99,8 +99,9 @@ internal sealed class WatchedKey
     }
 
     /// <summary>
-    /// Whether the watermark may have erased the tombstone of a write since WATCH. A write that replaces a record may
-    /// keep that record's old timestamp, but any other write has a recent one, which an old watermark cannot cover.
+    /// Whether garbage collection, which erases tombstones up to the watermark, may have erased the tombstone of a
+    /// write since WATCH. A write that replaces a record may keep that record's old timestamp, but any other write has
+    /// a recent one, which an old watermark cannot cover.
     /// </summary>
     private bool MayHaveErased(Version watermark, Absence then)
     {
@@ -108,6 +109,10 @@ internal sealed class WatchedKey
         return watermark > then.Newest && (!then.LastWrite.IsNone || watermark.WallMs >= oldestMs);
     }
 
+    /// <summary>
+    /// Whether this node is a replica that has been sent every write of the key: all replicas are up, the partition has
+    /// not moved, and replication has not been interrupted since WATCH.
+    /// </summary>
     private bool ReceivesAllWrites()
     {
         ClusterMap map = _node.View.Map!;

@@ -12,8 +12,8 @@ namespace Torc.Node.Cluster.Control;
 /// </summary>
 /// <remarks>
 /// Operators' requests come first, in order. Next comes a correction of this node's address, if the map has a different
-/// one. Then, if this node is the driver, comes the next step of the change in progress (<see cref="ChangeDriver"/>).
-/// The proposals of self-healing and of the autoscaler come last.
+/// one. Then, if this node is the driver (the first live voter), comes the next step of the change in progress
+/// (<see cref="ChangeDriver"/>). The proposals of self-healing and of the autoscaler come last.
 /// </remarks>
 public sealed class ChangeCoordinator
 {
@@ -101,6 +101,7 @@ public sealed class ChangeCoordinator
             Report(request, ClusterRequestState.Refused, MembershipErrors.SavingMap);
         else if (request.Operation is OperatorRequest.RecoverVoters recovery)
             return RefuseIfUnauthorized(request, map) ? null : RecoverVoters(request, map, recovery.Lost, outbox);
+        // A failover map that skips epochs is forced without a vote.
         else if (request.Operation is OperatorRequest.FailOver failover
             && failover.PlanFor(map).First is { } first && first.Epoch > map.Epoch + 1)
             return RefuseIfUnauthorized(request, map) ? null : DecideWithoutVoters(request, first);
@@ -304,6 +305,7 @@ public sealed class ChangeCoordinator
         return next;
     }
 
+    /// <summary>Whether the database's requests are being delayed while its conflict policy changes.</summary>
     private static bool IsFenced(ClusterMap map, byte keyspace) => map.Keyspaces[keyspace].FenceEpoch != 0;
 
     /// <summary>Whether no key can have entered the database since it was found empty.</summary>

@@ -74,6 +74,7 @@ public sealed class ControlPlane
         SettingsDigest = settings.Digest();
         _heartbeats = new Heartbeats(node, settings.LevelMax, _reports);
         _joiner = new Joiner(settings);
+        // A node's birth is the random ID of its data directory.
         bool isRemoved = persisted is not null
             && (persisted.NodeOf(self.Id) is null || persisted.Failovers.HasLost(self.Birth));
         _membership = isRemoved ? FormerStateIn(persisted!, self)
@@ -156,6 +157,7 @@ public sealed class ControlPlane
             Use(persisted, now, outbox);
             PauseRecovery.OnStarted(persisted, now);
         }
+        // The states from Removed on are those of a former member.
         if (_membership >= MembershipState.Removed)
         {
             string why = MembershipErrors.ForFormerMember(_membership);

@@ -28,6 +28,7 @@ public static class DataCenterOutage
     public static PlacementPlan PlanFailover(TorcNode node, ClusterMap map, string dataCenter, bool isForced)
     {
         ClusterView view = node.View;
+        // A node's birth is the random ID of its data directory.
         Dictionary<ushort, LiveMember> alive = view.Peers.Where(peer => IsReachable(view, peer.Node.Id)).ToDictionary(
             peer => peer.Node.Id,
             peer => new LiveMember(

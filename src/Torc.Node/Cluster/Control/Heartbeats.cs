@@ -93,6 +93,7 @@ internal sealed class Heartbeats(TorcNode node, byte levelMax, PeerReports repor
 
     public void OnHeartbeat(ushort from, in HeartbeatMessage heartbeat, Outbox outbox)
     {
+        // Reject a process that has been replaced by another one with a copy of its data directory.
         if (!Positions.TryAcceptRun(from, heartbeat.Log))
         {
             outbox.LinksToClose.Add(from); // the peer learns the reason in its next handshake
@@ -149,6 +150,7 @@ internal sealed class Heartbeats(TorcNode node, byte levelMax, PeerReports repor
             Level = levelMax,
             Log = Positions.Own,
             CatchingUpBits = reports.OwnCatchingUpBits(),
+            // The replicas that must catch up before their replica set may shrink.
             BehindBits = reports.OwnBehindBits(),
             LocalBits = reports.OwnLocalBits(),
         };

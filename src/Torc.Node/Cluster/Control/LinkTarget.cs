@@ -44,6 +44,7 @@ internal sealed class LinkTargets(FormationSettings settings, Func<ushort, strin
 
     private readonly Dictionary<ushort, long> _seenMicros = []; // when each member last had a link to this node
     private long _linkedMicros = -1;
+    // The inputs of the last update. Standing is this node's membership state.
     private (MembershipState Standing, ushort Self, ClusterMap? Map, bool IsAlone, bool IsPartial)? _lastInputs;
     private long? _allKnownSinceMicros;
     private bool _isPartial; // this node does not need links to all others
@@ -119,6 +120,7 @@ internal sealed class LinkTargets(FormationSettings settings, Func<ushort, strin
         MembershipState membership, NodeInfo self, ClusterMap? map, IReadOnlyCollection<ushort> linked,
         bool isAlone) => membership switch
     {
+        // A former member (Removed or any later state) dials no node.
         >= MembershipState.Removed => [],
         MembershipState.Joining => Seeds(self, null).Concat(Members(self, map)),
         MembershipState.Forming => Enumerable.Range(0, settings.FirstNodes.Count)

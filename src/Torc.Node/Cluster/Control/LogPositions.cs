@@ -35,7 +35,10 @@ internal sealed class LogPositions(TorcNode node)
         return isNew;
     }
 
-    /// <summary>The position that this node currently reports to its peers.</summary>
+    /// <summary>
+    /// The position that this node currently reports to its peers: the ID of its data directory (birth), the ID of this
+    /// run (incarnation), and its log offset.
+    /// </summary>
     public LogPosition Own => new(node.Identity.Self.Birth, node.Identity.Incarnation, node.LogOffset);
 
     /// <summary>
@@ -58,8 +61,8 @@ internal sealed class LogPositions(TorcNode node)
     }
 
     /// <summary>
-    /// Stores a peer's position. A run reports offset 0 until its log has recorded that it may report, and that
-    /// placeholder must not overwrite the position of an earlier run.
+    /// Stores a peer's position. A peer that has just started reports offset 0 until its log has a durable record of
+    /// the new run. That placeholder must not overwrite the position of an earlier run.
     /// </summary>
     public void Record(ushort from, in LogPosition position)
     {

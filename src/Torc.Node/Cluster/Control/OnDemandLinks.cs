@@ -1,7 +1,8 @@
 // Decides when a member of a large cluster opens and closes its links.
 //
-// A member keeps permanent links to the voters and to the members with which it shares a partition. It opens any other
-// link when a shard has a frame for the peer, and closes it when neither side has used it for a while.
+// A member keeps permanent links to the voters (the nodes that decide the cluster map) and to the members with which it
+// shares a partition. It opens any other link when a shard has a frame for the peer, and closes it when neither side
+// has used it for a while.
 //
 // Shards assume that frames arrive unless the peer is reported down. So a peer whose link breaks, or does not open in
 // time, is down until a link is open again, and an idle link closes with a handshake that loses no frame:

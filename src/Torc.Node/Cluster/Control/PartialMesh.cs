@@ -1,8 +1,8 @@
 // Membership in a cluster that is too large for a link between every two nodes. It takes the place of Gossip.
 //
-// The voters exchange heartbeats with all members. They pass on what they hear, so every node learns of a failure one
-// hop after the voters do, whatever the size of the cluster. Gossip needs more rounds as the cluster grows, and its
-// random partners would keep opening links.
+// The voters (the few nodes that decide the cluster map) exchange heartbeats with all members. They pass on what they
+// hear, so every node learns of a failure one hop after the voters do, whatever the size of the cluster. Gossip needs
+// more rounds as the cluster grows, and its random partners would keep opening links.
 //
 // A node can have temporary links to all members, so it sends heartbeats over those links in rotation. A peer that is
 // skipped is "excused": its silence does not count as a failure, as long as the voters report the peer as alive and no
@@ -22,6 +22,7 @@ internal sealed class PartialMesh(
     Func<ushort, Instant, bool> isReachable)
 {
     private readonly RelayedStatuses _statuses = new(node, isReachable);
+    // Tracks the members that only nodes other than the voters can still reach.
     private readonly Witnesses _witnesses = new(node.Options);
     private readonly List<ushort> _active = [];
     private readonly ConcurrentDictionary<ushort, long> _excusedMicros = new();

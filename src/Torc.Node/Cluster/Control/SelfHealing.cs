@@ -19,7 +19,10 @@ public sealed class SelfHealing
 
     internal SelfHealing(TorcNode node) => _node = node;
 
-    /// <summary>Set by the host before the node starts. Self-healing is off without it.</summary>
+    /// <summary>
+    /// Finds out whether a silent node's machine is permanently gone. The host sets it before the node starts, and
+    /// self-healing is off without it.
+    /// </summary>
     public IMachineCheck? Check { get; set; }
 
     /// <summary>The status after the latest step. Thread-safe.</summary>
@@ -35,6 +38,7 @@ public sealed class SelfHealing
         _nextMicros = now.MonotonicMicros + StepMicros;
         _healer.Observe(map, view.IsAlive, now);
         long delayMicros = _node.Options.SelfHealAfterMs * Instant.MicrosPerMs;
+        // Only the driver, the first live voter, acts on an outage.
         bool acts = _healer.HasOutage && delayMicros > 0 && ChangeDriver.IsDriver(map, view.Self, reports);
         ClusterMap? next = null;
         if (acts && Check is { } check && _node.Scaling is { } scaling)

@@ -40,6 +40,7 @@ internal sealed class StatusRelay(TorcNode node, Func<ushort, Instant, bool> isH
         byte[]? all = null;
         foreach (ushort peer in linked)
         {
+            // Guests, the linked nodes that are not members, get no statuses.
             if (!GuestLinks.IsGuest(peer) && _informed.Add(peer))
                 Send(peer, all ??= Encode(_sent.Keys.Order()), outbox);
             else if (!GuestLinks.IsGuest(peer) && changes.Length > 0)

@@ -217,7 +217,8 @@ public sealed class LinkHandshake(PeerGreeting own, ClusterSecret? secret, ushor
     {
         if (policy.FindProblem(_own, greeting) is { } problem)
             return problem;
-        // Accept a removed node that answers at another node's address, so that it learns of its removal.
+        // Accept a removed node, recognized by its ID or its birth (data directory ID), even if it answers at another
+        // node's address, so that it learns of its removal.
         if (expected is { } wanted && greeting.Node != wanted && !policy.IsFenced(greeting.Node, greeting.Birth))
         {
             IsJoinInProgress = greeting.Node == NodeInfo.NoId;

@@ -13,8 +13,8 @@ namespace Torc.Node.Cluster.Links;
 public readonly record struct LogPosition(ulong Birth, ulong Incarnation, long Offset)
 {
     /// <summary>
-    /// Whether the greeting's sender has recovered less of its log than this position, which another run of the same
-    /// data directory had reported.
+    /// Whether the greeting's sender has lost the end of its log: it reported this position before a restart, but found
+    /// a shorter log afterward.
     /// </summary>
     public bool IsBeyond(PeerGreeting run) => Birth == run.Birth && Incarnation != run.Incarnation && Offset > run.Runs.RecoveredAfter(Incarnation);
 

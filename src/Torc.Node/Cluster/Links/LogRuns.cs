@@ -1,8 +1,10 @@
 namespace Torc.Node.Cluster.Links;
 
-/// <summary>One run of a node, from a start of the process to its end: <c>incarnation u64 | found i64</c>.</summary>
+/// <summary>
+/// One run of a node, from a start of the process to its end: <c>incarnation u64 | recovered offset i64</c>.
+/// </summary>
 /// <param name="Incarnation">The ID of the run.</param>
-/// <param name="Recovered">The log offset that the run recovered when it started.</param>
+/// <param name="Recovered">The offset at which the log ended when the run started.</param>
 public readonly record struct LogRun(ulong Incarnation, long Recovered)
 {
     public const int Bytes = 16;
@@ -17,9 +19,10 @@ public readonly record struct LogRun(ulong Incarnation, long Recovered)
 }
 
 /// <summary>
-/// The latest runs of a node that its log records and that reported a position to a peer, followed by the current run.
-/// A log that was rolled back either lacks the later runs, or contains less of one run than that run had reported
-/// (<see cref="LogPosition"/>).
+/// A node's recent runs, as recorded in its log, with the current run last. They reveal a log that was rolled back, for
+/// example by restoring an old copy of the disk. Each run reports its log offset to its peers
+/// (<see cref="LogPosition"/>), so a peer notices if a run that it remembers is missing here, or if the next run found
+/// a shorter log than was reported. Runs that ended before they reported anything are left out.
 /// </summary>
 public sealed class LogRuns : IEquatable<LogRuns>
 {
@@ -40,8 +43,8 @@ public sealed class LogRuns : IEquatable<LogRuns>
     public ReadOnlySpan<LogRun> Earlier => _runs.AsSpan(0, _runs.Length - 1);
 
     /// <summary>
-    /// Returns these runs followed by a new run. If the list is full, the two oldest runs merge into an anonymous entry
-    /// with the older offset. A peer that still remembers either run then assumes that its writes were lost.
+    /// Returns these runs followed by a new run. If the list is full, the two oldest runs merge into one entry with ID
+    /// 0 and the older offset. A peer that still remembers either run then assumes that its writes were lost.
     /// </summary>
     public LogRuns Append(LogRun run) => _runs.Length < CountMax ? new([.. _runs, run]) : new([_runs[0] with { Incarnation = 0 }, .. _runs[2..], run]);
 
@@ -90,7 +93,9 @@ public sealed class LogRuns : IEquatable<LogRuns>
         return new LogRuns([.. runs]);
     }
 
-    /// <summary>The same runs, for a log that adds nothing to their <see cref="Sum"/>.</summary>
+    /// <summary>
+    /// Returns the same runs with all offsets set to 0, so that they add nothing to a <see cref="Sum"/>.
+    /// </summary>
     public LogRuns WithoutOffsets() => new([.. _runs.Select(static run => run with { Recovered = 0 })]);
 
     public bool Equals(LogRuns? other) => other is not null && _runs.AsSpan().SequenceEqual(other._runs);

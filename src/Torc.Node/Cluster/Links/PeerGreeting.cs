@@ -2,7 +2,7 @@
 //
 //   | magic "TORCPEER" | protocol u16 | bytes u16 | node u16 | process id u32 | cluster id u64 | birth u64 |
 //   | settings digest u64 | incarnation u64 | oldest level u8 | newest level u8 | cluster's level u8 |
-//   | flags u8 (1: has secret, 2: distrusts its log) | nonce 16 | recovered offset i64 |
+//   | flags u8 (1: has secret, 2: log may lack writes) | nonce 16 | recovered offset i64 |
 //   | log position of the other node | earlier runs u8, then that many log runs | port for cluster clients u16 |
 //   | optional: Sentinel port u16 (0: none), start time i64 | optional: failover ID u64 |
 //   | additions of later versions | crc32c u32 |

@@ -3,7 +3,10 @@ namespace Torc.Node.Cluster.Messages;
 /// <summary>The steps before a change feed starts. The numbers are part of the wire format.</summary>
 public enum BarrierStep : byte
 {
+    /// <summary>The shard finishes its earlier writes, and delivers its hints.</summary>
     Drain = 1,
+
+    /// <summary>The shard fetches the rows that it lacks from the other replicas.</summary>
     Pull = 2,
 }
 

@@ -4,9 +4,9 @@ using Torc.Core.Rows.Large;
 namespace Torc.Node.Cluster.Messages;
 
 /// <summary>
-/// Replaces a <see cref="FollowMessage"/> for a long row, and carries only the change from the previous row: <c>flags
-/// u8 | checksum of the last row u32 | last write 16 | write message</c>. The row in the write message is a
-/// <see cref="Difference"/>. A replica that has a different previous row answers <see cref="WriteStatus.NeedsWhole"/>.
+/// Sends an update of a long row to a replica as only the change from the previous row (the base): <c>flags u8 | base
+/// checksum u32 | base version 16 | write message</c>. The row in the write message is a <see cref="Difference"/>. A
+/// replica that has a different base row answers <see cref="WriteStatus.NeedsWhole"/>.
 /// </summary>
 /// <remarks>
 /// Flag 1 means that the checksum is a <see cref="LargeRow.Checksum"/>. Flag 2 means that the
@@ -83,8 +83,9 @@ public readonly ref struct EditMessage
         if (row.IsChunked || !Base.Difference.TryApply(row.Encoded, Difference, scratch)
             || !RowView.TryDecode(Version, scratch.Written, out edited))
             return false;
-        // The edit that converts a hash to name order only sets a flag and moves no fields. It is therefore valid only
-        // in a large row's journal, and cannot be applied as a plain byte difference.
+        // A large Redis hash can be converted to store its fields in an order derived from their names. That edit only
+        // sets a flag and moves no fields, so it is valid only in a large row's journal of edits, and cannot be applied
+        // as a plain byte difference.
         return !IsLarge || !NameOrder.IsFlagged(edited.Kind, edited.Value) || NameOrder.IsFlagged(row.Kind, row.Value);
     }
 

@@ -2,8 +2,8 @@ namespace Torc.Node.Cluster.Messages;
 
 /// <summary>
 /// Asks a replica to list its rows in a hash range, for anti-entropy repair: <c>operation u64 | keyspace u8 | from u64
-/// | to u64 | budget u32</c>. The bound <c>to</c> is exclusive, and 0 means no upper bound. The answer is a
-/// <see cref="ListReply"/>.
+/// | to u64 | budget u32</c>. The bound <c>to</c> is exclusive, and 0 means no upper bound. The budget is the
+/// approximate number of rows to list. The answer is a <see cref="ListReply"/>.
 /// </summary>
 public readonly record struct ListMessage(ulong Operation, byte Keyspace, ulong From, ulong To, int Budget)
 {

@@ -5,8 +5,8 @@ using Torc.Core.Scaling;
 namespace Torc.Node.Cluster.Messages;
 
 /// <summary>
-/// A node's load report for the autoscaler. It follows each heartbeat from
-/// <see cref="Torc.Core.Maps.ClusterLevel.Scaling"/> on.
+/// A node's load report for the autoscaler. It follows each heartbeat once all nodes support it
+/// (<see cref="Torc.Core.Maps.ClusterLevel.Scaling"/>).
 /// </summary>
 /// <remarks>
 /// <c>CPU, memory fill, disk fill, u32 each (millionths) | requests per second u32 | p99 u32 (microseconds) | memory,

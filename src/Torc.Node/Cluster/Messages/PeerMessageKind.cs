@@ -67,6 +67,7 @@ public enum PeerMessageKind : byte
     InterestHeard = 49, // acknowledges that announcement
     Publication = 50,
 
+    // The commit protocol of write batches, which commit transactions atomically across partitions.
     Prepare = 51,
     Vote = 52,
     Resolve = 53,
@@ -80,7 +81,7 @@ public enum PeerMessageKind : byte
     /// <summary>An empty message that a shard sends to itself in order to be run again.</summary>
     Wake = 60,
 
-    Envelope = 61, // transactions for the home of their keys, the one shard that runs them all
+    Envelope = 61, // forwards transactions to their home, the one shard that runs all transactions on some busy keys
     EnvelopeReply = 62,
     Routes = 63, // announces the homes of busy keys
     UntaggedKeys = 64, // reports keys that transactions use together without a common hash tag
@@ -97,6 +98,7 @@ public enum PeerMessageKind : byte
     Barrier = 90, // a step before a change feed starts
     BarrierReply = 91,
 
+    // The sender's logical clock, with which backups cut all logs at a consistent point.
     CausalTime = 96,
 
     /// <summary>Notifies a shard that one of its background requests has a reply. It never leaves the node.</summary>

@@ -18,6 +18,10 @@ public readonly ref struct PromiseMessage
 
     public ReadMessage Read { get; private init; }
 
+    /// <summary>
+    /// With <paramref name="checksFlush"/>, the replica reports whether a flush may have erased an earlier attempt's
+    /// request ID. The watermarks say up to which timestamp the sender has collected tombstones.
+    /// </summary>
     public static void Write(
         PeerBuffer to, ushort partition, ulong operation, byte keyspace, bool wantsData, ReadOnlySpan<byte> key,
             Version stamp, RequestId requestId, bool checksFlush, RequesterWatermarks? watermarks = null)
@@ -42,9 +46,9 @@ public readonly ref struct PromiseMessage
 }
 
 /// <summary>
-/// A <see cref="WriteMessage"/> from the key's last writer, which did not read the key again: <c>last write 16 | write
-/// message</c>. A replica accepts it only if it has neither stored nor promised anything newer than that last write.
-/// The answer is a <see cref="WriteReply"/>.
+/// An update that follows the sender's own last write of the key, and so skips the read: <c>base version 16 | write
+/// message</c>. A replica accepts the <see cref="WriteMessage"/> only if it has neither stored nor promised anything
+/// newer than that last write. The answer is a <see cref="WriteReply"/>.
 /// </summary>
 public readonly ref struct FollowMessage
 {

@@ -10,11 +10,13 @@ namespace Torc.Node.Cluster.Messages;
 /// </summary>
 /// <param name="Version">The row's version, or none if the row is absent.</param>
 /// <param name="IsDeleted">The row is absent or a tombstone.</param>
-/// <param name="GcWatermark">The GC watermark of the row's partition on the coordinator.</param>
+/// <param name="GcWatermark">
+/// The timestamp up to which the coordinator may have collected the tombstones of the row's partition.
+/// </param>
 public readonly record struct ProposalBase(Version Version, bool IsDeleted, ulong GcWatermark);
 
 /// <summary>
-/// Both Paxos phases of a one-round command, from cluster level 7 on:
+/// Combines both Paxos phases, so that an update commits in one round trip (from cluster level 7 on):
 /// <c>base version 16 | base is deleted u8 | GC watermark u64 | write message</c>. A replica that stores the row
 /// answers with a <see cref="WriteReply"/>, and any other with a <see cref="ProposalRefusal"/>.
 /// </summary>

@@ -23,9 +23,13 @@ public enum ReadStatus : byte
 }
 
 /// <summary>
-/// The tombstone GC watermarks of the replica whose row the answer will be merged with. See
+/// The progress of tombstone garbage collection on the replica that requests a read. See
 /// <see cref="Torc.Core.Repair.ReplicaWatermark"/>.
 /// </summary>
+/// <param name="Watermark">The timestamp up to which tombstones may have been collected.</param>
+/// <param name="Proven">
+/// The timestamp up to which none of the replica's rows was deleted by a tombstone that any replica has collected.
+/// </param>
 public readonly record struct RequesterWatermarks(ulong Watermark, ulong Proven);
 
 /// <summary>
@@ -135,7 +139,7 @@ public readonly ref struct ReadReply
 
     /// <summary>
     /// With <see cref="ReadStatus.Made"/>, the client reply of the earlier attempt, encoded as a
-    /// <see cref="RecordedReply"/> with its optional tag.
+    /// <see cref="RecordedReply"/>.
     /// </summary>
     public ReadOnlySpan<byte> Answer { get; private init; }
 

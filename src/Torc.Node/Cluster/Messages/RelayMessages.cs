@@ -3,8 +3,8 @@ using System.Buffers.Binary;
 namespace Torc.Node.Cluster.Messages;
 
 /// <summary>
-/// A write for several replicas in another data center. It crosses only once, to one of them, the relay, which sends
-/// the others a <see cref="PassedWriteMessage"/>: <c>nodes u8 | node u16 for each other replica | as a Write</c>.
+/// A write for several replicas in another data center. It is sent to only one of them, the relay, which sends the
+/// others a <see cref="PassedWriteMessage"/>: <c>count u8 | node u16 for each other replica | write message</c>.
 /// </summary>
 public readonly ref struct RelayMessage
 {
@@ -45,7 +45,7 @@ public readonly ref struct RelayMessage
 }
 
 /// <summary>
-/// A write that the relay forwards to another replica in its data center: <c>coordinator u16 | as a Write</c>. That
+/// A write that the relay forwards to another replica in its data center: <c>coordinator u16 | write message</c>. That
 /// replica answers the coordinator directly.
 /// </summary>
 public readonly ref struct PassedWriteMessage

@@ -4,7 +4,10 @@ using Torc.Node.Cluster.Links;
 
 namespace Torc.Node.Cluster.Messages;
 
-/// <summary>The part of a member's heartbeat and greeting that a voter passes on to the other members.</summary>
+/// <summary>
+/// The status of a member of a large cluster, which the voters (the nodes that decide the cluster map) pass on to
+/// members that have no link to it.
+/// </summary>
 /// <remarks>
 /// A <see cref="PeerMessageKind.MemberStatuses"/> message is a series of groups, so that members with the same status
 /// cost two bytes each: <c>count u16 | node IDs u16 | map epoch u64</c>. An epoch of 0 withdraws the status. Any other
@@ -16,6 +19,7 @@ internal sealed record RelayedStatus(ulong MapEpoch, ImmutableArray<bool> Catchi
 {
     private const int SlowDiskFlag = 1, HintsFlag = 2, StoppingFlag = 4, FullDiskFlag = 8;
 
+    /// <summary>One flag per partition, set if the replica is in sync only within its own data center.</summary>
     public ImmutableArray<bool> LocallyInSync { get; init; } = [];
 
     public bool HasSlowDisk { get; init; }

@@ -4,7 +4,8 @@ namespace Torc.Node.Cluster.Messages;
 
 /// <summary>
 /// Asks a replica for a range of one database's rows in one partition, in hash order and without values: <c>operation
-/// u64 | keyspace u8 | from u64 | budget u32</c>. The <see cref="ScanReply"/> covers all of [from, end).
+/// u64 | keyspace u8 | from u64 | budget u32</c>. The budget is the approximate number of rows to examine. The
+/// <see cref="ScanReply"/> covers all key hashes in [from, end).
 /// </summary>
 public readonly record struct ScanMessage(ulong Operation, byte Keyspace, ulong From, int Budget)
 {
@@ -29,7 +30,7 @@ public readonly record struct ScanMessage(ulong Operation, byte Keyspace, ulong 
 }
 
 /// <summary>
-/// A range of rows: <c>operation u64 | status u8 | in sync u8 | end u64 | flush watermark 16 | count u32 | entries</c>.
+/// A range of rows: <c>operation u64 | status u8 | in sync u8 | end u64 | flush version 16 | count u32 | entries</c>.
 /// Each entry is <c>hash u64 | version 16 | key blob | row without values blob</c>, sorted by hash and key. An end of 0
 /// marks the last range.
 /// </summary>

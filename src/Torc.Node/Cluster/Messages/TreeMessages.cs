@@ -57,6 +57,7 @@ public readonly ref struct TreeRootsReply
         body.WriteByte(SyncByte.Of(isInSync, isLocallyInSync));
         if (request.WantsWatermarks)
         {
+            // The GC watermark, followed by the proven watermark (see TryReadRest).
             body.WriteUInt64(watermark.Floor);
             body.WriteUInt64(watermark.Proven);
         }

@@ -3,12 +3,15 @@ using Torc.Core.Repair;
 namespace Torc.Node.Cluster.Messages;
 
 /// <summary>
-/// One step of raising a partition's tombstone GC watermark: <c>operation u64 | step u8 | stamp u64 | node u16 ...</c>.
-/// Nodes are listed from cluster level 5 on. The answer is a <see cref="WatermarkReply"/>. See
-/// docs/internals/tombstones.md.
+/// One step of raising a partition's GC watermark (also called its floor), the timestamp up to which tombstones may be
+/// collected: <c>operation u64 | step u8 | stamp u64 | excluded node u16 ...</c>. Nodes are listed from cluster level 5
+/// on. The answer is a <see cref="WatermarkReply"/>. See docs/internals/tombstones.md.
 /// </summary>
 /// <param name="Operation">The ID of the operation on the replica that leads the attempt.</param>
-/// <param name="Step">The step that the recipient should perform.</param>
+/// <param name="Step">
+/// The step that the recipient should perform. In order, the nodes stop issuing older writes (Close), fetch each
+/// other's rows, and adopt the new watermark (Raise).
+/// </param>
 /// <param name="Stamp">The timestamp that is proposed as the new watermark.</param>
 /// <param name="LeftOut">
 /// The nodes that are excluded from the agreement. Null or empty if all replicas take part.

@@ -19,23 +19,25 @@ internal static class ActiveActiveRules
         map.DataCenterCount > 1 && map.PolicyAt(keyspace) == KeyspacePolicy.ActiveActive;
 
     /// <summary>
-    /// The level by which replicas are counted. A plain majority, such as three replicas in one data center and one in
-    /// the other, need not overlap a local quorum, so a local write could undo a transaction without having seen it.
+    /// Returns the level to enforce, which turns QUORUM into a quorum in each data center. A plain majority, such as
+    /// three replicas in one data center and one in the other, need not overlap a local quorum, so a local write could
+    /// undo a transaction without having seen it.
     /// </summary>
     public static ConsistencyLevel EffectiveLevel(ClusterMap map, byte keyspace, ConsistencyLevel level) =>
         level == ConsistencyLevel.Quorum && AppliesTo(map, keyspace) ? ConsistencyLevel.EachQuorum : level;
 
     /// <summary>
-    /// Whether a command may write at a local consistency level. This includes reads, because some of them update time
-    /// series roll-ups.
+    /// Whether a command may write at a local consistency level. This includes reads, because some of them update
+    /// downsampled time series.
     /// </summary>
     public static bool MayWriteLocally(CommandSpec spec) =>
         spec is { IsTransaction: null, OnTransaction: null, Blocking: null, IsScript: false, NeedsGlobalOrder: false }
         && (spec.Has(CommandFlags.ReadOnly) || (spec.IsWrite && !spec.Keys.IsNone));
 
     /// <summary>
-    /// Whether a request at a local level runs Paxos among the local replicas. An increment does not, because it goes
-    /// into its coordinator's total, which merges with those of other data centers instead of replacing them.
+    /// Whether a request at a local level runs Paxos among the local replicas. An increment does not, because a counter
+    /// keeps a separate total for each coordinating node, and totals from different data centers merge without
+    /// conflict.
     /// </summary>
     public static bool UsesLocalPromises(Request request) => request.Policy == KeyspacePolicy.ActiveActive
         && !(request.Spec.Has(CommandTraits.AddsToTotal) && request.RequestId.IsNone);

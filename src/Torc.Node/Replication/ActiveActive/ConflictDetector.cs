@@ -42,7 +42,10 @@ internal sealed class ConflictDetector(ShardForActiveActive shard)
         ? IsRemote(request.Keyspace, row)
         : Covers(request.Keyspace) && WriterOf(row) != Lineage.AllSites;
 
-    /// <summary>Appends the lineage of the row that a read-modify-write builds on the given one.</summary>
+    /// <summary>
+    /// Appends the lineage of the row that a read-modify-write builds on the given one. A lineage is stored among the
+    /// row's request IDs.
+    /// </summary>
     public void WriteLineage(Request request, in RowView basis, Version stamp, bool isChange, ByteWriter requestIds)
     {
         if (request.Policy != KeyspacePolicy.ActiveActive)

@@ -35,6 +35,7 @@ internal sealed class ConflictLog(int shardCount)
     /// <summary>Returns false if the same writes have just been added.</summary>
     public bool TryAdd(in RecordKey key, LostWrites lost)
     {
+        // The hash of the key and its database.
         ulong id = Promises.GateOf(key);
         if (_byId.TryGetValue(id, out Conflict? known))
         {

@@ -60,6 +60,9 @@ internal sealed class ChunkCall : Operation
             OnTimeout();
     }
 
+    /// <summary>
+    /// Ends the call and resumes the task. This also runs after a reply, and when the node goes down.
+    /// </summary>
     public override void OnTimeout()
     {
         Leave();

@@ -18,8 +18,9 @@ internal enum ChunkFlags : byte
     Node = 2,
 
     /// <summary>
-    /// With <see cref="Node"/>: the bytes are the roots of trees for a <see cref="Paging.TreeStaging"/>. The reply is
-    /// <see cref="ChunkCommand.StillStaging"/> or an empty string.
+    /// With <see cref="Node"/>: the bytes are the roots of trees whose missing nodes the replicas must fetch ahead of a
+    /// write (<see cref="Paging.TreeStaging"/>). The reply is <see cref="ChunkCommand.StillStaging"/> until they have
+    /// finished, and then an empty string.
     /// </summary>
     Roots = 4,
 }

@@ -86,12 +86,14 @@ internal sealed class ChunkFetch(ChunkOwner owner, ChunkId[] chunks, TreeRoots? 
             yield break;
         }
         var fetch = new TreeFetch(this, owner, remindsPeers: true);
+        // Skip the subtrees that the current row has, or that were staged (fetched ahead of the write).
         foreach (PendingIoWait wait in trees is null ? [] : fetch.Run(trees, current, owner.Trees.Staged))
             yield return wait;
         if (fetch.Missing is not null)
         {
             Refuse(null, trees);
             owner.Trees.InUseUntilMicros = Shard.Deadline(ChunkSweep.UnusedGraceMs(Shard)); // the next try needs most nodes
+            // The scrub eventually deletes the tree nodes that no row refers to.
             Shard.Paging.Scrub.Request(owner.Key.Partition);
             yield break;
         }

@@ -113,6 +113,7 @@ internal sealed class ChunkOwner(ShardForChunks shard, byte keyspace, ushort par
     public void OnProgress()
     {
         long soonMicros = shard.Deadline(shard.Options.OperationTimeoutMs - shard.Options.TickIntervalMs);
+        // Find the request at the head of the key's queue, if it is waiting for I/O.
         if (shard.Gate.HolderOf(Promises.GateOf(Key)) is { IsParked: true } holder
             && holder.DeadlineMicros < soonMicros)
             OnArrived();
@@ -149,6 +150,7 @@ internal sealed class ChunkOwner(ShardForChunks shard, byte keyspace, ushort par
         bool isNewDamage = !IsDamaged;
         IsDamaged = true;
         DueMicros = 0;
+        // Other versions of the row's trees may share the unreadable node, so they no longer count as complete.
         _trees?.DistrustLeases();
         if (isNewDamage && shard.IsMemberOf(partition))
             shard.OnDamagedRecord(partition);
@@ -196,6 +198,7 @@ internal sealed class ChunkOwner(ShardForChunks shard, byte keyspace, ushort par
             RecordKey key = KeyOf(id);
             FindOutcome found = shard.Store.Find(key, task.Finished, out _, out ColdRead? cold);
             wait = new PendingIoWait(cold);
+            // Chunks never change, so all their records have version 1.
             if (found == FindOutcome.Cold || shard.Store.Put(key, RecordFlags.None, Unsigned128.One, bytes) != PutOutcome.Done)
                 return false;
         }

@@ -88,6 +88,8 @@ internal sealed class ChunkSweep(ShardForChunks shard, bool discovers) : Pending
     private bool TryMark(ChunkOwner owner, out ColdRead? cold)
     {
         FindOutcome found = Shard.Store.Find(owner.Key, Finished, out RecordView record, out cold);
+        // Skip the key while a write batch of the legacy commit protocol is pending on it, or new chunks are being
+        // stored.
         if (found is FindOutcome.Cold or FindOutcome.Damaged || owner.IsGathering || Shard.LegacyBatches.BlocksPromise(Promises.GateOf(owner.Key), RequestId.None))
             return false;
         if (Shard.Locks.HolderOf(Promises.GateOf(owner.Key)) is not null)
@@ -97,6 +99,7 @@ internal sealed class ChunkSweep(ShardForChunks shard, bool discovers) : Pending
         HashSet<ChunkId> used = [.. row?.Journal?.All ?? []];
         // A partly uploaded value that was refused may be using up the space.
         bool isOutOfSpace = Shard.Chunks.SpaceError is not null;
+        // A negative grace period frees the chunks in this sweep.
         int graceMs = row is null && !view.IsChunked && Shard.Chunks.AreFreedEagerly ? -1 : ReleasedGraceMs(Shard);
         foreach ((ChunkId chunk, long until) in owner.Chunks)
             owner.Chunks[chunk] = used.Contains(chunk) ? ChunkOwner.InUse

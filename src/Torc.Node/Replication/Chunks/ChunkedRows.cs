@@ -8,7 +8,8 @@
 //   - A command sees the value only when it is loaded (RowLoad). Until then the command waits too.
 //
 // Chunks are immutable. ChunkSweep deletes those that no row refers to. A manifest lists the chunks of a checkpoint (a
-// snapshot of the value), followed by a journal of the edits since then.
+// snapshot of the value), followed by a journal of the edits since then. The newest edits (the tail) are stored inline
+// until they are sealed into chunks. A paged row keeps its checkpoint as trees whose nodes are read on demand.
 
 using Torc.Core.Maps;
 using Torc.Core.Rows;

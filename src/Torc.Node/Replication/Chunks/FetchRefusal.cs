@@ -12,7 +12,7 @@ namespace Torc.Node.Replication.Chunks;
 /// must not make local writes fail.
 /// </param>
 /// <param name="Chunk">The chunk that no replica had, if any.</param>
-/// <param name="Trees">The trees that could not be completed, if any.</param>
+/// <param name="Trees">The page trees of a large collection whose nodes could not all be fetched, if any.</param>
 internal sealed record FetchRefusal(long UntilMicros, bool CoversAll, ChunkId? Chunk, TreeRoots? Trees)
 {
     public bool Covers(ChunkManifest row, Instant now) => now.MonotonicMicros < UntilMicros

@@ -5,9 +5,10 @@ namespace Torc.Node.Replication.Chunks;
 
 /// <summary>Assembles a chunked string for <see cref="LongGet"/>.</summary>
 /// <remarks>
-/// A string without a journal goes into one array, which the garbage collector never copies. Loading it as a row would
-/// create a small block for every 4 KB, and promoting those blocks pauses the node for tens of milliseconds. A string
-/// with a journal is loaded as a row, because its changes have to be replayed and it may consist mostly of zeros.
+/// A string without a journal (a list of edits since its last snapshot) goes into one array, which the garbage
+/// collector never copies. Loading it as a row would create a small block for every 4 KB, and promoting those blocks
+/// pauses the node for tens of milliseconds. A string with a journal is loaded as a row, because its changes have to be
+/// replayed and it may consist mostly of zeros.
 /// </remarks>
 internal sealed class FetchedString(LargeRow row)
 {

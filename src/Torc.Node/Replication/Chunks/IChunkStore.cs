@@ -3,7 +3,8 @@ using Torc.Core.Rows.Chunks;
 namespace Torc.Node.Replication.Chunks;
 
 /// <summary>
-/// The chunks or the tree nodes of one key. A method returns false if the task must wait and ask again.
+/// Stores the pieces of one key's large value: its chunks or, if the value is paged, its tree nodes. A method returns
+/// false if the task must wait and ask again.
 /// </summary>
 internal interface IChunkStore
 {

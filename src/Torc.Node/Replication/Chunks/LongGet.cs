@@ -36,6 +36,7 @@ internal sealed class LongGet : CommandPlan
 
     public LongGet(ReadOnlySpan<byte> manifest)
     {
+        // The manifest is an encoded row. Decoding needs a version, but any valid one will do.
         Check.That(RowView.TryDecode(new Version(1, 0), manifest, out RowView row));
         var large = (LargeRow)row.Large!;
         _text = new FetchedString(large);

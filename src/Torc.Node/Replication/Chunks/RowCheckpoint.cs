@@ -42,6 +42,8 @@ internal sealed class RowCheckpoint(ChunkOwner owner, LargeRow row) : PendingIo(
 
     protected override IEnumerable<PendingIoWait> Run()
     {
+        // Stop if the row was replaced or unloaded, or is now small enough to be stored as one record without a
+        // manifest.
         if (owner.Row != row || !row.IsLoaded
             || (row.Length < Shard.Chunks.BytesMin / 2 && row.TryStoreIn(null, owner.TryRewrite)))
         {

@@ -24,6 +24,7 @@ internal sealed class RowLoad(ChunkOwner owner) : PendingIo(owner.Shard)
             yield return PendingIoWait.Later; // the checkpoint is about to replace the manifest
         if (owner.Row is not { IsLoaded: false } row || (row.IsPaged && row.Replay is null))
             yield break;
+        // Drop the content that was kept from before the row's fields were reordered, because the load rebuilds it.
         row.Unsorted = null;
         var replay = new TreeLoad(this, owner, row);
         foreach (PendingIoWait wait in row.IsPaged ? replay.Run() : LoadWithinBudget(row))
@@ -45,6 +46,7 @@ internal sealed class RowLoad(ChunkOwner owner) : PendingIo(owner.Shard)
 
     private IEnumerable<PendingIoWait> LoadWithinBudget(LargeRow row)
     {
+        // Reserve a quarter more than the row's length, for the overhead of its in-memory form.
         long bytes = row.Length + (row.Length / 4), waitUntil = Shard.Deadline(Shard.Options.OperationTimeoutMs / 4);
         while (!Shard.Paging.Memory.TryReserve(bytes, hasWaited: Shard.Now.MonotonicMicros > waitUntil))
             yield return PendingIoWait.Later;
