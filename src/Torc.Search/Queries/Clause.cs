@@ -58,7 +58,9 @@ internal sealed record CircleClause(Field Field, double Longitude, double Latitu
 
 internal sealed record MissingClause(Field Field) : Clause;
 
-/// <summary>The documents whose value in a declared column is not in the index.</summary>
+/// <summary>
+/// Matches the documents whose value in a SQL column could not be indexed, such as text in a numeric column.
+/// </summary>
 internal sealed record UnindexedClause(Field Field) : Clause;
 
 internal sealed record KeysClause(byte[][] Keys) : Clause;
@@ -71,4 +73,5 @@ internal sealed record VectorTarget(Field Field, byte[] Vector, string? Name);
 
 /// <summary>A KNN search, which selects the matching documents that are nearest to a vector.</summary>
 /// <param name="IsExact">Whether to compare all vectors instead of searching the HNSW graph.</param>
+/// <param name="Breadth">HNSW's EF_RUNTIME: the size of the candidate list during the search.</param>
 internal sealed record Nearest(VectorTarget Target, int Count, int Breadth, bool IsExact);

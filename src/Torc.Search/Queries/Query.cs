@@ -53,6 +53,7 @@ public sealed class Query
     /// <summary>Formats the clause tree for FT.EXPLAIN.</summary>
     public string Explain() => QueryPrinter.Print(this);
 
+    /// <remarks>Weights are capped at 1e30, so that nested weights cannot multiply to infinity.</remarks>
     private void CollectScored(Clause clause, double weight)
     {
         weight *= clause.Weight;

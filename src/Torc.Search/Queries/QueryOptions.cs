@@ -14,6 +14,9 @@ internal enum Scorer
 }
 
 /// <summary>The options of FT.SEARCH and FT.AGGREGATE that control how the query string is interpreted.</summary>
+/// <remarks>
+/// Some syntax needs cluster level 7. The cluster level is the feature version that all nodes support.
+/// </remarks>
 public sealed class QueryOptions
 {
     private const int ParametersMax = 65_536;

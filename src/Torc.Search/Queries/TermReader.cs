@@ -100,6 +100,7 @@ internal sealed class TermReader(IndexDefinition definition, QueryOptions option
             text = Letters.Lower(text);
         if (TryAffix(fields, leadingStar, scanner.TakeHere("*"), text) is { } affix)
             return affix;
+        // A tag of two bytes without any text is an empty pair of quotes, unless it is a parameter such as $a.
         if (scanner.Position - start == 2 && text.Length == 0 && scanner.Since(start)[0] != '$' && !fields[0].IndexesEmpty)
             throw scanner.Expected($"a tag that is not empty. {EmptyValueHint}", start);
         Count(1);

@@ -63,6 +63,7 @@ internal sealed class VectorReader(QueryScanner scanner)
             return nearest with { Target = nearest.Target with { Name = ReadName() } };
         if (isNext("ef_runtime"))
             return nearest with { Breadth = scanner.Integer("EF_RUNTIME", 1, VectorOptions.BreadthMax) };
+        // SVS-VAMANA is a vector index algorithm of Redis, with options of its own.
         bool isVamana = nearest.Target.Field.Vector!.Algorithm == VectorAlgorithm.SvsVamana;
         if (isVamana && isNext("search_window_size"))
             return nearest with { Breadth = scanner.Integer("SEARCH_WINDOW_SIZE", 1, VectorOptions.BreadthMax) };

@@ -3,8 +3,9 @@ using Torc.Search.Definitions;
 namespace Torc.Search.Queries;
 
 /// <summary>
-/// Applies the options SLOP and INORDER to every intersection of a query, so that adding a filter or parentheses never
-/// turns them off. The attribute <c>$slop</c> takes precedence over the option.
+/// Applies the options SLOP (the number of other words allowed between the query's words) and INORDER to every
+/// intersection of a query, so that adding a filter or parentheses never turns them off. The attribute <c>$slop</c>
+/// takes precedence over the option.
 /// </summary>
 internal sealed class WordDistances(QueryOptions options)
 {
@@ -37,7 +38,8 @@ internal sealed class WordDistances(QueryOptions options)
     }
 
     /// <summary>
-    /// As in RediSearch, <c>(a b) c</c> and <c>a (b c)</c> mean <c>a b c</c>, and a further group counts as one word.
+    /// Flattens a group in the first or second position. As in RediSearch, <c>(a b) c</c> and <c>a (b c)</c> mean <c>a
+    /// b c</c>, but any later group stays a single operand.
     /// </summary>
     private static Clause[] Merged(Clause[] children) => children switch
     {

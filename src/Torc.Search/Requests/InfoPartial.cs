@@ -7,10 +7,7 @@ using Torc.Search.Words;
 
 namespace Torc.Search.Requests;
 
-/// <summary>
-/// The FT.INFO counters that are summed over all shards, in serialization order. <c>Parts</c> counts the shards' local
-/// indexes.
-/// </summary>
+/// <summary>The FT.INFO counters that are summed over all shards, in serialization order.</summary>
 internal enum IndexCounter
 {
     Parts,

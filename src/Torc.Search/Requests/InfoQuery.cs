@@ -10,6 +10,10 @@ namespace Torc.Search.Requests;
 /// Implements FT.INFO. Documents are counted as in a search. The other statistics cover the entire local index of each
 /// shard that is queried.
 /// </summary>
+/// <remarks>
+/// An index part is one shard's local index. Each shard runs the collector over its matches, and the partial results
+/// are merged into the reply.
+/// </remarks>
 public sealed class InfoQuery(IndexDefinition definition) : IndexQuery(Query.All(definition))
 {
     internal override bool HasDocumentLimit => false;

@@ -7,8 +7,8 @@ using Torc.Search.Running;
 namespace Torc.Search.Requests;
 
 /// <summary>
-/// Lists the keys and versions of a query's matches. These are exactly the documents that the query's digests cover, so
-/// replicas with different digests can find the keys that differ.
+/// Lists the keys and versions of a query's matches. Replicas compare digests (hashes) of their matches, and if the
+/// digests disagree, this query finds the keys that differ.
 /// </summary>
 public sealed class KeysQuery(Query query) : IndexQuery(query)
 {
@@ -42,6 +42,7 @@ public sealed class KeysQuery(Query query) : IndexQuery(query)
                 matches.ChargeMemory(BytesPerKey + matches.Key(id).Length);
                 _partial.Keys.Add((matches.Key(id).ToArray(), matches.Version(id)));
             }
+            // Copying a key costs about 8 units of the query's CPU budget.
             matches.Spend(ids.Length * 8);
             return ids.Length;
         }

@@ -9,6 +9,9 @@ using Torc.Search.Running;
 namespace Torc.Search.Requests;
 
 /// <summary>FT.MGET: the fields of each given key, or null if the key is not a document of the index.</summary>
+/// <remarks>
+/// Each shard runs the collector over its matches, and the partial results are merged into the reply.
+/// </remarks>
 public sealed class LookupQuery : IndexQuery
 {
     private const int BytesPerDocument = 100;
@@ -43,6 +46,7 @@ public sealed class LookupQuery : IndexQuery
 
     private static LookupQuery Parse(IndexDefinition definition, CommandBuffer command, SearchLimits limits)
     {
+        // The keys follow the command name and the index name.
         if (command.Count - 2 > limits.ResultsMax)
             throw limits.TooManyResults();
         byte[][] keys = [.. Enumerable.Range(2, command.Count - 2).Select(index => command[index].ToArray())];

@@ -11,6 +11,9 @@ namespace Torc.Search.Requests;
 /// Implements two FT.SEARCH options. HIGHLIGHT wraps matching words in tags, and SUMMARIZE reduces a text to the
 /// passages with the most matching words.
 /// </summary>
+/// <remarks>
+/// A query runs in short steps, and charges its estimated cost to the current step in work units of about 10 ns.
+/// </remarks>
 internal sealed class Markup
 {
     private const int TagBytesMax = 256;

@@ -13,6 +13,10 @@ namespace Torc.Search.Requests;
 /// Counts the FT.SEARCH matches on one shard and keeps the top hits. Their contents are loaded only at the end, so a
 /// hit that was updated during the search is returned in its new state, or dropped if it no longer matches.
 /// </summary>
+/// <remarks>
+/// A query runs in short steps, and charges its estimated cost to the current step in work units of about 10 ns. The
+/// query's DIALECT selects the format of JSON values: a plain value in dialect 2, and an array from dialect 3 on.
+/// </remarks>
 internal sealed class SearchCollector : Collector
 {
     private readonly SearchOptions _options;

@@ -17,6 +17,7 @@ internal sealed class SearchOptions
     private const int ReturnedMax = 1024;
 
     private readonly IndexDefinition _definition;
+    /// <summary>The RETURN list: each field or path to read (<c>What</c>), and its name in the reply.</summary>
     private List<(string What, string Name, bool HasAtSign)>? _returned;
     private string? _sortName;
 

@@ -35,7 +35,10 @@ internal sealed class SearchPartial(SearchQuery request) : Partial
     /// <summary>The total reported to the client, which is at most K for a KNN query.</summary>
     public long ReportedTotal => Math.Min(Total, request.Query.NearestCount ?? long.MaxValue);
 
-    /// <summary>A LIMIT above the limit on results is an error only if that many documents match.</summary>
+    /// <summary>
+    /// Whether the result would exceed the configured maximum. A larger LIMIT alone is not an error, unless that many
+    /// documents match.
+    /// </summary>
     public bool IsOverLimit => Math.Min(Total, _options.TopK) > request.Limits.ResultsMax;
 
     public static SearchPartial? Decode(SearchQuery request, ReadOnlySpan<byte> bytes)
@@ -45,6 +48,7 @@ internal sealed class SearchPartial(SearchQuery request) : Partial
         decoded.Stats.Decode(ref reader);
         for (uint left = reader.ReadUInt32(); left > 0 && !reader.Failed; left--)
             decoded.Hits.Add(Hit.Decode(ref reader));
+        // The score inputs are the document's base score and length, followed by one frequency per scored clause.
         int inputCount = decoded.NeedsScoreInputs ? 2 + request.Query.Scored.Count : 0;
         bool hasTexts = request.Options.Sort?.Field is { Type: not FieldType.Numeric };
         return reader.Complete && decoded.Hits.TrueForAll(hit => hit.ScoreInputs.Length == inputCount && hit.Text is not null == hasTexts) ? decoded : null;
@@ -117,6 +121,7 @@ internal sealed class SearchPartial(SearchQuery request) : Partial
             to.Bulk(value);
     }
 
+    /// <summary>Formats a key for WITHSORTKEYS. As in Redis, text starts with $ and a number with #.</summary>
     private static byte[]? SortKeyOf(Hit hit)
     {
         if (double.IsNaN(hit.Number) || hit.Text is not null)

@@ -39,12 +39,14 @@ public sealed class SearchQuery : IndexQuery
         var arguments = new ArgumentReader(command, Profile.QueryAt(command));
         ReadOnlySpan<byte> text = arguments.Bytes("a query");
         var options = new SearchOptions(definition, arguments);
+        // The newer query syntax is enabled only when all nodes support it (cluster level 7).
         options.ParseOptions.HasLevel7Syntax = limits.HasLevel7Syntax;
         var query = Query.Parse(definition, text, options.ParseOptions);
         options.Resolve(query);
         return new SearchQuery(query, options, limits);
     }
 
+    /// <summary>Returns a copy that ignores <c>RETURN @field</c>, as Redis does.</summary>
     internal override IndexQuery WithStrictFields() =>
         new SearchQuery(Query, Options, Limits) { Omitted = Options.NamesWithAtSign() };
 

@@ -15,6 +15,9 @@ namespace Torc.Search.Requests;
 /// scored by the fraction of documents that contain them. It runs as a match-all query with an optional fuzzy clause
 /// for each word.
 /// </summary>
+/// <remarks>
+/// A query runs in short steps, and charges its estimated cost to the current step in work units of about 10 ns.
+/// </remarks>
 public sealed class SpellingQuery : IndexQuery
 {
     private const int WordsMax = 64;
@@ -50,6 +53,7 @@ public sealed class SpellingQuery : IndexQuery
     {
         var arguments = new ArgumentReader(command, 2);
         ReadOnlySpan<byte> text = arguments.Bytes("a query");
+        // The newer query syntax is enabled only when all nodes support it (cluster level 7).
         var options = new QueryOptions { IsVerbatim = true, HasLevel7Syntax = limits.HasLevel7Syntax };
         int distance = 1;
         while (!arguments.AtEnd)

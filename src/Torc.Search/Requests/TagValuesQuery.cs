@@ -12,6 +12,9 @@ namespace Torc.Search.Requests;
 /// Implements FT.TAGVALS. It scans the documents instead of the tag dictionary, in order to omit tags that occur only
 /// in expired documents or in other partitions.
 /// </summary>
+/// <remarks>
+/// A query runs in short steps, and charges its estimated cost to the current step in work units of about 10 ns.
+/// </remarks>
 public sealed class TagValuesQuery : IndexQuery
 {
     private const int BytesPerTag = 56;

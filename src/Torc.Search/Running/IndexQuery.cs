@@ -71,6 +71,7 @@ public abstract class IndexQuery(Query query)
     public bool TryMakeStrict([NotNullWhen(true)] out IndexQuery? strict, [NotNullWhen(false)] out string? error) =>
         SearchException.Try(WithStrictFields, out strict, out error);
 
+    /// <summary>Starts a run on one shard's local index.</summary>
     public QueryRun Start(IndexPart part, RunScope scope) => new(this, part, scope, true);
 
     /// <summary>

@@ -53,6 +53,7 @@ public sealed class Matches
 
     internal Query Query { get; }
 
+    /// <summary>The shard's local index.</summary>
     internal IndexPart Part { get; }
 
     internal PartContents Contents { get; }
@@ -107,6 +108,8 @@ public sealed class Matches
     {
         if (Contents.Fields[field.Number] is not TagField tags)
             return -1;
+        // Indexed tags get even codes, and separately stored original texts get odd codes. A stored ID of -1 means that
+        // the document has no original text.
         int stored = tags.Texts!.Lists.Only(id);
         return Math.Max(stored == -1 ? 2 * tags.Lists.Only(id) : 2 * stored + 1, -1);
     }
@@ -152,8 +155,8 @@ public sealed class Matches
     }
 
     /// <summary>
-    /// Removes the documents that do not match from the window. Returns the first ID that was not evaluated, which is
-    /// always greater than <paramref name="first"/>.
+    /// Removes the documents that do not match from the window, a bitmap of consecutive IDs. Returns the first ID that
+    /// was not evaluated, which is always greater than <paramref name="first"/>.
     /// </summary>
     internal int Filter(Window window, int first)
     {

@@ -11,6 +11,9 @@ namespace Torc.Search.Running;
 /// are not linked into the graph yet are compared directly, and so are all matches if the graph search finds fewer than
 /// K.
 /// </summary>
+/// <remarks>
+/// A query runs in short steps, and charges its estimated cost to the current step in work units of about 10 ns.
+/// </remarks>
 internal sealed class NearestCollector : Collector
 {
     private const int BytesPerCandidate = 48;

@@ -3,12 +3,15 @@ using Torc.Search.Tables;
 
 namespace Torc.Search.Running;
 
-/// <summary>Ranks ranges of documents by their value bounds, for a query with ORDER BY and LIMIT.</summary>
+/// <summary>
+/// Ranks ranges of document IDs by their minimum and maximum values, for a query with ORDER BY and LIMIT.
+/// </summary>
 internal interface IRanking
 {
     /// <summary>
-    /// The lowest rank is visited first. If a range with a rank above negative infinity is excluded, all ranges with
-    /// the same or a higher rank must be excluded too. Null means that no document in the range can match.
+    /// Returns a range's priority, or null if none of its documents can match. The lowest rank is visited first. Once
+    /// <see cref="Excludes"/> rejects a range, the walk ends, so it must also reject all ranges with the same or a
+    /// higher rank. Ranges ranked negative infinity are exempt from this rule.
     /// </summary>
     double? Rank(in Extremes range);
 
@@ -20,6 +23,9 @@ internal interface IRanking
 /// Chooses the blocks of documents that a query visits, in best-first order. Each block is chosen at most once. The
 /// index may change between calls, because bounds that were read earlier still cover every unchanged document.
 /// </summary>
+/// <remarks>
+/// The index is a tree of value bounds whose leaves, at level 0, are blocks of consecutive documents.
+/// </remarks>
 internal sealed class OrderedWalk
 {
     private const int WorkPerNode = 60;

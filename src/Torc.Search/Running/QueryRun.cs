@@ -21,6 +21,10 @@ public enum StepOutcome
 /// index may change. An unchanged document is seen exactly once. A document that changes is seen at most once, and only
 /// in a state that matches. A run owns only memory, so it can be canceled by discarding it.
 /// </summary>
+/// <remarks>
+/// Documents are tested a window at a time. A window is a bitmap of consecutive IDs, in 64-bit words. A digest is a
+/// hash of a partition's matches, which replicas compare.
+/// </remarks>
 public sealed class QueryRun
 {
     /// <summary>The default work budget of a step, which corresponds to about 0.2 ms.</summary>

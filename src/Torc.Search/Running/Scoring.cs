@@ -62,6 +62,7 @@ internal sealed class CorpusStats(Query query)
                 _ => frequency / Math.Max(norm, 1),
             };
         }
+        // The BM25STD.TANH scorer maps the score into the range 0 to 1, with Redis's default divisor of 4.
         return scorer == Scorer.DisMax ? sum : scorer == Scorer.Bm25Tanh ? Math.Tanh(sum * inputs[0] / 4) : sum * inputs[0];
     }
 
@@ -74,6 +75,9 @@ internal sealed class CorpusStats(Query query)
 }
 
 /// <summary>Scores the documents that a query matches on one shard.</summary>
+/// <remarks>
+/// A query runs in short steps, and charges its estimated cost to the current step in work units of about 10 ns.
+/// </remarks>
 internal sealed class Scoring
 {
     private readonly Matches _matches;

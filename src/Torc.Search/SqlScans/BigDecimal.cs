@@ -5,7 +5,7 @@ using System.Text;
 namespace Torc.Search.SqlScans;
 
 /// <summary>
-/// An exact decimal number, <c>Units / 10^Scale</c>. The scale is never negative and is part of the value's text, as
+/// An exact decimal number, <c>Unscaled / 10^Scale</c>. The scale is never negative and is part of the value's text, as
 /// in PostgreSQL: 1.50 has the scale 2. <see cref="decimal"/> is not used because it silently rounds to 28 digits.
 /// </summary>
 public readonly record struct BigDecimal(BigInteger Units, int Scale = 0)

@@ -11,7 +11,10 @@ public enum CellKind : byte
     Text = 3,
     Bytes = 4,
 
-    /// <summary>An exact number in the form of <see cref="DecimalText"/>. Requires cluster level 7.</summary>
+    /// <summary>
+    /// An exact number in the form of <see cref="DecimalText"/>. Requires cluster level 7. The cluster level is the
+    /// feature version that all nodes support.
+    /// </summary>
     Decimal = 5,
 }
 

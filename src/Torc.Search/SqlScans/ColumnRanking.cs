@@ -9,6 +9,10 @@ namespace Torc.Search.SqlScans;
 /// Compares the bounds in an ordered index with the filters of a scan, and with the rows that it has found so far.
 /// Bounds are doubles and values may be more precise, so a comparison that is too close to call excludes nothing.
 /// </summary>
+/// <remarks>
+/// An ordered index stores the minimum and maximum of a column for each range of documents, so that a SQL scan with
+/// ORDER BY and LIMIT can skip most ranges. A cell is one column value.
+/// </remarks>
 internal sealed class ColumnRanking : IRanking
 {
     /// <summary>Covers the rounding errors of converting a value to a double.</summary>
@@ -84,7 +88,7 @@ internal sealed class ColumnRanking : IRanking
         return one - other > rounding + (Math.Abs(one) * RelativeSlack);
     }
 
-    /// <summary>Whether all values with this code are equal to the cell.</summary>
+    /// <summary>Whether all values with this sort key are equal to the cell.</summary>
     private bool IsExact(in Cell cell, double code) => _column.ReadType switch
     {
         ReadType.Integer or ReadType.Real => Math.Abs(code) < Cell.ExactMax,

@@ -92,6 +92,7 @@ internal sealed class ColumnReader
         bool areSeveral = values.Remaining > 0;
         if (areSeveral)
             value = AsArray(_selected.Written);
+        // The first byte gives the JSON type, for example 'n' for null.
         byte first = value[0];
         Cell cell = FromValue(value, column, unescaped: areSeveral ? _selected : _text);
         if (_scan.Checks != TypeChecks.None && first != 'n' && readType is not (ReadType.Text or ReadType.Json))

@@ -29,6 +29,7 @@ public sealed class DecimalSum
     public void Add(long units, int scale)
     {
         long sum = _units + units;
+        // Start a new 64-bit sum if the scale changes or the addition overflows.
         if (scale != _scale || ((_units ^ sum) & (units ^ sum)) < 0)
         {
             _subtotal = Total;

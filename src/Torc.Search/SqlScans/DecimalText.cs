@@ -4,8 +4,8 @@ using Torc.Search.Indexing;
 namespace Torc.Search.SqlScans;
 
 /// <summary>
-/// Decimal numbers as canonical text, which is how cells and SQLite hold them: an optional minus sign, digits without
-/// leading zeros, and an optional fraction; or <c>Infinity</c> with an optional minus sign. Zero has no sign.
+/// Decimal numbers as canonical text, which is how SQL rows and SQLite hold them: an optional minus sign, digits
+/// without leading zeros, and an optional fraction; or <c>Infinity</c> with an optional minus sign. Zero has no sign.
 /// Most stored values already have this form, so they are read and compared without allocating.
 /// </summary>
 public static class DecimalText

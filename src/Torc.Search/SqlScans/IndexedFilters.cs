@@ -33,7 +33,10 @@ public static class IndexedFilters
         return clauses.Length == 0 ? Query.All(index) : new Query(index, new QueryOptions(), clauses.Length == 1 ? clauses[0] : new AndClause(clauses));
     }
 
-    /// <summary>A value that the index does not hold may still meet the filter, for example an ISO 8601 time.</summary>
+    /// <summary>
+    /// Returns the filter's clause, extended to the documents whose value could not be indexed. Such a value, for
+    /// example an ISO 8601 time in a numeric field, may still pass the filter.
+    /// </summary>
     private static Clause? CandidatesOf(IndexDefinition index, RowColumn column, RowFilter filter)
     {
         Clause? clause = ClauseOf(index, column, filter);

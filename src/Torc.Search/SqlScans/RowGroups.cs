@@ -8,6 +8,7 @@ namespace Torc.Search.SqlScans;
 /// Computes partial GROUP BY aggregates for a SQL scan. A group may be emitted more than once, because the receiver
 /// combines the partial aggregates.
 /// </summary>
+/// <remarks>The aggregate kinds are ordered: the two kinds of count, then sum, then min and max.</remarks>
 internal sealed class RowGroups(IReadOnlyList<RowAggregate> aggregates)
 {
     private const int BytesPerTotal = 56, BytesPerDecimalSum = 56;

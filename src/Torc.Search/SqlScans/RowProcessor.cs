@@ -8,6 +8,7 @@ namespace Torc.Search.SqlScans;
 /// Applies the filters, aggregates and limit of a SQL scan to a stream of rows. Each shard uses an instance for its
 /// stored rows, and the SQL session uses one for rows that it has read by key or has not written yet.
 /// </summary>
+/// <remarks>A cell is one column value. A mismatch is a stored value that does not fit its column's type.</remarks>
 public sealed class RowProcessor
 {
     private readonly RowScan _scan;

@@ -41,7 +41,10 @@ public enum ReadType : byte
     Bytes = 6,
     Json = 7,
 
-    /// <summary>An exact decimal number. Requires cluster level 7.</summary>
+    /// <summary>
+    /// An exact decimal number. Requires cluster level 7. The cluster level is the feature version that all nodes
+    /// support.
+    /// </summary>
     Decimal = 8,
 }
 
@@ -189,6 +192,7 @@ public sealed record RowScan(IReadOnlyList<RowColumn> Columns, int OutputCount)
         && Columns.All(static column => Enum.IsDefined(column.Origin) && Enum.IsDefined(column.ReadType))
         && Filters.All(filter => filter.Column < Columns.Count && filter.IsValid)
         && Aggregates.All(aggregate => aggregate.AggregateKind == AggregateKind.Rows || (Enum.IsDefined(aggregate.AggregateKind) && aggregate.Column < Columns.Count))
+        // Reject unknown flags.
         && Checks <= (TypeChecks.ForChange | TypeChecks.Guessed | TypeChecks.Deciding)
         && Order.All(by => by.Column < OutputCount);
 }

@@ -74,6 +74,9 @@ public sealed class RowsQuery(IndexDefinition definition, RowScan scan) : IndexQ
     /// <summary>
     /// Builds rows from the values stored in the index, and reads a document only if those are not enough.
     /// </summary>
+    /// <remarks>
+    /// A query runs in short steps, and charges its estimated cost to the current step in work units of about 10 ns.
+    /// </remarks>
     private sealed class RowsCollector(IndexDefinition definition, RowScan scan) : Collector
     {
         private const int WorkPerCell = 3;

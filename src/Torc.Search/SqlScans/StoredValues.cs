@@ -55,6 +55,7 @@ public static class StoredValues
     /// <summary>Reads the part of a key after the prefix.</summary>
     public static Cell ReadKey(ReadOnlySpan<byte> text, ReadType readType) =>
         readType != ReadType.Integer ? Read(text, readType)
+        // Parse an integer key exactly as the primary key index does.
         : KeyOrders.TryParse(text, out long integer) ? Cell.Of(integer)
         : default;
 

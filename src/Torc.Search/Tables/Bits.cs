@@ -63,6 +63,7 @@ internal sealed class Bits
     /// <summary>Returns the 64 bits that begin at <paramref name="start"/>, which must be a multiple of 64.</summary>
     public ulong Word(int start) => _words[start >> 6];
 
+    /// <summary>Intersects a window, which is a bitmap of consecutive IDs, with this set.</summary>
     public void Filter(Window window)
     {
         for (int word = 0; word < window.Words.Length; word++)

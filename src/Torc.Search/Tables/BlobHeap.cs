@@ -113,6 +113,7 @@ internal sealed class BlobHeap
         if (length <= 128)
             return ((length - 1) / 8, (length + 7) & ~7);
         int shift = BitOperations.Log2((uint)length - 1) - 2, steps = ((length - 1) >> shift) + 1;
+        // The first 16 classes cover up to 128 bytes. In the next class, shift and steps are both 5.
         return (16 + (shift - 5) * 4 + steps - 5, steps << shift);
     }
 

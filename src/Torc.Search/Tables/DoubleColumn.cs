@@ -65,7 +65,8 @@ internal sealed class DoubleColumn
     }
 
     /// <summary>
-    /// Removes the documents that have no value in the inclusive range. Returns the cost in work units.
+    /// Clears the documents that have no value in the inclusive range from a window (a bitmap of consecutive IDs).
+    /// Returns the estimated cost, in units of about 10 ns.
     /// </summary>
     public int Filter(Window window, double min, double max)
     {

@@ -1,8 +1,9 @@
 // The ordered index of a column is a tree over document numbers, in which each node has the least and the
 // greatest value below it. A best-first walk finds the first K documents of either order in about K blocks.
 //
-// Invariant: a node covers every document below it. It may cover more, because a write only widens nodes, and usually
-// stops at the leaf. A query tightens each leaf that it visits, so it pays at most once for a value that has gone.
+// Invariant: a node's bounds include the value of every document below it. They may be too wide, because a write only
+// widens bounds, and usually stops at the leaf. A query recomputes the bounds of each leaf that it visits, so a deleted
+// value causes at most one needless visit.
 //
 // A B-tree sorted by value was rejected. Every write would move an entry, and a query that runs in steps could meet a
 // changed document twice.
@@ -42,7 +43,7 @@ internal readonly record struct Extremes(double Min, double Max, ValueFlags Valu
 
 internal sealed class ExtremesTree
 {
-    /// <summary>The number of documents per leaf, which equals one 64-bit word of a <see cref="Window"/>.</summary>
+    /// <summary>The number of documents per leaf, which fill one 64-bit word of a query's bitmap.</summary>
     public const int BlockSize = 64;
 
     public const int Fanout = 16;

@@ -64,7 +64,10 @@ internal sealed class NumberSets
 
     public int Next(int set, int from) => From(set, from) is [int first, ..] ? first : Paging.End;
 
-    /// <summary>Sets the window's bits for the members in its range. Returns the cost in work units.</summary>
+    /// <summary>
+    /// Sets the members' bits in a window, which is a bitmap of consecutive IDs. Returns the estimated cost, in units
+    /// of about 10 ns.
+    /// </summary>
     public int AddTo(int set, Window window)
     {
         int work = 4;

@@ -4,6 +4,7 @@ namespace Torc.Search.Vectors;
 /// The search of a <see cref="NeighborGraph"/> for the nodes nearest to a vector, level by level and one node at a time.
 /// The graph may change between two calls.
 /// </summary>
+/// <remarks>This is the HNSW search. Its breadth (ef) is the number of nearest nodes that it keeps.</remarks>
 internal sealed class GraphWalk
 {
     private readonly NeighborGraph _graph;

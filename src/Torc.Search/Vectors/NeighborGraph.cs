@@ -17,6 +17,9 @@ internal sealed class NeighborGraph(VectorStore vectors, ulong seed)
     /// <summary>Limits the search for a new node's neighbors to about 5 ms, regardless of the index options.</summary>
     private const int LinkWorkMax = 500_000;
 
+    /// <summary>
+    /// The nodes of each level, and their edge lists. An edge list is a count followed by neighbor IDs.
+    /// </summary>
     private readonly List<(Bits Members, Column<Blob> Links)> _levels = [];
     private readonly BlobHeap _heap = new();
     private readonly Bits _changed = new();
@@ -34,6 +37,7 @@ internal sealed class NeighborGraph(VectorStore vectors, ulong seed)
     /// <summary>The number of linked documents, including duplicates.</summary>
     public int Count => (_levels.Count == 0 ? 0 : _levels[0].Members.Count) + _copies.Count;
 
+    /// <summary>The estimated memory use, with 24 bytes of overhead per document.</summary>
     public long Bytes => _heap.Bytes + Count * 24L + _copies.Bytes;
 
     /// <summary>
@@ -91,6 +95,7 @@ internal sealed class NeighborGraph(VectorStore vectors, ulong seed)
         return distances * Vectors.Work;
     }
 
+    /// <summary>Draws a node's level from HNSW's exponential distribution, using 53 bits of a hash.</summary>
     private int LevelOf(int id)
     {
         double uniform = ((StableHash.Combine(seed, (ulong)id) >> 11) + 1) / (double)(1UL << 53);

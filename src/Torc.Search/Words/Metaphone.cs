@@ -26,6 +26,9 @@ internal static class Metaphone
         return code.Count == 0 ? null : [.. code];
     }
 
+    /// <summary>
+    /// Returns a letter's sound, or null if it is silent. X stands for "sh", 0 for "th", and 1 for "ks".
+    /// </summary>
     private static char? Letter(char before, char letter, char next) => letter switch
     {
         'a' or 'e' or 'i' or 'o' or 'u' or 'y' => before == ' ' ? 'A' : null,

@@ -31,7 +31,7 @@ internal enum Language : byte
     Swedish,
     Turkish,
 
-    // An index definition can name the languages below from cluster level 7 on.
+    // The languages below can be used only when all nodes support them (cluster level 7).
     Arabic,
     Chinese,
     Greek,

@@ -69,6 +69,7 @@ internal sealed record TermPattern(PatternKind Kind, byte[] Text, int Distance =
 
     private bool MatchesFuzzy(ReadOnlySpan<byte> term)
     {
+        // One edit changes the length by at most 4 bytes of UTF-8.
         if (term.IsEmpty || Math.Abs(term.Length - Text.Length) > 4 * Distance)
             return false;
         Span<int> wanted = stackalloc int[Text.Length], found = stackalloc int[term.Length];

@@ -27,6 +27,7 @@ internal sealed class BackupDispatcher(BackupHost host, KeyRing keys, ILogger lo
 
     public void Begin(BackupCall call)
     {
+        // The session's pub/sub state holds the reference to its connection.
         var client = (ClientConnection)call.Session.Broker.Client!;
         _ = Task.Run(async () =>
         {
@@ -162,6 +163,7 @@ internal sealed class BackupDispatcher(BackupHost host, KeyRing keys, ILogger lo
         return id is not null && backups.Count == 0 ? throw NoSuchBackup() : backups;
     }
 
+    /// <summary>Lists each node's periods for point-in-time restore, for TORC.BACKUP MOMENTS.</summary>
     private static async Task<object> ListPeriods(BackupFolder folder) =>
         (await new RecoveryWindows(folder).Periods())
             .SelectMany(static node => node.Value.Select(period => (object)BackupReplies.Period(node.Key, period)))

@@ -17,6 +17,9 @@ namespace Torc.Services.Backups;
 /// polls the catalog and drives the <see cref="BackupScheduler"/>. Another drives the <see cref="BackupWorker"/>, whose
 /// uploads can take hours.
 /// </summary>
+/// <remarks>
+/// Besides backups, a node can keep an archive: a base snapshot followed by continuous uploads of its logs.
+/// </remarks>
 internal sealed class BackupHost : IDisposable
 {
     private const string FolderName = "backup";
@@ -110,6 +113,7 @@ internal sealed class BackupHost : IDisposable
 
     /// <summary>
     /// This node's entry in the cluster map, or null if it is not a member with its current data directory.
+    /// <c>Birth</c> is the random ID of a data directory.
     /// </summary>
     private NodeInfo? Self => View is { Membership: MembershipState.Member } view
         && view.Map?.NodeOf(view.Self) is { } self && self.Birth == _directory.Identity.Birth ? self : null;
@@ -210,6 +214,7 @@ internal sealed class BackupHost : IDisposable
 
     private async Task RunWorker(BackupCatalogReader reader, BackupWorker worker)
     {
+        // Run until the node stops, or is no longer part of the cluster.
         while (await Pause(PollMs / StepsPerPoll) && View.Membership < MembershipState.Removed)
         {
             if (reader.Current is { } catalog && HasCausalTime)
@@ -245,6 +250,7 @@ internal sealed class BackupHost : IDisposable
         }
         (long bytes, int nodes) = (backup.Nodes.Sum(static node => node.Bytes), backup.Nodes.Count(static node => node.Problem.Length == 0));
         _log.BackupComplete(backup.Id, bytes, nodes);
+        // The nodes failed to end their logs at one common time.
         if (backup.MissedCut)
             _log.BackupTrouble($"backup {backup.Id} {BackupReplies.MissedCutWarning}");
     }

@@ -10,6 +10,9 @@ namespace Torc.Services.Backups;
 /// </summary>
 internal static class BackupReplies
 {
+    /// <summary>
+    /// The warning for a backup in which the nodes failed to cut (end) their logs at one common time.
+    /// </summary>
     internal const string MissedCutWarning = "may have only a part of some transactions, because nodes were "
         + "restarting, were late or had wrong clocks; take another backup";
 
@@ -34,6 +37,9 @@ internal static class BackupReplies
         ["problem"] = state.Problem,
     };
 
+    /// <summary>
+    /// Describes a finished backup. Its uncovered partitions are those that may lack acknowledged writes.
+    /// </summary>
     internal static object Finished(Manifest backup, BackupCatalog catalog, string verifying)
     {
         Verification? verification = catalog.Verifications.GetValueOrDefault(backup.Id);
@@ -52,6 +58,7 @@ internal static class BackupReplies
 
     internal static object InProgress(BackupRequest request, IReadOnlyList<NodeOutcome> nodes) => Backup(request, InProgressState, nodes);
 
+    /// <summary>Describes a restorable period. The period's start is exclusive, but the reply's is inclusive.</summary>
     internal static Dictionary<string, object> Period(string node, Period period) =>
         new() { ["node"] = node, ["from_ms"] = period.FromMs + 1, ["to_ms"] = period.ToMs };
 

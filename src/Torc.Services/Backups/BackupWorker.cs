@@ -13,6 +13,11 @@ namespace Torc.Services.Backups;
 /// the log archive, and deletes obsolete files. These steps run in sequence, so a file is never deleted just before a
 /// new snapshot refers to it.
 /// </summary>
+/// <remarks>
+/// The archive consists of periodic base snapshots and the log data written since. A cut is the common time at which
+/// all nodes end their logs for a backup. The ledger lists the pieces (ranges of log segments) that have been uploaded.
+/// A sweep deletes obsolete files.
+/// </remarks>
 internal sealed class BackupWorker(
     NodeInfo self, BackupFolder folder, Snapshots snapshots, NodeLogs logs, UploadLedger ledger,
     BackupProblems problems) : IDisposable
@@ -64,7 +69,7 @@ internal sealed class BackupWorker(
             {
                 IsUnderWay = true,
                 DoneBytes = progress.DoneBytes,
-                ToldMs = HostClock.Now.WallMs,
+                ToldMs = HostClock.Now.WallMs, // the time of this report
                 EarliestCutMs = cut?.EarliestMs,
             });
         }
@@ -83,6 +88,7 @@ internal sealed class BackupWorker(
 
     public void Dispose() => _reportLock.Dispose();
 
+    /// <summary>Returns the interval between base snapshots, and between sweeps.</summary>
     private static long IntervalMs(BackupPolicy policy) =>
         policy.KeepMs == 0 ? BaseIntervalMsMax : Math.Clamp(policy.KeepMs / 4, IntervalMsMin, BaseIntervalMsMax);
 
@@ -195,10 +201,11 @@ internal sealed class BackupWorker(
             ledger.Prune(await logs.Capture(shard, underLock: null, folder.Cancelled));
         Task YieldToArchive() => problems.RunStep(BackupActivity.Archive, () => snapshots.KeepArchiving(folder));
 
-        // Files that the archive uploads during the sweep have a time after SentMs in their names, so they are kept.
+        // Files that the archive uploads during the sweep are named after a later time, so they are kept.
         await new RetentionSweep(folder, snapshots.Node, YieldToArchive).Run(
             oldestMs, snapshots.Archive is not null, ledger.Pieces,
             snapshots.Archive is null ? long.MaxValue : snapshots.Archive.SentMs);
+        // The live member with the lowest ID also cleans up after former members.
         if (BackupScheduler.RankIn(view) == 0)
         {
             foreach (string node in (await folder.NodeFolders()).Where(node => IsOfFormerMember(node, view.Map!)))
@@ -209,6 +216,7 @@ internal sealed class BackupWorker(
         _lastSweep.AtMs = nowMs;
     }
 
+    /// <summary>Tests a folder name of the form <c>node-ID-DIRECTORYID</c>.</summary>
     private static bool IsOfFormerMember(string node, ClusterMap map) =>
         node.Split('-') is [_, string digits, _] && ushort.TryParse(digits, out ushort id)
             && (map.NodeOf(id) is { } member ? BackupFolder.NameOf(member) != node : map.IsRemoved(id));

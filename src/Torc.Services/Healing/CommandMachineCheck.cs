@@ -14,6 +14,7 @@ internal sealed class CommandMachineCheck(string command, ILogger log, Cancellat
 {
     private const string Confirmation = "gone";
 
+    /// <summary>False, because this check does not restart the lost node with an empty disk.</summary>
     public override bool RebuildsInPlace => false;
 
     protected override async Task<MachineFinding> Examine(NodeInfo node, CancellationToken cancelled)

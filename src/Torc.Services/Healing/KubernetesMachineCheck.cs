@@ -112,6 +112,8 @@ internal sealed class KubernetesMachineCheck(
     private static V1DeleteOptions Only(IKubernetesObject<V1ObjectMeta> read) =>
         new() { Preconditions = new V1Preconditions { Uid = read.Uid() } };
 
-    /// <summary>The claims with these UIDs have looked lost in every check from one time to the other.</summary>
+    /// <summary>
+    /// The claims with these UIDs have looked lost in every check from <c>Since</c> to <c>LastSeen</c>.
+    /// </summary>
     private sealed record Suspicion(string Uids, TimeSpan Since, TimeSpan LastSeen);
 }

@@ -51,7 +51,10 @@ internal static class LocalVolumes
         return null;
     }
 
-    /// <summary>The keys are those that local volumes and the CSI drivers for local disks use.</summary>
+    /// <summary>
+    /// Whether an affinity rule pins a volume to one machine. It recognizes the label keys that local volumes and the
+    /// CSI drivers for local disks use.
+    /// </summary>
     private static bool NamesOneMachine(V1NodeSelectorRequirement condition) =>
         condition is { OperatorProperty: "In", Values.Count: 1 }
         && condition.Key.Split('/')[^1] is NameField or "hostname" or "node" or "nodename" or "nodeid";

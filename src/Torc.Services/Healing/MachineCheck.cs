@@ -21,6 +21,7 @@ internal abstract partial class MachineCheck(ILogger log, CancellationToken stop
 
     private string _logged = "";
 
+    /// <summary>Whether the check itself restarts a lost node, at the same address and with an empty disk.</summary>
     public abstract bool RebuildsInPlace { get; }
 
     internal TimeSpan Timeout { get; init; } = TimeSpan.FromMinutes(2);

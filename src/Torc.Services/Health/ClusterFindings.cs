@@ -6,6 +6,12 @@ namespace Torc.Services.Health;
 /// Derives the cluster-wide health findings, such as members that are down, partitions with too few replicas, and
 /// topology changes.
 /// </summary>
+/// <remarks>
+/// <c>Outlook</c> is the answering node's summary of the cluster, or null if that node is not a member.
+/// <c>PartitionsShort</c> counts the partitions that are unavailable because they have too few usable replicas.
+/// Candidates are new nodes that are waiting to join. Voters are the members that agree on cluster changes by majority.
+/// A finding's <c>Change</c> is the command that it suggests.
+/// </remarks>
 internal static class ClusterFindings
 {
     /// <summary>The replication lag at which a data center is reported as behind.</summary>

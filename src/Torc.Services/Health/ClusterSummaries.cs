@@ -28,9 +28,10 @@ internal static class ClusterSummaries
             Members = [.. map.Nodes.Select(node =>
                 new MemberStatus(node.Id, node.State.ToString().ToLowerInvariant(), view.IsUp(node.Id),
                     map.Voters.Contains(node.Id), view.HasSlowDisk(node.Id)))],
-            PartitionsShort = unavailable,
+            PartitionsShort = unavailable, // short of usable replicas
             PartitionsAtRisk = atRisk,
             PartitionsDegraded = degraded,
+            // New nodes that are waiting to join.
             Candidates = [.. view.Candidates.Select(static node => node.PeerAddress)],
             IsFailingOver = map.IsFailingOver,
             FailoverCandidates = map.Level < ClusterLevel.Failovers ? []
@@ -38,6 +39,7 @@ internal static class ClusterSummaries
             LostDataCentres = [.. map.Failovers.AwaitingFailback.Select(static failover => failover.DataCenter)],
             Scaling = new ScalingSummary(scaling.StatusText, scaling.NodesMin, scaling.NodesMax),
             IsChanging = map.IsChanging,
+            // The reasons why the current topology change is blocked.
             WaitsForSpace = ChangeWaits.NodesWithoutSpace(view).Any(),
             Waits = ChangeWaits.Of(view),
         };

@@ -6,6 +6,11 @@ namespace Torc.Services.Health;
 /// <summary>
 /// Derives health findings from the nodes' own status reports. Nodes with the same problem share one finding.
 /// </summary>
+/// <remarks>
+/// <c>Outlook</c> is the answering node's summary of the cluster, or null if that node is not a member.
+/// <c>PartitionsShort</c> counts the partitions that are unavailable because they have too few usable replicas.
+/// <c>IndexPartsGivenUp</c> counts the search indexes that shards unloaded for lack of memory.
+/// </remarks>
 internal static class NodeFindings
 {
     private const double BusyShareMin = 0.9;

@@ -98,6 +98,7 @@ internal sealed class NodeMonitor(TorcNode node, string? directory)
             Paging = totals.Paging,
             PeerDownSeconds = healing.DownSeconds,
             HealingPlan = healing.Plan,
+            // Search indexes that shards unloaded for lack of memory.
             IndexPartsGivenUp = node.Indexes.Stats.Unloaded,
             Backup = backup is null ? null : new BackupVitals(
                 backup.Policy.EveryMs, backup.RunningId.Length > 0, backup.LastCompleteMs, backup.ArchivedUntilMs,

@@ -40,6 +40,7 @@ public sealed record NodeStatus
     /// </summary>
     public int ProcessId { get; init; }
 
+    /// <summary>The version of the node's cluster map.</summary>
     public ulong Epoch { get; init; }
 
     /// <summary>Live keys of the node's replicas; the same key counts on each of its replicas.</summary>

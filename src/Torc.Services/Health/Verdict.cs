@@ -66,6 +66,10 @@ public sealed record Verdict(Severity Severity, string Headline, string Summary,
         return new Verdict(worst, headline, Summarize(cluster, worst), findings);
     }
 
+    /// <remarks>
+    /// <c>Outlook</c> is the answering node's summary of the cluster, or null if that node is not a member.
+    /// <c>PartitionsShort</c> counts the partitions that are unavailable because they have too few usable replicas.
+    /// </remarks>
     private static string Summarize(ClusterStatus cluster, Severity worst)
     {
         if (cluster.Outlook is not { } summary)

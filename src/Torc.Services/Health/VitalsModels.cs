@@ -71,7 +71,10 @@ public sealed record NodeVitals
     /// <summary>The longest current downtime of any member, as far as this node knows.</summary>
     public long PeerDownSeconds { get; init; }
 
-    /// <summary>What self-healing does or waits for. Empty unless a member is down and this node runs it.</summary>
+    /// <summary>
+    /// Describes how the cluster will automatically replace a member that is down, or what it is waiting for. Empty
+    /// unless a member is down and this node is in charge of self-healing.
+    /// </summary>
     public string HealingPlan { get; init => field = value ?? ""; } = "";
 
     /// <summary>The indexes that did not fit into <c>index-memory-max</c>, counted once per shard.</summary>
@@ -127,6 +130,7 @@ public sealed record ClusterSummary
 
     public ScalingSummary? Scaling { get; init; }
 
+    /// <summary>Whether a topology change is in progress.</summary>
     public bool IsChanging { get; init; }
 
     /// <summary>The change in progress is a failover, which cannot be canceled.</summary>

@@ -4,6 +4,9 @@ using Torc.Platform.Text;
 namespace Torc.Services.Health;
 
 /// <summary>Describes what it costs to wait for nodes that are down, and what self-healing will do about them.</summary>
+/// <remarks>
+/// <c>PartitionsShort</c> counts the partitions that are unavailable because they have too few usable replicas.
+/// </remarks>
 internal static class WaitingCost
 {
     internal static string Describe(ClusterStatus cluster, ClusterSummary summary)

@@ -84,6 +84,7 @@ internal sealed class WorkLog
 /// The part of <see cref="RepairFigures"/> that <see cref="WorkLog"/> needs: the progress of the last requested repair,
 /// the rows fetched since startup, and the number of replicas that are catching up.
 /// </summary>
+/// <remarks>A repair's progress is counted in pairs of replicas to compare.</remarks>
 internal readonly record struct RepairObservation(bool IsRequested, long Pairs, long Done, long Skipped, long Rows, int CatchingUp)
 {
     internal static RepairObservation Of(RepairFigures figures) =>

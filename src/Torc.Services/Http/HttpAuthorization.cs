@@ -24,8 +24,8 @@ internal sealed class HttpAuthorization(AccessControl access, LiveSettings live,
     internal const string Challenge = "Basic realm=\"torc\", charset=\"UTF-8\"";
 
     /// <summary>
-    /// Middleware that applies <see cref="PauseCheck"/> to every route that depends on ACL users, which may be stale
-    /// after the process was paused. Health probes never wait.
+    /// Middleware that delays a request after the process was paused (by a VM freeze, for example), because the node's
+    /// ACL users may be stale. It applies only to routes that depend on users, so health probes never wait.
     /// </summary>
     internal async Task WaitAfterPause(HttpContext context, RequestDelegate next)
     {

@@ -27,7 +27,10 @@ internal sealed record Checkpoint(string Source, string ReplicationId = "?", lon
 
     internal static string KeyOf(int firstSlot) => $"{KeyPrefix}{firstSlot}";
 
-    /// <summary>The set of keys that the import has to copy again at the cut-over.</summary>
+    /// <summary>
+    /// Returns the name of a set that lists the keys whose commands could not be replayed exactly. The import copies
+    /// those keys again when clients switch over.
+    /// </summary>
     internal static string InexactKeyOf(int firstSlot) => $"{KeyOf(firstSlot)}:inexact";
 
     internal static bool IsKey(int database, ReadOnlySpan<byte> key) => database == 0 && key.StartsWith(KeyPrefixBytes);

@@ -144,6 +144,9 @@ internal sealed class ClusterReader(ICommandChannel cluster, ReadLimits? limits 
     private Piece? ReadPiece(int database, byte[] key, long offset, int count) =>
         Piece.Of(cluster.Require(database, "TORC.READ", key, offset, count));
 
+    /// <summary>
+    /// A TORC.READ reply: the value's type and expiry, its version, its total length, and a range of its bytes.
+    /// </summary>
     private sealed record Piece(ValueHead Head, string Version, long Total, ReadOnlyMemory<byte> Bytes)
     {
         internal static Piece? Of(RespValue reply) => reply.IsNull ? null

@@ -25,6 +25,7 @@ internal static class LocalImportNote
             return false;
         ShardHost shard = host.Shards[host.Parts.Node.ShardOf(partition)];
         var key = new RecordKey(KeyspaceSettings.SystemId, partition, ImportNote.Key);
+        // A record is cold if it is not in memory. Read it from disk outside the lock, and look it up again.
         for (ColdRead? cold = null; ; cold!.Run(shard.Disk))
         {
             lock (shard.Gate)

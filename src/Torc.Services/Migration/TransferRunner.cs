@@ -26,6 +26,7 @@ internal sealed partial class TransferRunner(
     private readonly ConditionalWeakTable<Session, object?> _expectingSnapshot = [];
     private int _running;
 
+    /// <summary>Records that the client wants only an RDB file from its next SYNC, and no replication stream.</summary>
     public void ExpectSnapshot(Session session) => _expectingSnapshot.AddOrUpdate(session, null);
 
     public string? Begin(Session session, MigrateOptions? migration, Action<byte[], Instant> answer)
@@ -40,6 +41,7 @@ internal sealed partial class TransferRunner(
             Interlocked.Decrement(ref _running);
             return $"BUSY {TransfersMax} calls of MIGRATE and SYNC are already running on this node; try again later";
         }
+        // The session's pub/sub state holds the reference to its connection.
         var caller = new Caller((ClientConnection)session.Broker.Client!, session.Login.Identity, session.Keyspace);
         new Thread(() => Run(caller, migration, answer)) { IsBackground = true, Name = "transfer" }.UnsafeStart();
         return null;

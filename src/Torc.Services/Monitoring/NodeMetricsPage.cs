@@ -206,6 +206,7 @@ internal static class NodeMetricsPage
         foreach (PeerState peer in view.Peers.Where(peer => peer.Node.Id != view.Self))
             to.Sample(peer.LatencyMicros / 1e6, ("peer", $"{peer.Node.Id}"));
         to.Family("torc_peer_waiting_bytes", MetricType.Gauge, "Bytes waiting to be sent to each connected peer.");
+        // A guest is a peer that is not a cluster member.
         foreach (PeerLink link in host.Parts.Links.All().Where(static link => !link.IsGuest))
             to.Sample(link.WaitingBytes, ("peer", $"{link.Node}"));
     }

@@ -20,6 +20,9 @@ namespace Torc.Services.Monitoring;
 /// Reports a node's state to the HTTP endpoints, even during startup. <see cref="Host"/> is null until the node has
 /// been created.
 /// </summary>
+/// <remarks>
+/// The first nodes are those that are configured to form a new cluster. <c>Exposure</c> reports unprotected ports.
+/// </remarks>
 internal sealed class NodeReport(SettingValues settings, RespListener listener, NodeTls tls, Exposure exposure) : INodeReport
 {
     private volatile NodeHost? _host;
@@ -252,6 +255,7 @@ internal sealed class NodeReport(SettingValues settings, RespListener listener, 
 
     private static ClusterSummary? Summarize(ClusterView view, TorcNode node) =>
         ClusterSummaries.Of(view, node.IsInSyncHere) is { } summary
+            // In a split brain, this names the data center that runs as a separate cluster.
             ? summary with { SplitFrom = node.Control.Split.OtherSide ?? "" }
             : null;
 

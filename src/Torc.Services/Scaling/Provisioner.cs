@@ -55,6 +55,8 @@ internal abstract class Provisioner : IProvisioner
             Task<IReadOnlyList<string>> running = Run(call, timeout.Token);
             while (await Task.WhenAny(running, Task.Delay(PollInterval)) != running)
             {
+                // A call is revoked when this node loses contact with the consensus voters, because another member may
+                // then take over autoscaling.
                 if (call.IsRevoked)
                     await timeout.CancelAsync();
             }

@@ -110,6 +110,7 @@ internal sealed class PostgresClient : SqlClient, IPostgresClient
                 ReadResult read = await _readAhead.Reader.ReadAsync();
                 if (read.IsCanceled || read.IsCompleted)
                     break;
+                // After the process was paused, wait until the node's ACL users are up to date again.
                 if (pause.IsDue && !await pause.WaitAndAdmit(CancellationToken.None))
                     break;
                 await Runner.Threads.Run(() => isOpen = Receive(read.Buffer));

@@ -25,6 +25,7 @@ internal sealed class PostgresPort(SqlRunner runner, RespListener listener, Node
     private readonly TlsListener _tlsListener = tls.AddListener(TlsPort.Clients with
     {
         Name = "SQL",
+        // Formats a TLS refusal as a PostgreSQL error message.
         BinaryRefusal = static reason => ServerMessages.Fatal(new SqlException(SqlState.NotAuthorized,
             reason)
         {
@@ -96,6 +97,7 @@ internal sealed class PostgresPort(SqlRunner runner, RespListener listener, Node
         }
         Startup startup = opening as Startup
             ?? throw new SqlException(SqlState.ProtocolViolation, "encryption was requested twice");
+        // After the process was paused, wait until the node's ACL users are up to date again.
         await barrier.WhenOpen();
         CheckAdmission(connection);
         InnerConnection inner = runner.Connect($"{connection.RemoteEndPoint}", $"{connection.LocalEndPoint}", connection.Features.Get<CertificateIdentity>());

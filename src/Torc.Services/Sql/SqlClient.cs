@@ -32,6 +32,7 @@ internal abstract class SqlClient(SqlRunner runner, long id) : ISqlHost
 
     internal bool IsBusy => _active is not null;
 
+    /// <summary>The internal Redis connection through which statements read and write data.</summary>
     internal InnerConnection? Inner { get; private protected set; }
 
     internal RunningStatement? Running => _active is { } active

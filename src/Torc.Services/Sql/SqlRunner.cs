@@ -46,6 +46,7 @@ internal sealed class SqlRunner : ISqlRunner
 
     public string? Begin(SqlCall call)
     {
+        // The session's pub/sub state (Broker) holds the reference to its connection.
         if (Find(call.Session.Id) is not RespSqlClient client && !TryAdd(client = new RespSqlClient(this, (ClientConnection)call.Session.Broker.Client!)))
             return $"BUSY {LimitMessage}; try again when one has closed";
         client.Begin(call);

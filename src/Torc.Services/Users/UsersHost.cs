@@ -21,6 +21,7 @@ internal sealed class UsersHost : IDisposable
         string file = settings.Get(UserSettings.File);
         if (file.Length > 0 && access.UseFile(new UserFile(file)) is { } problem)
             throw new SettingException($"{UserSettings.File.Name} ({settings.SourceOf(UserSettings.File)}): {problem}");
+        // Rescue mode ignores the cluster's users, so that an operator who is locked out can repair them.
         if (settings.Get(UserSettings.Rescue) == SwitchChoice.On)
         {
             if (settings.Passwords.Count == 0)

@@ -10,6 +10,10 @@ namespace Torc.Sql.Binding;
 /// Translates aggregates and window functions to SQLite's SQL. An aggregate that SQLite lacks collects its values in a
 /// JSON array, from which a custom function computes the result.
 /// </summary>
+/// <remarks>
+/// <c>CallCustom</c> registers a C# function with SQLite under a cache key, and returns the SQL that calls it.
+/// <c>At</c> is an offset in the statement text for error messages, or -1 if there is none.
+/// </remarks>
 internal sealed class AggregateBinder(Translation translation, Scope scope, ExpressionBinder expressions)
 {
     public static IReadOnlyList<string> Aggregates { get; } =
@@ -186,6 +190,7 @@ internal sealed class AggregateBinder(Translation translation, Scope scope, Expr
             (items, _) => items.Length == 0 ? null : $"[{string.Concat(items.Select((item, index) =>
                 (index == 0 ? "" : item is null ? ", " : separator) + JsonValues.Of(item, type)))}]",
             array),
+        // The names that start with "v" or "std" are the variance and standard deviation functions.
         ['v', ..] or ['s', 't', 'd', ..] when type.IsNumber && call.Name is var name => FromArray(
             $"{name} {type.Family}", type.Family == Family.Real ? SqlType.Float8 : SqlType.Numeric,
             (items, _) => Statistics.Spread(name, items, type), array),

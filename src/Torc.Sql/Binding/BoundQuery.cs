@@ -17,6 +17,7 @@ internal sealed record BoundQuery(string Sql, IReadOnlyList<(string Name, Typed 
     public static string List(IEnumerable<string> columns) => string.Join(", ", columns.Select(static (sql, index) => $"{sql} AS c{index}"));
 
     /// <summary>Returns a reference to a result column, for use in an enclosing query.</summary>
+    /// <remarks><c>At</c> is an offset in the statement text for error messages, or -1 if there is none.</remarks>
     public Typed Column(int index) => new($"c{index}", Columns[index].Value.Type, Columns[index].Value.At)
     {
         Parameter = Columns[index].Value.Parameter

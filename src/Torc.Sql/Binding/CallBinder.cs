@@ -6,6 +6,10 @@ using Torc.Sql.Values;
 namespace Torc.Sql.Binding;
 
 /// <summary>Translates calls of scalar and set-returning functions to SQLite's SQL.</summary>
+/// <remarks>
+/// <c>CallCustom</c> registers a C# function with SQLite under a cache key, and returns the SQL that calls it.
+/// <c>At</c> is an offset in the statement text for error messages, or -1 if there is none.
+/// </remarks>
 internal sealed class CallBinder(Translation translation, Scope scope, ExpressionBinder expressions)
 {
     private static readonly ILookup<string, Scalar> Scalars = NumberFunctions.All.Concat(TextFunctions.All)
@@ -61,6 +65,7 @@ internal sealed class CallBinder(Translation translation, Scope scope, Expressio
         if (call.Over is not null || AggregateBinder.IsAggregate(call.Name))
             return new AggregateBinder(translation, scope, expressions).Bind(call);
         if (call.IsDistinct || call.Filter is not null || call.Order.Length > 0)
+            // SQLSTATE 42809 is wrong_object_type.
             throw new SqlException("42809", $"{call.Name} is not an aggregate function", call.At);
         if (ReturnsPairs(call))
             throw SqlException.NotSupported($"{call.Name} outside FROM", call.At,

@@ -16,6 +16,7 @@ internal sealed record BoundChange(string Sql, TableColumn[] Columns, TableReade
 /// Translates INSERT, UPDATE and DELETE into SELECT queries, because SQLite only computes the changes and never writes
 /// data itself.
 /// </summary>
+/// <remarks><c>At</c> is an offset in the statement text for error messages, or -1 if there is none.</remarks>
 internal sealed class ChangeBinder(Translation translation, Table table, Change change)
 {
     private readonly QueryBinder _queries = new(translation);
@@ -70,6 +71,7 @@ internal sealed class ChangeBinder(Translation translation, Table table, Change 
         if (insert.Columns?.Length > given.Length)
             throw new SqlException(SqlState.Syntax, "INSERT has more target columns than expressions", at);
         BoundChange defaults = Defaults(translation, table, columns[..given.Length]);
+        // The trailing 0 keeps the select list from being empty.
         return new BoundChange(
             $"SELECT {string.Join(", ", given.Append(defaults.Sql).Append("0").Where(static sql => sql.Length > 0))} "
             + $"FROM ({rows.Sql})",
@@ -121,6 +123,7 @@ internal sealed class ChangeBinder(Translation translation, Table table, Change 
         TableReader target = translation.Session.NewReader(table);
         target.KeepDocuments();
         TableColumn[] columns = [.. assignments.Select(assignment => table.Find(assignment.Column, assignment.At))];
+        // Called only to reject a column that is assigned twice.
         ColumnsOf(table, assignments.Select(static assignment => assignment.Column), at);
         return new BoundChange(_queries.With(change.With, null, scope =>
         {

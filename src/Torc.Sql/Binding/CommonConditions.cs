@@ -33,6 +33,7 @@ internal static class CommonConditions
 
     private static Binary Swapped(Binary equality) => equality with { Left = equality.Right, Right = equality.Left };
 
+    /// <summary>Clears the source offsets (<c>At</c>), so that identical comparisons are equal as records.</summary>
     private static Binary WithoutPositions(Binary comparison) =>
         new(0, comparison.Operator, comparison.Left with { At = 0 }, comparison.Right with { At = 0 });
 }

@@ -5,6 +5,10 @@ using Torc.Sql.Values;
 namespace Torc.Sql.Binding;
 
 /// <summary>Type-checks the expressions of one scope, and translates them to SQLite's SQL.</summary>
+/// <remarks>
+/// <c>CallCustom</c> registers a C# function with SQLite under a cache key, and returns the SQL that calls it.
+/// <c>At</c> is an offset in the statement text for error messages, or -1 if there is none.
+/// </remarks>
 internal sealed class ExpressionBinder
 {
     private readonly Translation _translation;
@@ -62,6 +66,7 @@ internal sealed class ExpressionBinder
             ? [RowAsJson(table, name.At)]
             : [.. call.Arguments.Select(Bind)];
 
+    /// <summary>Binds a boolean expression. The second argument names its clause in error messages.</summary>
     public string Condition(Expression expression, string ordinal) => _translation.Coerce(Bind(expression), SqlType.Boolean, ordinal).Sql;
 
     /// <summary>Runs a binding step inside a clause that does not allow aggregates.</summary>
@@ -252,6 +257,7 @@ internal sealed class ExpressionBinder
     {
         SqlType type = cast.Type switch
         {
+            // float(p) is single precision for up to 24 bits.
             { Name: "float", Modifiers: [<= 24], IsArray: false } => SqlType.Float4,
             _ => SqlType.Of(cast.Type),
         };

@@ -9,6 +9,7 @@ namespace Torc.Sql.Binding;
 /// Adds the items of a FROM clause to a scope. Their SQL is generated lazily, once it is known which columns the query
 /// uses.
 /// </summary>
+/// <remarks><c>At</c> is an offset in the statement text for error messages, or -1 if there is none.</remarks>
 internal sealed class FromBinder(Translation translation, Scope scope, ExpressionBinder expressions)
 {
     /// <summary>

@@ -8,6 +8,10 @@ namespace Torc.Sql.Binding;
 /// Resolves PostgreSQL operators by their operand types. It uses SQLite's own operator where the semantics match, and a
 /// custom function otherwise.
 /// </summary>
+/// <remarks>
+/// A strict function returns null if an argument is null. <c>~~</c> is PostgreSQL's name for LIKE. A guessed numeric is
+/// undeclared text that looks like a number. <c>at</c> is the offset in the statement for error messages.
+/// </remarks>
 internal sealed class Operators(Translation translation)
 {
     private const string NotDistinct = "is not distinct from";
@@ -105,6 +109,7 @@ internal sealed class Operators(Translation translation)
         operand.Type.Family != Family.Unknown ? operand : translation.Convert(operand, other.Family switch
         {
             Family.Unknown => SqlType.Numeric,
+            // Text that does not start like a date (YYYY-) is an interval.
             Family.Timestamp when op == "+" || operand.Value is string and not [_, _, _, _, '-', ..] =>
                 SqlType.Interval,
             Family.Date when op == "+" => SqlType.Int4,

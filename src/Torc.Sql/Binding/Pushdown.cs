@@ -50,6 +50,7 @@ internal sealed class Pushdown(Translation translation, Scope scope, ExpressionB
         {
             string? input = grouped is null ? argument?.Sql() : Sum(kind, argument);
             string operand = argument is null ? "" : new Typed(input!, argument.Type).Collated;
+            // Partial counts, of rows or of a column, are combined by adding them.
             sql = sql.Replace(placeholder, grouped is not null && kind <= AggregateKind.Count
                 ? $"coalesce(sum({input}), 0)"
                 : $"{AggregateBinder.FunctionOf(kind, result)}({operand})", StringComparison.Ordinal);
@@ -94,6 +95,7 @@ internal sealed class Pushdown(Translation translation, Scope scope, ExpressionB
         _ => null,
     };
 
+    /// <summary>Chooses the table that the shards group, preferring the one with the most estimated rows.</summary>
     private Relation? RelationToGroup()
     {
         Relation[] summed = [.. scope.PushdownAggregates.Select(static aggregate => aggregate.Argument?.Relation).OfType<Relation>().Distinct()];
@@ -129,8 +131,8 @@ internal sealed class Pushdown(Translation translation, Scope scope, ExpressionB
         {
             return false;
         }
-        // The shards compare only numeric values, so SQLite must recheck the matches for a different spelling, such as
-        // 1.1 and 1.10.
+        // A column that only looks numeric may hold text, in which 1.1 and 1.10 differ. The shards compare only numeric
+        // values, so SQLite must recheck the spelling of their matches.
         bool comparesSpelling = scope.FindHere(name)!.Type.MayBeText && comparison is Comparison.In or Comparison.NotIn
             && constants.Any(constant => Operators.IsUntyped(expressions.Bind(constant).Type));
         if (comparesSpelling && comparison == Comparison.NotIn)
@@ -180,7 +182,8 @@ internal sealed class Pushdown(Translation translation, Scope scope, ExpressionB
     }
 
     /// <summary>
-    /// A long or a double that compares with every integer as the numeric does; null if there is none.
+    /// Returns a long or a double that compares with every integer as the numeric does, such as 2.5 for 2.01. Returns
+    /// null if the value is too large for a long, or for the 53 bits of a double.
     /// </summary>
     private static object? InIntegerOrder(string numeric)
     {

@@ -6,6 +6,7 @@ namespace Torc.Sql.Binding;
 /// <summary>
 /// Translates a query to SQLite's SQL: its WITH clause, set operations, VALUES, ORDER BY, LIMIT and OFFSET.
 /// </summary>
+/// <remarks><c>At</c> is an offset in the statement text for error messages, or -1 if there is none.</remarks>
 internal sealed class QueryBinder(Translation translation)
 {
     public static string OrderBy(IEnumerable<string> keys, Ordering[] order) =>

@@ -9,6 +9,9 @@ namespace Torc.Sql.Binding;
 /// expression wherever it is written, so a key of GROUP BY would get a second value in the select list. Each such
 /// expression becomes the argument of a one-row table at the end of FROM, which is SQLite's only lateral join.
 /// </summary>
+/// <remarks>
+/// <c>CallCustom</c> registers a C# function with SQLite under a cache key, and returns the SQL that calls it.
+/// </remarks>
 internal sealed class RowValues
 {
     private readonly List<string> _sources = [];

@@ -51,6 +51,7 @@ internal sealed record PushdownAggregate(string Placeholder, AggregateKind Kind,
 internal sealed record BoundTable(string Alias, BoundQuery Query, long Cost);
 
 /// <summary>The name resolution scope of one SELECT, and the state collected while its expressions are bound.</summary>
+/// <remarks><c>At</c> is an offset in the statement text for error messages, or -1 if there is none.</remarks>
 internal sealed class Scope(Scope? outer)
 {
     public Scope? Outer => outer;

@@ -4,6 +4,11 @@ using Torc.Sql.Tables;
 namespace Torc.Sql.Binding;
 
 /// <summary>Translates one SELECT to SQLite's SQL, together with the ORDER BY and LIMIT of its query.</summary>
+/// <remarks>
+/// Pushdown hands filters, aggregates and limits to the shards that store the rows. A volatile function, such as
+/// random(), can return a different value on each call. <c>At</c> is an offset in the statement text for error
+/// messages, or -1 if there is none.
+/// </remarks>
 internal sealed class SelectBinder
 {
     /// <summary>Below SQLite's column limit, to leave room for the columns that are added for sorting.</summary>

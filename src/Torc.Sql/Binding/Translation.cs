@@ -28,6 +28,10 @@ internal interface IBindingSession : ISessionFacts
 /// <param name="values">
 /// The parameter values, or null if the statement is only being described and reads no data.
 /// </param>
+/// <remarks>
+/// A guessed numeric is undeclared text that looks like a number. <c>At</c> is an offset in the statement text for
+/// error messages, or -1 if there is none.
+/// </remarks>
 internal sealed class Translation(IBindingSession session, List<SqlType?> parameters, object?[]? values) : IDisposable
 {
     /// <summary>Keeps SQLite from merging a query into the one around it, which would repeat its calls.</summary>
@@ -66,6 +70,7 @@ internal sealed class Translation(IBindingSession session, List<SqlType?> parame
 
     /// <summary>Whether a write to the table's keys can change the rows of this statement.</summary>
     public bool Reads(Table table) =>
+        // A reader with fixed rows gets them from the statement, and does not read stored keys.
         Readers.Exists(use => use.Reader.FixedRows is null && use.Reader.Table.Overlaps(table));
 
     public string NewName() => $"r{_names++}";

@@ -6,6 +6,7 @@ using Torc.Sql.Values;
 namespace Torc.Sql.Binding;
 
 /// <summary>Translates the window that follows OVER.</summary>
+/// <remarks><c>At</c> is an offset in the statement text for error messages, or -1 if there is none.</remarks>
 internal sealed class WindowBinder(Translation translation, Scope scope, ExpressionBinder expressions)
 {
     /// <summary>The decimal places of a RANGE frame's key if its type declares none.</summary>
@@ -41,6 +42,7 @@ internal sealed class WindowBinder(Translation translation, Scope scope, Express
         if (type.Family != Family.Numeric)
             return value;
         BigDecimal number = Decimals.Of(value), scaled = number.Round(scale);
+        // Stay below 62 bits, so that adding an offset to a key cannot overflow.
         return (scaled - number).Sign == 0 && scaled.Units.GetBitLength() < 62 ? (long)scaled.Units
             : throw SqlException.NotSupported($"a RANGE frame with the number {value}",
                 hint: "Cast the ORDER BY key and the offset to the same numeric(p, s), with at most 18 digits.");
@@ -71,6 +73,7 @@ internal sealed class WindowBinder(Translation translation, Scope scope, Express
             };
             scale = type.Scale ?? RangeScale;
             isTemporal = type.IsTime;
+            // Types that need a collation are stored as text in SQLite, so convert them with a custom function.
             if (ValueOrder.NeedsCollation(type))
                 keys[0] = translation.Strict($"measure {type.Oid} {scale}", SqlType.Int8, value =>
                     ToRangeValue(value, type, scale), keys[0]);

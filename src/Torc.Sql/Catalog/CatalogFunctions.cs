@@ -8,6 +8,11 @@ namespace Torc.Sql.Catalog;
 /// <summary>
 /// PostgreSQL's session information functions, and the functions that clients call on system catalog rows.
 /// </summary>
+/// <remarks>
+/// Each signature has the form <c>names(parameters) result</c>, where the names are aliases, <c>?</c> marks an optional
+/// parameter and <c>...</c> a variadic one. An alias type, such as <c>regclass</c>, is an OID that is displayed as a
+/// name.
+/// </remarks>
 internal static class CatalogFunctions
 {
     private const int Utf8 = 6;

@@ -56,6 +56,7 @@ internal sealed class CatalogTable
     {
         public int Width => table.Columns.Count;
 
+        /// <summary>A rough row count for the query planner.</summary>
         public double Rows => table._rows is null ? 0 : 100;
 
         public Lookup LookupBy(int[] columns) => Lookup.Scan;

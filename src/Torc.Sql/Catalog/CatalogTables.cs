@@ -8,6 +8,11 @@ namespace Torc.Sql.Catalog;
 /// The tables of <c>pg_catalog</c> that psql, drivers and dashboards read. They show the session's user as the only
 /// role, and as the owner of every object.
 /// </summary>
+/// <remarks>
+/// Columns are declared in groups of one type, as <c>type: column column</c>. <c>column=value</c> is a constant,
+/// <c>column?</c> is always null, and each row supplies the other values in order. Column names and letter codes are
+/// those of PostgreSQL. <c>Place</c> is a column's one-based position.
+/// </remarks>
 internal static class CatalogTables
 {
     private const long FirstOid = 12_000, SearchMethod = 4_000, ArrayInput = 750, ArrayReceive = 2_400;

@@ -30,6 +30,7 @@ internal static class InformationSchema
             name: domain_catalog? domain_schema? domain_name? udt_catalog=torc udt_schema=pg_catalog udt_name;
             varchar: is_identity identity_generation is_generated=NEVER generation_expression? is_updatable=YES
             """,
+            // Place is the column's one-based position.
             static session => Relation.ColumnsOfTables(session).Select(static entry => Column(entry.Table, entry.Column, entry.Place))),
         new(
             "table_constraints",

@@ -51,6 +51,7 @@ internal sealed record Relation(long Oid, string Name, long Namespace, IReadOnly
         session.Tables.SelectMany(static table => table.VisibleColumns.Select((column, position) => (table, column, position + 1)));
 
     /// <summary>Returns the definition of a column, or null if this relation is an index or a catalog table.</summary>
+    /// <remarks>The -1 means that an error would have no position in the statement.</remarks>
     public TableColumn? FindColumn(string name) => IsIndex ? null : Owner?.Find(name, -1);
 
     private static IEnumerable<Relation> Of(Table table)

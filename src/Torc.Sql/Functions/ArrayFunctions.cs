@@ -2,6 +2,11 @@ using Torc.Sql.Values;
 
 namespace Torc.Sql.Functions;
 
+/// <summary>
+/// PostgreSQL's array functions and operators. Each signature has the form <c>names(parameters) result</c>, where the
+/// names are aliases, <c>?</c> marks an optional parameter and <c>...</c> a variadic one. The result type <c>same</c>
+/// is the type of the array argument.
+/// </summary>
 internal static class ArrayFunctions
 {
     public static IEnumerable<Scalar> All =>

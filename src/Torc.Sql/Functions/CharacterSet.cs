@@ -22,7 +22,10 @@ internal sealed class CharacterSet(bool isNegated, bool ignoresCase)
     private readonly List<Predicate<Rune>> _supplementary = [];
     private Rune? _literal;
 
-    /// <summary>Whether the set distinguishes supplementary characters other than letters and digits.</summary>
+    /// <summary>
+    /// Whether the .NET pattern may be wrong even for supplementary characters that are not letters or digits, because
+    /// the set matches only some of them.
+    /// </summary>
     public bool IsApproximate { get; private set; }
 
     public string Translation => $"(?{(ignoresCase ? "i" : "")}:{_literal switch

@@ -25,6 +25,7 @@ internal sealed partial class CompiledPattern
     private readonly PatternNode _root;
     private readonly Regex _regex;
     private readonly int _groupCount;
+    /// <summary>Whether the .NET pattern only approximates a character class for characters above U+FFFF.</summary>
     private readonly bool _isApproximate;
 
     /// <summary>
@@ -47,6 +48,7 @@ internal sealed partial class CompiledPattern
         _regex = new Regex(
             _root.Translation, RegexOptions.CultureInvariant | RegexOptions.NonBacktracking, MatchTimeout);
         _isApproximate = _root.Descendants.Any(static node => node is PatternNode.Atom { IsApproximate: true });
+        // Find the nodes at which the engines could choose differently. A fixed repetition count has no greed.
         PatternNode[] decisions = [.. _root.Descendants.Where(static node =>
             node is PatternNode.Choice or PatternNode.Repeat { Greed: not Greed.None }
                 or PatternNode.Repeat { Parts: [not PatternNode.Atom] })];

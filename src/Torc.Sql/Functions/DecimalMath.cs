@@ -8,6 +8,10 @@ namespace Torc.Sql.Functions;
 /// Roots, powers and logarithms of numerics. Each is computed with guard digits, and rounded to the scale that
 /// PostgreSQL 15 derives from an estimate of the result's size.
 /// </summary>
+/// <remarks>
+/// A magnitude is the power of ten of a number's first digit. PostgreSQL stores numerics in groups of four digits, and
+/// a group's weight is its power of 10,000.
+/// </remarks>
 internal static class DecimalMath
 {
     private const int GuardDigits = 30, ExactPowerDigitsMax = 20_000;

@@ -5,6 +5,10 @@ using Torc.Sql.Values;
 namespace Torc.Sql.Functions;
 
 /// <summary>The functions and operators that return a changed copy of a <c>jsonb</c> value.</summary>
+/// <remarks>
+/// Each signature has the form <c>names(parameters) result</c>, where the names are aliases, <c>?</c> marks an optional
+/// parameter and <c>...</c> a variadic one.
+/// </remarks>
 internal static class JsonEdits
 {
     public static IEnumerable<Scalar> All =>

@@ -7,6 +7,10 @@ namespace Torc.Sql.Functions;
 /// The JSON functions and operators. Values extracted from <c>json</c> keep their exact text, and values extracted from
 /// <c>jsonb</c> are normalized.
 /// </summary>
+/// <remarks>
+/// Each signature has the form <c>names(parameters) result</c>, where the names are aliases, <c>?</c> marks an optional
+/// parameter and <c>...</c> a variadic one.
+/// </remarks>
 internal static class JsonFunctions
 {
     public static IEnumerable<Scalar> All =>

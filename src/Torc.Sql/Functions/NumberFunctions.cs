@@ -9,6 +9,10 @@ namespace Torc.Sql.Functions;
 /// The mathematical functions. The float8 overload of a function is listed before the numeric overload, because integer
 /// arguments must resolve to float8.
 /// </summary>
+/// <remarks>
+/// Each signature has the form <c>names(parameters) result</c>, where the names are aliases, <c>?</c> marks an optional
+/// parameter and <c>...</c> a variadic one. The result type <c>same</c> is the type of the argument.
+/// </remarks>
 internal static class NumberFunctions
 {
     private const int SeriesMax = 5_000_000;

@@ -6,15 +6,17 @@ namespace Torc.Services.Backups.Repository;
 internal readonly record struct Period(long FromMs, long ToMs);
 
 /// <summary>
-/// A summary of the listing of one node's archive, which consists of bases (full snapshots) and increments, and grows
-/// by 17,280 files a day. The retention sweep stores the index, so that a reader lists only the files after its last
-/// base. That is safe because no file is ever added before an existing base.
-///
+/// A summary of the listing of one node's archive, which consists of bases (full snapshots) and increments (the log
+/// data written since). With an increment every five seconds, it grows by 17,280 files a day. The task that deletes
+/// expired files stores the index, so that a reader lists only the files after its last base. That is safe because no
+/// file is ever added before an existing base.
 /// The stored index is only a cache. A reader lists the whole archive if it is missing or damaged. Older versions do
 /// not update it, but they only append files and delete the oldest ones, and a reader detects both.
 /// </summary>
 /// <param name="Bases">The times of the bases, oldest first.</param>
-/// <param name="Runs">Each run starts at a base and has no gap. A run without increments is empty.</param>
+/// <param name="Runs">
+/// The gapless periods of the archive. Each starts at a base, and has zero length if no increment follows.
+/// </param>
 internal sealed record ArchiveIndex(List<long> Bases, List<Period> Runs)
 {
     /// <summary>The time of the newest file, or 0.</summary>

@@ -138,8 +138,8 @@ internal sealed class BackupCatalogReader(BackupFolder folder) : IDisposable
     }
 
     /// <summary>
-    /// Records in a request the time at which all nodes cut their logs, unless another node has already done so or has
-    /// finished the backup.
+    /// Records in a request the cut, the common time at which all nodes end their logs for the backup. It does nothing
+    /// if another node has already recorded a cut or has finished the backup.
     /// </summary>
     internal async Task SetCut(BackupRequest request, long cutMs)
     {

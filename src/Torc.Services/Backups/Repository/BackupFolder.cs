@@ -13,6 +13,9 @@ namespace Torc.Services.Backups.Repository;
 /// <param name="Cancelled">Cancels all calls.</param>
 internal sealed record BackupFolder(IBackupDestination Destination, string Cluster, CancellationToken Cancelled)
 {
+    /// <summary>
+    /// The stored names are part of the backup format. The change marker is a file that nodes poll for changes.
+    /// </summary>
     internal const string ChangeMarker = "bell", PolicyFile = "policy.json", Requests = "orders", Backups = "backups", Verifications = "verifications", Nodes = "nodes";
     internal const string Extension = ".json";
 
@@ -186,6 +189,7 @@ internal sealed record BackupFolder(IBackupDestination Destination, string Clust
         string node, StoredSegment segment, Func<Memory<byte>, ValueTask> consume, MemoryStream buffer,
         Func<int, Task> throttle)
     {
+        // Only a valid segment name has a nonzero sequence number.
         if (LogFiles.SequenceOf(StoredName.Parse(segment.Name).Name) == 0)
             throw new CorruptFileException($"{node} lists '{segment.Name}', which is not a segment");
         int done = 0;

@@ -35,6 +35,7 @@ internal static class Coverage
         List<ClusterMap> maps = [.. nodes.Select(MapOf), .. otherMaps];
         return [.. nodes.Where((node, index) => !maps.Exists(other => LeavesOut(other, maps[index], node.Id)))];
 
+        // Whether the later map has a newer failover, and no longer lists the node with its data directory (Birth).
         static bool LeavesOut(ClusterMap later, ClusterMap own, ushort node) =>
             later.Failovers.Id != own.Failovers.Id && later.Failovers.Includes(own.Failovers)
             && !later.HasMember(node, own.NodeOf(node)?.Birth ?? 0);
@@ -42,15 +43,16 @@ internal static class Coverage
 
     /// <summary>Returns the partitions that may lack acknowledged writes.</summary>
     /// <param name="partitions">The number of partitions in the cluster.</param>
-    /// <param name="atMs">The point in time, or when the backup was requested. No log was cut earlier.</param>
+    /// <param name="atMs">The point in time, or when the backup was requested. No log was cut (ended) earlier.</param>
     internal static int[] Uncovered(IReadOnlyList<NodeSnapshot> nodes, int partitions, long atMs)
     {
+        // Whole lists the partitions for which a shard was in sync.
         SavedNode[] savedNodes = [.. nodes.Select(static node => new SavedNode(node.Id, MapOf(node), [.. node.Shards.SelectMany(static shard => shard.Whole)]))];
         ClusterMap[] maps = [.. savedNodes.Select(static saved => saved.Map).DistinctBy(static map => map.Epoch)];
         NodeInfo[] members = [.. maps.SelectMany(static map => map.Nodes).DistinctBy(static member => member.Id)];
         ILookup<ushort, NodeSnapshot> logs = nodes.ToLookup(static node => node.Id);
 
-        // The time of a request is moved past that of the last backup, and may then lie in the future.
+        // A request is always dated after the previous backup, so its time may lie in the future.
         long firstCutMs = nodes.Select(static node => node.TakenMs).Append(atMs).Min();
         return [.. Enumerable.Range(0, partitions).Where(partition =>
         {

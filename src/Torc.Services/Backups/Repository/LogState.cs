@@ -8,7 +8,9 @@ namespace Torc.Services.Backups.Repository;
 /// <param name="InSync">The partitions for which this shard had an in-sync replica.</param>
 internal sealed record LogState(int Shard, long EndOffset, LogExtent[] Segments, int[] InSync, ClusterMap Map)
 {
-    /// <summary>See <see cref="ShardSnapshot.HintsSettledMs"/>.</summary>
+    /// <summary>
+    /// The time by which every hint (a write stored for another replica) that this log has dropped had been delivered.
+    /// </summary>
     internal long HintsSettledMs { get; init; }
 
     /// <summary>
@@ -18,7 +20,8 @@ internal sealed record LogState(int Shard, long EndOffset, LogExtent[] Segments,
     internal long ClockBreaks { get; init; }
 
     /// <summary>
-    /// Whether the time marks between an earlier state and this one order every effect after its cause.
+    /// Whether the clock has ordered every effect after its cause since an earlier state. This requires that all nodes
+    /// support causal time, and that no violation has occurred since.
     /// </summary>
     internal bool IsCausalSince(LogState earlier) =>
         earlier.Map.Level >= ClusterLevel.CausalCuts && ClockBreaks == earlier.ClockBreaks;

@@ -2,7 +2,8 @@
 // format, and must not change. Times are Unix milliseconds by the clock of the node that wrote them.
 //
 // A turn is one batch of requests on a shard. Causal time is a Lamport clock that the nodes share, so that their logs
-// can be cut consistently.
+// can be cut (ended) consistently. A node's continuous archive consists of bases (full snapshots) and increments (the
+// log data written since). A hint is a write that a node stores for a replica that is down.
 
 using System.Text.Json.Serialization;
 using Torc.Platform.Settings;

@@ -9,10 +9,15 @@ namespace Torc.Services.Backups.Repository;
 /// reads each node's index only once. Not thread-safe.
 /// </summary>
 /// <param name="onRead">Called with the node's folder, the number of increments read, and their total.</param>
+/// <remarks>
+/// An increment is a file of appended log data, and its time marks map times to log offsets. A failover declares the
+/// nodes of an unreachable data center lost, and the other nodes are its survivors.
+/// </remarks>
 internal sealed class RecoveryWindows(BackupFolder folder, Action<string, int, int>? onRead = null)
 {
     private const int SegmentHeaderBytes = 64;
 
+    /// <summary>Completes the message about which nodes are absent from a restore point.</summary>
     private const string OnlyLostNodes =
         "all survivors of a failover. Only nodes that were declared lost have archived this point in time";
 
@@ -139,6 +144,7 @@ internal sealed class RecoveryWindows(BackupFolder folder, Action<string, int, i
                 snapshot = snapshot with
                 {
                     Map = increment.Maps.LastOrDefault(map => map.AtMs < wallMs)?.Map ?? snapshot.Map,
+                    // The logs end consistently across nodes only if the marks use the cluster's shared causal clock.
                     CutMs = increment.IsCausal ? wallMs : null,
                 };
                 _increments[(node, file)] =

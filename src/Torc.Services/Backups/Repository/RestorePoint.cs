@@ -14,11 +14,15 @@ internal sealed record RestorePoint(long AtMs, IReadOnlyList<NodeSnapshot> Nodes
     /// <summary>Partitions that may lack acknowledged writes.</summary>
     internal IReadOnlyList<int> Uncovered => field ??= Coverage.Uncovered(Nodes, Map.PartitionCount, AtMs);
 
-    /// <summary>See <see cref="Coverage.CommonCutMs"/>.</summary>
+    /// <summary>
+    /// The time at which enough nodes cut (ended) their logs to give a consistent state of every partition, or null if
+    /// there is no such time.
+    /// </summary>
     internal long? CommonCutMs => Coverage.CommonCutMs(Nodes, Map.PartitionCount, AtMs);
 
     /// <summary>
-    /// Returns the partitions that would be uncovered after applying a function to each shard snapshot.
+    /// Returns the partitions that could lack acknowledged writes if each shard snapshot were replaced by the
+    /// function's result.
     /// </summary>
     internal IReadOnlyList<int> UncoveredIf(Func<NodeSnapshot, ShardSnapshot, ShardSnapshot> revise) =>
         Revised(revise).Uncovered;

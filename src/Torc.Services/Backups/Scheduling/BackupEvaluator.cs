@@ -12,6 +12,10 @@ namespace Torc.Services.Backups.Scheduling;
 /// partitions. Otherwise it waits for a timeout, because a node that is unreachable from here may still reach the
 /// destination.
 /// </summary>
+/// <remarks>
+/// A partition is covered if the snapshots contain all of its acknowledged writes. The cut is the common time at which
+/// the nodes end their logs, so that the backup contains no partial transaction.
+/// </remarks>
 internal sealed class BackupEvaluator(BackupFolder folder, BackupRequest request)
 {
     private const long DownMs = 5_000, FirstReportMs = 10_000, SilentMs = 90_000, BusyMs = 60_000;
@@ -100,7 +104,8 @@ internal sealed class BackupEvaluator(BackupFolder folder, BackupRequest request
     {
         (NodeOutcome? report, long silentMs) = _reports[BackupFolder.NameOf(member)];
 
-        // An unreachable data center that is uploading may have declared this one lost, which only its snapshots show.
+        // An unreachable data center that is still uploading may have failed over, declaring this node's data center
+        // lost. Only its snapshots would show that, so wait for them.
         bool mayHaveFailedOver = report is not null && view.Map!.Level >= ClusterLevel.Failovers
             && view.Map.DataCenterOf(member.Id) != view.Map.DataCenterOf(view.Self);
         long timeoutMs = !view.IsAlive(member.Id) ? (isCovered && !mayHaveFailedOver ? 0 : DownMs)

@@ -59,6 +59,7 @@ internal sealed class BackupScheduler(BackupCatalogReader reader, Action<Manifes
             (_evaluator, elapsedMs) = (new BackupEvaluator(reader.Folder, request), 0);
         if (await _evaluator.Evaluate(view, elapsedMs, nowMs) is not { } manifest)
         {
+            // Once all nodes are ready, publish the cut: the common time at which they end their logs for this backup.
             if (request.CutMs is null && _evaluator.ChooseCutMs(view) is { } cutMs)
                 await reader.SetCut(request, cutMs);
             return;

@@ -10,6 +10,7 @@ namespace Torc.Services.Backups.Scheduling;
 /// names start with a time, so listings can stop at the archive's oldest base snapshot.
 /// </summary>
 /// <param name="yieldToArchive">Called between requests, so that the archive does not wait for the sweep.</param>
+/// <remarks>The archive consists of bases (full snapshots) and increments (the log data written since).</remarks>
 internal sealed class RetentionSweep(BackupFolder folder, string node, Func<Task> yieldToArchive)
 {
     private readonly BackupFolder _folder = folder with { BeforePage = yieldToArchive };

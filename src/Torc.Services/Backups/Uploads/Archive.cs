@@ -14,6 +14,10 @@ namespace Torc.Services.Backups.Uploads;
 /// </summary>
 /// <param name="start">The state of the logs at the initial snapshot, when the recording of time marks began.</param>
 /// <param name="startMs">The time of that snapshot.</param>
+/// <remarks>
+/// Time marks map times to log offsets. They are causal if the cluster's shared Lamport clock ordered every effect
+/// after its cause while they were recorded.
+/// </remarks>
 internal sealed class Archive(
     string node, NodeLogs logs, SegmentUploader uploader, TurnMarks[] marks, LogState[] start, long startMs)
 {
@@ -105,6 +109,7 @@ internal sealed class Archive(
             capture.Segments.Add(await uploader.SendTail(folder, log.Shard, segment, before.EndOffset - (segment.Sequence * logs.SegmentBytes)));
             logs.Retained.RetainFrom(log.Shard, segment.Sequence);
         }
+        // Whole lists the partitions that were in sync at both ends of the increment.
         ShardSnapshot appended = log.ToSnapshot(capture.Segments) with { Whole = [.. log.InSync.Intersect(before.InSync)] };
         return new ShardArchiveRange(before.EndOffset, capture.Marks, appended);
     }

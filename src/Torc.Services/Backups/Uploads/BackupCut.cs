@@ -32,11 +32,14 @@ internal sealed class BackupCut(string backupId, NodeLogs logs)
     internal string BackupId => backupId;
 
     /// <summary>
-    /// The time marks of each shard. The caller starts recording when it lists the segments, and stops afterward.
+    /// The time marks of each shard, which map times to log offsets. The caller starts recording when it lists the
+    /// segments, and stops afterward.
     /// </summary>
     internal TurnMarks[] Marks { get; } = new TurnMarks[logs.Count];
 
-    /// <summary>See <see cref="NodeOutcome.EarliestCutMs"/>. Any thread may read it.</summary>
+    /// <summary>
+    /// The earliest time at which this node can cut its logs, or null until it is ready. Any thread may read it.
+    /// </summary>
     internal long? EarliestMs => Volatile.Read(ref _earliestMs) is > 0 and long ms ? ms : null;
 
     /// <summary>
@@ -53,7 +56,8 @@ internal sealed class BackupCut(string backupId, NodeLogs logs)
         Volatile.Write(ref _earliestMs, cutMs);
         if (start[0].Map.Nodes.Count > 1)
             cutMs = Math.Max(cutMs, await AgreedMs(folder, whileWaiting) ?? 0);
-        await Task.Delay(2, folder.Cancelled); // so that the cut does not push the time ahead of every wall clock
+        // Wait 2 ms for the wall clock to pass the cut, so that the cut does not push the causal clock ahead of it.
+        await Task.Delay(2, folder.Cancelled);
 
         // From here on no turn gets an earlier time.
         bool isCausal = logs.Clock.Observe(cutMs) >= cutMs;

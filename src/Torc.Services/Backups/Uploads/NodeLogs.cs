@@ -15,6 +15,7 @@ namespace Torc.Services.Backups.Uploads;
 /// Gives backups access to the logs of a running node. It captures a log's state by briefly taking the shard's lock
 /// between two turns (batches of requests).
 /// </summary>
+/// <remarks>Time marks map times to log offsets. A hint is a write that is stored for a replica that is down.</remarks>
 internal sealed class NodeLogs(NodeHost host, RetainedSegments retained, int segmentBytes)
 {
     private const int PollMs = 5, PollsMax = 6_000, LockWaitMs = 50;
@@ -97,7 +98,9 @@ internal sealed class NodeLogs(NodeHost host, RetainedSegments retained, int seg
             .Where(segment => segment.HasRecords && (segment.Sequence * segmentBytes) + segment.UsedBytes > fromOffset),
     ];
 
-    /// <summary>The segments from which a store can open the log in this state.</summary>
+    /// <summary>
+    /// Returns the segments needed to restore this state, without those that compaction has replaced.
+    /// </summary>
     internal LogExtent[] Needed(LogState state) => [.. Since(0, state).Where(static segment => !segment.IsReplaced)];
 
     /// <summary>

@@ -11,6 +11,7 @@ namespace Torc.Services.Backups.Uploads;
 /// Not thread-safe.
 /// </summary>
 /// <param name="node">The node's folder.</param>
+/// <remarks>The ledger is the node's local record of the pieces that it has uploaded.</remarks>
 internal sealed class SegmentUploader(string node, RetainedSegments retained, UploadLedger ledger, BackupThrottle throttle)
 {
     private const int PieceBytesMax = 4 << 20;

@@ -15,6 +15,10 @@ internal sealed record SnapshotProgress(long Bytes, long DoneBytes, long SentByt
 /// the list of each log's segments between two batches of requests. <see cref="RetainedSegments"/> keeps the segments
 /// until they are uploaded, so neither writes nor compaction have to wait. Not thread-safe.
 /// </summary>
+/// <remarks>
+/// The ledger lists the pieces (ranges of segments) that have been uploaded. To cut a log is to end it at a given time,
+/// using time marks that map times to log offsets.
+/// </remarks>
 internal sealed class Snapshots(NodeInfo self, NodeLogs logs, UploadLedger ledger, BackupThrottle throttle, KeyRing keys, Func<int> archiveIntervalMs)
 {
     private readonly TurnMarks[] _archiveMarks = new TurnMarks[logs.Count];

@@ -10,6 +10,7 @@ namespace Torc.Services.Backups.Uploads;
 /// The marks are kept in small lists, so that no turn has to wait for a large list to be resized. A clock that goes
 /// backward is treated as stopped.
 /// </summary>
+/// <remarks>A time mark is the log's end offset just before the first append in a given millisecond.</remarks>
 internal sealed class TurnMarks(ClusterMap map) : ITurnObserver
 {
     private const int MarksPerList = 4_096;
@@ -27,6 +28,7 @@ internal sealed class TurnMarks(ClusterMap map) : ITurnObserver
     /// <summary>The time of the newest mark.</summary>
     internal long LastMs { get; private set; }
 
+    /// <summary>Records a turn, given the log's end offset before and after it, and the current cluster map.</summary>
     public void OnTurn(long timeMs, long before, long after, ClusterMap? now)
     {
         if (now is not null && now != _map && !IsOverrun)
