@@ -13,6 +13,6 @@ namespace Torc.Storage;
 /// </param>
 public readonly record struct PartitionCounts(long Records, long Live, long WithExpiry, long Bytes, Unsigned128 VersionMax)
 {
-    /// <summary>Records with <see cref="RecordFlags.HasFieldDeadlines"/>.</summary>
+    /// <summary>The number of records whose fields have their own expiry times.</summary>
     public long WithFieldExpiry { get; init; }
 }

@@ -52,8 +52,8 @@ public ref struct RecordView
     public readonly ReadOnlySpan<byte> Row => Record.IsEmpty ? default : RecordCodec.Row(Record);
 
     /// <summary>
-    /// The row's in-memory data structure if it is a large row, and otherwise null. For a large row, <see cref="Row"/>
-    /// contains only its summary.
+    /// The row's in-memory data structure if it is a large row (too large to copy on each update), and otherwise null.
+    /// For a large row, <see cref="Row"/> contains only a small placeholder.
     /// </summary>
     public readonly ILargeRow? Large => FoundAt.Segment?.Large?.Use();
 

@@ -36,7 +36,10 @@ public sealed class RecoveryReport
 
     public int Segments { get; internal set; }
 
-    /// <summary>Segments whose values were read because their hint file was missing, stale or damaged, or they were never sealed.</summary>
+    /// <summary>
+    /// The number of segments that were read in full, because they were never sealed or their hint file (stored index)
+    /// was missing, stale or damaged.
+    /// </summary>
     public int SegmentsScanned { get; internal set; }
 
     /// <summary>The number of keys in the key directory after recovery.</summary>

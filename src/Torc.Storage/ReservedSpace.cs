@@ -5,9 +5,9 @@ using Torc.Storage.Segments;
 namespace Torc.Storage;
 
 /// <summary>
-/// Space that a store holds back for writes that must not be refused later. Other writes cannot take it. Without files
-/// it counts as used memory. With files it is room in segment files that already exist, because free space on the disk
-/// can vanish at any time.
+/// Space that a store holds back for writes that must not be refused later. Other writes cannot take it. In a
+/// memory-only store, it counts as used memory. In a store with files, it is room in segment files that already exist,
+/// because free space on the disk can vanish at any time.
 /// </summary>
 public sealed class ReservedSpace
 {
@@ -64,11 +64,13 @@ public sealed class ReservedSpace
 
     public void Release(long bytes) => Reserve(-bytes);
 
-    /// <summary>With files: whether an ordinary append fits without taking reserved space.</summary>
+    /// <summary>Checks whether an ordinary append fits without taking reserved space, in a store with files.</summary>
     internal PutOutcome AdmitAppend(int bytes, AppendPriority use) =>
         Bytes == 0 || IsSpending ? PutOutcome.Done : AdmitOnDisk(bytes, use);
 
-    /// <summary>Asks for more spare files if the existing ones are too few.</summary>
+    /// <summary>
+    /// Checks for room in the existing segment files, and requests more preallocated (spare) files if needed.
+    /// </summary>
     private PutOutcome AdmitOnDisk(long bytes, AppendPriority use)
     {
         // Bytes count twice, because a record that does not fit wastes the rest of its segment.

@@ -28,6 +28,8 @@ namespace Torc.Storage;
 /// <para>
 /// A turn is one batch of work under the shard's lock. A large row is held in memory as an object outside the log, so
 /// that it can be updated in part. A cold read fetches a record that is only on disk.
+/// An edit record logs only the changed part of a row. Suspects are unreadable records whose key may have been
+/// overwritten since.
 /// </para>
 /// </summary>
 public sealed unsafe class ShardStore : IDisposable
@@ -323,7 +325,8 @@ public sealed unsafe class ShardStore : IDisposable
         return Append(key, old, header, row, use);
     }
 
-    [MethodImpl(MethodImplOptions.NoInlining)] // an overwrite would have to clear its large frame
+    // Inlining would make in-place overwrites pay for zeroing this method's large stack frame.
+    [MethodImpl(MethodImplOptions.NoInlining)]
     private PutOutcome Append(
         in RecordKey key, in RecordLocation old, in RecordHeader header, ReadOnlySpan<byte> row, AppendPriority use)
     {
@@ -370,6 +373,8 @@ public sealed unsafe class ShardStore : IDisposable
     /// </summary>
     public bool TryConvertToLarge(in RecordKey key, in RecordView found, bool isForPaging = false)
     {
+        // A manifest (the list of a value's chunks) is always updated by edits, so the active segment must support
+        // them.
         if (_supply.SupportsEdits && _log.Active is { SupportsEdits: false } && _options.LargeRows?.IsManifest(found.Row) == true)
             _log.TryRotate();
         bool isDone = _options.LargeRows is not null && IsCurrent(key, found.FoundAt)

@@ -58,8 +58,8 @@ public sealed record StorageOptions
     public long DirectoryBytesMax { get; init; } = 256L << 30;
 
     /// <summary>
-    /// Memory for the indexes and sort buffers of recovery, in addition to the index of one segment. With less than the
-    /// log needs, recovery reads the hint files several times.
+    /// The memory for the indexes and sort buffers of recovery, in addition to the index of one segment. With less than
+    /// the log needs, recovery reads the hint files (the stored segment indexes) several times.
     /// </summary>
     public long RecoveryBytesMax { get; init; } = 4L << 30;
 
@@ -82,7 +82,10 @@ public sealed record StorageOptions
     /// <summary>The rate at which compaction reads segments while space is not short.</summary>
     public long CompactionBytesPerSecondMax { get; init; } = 128L << 20;
 
-    /// <summary>One bounded step of compaction, promotion or hint reading, in source bytes (a larger record is one step).</summary>
+    /// <summary>
+    /// The bytes of records that one step of a background task, such as compaction, processes. A larger record takes
+    /// one step.
+    /// </summary>
     public int MaintenanceStepBytes { get; init; } = 64 << 10;
 
     /// <summary>Appended bytes not yet written to the disk before <see cref="PutOutcome.Stalled"/>.</summary>

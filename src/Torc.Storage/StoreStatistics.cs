@@ -11,7 +11,9 @@ public readonly record struct StoreStatistics
     /// </summary>
     public int LargeRows { get; init; }
 
-    /// <summary>Bytes of segment files, the spare ones included.</summary>
+    /// <summary>
+    /// The size of all segment files, including the spares that are preallocated for future segments.
+    /// </summary>
     public long DiskBytes { get; init; }
 
     public int Segments { get; init; }
@@ -35,10 +37,12 @@ public readonly record struct StoreStatistics
     public long AppendedBytesTotal { get; init; }
     public long FlushGroupsTotal { get; init; }
     public long SyncsTotal { get; init; }
+    /// <summary>The number of lookups that had to read a record from disk.</summary>
     public long ColdReadsTotal { get; init; }
     public long DamagedReadsTotal { get; init; }
     public long CompactedSegmentsTotal { get; init; }
     public long CompactedBytesTotal { get; init; }
+    /// <summary>The number of recently read records that were copied to the log's tail to be in memory.</summary>
     public long PromotedRecordsTotal { get; init; }
     public long EvictedSegmentsTotal { get; init; }
     public long StalledPutsTotal { get; init; }

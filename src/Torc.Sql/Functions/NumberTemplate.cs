@@ -19,6 +19,7 @@ internal static partial class NumberTemplate
             throw SqlException.NotSupported($"the number format {SqlException.Quote(template)}",
                 hint: "Use FM, 9, 0, a comma or G, and a point or D, optionally after $ or before %.");
         }
+        // PostgreSQL's FM (fill mode) prefix suppresses padding.
         bool isPadded = !parts.Groups["fm"].Success, hasPoint = parts.Groups["fraction"].Success;
         string rounded = Rounded(number, fractionPattern.Length);
         string[] sides = rounded.TrimStart('-').Split('.');

@@ -8,6 +8,10 @@ namespace Torc.Sql.Functions;
 /// <summary>LIKE, and the functions and operators of regular expressions.</summary>
 internal static partial class Patterns
 {
+    /// <summary>
+    /// Each signature lists a function's names, its parameter types (? marks an optional one) and its result type. As
+    /// in PostgreSQL, ~~ is LIKE and ~~* is ILIKE.
+    /// </summary>
     public static IEnumerable<Scalar> All =>
     [
         new("~~(text, text) bool", static a => IsLike(a.Text(0), a.Text(1), a.Session.Budget)),
@@ -118,6 +122,7 @@ internal static partial class Patterns
 
     private static int Advance(string text, int at, Budget budget)
     {
+        // Check the timeout about every 256 characters. Two positions qualify, as a surrogate pair may skip one.
         if (at % 256 >= 254)
             budget.Check();
         return at + (char.IsHighSurrogate(text[at]) ? 2 : 1);

@@ -57,6 +57,7 @@ internal readonly record struct Arguments(object?[] Values, SqlType[] Types, ISe
 /// The pseudo-types <c>any</c>, <c>number</c>, <c>time</c> and <c>array</c> accept an argument without converting it,
 /// and the result type <c>same</c> is the type of the first such argument. An <c>element</c> argument and the items of
 /// all <c>array</c> arguments are converted to a common type.
+/// The result type <c>item</c> is the element type of the array argument.
 /// </summary>
 internal sealed class Scalar
 {

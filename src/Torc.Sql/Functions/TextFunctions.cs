@@ -11,6 +11,9 @@ namespace Torc.Sql.Functions;
 /// <summary>The string functions. Positions and lengths are counted in Unicode code points.</summary>
 internal static partial class TextFunctions
 {
+    /// <summary>
+    /// Each signature lists a function's names, its parameter types (? marks an optional one) and its result type.
+    /// </summary>
     public static IEnumerable<Scalar> All =>
     [
         .. Patterns.All,

@@ -3,10 +3,15 @@ using Torc.Sql.Values;
 
 namespace Torc.Sql.Functions;
 
+/// <summary>The date and time functions. A time is represented as microseconds since 1970 in UTC.</summary>
 internal static class TimeFunctions
 {
     private const int SleepStepMs = 20;
 
+    /// <summary>
+    /// Each signature lists a function's names, its parameter types (? marks an optional one) and its result type. The
+    /// pseudo-type <c>time</c> accepts any date or timestamp, and the result <c>same</c> has that argument's type.
+    /// </summary>
     public static IEnumerable<Scalar> All =>
     [
         new("now current_timestamp transaction_timestamp statement_timestamp() timestamptz", static a => a.Session.NowMicros),

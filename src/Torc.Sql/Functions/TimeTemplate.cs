@@ -21,6 +21,7 @@ internal static partial class TimeTemplate
         return string.Concat(PartsOf(template).Select(part =>
         {
             string pattern = part.Groups["pattern"].Value, name = pattern.ToUpperInvariant();
+            // The FM (fill mode) prefix suppresses padding, and the TH suffix adds an ordinal ending such as "st".
             bool isPadded = !part.Groups["fm"].Success;
             if (pattern.Length == 0)
                 return LiteralOf(part);

@@ -25,6 +25,8 @@ internal sealed partial class ZoneOffsets(long[] changes, int[] offsets, ZoneOff
         if (!file.AsSpan().StartsWith("TZif"u8) || file[4] == 0)
             return null;
         int Int32(int at) => BinaryPrimitives.ReadInt32BigEndian(file.AsSpan(at));
+        // A header has six counts, in this order: UT indicators, standard time indicators, leap seconds, transitions,
+        // local time types, and characters of abbreviations.
         int Count(int header, int index) => Int32(header + CountsStart + (4 * index));
         int BlockEnd(int header, int timeBytes) => header + HeaderBytes + Count(header, 0) + Count(header, 1)
             + (Count(header, 2) * (timeBytes + 4)) + (Count(header, 3) * (timeBytes + 1))

@@ -19,6 +19,7 @@ internal sealed class ChangeRun(SqlSession session, Change change)
 
     private const int EntryOverheadBytes = 150, BackoffMsMax = 32;
 
+    // A row is stored under one Redis key. Its "document" is the value of that key: a hash or JSON.
     private readonly Table _table = session.FindTable(change.Target.Table);
 
     /// <summary>The rows written or buffered so far, with their new documents (the old ones for DELETE).</summary>
@@ -52,6 +53,7 @@ internal sealed class ChangeRun(SqlSession session, Change change)
                 : Queries.ForClient(
                     translation, new ChangeBinder(translation, _table, change).Returning(change.Returning, changed));
             Execute(translate, null);
+            // PostgreSQL's command tag for INSERT includes an OID, which is always 0.
             string tag = $"{Verb} {(change is Insert ? "0 " : "")}{_changed.Count}";
             IEnumerable<object?[]>? rows = returning is null ? null : session.Database.Rows(returning.Value.Sql);
             return new Result(_ => tag, returning?.Columns, rows) { Translation = translation };
@@ -93,6 +95,7 @@ internal sealed class ChangeRun(SqlSession session, Change change)
             }
             if (conflicts is null && (rows.Count <= BatchRowsMax || (_movesRows && rows.Count <= Transaction.RowsMax)))
             {
+                // TryWrite returns null on success, and otherwise the conflicting rows.
                 if (session.Pending.TryWrite(rows) is null)
                 {
                     RecordChanges(rows);
@@ -137,6 +140,7 @@ internal sealed class ChangeRun(SqlSession session, Change change)
     private List<PendingRow> PlanInsert(Insert insert, ChangeBinder binder, BoundChange bound)
     {
         List<PendingRow> rows = [];
+        // For ON CONFLICT DO UPDATE: the stored rows, and the proposed rows, which SQL calls EXCLUDED.
         List<(byte[] Key, byte[] Document)> existing = [], excluded = [];
         foreach ((PendingRow row, Stored found, bool isRepeated) in new NewRows(session, _table, bound.Columns).Make(session.Database.Rows(bound.Sql)))
         {

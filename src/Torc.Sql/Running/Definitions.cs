@@ -125,6 +125,7 @@ internal sealed class Definitions(SqlSession session)
             : null;
         if (refused is not null)
             throw SqlException.NotSupported(refused, definition.At);
+        // Bind the DEFAULT expression only to validate it.
         using (var translation = new Translation(session, [], []))
             ChangeBinder.DefaultOf(translation, column);
         string[] type = declaration.IsKey || !declaration.IsIndexed || family is Family.Bytes or Family.Json or Family.Array ? ["TEXT", "NOINDEX"]
@@ -142,6 +143,7 @@ internal sealed class Definitions(SqlSession session)
             is { } unindexed)
             throw SqlException.NotSupported($"adding an index on column {SqlException.Quote(unindexed.Name)}",
                 index.Table.At, "CREATE TABLE indexes every column of a scalar type unless it is marked NOINDEX.");
+        // SQLSTATE 00000 is successful_completion.
         session.AddNotice("00000", "these columns are already indexed");
     }
 

@@ -14,7 +14,10 @@ namespace Torc.Sql.Running;
 /// <param name="Alterations">The arguments of each FT.ALTER that turns the stored table into the new one.</param>
 internal sealed record TableChange(Table? Before, Table? After, ImmutableList<byte[][]> Alterations);
 
-/// <summary>The table declarations that the open transaction has changed.</summary>
+/// <summary>
+/// The table declarations that the open transaction has changed. The store keeps each declaration as a search index
+/// (FT.CREATE).
+/// </summary>
 internal sealed class PendingTables(SqlSession session)
 {
     /// <summary>
@@ -105,6 +108,7 @@ internal sealed class PendingTables(SqlSession session)
     public void Commit(Action writeRows)
     {
         CheckConflicts();
+        // The key is true for a table that replaces a dropped table of the same name.
         ILookup<bool, Table> created = Created.ToLookup(table => Dropped.Any(dropped => dropped.Name == table.Name));
         List<Table> declared = [];
         try

@@ -5,7 +5,11 @@ using Torc.Sql.Values;
 
 namespace Torc.Sql.Running;
 
-/// <summary>Binds and runs top-level queries, whose rows are returned to the client.</summary>
+/// <summary>
+/// Binds and runs top-level queries, whose rows are returned to the client. Binding translates a query to SQLite's SQL,
+/// with result columns named c0, c1, and so on. <c>Locked</c> lists the tables of a FOR UPDATE clause, each of which
+/// adds a hidden last column with the row's key.
+/// </summary>
 internal static class Queries
 {
     public static (string Sql, ResultColumn[] Columns, IReadOnlyList<TableReader> Locked) Bind(Translation translation, Query query) =>

@@ -32,6 +32,7 @@ internal sealed class Result(Func<long, string> tag, ResultColumn[]? columns = n
 
     public string Tag => tag(_count);
 
+    /// <summary>The COPY statement that produced this result, if any.</summary>
     public Copy? Copy { get; set; }
 
     /// <summary>The loader that receives the rows of a COPY FROM.</summary>

@@ -54,6 +54,7 @@ internal sealed class RowLoad
     {
         _session.Budget.Resume();
         _session.Budget.Release();
+        // Evaluate the defaults of the omitted columns once per row. json_each only supplies that number of rows.
         IEnumerable<object?[]> rows = _defaults.Columns.Length == 0 || _rows.Count == 0 ? _rows
             : _rows.Zip(
                 _session.Database.Rows(
@@ -64,6 +65,7 @@ internal sealed class RowLoad
             built.Found.Is(null) && !built.IsRepeated ? built.Row : throw NewRows.Duplicate(_table, built.Row.Key))];
         if (_session.Block.IsOpen)
             _session.Block.Add(built);
+        // TryWrite returns null on success, and otherwise the conflicting rows (none if they are unknown).
         while (!_session.Block.IsOpen && _session.Pending.TryWrite(built) is { } changed)
         {
             if (changed.Count > 0)

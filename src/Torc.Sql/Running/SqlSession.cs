@@ -34,18 +34,22 @@ internal sealed class SqlSession : IBindingSession, IDisposable
 
     public Store Store { get; }
 
+    /// <summary>The modified rows that have not been committed yet.</summary>
     public Transaction Pending { get; }
 
     public TransactionBlock Block { get; }
 
     public Cursors Cursors { get; } = new();
 
+    /// <summary>The results of open cursors and suspended portals, whose rows have not all been fetched.</summary>
     public PausedResults Paused { get; }
 
     public StatementContext Context { get; set; }
 
+    /// <summary>The time, row and memory limits of the running statement.</summary>
     public Budget Budget => Context.Budget;
 
+    /// <summary>The SQLite connection that executes statements after they are translated to its dialect.</summary>
     public Database Database => Context.Database ??= _database ??= new Database(() => Budget.Check());
 
     public long NowMicros => Context.NowMicros;

@@ -25,6 +25,7 @@ internal sealed class TransactionBlock(SqlSession session)
     /// <summary>The transaction's access mode, or null to use default_transaction_read_only.</summary>
     public bool? IsReadOnly { get; private set; }
 
+    /// <summary>The ReadyForQuery status: I (idle), T (in a transaction) or E (in a failed transaction).</summary>
     public char Status => !IsOpen ? 'I' : _hasFailed ? 'E' : 'T';
 
     public PendingTables Tables { get; } = new(session);
@@ -123,6 +124,7 @@ internal sealed class TransactionBlock(SqlSession session)
 
     private void WriteRows()
     {
+        // TryWrite returns null on success, and otherwise the conflicting rows.
         if (session.Pending.TryWrite(session.Pending.Rows) is not null)
             throw new SqlException(SqlState.Conflict, "could not serialize access due to concurrent update")
             {

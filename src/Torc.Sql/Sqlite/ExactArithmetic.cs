@@ -10,6 +10,7 @@ namespace Torc.Sql.Sqlite;
 /// The SQLite functions that keep arithmetic exact: an overflow check for integers, and sums that neither round a
 /// numeric nor hide an overflow. They run for every row, so they read SQLite's values directly instead of going
 /// through <see cref="Database.Call"/>.
+/// A <see cref="Cell"/> is one typed column value.
 /// </summary>
 internal static unsafe class ExactArithmetic
 {

@@ -143,6 +143,7 @@ internal sealed class ExpressionParser
             case "similar":
                 throw SqlException.NotSupported("SIMILAR TO", at, "Use LIKE, or ~ with a regular expression.");
             default:
+                // As in PostgreSQL, LIKE becomes the operator ~~ and ILIKE becomes ~~*.
                 Expression like = ReadRightOperand(at, (isNegated ? "!" : "") + (word == "like" ? "~~" : "~~*"), left, Level.Pattern);
                 return like is Binary plain && _tokens.Take("escape")
                     ? plain with { Right = new Call(at, "like_escape", plain.Right, Read(Level.Other)) }

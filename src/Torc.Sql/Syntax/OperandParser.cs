@@ -122,7 +122,7 @@ internal sealed class OperandParser(Tokens tokens, ExpressionParser expressions,
         string text = tokens.Text("a quoted string");
         if (type.Name == "interval" && tokens.TakeAny("year", "month", "day", "hour", "minute", "second") is { } unit)
         {
-            // After any other text, PostgreSQL uses the unit to drop the smaller fields.
+            // Only a plain number is supported. After other text, PostgreSQL would truncate the interval to the unit.
             text = decimal.TryParse(text, CultureInfo.InvariantCulture, out _)
                 && (unit == "second" || !text.Contains('.'))
                 ? $"{text} {unit}"

@@ -1,5 +1,8 @@
 namespace Torc.Sql.Syntax;
 
+/// <summary>
+/// A parsed query. In all syntax nodes, <c>At</c> is the offset in the statement text, for error messages.
+/// </summary>
 internal sealed record Query(int At, QueryBody Body)
 {
     public CommonTable[] With { get; init; } = [];
@@ -14,6 +17,7 @@ internal sealed record Query(int At, QueryBody Body)
     public bool Locks { get; init; }
 }
 
+/// <summary>A common table expression, which is one item of a WITH clause.</summary>
 internal sealed record CommonTable(int At, string Name, string[]? Columns, Query Query, bool MayRecurse);
 
 internal abstract record QueryBody(int At);

@@ -26,6 +26,7 @@ public readonly record struct StatementBounds(int Start, int End, bool IsTermina
             }
             catch (SqlException unclosed) when (unclosed.IsUnterminated)
             {
+                // The E prefix of an escape string (E'...') belongs to the unclosed literal.
                 int end = unclosed.At > lastEnd && text[unclosed.At - 1] is 'e' or 'E' && text[unclosed.At] == '\'' ? unclosed.At - 1 : unclosed.At;
                 return new StatementBounds(Math.Min(start, end), end, IsTerminated: false);
             }

@@ -1,5 +1,8 @@
 namespace Torc.Sql.Syntax;
 
+/// <summary>
+/// A parsed statement. In all syntax nodes, <c>At</c> is the offset in the statement text, for error messages.
+/// </summary>
 internal abstract record Statement;
 
 internal sealed record QueryStatement(Query Query) : Statement;

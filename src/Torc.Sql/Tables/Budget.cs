@@ -24,9 +24,13 @@ internal sealed class Budget(ISqlHost host, long timeoutMs)
     /// <summary>Restarts the timeout after a wait for the client, because that wait does not count.</summary>
     public void Resume() => _startMicros = host.MonotonicMicros;
 
-    /// <summary>From now on, the statement shares its memory limit with the session's other paused results.</summary>
+    /// <summary>
+    /// Sets the memory of the session's other paused results (open cursors and portals), which share this statement's
+    /// limit.
+    /// </summary>
     public void ShareWith(long othersBytes) => _othersBytes = othersBytes;
 
+    /// <summary>Throws if the statement was canceled or has timed out.</summary>
     public void Check()
     {
         if (host.IsCancelled)

@@ -12,6 +12,9 @@ internal enum Lookup
     Key,
 }
 
+/// <summary>
+/// Supplies the rows of a table. A row consists of <see cref="Width"/> cells (encoded column values).
+/// </summary>
 internal interface IRowSource
 {
     int Width { get; }
@@ -48,6 +51,9 @@ internal sealed class JoinedRows(IRowSource source, Budget budget, Func<bool> is
 
     public bool IsInMemory => _buffers is not null;
 
+    /// <summary>
+    /// Estimates one lookup by these columns, for SQLite's planner. The formulas are rough heuristics.
+    /// </summary>
     public (double Cost, double Rows) Estimate(int[] columns)
     {
         double rows = Math.Max(isOnlyTable() ? UnknownRows : source.Rows, 1);

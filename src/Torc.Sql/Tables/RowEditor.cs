@@ -13,6 +13,7 @@ namespace Torc.Sql.Tables;
 /// <summary>
 /// Writes column values into a document (a hash or JSON value), in the form in which scans read them back. A null is
 /// stored by removing the field. Fields that are not columns are left unchanged.
+/// A column's <see cref="Origin"/> says whether it maps to a field, to the key or to the entire document.
 /// </summary>
 internal static partial class RowEditor
 {

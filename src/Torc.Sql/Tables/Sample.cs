@@ -16,6 +16,7 @@ internal static partial class Sample
 {
     private const int DocumentsMax = 200;
 
+    /// <summary>The scan that fetches the sample. It returns the type and the entire value of each key.</summary>
     public static RowScan Scan { get; } =
         new([new RowColumn(Origin.Kind, ReadType.Integer), new RowColumn(Origin.Document, ReadType.Text)], OutputCount: 2)
         {
@@ -49,6 +50,7 @@ internal static partial class Sample
             field == "key" ? "key_field" : field, type, Origin.Field, fromHash ? field : PathOf(field));
         if (!fromHash || type != SqlType.Numeric)
             return column;
+        // The format is fixed if all values are integers or are padded to the same number of decimals, like prices.
         string[] fractions = [.. values.Select(static value => value.GetString()!.Split('.') is [_, var f] ? f : "")];
         return column with
         {

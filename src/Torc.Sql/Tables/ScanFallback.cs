@@ -6,9 +6,12 @@ using Torc.Search.SqlScans;
 namespace Torc.Sql.Tables;
 
 /// <summary>
-/// Runs a scan below cluster level 7, when some nodes may run an older release. Their shards may not support decimals
-/// or type checks, and may hide the overflow of a floating-point sum. The shards therefore apply only the safe filters
-/// and return the stored values, and this node runs the full scan on each of their replies.
+/// Runs a scan during a rolling upgrade (below cluster feature level 7), when some nodes may run an older release.
+/// Their shards may not support decimals or type checks, and may hide the overflow of a floating-point sum. The shards
+/// therefore apply only the safe filters and return the stored values, and this node runs the full scan on each of
+/// their replies.
+/// A type check reports a stored value that does not fit its column, such as "n/a" in an integer column. A cell is one
+/// encoded column value.
 /// </summary>
 internal sealed class ScanFallback(RowScan scan)
 {
@@ -67,6 +70,10 @@ internal sealed class ScanFallback(RowScan scan)
         && (column.ReadType is not (ReadType.Text or ReadType.Json or ReadType.Bytes)
             || (scan.Kind != DocumentKind.Hash && scan.Checks.HasFlag(TypeChecks.ForChange)));
 
+    /// <summary>
+    /// Whether older shards may filter on a column. They silently skip a value of the wrong type, which must be an
+    /// error if the column's type was inferred, or if the rows affect the outcome for other rows, as in NOT IN.
+    /// </summary>
     private bool ShardsCanFilter(RowColumn column) => column.ReadType != ReadType.Decimal
         && (!IsChecked(scan, column) || (scan.Checks & (TypeChecks.Guessed | TypeChecks.Deciding)) == 0);
 

@@ -14,7 +14,8 @@ internal sealed class Schema(ISqlHost host, Store store)
     private const int CachedTablesMax = 256;
 
     /// <summary>
-    /// The size limits of one shard's reply. A scan that exceeds them is retried on fewer partitions.
+    /// The size limits of one shard's reply, for several partitions and for a single one. A scan that exceeds the limit
+    /// is retried on 1/8 of the partitions.
     /// </summary>
     private const int ReplyBytesMax = 4 << 20, PartitionBytesMax = 32 << 20, RangeDivisor = 8;
 
@@ -113,6 +114,8 @@ internal sealed class Schema(ISqlHost host, Store store)
     /// </summary>
     private List<Table> Load()
     {
+        // The reply has the partition count, then the ID and definition of each index, and finally a flag that says
+        // whether all nodes are recent enough to support type checks.
         IReadOnlyList<RespValue> reply = store.Call("TORC.ROWS", Store.Utf8("INDEXES")).Items;
         Partitions = (int)reply[0].Integer;
         store.HasLevel7 = reply[^1].Integer != 0;

@@ -67,12 +67,16 @@ internal sealed class SeriesRows(Table table, RowScan scan, Store store, Budget 
 
     private static string Renamed(string name, string[] labels) => labels.Contains(name) ? Renamed(name + "_label", labels) : name;
 
+    /// <summary>
+    /// Lists the series with a prefix. Each item consists of a key and its (name, value) label pairs.
+    /// </summary>
     private static RespValue[] List(Store store, byte[] prefix) => [.. store.Call("TORC.ROWS", Store.Utf8("SERIES"), prefix).Items];
 
     private static ReadOnlySpan<byte> KeyOf(RespValue series) => series.Items[0].Bytes.Span;
 
     private bool Is(int index, TableColumn column) => scan.Columns[index] == column.Source;
 
+    /// <summary>Returns the cell (encoded value) of a key or label column, and a null cell for other columns.</summary>
     private byte[] CellOf(RespValue series, RowColumn column) => (column == Key.Source
         ? Cell.OfText(KeyOf(series)[(table.Series == SeriesScope.One ? 0 : table.Prefix.Length)..])
         : series.Items[1].Items.FirstOrDefault(label => LabelPrefix + label.Items[0].Text == column.Path) is { } found

@@ -42,6 +42,7 @@ internal sealed class Store(ISqlHost host)
 
     public static SqlException ErrorOf(string error) => new(
         SqlState.OfStoreError(error)
+            // An error about a limit names its setting in parentheses, as in "(search-memory-max)".
             ?? (error.Contains("-max)", StringComparison.Ordinal) ? SqlState.LimitExceeded : SqlState.StoreFailed),
         error.StartsWith("ERR ", StringComparison.Ordinal) ? error[4..] : error);
 
@@ -123,6 +124,7 @@ internal sealed class Store(ISqlHost host)
     /// </summary>
     public List<(long Read, ReadOnlyMemory<byte> Rows)>? Scan(IndexDefinition? index, byte[] prefix, RowScan scan, int first, int count, Budget budget)
     {
+        // Shards of an older release cannot run every scan, so this node does the rest of the work on their rows.
         if (!HasLevel7 && ScanFallback.IsNeeded(scan))
         {
             var fallback = new ScanFallback(scan);

@@ -7,6 +7,9 @@ using Torc.Sql.Values;
 
 namespace Torc.Sql.Tables;
 
+/// <param name="Source">
+/// Where a scan finds the value (in the key, a field or the entire document), and how it reads it.
+/// </param>
 internal sealed record TableColumn(string Name, SqlType Type, RowColumn Source)
 {
     /// <summary>Whether <c>SELECT *</c> omits the column.</summary>
@@ -109,7 +112,9 @@ internal sealed class Table
 
     public bool HasIntervals { get; }
 
-    /// <summary>The index that defines the table, or null if the columns were inferred by sampling documents.</summary>
+    /// <summary>
+    /// The search index (FT.CREATE) that defines the table, or null if the columns were inferred by sampling documents.
+    /// </summary>
     public IndexDefinition? Index { get; private init; }
 
     /// <summary>
@@ -117,7 +122,9 @@ internal sealed class Table
     /// </summary>
     public bool IsUncommitted { get; private init; }
 
-    /// <summary>Whether the cluster is below level 7, so that nodes of an earlier release may read the rows.</summary>
+    /// <summary>
+    /// Whether the cluster's feature level is below 7, so that nodes of an earlier release may read the rows.
+    /// </summary>
     public bool HasOldReaders { get; set; }
 
     /// <summary>The index that scans use, or null if they must read all keys with the prefix.</summary>

@@ -11,6 +11,7 @@ internal sealed record Condition(TableColumn Column, Comparison Comparison, IRea
 /// Reads the rows for one table reference in a statement. The binder sets the columns, filters, aggregates, order and
 /// limit. The reader pushes them down to the shards, or fetches rows by key and applies them locally. Rows that the
 /// open transaction has modified are excluded from the shards' scan and added locally.
+/// A document is the stored value of a row's key (a hash or JSON), and a cell is one encoded column value.
 /// </summary>
 internal sealed class TableReader(Table table, Schema schema, Store store, Transaction transaction, Budget budget) : IRowSource
 {
@@ -19,6 +20,10 @@ internal sealed class TableReader(Table table, Schema schema, Store store, Trans
     /// <summary>Row estimates count the rows in one out of this many partitions.</summary>
     private const int EstimateDivisor = 32;
 
+    /// <summary>
+    /// A placeholder for a statement that needs no columns, because a row must have at least one cell. It reads the
+    /// key's data type, which is cheap.
+    /// </summary>
     private static readonly TableColumn DummyColumn = TableColumn.Of("", Values.SqlType.Int4, Origin.Kind);
 
     private readonly List<TableColumn> _output = [];
@@ -31,8 +36,8 @@ internal sealed class TableReader(Table table, Schema schema, Store store, Trans
     public List<Condition> Conditions { get; } = [];
 
     /// <summary>
-    /// The pushed-down aggregates. If there are any, each row represents a group, and the aggregates follow its output
-    /// columns.
+    /// The pushed-down aggregates, each with its function (<c>Summing</c>) and its input column. If there are any, each
+    /// row represents a group, and the aggregates follow its output columns.
     /// </summary>
     public List<(AggregateKind Summing, TableColumn? Column)> Aggregates { get; } = [];
 
@@ -73,6 +78,9 @@ internal sealed class TableReader(Table table, Schema schema, Store store, Trans
 
     public void KeepDocuments() => Documents = new(BytesComparer.Instance);
 
+    /// <summary>
+    /// Returns how rows would be found by these output columns. It tests the index with dummy values.
+    /// </summary>
     public Lookup LookupBy(int[] columns) => FixedRows is not null || Aggregates.Count > 0 ? Lookup.Scan
         : columns.Any(position => IsKey(_output[position])) ? Lookup.Key
         : columns.Any(position => IsIndexed(new Condition(_output[position], Comparison.In,
@@ -167,6 +175,10 @@ internal sealed class TableReader(Table table, Schema schema, Store store, Trans
         };
     }
 
+    /// <summary>
+    /// Returns the reasons for which a stored value of the wrong type must be an error instead of reading as null: the
+    /// types were inferred, the statement modifies data, or these rows determine which other rows it modifies.
+    /// </summary>
     private TypeChecks ChecksOfScan()
     {
         bool isTarget = Documents is not null;

@@ -28,6 +28,7 @@ internal static class Arrays
         null => "null",
         string text => JsonValues.Quote(text),
         long integer => integer.ToString(CultureInfo.InvariantCulture),
+        // JSON has no infinity, so use a number that overflows to it.
         double real => double.IsFinite(real) ? real.ToString("R", CultureInfo.InvariantCulture) : real > 0 ? "9e999" : "-9e999",
         _ => throw SqlException.NotSupported("an array of bytea"),
     })) + "]";

@@ -3,7 +3,10 @@ using Torc.Search.SqlScans;
 
 namespace Torc.Sql.Values;
 
-/// <summary>The rules for which casts between types are allowed, and the conversions that implement them.</summary>
+/// <summary>
+/// The rules for which casts between types are allowed, and the conversions that implement them. A family is a group of
+/// types with the same representation, such as all integer types.
+/// </summary>
 internal static class Casts
 {
     /// <summary>Whether the cast is applied implicitly. PostgreSQL is stricter between numeric types.</summary>
@@ -68,6 +71,7 @@ internal static class Casts
         _ => to.IsNumber ? Numbers.Fit(value, to) : value,
     };
 
+    /// <summary>Converts a value to a cell, which is the form in which scans handle column values.</summary>
     public static Cell CellOf(object? value) => value switch
     {
         long integer => Cell.Of(integer),
@@ -77,6 +81,7 @@ internal static class Casts
         _ => default,
     };
 
+    /// <summary>Returns the wider of two compatible types. Families are declared from narrow to wide.</summary>
     private static SqlType Wider(SqlType one, SqlType other) =>
         one.Family != other.Family ? (one.Family > other.Family ? one : other)
         : one.Element is { } element ? Wider(element, other.Element!).Array

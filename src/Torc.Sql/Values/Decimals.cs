@@ -25,6 +25,7 @@ internal static class Decimals
             ? SqlException.NotSupported("arithmetic on an infinite numeric")
             : Overflow());
 
+    /// <summary>Whether the value is "Infinity" or "-Infinity", the only numerics that end in y.</summary>
     public static bool IsInfinite(object value) => value is string and [.., 'y'];
 
     public static string Text(BigDecimal number) =>

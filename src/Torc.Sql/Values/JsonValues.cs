@@ -36,6 +36,7 @@ internal static class JsonValues
             _ = letter switch
             {
                 '"' or '\\' => json.Append('\\').Append(letter),
+                // The string has the escape letter of each character from \b (8) to \r (13).
                 '\b' or '\t' or '\n' or '\f' or '\r' => json.Append('\\').Append("btn fr"[letter - '\b']),
                 < ' ' => json.Append($"\\u{(int)letter:x4}"),
                 _ => json.Append(letter),

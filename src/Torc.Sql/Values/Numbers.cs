@@ -65,6 +65,7 @@ internal static class Numbers
 
     public static double? ParseReal(string text, SqlType type)
     {
+        // .NET does not accept the abbreviation "inf", so expand it to "infinity".
         string normalized = text.Trim().ToLowerInvariant() is "inf" or "-inf" or "+inf" ? text.Trim() + "inity" : text;
         if (!double.TryParse(normalized, NumberStyles.Float, CultureInfo.InvariantCulture, out double real))
             return null;

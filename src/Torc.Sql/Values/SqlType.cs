@@ -117,7 +117,10 @@ internal sealed record SqlType(string Name, string DisplayName, int Oid, int Arr
     /// </summary>
     public bool IsReference => Family == Family.Integer && Name.StartsWith("reg", StringComparison.Ordinal);
 
-    /// <summary>The length and scale, encoded as a PostgreSQL type modifier (<c>atttypmod</c>).</summary>
+    /// <summary>
+    /// The length and scale, encoded as a PostgreSQL type modifier (<c>atttypmod</c>), which adds 4 for the header of a
+    /// variable-length value.
+    /// </summary>
     public int Modifier => Length == 0 ? -1 : 4 + (Family == Family.Numeric ? (Length << 16) | Scale!.Value : Length);
 
     public static SqlType? Find(int oid) => ByOid.GetValueOrDefault(oid);

@@ -59,6 +59,7 @@ internal static partial class Times
     public static long AddMonths(long micros, long months)
     {
         DateTime time = ToDateTime(micros);
+        // Counted in months since the year 0, the result must be within the years 1 to 9999.
         return (time.Year * 12L) + time.Month - 1 + months is >= 12 and < 120_000
             ? Of(time.AddMonths((int)months))
             : throw OutOfRange();

@@ -9,6 +9,9 @@ namespace Torc.Sql.Wire;
 /// <summary>Reads and writes values in PostgreSQL's binary format.</summary>
 internal static class BinaryForm
 {
+    /// <summary>
+    /// The format of a numeric: the decimal digits per group, the values of the sign field, and a limit on groups.
+    /// </summary>
     private const int GroupDigits = 4, Negative = 0x4000, NaN = 0xC000, Infinite = 0xD000,
         NegativeInfinite = 0xF000, GroupsMax = 1_002;
 
@@ -47,6 +50,7 @@ internal static class BinaryForm
                 WriteArray(to, Arrays.Read((string)value), type.Element!);
                 break;
             default:
+                // A jsonb value starts with its format version, which is 1.
                 if (type.Oid == SqlType.Jsonb.Oid)
                     to.WriteByte(1);
                 to.Utf8(TextForm.Format(value, type));
@@ -100,6 +104,7 @@ internal static class BinaryForm
     /// </summary>
     private static void WriteNumeric(ByteWriter to, string text)
     {
+        // Only "Infinity" and "-Infinity" end in y.
         bool isInfinite = text.EndsWith('y'), isNegative = text[0] == '-';
         string[] sides = isInfinite ? ["0"] : text.TrimStart('-').Split('.');
         string whole = sides[0].PadLeft(PaddedLength(sides[0]), '0'), fraction = sides.Length > 1 ? sides[1] : "";

@@ -49,6 +49,7 @@ internal sealed record CopyFormat(bool IsCsv, bool HasHeader, char Delimiter, st
 
     private string Quoted(string field)
     {
+        // An unquoted \. would be read as the end-of-data marker.
         if (field != Null && field != "\\." && field.AsSpan().IndexOfAny([Delimiter, Quote, '\n', '\r']) < 0)
             return field;
         var text = new StringBuilder().Append(Quote);

@@ -51,6 +51,7 @@ internal sealed class CopyReader(CopyFormat format, int width, Action<string?[]>
     private void EndLine()
     {
         ReadOnlySpan<byte> line = CollectionsMarshal.AsSpan(_line);
+        // A line that consists of \. marks the end of the data.
         _isFinished = line.SequenceEqual("\\."u8);
         if (!_isFinished && (Line > 1 || !format.HasHeader))
             add(Fields(line));

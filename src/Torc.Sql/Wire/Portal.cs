@@ -4,7 +4,9 @@ using Torc.Sql.Values;
 namespace Torc.Sql.Wire;
 
 /// <summary>A statement with bound parameters, whose rows a client can fetch all at once or in batches.</summary>
-/// <param name="Formats">See <see cref="ServerMessages.IsBinary"/>.</param>
+/// <param name="Formats">
+/// Whether each result column uses the binary format. See <see cref="ServerMessages.IsBinary"/>.
+/// </param>
 internal sealed record Portal(Prepared Prepared, string Text, object?[] Values, bool[] Formats) : IDisposable
 {
     /// <summary>The result, or null until the portal is executed.</summary>

@@ -26,7 +26,12 @@ public interface IPostgresClient
 
 /// <summary>
 /// Implements PostgreSQL's protocol 3.0 after authentication: simple queries, extended queries and COPY. Only one
-/// thread may use it at a time.
+/// thread may use it at a time. A portal is a prepared statement with bound parameters.
+/// Client message types: Q Query, P Parse, B Bind, D Describe, E Execute, C Close, H Flush, S Sync, X Terminate, F
+/// FunctionCall, d CopyData, c CopyDone, f CopyFail.
+/// Server message types: R Authentication, K BackendKeyData, S ParameterStatus, Z ReadyForQuery, 1 ParseComplete, 2
+/// BindComplete, 3 CloseComplete, t ParameterDescription, D DataRow, C CommandComplete, s PortalSuspended, I
+/// EmptyQueryResponse, G CopyInResponse, H CopyOutResponse, d CopyData, c CopyDone, E Error, N Notice.
 /// </summary>
 public sealed class PostgresSession(ISqlHost host, IPostgresClient client) : IDisposable
 {
@@ -385,6 +390,7 @@ public sealed class PostgresSession(ISqlHost host, IPostgresClient client) : IDi
             for (int index = 0; index < columns.Length; index++)
             {
                 _output.Value(row[index], columns[index].Type, formats.IsBinary(index));
+                // A row may exist in several buffers at once on its way to the socket.
                 if (_output.Length - at > host.Limits.MemoryBytesMax / RespSql.CopiesOfReply)
                     throw RespSql.TooLarge("a row", host.Limits, "Select fewer or shorter values.");
                 if (_output.Length > RowBytesMax)
@@ -461,6 +467,7 @@ public sealed class PostgresSession(ISqlHost host, IPostgresClient client) : IDi
     private void Ready()
     {
         (_simpleQuery, _skipsToSync) = (null, false);
+        // The status I (idle) means that no transaction is open.
         if (_session.Status == 'I')
             CloseResults();
         client.MarkIdle();

@@ -28,6 +28,7 @@ public sealed class RespSql(ISqlHost host) : IDisposable
     /// <summary>The number of rows that the running statement has read. Any thread may read it.</summary>
     public long RowsRead => _session.RowsRead;
 
+    /// <summary>Whether a transaction is open. The status I means idle.</summary>
     public bool IsInTransaction => _session.Status != 'I';
 
     /// <summary>

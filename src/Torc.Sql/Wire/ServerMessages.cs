@@ -12,6 +12,7 @@ namespace Torc.Sql.Wire;
 /// </summary>
 public static class ServerMessages
 {
+    /// <summary>The AuthenticationCleartextPassword message: type R, length 8 and code 3.</summary>
     public static byte[] AskForPassword => [(byte)'R', 0, 0, 0, 8, 0, 0, 0, 3];
 
     /// <summary>Encodes a FATAL error, which is the last message before the connection is closed.</summary>
@@ -54,7 +55,10 @@ public static class ServerMessages
         to.WriteByte(0);
     }
 
-    /// <summary>Writes an ErrorResponse or NoticeResponse. An empty string terminates the list of fields.</summary>
+    /// <summary>
+    /// Writes an ErrorResponse or NoticeResponse. Each field starts with a letter that identifies it, and an empty
+    /// string terminates the list of fields.
+    /// </summary>
     internal static void Report(
         this ByteWriter to, char kind, string severity, string code, string message,
         string? hint = null, int position = 0, string? where = null) =>

@@ -25,19 +25,22 @@ public sealed class LiveRecords
         _logId = logId;
     }
 
-    /// <summary>An estimate of the disk space for a copy, including its hint files.</summary>
+    /// <summary>An estimate of the disk space for a copy, including its hint files (segment indexes).</summary>
     public long CopyBytes
     {
         get
         {
             const int TypicalKeyBytes = 32;
+            // Sum over all 256 keyspaces, and add the large rows, which are kept in memory outside the log.
             PartitionCounts all = _partitions.Sum(byte.MaxValue + 1);
             return all.Bytes + _large.All.Sum(static record => (long)record.Row.Length)
                 + (all.Records * (SegmentIndex.EntryBytes + TypicalKeyBytes));
         }
     }
 
-    /// <summary>Copies the records, with their edits applied. Returns false if some are unreadable.</summary>
+    /// <summary>
+    /// Copies the records, with their edits (logged diffs) applied. Returns false if some are unreadable.
+    /// </summary>
     /// <param name="targetOf">Returns the target log for a keyspace and partition, or null to skip the record.</param>
     public bool TryCopy(Func<byte, ushort, LogBuilder?> targetOf)
     {
@@ -90,6 +93,7 @@ public sealed class LiveRecords
         foreach (long address in partition.Directory.Candidates(hash))
         {
             Segment holder = _segments.At(address, out int offset);
+            // An edited row is kept in a memory buffer, which also stores the log offset of the row's last edit.
             if (!holder.IsOffLog || holder.LogEndOf(offset, size: 0) != segment.Base + walker.End)
                 continue;
             record = SegmentTable.RecordAt(holder, offset, out _);

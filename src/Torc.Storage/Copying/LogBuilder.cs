@@ -22,7 +22,9 @@ public sealed class LogBuilder(IDisk disk, StorageOptions options, ulong logId, 
 
     public long Records { get; private set; }
 
-    /// <summary>Adds a record as <see cref="ShardStore.PutMetadata"/> would.</summary>
+    /// <summary>
+    /// Adds a node metadata record, which always has version 1, as <see cref="ShardStore.PutMetadata"/> would.
+    /// </summary>
     public void AddMetadata(in RecordKey key, ReadOnlySpan<byte> row) => Add(
         new(RecordKind.Put, RecordFlags.None, key.Keyspace, key.Partition, Unsigned128.One, key.Key.Length, row.Length),
         key.Key, row);
@@ -71,6 +73,7 @@ public sealed class LogBuilder(IDisk disk, StorageOptions options, ulong logId, 
         Require(disk.Create(FileNames.Segment(sequence), 0, out _file));
         var header = new SegmentHeader(
             sequence, options.SegmentBytes, options.ShardIndex, firstSequence, Durability.Always, _durableOffset, logId,
+            // Edit records, which log only the changed part of a row, need the newer format.
             options.HasEdits ? SegmentHeader.FormatMax : SegmentHeader.WithoutEdits);
         header.Write(_buffer.GetSpan(SegmentHeader.Bytes));
         _buffer.Advance(SegmentHeader.Bytes);

@@ -5,6 +5,8 @@ namespace Torc.Storage.Directory;
 /// <summary>
 /// Enumerates the record addresses whose tag (partial hash) matches a hash. There is almost never more than one. The
 /// enumerator is valid until the directory changes.
+/// It searches one region (a leaf of the key directory): first the hash's home bucket, then the following buckets into
+/// which entries have spilled, and finally the home bucket's overflow chain.
 /// </summary>
 public unsafe ref struct CandidateEnumerator
 {

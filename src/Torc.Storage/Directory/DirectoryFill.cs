@@ -7,6 +7,7 @@ namespace Torc.Storage.Directory;
 /// Bulk loads a <see cref="KeyDirectory"/> from entries sorted by hash. Each region (leaf) and each branch is allocated
 /// once, at its final size, and the result is a structure that ordinary inserts could have produced. Inserting sorted
 /// entries one by one would split each region many times and leave narrow, deep branches.
+/// A link is a 64-bit word that points to a region or branch, and memory is allocated in cache lines.
 /// </summary>
 internal unsafe struct DirectoryFill(DirectoryLines lines)
 {

@@ -22,6 +22,7 @@ internal readonly record struct Link(ulong Word)
 
     public int Depth => (int)(Word >> 37) & 0x7F;
 
+    /// <summary>The <c>spent</c> field of the layout above.</summary>
     public int SpentBits => (int)(Word >> 44) & 0x1F;
 
     public int Count => (int)(Word >> 49) & 0x7F;

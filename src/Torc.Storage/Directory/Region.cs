@@ -32,7 +32,8 @@ internal unsafe ref struct Region
     }
 
     /// <summary>
-    /// The region's current link, including its entry count. The caller must store it after a change.
+    /// The packed descriptor that points to the region, including its entry count. The caller must store it after a
+    /// change.
     /// </summary>
     public Link Link { get; private set; }
 

@@ -10,6 +10,7 @@ public sealed class ReadOnlyDisk(IDisk disk, Action beforeRead) : IDisk
 
     public long FreeBytes => 0;
 
+    /// <summary>Lists all files except spares, which are preallocated for future segments.</summary>
     public IReadOnlyList<DiskFileInfo> List() => [.. disk.List().Where(static file => !LogFiles.IsSpare(file.Name))];
 
     public IDiskFile Open(string name)

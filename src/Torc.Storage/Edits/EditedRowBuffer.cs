@@ -19,6 +19,7 @@ namespace Torc.Storage.Edits;
 internal sealed unsafe class EditedRowBuffer : IDisposable
 {
     public const int SlotHeaderBytes = 16;
+    /// <summary>A slot has room for its record to grow by 1/8.</summary>
     private const int HeadroomDivisor = 8;
 
     private readonly SegmentTable _segments;

@@ -24,6 +24,7 @@ internal sealed class EditedRowFlusher(StorageOptions options, EditedRows rows, 
             rows.Retire();
         if (Oldest is not { } buffer)
             return null;
+        // The offset is negative until all of the buffer's rows have been rewritten.
         if (buffer.RemovalBarrier < 0)
             return HasRoom(buffer) ? new FlushTask(this, buffer) : null;
         return buffer.RemovalBarrier <= log.DurableOffset ? new ReleaseTask(this, buffer) : null;

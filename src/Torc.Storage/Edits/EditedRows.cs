@@ -81,7 +81,8 @@ internal sealed class EditedRows(StorageOptions options, SegmentTable segments, 
             || log.Active is not { SupportsEdits: true } || !IsRecent(segment, log.Active))
             return false;
         if (options.LargeRows?.IsManifest(row) == true || !segment.HasInMemory(segments.OffsetOf(old.Address)))
-            return false; // recovery would apply an edit of a chunk manifest to the chunked value
+            // Recovery would apply the edit to the chunked value, not to its manifest (the list of its chunks).
+            return false;
         int offset = segments.OffsetOf(old.Address);
         ReadOnlySpan<byte> before = RecordCodec.Row(segment.Bytes(offset, old.Size));
         if (!EditCodec.TryWrite(before, row, segment.LogEndOf(offset, old.Size), row.Length / EditSizeDivisor, _edit))

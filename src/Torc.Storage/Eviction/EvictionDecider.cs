@@ -50,7 +50,7 @@ internal sealed class EvictionDecider(bool hasFiles)
 
     public UseHistory? History { get; set; }
 
-    /// <inheritdoc cref="Threshold.IsUnderPressure"/>
+    /// <summary>Whether writers are about to block on memory.</summary>
     public bool IsUnderPressure
     {
         set => _threshold.IsUnderPressure = value;

@@ -100,6 +100,7 @@ internal sealed class LogHand(bool hasFiles, SegmentTable segments, SegmentSuppl
         int begin = segment.FirstResidentOffset, at = begin, count = 0;
         while (count < GroupRecords && at < segment.WrittenEnd && at - begin < GroupBytes)
         {
+            // Skip holes, which are ranges of unneeded records whose memory has been returned to the OS.
             int next = segment.Unread?.EndOfHoleAt(at) ?? at;
             if (next == at)
             {
@@ -144,6 +145,7 @@ internal sealed class LogHand(bool hasFiles, SegmentTable segments, SegmentSuppl
             return true;
         if (decision == EvictionDecision.Evicted)
             record = SegmentTable.RecordAt(segment, offset, out header);
+        // The priority determines how much of the log's reserved space the copy may use.
         MoveOutcome moved = mover.Move(segment, offset, record, header, hash, hasFiles ? AppendPriority.Delete : AppendPriority.Compaction);
         CopiedTotal += moved == MoveOutcome.Moved ? record.Length : 0;
         return moved != MoveOutcome.NoRoom || (hasFiles && supply.IsDiskFull);

@@ -82,7 +82,7 @@ public sealed class StoreCache : IDisposable
 
     public long UsedBytes => _limit.UsedBytes;
 
-    /// <summary>The portion of <see cref="UsedBytes"/> that large rows use.</summary>
+    /// <summary>The portion of <see cref="UsedBytes"/> used by large rows, which are objects outside the log.</summary>
     public long LargeBytes => _segments.LargeBytes;
 
     public long BytesMax => _limit.BytesMax;

@@ -12,7 +12,10 @@ namespace Torc.Storage.Eviction;
 /// </summary>
 internal sealed class Threshold
 {
-    /// <summary>The increase of the threshold over one full sweep of memory in which every record is kept.</summary>
+    /// <summary>
+    /// The increase of the threshold over one full sweep of memory in which every record is kept. Scores are
+    /// logarithmic, and this increase corresponds to four times as many accesses.
+    /// </summary>
     private const int StepsPerSweep = 2 * UseHistory.StepsPerHalfLife;
 
     /// <summary>

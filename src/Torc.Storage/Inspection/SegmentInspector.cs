@@ -246,6 +246,7 @@ public static class SegmentInspector
         inspection.AddField("sequence", header.Sequence);
         inspection.AddField("segment bytes", header.SegmentBytes);
         inspection.AddField("shard index", header.ShardIndex);
+        // A run is one lifetime of the process, identified by the sequence number of its first segment.
         inspection.AddField("run", header.Run);
         inspection.AddField("durability", header.Durability);
         inspection.AddField("durable offset", header.DurableOffset);
@@ -270,6 +271,7 @@ public static class SegmentInspector
     {
         using var bytes = new NativeBuffer((int)Math.Min(file.Length, int.MaxValue / 2));
         SegmentFile.ReadLeniently(file, bytes.Span);
+        // The log ID is at offset 24 of the header.
         ulong logId = bytes.Length < SegmentIndex.HeaderBytes ? 0 : BinaryPrimitives.ReadUInt64LittleEndian(bytes.Span[24..]);
         SegmentIndex? index = SegmentIndex.TryDecode(bytes, logId, sequence, StorageOptions.SegmentBytesMax);
         if (index == null)

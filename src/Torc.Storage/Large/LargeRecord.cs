@@ -7,8 +7,9 @@ using Torc.Storage.Segments;
 namespace Torc.Storage.Large;
 
 /// <summary>
-/// The in-memory record to which the key directory points for an <see cref="ILargeRow"/>. It is a put record that
-/// contains only the row's summary, in its own buffer with the slot layout of <see cref="EditedRowBuffer"/>.
+/// The in-memory record to which the key directory points for an <see cref="ILargeRow"/>, a row that is kept as an
+/// object outside the log. It is a put record that contains only the row's summary (a small placeholder row), in its
+/// own buffer with the slot layout of <see cref="EditedRowBuffer"/>.
 /// </summary>
 internal sealed unsafe class LargeRecord : IDisposable
 {

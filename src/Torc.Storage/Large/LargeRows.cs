@@ -12,6 +12,8 @@ namespace Torc.Storage.Large;
 /// The rows that are kept in memory as data structures outside the log (<see cref="ILargeRow"/>). An update appends an
 /// edit (a diff) to the log and touches only a small part of the row. As the log advances,
 /// <see cref="LargeRowFlusher"/> rewrites the full row, so that recovery no longer needs the old segments.
+/// The key directory points to a record with the row's summary, which is a small placeholder row. A chunk manifest is a
+/// row that lists the separately stored chunks of a value.
 /// </summary>
 /// <remarks>
 /// A separate record for each element would more than double both the log volume of an update and the memory usage, and
@@ -45,10 +47,10 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
     /// <summary>The memory that all large rows use.</summary>
     public long Bytes { get; private set; }
 
-    /// <summary>See <see cref="MemoryLimit.LargeBytesMax"/>.</summary>
+    /// <summary>The memory limit for all large rows together.</summary>
     public long BytesMax => limit.LargeBytesMax;
 
-    /// <summary>See <see cref="LargeRowMemory.IsReleasing"/>.</summary>
+    /// <summary>Whether the layer above the store is currently paging out parts of rows.</summary>
     public bool IsReleasing { get; set; }
 
     /// <summary>The number of edits written since the store was opened.</summary>
@@ -146,6 +148,7 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
         LargeRecord record = location.Segment!.Large!;
         ReadOnlySpan<byte> old = record.Bytes(out RecordHeader header);
         ReadOnlySpan<byte> key = RecordCodec.Key(old);
+        // A difference starts with the length of the resulting row.
         int length = record.Row.IsManifest ? record.Row.Length + difference.Length : BinaryPrimitives.ReadInt32LittleEndian(difference);
         long size = RecordCodec.SizeOf(key.Length, length);
         if (size > options.RecordBytesMax)

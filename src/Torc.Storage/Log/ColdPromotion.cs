@@ -41,6 +41,7 @@ internal sealed class ColdPromotion(StorageOptions options, MemoryLimit limit, R
     /// </summary>
     public bool TryPromote(in RecordKey key, ref LocatedRecord located)
     {
+        // Chunks of large values have their own cache.
         if (options.LargeRows?.HoldsChunks(key.Keyspace) == true)
             return false;
         int bytes = located.Record.Length;

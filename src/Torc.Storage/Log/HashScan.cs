@@ -9,6 +9,8 @@ namespace Torc.Storage.Log;
 /// <summary>
 /// Visits the records of a partition in hash order, one range at a time. The key directory is only ordered by bucket,
 /// so each range is collected, hashed, filtered and sorted in reusable scratch arrays.
+/// Cold records are only on disk. The scan returns a <see cref="ColdRead"/> for them, which the caller runs and passes
+/// to its next call.
 /// </summary>
 internal sealed class HashScan(SegmentTable segments, ulong logId)
 {

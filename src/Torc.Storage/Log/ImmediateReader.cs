@@ -17,7 +17,8 @@ internal sealed class ImmediateReader(SegmentTable segments, ulong logId)
     private byte[] _buffer = [];
 
     /// <summary>
-    /// Looks up a key. The record's bytes are valid until the next call, and the outcome is never Damaged.
+    /// Looks up a key. The record's bytes are valid until the next call. The outcome is Cold if the read would have to
+    /// wait for the disk and may not block, and it is never Damaged.
     /// </summary>
     public FindOutcome Find(
         PartitionState partition, scoped in RecordKey key, int rowLength, bool mayBlock, out LocatedRecord located)

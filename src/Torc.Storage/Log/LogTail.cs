@@ -63,6 +63,7 @@ internal sealed class LogTail : IDisposable
         Space = new ReservedSpace(this, supply, limit, budget, options.SegmentBytes);
     }
 
+    /// <summary>Space that is held back for admitted writes, which must not be refused later.</summary>
     public ReservedSpace Space { get; }
 
     public ulong LogId { get; }
@@ -82,7 +83,7 @@ internal sealed class LogTail : IDisposable
     /// <summary>
     /// Whether the next write may be issued without an immediate sync. That is never the case under
     /// <see cref="Durability.Always"/>. A clean-stop mark is always synced, and so is the first group of a run, because
-    /// it records the node's conclusions about the previous run.
+    /// it records whether the node may have lost data in the previous run.
     /// </summary>
     public bool SyncsSeparately => _options.Durability != Durability.Always && SyncsTotal > 0 && !_isStopped;
 
@@ -174,6 +175,7 @@ internal sealed class LogTail : IDisposable
         Advance(active, size);
         if (!RecordCodec.IsMark(header.Kind))
             PutBytesTotal += size;
+        // An edit record stores a diff of a row, which only recovery reads.
         if (header.Kind == RecordKind.Edit)
             active.AddUnread(size);
         else if (HoldsChunks(header.Keyspace))

@@ -61,6 +61,7 @@ internal sealed class RecordLookup(SegmentTable segments, Suspects suspects)
         foreach (long address in partition.Directory.Candidates(key.Hash))
         {
             Segment segment = segments.At(address, out int offset);
+            // Skip a once unreadable record (a suspect) if this key has since been overwritten or removed.
             if (!suspects.IsEmpty && suspects.ShouldSkip(address, segment, key.Key))
                 continue;
             if (segment.HasInMemory(offset))

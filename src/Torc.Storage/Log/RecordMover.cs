@@ -31,6 +31,7 @@ internal sealed class RecordMover(SegmentTable segments, PartitionTable partitio
     public MoveOutcome Move(Segment source, int offset, ReadOnlySpan<byte> record, in RecordHeader header, ulong hash, AppendPriority priority, out long to)
     {
         to = -1;
+        // A record that was once unreadable (a suspect) may turn out to be obsolete now that its key is known.
         if (!suspects.IsEmpty)
             suspects.Resolve(source, offset, record, header);
         if (!IsLive(source, offset, header, hash, out PartitionState? partition))
@@ -50,6 +51,7 @@ internal sealed class RecordMover(SegmentTable segments, PartitionTable partitio
     /// </summary>
     public bool MoveControl(Segment source, ReadOnlySpan<byte> record, in RecordHeader header)
     {
+        // These records store the log offset in their version field.
         var coversUpTo = (long)header.Version.Low;
         int oldest = segments.Ordered[0] == source ? 1 : 0;
         if (oldest == segments.Ordered.Count || segments.Ordered[oldest].Base >= coversUpTo)

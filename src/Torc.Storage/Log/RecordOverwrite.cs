@@ -15,6 +15,7 @@ internal static class RecordOverwrite
         ReadOnlySpan<byte> key, ReadOnlySpan<byte> row)
     {
         Segment segment = segments.At(old.Address, out int offset);
+        // Slack is the unused space that an earlier overwrite left after the record.
         int size = header.Size, slack = RecordCodec.SlackBytes(segment.Bytes(offset, old.Size));
         RecordCodec.WriteOver(segment.Overwritable(offset, old.Size + slack), header, key, row);
         segment.ShrinkLive(old.Size - size);

@@ -65,9 +65,11 @@ internal sealed class CompactionScan
                 IsDamaged = true;
                 return;
             }
+            // The kinds up to Drop are Put, Forget (removes a key) and Drop (removes a partition).
             if (header.Kind <= RecordKind.Drop && (header.Kind != RecordKind.Put || !source.IsKnownDead(offset)))
                 _survivors.Add(new Survivor(offset, header.Keyspace, header.Partition, StableHash.Hash64(RecordCodec.Key(rest))));
             PrefetchAhead(rest, header.Size);
+            // Without a file, an in-place overwrite may have left unused space after the record.
             Bytes += source.File == null ? RecordCodec.SlotBytes(rest) : header.Size;
         }
     }

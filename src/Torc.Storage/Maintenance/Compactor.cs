@@ -33,6 +33,9 @@ internal enum CompactionPace
 /// <see cref="Salvager"/> until it has no live records.
 /// Control records (Forget and Drop) cancel the earlier records of a key or partition, so they must be kept as long as
 /// an older segment exists.
+/// A segment is also pinned while recovery needs it to rebuild an edited row, which is logged as a series of diffs. A
+/// segment's swept part is the prefix that eviction or compaction has already processed. A removed segment's file may
+/// be kept as a spare for a future segment, and its hint file (its index) is deleted.
 /// </summary>
 internal sealed class Compactor(StorageOptions options, SegmentTable segments, SegmentSupply supply, LogTail log, RecordMover mover, EditedRows edited)
 {

@@ -36,6 +36,7 @@ internal sealed class Evictor(StorageOptions options, SegmentTable segments, Rec
     {
         foreach (Segment segment in segments.Ordered)
         {
+            // Wait for the segment's hint file (its on-disk index), which is cheaper to build from memory.
             if (segment.IsResident && segment.IsSealed && segment != active && segment.WrittenEnd == segment.End && !segment.IsReplaced
                 && (segment.IsHintTried || segment.IsDamaged))
                 return segment;
@@ -47,10 +48,12 @@ internal sealed class Evictor(StorageOptions options, SegmentTable segments, Rec
     {
         if (_victim is not { IsResident: true } victim)
             return;
+        // Skip the prefix that the eviction sweep has already dropped from memory.
         _position = Math.Max(_position, victim.SweptOffset);
         int stop = (int)Math.Min((long)_position + options.MaintenanceStepBytes, victim.End);
         while (_position < stop)
         {
+            // Skip holes, which are ranges of unneeded records whose memory has been returned to the OS.
             if (victim.Unread?.EndOfHoleAt(_position) is { } end && end > _position)
             {
                 _position = end;

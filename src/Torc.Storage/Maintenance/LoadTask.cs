@@ -30,6 +30,7 @@ internal sealed class LoadTask(SegmentTable segments, Suspects suspects, ulong l
             return;
         var walker = new RecordWalker(memory, SegmentHeader.Bytes, logId, segment.Sequence);
         WalkStep step = walker.Next();
+        // Count the records that are never read from memory: dead records, and edits (diffs that only recovery reads).
         for (; step == WalkStep.Record; step = walker.Next())
             _unneededBytes += walker.Header.Kind == RecordKind.Edit || segment.IsKnownDead(walker.Offset) ? walker.Header.Size : 0;
         _isIntact = step == WalkStep.End;
@@ -42,6 +43,7 @@ internal sealed class LoadTask(SegmentTable segments, Suspects suspects, ulong l
         {
             segments.AttachMemory(segment, memorySlot);
             segment.AddUnread(_unneededBytes);
+            // Records that were once unreadable (suspects) may turn out to be obsolete now that their keys are known.
             suspects.OnLoaded(segment);
             return;
         }

@@ -10,6 +10,9 @@ namespace Torc.Storage.Maintenance;
 /// <summary>
 /// Chooses the store's next background task, in order of urgency: freeing disk space or memory, preparing segments for
 /// the log, writing hint files (segment indexes) that speed up recovery, and compaction.
+/// A memory slot holds one resident segment. A spare is a preallocated segment file, and the manifest lists the log's
+/// segments. Edited rows and large rows are kept in memory and logged as diffs, so their flushers must occasionally
+/// rewrite them in full. The memory limit is explicit if the host has set it at run time.
 /// </summary>
 internal sealed class Maintainer : IDisposable
 {
@@ -259,7 +262,8 @@ internal sealed class Maintainer : IDisposable
         if ((!IsMemoryOnly && !_limit.IsExplicit && _segments.MemorySlotsInUse >= _memorySlots + MemorySlotsExtra) || !_segments.TryRentMemory(out int memorySlot))
             return null;
         long newest = _segments.Ordered.Count == 0 ? 0 : _segments.Ordered[^1].Sequence;
-        long sequence = Math.Max(newest + 1, _log.Run); // Run is above the number of every earlier segment file.
+        // This process run's first sequence number is above that of every earlier segment file.
+        long sequence = Math.Max(newest + 1, _log.Run);
         return new PrepareTask(_options, _segments, _supply, _log, sequence, memorySlot);
     }
 

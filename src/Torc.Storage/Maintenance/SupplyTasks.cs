@@ -26,6 +26,7 @@ internal sealed class PrepareTask : MaintenanceTask
         _supply = supply;
         (_memorySlot, _populatedBytes) = (memorySlot, segments.PopulatedBytes);
         _isMemoryOnly = options.Mode == StorageMode.Memory;
+        // A run is one lifetime of the process. Edit records (partial row updates) need the newer format.
         _header = new SegmentHeader(sequence, options.SegmentBytes, options.ShardIndex, log.Run, options.Durability, log.DurableOffset, log.LogId,
             supply.SupportsEdits ? SegmentHeader.FormatMax : SegmentHeader.WithoutEdits);
         _manifest = segments.ManifestSequences(with: sequence);

@@ -11,6 +11,8 @@ namespace Torc.Storage.Maintenance;
 /// Reclaims the memory of log data that only recovery needs. A sealed segment whose live records are rarely read, or
 /// that has none, releases its memory for reuse. In other segments, while the store is idle, entire blocks of records
 /// that are never read from memory are returned to the OS, which leaves holes (<see cref="UnreadRecords"/>).
+/// A segment's swept offset is the end of the prefix that eviction has already dropped from memory. Its hint file is
+/// its on-disk index, which is cheaper to build while the segment is in memory.
 /// </summary>
 internal sealed class UnreadMemory(SegmentTable segments, SegmentSupply supply, LogTail log, IdleMemory idle, MemoryLimit limit)
 {

@@ -118,6 +118,7 @@ internal sealed unsafe class DirectoryReplay(SegmentTable segments, PartitionTab
                 segment.AddControl(record.Size);
             if (record.Kind == RecordKind.Drop)
             {
+                // A Drop record stores its log offset in the version field.
                 run.DropOffset = Math.Max(run.DropOffset, (long)record.Version.Low);
                 continue;
             }
@@ -187,6 +188,7 @@ internal sealed unsafe class DirectoryReplay(SegmentTable segments, PartitionTab
         foreach (ref readonly IndexRecord record in index.Records)
         {
             PartitionRun run = RunOf(record.Keyspace, record.Partition);
+            // The next index is negative for a partition that is not in this batch.
             if (run.Next < 0 || record.Kind == RecordKind.Drop || record.Hash < firstHash || record.Hash > lastHash)
                 continue;
             if (record.Kind != RecordKind.Forget)

@@ -14,6 +14,7 @@ internal sealed class DirectorySurvey
     /// <summary>The hint files (segment indexes), by segment sequence number.</summary>
     public SortedDictionary<long, DiskFileInfo> Hints { get; } = [];
 
+    /// <summary>The files that are preallocated for future segments, by number.</summary>
     public SortedDictionary<long, DiskFileInfo> Spares { get; } = [];
 
     public string? UnknownFile { get; private set; }

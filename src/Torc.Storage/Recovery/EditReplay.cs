@@ -105,6 +105,7 @@ internal sealed class EditReplay(
         if (row.LastEdit < 0)
             return;
         ReadOnlySpan<byte> bytes = row.Bytes.Written;
+        // A large row is kept as an object, and its record holds only a small placeholder (the summary).
         RecordHeader header = row.Header with { Kind = RecordKind.Put, RowLength = row.Large?.Summary.Length ?? bytes.Length };
         long address = row.Large is { } large
             ? edited.Large.Restore(large, header, row.KeyBytes, row.End, oldestSequence)
@@ -165,6 +166,7 @@ internal sealed class EditReplay(
 
         public void ConvertIfLarge(ILargeRowFactory? factory, Unsigned128 version)
         {
+            // A manifest, which lists the chunks of a value, must become a large row however short it is.
             if (factory is null || _staysSerialized || (Bytes.Length < factory.BytesMin && !factory.IsManifest(Bytes.Written))
                 || !factory.Supports(Header.Keyspace) || !factory.TryCreate(version, Bytes.Written, out ILargeRow? large))
                 return;

@@ -28,6 +28,7 @@ internal sealed class FoundSegment(string name, long sequence, IDiskFile file)
 
     public bool HasOwnHeader => HeaderState == SegmentHeaderState.Valid && !IsMisnamed;
 
+    /// <summary>The length of the segment's hint file (its on-disk index), or -1 if it has none.</summary>
     public long HintLength { get; set; } = -1;
 
     /// <summary>

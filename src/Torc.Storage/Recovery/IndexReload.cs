@@ -5,9 +5,9 @@ using Torc.Storage.Segments;
 namespace Torc.Storage.Recovery;
 
 /// <summary>
-/// Reads the index of a segment again, from its hint file or by scanning it, after <see cref="SegmentReader"/> has
-/// released it to save memory. The result has exactly the records that the first read found, because the truncation of
-/// the log and the damage report are based on those.
+/// Reads the index of a segment again, from its hint file (the stored index) or by scanning the segment, after
+/// <see cref="SegmentReader"/> has released the index to save memory. The result has exactly the records that the first
+/// read found, because the truncation of the log and the damage report are based on those.
 /// </summary>
 internal sealed class IndexReload(IDisk disk, ulong logId, int segmentBytes, RecoveryReport report)
 {

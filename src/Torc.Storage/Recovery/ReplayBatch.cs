@@ -35,6 +35,7 @@ internal sealed unsafe class ReplayBatch : IDisposable
 
     /// <summary>The memory that a batch needs for all records of a partition.</summary>
     public static long BytesFor(PartitionRun run, bool copiesKeys) =>
+        // The offsets of Forget records (key removals) count twice, because their list grows by doubling.
         ((long)run.Records * sizeof(ReplayEntry)) + (2L * run.Forgets * sizeof(long)) + (copiesKeys ? run.KeyBytes : 0);
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
@@ -46,6 +47,7 @@ internal sealed unsafe class ReplayBatch : IDisposable
         int size = record.Size;
         if (record.Kind == RecordKind.Forget)
         {
+            // The version field holds the removal's log offset. The entry's size field holds its index in the list.
             size = _coveredOffsets.Count;
             _coveredOffsets.Add((long)record.Version.Low);
         }

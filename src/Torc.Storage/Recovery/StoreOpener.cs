@@ -15,6 +15,8 @@ namespace Torc.Storage.Recovery;
 /// starts a new segment for this run (one lifetime of the process). A recovered segment is sealed and never appended
 /// to, so data that an earlier run may have acknowledged is never overwritten. No segment is modified before
 /// <see cref="Repair"/>.
+/// Besides segments, the directory has hint files (segment indexes), spares (preallocated segment files) and the
+/// manifest (the list of segments). Edits are records that log only the changed part of a row.
 /// </summary>
 internal static class StoreOpener
 {

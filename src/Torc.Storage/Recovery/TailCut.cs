@@ -8,6 +8,7 @@ namespace Torc.Storage.Recovery;
 /// offset were never acknowledged, so the log is truncated there and everything after them is dropped. Invalid bytes
 /// below that offset are reported as damage, and the remaining records are served. A segment that ends earlier than it
 /// is known to have ended is also damaged.
+/// A run is one lifetime of the process, and a hint file is the stored index of a segment.
 /// </summary>
 internal sealed class TailCut(int segmentBytes, long knownDurableOffset, long reachedOffset, RecoveryReport report)
 {
@@ -106,8 +107,8 @@ internal sealed class TailCut(int segmentBytes, long knownDurableOffset, long re
 
     /// <summary>
     /// Converts a log offset to an offset in the segment, or returns 0 if it is outside. The caller checks the offset
-    /// from <c>reached.torc</c> as well as the highest known durable offset, because a later run's header can raise the
-    /// latter beyond the segment in which the previous run ended.
+    /// saved in the <see cref="DurableOffsetFile"/> as well as the highest known durable offset, because a later run's
+    /// header can raise the latter beyond the segment in which the previous run ended.
     /// </summary>
     private long OffsetInSegment(long baseOffset, long offset) => offset > baseOffset && offset < baseOffset + segmentBytes ? offset - baseOffset : 0;
 

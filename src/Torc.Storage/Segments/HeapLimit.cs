@@ -1,9 +1,9 @@
 namespace Torc.Storage.Segments;
 
 /// <summary>
-/// Keeps a store's large rows within their share of the runtime's heap, which may be less than the store's memory. As
-/// they grow, the store first moves rows to disk or evicts them, then leaves further rows packed in their records, and
-/// finally refuses writes to large rows.
+/// Keeps a store's large rows, which are held as objects instead of log records, within their share of the runtime's
+/// heap. That share may be less than the store's memory. As they grow, the store first moves rows to disk or evicts
+/// them, then leaves further rows packed (serialized) in their records, and finally refuses writes to large rows.
 /// </summary>
 internal sealed class HeapLimit(SegmentTable segments)
 {

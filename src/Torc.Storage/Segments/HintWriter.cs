@@ -1,5 +1,5 @@
-// Writes a hint file (see SegmentIndex) with a bounded amount of memory. The index of a segment of small records is
-// nearly as large as the segment, so it cannot always be built in one piece.
+// Writes a hint file, the on-disk index of a log segment (see SegmentIndex), with a bounded amount of memory. The index
+// of a segment of small records is nearly as large as the segment, so it cannot always be built in one piece.
 //
 // An encrypted file must be written in ascending order, and the header has the checksum of everything behind it. A long
 // index therefore takes three walks through the segment: one for the header, one for the entries and one for the keys.
@@ -73,6 +73,7 @@ internal sealed class HintWriter(Func<RecordVisitor, bool> walk) : IDisposable
     {
         if (RecordCodec.IsMark(header.Kind))
         {
+            // A marker has no key, and stores the log's durable offset in its version field.
             _knownDurableOffset = Math.Max(_knownDurableOffset, (long)header.Version.Low);
             return;
         }
@@ -83,6 +84,7 @@ internal sealed class HintWriter(Func<RecordVisitor, bool> walk) : IDisposable
         _keysChecksum = Crc32C.Compute(key, _keysChecksum);
         _entries++;
         _keyBytes += key.Length;
+        // Control records log the removal of a key (Forget) or a partition (Drop).
         if (header.Kind is RecordKind.Forget or RecordKind.Drop)
             _controlRecords++;
         if (!FitsInBuffer)

@@ -5,8 +5,8 @@ using Torc.Storage.Records;
 namespace Torc.Storage.Segments;
 
 /// <summary>
-/// The raw layout of a <see cref="SegmentIndex"/> entry, in memory and in the hint file. Recovery reads millions of
-/// entries, so it accesses them in place.
+/// The raw layout of a <see cref="SegmentIndex"/> entry, which describes one log record. It is the same in memory and
+/// on disk. Recovery reads millions of entries, so it accesses them in place.
 /// </summary>
 [StructLayout(LayoutKind.Sequential, Pack = 4, Size = SegmentIndex.EntryBytes)]
 internal readonly struct IndexRecord
@@ -18,6 +18,7 @@ internal readonly struct IndexRecord
     private readonly uint _keyAndKind;
     private readonly byte _flags, _keyspace;
     private readonly ushort _partition;
+    /// <summary>The offset of the key in the index's key section.</summary>
     public readonly int KeyStart;
 
     public Unsigned128 Version => new(_versionHigh, _versionLow);

@@ -24,6 +24,7 @@ internal sealed class MemoryLimit(StorageOptions options, SegmentTable segments,
     private long _explicitBytes;
     private long _ceilingBytes;
 
+    /// <summary>The separate limit for large rows, which are objects on the managed heap.</summary>
     public HeapLimit Heap { get; } = new(segments);
 
     /// <summary>The answer to a write that <see cref="Heap"/> has no room for. It waits if eviction can help.</summary>
@@ -63,7 +64,9 @@ internal sealed class MemoryLimit(StorageOptions options, SegmentTable segments,
     /// <summary>Memory used outside the segments and key directories.</summary>
     public long OtherBytes { get; set; }
 
-    /// <summary>Without files: memory that is held back for writes to come (<see cref="ReservedSpace"/>).</summary>
+    /// <summary>
+    /// The memory that a memory-only store holds back for admitted writes (<see cref="ReservedSpace"/>).
+    /// </summary>
     public long ReservedBytes { get; set; }
 
     public long UsedBytes => segments.HeldBytes + DirectoryBytes + OtherBytes + ReservedBytes;

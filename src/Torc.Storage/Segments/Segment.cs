@@ -66,7 +66,10 @@ internal sealed unsafe class Segment(long sequence, int segmentBytes, int slot)
     /// <summary>The offset of the first record that has not been swept.</summary>
     public int FirstResidentOffset => Math.Max(SweptOffset, SegmentHeader.Bytes);
 
-    /// <summary>The records that are never read from this segment's memory, or null if there are none.</summary>
+    /// <summary>
+    /// The records that are never read from this segment's memory, or null if there are none. Their memory may be
+    /// returned to the OS, which leaves holes.
+    /// </summary>
     public UnreadRecords? Unread { get; private set; }
 
     /// <summary>Bytes used, header included.</summary>

@@ -19,6 +19,7 @@ internal sealed class SegmentIndexBuilder : IDisposable
     {
         if (RecordCodec.IsMark(header.Kind))
         {
+            // A marker has no key, and stores the log's durable offset in its version field.
             _knownDurableOffset = Math.Max(_knownDurableOffset, (long)header.Version.Low);
             return;
         }
@@ -26,10 +27,12 @@ internal sealed class SegmentIndexBuilder : IDisposable
         WriteEntry(_entries.Append(SegmentIndex.EntryBytes), offset, key, header, _keys.Length);
         key.CopyTo(_keys.Append(key.Length));
         _count++;
+        // Control records log the removal of a key (Forget) or a partition (Drop).
         if (header.Kind is RecordKind.Forget or RecordKind.Drop)
             _controlRecords++;
     }
 
+    /// <summary>Encodes one entry, in the layout that <see cref="SegmentIndex"/> describes.</summary>
     public static void WriteEntry(
         Span<byte> entry, int offset, ReadOnlySpan<byte> key, in RecordHeader header, int keyStart)
     {

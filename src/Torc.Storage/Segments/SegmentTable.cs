@@ -135,7 +135,8 @@ internal sealed unsafe class SegmentTable : IHashSource, IDisposable
     }
 
     /// <summary>
-    /// Returns where a record is in memory, or null. If it is about to be replaced, its dead mark is prefetched.
+    /// Returns where a record is in memory, or null. If it is about to be replaced, its dead mark (its bit in the
+    /// segment's bitmap of obsolete records) is prefetched.
     /// </summary>
     public byte* LocateForPrefetch(long address, bool isReplaced)
     {
