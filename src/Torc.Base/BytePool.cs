@@ -14,14 +14,14 @@ public static class BytePool
     private static readonly FrugalPool Frugal = new();
 
     /// <summary>Whether long arrays come from the frugal pool. The host may change this at any time.</summary>
-    public static bool IsFrugal { get; set; }
+    public static bool IsLowMemoryMode { get; set; }
 
     public static byte[] Rent(int length) =>
-        length < FrugalPool.LengthMin || !IsFrugal ? ArrayPool<byte>.Shared.Rent(length) : Frugal.Rent(length);
+        length < FrugalPool.LengthMin || !IsLowMemoryMode ? ArrayPool<byte>.Shared.Rent(length) : Frugal.Rent(length);
 
     public static void Return(byte[] array)
     {
-        if (array.Length < FrugalPool.LengthMin || (!IsFrugal && BitOperations.IsPow2(array.Length)))
+        if (array.Length < FrugalPool.LengthMin || (!IsLowMemoryMode && BitOperations.IsPow2(array.Length)))
             ArrayPool<byte>.Shared.Return(array);
         else
             Frugal.Return(array);

@@ -15,7 +15,7 @@ public ref struct ByteReader(ReadOnlySpan<byte> data)
     public readonly int Remaining => _rest.Length;
 
     /// <summary>True when every byte was read and none was missing.</summary>
-    public readonly bool Complete => !Failed && _rest.IsEmpty;
+    public readonly bool IsFullyRead => !Failed && _rest.IsEmpty;
 
     public byte ReadByte() => Take(1) is { Length: 1 } s ? s[0] : (byte)0;
 

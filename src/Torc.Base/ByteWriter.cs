@@ -121,7 +121,7 @@ public sealed class ByteWriter : IBufferWriter<byte>, IDisposable
     /// <summary>
     /// Empties the buffer for reuse. An array larger than <paramref name="keptBytesMax"/> returns to the pool.
     /// </summary>
-    public void ClearAndKeep(int keptBytesMax)
+    public void ClearAndTrim(int keptBytesMax)
     {
         Length = 0;
         if (_bytes.Length > keptBytesMax)

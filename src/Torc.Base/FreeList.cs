@@ -23,11 +23,11 @@ public static class FreeList<T>
     /// The calling thread's part of the list. Finding it takes about as long as renting an object, so fetch it once
     /// before a loop. Do not store it, because no other thread may use it.
     /// </summary>
-    public static Local OfThread => _local ??= new Local();
+    public static Local ForCurrentThread => _local ??= new Local();
 
-    public static T Rent() => OfThread.Rent();
+    public static T Rent() => ForCurrentThread.Rent();
 
-    public static void Return(T item) => OfThread.Return(item);
+    public static void Return(T item) => ForCurrentThread.Return(item);
 
     /// <summary>The two magazines of one thread.</summary>
     public sealed class Local

@@ -60,15 +60,15 @@ public sealed class LogLinearHistogram
     /// Returns the value at the given quantile (0 to 1), rounded up to its bucket's upper bound, or 0 if the histogram
     /// is empty.
     /// </summary>
-    public long Percentile(double share)
+    public long Percentile(double quantile)
     {
-        Check.That(share is >= 0 and <= 1);
-        long rank = Math.Max(1, (long)Math.Ceiling(share * Count)), seen = 0;
+        Check.That(quantile is >= 0 and <= 1);
+        long rank = Math.Max(1, (long)Math.Ceiling(quantile * Count)), seen = 0;
         for (int bucket = 0; bucket < _counts.Length; bucket++)
         {
             seen += _counts[bucket];
             if (seen >= rank)
-                return Math.Min(GreatestOf(bucket), Max);
+                return Math.Min(UpperBoundOf(bucket), Max);
         }
         return Max;
     }
@@ -81,7 +81,7 @@ public sealed class LogLinearHistogram
         return shift * Divisions + (int)(value >> shift);
     }
 
-    public static long GreatestOf(int bucket)
+    public static long UpperBoundOf(int bucket)
     {
         if (bucket < 2 * Divisions)
             return bucket;

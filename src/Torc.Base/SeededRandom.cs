@@ -53,12 +53,12 @@ public sealed class SeededRandom
     }
 
     /// <summary>Uniform in [0, 1).</summary>
-    public double Unit() => (Next() >> 11) * (1.0 / (1UL << 53));
+    public double NextDouble() => (Next() >> 11) * (1.0 / (1UL << 53));
 
     /// <summary>Draws from an exponential distribution, such as the time between events of a Poisson process.</summary>
-    public double Exponential(double mean) => -Math.Log(1 - Unit()) * mean;
+    public double Exponential(double mean) => -Math.Log(1 - NextDouble()) * mean;
 
-    public bool Chance(double probability) => Unit() < probability;
+    public bool Chance(double probability) => NextDouble() < probability;
 
     public void Fill(Span<byte> bytes)
     {

@@ -43,7 +43,7 @@ public sealed class ZipfianRanks
 
     public long Next(SeededRandom random)
     {
-        double uniform = random.Unit(), share = uniform * _sum;
+        double uniform = random.NextDouble(), share = uniform * _sum;
         if (share < 1 || Count == 1)
             return 0;
         if (share < _firstTwo || Count == 2)

@@ -24,7 +24,7 @@ public static class FamilyState
 
         public Autoscaler Autoscaler => node.StateOf<Autoscaler>();
 
-        public LoadBoard Loads => node.StateOf<Autoscaler>().Loads;
+        public MemberLoads Loads => node.StateOf<Autoscaler>().Loads;
 
         internal MapReduceTable MapReduces => node.StateOf<MapReduceTable>();
 

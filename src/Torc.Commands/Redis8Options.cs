@@ -12,7 +12,7 @@ namespace Torc.Commands;
 internal static class Redis8Options
 {
     /// <summary>Returns false and writes an error if some node may not know the feature.</summary>
-    public static bool Check(Request request, string feature, ByteWriter reply)
+    public static bool CheckClusterLevel(Request request, string feature, ByteWriter reply)
     {
         if (request.Session?.View.Map is not { Level: < ClusterLevel.Redis8 } map)
             return true;

@@ -47,7 +47,7 @@ internal static class FixedSettings
     {
         foreach ((Setting setting, object actual) in effective.OrderBy(static pair => pair.Key.Name, StringComparer.Ordinal))
         {
-            object given = settings.Written(setting).Value;
+            object given = settings.EntryOf(setting).Value;
             // ShardCountChange applies and reports a different number of shards.
             bool isChosen = !settings.IsDefault(setting) && setting != SettingTable.Shards;
             bool moves = setting == SettingTable.Rack

@@ -95,7 +95,7 @@ internal static class NodeConfiguration
             [.. Enumerable.Range(0, KeyspaceSettings.UserKeyspacesMax).Select(id => database with { Id = (byte)id })])
         {
             Name = settings.Get(SettingTable.ClusterName),
-            Founders = founders?.Split(',', StringSplitOptions.RemoveEmptyEntries),
+            OriginalFirstNodes = founders?.Split(',', StringSplitOptions.RemoveEmptyEntries),
             LevelMax = (byte)settings.Get(SettingTable.LevelMax),
             Seeds = [.. settings.Get(SettingTable.Seeds).Addresses.Select(static address => address.ToString())],
         };
@@ -112,7 +112,7 @@ internal static class NodeConfiguration
     /// host in the cluster map, so that its peers can still connect to it.
     /// </summary>
     internal static NodeInfo Member(SettingValues settings, NodeInfo self, ClusterMap? map) =>
-        !settings.IsReachable && map?.NodeOf(self.Id) is { } listed && HostAndPort.TryParse(listed.PeerAddress, out HostAndPort known)
+        !settings.AdvertisesSpecificHost && map?.NodeOf(self.Id) is { } listed && HostAndPort.TryParse(listed.PeerAddress, out HostAndPort known)
             ? self with { PeerAddress = (known with { Port = settings.PeerAddress.Port }).ToString() }
             : self;
 
@@ -140,7 +140,7 @@ internal static class NodeConfiguration
         BulkBytesMax = (int)settings.BulkBytesMax,
         CommandBytesMax = (int)Math.Min(settings.CommandBytesMax, int.MaxValue / 2),
         // Whether text right after a closing quote in an inline command continues the same argument.
-        JoinsQuotedText = ValkeySettings.DialectOf(settings).JoinsQuotedText,
+        AllowsTextAfterQuote = ValkeySettings.DialectOf(settings).AllowsTextAfterQuote,
     };
 
     /// <summary>
@@ -165,7 +165,7 @@ internal static class NodeConfiguration
         foreach (Setting setting in SettingTable.All)
         {
             foreach (string name in setting.ReportedNames)
-                shown[name] = setting.Show(effective.GetValueOrDefault(setting) ?? settings.Written(setting).Value);
+                shown[name] = setting.Show(effective.GetValueOrDefault(setting) ?? settings.EntryOf(setting).Value);
         }
         shown[SettingTable.ClusterPort.Name] = SettingTable.ClusterPort.Show(clusterPort);
         return shown.ToFrozenDictionary(StringComparer.Ordinal);

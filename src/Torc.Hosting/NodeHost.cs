@@ -53,7 +53,7 @@ internal sealed class NodeHost : IDisposable
     private readonly HostParts _parts;
     private readonly ControlHost _control;
     private readonly BrokerHost _broker;
-    private readonly IdleMemoryTrimmer _collector = new();
+    private readonly IdleMemoryTrimmer _memoryTrimmer = new();
     private ShardHost[] _shards = [];
     private PeerListener? _peerListener;
     private PeerDialers? _dialers;
@@ -71,7 +71,7 @@ internal sealed class NodeHost : IDisposable
         IFatalErrorHandler fatalErrors, ILoggerFactory loggers)
     {
         _live = live;
-        SettingValues settings = _settings = live.Now;
+        SettingValues settings = _settings = live.Current;
         ClusterPort = clusterPort;
         _storage = storage;
         _fatalErrors = fatalErrors;
@@ -158,7 +158,7 @@ internal sealed class NodeHost : IDisposable
     /// <summary>Whether shutdown has begun.</summary>
     internal bool IsStopping { get; private set; }
 
-    private MemoryLimits MemoryLimits => new(_live.Now, ProcessLimits.MemoryBytes);
+    private MemoryLimits MemoryLimits => new(_live.Current, ProcessLimits.MemoryBytes);
 
     /// <summary>
     /// Opens the shards' logs, as many in parallel as memory allows. Records that recovery appends are durable when it
@@ -182,19 +182,19 @@ internal sealed class NodeHost : IDisposable
         (int parallelism, long bytesEach) = MemoryLimits.Recovery(count, _storage.Identity.SegmentBytes);
         var parallel = new ParallelOptions { MaxDegreeOfParallelism = parallelism };
         Parallel.For(0, count, parallel, shard => opened[shard] = OpenStore(shard, disks[shard], bytesEach));
-        _storage.Encryption.RenewSpares();
+        _storage.Encryption.EraseOutdatedSpareSegments();
         _storage.Encryption.LogStatus(_log);
         var hosts = new ShardHost[count];
         for (int shard = 0; shard < count; shard++)
         {
-            Shard machine = _parts.Node.OpenShard(shard, opened[shard].Store, opened[shard].Report, disks[shard], StorageOptions(shard));
-            hosts[shard] = new ShardHost(machine, disks[shard], StorageOptions(shard), _parts, _coldReaders, _transport.LoopFor(shard));
+            Shard engine = _parts.Node.OpenShard(shard, opened[shard].Store, opened[shard].Report, disks[shard], StorageOptions(shard));
+            hosts[shard] = new ShardHost(engine, disks[shard], StorageOptions(shard), _parts, _coldReaders, _transport.LoopFor(shard));
         }
         _shards = hosts;
         foreach (IEnumerable<ShardHost> loopShards in hosts.GroupBy(host => _transport.LoopFor(host.Index)))
-            ShardCommitter.FormTeam([.. loopShards.Select(static host => host.Committer)]);
+            ShardCommitter.ShareSyncThread([.. loopShards.Select(static host => host.Committer)]);
         _parts.Node.ShardLocks = new ShardLocks(hosts);
-        _parts.Node.MemoryBrake = _brake.IsOn;
+        _parts.Node.MemoryBrake = _brake.ShouldWait;
         _governor = new MemoryGovernor(
             _parts.Node.Shards, _parts.Node.TransactionMemory, _live, _storage.Identity.SegmentBytes, _brake, _log);
         _governor.Tick();
@@ -202,7 +202,7 @@ internal sealed class NodeHost : IDisposable
         _heapGovernor = new HeapGovernor(_parts.Node.Shards, _log);
         _heapGovernor.Tick();
         foreach (ShardHost host in hosts)
-            host.FlushOpening();
+            host.FlushStartupRecords();
     }
 
     /// <summary>Starts threads and peer links; clients may be served from now on.</summary>
@@ -212,7 +212,7 @@ internal sealed class NodeHost : IDisposable
             shard.Start();
         _control.Start(_shards);
         _peerListener = new PeerListener(
-            _parts.Node, _parts.Links, _control, _broker, _shards, new LinkSecrets(() => _live.Now.ClusterSecrets),
+            _parts.Node, _parts.Links, _control, _broker, _shards, new LinkSecrets(() => _live.Current.ClusterSecrets),
             UnauthenticatedPeersMax, _log, _stopping.Token)
         {
             MemoryBytes = () => MemoryLimits.ProcessBytes,
@@ -274,8 +274,8 @@ internal sealed class NodeHost : IDisposable
         if (connection.Features.Get<CertificateIdentity>() is { User: { } user })
             session.Login.TryLogInAs(user);
         if (_governor is { IsEnforcing: true })
-            session.ReadCautiously();
-        OutputLimits limits = _live.Now.Get(SettingTable.OutputBufferLimit);
+            session.LimitPipelinedReads();
+        OutputLimits limits = _live.Current.Get(SettingTable.OutputBufferLimit);
         return new ClientConnection(connection, session, _shards, _broker, limits, _clientBudget)
         {
             Pause = new PauseCheck(PauseBarrier, connection.Features),
@@ -374,9 +374,9 @@ internal sealed class NodeHost : IDisposable
     private StorageOptions StorageOptions(int shard) =>
         NodeConfiguration.Storage(_settings, _storage.Identity.SegmentBytes, shard, _storage.Identity.ShardCount) with
         {
-            HasEdits = (_storage.Map?.Level ?? _settings.Get(SettingTable.LevelMax)) >= ClusterLevel.Collections,
+            SupportsEditRecords = (_storage.Map?.Level ?? _settings.Get(SettingTable.LevelMax)) >= ClusterLevel.Collections,
             EditedBytesMax = Math.Clamp(
-                MemoryLimits.EditedBytes / _storage.Identity.ShardCount, EditedBytesMin,
+                MemoryLimits.EditedRowBytes / _storage.Identity.ShardCount, EditedBytesMin,
                 new StorageOptions().EditedBytesMax),
         };
 
@@ -403,7 +403,7 @@ internal sealed class NodeHost : IDisposable
     {
         try
         {
-            _storage.TakeReserve();
+            _storage.ReserveDiskSpace();
         }
         catch (DiskFailedException error)
         {
@@ -443,17 +443,17 @@ internal sealed class NodeHost : IDisposable
     {
         long now = HostClock.MonotonicMicros;
         // The trimmer uses the allocation total and the count of throttled pipelines to judge the node's activity.
-        _collector.Tick(GC.GetTotalAllocatedBytes(), _parts.Node.Pipelines.Waits);
-        Clients.EndOverdue(now, _live.Now.Get(SettingTable.Timeout), _live.Now.Get(SettingTable.OutputStallSeconds));
+        _memoryTrimmer.Tick(GC.GetTotalAllocatedBytes(), _parts.Node.Pipelines.Waits);
+        Clients.EndOverdue(now, _live.Current.Get(SettingTable.Timeout), _live.Current.Get(SettingTable.OutputStallSeconds));
         Clients.DivideOutput(_governor!.IsEnforcing ? _clientBudget.SharedOutputBytes : long.MaxValue);
         ProcessEnvironment.Sample();
         Housekeeping?.Invoke();
         ControlPlane control = _parts.Node.Control;
-        _parts.Links.EndSilent(now, SilenceFactor * control.LinkSilenceMs, control.ExcusedMicrosOf);
+        _parts.Links.EndSilent(now, SilenceFactor * control.LinkSilenceMs, control.SilenceExpectedUntilMicros);
         LogCapacityChanges(Totals());
         _storage.Encryption.LogStatus(_log);
         LogFixedSettings();
-        if (!_storage.HasReserve)
+        if (!_storage.HasReservedDiskSpace)
             ThreadPool.UnsafeQueueUserWorkItem(static host => host.ReserveDiskSpace(), this, preferLocal: false);
     }
 }

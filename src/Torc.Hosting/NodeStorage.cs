@@ -84,7 +84,7 @@ internal sealed class NodeStorage : IDisposable
         if (_directory is null)
             _identity = _identity.WithNextStart((uint)_random.Next());
         else
-            _directory.BeginStart(_random);
+            _directory.RecordStart(_random);
     }
 
     internal void SaveMap(ClusterMap map)
@@ -106,10 +106,10 @@ internal sealed class NodeStorage : IDisposable
     /// <summary>
     /// Whether disk space is reserved, so that maps and votes can be saved even when the disk is full.
     /// </summary>
-    internal bool HasReserve => _directory?.HasReserve ?? true;
+    internal bool HasReservedDiskSpace => _directory?.HasReservedDiskSpace ?? true;
 
     /// <summary>Reserves disk space for maps and votes, as far as space is available.</summary>
-    internal void TakeReserve() => _directory?.TakeReserve();
+    internal void ReserveDiskSpace() => _directory?.ReserveDiskSpace();
 
     /// <summary>
     /// Returns the disk for one shard's log. An in-memory shard gets a placeholder, which it never uses.

@@ -66,7 +66,7 @@ internal sealed class PeerListener(
                 throw new PeerRefusedException("too many unauthenticated connections");
             UInt128 nonce = BitConverter.ToUInt128(RandomNumberGenerator.GetBytes(sizeof(ulong) * 2));
             LinkPolicy policy = node.Control.Policy;
-            PeerGreeting own = node.Greet(policy, Environment.ProcessId, nonce);
+            PeerGreeting own = node.CreateGreeting(policy, Environment.ProcessId, nonce);
             IReadOnlyList<ClusterSecret> known = secrets.For(address);
             handshake = new LinkHandshake(
                 own, known.Count > 0 ? known[0] : null, expected, policy, dialsAnyone: dialed && expected is null)
@@ -123,7 +123,7 @@ internal sealed class PeerListener(
         {
             if (handshake!.IsGuest)
                 return true;
-            if (!_crossed.TryAnswer(node.View.Self, peer.Node, isLast, () => IsLate(peer)))
+            if (!_crossed.TryAnswer(node.View.Self, peer.Node, isLast, () => IsGreetingStale(peer)))
                 return false;
             if (isLast)
                 opening = peer.Node;
@@ -135,8 +135,8 @@ internal sealed class PeerListener(
     /// Whether a greeting may predate the link that is already open. With links on demand, both sides often dial at
     /// once, and send frames on the first link that opens.
     /// </summary>
-    private bool IsLate(PeerGreeting peer) =>
-        node.View.UsesLinksOnDemand && links.Of(peer.Node)?.MayHaveOvertaken(peer, HostClock.MonotonicMicros) == true;
+    private bool IsGreetingStale(PeerGreeting peer) =>
+        node.View.UsesLinksOnDemand && links.Of(peer.Node)?.MayBeNewerThan(peer, HostClock.MonotonicMicros) == true;
 
     /// <summary>
     /// Logs a refused handshake. Incoming connections share one rate limit per reason, so that unauthenticated hosts

@@ -62,10 +62,10 @@ internal sealed class ProcessEnvironment(LiveSettings settings, int clusterPort,
         {
             using var process = System.Diagnostics.Process.GetCurrentProcess();
             return new ProcessDescription(
-                BuildInfo.Version, Environment.ProcessId, settings.Now.Get(SettingTable.Port), UptimeSeconds,
+                BuildInfo.Version, Environment.ProcessId, settings.Current.Get(SettingTable.Port), UptimeSeconds,
                 process.WorkingSet64, GC.GetTotalMemory(forceFullCollection: false), Environment.ProcessorCount,
                 process.UserProcessorTime.TotalSeconds, process.PrivilegedProcessorTime.TotalSeconds,
-                RuntimeInformation.OSDescription, settings.Now.ConfigFile, Environment.ProcessPath ?? "")
+                RuntimeInformation.OSDescription, settings.Current.ConfigFile, Environment.ProcessPath ?? "")
             {
                 UsedBytesMax = Interlocked.Read(ref _usedBytesMax),
                 UsedBytesAtStart = Interlocked.Read(ref _usedBytesAtStart),
@@ -82,7 +82,7 @@ internal sealed class ProcessEnvironment(LiveSettings settings, int clusterPort,
             ClientTraffic traffic = clients.TrafficSinceReset;
             (long Input, long Output) peers = Links?.Traffic ?? default;
             return new TrafficDescription(
-                traffic.Received, traffic.Rejected, clients.Count, settings.Now.Get(SettingTable.MaxClients),
+                traffic.Received, traffic.Rejected, clients.Count, settings.Current.Get(SettingTable.MaxClients),
                 traffic.Commands, traffic.InputBytes, traffic.OutputBytes,
                 [.. (Metrics?.Commands ?? []).Where(static command => command.Calls + command.Rejected > 0)
                     .Select(static command => new CommandStatistics(command.Name, command.Calls, command.Micros, command.Rejected, command.Failed))])
@@ -134,10 +134,10 @@ internal sealed class ProcessEnvironment(LiveSettings settings, int clusterPort,
             StorageTotals totals = storage();
             // With disk storage, an automatic memory limit is not reported as maxmemory, because it never rejects
             // writes.
-            bool showsLimit = settings.Now.Get(SettingTable.Storage) != StorageChoice.Log
-                || settings.Now.Get(CacheSettings.MaxMemory) > 0;
+            bool showsLimit = settings.Current.Get(SettingTable.Storage) != StorageChoice.Log
+                || settings.Current.Get(CacheSettings.MaxMemory) > 0;
             return new StorageDescription(
-                SettingTable.Storage.Show(settings.Now.Get(SettingTable.Storage)), SettingTable.Durability.Show(settings.Now.Get(SettingTable.Durability)),
+                SettingTable.Storage.Show(settings.Current.Get(SettingTable.Storage)), SettingTable.Durability.Show(settings.Current.Get(SettingTable.Durability)),
                 totals.LiveKeys, totals.Sum(static shard => shard.Records), totals.Sum(static shard => shard.LiveBytes),
                 totals.Sum(static shard => shard.DirectoryBytes), totals.Sum(static shard => shard.ResidentBytes),
                 (int)totals.Sum(static shard => shard.Segments), totals.Sum(static shard => shard.DiskBytes),
@@ -148,7 +148,7 @@ internal sealed class ProcessEnvironment(LiveSettings settings, int clusterPort,
                 UnflushedBytes = totals.Sum(static shard => shard.UnflushedBytes),
                 MemoryBytesMax = showsLimit ? totals.Sum(static shard => shard.MemoryBytesMax) : 0,
                 Paging = totals.Paging,
-                Encryption = Encryption?.Lines ?? [],
+                Encryption = Encryption?.InfoFields ?? [],
                 RemoteDataCenters = View is { } view ? totals.LagsIn(view()) : [],
             };
         }
@@ -158,9 +158,9 @@ internal sealed class ProcessEnvironment(LiveSettings settings, int clusterPort,
 
     public ClientDescription? Describe(long clientId) => (clients.FindSession(clientId)?.Broker.Client as ClientConnection)?.Describe();
 
-    public IReadOnlyDictionary<string, string> Configuration => NodeConfiguration.ConfigValues(settings.Now, clusterPort, FixedSettings?.Invoke() ?? []);
+    public IReadOnlyDictionary<string, string> Configuration => NodeConfiguration.ConfigValues(settings.Current, clusterPort, FixedSettings?.Invoke() ?? []);
 
-    public IReadOnlyList<byte[]> Passwords => settings.Now.Passwords;
+    public IReadOnlyList<byte[]> Passwords => settings.Current.Passwords;
 
     /// <summary>
     /// Applies CONFIG SET, and returns an error message or null. Setting an immutable parameter to its current value
@@ -170,7 +170,7 @@ internal sealed class ProcessEnvironment(LiveSettings settings, int clusterPort,
     {
         string? duplicate = changes.CountBy(static change => change.Key, StringComparer.OrdinalIgnoreCase).FirstOrDefault(static counted => counted.Value > 1).Key;
         if (duplicate is not null)
-            return LiveSettings.Failed(duplicate, "duplicate parameter");
+            return LiveSettings.ConfigSetError(duplicate, "duplicate parameter");
         var toApply = new List<KeyValuePair<string, string>>();
         foreach (KeyValuePair<string, string> given in changes)
         {
@@ -178,11 +178,11 @@ internal sealed class ProcessEnvironment(LiveSettings settings, int clusterPort,
             Setting? setting = SettingTable.Find(change.Key);
             string name = setting?.Name ?? change.Key.ToLowerInvariant();
             bool isKnown = Configuration.TryGetValue(name, out string? shown);
-            bool mayChange = !isKnown || setting is { IsLive: true, IsSecret: false };
+            bool mayChange = !isKnown || setting is { IsRuntimeMutable: true, IsSecret: false };
             if (!mayChange && change.Value.Equals(shown, StringComparison.OrdinalIgnoreCase))
                 continue;
             if (isKnown && setting is null)
-                return LiveSettings.Failed(given.Key, RedisSettings.WhyFixed(name, shown!));
+                return LiveSettings.ConfigSetError(given.Key, RedisSettings.WhyFixed(name, shown!));
             toApply.Add(change);
         }
         return settings.Configure(toApply);

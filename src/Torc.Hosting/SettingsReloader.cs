@@ -29,16 +29,16 @@ internal sealed class SettingsReloader : IDisposable
     /// </summary>
     internal void LogStartupWarnings(NodeStorage storage)
     {
-        SettingValues settings = _live.Now;
+        SettingValues settings = _live.Current;
         foreach (string warning in settings.Warnings)
             _log.SettingWarning(warning);
         if (settings.Get(SettingTable.Storage) == StorageChoice.Memory && LegacyDataPath.HoldsNode(settings.Get(SettingTable.Data)))
             _log.SettingWarning(
                 $"storage is memory ({settings.SourceOf(SettingTable.Storage)}): the data in "
                 + $"{settings.Get(SettingTable.Data)} is left untouched, and this node starts empty");
-        foreach (Setting setting in SettingTable.All.Where(setting => setting.IsSecret && settings.Written(setting).LegacyText is not null))
+        foreach (Setting setting in SettingTable.All.Where(setting => setting.IsSecret && settings.EntryOf(setting).LegacyText is not null))
         {
-            string notice = settings.Written(setting).Value is string { Length: 0 }
+            string notice = settings.EntryOf(setting).Value is string { Length: 0 }
                 ? $"{setting.Name} ({settings.SourceOf(setting)}) is empty, so none is required. Torc's first version "
                     + "treated the quotes as the value"
                 : $"{setting.Name} ({settings.SourceOf(setting)}): enclosing quotes, a trailing comment and the line "
@@ -54,7 +54,7 @@ internal sealed class SettingsReloader : IDisposable
     private void OnHangUp(PosixSignalContext context)
     {
         context.Cancel = true;
-        _log.SettingsReadAgain(_live.Now.ConfigFile.Length == 0 ? "there is no settings file" : _live.Now.ConfigFile);
+        _log.SettingsReadAgain(_live.Current.ConfigFile.Length == 0 ? "there is no settings file" : _live.Current.ConfigFile);
         foreach (string warning in _live.Reload())
             _log.SettingWarning(warning);
     }
@@ -63,7 +63,7 @@ internal sealed class SettingsReloader : IDisposable
     {
         foreach (Setting setting in SettingTable.All)
         {
-            object was = before.Written(setting).Value, value = now.Written(setting).Value;
+            object was = before.EntryOf(setting).Value, value = now.EntryOf(setting).Value;
             if (setting.IsSame(was, value))
                 continue;
             if (setting.IsSecret)

@@ -9,22 +9,22 @@ namespace Torc.Node;
 /// </summary>
 /// <param name="Name">The value of <c>maxmemory-policy</c>.</param>
 /// <param name="Order">Which keys are evicted first.</param>
-/// <param name="NeedsExpiry">Only keys with a TTL are evicted.</param>
-public sealed record EvictionPolicy(string Name, EvictionOrder Order, bool NeedsExpiry)
+/// <param name="OnlyKeysWithTtl">Only keys with a TTL are evicted.</param>
+public sealed record EvictionPolicy(string Name, EvictionOrder Order, bool OnlyKeysWithTtl)
 {
-    public static EvictionPolicy None { get; } = new("noeviction", EvictionOrder.Never, NeedsExpiry: false);
+    public static EvictionPolicy None { get; } = new("noeviction", EvictionOrder.Never, OnlyKeysWithTtl: false);
 
     public static IReadOnlyList<EvictionPolicy> All { get; } =
     [
         None,
-        new("allkeys-lru", EvictionOrder.Recency, NeedsExpiry: false),
-        new("allkeys-lfu", EvictionOrder.Frequency, NeedsExpiry: false),
-        new("allkeys-random", EvictionOrder.Any, NeedsExpiry: false),
-        new("volatile-lru", EvictionOrder.Recency, NeedsExpiry: true),
-        new("volatile-lfu", EvictionOrder.Frequency, NeedsExpiry: true),
-        new("volatile-random", EvictionOrder.Any, NeedsExpiry: true),
-        new("volatile-ttl", EvictionOrder.Expiry, NeedsExpiry: true),
+        new("allkeys-lru", EvictionOrder.Recency, OnlyKeysWithTtl: false),
+        new("allkeys-lfu", EvictionOrder.Frequency, OnlyKeysWithTtl: false),
+        new("allkeys-random", EvictionOrder.Any, OnlyKeysWithTtl: false),
+        new("volatile-lru", EvictionOrder.Recency, OnlyKeysWithTtl: true),
+        new("volatile-lfu", EvictionOrder.Frequency, OnlyKeysWithTtl: true),
+        new("volatile-random", EvictionOrder.Any, OnlyKeysWithTtl: true),
+        new("volatile-ttl", EvictionOrder.Expiry, OnlyKeysWithTtl: true),
     ];
 
-    internal EvictionRule Rule => new(Order, NeedsExpiry, KeyspaceSettings.UserKeyspacesMax);
+    internal EvictionRule Rule => new(Order, OnlyKeysWithTtl, KeyspaceSettings.UserKeyspacesMax);
 }

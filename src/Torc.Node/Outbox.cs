@@ -30,7 +30,7 @@ public readonly record struct SessionReply(Request Request, int Start, int Lengt
 /// of <see cref="Outbox.ReplyBytes"/>, so that a published payload is stored once however many patterns match it. A
 /// tracking message (<see cref="IsInvalidation"/>) may be addressed to a session instead of a subscriber.
 /// </summary>
-public readonly record struct Delivery(Session Session, Request? Answered, Subscriber? To, Range Head, Range Rest, bool IsInvalidation = false);
+public readonly record struct Delivery(Session Session, Request? ReplyTo, Subscriber? To, Range Head, Range Rest, bool IsInvalidation = false);
 
 /// <summary>
 /// This node's Paxos state as a voter on the cluster map, and the number that the host reports back when the state is
@@ -43,8 +43,8 @@ public sealed record Vote(AcceptorState State, ulong Number);
 /// The host performs them after it has released the lock, so the state machines never do I/O.
 /// </summary>
 /// <remarks>
-/// The host sends <see cref="Immediate"/> frames and <see cref="ReadyReplies"/> at once. <see cref="Gated"/> frames and
-/// <see cref="Replies"/> wait until the shard's log is durable past <see cref="Barrier"/> (or only written past it, if
+/// The host sends <see cref="Immediate"/> frames and <see cref="ReadyReplies"/> at once. <see cref="WhenDurable"/> frames and
+/// <see cref="Replies"/> wait until the shard's log is durable past <see cref="RequiredLogOffset"/> (or only written past it, if
 /// durability is not <c>always</c>), because a reply must not reveal a record that a power failure or a crash could
 /// still lose. Frames to one peer keep their order within each of the two kinds.
 /// <para>
@@ -62,7 +62,7 @@ public sealed class Outbox
     private PeerBuffer?[] _gated = [];
 
     /// <summary>The log offset after all records that this turn appended or read, or 0 if there were none.</summary>
-    public long Barrier { get; private set; }
+    public long RequiredLogOffset { get; private set; }
 
     public ByteWriter ReplyBytes { get; } = new(1024);
 
@@ -138,14 +138,14 @@ public sealed class Outbox
     /// <summary>
     /// Returns the buffer for messages to a node that are gated, which means that they wait for the log.
     /// </summary>
-    public PeerBuffer Gated(ushort node) => Buffer(ref _gated, _gatedNodes, node);
+    public PeerBuffer WhenDurable(ushort node) => Buffer(ref _gated, _gatedNodes, node);
 
     public ReadOnlySpan<byte> ImmediateFrames(ushort node) => _immediate[GuestLinks.IndexOf(node)]!.Seal();
 
     public ReadOnlySpan<byte> GatedFrames(ushort node) => _gated[GuestLinks.IndexOf(node)]!.Seal();
 
     /// <summary>Makes the replies and gated frames wait until the log is durable up to this offset.</summary>
-    public void Observe(long logOffset) => Barrier = Math.Max(Barrier, logOffset);
+    public void RequireDurable(long logOffset) => RequiredLogOffset = Math.Max(RequiredLogOffset, logOffset);
 
     internal void WakeBy(long micros) => WakeMicros = Math.Min(micros, WakeMicros ?? micros);
 
@@ -157,7 +157,7 @@ public sealed class Outbox
             _gated[GuestLinks.IndexOf(node)]!.Clear();
         _immediateNodes.Clear();
         _gatedNodes.Clear();
-        Barrier = 0;
+        RequiredLogOffset = 0;
         WakeMicros = null;
         PeerBytes = 0;
         ReplyBytes.Clear();
@@ -166,7 +166,7 @@ public sealed class Outbox
         Deliveries.Clear();
         if (Deliveries.Capacity > RetainedDeliveriesMax)
             Deliveries.Capacity = 0;
-        KeyEvents.ClearAndKeep(RetainedEventBytesMax);
+        KeyEvents.ClearAndTrim(RetainedEventBytesMax);
         ColdReads.Clear();
         Events.Clear();
         Map = null;

@@ -115,7 +115,7 @@ public sealed class TorcNode
     public int CommandReplyBytesMax => (int)Math.Min(Options.ReplyBytesMax, ReplyMemoryBytes);
 
     /// <summary>A command that is shorter than this is certain to fit in one log record.</summary>
-    internal int ShortCommandBytes { get; private set; }
+    internal int SingleRecordCommandBytes { get; private set; }
 
     public RespLimits LimitsBeforeAuthentication => RespLimits.BeforeAuthentication;
 
@@ -228,7 +228,7 @@ public sealed class TorcNode
     {
         Check.That(_shards[index] is null);
         var shard = new Shard(this, index, store, report, disk, storage);
-        ShortCommandBytes = storage.RecordBytesMax - ChunkedRows.HeadBytes;
+        SingleRecordCommandBytes = storage.RecordBytesMax - ChunkedRows.RecordOverheadBytes;
         _shards[index] = shard;
         return shard;
     }
@@ -260,7 +260,7 @@ public sealed class TorcNode
 
     /// <summary>Returns the node that would coordinate the request now.</summary>
     internal int CoordinatorOf(Request request) => Router.Coordinator(
-        View, request.RoutedKind, request.Partition, CanServeHere(request.Partition, request.IsLocal), request.IsLocal);
+        View, request.RoutedKind, request.Partition, CanServeHere(request.Partition, request.HasLocalLevel), request.HasLocalLevel);
 
     /// <summary>
     /// Whether a coordinator may have to wait for other replicas. The coordinator may have a newer map with more
@@ -289,7 +289,7 @@ public sealed class TorcNode
     }
 
     /// <summary>The history of process starts that the shards' logs record, including the current one.</summary>
-    public LogRuns Runs => LogRuns.Sum([.. _shards.Select(static shard => shard!.Runs)]);
+    public LogRuns ProcessRuns => LogRuns.Sum([.. _shards.Select(static shard => shard!.ProcessRuns)]);
 
     /// <summary>
     /// The sum of the shards' log offsets that are as safe as the durability setting requires. It is 0 until every
@@ -330,15 +330,15 @@ public sealed class TorcNode
     /// <param name="policy">The <see cref="ControlPlane.Policy"/> that the connection's handshake uses.</param>
     /// <param name="processId">Appears in log messages.</param>
     /// <param name="nonce">A random number for this connection.</param>
-    public PeerGreeting Greet(LinkPolicy policy, int processId, UInt128 nonce)
+    public PeerGreeting CreateGreeting(LinkPolicy policy, int processId, UInt128 nonce)
     {
         bool distrustsLog = DistrustsLog; // must be read before the rest of the greeting
         return policy.Greet(processId, Control.SettingsDigest, Identity.Incarnation, nonce) with
         {
-            Runs = Runs,
+            Runs = ProcessRuns,
             ClusterPort = Identity.ClusterPort,
             Sentinel = Identity.Sentinel,
-            DistrustsLog = distrustsLog,
+            LogMayLackWrites = distrustsLog,
         };
     }
 
@@ -354,7 +354,7 @@ public sealed class TorcNode
     }
 
     /// <summary>The key statistics since the start, or since <see cref="ResetStatistics"/>.</summary>
-    public KeyCounts Keys => KeysSinceStart - Volatile.Read(ref _keysAtReset);
+    public KeyCounts KeyStats => KeysSinceStart - Volatile.Read(ref _keysAtReset);
 
     /// <summary>The number of key changes that this node has coordinated since it started.</summary>
     public long ChangesSinceStart => KeysSinceStart.Changes;
@@ -362,10 +362,10 @@ public sealed class TorcNode
     /// <summary>
     /// The hits and misses of plain commands that ran as transactions. Sessions count these, not shards.
     /// </summary>
-    internal KeyCounters TransactionKeys { get; } = new();
+    internal KeyCounters TransactionKeyStats { get; } = new();
 
     private KeyCounts KeysSinceStart =>
-        _shards.Aggregate(TransactionKeys.Now, static (sum, shard) => shard is null ? sum : sum + shard.Keys.Now);
+        _shards.Aggregate(TransactionKeyStats.Current, static (sum, shard) => shard is null ? sum : sum + shard.KeyStats.Current);
 
     /// <summary>
     /// Resets the counters for CONFIG RESETSTAT. The slow log and the latency monitor have their own reset commands.
@@ -378,7 +378,7 @@ public sealed class TorcNode
     }
 
     /// <summary>Numbers the transactions that write feed entries. Any thread may call it.</summary>
-    internal long NextCapturedTransaction() => Interlocked.Increment(ref _capturedTransactions);
+    internal long NextFeedTransactionId() => Interlocked.Increment(ref _capturedTransactions);
 
     /// <summary>Creates the runner for transactions that other nodes send to a shard.</summary>
     internal IGuestRunner NewGuestRunner(int shard) => new GuestRunner(this, shard);
@@ -409,7 +409,7 @@ public sealed class TorcNode
         {
             long longest = 0;
             foreach (Shard? shard in _shards)
-                longest = Math.Max(longest, shard?.Syncs.MeanMicros ?? 0);
+                longest = Math.Max(longest, shard?.SyncTime.MeanMicros ?? 0);
             return longest;
         }
     }

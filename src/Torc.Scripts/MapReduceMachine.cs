@@ -90,7 +90,7 @@ public sealed class MapReduceMachine
         {
             _step = _lua.Continue();
         }
-        if (_step is ScriptStep.Calls or ScriptStep.AsksPermission)
+        if (_step is ScriptStep.CallsCommand or ScriptStep.AsksPermission)
             _step = _lua.Stop("a map-reduce script cannot call commands: pass what it needs in ARGS");
         if (_step == ScriptStep.Paused)
             return _needsInput ? MapReduceStep.NeedsInput : MapReduceStep.Paused;
@@ -119,7 +119,7 @@ public sealed class MapReduceMachine
         if (_input.IsEmpty)
         {
             _needsInput = !_isInputOver;
-            call.ChargeSteps(_needsInput ? int.MaxValue : 0);
+            call.ChargeCpuSteps(_needsInput ? int.MaxValue : 0);
             return _needsInput ? call.Return(false) : 0;
         }
         var from = new ByteReader(_input.Span);
@@ -130,7 +130,7 @@ public sealed class MapReduceMachine
             _key = _input.Slice(_input.Length - from.Remaining - key.Length, key.Length);
             call.Push(call.Heap.NewString(key));
             call.Push(MappedRows.ReadValue(ref from, kind, call.Heap));
-            call.Push(MappedRows.TextOf(kind));
+            call.Push(MappedRows.LuaNameOf(kind));
         }
         else
         {

@@ -32,7 +32,7 @@ internal sealed class RunReply : IDisposable
     {
         _name = name;
         _writer.Protocol = protocol;
-        _bytes.ClearAndKeep(KeptBytesMax);
+        _bytes.ClearAndTrim(KeptBytesMax);
     }
 
     /// <summary>Writes the reply. Returns false if the script failed or its result could not be encoded.</summary>

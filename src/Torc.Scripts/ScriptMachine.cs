@@ -39,7 +39,7 @@ public sealed class ScriptMachine : IDisposable
         // The prelude defines the library functions that are written in Lua.
         var prelude = new Prelude(_state);
         prelude.Run(_state, _operators.Calls, _interpreter);
-        (slow.Next, slow.NextItem) = (prelude.Next, prelude.NextItem);
+        (slow.Next, slow.IpairsNext) = (prelude.Next, prelude.IpairsNext);
         _globals = new GlobalTables(_state, prelude);
         _reply = new RunReply(_state);
     }
@@ -97,18 +97,18 @@ public sealed class ScriptMachine : IDisposable
     /// <summary>Gives the script the reply that it waits for.</summary>
     public ScriptStep Resume(ReadOnlySpan<byte> reply)
     {
-        Check.That(_state.Signal is Signal.Call or Signal.Permission);
-        bool isPermission = _state.Signal == Signal.Permission;
+        Check.That(_state.Signal is Signal.RunCommand or Signal.CheckPermission);
+        bool isPermission = _state.Signal == Signal.CheckPermission;
         _state.Signal = Signal.None;
         try
         {
-            _state.Heap.BytesAtCall = _state.Heap.Bytes;
+            _state.Heap.BytesBeforeCall = _state.Heap.Bytes;
             LuaValue value = new Replies.ReplyReader(reply, _state.Heap).Read();
             if (reply[0] == '-' && !_state.ReturnsErrors)
                 throw new LuaError(value);
             if (isPermission)
                 value = value.Number != 0;
-            _operators.Calls.Deliver([value], _state.Awaited);
+            _operators.Calls.Deliver([value], _state.ReplyDestination);
         }
         catch (LuaError error)
         {
@@ -118,7 +118,7 @@ public sealed class ScriptMachine : IDisposable
     }
 
     /// <summary>Counts work that the host did for the script, such as running a command.</summary>
-    public void Charge(long steps) => _state.StepsTaken += steps;
+    public void ChargeCpuSteps(long steps) => _state.StepsTaken += steps;
 
     /// <summary>Continues the script after a pause.</summary>
     public ScriptStep Continue()
@@ -154,7 +154,7 @@ public sealed class ScriptMachine : IDisposable
         try
         {
             _globals.SetArguments(null, Copy(arguments.Command, arguments.FirstKey, arguments.Command.Count));
-            _operators.Begin(
+            _operators.CallMain(
                 new LuaClosure(heap, driver),
                 [new LuaClosure(heap, script.Code), .. helpers.Select(body => (LuaValue)new NativeFunction(heap, body))]);
         }
@@ -170,17 +170,17 @@ public sealed class ScriptMachine : IDisposable
     {
         var loaded = new LoadedLibrary();
         _state.Reset(LoadMemoryBytesMax);
-        _state.Globals = _globals.Loading;
-        _state.Loading = loaded;
-        _state.Steps = LoadStepsMax;
-        _operators.Begin(new LuaClosure(_state.Heap, library.Code), []);
+        _state.Globals = _globals.ForFunctionLoad;
+        _state.LoadingLibrary = loaded;
+        _state.StepsLeft = LoadStepsMax;
+        _operators.CallMain(new LuaClosure(_state.Heap, library.Code), []);
         _interpreter.Run();
-        _state.Loading = null;
+        _state.LoadingLibrary = null;
         if (_state.Signal == Signal.Pause)
             loaded.Error = "ERR Error registering functions: ERR FUNCTION LOAD timeout";
         else if (_state.Signal == Signal.Failure)
             loaded.Error = $"ERR Error registering functions: {_reply.MessageOf(_state.Result)}";
-        _state.Main.Clear();
+        _state.MainThread.Clear();
         _libraries.AddOrUpdate(library, loaded);
         return loaded;
     }
@@ -189,7 +189,7 @@ public sealed class ScriptMachine : IDisposable
     {
         HasExceededLimit = false;
         _state.Reset(Limits.MemoryBytesMax);
-        _state.Globals = _globals.Scripts;
+        _state.Globals = _globals.ForScripts;
         _globals.Reset(arguments.Seed);
         _reply.Reset(name, arguments.Protocol);
     }
@@ -202,7 +202,7 @@ public sealed class ScriptMachine : IDisposable
         {
             LuaTable keys = Copy(command, arguments.FirstKey, firstArgument), values = Copy(command, firstArgument, command.Count);
             _globals.SetArguments(isFunction ? null : keys, isFunction ? null : values);
-            _operators.Begin(function, isFunction ? [keys, values] : []);
+            _operators.CallMain(function, isFunction ? [keys, values] : []);
         }
         catch (LuaError error)
         {
@@ -224,15 +224,15 @@ public sealed class ScriptMachine : IDisposable
         if (_state.Signal == Signal.None)
         {
             _sliceSteps = (int)Math.Clamp(Limits.StepsMax - _state.StepsTaken, 0, Limits.StepsPerSlice);
-            _state.Steps = _sliceSteps;
+            _state.StepsLeft = _sliceSteps;
             _interpreter.Run();
-            _state.StepsTaken += (long)_sliceSteps - _state.Steps;
+            _state.StepsTaken += (long)_sliceSteps - _state.StepsLeft;
         }
         switch (_state.Signal)
         {
-            case Signal.Call:
-                return ScriptStep.Calls;
-            case Signal.Permission:
+            case Signal.RunCommand:
+                return ScriptStep.CallsCommand;
+            case Signal.CheckPermission:
                 return ScriptStep.AsksPermission;
             case Signal.Pause when _state.StepsTaken < Limits.StepsMax:
                 return ScriptStep.Paused;
@@ -248,7 +248,7 @@ public sealed class ScriptMachine : IDisposable
     {
         bool isSuccess = _reply.Write(_state.Signal == Signal.End, Limits);
         HasExceededLimit |= _reply.IsOutOfMemory;
-        _state.Main.Clear();
+        _state.MainThread.Clear();
         _state.Command.Clear();
         _state.Result = default;
         _globals.SetArguments(null, null);

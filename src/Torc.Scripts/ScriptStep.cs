@@ -7,7 +7,7 @@ public enum ScriptStep
     /// The script is calling a command. Run <see cref="ScriptMachine.Command"/>, and pass the reply to
     /// <see cref="ScriptMachine.Resume"/>.
     /// </summary>
-    Calls,
+    CallsCommand,
 
     /// <summary>
     /// The script asks whether its user may run <see cref="ScriptMachine.Command"/>. Resume it with the RESP reply

@@ -3,11 +3,11 @@ namespace Torc.Sql;
 /// <summary>PostgreSQL's SQLSTATE error codes.</summary>
 public static class SqlState
 {
-    public const string ConnectionFailure = "08006", ProtocolViolation = "08P01", NotSupported = "0A000", Cardinality = "21000";
+    public const string ConnectionFailure = "08006", ProtocolViolation = "08P01", NotSupported = "0A000", CardinalityViolation = "21000";
     public const string DataException = "22000", TooLong = "22001", OutOfRange = "22003", BadTime = "22007",
         TimeOutOfRange = "22008", DivisionByZero = "22012", BadEncoding = "22021";
     public const string BadParameter = "22023", BadRegex = "2201B", BadLimit = "2201W", BadText = "22P02", BadBinary = "22P03", BadCopy = "22P04";
-    public const string NotNull = "23502", Unique = "23505", ReadOnly = "25006", NoTransaction = "25P01", Aborted = "25P02", NoStatement = "26000";
+    public const string NotNullViolation = "23502", UniqueViolation = "23505", ReadOnly = "25006", NoTransaction = "25P01", Aborted = "25P02", NoStatement = "26000";
     public const string NotAuthorized = "28000", BadPassword = "28P01", NoPortal = "34000", NoSavepoint = "3B001", Conflict = "40001", OutcomeUnknown = "40003";
     public const string NoPrivilege = "42501", Syntax = "42601", DuplicateColumn = "42701", Ambiguous = "42702",
         NoColumn = "42703", NoObject = "42704", DuplicateAlias = "42712";

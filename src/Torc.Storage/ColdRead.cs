@@ -18,7 +18,7 @@ internal enum ColdState
     Damaged,
 
     /// <summary>The segment was removed before the read, so the record must be looked up again.</summary>
-    Gone,
+    Stale,
 }
 
 /// <summary>
@@ -70,11 +70,11 @@ public sealed class ColdRead
     /// Creates an instance that reads no records, and instead runs work that is too slow to do under the shard's lock.
     /// The work must not access the shard's state.
     /// </summary>
-    public static ColdRead Offload(Action work, bool buildsValue = false) =>
-        new(0, null) { _work = work, BuildsValue = buildsValue };
+    public static ColdRead Offload(Action work, bool buildsLargeValue = false) =>
+        new(0, null) { _work = work, BuildsLargeValue = buildsLargeValue };
 
     /// <summary>Whether the offloaded work builds a large value, whose memory stays in use afterward.</summary>
-    public bool BuildsValue { get; private init; }
+    public bool BuildsLargeValue { get; private init; }
 
     /// <summary>Whether long records are read into pooled arrays, which <see cref="Release"/> returns.</summary>
     public bool UsesPool { get; set; }
@@ -89,14 +89,14 @@ public sealed class ColdRead
             BytePool.Return(record.Bytes);
             record.Bytes = [];
             record.IsPooled = false;
-            record.State = ColdState.Gone;
+            record.State = ColdState.Stale;
         }
     }
 
     /// <summary>Whether the store's statistics include this read, which may be passed back more than once.</summary>
-    internal bool IsCounted { get; set; }
+    internal bool IsCountedInStatistics { get; set; }
 
-    /// <summary>Like <see cref="IsCounted"/>, but for the code that uses the store.</summary>
+    /// <summary>Like <see cref="IsCountedInStatistics"/>, but for the code that uses the store.</summary>
     public bool IsCountedByOwner { get; set; }
 
     /// <summary>
@@ -180,7 +180,7 @@ public sealed class ColdRead
     {
         if (!record.Segment.TryEnterRead())
         {
-            record.State = ColdState.Gone;
+            record.State = ColdState.Stale;
             return;
         }
         int attempts = mayWait ? AttemptsMax : 1;
@@ -219,7 +219,7 @@ public sealed class ColdRead
             record.IsPooled = isPooled;
         }
         record.Bytes = bytes;
-        if (RecordCodec.IsIntact(record.Record, RecordCodec.Seed(_logId, segment.Sequence, record.Offset)))
+        if (RecordCodec.IsIntact(record.Record, RecordCodec.ChecksumSeed(_logId, segment.Sequence, record.Offset)))
             record.State = ColdState.Intact;
     }
 

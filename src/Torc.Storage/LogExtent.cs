@@ -7,8 +7,8 @@ namespace Torc.Storage;
 /// written.
 /// </summary>
 /// <param name="UsedBytes">The length of the used part of the segment, including its header.</param>
-/// <param name="IsReplaced">Whether the segment has been compacted, so that the current log no longer needs it.</param>
-public readonly record struct LogExtent(long Sequence, int UsedBytes, bool IsReplaced)
+/// <param name="IsCompacted">Whether the segment has been compacted, so that the current log no longer needs it.</param>
+public readonly record struct LogExtent(long Sequence, int UsedBytes, bool IsCompacted)
 {
     public bool HasRecords => UsedBytes > SegmentHeader.Bytes;
 }

@@ -38,7 +38,7 @@ public enum PutOutcome
     /// releasing the lock before the put, as a read-merge-write does anyway. A put that directly follows a find never
     /// has this outcome.
     /// </summary>
-    Unresolved,
+    NeedsDiskRead,
 
     /// <summary>
     /// There is no memory for another key (<see cref="StorageOptions.DirectoryBytesMax"/>) or, in memory mode, for the

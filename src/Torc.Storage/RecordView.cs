@@ -55,10 +55,10 @@ public ref struct RecordView
     /// The row's in-memory data structure if it is a large row (too large to copy on each update), and otherwise null.
     /// For a large row, <see cref="Row"/> contains only a small placeholder.
     /// </summary>
-    public readonly ILargeRow? Large => FoundAt.Segment?.Large?.Use();
+    public readonly ILargeRow? Large => FoundAt.Segment?.LargeRecord?.MarkUsedAndGetRow();
 
     /// <summary>Whether there is a <see cref="Large"/> row. This does not mark it as used.</summary>
-    public readonly bool IsLarge => FoundAt.Segment?.Large is not null;
+    public readonly bool IsLarge => FoundAt.Segment?.LargeRecord is not null;
 
     public readonly Unsigned128 Version => Record.IsEmpty ? default : RecordCodec.Version(Record);
 

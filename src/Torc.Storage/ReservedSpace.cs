@@ -14,7 +14,7 @@ public sealed class ReservedSpace
     private readonly LogTail _log;
     private readonly SegmentSupply _supply;
     private readonly MemoryLimit _limit;
-    private readonly MemoryBudget? _budget;
+    private readonly MemoryBudget? _memoryOnlyBudget;
     private readonly int _segmentBytes;
 
     internal ReservedSpace(LogTail log, SegmentSupply supply, MemoryLimit limit, MemoryBudget? budget, int segmentBytes)
@@ -22,7 +22,7 @@ public sealed class ReservedSpace
         _log = log;
         _supply = supply;
         _limit = limit;
-        _budget = budget;
+        _memoryOnlyBudget = budget;
         _segmentBytes = segmentBytes;
     }
 
@@ -30,7 +30,7 @@ public sealed class ReservedSpace
     public long Bytes { get; private set; }
 
     /// <summary>Set this around a write that was admitted before. It may stall, but is not refused for space.</summary>
-    public bool IsSpending { get; set; }
+    public bool IsUsingReservation { get; set; }
 
     /// <summary>
     /// Checks whether more records fit in addition to the reserved space. Returns Stalled if the caller should retry
@@ -41,16 +41,16 @@ public sealed class ReservedSpace
     /// <param name="addsKeys">Whether some of them have new keys.</param>
     public PutOutcome Admit(long bytes, bool grows, bool addsKeys)
     {
-        if (addsKeys && !_limit.HasRoomForReservedKey)
+        if (addsKeys && !_limit.CanAdmitNewKey)
             return PutOutcome.MemoryFull;
         if (bytes == 0)
             return PutOutcome.Done;
         if (grows && _limit.Heap.IsFull)
-            return _limit.HeapRefusal;
-        AppendPriority use = grows ? AppendPriority.Put : AppendPriority.Delete;
-        if (_budget is not null)
-            return _budget.Admits((int)Math.Min(bytes, int.MaxValue), use) ? PutOutcome.Done : _budget.Refusal;
-        return AdmitOnDisk(bytes, use);
+            return _limit.HeapFullOutcome;
+        AppendPriority priority = grows ? AppendPriority.Put : AppendPriority.Delete;
+        if (_memoryOnlyBudget is not null)
+            return _memoryOnlyBudget.Admits((int)Math.Min(bytes, int.MaxValue), priority) ? PutOutcome.Done : _memoryOnlyBudget.RefusalOutcome;
+        return AdmitOnDisk(bytes, priority);
     }
 
     /// <summary>Reserves bytes that <see cref="Admit"/> has admitted since the shard's lock was taken.</summary>
@@ -58,23 +58,23 @@ public sealed class ReservedSpace
     {
         Bytes += bytes;
         Check.That(Bytes >= 0);
-        if (_budget is not null)
+        if (_memoryOnlyBudget is not null)
             _limit.ReservedBytes = Bytes;
     }
 
     public void Release(long bytes) => Reserve(-bytes);
 
     /// <summary>Checks whether an ordinary append fits without taking reserved space, in a store with files.</summary>
-    internal PutOutcome AdmitAppend(int bytes, AppendPriority use) =>
-        Bytes == 0 || IsSpending ? PutOutcome.Done : AdmitOnDisk(bytes, use);
+    internal PutOutcome AdmitAppend(int bytes, AppendPriority priority) =>
+        Bytes == 0 || IsUsingReservation ? PutOutcome.Done : AdmitOnDisk(bytes, priority);
 
     /// <summary>
     /// Checks for room in the existing segment files, and requests more preallocated (spare) files if needed.
     /// </summary>
-    private PutOutcome AdmitOnDisk(long bytes, AppendPriority use)
+    private PutOutcome AdmitOnDisk(long bytes, AppendPriority priority)
     {
         // Bytes count twice, because a record that does not fit wastes the rest of its segment.
-        long missingBytes = (2 * (Bytes + bytes)) - _log.RoomFor(use);
+        long missingBytes = (2 * (Bytes + bytes)) - _log.RoomFor(priority);
         if (missingBytes <= 0)
             return PutOutcome.Done;
         bool mayGrow = _supply.TryRequestSpares((int)(missingBytes / _segmentBytes) + 1);

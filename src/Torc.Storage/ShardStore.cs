@@ -36,7 +36,7 @@ public sealed unsafe class ShardStore : IDisposable
 {
     private readonly SegmentTable _segments;
     private readonly SegmentSupply _supply;
-    private readonly MemoryBudget? _budget;
+    private readonly MemoryBudget? _memoryOnlyBudget;
     private readonly PartitionTable _partitions;
     private readonly LogTail _log;
     private readonly Suspects _suspects;
@@ -46,22 +46,22 @@ public sealed unsafe class ShardStore : IDisposable
     private readonly Maintainer _maintainer;
     private readonly ColdPromotion _promotion;
     private readonly StorageOptions _options;
-    private readonly EditedRows _edited;
-    private UpcomingRecords _upcoming;
-    private ColdRead? _resolved;
-    private long _changes = 1; // Incremented to invalidate the record locations that Find has returned.
+    private readonly EditedRows _editedRows;
+    private UpcomingRecords _recordPrefetcher;
+    private ColdRead? _lastCompletedRead;
+    private long _changeCount = 1; // Incremented to invalidate the record locations that Find has returned.
     private long _coldReadsTotal, _damagedReadsTotal, _stalledPutsTotal;
 
     internal ShardStore(
         StorageOptions options, SegmentTable segments, SegmentSupply supply, MemoryLimit limit, MemoryBudget? budget,
         PartitionTable partitions, LogTail log, EditedRows edited)
     {
-        (_options, _segments, _supply, _budget, _partitions, _log, _edited) = (options, segments, supply, budget, partitions, log, edited);
+        (_options, _segments, _supply, _memoryOnlyBudget, _partitions, _log, _editedRows) = (options, segments, supply, budget, partitions, log, edited);
         LargeBytesMin = options.LargeRows?.BytesMin ?? int.MaxValue;
         _suspects = new Suspects(segments, partitions);
         _lookup = new RecordLookup(segments, _suspects);
         _immediate = new ImmediateReader(segments, log.LogId);
-        LargeRows = new LargeRowMemory(edited.Large, segments, log, () => _changes++);
+        LargeRows = new LargeRowMemory(edited.LargeRows, segments, log, () => _changeCount++);
         _scan = new HashScan(segments, log.LogId);
         var mover = new RecordMover(segments, partitions, _suspects, log);
         _maintainer = new Maintainer(options, segments, supply, limit, budget, mover, _suspects, log, edited);
@@ -69,7 +69,7 @@ public sealed unsafe class ShardStore : IDisposable
         var evictionPolicy = new EvictionDecider(hasFiles: budget == null);
         Cache = new StoreCache(
             budget == null, limit, segments, partitions, _maintainer, evictionPolicy,
-            new LogHand(budget == null, segments, supply, mover, edited.Large, evictionPolicy));
+            new LogHand(budget == null, segments, supply, mover, edited.LargeRows, evictionPolicy));
     }
 
     /// <summary>Keeps the store within a memory limit, which can change at run time.</summary>
@@ -87,7 +87,7 @@ public sealed unsafe class ShardStore : IDisposable
     public long DurableOffset => _log.DurableOffset;
 
     /// <summary>Whether there is a segment to append to. False if the disk was full at startup.</summary>
-    internal bool HasActiveSegment => _log.Active != null;
+    internal bool HasActiveSegment => _log.ActiveSegment != null;
 
     /// <summary>Whether any segment is corrupt.</summary>
     public bool HasDamage => _maintainer.HasDamage;
@@ -96,10 +96,10 @@ public sealed unsafe class ShardStore : IDisposable
     public bool IsDiskFull => _supply.IsDiskFull;
 
     /// <summary>Whether a memory-only store refuses writes that need more memory. Any thread may read this.</summary>
-    public bool IsMemoryFull => _budget is { IsFull: true };
+    public bool IsMemoryFull => _memoryOnlyBudget is { IsFull: true };
 
     /// <summary>Space that is held back for writes that must not be refused.</summary>
-    public ReservedSpace Space => _log.Space;
+    public ReservedSpace ReservedSpace => _log.ReservedSpace;
 
     /// <summary>
     /// Whether damaged segments may be salvaged, because other replicas have the lost data. Their readable records are
@@ -138,12 +138,12 @@ public sealed unsafe class ShardStore : IDisposable
 
     /// <summary>Finds a record. If this returns a cold read, run it and pass it to the next call.</summary>
     [MethodImpl(MethodImplOptions.NoInlining)] // a caller would spend its whole inlining budget on it
-    public FindOutcome Find(scoped in RecordKey key, ColdRead? finished, out RecordView view, out ColdRead? cold)
+    public FindOutcome Find(scoped in RecordKey key, ColdRead? completedRead, out RecordView view, out ColdRead? cold)
     {
         cold = null;
-        _upcoming.Advance();
-        if (_resolved != finished) // saves a write barrier
-            _resolved = finished;
+        _recordPrefetcher.Advance();
+        if (_lastCompletedRead != completedRead) // saves a write barrier
+            _lastCompletedRead = completedRead;
         PartitionState? partition = _partitions.Get(key.Keyspace, key.Partition);
         if (partition == null)
         {
@@ -153,13 +153,13 @@ public sealed unsafe class ShardStore : IDisposable
         if (!_lookup.TryFindFast(partition, key, out long address, out Segment segment, out int offset, out ReadOnlySpan<byte> record, out bool isAbsent))
         {
             if (!isAbsent)
-                return FindSlowly(partition, key, finished, out view, out cold);
+                return FindSlowly(partition, key, completedRead, out view, out cold);
             view = default;
             Fill(ref view.FoundAt, key.Hash, partition, null, -1);
             return FindOutcome.NotFound;
         }
         if (_maintainer.TracksReads)
-            segment.Touch(offset);
+            segment.MarkAccessed(offset);
         Unsafe.SkipInit(out view);
         view.Record = record;
         view.EndOffset = segment.LogEndOf(offset, record.Length);
@@ -193,7 +193,7 @@ public sealed unsafe class ShardStore : IDisposable
     /// <summary>
     /// Like <see cref="Forget(in RecordKey)"/>, for a record that <see cref="ReadNow"/> finds without waiting.
     /// </summary>
-    public bool TryForgetNow(in RecordKey key, int rowLength) =>
+    public bool TryForgetWithoutBlocking(in RecordKey key, int rowLength) =>
         _suspects.IsEmpty && _partitions.Get(key.Keyspace, key.Partition) is { } partition
         && _immediate.Find(partition, key, rowLength, mayBlock: false, out LocatedRecord old) == FindOutcome.Found
         && Forget(key, partition, old, isDamaged: false) == PutOutcome.Done;
@@ -204,30 +204,30 @@ public sealed unsafe class ShardStore : IDisposable
     /// </summary>
     /// <param name="location">The record's location.</param>
     /// <param name="second">The time in seconds on a monotonic clock. Must be greater than 0.</param>
-    public void NoteUse(in RecordLocation location, uint second)
+    public void RecordAccess(in RecordLocation location, uint second)
     {
         if (location.Segment is not { } segment)
             return;
         Cache.CountUse(location.Hash);
         int offset = _segments.OffsetOf(location.Address);
         if (segment.HasInMemory(offset) && offset + location.Size <= segment.WrittenEnd)
-            RecordCodec.WriteAccessTime(segment.ForAccessTime(offset, location.Size), second, hasFile: _budget == null);
+            RecordCodec.WriteAccessTime(segment.ForAccessTime(offset, location.Size), second, hasFile: _memoryOnlyBudget == null);
     }
 
     /// <summary>
-    /// Returns the access time that <see cref="NoteUse"/> stored, or 0 if there has been no access since the record was
+    /// Returns the access time that <see cref="RecordAccess"/> stored, or 0 if there has been no access since the record was
     /// written or moved.
     /// </summary>
-    public uint LastUse(in RecordLocation location) =>
+    public uint LastAccessTime(in RecordLocation location) =>
         location.Segment is { } segment && _segments.OffsetOf(location.Address) is var offset && segment.HasInMemory(offset)
-            ? RecordCodec.AccessTimeOf(segment.Bytes(offset, location.Size), hasFile: _budget == null)
+            ? RecordCodec.AccessTimeOf(segment.Bytes(offset, location.Size), hasFile: _memoryOnlyBudget == null)
             : 0;
 
     /// <summary>
     /// Starts to prefetch a key's record. Call it for each key of a batch, then <see cref="FinishPrefetch"/> for all
     /// of them, and only then the first Find, so that the cache misses overlap.
     /// </summary>
-    public void Prefetch(in RecordKey key, RecordUse use, ref RecordPrefetch prefetch)
+    public void Prefetch(in RecordKey key, RecordUse purpose, ref RecordPrefetch prefetch)
     {
         prefetch.End();
         if (!_partitions.TryPrefetch(key.Keyspace, key.Partition))
@@ -236,7 +236,7 @@ public sealed unsafe class ShardStore : IDisposable
         prefetch.Hash = key.Hash;
         prefetch.Partition = key.Partition;
         prefetch.Keyspace = key.Keyspace;
-        prefetch.WillBeReplaced = use == RecordUse.Write && _budget == null;
+        prefetch.WillBeReplaced = purpose == RecordUse.Write && _memoryOnlyBudget == null;
         prefetch.AwaitsDirectory = true;
     }
 
@@ -246,7 +246,7 @@ public sealed unsafe class ShardStore : IDisposable
         if (prefetches.IsEmpty)
             return; // the records of an earlier batch may still be loading
         LocateRecords(prefetches);
-        _upcoming.Begin(prefetches);
+        _recordPrefetcher.Begin(prefetches);
     }
 
     /// <summary>Walks the directory for all keys in turn, a step at a time, so that their misses overlap.</summary>
@@ -284,7 +284,7 @@ public sealed unsafe class ShardStore : IDisposable
     /// </summary>
     public PutOutcome PutMetadata(in RecordKey key, ReadOnlySpan<byte> row) => Put(
         key, default, RecordFlags.None, Unsigned128.One, row,
-        _budget is null ? AppendPriority.Delete : AppendPriority.Compaction);
+        _memoryOnlyBudget is null ? AppendPriority.Delete : AppendPriority.Compaction);
 
     /// <summary>
     /// Inserts or replaces the record at the location that Find returned for the same key. A record that other replicas
@@ -292,56 +292,56 @@ public sealed unsafe class ShardStore : IDisposable
     /// reaching a quorum.
     /// </summary>
     public PutOutcome Put(in RecordKey key, in RecordLocation found, RecordFlags flags, Unsigned128 version, ReadOnlySpan<byte> row, bool isReplicated = false) =>
-        Put(key, found, flags, version, row, (flags & RecordFlags.Tombstone) != 0 || (isReplicated && _budget != null) ? AppendPriority.Delete : AppendPriority.Put);
+        Put(key, found, flags, version, row, (flags & RecordFlags.Tombstone) != 0 || (isReplicated && _memoryOnlyBudget != null) ? AppendPriority.Delete : AppendPriority.Put);
 
     [MethodImpl(MethodImplOptions.NoInlining)]
-    private PutOutcome Put(in RecordKey key, in RecordLocation found, RecordFlags flags, Unsigned128 version, ReadOnlySpan<byte> row, AppendPriority use)
+    private PutOutcome Put(in RecordKey key, in RecordLocation found, RecordFlags flags, Unsigned128 version, ReadOnlySpan<byte> row, AppendPriority purpose)
     {
         long size = RecordCodec.SizeOf(key.Key.Length, row.Length);
         if (size > _options.RecordBytesMax || key.Key.Length > RecordCodec.KeyBytesMax)
             return PutOutcome.TooLarge;
         if (IsCurrent(key, found))
-            return PutAt(key, found, size, flags, version, row, use);
+            return PutAt(key, found, size, flags, version, row, purpose);
         FindOutcome outcome = LookUp(key, out RecordLocation location);
         if (outcome == FindOutcome.Cold)
-            return PutOutcome.Unresolved;
-        PutOutcome put = PutAt(key, location, size, flags, version, row, use);
+            return PutOutcome.NeedsDiskRead;
+        PutOutcome put = PutAt(key, location, size, flags, version, row, purpose);
         if (outcome == FindOutcome.Damaged && put == PutOutcome.Done)
             MarkSuspectRecords(key, location.Partition!);
         return put;
     }
 
-    private PutOutcome PutAt(in RecordKey key, in RecordLocation old, long size, RecordFlags flags, Unsigned128 version, ReadOnlySpan<byte> row, AppendPriority use)
+    private PutOutcome PutAt(in RecordKey key, in RecordLocation old, long size, RecordFlags flags, Unsigned128 version, ReadOnlySpan<byte> row, AppendPriority purpose)
     {
-        if (old.Segment == null && !(_partitions.HasRoom && (Cache.HasRoomForKey || Space.IsSpending)))
+        if (old.Segment == null && !(_partitions.HasRoom && (Cache.HasRoomForKey || ReservedSpace.IsUsingReservation)))
             return PutOutcome.MemoryFull;
         var header = new RecordHeader(RecordKind.Put, flags, key.Keyspace, key.Partition, version, key.Key.Length, row.Length);
-        if (_budget != null && old.Segment is { Large: null } && size <= old.Size)
+        if (_memoryOnlyBudget != null && old.Segment is { LargeRecord: null } && size <= old.Size)
         {
-            RecordOverwrite.Run(_segments, _budget, old, header, key.Key, row);
-            _changes++;
+            RecordOverwrite.Run(_segments, _memoryOnlyBudget, old, header, key.Key, row);
+            _changeCount++;
             return PutOutcome.Done;
         }
-        return Append(key, old, header, row, use);
+        return Append(key, old, header, row, purpose);
     }
 
     // Inlining would make in-place overwrites pay for zeroing this method's large stack frame.
     [MethodImpl(MethodImplOptions.NoInlining)]
     private PutOutcome Append(
-        in RecordKey key, in RecordLocation old, in RecordHeader header, ReadOnlySpan<byte> row, AppendPriority use)
+        in RecordKey key, in RecordLocation old, in RecordHeader header, ReadOnlySpan<byte> row, AppendPriority purpose)
     {
         int size = header.Size;
-        LargeRecord? large = old.Segment?.Large;
-        if (_budget != null && old.Segment != null && size <= old.Size + RecordCodec.HeaderBytes)
-            use = AppendPriority.Delete; // A row that only gains a TTL or a digit frees about as much as it uses.
-        if (_budget != null || !_edited.TryPut(_log, old, header, key.Key, row, use, out PutOutcome outcome, out long address))
+        LargeRecord? large = old.Segment?.LargeRecord;
+        if (_memoryOnlyBudget != null && old.Segment != null && size <= old.Size + RecordCodec.HeaderBytes)
+            purpose = AppendPriority.Delete; // A row that only gains a TTL or a digit frees about as much as it uses.
+        if (_memoryOnlyBudget != null || !_editedRows.TryPut(_log, old, header, key.Key, row, purpose, out PutOutcome outcome, out long address))
         {
-            outcome = _log.Reserve(size, use);
+            outcome = _log.Reserve(size, purpose);
             address = outcome == PutOutcome.Done ? _log.Append(header, key.Key, row) : 0;
         }
         if (outcome != PutOutcome.Done)
             return CountIfStalled(outcome);
-        _segments.At(address, out _).AddLive(size);
+        _segments.SegmentAt(address, out _).AddLive(size);
         PartitionState partition = old.Partition!;
         if (old.Segment != null)
         {
@@ -353,14 +353,14 @@ public sealed unsafe class ShardStore : IDisposable
                 old.Segment.MarkDead(_segments.OffsetOf(old.Address));
             }
             if (large != null)
-                _edited.Large.Remove(large);
+                _editedRows.LargeRows.Remove(large);
         }
         else
         {
             partition.Directory.Insert(key.Hash, address);
         }
         partition.Add(header.Flags, size, header.Version);
-        _changes++;
+        _changeCount++;
         return PutOutcome.Done;
     }
 
@@ -375,22 +375,22 @@ public sealed unsafe class ShardStore : IDisposable
     {
         // A manifest (the list of a value's chunks) is always updated by edits, so the active segment must support
         // them.
-        if (_supply.SupportsEdits && _log.Active is { SupportsEdits: false } && _options.LargeRows?.IsManifest(found.Row) == true)
+        if (_supply.SupportsEdits && _log.ActiveSegment is { SupportsEdits: false } && _options.LargeRows?.IsManifest(found.Row) == true)
             _log.TryRotate();
         bool isDone = _options.LargeRows is not null && IsCurrent(key, found.FoundAt)
-            && _edited.Large.TryConvert(_log, key, found, _edited, isForPaging);
-        _changes += isDone ? 1 : 0;
+            && _editedRows.LargeRows.TryConvert(_log, key, found, _editedRows, isForPaging);
+        _changeCount += isDone ? 1 : 0;
         return isDone;
     }
 
     /// <summary>Returns the large row at a location that Find returned in this turn, if any.</summary>
-    public ILargeRow? LargeAt(in RecordKey key, in RecordLocation found) => IsCurrent(key, found) ? found.Segment?.Large?.Row : null;
+    public ILargeRow? LargeAt(in RecordKey key, in RecordLocation found) => IsCurrent(key, found) ? found.Segment?.LargeRecord?.Row : null;
 
     /// <summary>Finds a large row for prefetching. Unlike Find, this has no side effects, and may miss it.</summary>
     public ILargeRow? PeekLarge(in RecordKey key) =>
-        _edited.Large.All.Count > 0 && _partitions.Get(key.Keyspace, key.Partition) is { } partition
+        _editedRows.LargeRows.All.Count > 0 && _partitions.Get(key.Keyspace, key.Partition) is { } partition
         && _lookup.TryFindFast(partition, key, out _, out Segment segment, out _, out _, out _)
-            ? segment.Large?.Row
+            ? segment.LargeRecord?.Row
             : null;
 
     /// <summary>
@@ -400,21 +400,21 @@ public sealed unsafe class ShardStore : IDisposable
     public long? ResidentEndOf(in RecordKey key, Unsigned128 version) =>
         _partitions.Get(key.Keyspace, key.Partition) is { } partition
         && _lookup.TryFindFast(partition, key, out _, out Segment segment, out int offset, out var record, out _)
-        && segment.Large is null && RecordCodec.Version(record) == version
+        && segment.LargeRecord is null && RecordCodec.Version(record) == version
             ? segment.LogEndOf(offset, record.Length)
             : null;
 
     /// <summary>Applies a delta to the large row at a location.</summary>
     public PutOutcome Edit(in RecordLocation found, RecordFlags flags, Unsigned128 version, ReadOnlySpan<byte> difference, bool isReplicated)
     {
-        _changes++;
-        return CountIfStalled(_edited.Large.Edit(_log, found, flags, version, difference, isReplicated));
+        _changeCount++;
+        return CountIfStalled(_editedRows.LargeRows.Edit(_log, found, flags, version, difference, isReplicated));
     }
 
     /// <summary>
     /// Logs a large row in full and recounts its memory, after its representation has changed but its content has not.
     /// </summary>
-    public PutOutcome Rewrite(in RecordLocation found) => _edited.Large.Rewrite(_log, found.Segment!.Large!, AppendPriority.Put);
+    public PutOutcome Rewrite(in RecordLocation found) => _editedRows.LargeRows.Rewrite(_log, found.Segment!.LargeRecord!, AppendPriority.Put);
 
     /// <summary>
     /// Permanently removes a record, such as a collected tombstone or a moved key, and logs the removal. Also returns
@@ -426,15 +426,15 @@ public sealed unsafe class ShardStore : IDisposable
         PartitionState? partition = _partitions.Get(key.Keyspace, key.Partition);
         if (partition == null)
             return PutOutcome.Done;
-        FindOutcome found = _lookup.Find(partition, key, _resolved, out LocatedRecord old, out _);
+        FindOutcome found = _lookup.Find(partition, key, _lastCompletedRead, out LocatedRecord old, out _);
         if (found is FindOutcome.Cold or FindOutcome.NotFound)
-            return found == FindOutcome.Cold ? PutOutcome.Unresolved : PutOutcome.Done;
+            return found == FindOutcome.Cold ? PutOutcome.NeedsDiskRead : PutOutcome.Done;
         return Forget(key, partition, old, found == FindOutcome.Damaged);
     }
 
     private PutOutcome Forget(in RecordKey key, PartitionState partition, in LocatedRecord old, bool isDamaged)
     {
-        PutOutcome logged = _log.AppendControl(RecordKind.Forget, key.Keyspace, key.Partition, key.Key);
+        PutOutcome logged = _log.AppendRemoval(RecordKind.Forget, key.Keyspace, key.Partition, key.Key);
         if (logged != PutOutcome.Done)
             return CountIfStalled(logged);
         if (old.Segment != null)
@@ -443,12 +443,12 @@ public sealed unsafe class ShardStore : IDisposable
             partition.Remove(old.Header.Flags, old.Header.Size);
             old.Segment.RemoveLive(old.Header.Size);
             old.Segment.MarkDead(_segments.OffsetOf(old.Address));
-            if (old.Segment.Large is { } large)
-                _edited.Large.Remove(large);
+            if (old.Segment.LargeRecord is { } large)
+                _editedRows.LargeRows.Remove(large);
         }
         if (isDamaged)
             MarkSuspectRecords(key, partition);
-        _changes++;
+        _changeCount++;
         return PutOutcome.Done;
     }
 
@@ -457,12 +457,12 @@ public sealed unsafe class ShardStore : IDisposable
     {
         if (_partitions.Get(keyspace, partition) == null)
             return PutOutcome.Done;
-        PutOutcome logged = _log.AppendControl(RecordKind.Drop, keyspace, partition, default);
+        PutOutcome logged = _log.AppendRemoval(RecordKind.Drop, keyspace, partition, default);
         if (logged != PutOutcome.Done)
             return CountIfStalled(logged);
-        _edited.Large.Drop(keyspace, partition);
-        _maintainer.Discard(_partitions.Detach(keyspace, partition)!);
-        _changes++;
+        _editedRows.LargeRows.Drop(keyspace, partition);
+        _maintainer.AddDroppedPartition(_partitions.Detach(keyspace, partition)!);
+        _changeCount++;
         return PutOutcome.Done;
     }
 
@@ -476,29 +476,29 @@ public sealed unsafe class ShardStore : IDisposable
     /// <paramref name="end"/> is chosen after about <paramref name="budget"/> records; 0 means that the hash space is finished.
     /// </summary>
     public ScanOutcome Scan(
-        byte keyspace, ushort partition, ulong fromHash, int budget, ColdRead? finished, IScanVisitor visitor,
+        byte keyspace, ushort partition, ulong fromHash, int budget, ColdRead? completedRead, IScanVisitor visitor,
         out ulong end, out ColdRead? cold)
     {
         (end, cold) = (0, null);
         PartitionState? state = _partitions.Get(keyspace, partition);
         if (state == null)
             return ScanOutcome.Done;
-        if (finished != null && !_suspects.IsEmpty && finished.ResolveSuspects(_suspects))
-            _changes++;
-        ScanOutcome outcome = _scan.Scan(state, fromHash, budget, finished, visitor, out end, out cold);
+        if (completedRead != null && !_suspects.IsEmpty && completedRead.ResolveSuspects(_suspects))
+            _changeCount++;
+        ScanOutcome outcome = _scan.Scan(state, fromHash, budget, completedRead, visitor, out end, out cold);
         if (outcome == ScanOutcome.Damaged)
-            LastDamage = finished?.FirstDamage() ?? LastDamage;
+            LastDamage = completedRead?.FirstDamage() ?? LastDamage;
         return outcome;
     }
 
-    public LiveRecords GetLiveRecords() => new(_segments, _partitions, _edited.Large, _log.LogId);
+    public LiveRecords GetLiveRecords() => new(_segments, _partitions, _editedRows.LargeRows, _log.LogId);
 
-    public LogExtent[] ListSegments() => [.. _segments.Ordered.Select(static segment => new LogExtent(segment.Sequence, segment.End, segment.IsReplaced))];
+    public LogExtent[] ListSegments() => [.. _segments.InLogOrder.Select(static segment => new LogExtent(segment.Sequence, segment.End, segment.IsCompacted))];
 
     public PartitionCounts Counts(byte keyspace, ushort partition) => _partitions.Get(keyspace, partition)?.Counts ?? default;
 
     /// <summary>False if the keyspace has had no record since the store was opened.</summary>
-    public bool HasUsed(byte keyspace) => _partitions.HasUsed(keyspace);
+    public bool HasUsedKeyspace(byte keyspace) => _partitions.HasUsed(keyspace);
 
     /// <summary>
     /// Starts a flush group that writes all appended records, and syncs them if the durability setting requires it.
@@ -537,7 +537,7 @@ public sealed unsafe class ShardStore : IDisposable
     public void EndMaintenance(MaintenanceTask task, Instant now)
     {
         _maintainer.End(task, now);
-        _changes++;
+        _changeCount++;
     }
 
     /// <summary>
@@ -574,22 +574,22 @@ public sealed unsafe class ShardStore : IDisposable
     /// The slow path of Find, for lookups that need more than one directory bucket and one resident record.
     /// </summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
-    private FindOutcome FindSlowly(PartitionState partition, scoped in RecordKey key, ColdRead? finished, out RecordView view, out ColdRead? cold)
+    private FindOutcome FindSlowly(PartitionState partition, scoped in RecordKey key, ColdRead? completedRead, out RecordView view, out ColdRead? cold)
     {
         view = default;
         cold = null;
-        if (finished is { IsCounted: false })
-            (finished.IsCounted, _coldReadsTotal) = (true, _coldReadsTotal + 1);
-        FindOutcome outcome = _lookup.Find(partition, key, finished, out LocatedRecord located, out long missing);
+        if (completedRead is { IsCountedInStatistics: false })
+            (completedRead.IsCountedInStatistics, _coldReadsTotal) = (true, _coldReadsTotal + 1);
+        FindOutcome outcome = _lookup.Find(partition, key, completedRead, out LocatedRecord located, out long missing);
         switch (outcome)
         {
             case FindOutcome.Found:
                 // Take the offset before promotion, because the original record is already durable.
                 long endOffset = located.Segment!.LogEndOf(located.Offset, located.Header.Size);
                 if (!located.Segment.HasInMemory(located.Offset) && _promotion.TryPromote(key, ref located))
-                    _changes++;
+                    _changeCount++;
                 else if (_maintainer.TracksReads && located.Segment!.IsResident)
-                    located.Segment.Touch(located.Offset);
+                    located.Segment.MarkAccessed(located.Offset);
                 view.Record = located.Record;
                 view.EndOffset = endOffset;
                 Fill(ref view.FoundAt, key.Hash, partition, located.Segment, located.Address);
@@ -600,13 +600,13 @@ public sealed unsafe class ShardStore : IDisposable
                 Fill(ref view.FoundAt, key.Hash, partition, null, -1);
                 break;
             case FindOutcome.Cold:
-                cold = new ColdRead(_log.LogId, finished);
-                Segment segment = _segments.At(missing, out int offset);
+                cold = new ColdRead(_log.LogId, completedRead);
+                Segment segment = _segments.SegmentAt(missing, out int offset);
                 cold.Add(missing, segment, offset);
                 break;
             case FindOutcome.Damaged:
                 _damagedReadsTotal++;
-                LastDamage = finished?.FirstDamage() ?? LastDamage;
+                LastDamage = completedRead?.FirstDamage() ?? LastDamage;
                 break;
         }
         return outcome;
@@ -616,7 +616,7 @@ public sealed unsafe class ShardStore : IDisposable
     /// Whether a location that Find returned is still valid. If not, the key must be looked up again.
     /// </summary>
     private bool IsCurrent(in RecordKey key, in RecordLocation found) =>
-        found.ChangeCount == _changes && found.Hash == key.Hash && found.Partition == _partitions.Get(key.Keyspace, key.Partition);
+        found.ChangeCount == _changeCount && found.Hash == key.Hash && found.Partition == _partitions.Get(key.Keyspace, key.Partition);
 
     /// <summary>
     /// After a put or removal, remembers the unreadable records that may belong to the key, so that they cannot
@@ -627,8 +627,8 @@ public sealed unsafe class ShardStore : IDisposable
     {
         foreach (long address in partition.Directory.Candidates(key.Hash))
         {
-            Segment segment = _segments.At(address, out int offset);
-            if (!segment.HasInMemory(offset) && _resolved?.Get(address, segment) is { State: ColdState.Damaged })
+            Segment segment = _segments.SegmentAt(address, out int offset);
+            if (!segment.HasInMemory(offset) && _lastCompletedRead?.Get(address, segment) is { State: ColdState.Damaged })
                 _suspects.Add(address, segment, key.Key);
         }
     }
@@ -640,7 +640,7 @@ public sealed unsafe class ShardStore : IDisposable
     private FindOutcome LookUp(in RecordKey key, out RecordLocation location)
     {
         PartitionState partition = _partitions.GetOrAdd(key.Keyspace, key.Partition);
-        FindOutcome outcome = _lookup.Find(partition, key, _resolved, out LocatedRecord located, out _);
+        FindOutcome outcome = _lookup.Find(partition, key, _lastCompletedRead, out LocatedRecord located, out _);
         location = default;
         Fill(ref location, key.Hash, partition, located.Segment, located.Address);
         location.Size = located.Header.Size;
@@ -652,7 +652,7 @@ public sealed unsafe class ShardStore : IDisposable
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private void Fill(ref RecordLocation location, ulong hash, PartitionState partition, Segment? segment, long address)
     {
-        location.ChangeCount = _changes;
+        location.ChangeCount = _changeCount;
         location.Hash = hash;
         location.Partition = partition;
         location.Segment = segment;

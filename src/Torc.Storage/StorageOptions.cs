@@ -104,7 +104,7 @@ public sealed record StorageOptions
     /// Whether new segments support edit records (partial row updates). Older versions cannot read that format; see
     /// <see cref="ShardStore.AllowEdits"/>.
     /// </summary>
-    public bool HasEdits { get; init; } = true;
+    public bool SupportsEditRecords { get; init; } = true;
 
     /// <summary>The minimum row size at which an update may log only the difference, as an edit record.</summary>
     public int EditedRowBytesMin { get; init; } = 512;

@@ -109,7 +109,7 @@ internal static class LoopComparison
             var host = new NodeHost(live, 0, storage, clients, transport, fatalErrors, NullLoggerFactory.Instance) { UnauthenticatedPeersMax = 1, Tls = tls };
             host.Recover(isCanceled: static () => false);
             host.Start();
-            SpinWait.SpinUntil(() => host.View.Refusal is null, WaitTimeout);
+            SpinWait.SpinUntil(() => host.View.NotMemberError is null, WaitTimeout);
             _loops = [.. Enumerable.Range(0, loops).Select(transport.LoopFor)];
             _open = connection =>
             {

@@ -12,7 +12,7 @@ namespace Torc.Benchmarks.Parts;
 public class QuorumBenchmarks
 {
     private const int Replicas = 3;
-    private static readonly QuorumRule Rule = QuorumRule.Of(ReplicaSet.FirstOf(Replicas), 2);
+    private static readonly QuorumRule Rule = QuorumRule.Of(ReplicaSet.FirstN(Replicas), 2);
     private static readonly Version Stamp = new(1UL << 40, 1);
     private static readonly Version Older = new(1UL << 39, 1);
 

@@ -37,7 +37,7 @@ public class ScriptBenchmarks
     private int Run(CompiledScript script)
     {
         ScriptStep step = _machine.Start(script, new ScriptArguments(_command, 0, 1));
-        while (step == ScriptStep.Calls)
+        while (step == ScriptStep.CallsCommand)
             step = _machine.Resume("$5\r\nvalue\r\n"u8);
         return _machine.Reply.Length;
     }

@@ -143,7 +143,7 @@ public sealed class ActiveActiveRun
     {
         ulong gateKey = Request.GateKeyOf(keyspace: 0, StableHash.Hash64(Encoding.UTF8.GetBytes(key.Name)));
         return _cluster.Machines.All.SelectMany(static machine => machine.Host?.Node.Shards ?? [])
-            .Any(shard => shard.Gate.HolderOf(gateKey)?.Request.Spec.Name == OrderCommand.Name);
+            .Any(shard => shard.KeyGate.HolderOf(gateKey)?.Request.Spec.Name == NameOrderCommand.Name);
     }
 
     private Violation? AwaitConvergence()

@@ -51,15 +51,15 @@ internal sealed class ScaledCluster : IProvisioner, IDisposable
         return reply!;
     }
 
-    public void Begin(ProvisionerCall call) => Cluster.Queue.After(call.Wanted > 0 ? ProvisioningMicros : 0, ClusterContext.Label(0), () =>
+    public void Begin(ProvisionerCall call) => Cluster.Queue.After(call.NodesToAdd > 0 ? ProvisioningMicros : 0, ClusterContext.Label(0), () =>
     {
-        foreach (SimulatedMachine machine in call.Released.Select(address => Cluster.Machines.All[SimulatedMachine.IdOf(address)]))
+        foreach (SimulatedMachine machine in call.AddressesToRemove.Select(address => Cluster.Machines.All[SimulatedMachine.IdOf(address)]))
         {
             Check.That(!Cluster.Machines.IsMember(machine));
             Cluster.Machines.Retire(machine);
         }
-        List<string> started = call.Wanted == 0 ? [] : _orders.GetValueOrDefault(call.Order) ?? (_orders[call.Order] = []);
-        while (started.Count < call.Wanted)
+        List<string> started = call.NodesToAdd == 0 ? [] : _orders.GetValueOrDefault(call.OrderId) ?? (_orders[call.OrderId] = []);
+        while (started.Count < call.NodesToAdd)
             started.Add(SimulatedMachine.AddressOf(Cluster.AddMachine().Id));
         call.Succeed(started);
     });

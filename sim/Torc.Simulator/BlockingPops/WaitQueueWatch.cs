@@ -31,7 +31,7 @@ internal sealed class WaitQueueWatch(CallerContext context, string list, int cli
         if (waits.Length == clients)
         {
             _lockIds = [.. waits.OrderBy(wait => waits.Count(other => other.CameBefore(wait)))
-                .Select(static wait => wait.LockId)];
+                .Select(static wait => wait.HoldId)];
             NoteExpiries();
         }
         if (waits.Length == clients || waitedMicros >= QueueingMicrosMax)
@@ -42,8 +42,8 @@ internal sealed class WaitQueueWatch(CallerContext context, string list, int cli
 
     private void NoteExpiries()
     {
-        var waits = Waits().Where(wait => _lockIds.Contains(wait.Operation.LockId)).ToList();
-        _expired.UnionWith(from wait in waits where wait.LeftMicros <= PollMicros select wait.Operation.LockId);
+        var waits = Waits().Where(wait => _lockIds.Contains(wait.Operation.HoldId)).ToList();
+        _expired.UnionWith(from wait in waits where wait.LeftMicros <= PollMicros select wait.Operation.HoldId);
         if (waits.Count > 0)
             Poll(NoteExpiries);
     }

@@ -27,7 +27,7 @@ public sealed record CacheWorkload
     /// </summary>
     public static RunSettings Into(RunSettings settings, SeededRandom random)
     {
-        EvictionPolicy[] policies = [.. EvictionPolicy.All.Where(static policy => policy.NeedsExpiry)];
+        EvictionPolicy[] policies = [.. EvictionPolicy.All.Where(static policy => policy.OnlyKeysWithTtl)];
         return settings with
         {
             Cache = new CacheWorkload

@@ -60,8 +60,8 @@ public sealed class PlacementLog
         {
             if (map.EpochOf(partition) != Planner.FirstEpoch)
                 _movedMicros[partition] = Math.Min(_movedMicros[partition], atMicros);
-            int replicas = map.IsPending(partition)
-                ? Math.Min(map.ReplicasOf(partition).Length, map.PendingOf(partition).Length)
+            int replicas = map.IsMoving(partition)
+                ? Math.Min(map.ReplicasOf(partition).Length, map.MoveTargetsOf(partition).Length)
                 : map.ReplicasOf(partition).Length;
             _replicasMin[partition] = Math.Min(_replicasMin[partition], replicas);
         }
@@ -92,7 +92,7 @@ public sealed class PlacementLog
         if (!_sets.TryGetValue(key, out PartitionReplicaSets? sets))
         {
             sets = new PartitionReplicaSets(
-                Ids(map.ReplicasOf(partition)), Ids(map.PendingOf(partition)), Ids(map.MembersOf(partition)), node => map.DataCenterOf((ushort)node));
+                Ids(map.ReplicasOf(partition)), Ids(map.MoveTargetsOf(partition)), Ids(map.MembersOf(partition)), node => map.DataCenterOf((ushort)node));
             _sets.Add(key, sets);
         }
         return sets;

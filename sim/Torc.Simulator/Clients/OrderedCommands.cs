@@ -12,6 +12,6 @@ public enum OrderedCommands
     /// <summary>GET and the read-modify-write commands: INCR, APPEND, SET NX and GETDEL.</summary>
     Updates,
 
-    /// <summary>The commands of <see cref="Changes"/>, and also SET and DEL.</summary>
+    /// <summary>The commands of <see cref="Updates"/>, and also SET and DEL.</summary>
     All,
 }

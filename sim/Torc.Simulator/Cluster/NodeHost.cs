@@ -177,7 +177,7 @@ internal sealed class NodeHost
     public LinkHandshake MakeHandshake(LinkTarget? target)
     {
         LinkPolicy policy = Node.Control.Policy;
-        PeerGreeting own = Node.Greet(policy, 1, new UInt128(Random.Next(), Random.Next()));
+        PeerGreeting own = Node.CreateGreeting(policy, 1, new UInt128(Random.Next(), Random.Next()));
         if (_context.Defect == Defect.WipeUnnoticed)
             // Fake the log position, which would otherwise reveal the wipe to the peers.
             own = own with { Runs = new LogRuns(new LogRun(own.Incarnation, long.MaxValue)) };
@@ -276,8 +276,8 @@ internal sealed class NodeHost
         if (cache.Bytes == 0 || !_pages.Chance(_context.Settings.Paging.DropChance))
             return;
         long bytesMax = cache.BytesMax;
-        cache.EndTurn(_pages.Between(0, cache.Bytes));
-        cache.EndTurn(bytesMax);
+        cache.EvictDownTo(_pages.Between(0, cache.Bytes));
+        cache.EvictDownTo(bytesMax);
     }
 
     public Outbox RentOutbox() => _freeOutboxes.TryPop(out Outbox? free) ? free : new Outbox();

@@ -171,7 +171,7 @@ internal sealed class ShardHost
             return;
         clearPending();
         if (!Shard.Store.SyncsSeparately)
-            Shard.Syncs.Add(_host.Now.MonotonicMicros - begunMicros);
+            Shard.SyncTime.Add(_host.Now.MonotonicMicros - begunMicros);
         Shard.Store.EndFlush(group);
         ReleaseOpen();
         Turn(shard => shard.OnStorageProgress());

@@ -39,10 +39,10 @@ internal sealed class SimulatedHost(NodeHost host) : INodeHost
     /// </summary>
     public long LastChangeRequested { get; private set; } = 1L << 32;
 
-    public long RequestChange(OperatorRequest wish)
+    public long RequestChange(OperatorRequest change)
     {
-        var request = new ClusterRequest(++LastChangeRequested, wish);
-        host.After(1, () => host.ControlTurn((control, outbox) => control.Ask(request, host.Now, outbox)));
+        var request = new ClusterRequest(++LastChangeRequested, change);
+        host.After(1, () => host.ControlTurn((control, outbox) => control.Submit(request, host.Now, outbox)));
         return request.Number;
     }
 

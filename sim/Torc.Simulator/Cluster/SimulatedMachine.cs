@@ -278,7 +278,7 @@ internal sealed class SimulatedMachine
         }
         catch (CopyRefusedException refusal)
         {
-            Check.That(refusal.IsDamage); // After corruption, the node keeps its old shards, as a real node does.
+            Check.That(refusal.IsCausedByCorruption); // After corruption, the node keeps its old shards, as a real node does.
         }
     }
 

@@ -36,7 +36,7 @@ internal sealed class AlteredWrites(Defect defect, NodeHost host) : FrameTamperi
         {
             Defect.RepairAssignsNewVersion when isRepair => Restamp(write.Delta, row),
             Defect.ExpiryGetsNewVersion when write.Delta.HasExpiry && !write.Delta.BaseVersion.IsNone => StampExpiry(write.Delta, row),
-            Defect.CounterTotalsCollapsed or Defect.SiblingsDropped when write.Delta.HasTotals || !write.Delta.SiblingsVersion.IsNone =>
+            Defect.CounterTotalsCollapsed or Defect.SiblingsDropped when write.Delta.HasCounterTotals || !write.Delta.SiblingsVersion.IsNone =>
                 RowWriter.Value(row, write.Delta.MaxVersion, write.Delta.Kind, write.Delta.Value, write.Delta.ExpiryMs),
             _ => RowWriter.Copy(row, write.Delta),
         };

@@ -23,7 +23,7 @@ internal sealed class BrokenCommitRecords(Defect defect) : FrameTampering
             return;
         Actor anyRun = Actor.Of(shard.Clock.Actor.NodeId, incarnation: 0);
         uint record = ((uint)shard.Index << BatchId.ShardShift) | 1;
-        shard.Commits.Ids.Release(new BatchId(anyRun.Value, record, Home: (ushort)shard.Index, Sequence: 0));
+        shard.Commits.Ids.Release(new BatchId(anyRun.Value, record, RecordPartition: (ushort)shard.Index, Sequence: 0));
     }
 
     public override void Deliver(Shard shard, ushort from, in PeerMessage message)
@@ -44,7 +44,7 @@ internal sealed class BrokenCommitRecords(Defect defect) : FrameTampering
     /// <summary>Grants a recovery's proposal without storing it.</summary>
     private bool TryFakeAccept(Shard shard, ushort from, BallotMessage request)
     {
-        if (defect != Defect.RecoveryNotAccepted || !request.IsAccept || request.Proposal == Proposals.FirstCommit)
+        if (defect != Defect.RecoveryNotAccepted || !request.IsAccept || request.Proposal == Proposals.CommitAtBallotZero)
             return false;
         new BallotReply(request, IsGranted: true, IsInSync: true, Version.None, Version.None, [])
             .Write(shard.Commits.Links.BeginReply(from, PeerMessageKind.BallotReply, request.Shard));
@@ -57,10 +57,10 @@ internal sealed class BrokenCommitRecords(Defect defect) : FrameTampering
         BatchId batch = reply.Request.Batch;
         switch (defect)
         {
-            case Defect.CommitNotFenced when reply.Request.Proposal == Proposals.FirstCommit:
+            case Defect.CommitNotFenced when reply.Request.Proposal == Proposals.CommitAtBallotZero:
                 reply = reply with { IsGranted = true, Promised = Version.None, Accepted = Version.None };
                 break;
-            case Defect.AcceptedCommitIgnored when reply.Accepted == new Version(batch.Sequence, Proposals.FirstCommit):
+            case Defect.AcceptedCommitIgnored when reply.Accepted == new Version(batch.Sequence, Proposals.CommitAtBallotZero):
                 reply = reply with { Accepted = Version.None };
                 break;
             case Defect.CopiedAcceptCounts
@@ -74,7 +74,7 @@ internal sealed class BrokenCommitRecords(Defect defect) : FrameTampering
                 shard.Commits.OnDecided(batch, isCommitted: false);
                 return;
             case Defect.FinishedBatchKept when Version.Max(reply.Promised, reply.Accepted).Stamp > batch.Sequence:
-            case Defect.NewReplicaNotCounted when !reply.IsInSync && shard.View.Map!.IsNewcomer(batch.Home, from):
+            case Defect.NewReplicaNotCounted when !reply.IsInSync && shard.View.Map!.IsIncomingReplica(batch.RecordPartition, from):
             case Defect.RecoveryNeedsSyncedReplicas when !reply.IsInSync:
                 return;
         }

@@ -17,11 +17,11 @@ internal sealed class BrokenEarlyCommits(Defect defect) : FrameTampering
         if (message.Kind != PeerMessageKind.Prepare || PrepareMessage.Read(message.Body) is not { } prepare)
             return;
         bool commitsEarly = defect == Defect.EarlyCommitDuringMove
-            ? shard.View.Map?.IsPending(prepare.Batch.Home) == true
+            ? shard.View.Map?.IsMoving(prepare.Batch.RecordPartition) == true
             : prepare.Mode == PrepareMode.LockAndCommit;
         bool isPrepared = shard.Commits.Parts.Holders(partition: null)
             .Any(part => part.Batch == prepare.Batch && part.LockedKeys.Count() == prepare.Keys.Length);
         if (commitsEarly && isPrepared)
-            shard.Commits.Records.TryCommit(prepare.Batch, prepare.HomeEpoch);
+            shard.Commits.Records.TryCommit(prepare.Batch, prepare.RecordEpoch);
     }
 }

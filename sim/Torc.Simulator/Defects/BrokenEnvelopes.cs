@@ -44,11 +44,11 @@ internal sealed class BrokenEnvelopes(Defect defect) : FrameTampering
     private static void WriteWithOwnDigests(Shard shard, in PeerMessage envelope, ByteWriter to)
     {
         var from = new ByteReader(envelope.Body);
-        (EnvelopeHeader.Read(envelope.Partition, ref from) with { Settings = shard.Homes.SettingsDigest }).Write(to);
+        (EnvelopeHeader.Read(envelope.Partition, ref from) with { SettingsDigest = shard.Homes.SettingsDigest }).Write(to);
         while (from.Remaining > 0 && PortableCall.Read(ref from, shard.Commands) is { } call)
         {
             ulong rules =
-                PortableTransactions.RulesOf(shard.Node, shard.Node.Access.Users.Table.Default, call.Commands);
+                PortableTransactions.RulesDigestOf(shard.Node, shard.Node.Access.Users.Table.Default, call.Commands);
             PortableCall.WriteHeader(to, call.Traits, call.User, rules, call.Commands.Count);
             call.Commands.ForEach(one => PortableCall.WriteCommand(to, one.Keyspace, one.Protocol, one.Arguments));
         }
@@ -56,16 +56,16 @@ internal sealed class BrokenEnvelopes(Defect defect) : FrameTampering
 
     private BatchKey Weaken(Shard shard, BatchKey key)
     {
-        if (!key.IsRecord)
+        if (!key.IsRequestRecord)
             return key;
-        bool isCancellation = key.Entry.Stamp > key.Below;
+        bool isCancellation = key.Entry.Stamp > key.ValidBelow;
         return defect switch
         {
             Defect.RequestRecordNotWritten when !isCancellation => key with { Entry = key.Entry with { Row = [] } },
-            Defect.CancelledEnvelopeCommits when !isCancellation => key with { Below = Newest },
-            Defect.CommittedEnvelopeCancelled when isCancellation => key with { Below = Newest },
+            Defect.CancelledEnvelopeCommits when !isCancellation => key with { ValidBelow = Newest },
+            Defect.CommittedEnvelopeCancelled when isCancellation => key with { ValidBelow = Newest },
             Defect.ExpiredRecordForgotten when shard.Rows.TryPeek(key.RecordKey, out RowView row)
-                && !row.IsLive(shard.Now.WallMs) => key with { Below = Newest },
+                && !row.IsLive(shard.Now.WallMs) => key with { ValidBelow = Newest },
             _ => key,
         };
     }

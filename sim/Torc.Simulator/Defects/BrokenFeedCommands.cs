@@ -24,7 +24,7 @@ internal static class BrokenFeedCommands
 
     private static CommandSpec Break(Defect defect, CommandSpec spec, CommandTable table) => (defect, spec.Name) switch
     {
-        (Defect.WriteNotCaptured, "append") => spec with { Traits = spec.Traits | CommandTraits.KeepsValue },
+        (Defect.WriteNotCaptured, "append") => spec with { Traits = spec.Traits | CommandTraits.InvisibleToClients },
         (Defect.ExpiryNotCaptured, CaptureCommands.Expire) or (Defect.SnapshotSkipsKeys, CaptureCommands.Snapshot)
             or (Defect.DropLeavesOutboxes, DropTask.PurgeCommand) =>
             spec with { Kind = CommandKind.Plan, Keys = KeyPositions.None, MakePlan = static () => new NoEffect() },

@@ -27,7 +27,7 @@ internal sealed class BrokenFeedMessages(Defect defect) : FrameTampering
         {
             case (Defect.OutboxNotValidated, PeerMessageKind.Prepare):
                 PrepareMessage prepare = PrepareMessage.Read(message.Body)!;
-                BatchKey[] keys = [.. prepare.Keys.Select(key => IsOutbox(key) ? key with { Below = Newest } : key)];
+                BatchKey[] keys = [.. prepare.Keys.Select(key => IsOutbox(key) ? key with { ValidBelow = Newest } : key)];
                 Inject(shard, from, message.Kind, (prepare with { Keys = keys }).Write);
                 return;
             case (Defect.OutboxWrittenBeforeCommit, PeerMessageKind.Prepare):

@@ -36,7 +36,7 @@ internal sealed class BrokenLocks(Defect defect) : FrameTampering
 
     protected override void OnReceived(ushort from, in PeerMessage message, ByteWriter to)
     {
-        if (defect == Defect.TransactionKeyUnwritten && message.Kind == PeerMessageKind.NamedForward)
+        if (defect == Defect.TransactionKeyUnwritten && message.Kind == PeerMessageKind.IdentifiedForward)
             Write(to, message, WithoutWrite(message.Body));
         else if (message.Kind == PeerMessageKind.ForwardReply && ForwardReply.TryRead(message.Body, out ForwardReply reply)
             && _waits.Remove(reply.Operation) && reply.Reply[0] == '*')
@@ -89,7 +89,7 @@ internal sealed class BrokenLocks(Defect defect) : FrameTampering
         var arguments = new List<byte[]>();
         for (uint index = 0; index < count; index++)
             arguments.Add(reader.ReadBlob().ToArray());
-        Check.That(reader.Complete);
+        Check.That(reader.IsFullyRead);
         return arguments;
     }
 }

@@ -14,8 +14,8 @@ internal sealed class BrokenPipelines(Defect defect) : FrameTampering
     public override void Execute(Shard shard, Request request)
     {
         if (defect == Defect.PipelineOutlivesTimeout)
-            (request.Call ?? request).Order = PipelineOrder.Key; // the session has already scheduled the command
-        else if (request is { Call: null, Kind: CommandKind.Write })
+            (request.ClientCommand ?? request).Order = PipelineOrder.Key; // the session has already scheduled the command
+        else if (request is { ClientCommand: null, Kind: CommandKind.Write })
             request.WriteLevel = ConsistencyLevel.One;
         shard.Execute(request);
     }

@@ -46,8 +46,8 @@ internal sealed class BrokenPrepares(Defect defect) : FrameTampering
 
     private static void VoteForNewcomers(Shard shard, VoteMessage vote)
     {
-        ReadOnlySpan<ushort> members = shard.View.Map!.MembersOf(vote.Batch.Home);
-        for (int part = shard.View.Map.ReplicasOf(vote.Batch.Home).Length; part < members.Length; part++)
+        ReadOnlySpan<ushort> members = shard.View.Map!.MembersOf(vote.Batch.RecordPartition);
+        for (int part = shard.View.Map.ReplicasOf(vote.Batch.RecordPartition).Length; part < members.Length; part++)
             Inject(shard, members[part], PeerMessageKind.Vote, (vote with { Part = (ushort)part }).Write);
     }
 
@@ -68,11 +68,11 @@ internal sealed class BrokenPrepares(Defect defect) : FrameTampering
             shard.Promises.OnWritten(key.RecordKey, Newest);
         return defect switch
         {
-            Defect.BaseUnchecked when key is { IsWrite: true, IsPromised: false } => key with { Below = Newest },
+            Defect.BaseUnchecked when key is { IsWrite: true, IsPromised: false } => key with { ValidBelow = Newest },
             Defect.StaleEpochPrepared => key with { Epoch = shard.View.Map!.EpochOf(key.Partition) },
-            Defect.HeldBaseUnchecked when key.IsPromised => key with { Below = Newest },
+            Defect.HeldBaseUnchecked when key.IsPromised => key with { ValidBelow = Newest },
             Defect.MinorityReadAccepted when key is { IsWrite: false, IsPromised: false } =>
-                key with { Below = key.Entry.Stamp.Next },
+                key with { ValidBelow = key.Entry.Stamp.Next },
             Defect.CommittedKeyDropped when key.Entry.Key[^1] % 2 == 0 =>
                 key with { Entry = key.Entry with { Row = [], Base = Version.None } },
             Defect.BatchDropsRequestIds when key.IsWrite && key.Entry.View().HasValue =>
@@ -87,7 +87,7 @@ internal sealed class BrokenPrepares(Defect defect) : FrameTampering
         using var plain = new ByteWriter();
         RowWriter.Value(plain, entry.Stamp, row.Kind, row.Value, row.ExpiryMs);
         using var changed = new ByteWriter();
-        RowWriter.WithRequestIds(changed, RowView.OfDecoded(entry.Stamp, plain.Written), default);
+        RowWriter.WithRequestIds(changed, RowView.FromValidated(entry.Stamp, plain.Written), default);
         return entry with { Row = changed.Written.ToArray() };
     }
 }

@@ -34,7 +34,7 @@ internal sealed class BrokenProposals(Defect defect) : FrameTampering
 
     private static bool CanPropose(Shard shard, Request request) =>
         request is { RequestId.IsNone: true, WriteLevel: ConsistencyLevel.Quorum }
-        && shard.Gate.HolderOf(request.GateKey) is null
+        && shard.KeyGate.HolderOf(request.GateKey) is null
         && !shard.Operations.HasForwardOn(request.GateKey);
 
     public override void Deliver(Shard shard, ushort from, in PeerMessage message)
@@ -61,7 +61,7 @@ internal sealed class BrokenProposals(Defect defect) : FrameTampering
         WriteMessage write = proposal.Write;
         using var body = new ByteWriter();
         RowView row = write.Delta;
-        WriteMessage.WriteBody(body, HintMessage.NoOperation, write.Keyspace, write.Key, row.MaxVersion, row.Encoded);
+        WriteMessage.WriteBody(body, HintMessage.NoReplyWanted, write.Keyspace, write.Key, row.MaxVersion, row.Encoded);
         _ownWrites.Enqueue((message.Partition, message.Epoch, body.Written.ToArray()));
     }
 

@@ -36,7 +36,7 @@ internal sealed class BrokenSiteRounds(Defect defect) : FrameTampering
                 return true;
             case Defect.ChainNotPromised:
                 shard.OnPeerMessage(from, message);
-                shard.Promises.Withdraw(Promises.GateOf(header.Key), header.Version);
+                shard.Promises.Withdraw(Promises.GateKeyOf(header.Key), header.Version);
                 return true;
             default:
                 return false;
@@ -48,7 +48,7 @@ internal sealed class BrokenSiteRounds(Defect defect) : FrameTampering
         int siteParts = (defect, prepare.Mode) switch
         {
             (Defect.SiteDecidesAlone, PrepareMode.Lock) when shard.IsRemote(shard.View.Map!, prepare.Batch.Node) =>
-                shard.View.Map!.ReplicasOf(prepare.Batch.Home).ToArray()
+                shard.View.Map!.ReplicasOf(prepare.Batch.RecordPartition).ToArray()
                     .Count(node => !shard.IsRemote(shard.View.Map, node)),
             (Defect.SiteVoteNotAwaited, PrepareMode.LockAndReport) => 1,
             (Defect.SiteVoteAfterWipe, PrepareMode.LockAndReport) => prepare.SiteParts,

@@ -37,6 +37,6 @@ internal static class BrokenSweeps
     private static void Delete(Shard shard, IEnumerable<StoredNode> nodes)
     {
         foreach (StoredNode node in nodes)
-            shard.Store.TryForgetNow(node.RecordKey, node.Id.Length);
+            shard.Store.TryForgetWithoutBlocking(node.RecordKey, node.Id.Length);
     }
 }

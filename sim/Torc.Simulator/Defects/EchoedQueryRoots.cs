@@ -20,7 +20,7 @@ internal sealed class EchoedQueryRoots(NodeHost host) : FrameTampering
     {
         var request = new Request();
         if (message.Kind == PeerMessageKind.Forward && ForwardMessage.TryRead(message, host.Node.Commands, host.Node.View.Map!, request)
-            && request.Kind == CommandKind.ShardTask && (TaskPurpose)request.Arguments[1][0] == TaskPurpose.Roots)
+            && request.Kind == CommandKind.ShardTask && (TaskPurpose)request.Arguments[1][0] == TaskPurpose.MerkleRoots)
             _asked.Add((message.Partition, request.OriginOperation));
     }
 

@@ -21,5 +21,5 @@ internal sealed class IgnoredNewReplicas(NodeHost host) : FrameTampering
             Write(to, message, message.Body);
     }
 
-    private bool IsNewcomer(ushort node, ushort partition) => host.Node.View.Map is { } map && map.IsNewcomer(partition, node);
+    private bool IsNewcomer(ushort node, ushort partition) => host.Node.View.Map is { } map && map.IsIncomingReplica(partition, node);
 }

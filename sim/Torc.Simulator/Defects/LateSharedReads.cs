@@ -24,7 +24,7 @@ internal sealed class LateSharedReads(NodeHost host) : FrameTampering
         var request = new Request();
         bool isRound = message.Kind == PeerMessageKind.Forward
             && ForwardMessage.TryRead(message, host.Node.Commands, host.Node.View.Map!, request)
-            && request.Spec.Name == RoundCommand.Name;
+            && request.Spec.Name == HotKeyReadCommand.Name;
         if (isRound)
             _rounds[(host.Node.ShardOf(message.Partition), request.OriginOperation)] =
                 (request.GateKey, _answeredMicros.GetValueOrDefault(request.GateKey) == host.Now.MonotonicMicros);
@@ -34,7 +34,7 @@ internal sealed class LateSharedReads(NodeHost host) : FrameTampering
     {
         if (message.Kind != PeerMessageKind.ForwardReply || !ForwardReply.TryRead(message.Body, out ForwardReply reply)
             || !_rounds.Remove((host.Node.ShardOf(message.Partition), reply.Operation), out (ulong Key, bool IsLate) round)
-            || reply.Reply[0] == '-' || !RoundCommand.TryRead(reply.Reply, out long wallMs, out _, out _))
+            || reply.Reply[0] == '-' || !HotKeyReadCommand.TryRead(reply.Reply, out long wallMs, out _, out _))
         {
             Write(to, message, message.Body);
             return;

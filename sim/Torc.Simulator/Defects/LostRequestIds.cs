@@ -16,7 +16,7 @@ internal sealed class LostRequestIds(Defect defect) : FrameTampering
 
     protected override void OnReceived(ushort from, in PeerMessage message, ByteWriter to)
     {
-        if (message.Kind == PeerMessageKind.NamedForward)
+        if (message.Kind == PeerMessageKind.IdentifiedForward)
             Write(to, message, Forward(message.Body.ToArray()));
         else if (defect == Defect.RequestIdsNotReplicated && message.Kind is PeerMessageKind.Write or PeerMessageKind.Follow)
             WriteWithoutRequestIds(to, message);

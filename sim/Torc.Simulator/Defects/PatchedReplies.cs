@@ -38,7 +38,7 @@ internal sealed class PatchedReplies(Defect defect) : FrameTampering
 
     private WriteReply Falsify(in WriteReply reply) => defect switch
     {
-        Defect.SupersededWriteCounts when reply.Status is WriteStatus.Superseded or WriteStatus.Overlooked =>
+        Defect.SupersededWriteCounts when reply.Status is WriteStatus.Superseded or WriteStatus.MissedByLaterUpdate =>
             reply with { Status = WriteStatus.Applied },
         _ => reply with { IsInSync = ClaimsInSync || reply.IsInSync },
     };

@@ -14,7 +14,7 @@ internal sealed class ProposedRetries : FrameTampering
 {
     public override void Deliver(Shard shard, ushort from, in PeerMessage message)
     {
-        if (message.Kind == PeerMessageKind.NamedForward && RetryOf(shard, message) is { } retry)
+        if (message.Kind == PeerMessageKind.IdentifiedForward && RetryOf(shard, message) is { } retry)
         {
             retry.OriginNode = from;
             retry.RequestId = RequestId.None;
@@ -32,6 +32,6 @@ internal sealed class ProposedRetries : FrameTampering
         bool isRetry = shard.View.Map is { } map
             && IdentifiedForwardMessage.TryRead(message, shard.Commands, map, request)
             && request is { Kind: CommandKind.ReadModifyWrite, MayBeApplied: true };
-        return isRetry && shard.Gate.HolderOf(request.GateKey) is null ? request : null;
+        return isRetry && shard.KeyGate.HolderOf(request.GateKey) is null ? request : null;
     }
 }

@@ -16,7 +16,7 @@ internal sealed class RepeatedForwards : FrameTampering
         Write(to, message, message.Body);
         if (message.Kind == PeerMessageKind.Forward)
             Write(to, message, message.Body);
-        if (message.Kind != PeerMessageKind.NamedForward)
+        if (message.Kind != PeerMessageKind.IdentifiedForward)
             return;
         byte[] duplicate = message.Body.ToArray();
         duplicate[RequestNumberOffset] ^= 1;

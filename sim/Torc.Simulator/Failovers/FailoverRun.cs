@@ -172,7 +172,7 @@ internal sealed class FailoverRun(FailoverPlan plan, TwoSites sites, Defect defe
         if (plan.Outage == Outage.Mutual)
         {
             sites.Await("both sides report the split", () =>
-                Lost.Concat(Survivors).All(static machine => machine.Host!.Node.Control.Split.OtherSide is not null));
+                Lost.Concat(Survivors).All(static machine => machine.Host!.Node.Control.SplitBrain.OtherSide is not null));
             return;
         }
         sites.Await("the lost nodes are fenced", () => Lost.TrueForAll(one => StateOf(one) == MembershipState.Lost));

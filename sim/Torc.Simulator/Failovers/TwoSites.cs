@@ -95,7 +95,7 @@ internal sealed class TwoSites : IDisposable
     public void Submit(SimulatedMachine machine, OperatorRequest operation)
     {
         var request = new ClusterRequest(++_requests, operation);
-        machine.Host!.ControlTurn((control, outbox) => control.Ask(request, machine.Host.Now, outbox));
+        machine.Host!.ControlTurn((control, outbox) => control.Submit(request, machine.Host.Now, outbox));
     }
 
     /// <summary>

@@ -36,7 +36,7 @@ public sealed record FaultOptions
     public static FaultOptions Draw(SeededRandom random)
     {
         FaultKind[] all = Enum.GetValues<FaultKind>();
-        double share = 0.2 + random.Unit() * 0.8;
+        double share = 0.2 + random.NextDouble() * 0.8;
         FaultKind[] kinds = [.. all.Where(_ => random.Chance(share))];
         return new FaultOptions
         {

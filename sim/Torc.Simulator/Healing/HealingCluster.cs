@@ -69,7 +69,7 @@ internal sealed class HealingCluster : IMachineCheck, IDisposable
 
     private void Prepare(NodeHost host)
     {
-        host.Node.Control.Healing.Check = this;
+        host.Node.Control.Healing.MachineCheck = this;
         Measure(host);
     }
 }

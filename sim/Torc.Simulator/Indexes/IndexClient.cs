@@ -48,7 +48,7 @@ internal sealed class IndexClient(CallerContext context, IndexWorkload workload,
     {
         if (_stopped)
             return;
-        double draw = random.Unit();
+        double draw = random.NextDouble();
         if (_missingIndex is { } name)
             Administer(
                 ["FT.CREATE", name, "PREFIX", "1", Prefix, "SCHEMA", "group", "TAG", "n", "NUMERIC", "SORTABLE"],

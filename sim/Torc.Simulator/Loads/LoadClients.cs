@@ -143,7 +143,7 @@ internal sealed class LoadClients
     private void Send(Action<bool> ended)
     {
         long rank = _random.Chance(_shape.HotShare) ? 0 : _ranks?.Next(_random) ?? _random.Below(_shape.Keys);
-        double kind = _random.Unit();
+        double kind = _random.NextDouble();
         if (kind < _shape.IncrementShare)
             Increment($"count:{rank}", ended);
         else if (kind < _shape.IncrementShare + _shape.WriteShare)

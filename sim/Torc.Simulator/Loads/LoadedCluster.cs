@@ -111,7 +111,7 @@ internal sealed class LoadedCluster : INodeObserver, IDisposable
         ulong epoch = Map.Epoch;
         NodeHost host = Machines.All[0].Host!;
         var request = new ClusterRequest((long)epoch, new OperatorRequest.Change(change));
-        host.ControlTurn((control, outbox) => control.Ask(request, host.Now, outbox));
+        host.ControlTurn((control, outbox) => control.Submit(request, host.Now, outbox));
         Check.That(RunUntil(() => Map.Epoch > epoch && !Map.IsChanging && IsInSync, ChangeMicrosMax));
     }
 

@@ -33,9 +33,9 @@ public sealed record NetworkOptions
     {
         DelayMinMicros = random.Between(10, 500),
         DelayMeanMicros = random.Chance(0.3) ? random.Between(1_000, 20_000) : random.Between(20, 500),
-        SpikeChance = random.Chance(0.5) ? 0 : random.Unit() * 0.01,
+        SpikeChance = random.Chance(0.5) ? 0 : random.NextDouble() * 0.01,
         SpikeMicrosMax = random.Between(1_000, 2_000_000),
-        SplitChance = random.Chance(0.3) ? 0 : random.Unit() * 0.2,
+        SplitChance = random.Chance(0.3) ? 0 : random.NextDouble() * 0.2,
         GiveUpMinMs = random.Between(100, 2_000),
         GiveUpMaxMs = random.Between(2_000, 30_000),
     };

@@ -56,8 +56,8 @@ public sealed record PagingWorkload
         {
             Clients = (int)random.Between(2, 7),
             PauseMeanMicros = random.Between(10_000, 80_000),
-            MissChance = random.Chance(0.2) ? 0 : random.Unit(),
-            DropChance = random.Chance(0.2) ? 0 : random.Unit() / 4,
+            MissChance = random.Chance(0.2) ? 0 : random.NextDouble(),
+            DropChance = random.Chance(0.2) ? 0 : random.NextDouble() / 4,
             CrashesDuringPaging = random.Chance(0.6),
             AwaitsCleanup = random.Chance(0.25),
         };
@@ -87,7 +87,7 @@ public sealed record PagingWorkload
         RowBytesMin = rowBytesMin,
         UnpagedBytesMax = rowBytesMin << random.Below(5),
         Shape = new TreeShape(LeafBytesMax: 4 << random.Below(5), ChildrenMax: (int)random.Between(4, 9)),
-        MemoryBytesMax = (long)((4 << 10) * Math.Pow(2, 8 * random.Unit())),
+        MemoryBytesMax = (long)((4 << 10) * Math.Pow(2, 8 * random.NextDouble())),
     };
 
     private static FaultOptions WithCrashes(FaultOptions faults) => faults with

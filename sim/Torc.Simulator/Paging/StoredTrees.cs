@@ -19,7 +19,7 @@ internal readonly record struct StoredNode(ushort Partition, byte Keyspace, stri
     public RecordKey RowKey => new(Keyspace, Partition, Encoding.Latin1.GetBytes(Key));
 
     public RecordKey RecordKey =>
-        new(KeyspaceSettings.NodesId, Partition, (byte[])[.. Id.ToArray(), Keyspace, .. Encoding.Latin1.GetBytes(Key)]);
+        new(KeyspaceSettings.TreeNodesId, Partition, (byte[])[.. Id.ToArray(), Keyspace, .. Encoding.Latin1.GetBytes(Key)]);
 }
 
 /// <summary>
@@ -72,7 +72,7 @@ internal sealed class StoredTrees(Shard shard, CrashableDisk disk)
         for (ushort partition = 0; partition < shard.ClusterPartitionCount; partition++)
         {
             ushort current = partition;
-            Scan(KeyspaceSettings.NodesId, partition, (in RecordView record) => nodes.Add(new StoredNode(
+            Scan(KeyspaceSettings.TreeNodesId, partition, (in RecordView record) => nodes.Add(new StoredNode(
                 current, record.Key[ChunkId.Bytes], Encoding.Latin1.GetString(record.Key[ChunkOwner.KeyOffset..]),
                 ChunkId.Read(record.Key))));
         }

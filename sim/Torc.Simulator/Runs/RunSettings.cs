@@ -358,7 +358,7 @@ public sealed record RunSettings
         SegmentBytes = 1 << (int)random.Between(13, 18),
         ResidentBytesMax = random.Between(64 << 10, 4 << 20),
         Durability = random.Chance(0.7) ? Durability.Always : random.Chance(0.5) ? Durability.EverySecond : Durability.OperatingSystem,
-        CompactionLiveRatioMax = 0.2 + random.Unit() * 0.6,
+        CompactionLiveRatioMax = 0.2 + random.NextDouble() * 0.6,
         MaintenanceStepBytes = (int)random.Between(4 << 10, 64 << 10),
         UnflushedBytesMax = random.Between(32 << 10, 1 << 20),
         EditedRowBytesMin = (int)random.Between(64, 1 << 10),

@@ -157,7 +157,7 @@ public sealed class SimulationRun
 
     public static RunResult Run(RunPlan plan)
     {
-        long nativeBytes = NativeBalance.BytesOfThread;
+        long nativeBytes = NativeMemoryCounter.BytesOfThread;
         var run = new SimulationRun(plan);
         try
         {
@@ -169,7 +169,7 @@ public sealed class SimulationRun
             run._violations.Add(new Violation(0, $"at {run._queue.NowMicros} us: {failure.GetType().Name}: {failure.Message}\n{failure.StackTrace}"));
         }
         run.StopMachines();
-        if (NativeBalance.BytesOfThread - nativeBytes is not 0 and long leaked)
+        if (NativeMemoryCounter.BytesOfThread - nativeBytes is not 0 and long leaked)
             run._violations.Add(new Violation(0, $"the run leaked {leaked} bytes of native memory"));
         return run.MakeResult();
     }
@@ -296,7 +296,7 @@ public sealed class SimulationRun
 
     private bool HasNoLocks() => _machines.Members.All(static machine => machine.Host is { } host
         && host.Shards.All(static shard =>
-            shard.Shard.Commits is { IsIdle: true, Parts.IsEmpty: true, Writes.IsEmpty: true }
+            shard.Shard.Commits is { IsIdle: true, Parts.IsEmpty: true, WriteClaims.IsEmpty: true }
             && shard.Shard.Queues.IsEmpty));
 
     private void ReadEverything()

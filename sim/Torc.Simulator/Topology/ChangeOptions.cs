@@ -39,7 +39,7 @@ public sealed record ChangeOptions
 
     public static ChangeOptions Draw(SeededRandom random)
     {
-        double share = 0.3 + random.Unit() * 0.7;
+        double share = 0.3 + random.NextDouble() * 0.7;
         ChangeKind[] kinds =
             [.. Enum.GetValues<ChangeKind>().Where(kind => kind != ChangeKind.Rebalance && random.Chance(share))];
         return new ChangeOptions

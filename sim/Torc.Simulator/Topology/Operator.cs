@@ -175,7 +175,7 @@ internal sealed class Operator
             if (host.Node.View.Map is null || makeRequest(host.Node.View) is not { } wanted)
                 return;
             Count(kind);
-            host.ControlTurn((control, outbox) => control.Ask(new ClusterRequest(++_requests, wanted), host.Now, outbox));
+            host.ControlTurn((control, outbox) => control.Submit(new ClusterRequest(++_requests, wanted), host.Now, outbox));
         });
     }
 

@@ -30,7 +30,7 @@ internal sealed record BenchProgress(bool IsMeasuring, double Fraction, double S
     }
 
     private string Text => !IsMeasuring
-        ? $"warming up, {Screen.Count(WarmUp)} operations"
+        ? $"warming up, {Screen.FormatCount(WarmUp)} operations"
         : FormattableString.Invariant($"{Rate:N0}/s, p99 {P99Nanoseconds / 1e6:0.000} ms, {Done:N0} done, {Failed:N0} failed");
 
     private double Rate => Seconds > 0 ? Done / Seconds : 0;

@@ -12,7 +12,7 @@ internal static class BenchReport
         console.WriteLine(
             $"workload {result.Workload}, {result.Distribution}, {result.Protocol}: "
             + $"{result.Connections} connections, {result.Threads} threads, pipeline {result.Pipeline}, "
-            + $"{Screen.Count(result.Keys)} keys, {result.ValueBytes}-byte values");
+            + $"{Screen.FormatCount(result.Keys)} keys, {result.ValueBytes}-byte values");
         console.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
             $"{result.OperationsPerSecond:N0} operations/s: {result.Operations:N0} in {result.ElapsedSeconds:0.00} s, "
@@ -21,12 +21,12 @@ internal static class BenchReport
         foreach ((string name, BenchLatency latency) in result.LatencyMs)
         {
             table.AddRow(
-                Markup.Escape(name), Screen.Count(latency.Count), Ms(latency.Mean), Ms(latency.P50), Ms(latency.P90), Ms(latency.P99),
+                Markup.Escape(name), Screen.FormatCount(latency.Count), Ms(latency.Mean), Ms(latency.P50), Ms(latency.P90), Ms(latency.P99),
                 Ms(latency.P999), Ms(latency.P9999), Ms(latency.Max));
         }
         console.Write(table);
         foreach ((string errorCode, long count) in result.Errors)
-            console.WriteLine($"failed with {errorCode}: {Screen.Count(count)}");
+            console.WriteLine($"failed with {errorCode}: {Screen.FormatCount(count)}");
     }
 
     private static string Ms(double value) => value.ToString("0.000", CultureInfo.InvariantCulture);

@@ -90,7 +90,7 @@ internal sealed record BenchResult
             Rate = options.Rate,
             Seed = options.Seed,
             Operations = tally.Done + tally.Failed,
-            WarmUpOperations = tally.WarmUp,
+            WarmUpOperations = tally.WarmUpOperations,
             Misses = tally.Misses,
             ElapsedSeconds = elapsed,
             OperationsPerSecond = elapsed > 0 ? tally.Done / elapsed : 0,

@@ -19,7 +19,7 @@ internal sealed class BenchRun : IDisposable
     internal BenchRun(BenchOptions options)
     {
         _options = options;
-        var keys = new KeySpace(options.Workload.IsLoad ? 0 : options.Keys, options.Connections * options.Pipeline);
+        var keys = new KeySpace(options.Workload.IsPreload ? 0 : options.Keys, options.Connections * options.Pipeline);
         var random = new SeededRandom(options.Seed);
         // Create the key and value generators before the clock starts, because initializing a Zipfian distribution is
         // slow.
@@ -30,7 +30,7 @@ internal sealed class BenchRun : IDisposable
             new ValueSource(options.ValueBytes, random.Fork($"values {thread}")))];
         long now = Stopwatch.GetTimestamp();
         long from = now + Ticks(options.WarmUpSeconds);
-        long requests = options.Workload.IsLoad ? options.Keys : options.Requests;
+        long requests = options.Workload.IsPreload ? options.Keys : options.Requests;
         _phase = new Phase(from, from + Ticks(options.Seconds), requests);
         _workers = [.. Enumerable.Range(0, options.Threads).Select(thread => new Worker(
             options, _phase, new Schedule(options.Rate / options.Threads, now), sources[thread], values[thread], connections[thread]))];
@@ -94,13 +94,13 @@ internal sealed class BenchRun : IDisposable
         {
             done += worker.Tally.Done;
             failed += worker.Tally.Failed;
-            warmUp += worker.Tally.WarmUp;
+            warmUp += worker.Tally.WarmUpOperations;
             foreach (LogLinearHistogram histogram in worker.Tally.Latencies)
                 latencies.Add(histogram);
         }
         double measured = Math.Max(0, (now - _phase.MeasureFrom) / (double)Stopwatch.Frequency);
         double fraction = _phase.HasRequestLimit
-            ? (done + failed) / (double)(_options.Workload.IsLoad ? _options.Keys : _options.Requests)
+            ? (done + failed) / (double)(_options.Workload.IsPreload ? _options.Keys : _options.Requests)
             : measured / _options.Seconds;
         return new BenchProgress(_phase.IsMeasured(now), Math.Min(1, fraction), measured, done, warmUp, failed, latencies.Percentile(0.99));
     }

@@ -67,33 +67,33 @@ internal sealed record ClientTlsOptions
         .Where(static option => option.Item2.Length > 0).Select(static option => $"{option.Item1} {SelfInvocation.Quoted(option.Item2)}").Prepend("--tls"));
 
     /// <summary>Returns options that enable TLS for the client ports, the HTTP port, both or neither.</summary>
-    internal ClientTlsOptions For(bool clients, bool http) =>
+    internal ClientTlsOptions EnabledFor(bool clients, bool http) =>
         this with { IsEnabled = clients || http, OnlyPorts = clients == http ? "" : clients ? ClientPorts : HttpPorts };
 
     /// <summary>
     /// Fills in unspecified options from a node's environment variables, for example inside its container.
     /// </summary>
-    internal ClientTlsOptions WithEnvironment(Func<string, string?> variable)
+    internal ClientTlsOptions WithEnvironment(Func<string, string?> readVariable)
     {
-        ClientTlsOptions options = IsEnabled ? this : For(IsRequired(ClientsVariable), IsRequired(HttpVariable));
+        ClientTlsOptions options = IsEnabled ? this : EnabledFor(IsRequired(ClientsVariable), IsRequired(HttpVariable));
         if (options.CaFile.Length == 0)
-            options = options with { CaFile = variable(CaFileVariable) ?? "" };
+            options = options with { CaFile = readVariable(CaFileVariable) ?? "" };
         return options.Certificate.Length + options.Key.Length > 0
             ? options
-            : options with { Certificate = variable(CertificateVariable) ?? "", Key = variable(KeyVariable) ?? "" };
+            : options with { Certificate = readVariable(CertificateVariable) ?? "", Key = readVariable(KeyVariable) ?? "" };
 
         bool IsRequired(string port) =>
-            (variable(port) is { Length: > 0 } portMode && !portMode.Equals("same", StringComparison.OrdinalIgnoreCase)
+            (readVariable(port) is { Length: > 0 } portMode && !portMode.Equals("same", StringComparison.OrdinalIgnoreCase)
                 ? portMode
-                : variable(ModeVariable))?.ToLowerInvariant() == "required";
+                : readVariable(ModeVariable))?.ToLowerInvariant() == "required";
     }
 
     /// <summary>Loads the certificate and key files.</summary>
     /// <exception cref="SettingException">A file is missing or invalid.</exception>
-    internal NodeAccess Open()
+    internal NodeAccess LoadAccess()
     {
         if (!IsEnabled)
-            return NodeAccess.Plain;
+            return NodeAccess.Plaintext;
         TlsClient tls = CaFile.Length == 0
             ? new TlsClient(null, "the system's trusted CAs; specify it with --cacert", ReadClientCertificate())
             : new TlsClient(PemFile.Read("--cacert", CaFile).Certificates(), $"those in {CaFile}", ReadClientCertificate());

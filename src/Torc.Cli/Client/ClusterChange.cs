@@ -44,7 +44,7 @@ internal sealed class ClusterChange(NodeConnection node, CancellationToken cance
     /// <summary>
     /// Requests a change and waits until it is accepted, without printing a plan or waiting for data to move.
     /// </summary>
-    internal Task Set(string[] change) => Submit(change, static plan => plan["request"]!.Integer);
+    internal Task SubmitQuietly(string[] change) => Submit(change, static plan => plan["request"]!.Integer);
 
     /// <summary>Sets a database's conflict policy if one is given, and prints the current policy.</summary>
     internal void RunPolicy(string[] arguments, string? policy, bool isPlan)
@@ -117,7 +117,7 @@ internal sealed class ClusterChange(NodeConnection node, CancellationToken cance
                 {
                     task.Value = total - Math.Min(left, total);
                     task.Description = Markup.Escape(
-                        $"{Screen.Count(left)} of {Screen.Count(total)} partitions left to move"
+                        $"{Screen.FormatCount(left)} of {Screen.FormatCount(total)} partitions left to move"
                         + $"{(waitReasons.Length > 0 ? ". " : "")}{waitReasons}");
                 });
             });
@@ -209,9 +209,9 @@ internal sealed class ClusterChange(NodeConnection node, CancellationToken cance
         long toCopy = plan["copies"]!.Integer, replicas = plan["replicas"]!.Integer;
         Screen.Console.WriteLine(toCopy == 0
             ? "Plan: no data will be copied."
-            : $"Plan: {Screen.Count(toCopy)} of {Screen.Count(replicas)} replicas will be copied "
+            : $"Plan: {Screen.FormatCount(toCopy)} of {Screen.FormatCount(replicas)} replicas will be copied "
                 + $"({100.0 * toCopy / replicas:0.0} %), about {ByteSize.Format(plan["bytes"]!.Integer)}, in "
-                + $"{Screen.Count(plan["partitions"]!.Integer)} partitions.");
+                + $"{Screen.FormatCount(plan["partitions"]!.Integer)} partitions.");
         if (plan["peers-before"] is { } before)
         {
             Screen.Console.WriteLine(plan["partitions"]!.Integer == 0
@@ -222,8 +222,8 @@ internal sealed class ClusterChange(NodeConnection node, CancellationToken cance
         foreach (RespValue node in plan["nodes"]!.Items)
         {
             table.AddRow(
-                $"{node.Items[0].Integer}", Markup.Escape(node.Items[1].Text), node.Items[2].Text, Screen.Count(node.Items[3].Integer),
-                Screen.Count(node.Items[4].Integer), Screen.Count(node.Items[5].Integer));
+                $"{node.Items[0].Integer}", Markup.Escape(node.Items[1].Text), node.Items[2].Text, Screen.FormatCount(node.Items[3].Integer),
+                Screen.FormatCount(node.Items[4].Integer), Screen.FormatCount(node.Items[5].Integer));
         }
         Screen.Console.Write(table);
         foreach (RespValue warning in plan["warnings"]!.Items)

@@ -27,7 +27,7 @@ internal sealed class DataCenterChange(NodeConnection node, string name, Cancell
             $"If {name} is only cut off, it keeps serving local levels until it reconnects, so keep clients away.",
         ];
         RespValue status = Status();
-        string? state = StateIn(status);
+        string? state = FailoverStateIn(status);
         if (status["changing"]!.Integer != 0 && state != "merging")
             effects = [.. effects, "The cluster change that is in progress is canceled."];
         if (state == "lost" || (state == "merging" && !(isForced && HasSurvivorDown(status))))
@@ -47,21 +47,21 @@ internal sealed class DataCenterChange(NodeConnection node, string name, Cancell
         [
             $"Data center {name} gets its former number of replicas. Send clients there only after the copying ends.",
         ];
-        if (StateIn(Status()) == "returned")
+        if (FailoverStateIn(Status()) == "returned")
             Screen.Console.WriteLine($"Data center {name} has already been added again.");
         else
             await Start(["FAILBACK", name], effects, $"Add data center {name} again?");
         if (IsPlanOnly)
             return;
         await _change.Watch();
-        if (StateIn(Status()) == "unfinished")
+        if (FailoverStateIn(Status()) == "unfinished")
             throw new RefusedException($"the failback was canceled. Keep clients away from {name}, and run it again.");
     }
 
     internal async Task Forget()
     {
         string[] effects = [$"The survivors stop contacting the old nodes of {name}, which stay fenced."];
-        if (StateIn(Status()) != "forgotten")
+        if (FailoverStateIn(Status()) != "forgotten")
             await Start(["FAILBACK", name, "FORGET"], effects, $"Stop waiting for data center {name}?");
         if (!IsPlanOnly)
             Screen.Console.WriteLine($"The cluster no longer waits for data center {name}.");
@@ -79,7 +79,7 @@ internal sealed class DataCenterChange(NodeConnection node, string name, Cancell
 
     private RespValue Plan(string[] arguments) => node.Call(["TORC.CLUSTER", "PLAN", .. arguments]);
 
-    private string? StateIn(RespValue status) =>
+    private string? FailoverStateIn(RespValue status) =>
         status["failovers"]?.Items.FirstOrDefault(entry => entry.Items[0].Text == name)?.Items[1].Text;
 
     private async Task Start(string[] arguments, string[] effects, string question)
@@ -96,7 +96,7 @@ internal sealed class DataCenterChange(NodeConnection node, string name, Cancell
             if (!TermsOf(Plan(arguments)).SequenceEqual(TermsOf(plan)))
                 throw new RefusedException("the plan is out of date, so nothing was changed. Run the command again.");
         }
-        await _change.Set(arguments);
+        await _change.SubmitQuietly(arguments);
     }
 
     private async Task Confirm(string question)

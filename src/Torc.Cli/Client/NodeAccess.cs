@@ -13,7 +13,7 @@ namespace Torc.Cli.Client;
 /// <param name="HttpTls">The TLS configuration for the HTTP port, or null for plaintext.</param>
 internal sealed record NodeAccess(TlsClient? ClientsTls, TlsClient? HttpTls)
 {
-    internal static NodeAccess Plain { get; } = new(null, null);
+    internal static NodeAccess Plaintext { get; } = new(null, null);
 
     /// <summary>The password, or empty to skip authentication.</summary>
     internal string Password { get; init; } = "";
@@ -22,7 +22,7 @@ internal sealed record NodeAccess(TlsClient? ClientsTls, TlsClient? HttpTls)
     internal string User { get; init; } = "";
 
     /// <summary>The command that logs in; null without a password.</summary>
-    internal string[]? Login => Password.Length == 0 ? null : User.Length == 0 ? ["AUTH", Password] : ["AUTH", User, Password];
+    internal string[]? AuthCommand => Password.Length == 0 ? null : User.Length == 0 ? ["AUTH", Password] : ["AUTH", User, Password];
 
     /// <summary>How long to wait for the node each time; 0 means no limit.</summary>
     internal int TimeoutMs { get; init; } = ConnectionOptions.DefaultTimeoutMs;
@@ -31,7 +31,7 @@ internal sealed record NodeAccess(TlsClient? ClientsTls, TlsClient? HttpTls)
     /// Whether to send the password without waiting for a challenge, because the node omitted part of an earlier,
     /// anonymous response.
     /// </summary>
-    internal bool WasAskedToLogIn { get; init; }
+    internal bool SendsPasswordUpFront { get; init; }
 
     /// <summary>
     /// Sends a GET request and blocks until the response arrives. The password is sent only when the node asks for it,
@@ -52,7 +52,7 @@ internal sealed record NodeAccess(TlsClient? ClientsTls, TlsClient? HttpTls)
         if (maySendPassword)
             handler.Credentials = new NetworkCredential(user, Password);
         using var client = new HttpClient(handler) { Timeout = Timeout.InfiniteTimeSpan };
-        if (maySendPassword && WasAskedToLogIn)
+        if (maySendPassword && SendsPasswordUpFront)
         {
             string login = Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user}:{Password}"));
             client.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Basic", login);
@@ -88,7 +88,7 @@ internal sealed record HttpReply(HttpStatusCode Status, string Text)
 {
     internal bool IsSuccess => Status == HttpStatusCode.OK;
 
-    internal HttpRefusedException Refusal(HostAndPort node) => new($"the node at {node} says: {Text.Trim()}"
+    internal HttpRefusedException ToException(HostAndPort node) => new($"the node at {node} says: {Text.Trim()}"
         + (Status == HttpStatusCode.Unauthorized ? " (--user, --password)" : ""));
 }
 
@@ -113,7 +113,7 @@ internal sealed class AccessOptions
         HelpName = "SECONDS",
     };
 
-    private readonly List<(TlsOption Meaning, Option Option)> _tls = [];
+    private readonly List<(TlsOption Spec, Option Option)> _tls = [];
 
     /// <summary>Adds the connection options to a command.</summary>
     internal AccessOptions(Command command)
@@ -141,19 +141,19 @@ internal sealed class AccessOptions
     };
 
     /// <param name="parsed">The command line.</param>
-    /// <param name="usesVariables">
+    /// <param name="usesEnvironment">
     /// Whether environment variables supply defaults for options that are not on the command line.
     /// </param>
-    internal NodeAccess Read(ParseResult parsed, bool usesVariables = true)
+    internal NodeAccess Read(ParseResult parsed, bool usesEnvironment = true)
     {
-        Func<string, string?> variable = usesVariables ? Environment.GetEnvironmentVariable : static _ => null;
+        Func<string, string?> variable = usesEnvironment ? Environment.GetEnvironmentVariable : static _ => null;
         var tlsOptions = new ClientTlsOptions();
         foreach ((TlsOption spec, Option option) in _tls)
         {
             if (parsed.GetResult(option) is { Implicit: false })
                 tlsOptions = spec.Apply(tlsOptions, option is Option<string> text ? parsed.GetValue(text) ?? "" : "");
         }
-        return tlsOptions.WithEnvironment(variable).Open() with
+        return tlsOptions.WithEnvironment(variable).LoadAccess() with
         {
             Password = parsed.GetValue(_password) ?? EnvironmentPassword.Read(variable) ?? "",
             User = parsed.GetValue(_user) ?? "",

@@ -44,7 +44,7 @@ internal static class NodeClient
             || (error is TlsRejectedException && access.ClientsTls is null))
         {
             HostAndPort http = FindHttpPort(address, access);
-            return NodePorts.Follow(address, http, "HTTP", () => Fetch(http, access, path, type));
+            return NodePorts.UseReportedPort(address, http, "HTTP", () => Fetch(http, access, path, type));
         }
         catch (IOException error) when (error is TlsRejectedException or NoResponseException)
         {
@@ -56,7 +56,7 @@ internal static class NodeClient
     {
         try
         {
-            return NodePorts.ForHttp(address, access) ?? throw new IOException(
+            return NodePorts.FindHttpAddress(address, access) ?? throw new IOException(
                 $"the server at {address} does not respond like a Torc node. {ConnectionOptions.PortAdvice}");
         }
         catch (RefusedException error)
@@ -73,7 +73,7 @@ internal static class NodeClient
     {
         HttpReply reply = access.Get(address, path);
         if (!reply.IsSuccess)
-            throw reply.Refusal(address);
+            throw reply.ToException(address);
         try
         {
             return (reply.Text, JsonSerializer.Deserialize(reply.Text, type) ?? throw new JsonException("null"));

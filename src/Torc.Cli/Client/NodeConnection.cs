@@ -35,18 +35,18 @@ internal sealed class NodeConnection : IDisposable
         HostAndPort given = ConnectionOptions.ParseNode(address);
         try
         {
-            return OpenExactly(given, access);
+            return OpenRedisPort(given, access);
         }
         catch (IOException error) when (error is OtherProtocolException or TlsRejectedException)
         {
-            if (NodePorts.ForClients(given, access) is not { } clients)
+            if (NodePorts.FindRedisAddress(given, access) is not { } clients)
                 throw;
-            return NodePorts.Follow(given, clients, "Redis", () => OpenExactly(clients, access));
+            return NodePorts.UseReportedPort(given, clients, "Redis", () => OpenRedisPort(clients, access));
         }
     }
 
     /// <summary>Connects to a Redis address, without falling back to port discovery over HTTP.</summary>
-    internal static NodeConnection OpenExactly(HostAndPort address, NodeAccess access, RespReplyLimits? limits = null)
+    internal static NodeConnection OpenRedisPort(HostAndPort address, NodeAccess access, RespReplyLimits? limits = null)
     {
         RespSocket socket;
         try
@@ -80,13 +80,13 @@ internal sealed class NodeConnection : IDisposable
     {
         try
         {
-            Call(access.Login ?? ["PING"]);
+            Call(access.AuthCommand ?? ["PING"]);
         }
         catch (RefusedException error) when (error.Message.StartsWith(TlsRejectedException.ErrorPrefix, StringComparison.Ordinal))
         {
             throw new TlsRejectedException($"the node at {address} says: {error.Message}", error);
         }
-        catch (RefusedException) when (access.Login is null)
+        catch (RefusedException) when (access.AuthCommand is null)
         {
             // Even an error reply proves that the server speaks RESP. The caller's first command reports the error if
             // it persists.
@@ -106,10 +106,10 @@ internal sealed class NodeConnection : IDisposable
     /// <summary>
     /// Raises the reply timeout for slow commands. It never shortens the wait that <c>--timeout</c> allows.
     /// </summary>
-    internal void WaitAtLeast(int replyLimitMs)
+    internal void RaiseReplyTimeout(int replyLimitMs)
     {
-        if (_socket.ReplyLimitMs != 0)
-            _socket.ReplyLimitMs = Math.Max(_socket.ReplyLimitMs, replyLimitMs);
+        if (_socket.ReplyTimeoutMs != 0)
+            _socket.ReplyTimeoutMs = Math.Max(_socket.ReplyTimeoutMs, replyLimitMs);
     }
 
     /// <summary>

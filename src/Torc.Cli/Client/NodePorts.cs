@@ -26,13 +26,13 @@ internal static class NodePorts
 
     /// <summary>The Redis address of the node with this HTTP address, or null if there is none.</summary>
     /// <exception cref="HttpRefusedException">The HTTP port requires other credentials.</exception>
-    internal static HostAndPort? ForClients(HostAndPort http, NodeAccess access)
+    internal static HostAndPort? FindRedisAddress(HostAndPort http, NodeAccess access)
     {
         try
         {
             HttpReply reply = access.Get(http, "/v1/node");
             if (reply.Status is HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden)
-                throw reply.Refusal(http);
+                throw reply.ToException(http);
             NodeStatus? node = reply.IsSuccess
                 ? JsonSerializer.Deserialize(reply.Text, StatusJson.Default.NodeStatus)
                 : null;
@@ -49,11 +49,11 @@ internal static class NodePorts
     /// <summary>The HTTP address of the node with this Redis address, or null if there is none.</summary>
     /// <exception cref="RefusedException">The node requires other credentials.</exception>
     /// <exception cref="TlsRejectedException">The node does not accept the connection.</exception>
-    internal static HostAndPort? ForHttp(HostAndPort clients, NodeAccess access)
+    internal static HostAndPort? FindHttpAddress(HostAndPort clients, NodeAccess access)
     {
         try
         {
-            using NodeConnection node = NodeConnection.OpenExactly(clients, access);
+            using NodeConnection node = NodeConnection.OpenRedisPort(clients, access);
             RespValue setting = node.Call("CONFIG", "GET", SettingTable.HttpPort.Name);
             return int.TryParse(setting[SettingTable.HttpPort.Name]?.Text, out int port) ? clients with { Port = port } : null;
         }
@@ -67,7 +67,7 @@ internal static class NodePorts
     /// Uses the port that a node reported. It may be unreachable, for example behind a container's port mapping, and
     /// then the error must explain where an address that the user never typed came from.
     /// </summary>
-    internal static T Follow<T>(HostAndPort given, HostAndPort reported, string kind, Func<T> use)
+    internal static T UseReportedPort<T>(HostAndPort given, HostAndPort reported, string kind, Func<T> use)
     {
         try
         {
@@ -85,10 +85,10 @@ internal static class NodePorts
     /// <summary>Whether a node listens at an address, with either its Redis port or its HTTP port.</summary>
     internal static bool IsNode(HostAndPort address)
     {
-        NodeAccess access = NodeAccess.Plain with { TimeoutMs = ProbeTimeoutMs };
+        NodeAccess access = NodeAccess.Plaintext with { TimeoutMs = ProbeTimeoutMs };
         try
         {
-            return ForClients(address, access) is not null || ForHttp(address, access) is not null;
+            return FindRedisAddress(address, access) is not null || FindHttpAddress(address, access) is not null;
         }
         catch (HttpRefusedException)
         {

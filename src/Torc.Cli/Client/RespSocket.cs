@@ -33,7 +33,7 @@ internal sealed class RespSocket : IDisposable
     /// <param name="port">The server's port.</param>
     /// <param name="tls">The TLS configuration, or null for plaintext.</param>
     /// <param name="limits">The size limits for a reply.</param>
-    /// <param name="limitMs">The connect timeout, which is also the initial <see cref="ReplyLimitMs"/>.</param>
+    /// <param name="limitMs">The connect timeout, which is also the initial <see cref="ReplyTimeoutMs"/>.</param>
     internal static RespSocket Connect(string host, int port, TlsClient? tls, RespReplyLimits limits, int limitMs)
     {
         Socket socket = ClientSocket.Connect(host, port, limitMs);
@@ -41,7 +41,7 @@ internal sealed class RespSocket : IDisposable
     }
 
     /// <summary>The timeout of each read or write, or 0 for no timeout.</summary>
-    internal int ReplyLimitMs
+    internal int ReplyTimeoutMs
     {
         get => _limitMs;
         set => _limitMs = _socket.ReceiveTimeout = _socket.SendTimeout = value;

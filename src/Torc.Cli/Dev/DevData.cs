@@ -12,12 +12,12 @@ namespace Torc.Cli.Dev;
 /// <param name="Root">The cluster's directory.</param>
 /// <param name="FirstNodes">The peer addresses of the founding nodes, or empty if no cluster exists yet.</param>
 /// <param name="Members">The node numbers of all current members.</param>
-/// <param name="Joined">The members that joined after the cluster was created.</param>
-/// <param name="Next">The next unused node number.</param>
-internal sealed record DevData(string Root, string FirstNodes, IReadOnlyList<int> Members, IReadOnlyList<int> Joined, int Next)
+/// <param name="JoinedLater">The members that joined after the cluster was created.</param>
+/// <param name="NextNodeNumber">The next unused node number.</param>
+internal sealed record DevData(string Root, string FirstNodes, IReadOnlyList<int> Members, IReadOnlyList<int> JoinedLater, int NextNodeNumber)
 {
     /// <summary>The numbers of the founding nodes that have left the cluster.</summary>
-    internal IReadOnlyList<int> Departed { get; init; } = [];
+    internal IReadOnlyList<int> DepartedFounders { get; init; } = [];
 
     private const string Prefix = "node-";
 
@@ -56,7 +56,7 @@ internal sealed record DevData(string Root, string FirstNodes, IReadOnlyList<int
         string[] founders = firstNodes.Split(',', StringSplitOptions.RemoveEmptyEntries);
         return new DevData(root, firstNodes, [.. members], [.. joined], Math.Max(next, newest?.NextNodeId() ?? 0))
         {
-            Departed = [.. Enumerable.Range(0, founders.Length).Where(node => !members.Contains(node)
+            DepartedFounders = [.. Enumerable.Range(0, founders.Length).Where(node => !members.Contains(node)
                 && (found.ContainsKey(node)
                     || newest?.Nodes.Any(member => member.PeerAddress == founders[node]) == false))],
         };

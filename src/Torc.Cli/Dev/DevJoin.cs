@@ -34,7 +34,7 @@ internal sealed class DevJoin
         NodeAccess access = options.AccessWithPassword;
         int http = options.Settings.Get(SettingTable.HttpPort);
         HostAndPort[] endpoints = [.. Enumerable.Range(http, DevOptions.NodesMax).Select(options.Address)];
-        HostAndPort endpoint = Array.Find(endpoints, endpoint => NodePorts.ForClients(endpoint, access) is not null);
+        HostAndPort endpoint = Array.Find(endpoints, endpoint => NodePorts.FindRedisAddress(endpoint, access) is not null);
         if (endpoint == default)
             throw new SettingException(
                 $"no development cluster is running: no node answers at {endpoints[0]} or the following ports. Start one "
@@ -44,7 +44,7 @@ internal sealed class DevJoin
             return null;
         // An "incomplete" node is running, but some of its replicas are still catching up.
         NodeStatus[] up = [.. answer.Value.Nodes.Where(static node => node.State is "up" or "incomplete")];
-        HostAndPort member = NodePorts.ForClients(endpoint, access)
+        HostAndPort member = NodePorts.FindRedisAddress(endpoint, access)
             ?? throw new IOException($"the node at {endpoint} no longer responds");
         // Put the new node's data next to the other nodes' data, even if the cluster was started from another
         // directory.
@@ -52,7 +52,7 @@ internal sealed class DevJoin
             && Path.GetDirectoryName(ReadSetting(member, access, SettingTable.Data)) is { Length: > 0 } root
             && Directory.Exists(root))
             options = options with { Root = root };
-        int first = Math.Max(DevData.Read(options.Root).Next, answer.Value.Nodes.Max(static node => node.Id) + 1);
+        int first = Math.Max(DevData.Read(options.Root).NextNodeNumber, answer.Value.Nodes.Max(static node => node.Id) + 1);
         IReadOnlyList<DevNodePlan> plans = PlanNodes(options, [.. up.Select(static node => node.PeerAddress)], first, options.Nodes ?? 1);
         return new DevJoin(member, access, options.Settings.IsDefault(SettingTable.ClusterName)
             ? DevClusterName.Add(plans, ReadSetting(member, access, SettingTable.ClusterName))
@@ -75,7 +75,7 @@ internal sealed class DevJoin
         string[] addresses = [.. Plans.Select(static plan => $"{plan.PeerAddress}")];
         using NodeConnection member = NodeConnection.Open($"{_member}", _access);
         await StartupWait.Until(
-            () => Task.FromResult(addresses.All(Candidates(member).Contains)),
+            () => Task.FromResult(addresses.All(NodesAskingToJoin(member).Contains)),
             () => Screen.Console.WriteLine($"The cluster has not heard from {string.Join(", ", addresses)} after "
                 + $"{StartupWait.NoticeAfter.TotalSeconds} s; still waiting. If the cluster has a cluster secret, "
                 + $"press Ctrl-C and pass the same secret here. The log is {Plans[0].LogFile}"),
@@ -90,7 +90,7 @@ internal sealed class DevJoin
         return node.Call("CONFIG", "GET", setting.CompatibleName)[setting.CompatibleName]?.Text ?? "";
     }
 
-    private static HashSet<string> Candidates(NodeConnection member)
+    private static HashSet<string> NodesAskingToJoin(NodeConnection member)
     {
         RespValue status = member.Call("TORC.CLUSTER", "STATUS");
         return [.. status["candidates"]!.Items.Select(static candidate => candidate.Text)];

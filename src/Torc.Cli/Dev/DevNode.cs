@@ -57,7 +57,7 @@ internal sealed class DevNode : IDisposable
     {
         var start = new ProcessStartInfo { RedirectStandardInput = true, RedirectStandardError = true, UseShellExecute = false };
         (start.FileName, string[] leadingArguments) = SelfInvocation.Executable();
-        foreach (string argument in leadingArguments.Concat(["serve", ServerProcess.StopWithInputOption]).Concat(plan.Arguments))
+        foreach (string argument in leadingArguments.Concat(["serve", ServerProcess.StopOnStdinCloseOption]).Concat(plan.Arguments))
             start.ArgumentList.Add(argument);
         Process process = Process.Start(start) ?? throw new InvalidOperationException("the node's process did not start");
         return new DevNode(plan, process);

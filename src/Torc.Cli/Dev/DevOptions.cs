@@ -7,9 +7,9 @@ namespace Torc.Cli.Dev;
 /// <param name="Nodes">The number of nodes, or null if it was not specified.</param>
 /// <param name="DataCenters">The number of data centers to spread the nodes over.</param>
 /// <param name="Settings">The settings of node 0, including defaults.</param>
-/// <param name="Given">The explicitly specified settings by name, which are passed to every node.</param>
+/// <param name="ExplicitSettings">The explicitly specified settings by name, which are passed to every node.</param>
 /// <param name="ConfigFile">An optional settings file, which is also passed to every node.</param>
-internal sealed record DevOptions(int? Nodes, int DataCenters, SettingValues Settings, IReadOnlyDictionary<string, string> Given, string? ConfigFile)
+internal sealed record DevOptions(int? Nodes, int DataCenters, SettingValues Settings, IReadOnlyDictionary<string, string> ExplicitSettings, string? ConfigFile)
 {
     internal const int NodesDefault = 3;
     internal const int NodesMax = 32;
@@ -26,7 +26,7 @@ internal sealed record DevOptions(int? Nodes, int DataCenters, SettingValues Set
     internal int Cpus { get; init; } = Environment.ProcessorCount;
 
     /// <summary>The settings with which this process connects to the nodes, excluding the password.</summary>
-    internal NodeAccess Access { get; init; } = NodeAccess.Plain;
+    internal NodeAccess Access { get; init; } = NodeAccess.Plaintext;
 
     /// <summary>
     /// <see cref="Access"/> plus the nodes' configured password, or else the password from the environment, as in
@@ -50,8 +50,8 @@ internal sealed record DevOptions(int? Nodes, int DataCenters, SettingValues Set
     {
         Settings = Settings.With(overrides.ToDictionary(
             static given => given.Setting.Name,
-            static given => new WrittenValue(given.Setting.Parse(given.Text)!, "torc dev"))),
-        Given = Given.Where(given => overrides.All(other => other.Setting.Name != given.Key))
+            static given => new ConfiguredValue(given.Setting.Parse(given.Text)!, "torc dev"))),
+        ExplicitSettings = ExplicitSettings.Where(given => overrides.All(other => other.Setting.Name != given.Key))
             .Concat(overrides.Select(static given => KeyValuePair.Create(given.Setting.Name, given.Text)))
             .ToDictionary(),
     };

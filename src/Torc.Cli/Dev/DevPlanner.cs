@@ -26,7 +26,7 @@ internal static class DevPlanner
         string firstNodes = data.FirstNodes.Length > 0 ? data.FirstNodes : string.Join(',', nodes.Select((_, index) => PeerAddress(dev, ports, index)));
         return [.. nodes.Select((node, index) => Make(
             dev, node, ports, index, nodes.Count,
-            data.Joined.Contains(node) ? null : (SettingTable.FirstNodes, firstNodes)))];
+            data.JoinedLater.Contains(node) ? null : (SettingTable.FirstNodes, firstNodes)))];
     }
 
     /// <summary>Plans nodes that will join a running cluster.</summary>
@@ -40,12 +40,12 @@ internal static class DevPlanner
     private static DevNodePlan Make(DevOptions dev, int node, DevPorts ports, int index, int nodes, (Setting Setting, string Addresses)? discovery)
     {
         string directory = DevData.DirectoryOf(dev.Root, node);
-        var options = new SortedDictionary<string, string>(dev.Given.ToDictionary(), StringComparer.Ordinal)
+        var options = new SortedDictionary<string, string>(dev.ExplicitSettings.ToDictionary(), StringComparer.Ordinal)
         {
             [SettingTable.Data.Name] = directory,
             [SettingTable.Advertise.Name] = dev.Host,
         };
-        foreach (Setting<int> kind in ports.Kinds)
+        foreach (Setting<int> kind in ports.PortSettings)
             options[kind.Name] = Text($"{ports[kind, index]}");
         // Disable the node's automatically derived Redis Cluster port if it collides with an assigned port.
         if (dev.Settings.Get(SettingTable.ClusterPort) < 0 && ports.All.Contains(SettingValues.AutomaticClusterPort(ports[SettingTable.Port, index])))
@@ -67,7 +67,7 @@ internal static class DevPlanner
             node, dev.Address(ports[SettingTable.Port, index]), PeerAddress(dev, ports, index),
             dev.Address(ports[SettingTable.HttpPort, index]), directory, arguments)
         {
-            SqlPort = ports.Kinds.Contains(SqlSettings.Port) ? ports[SqlSettings.Port, index] : 0,
+            SqlPort = ports.PortSettings.Contains(SqlSettings.Port) ? ports[SqlSettings.Port, index] : 0,
             HasPassword = dev.Settings.Get(SettingTable.RequirePass).Length > 0,
             TlsOptions = dev.Tls.IsEnabled ? " " + dev.Tls.CommandLine : "",
         };
@@ -89,7 +89,7 @@ internal static class DevPlanner
         if (dataCenters < 1 || dataCenters > nodes)
             throw new SettingException(
                 $"--data-centers must be from 1 to {nodes}, the number of nodes, not {dataCenters}.");
-        if (dataCenters > 1 && dev.Given.ContainsKey(SettingTable.DataCenter.Name))
+        if (dataCenters > 1 && dev.ExplicitSettings.ContainsKey(SettingTable.DataCenter.Name))
             throw new SettingException(
                 $"--data-centers and {SettingTable.DataCenter.Name} cannot be used together, because both set a "
                     + "node's data center.");

@@ -16,7 +16,7 @@ internal sealed class DevPorts
 
     private DevPorts(Setting<int>[] kinds, Dictionary<string, int[]> ports)
     {
-        Kinds = kinds;
+        PortSettings = kinds;
         _ports = ports;
     }
 
@@ -24,7 +24,7 @@ internal sealed class DevPorts
     /// The port settings that are passed to each node. The Redis Cluster port is included only if the user set it;
     /// otherwise each node derives it from its Redis port.
     /// </summary>
-    internal Setting<int>[] Kinds { get; }
+    internal Setting<int>[] PortSettings { get; }
 
     /// <summary>A port of the node at this index in the list of nodes to start.</summary>
     internal int this[Setting<int> kind, int index] => _ports[kind.Name][index];
@@ -73,7 +73,7 @@ internal sealed class DevPorts
     {
         var notices = new List<string>();
         var chosen = new Dictionary<string, int[]>(StringComparer.Ordinal);
-        foreach (Setting<int> kind in Kinds)
+        foreach (Setting<int> kind in PortSettings)
         {
             int[] wanted = _ports[kind.Name];
             HashSet<int> others =
@@ -90,7 +90,7 @@ internal sealed class DevPorts
                 notices.Add(DescribeChange(kind, [.. wanted.Where(port => !isFree(port))], found));
         }
         changes = notices;
-        return new DevPorts(Kinds, chosen);
+        return new DevPorts(PortSettings, chosen);
     }
 
     private static string DescribeChange(Setting<int> kind, int[] taken, int[] found) =>

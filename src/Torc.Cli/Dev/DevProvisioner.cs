@@ -133,7 +133,7 @@ internal sealed class DevProvisioner : IDisposable
         IReadOnlyList<DevNodePlan> plans;
         try
         {
-            _nextNode = Math.Max(_nextNode, DevData.Read(Options.Root).Next);
+            _nextNode = Math.Max(_nextNode, DevData.Read(Options.Root).NextNodeNumber);
             plans = DevJoin.PlanNodes(Options, seeds, Math.Max(_nextNode, seeds.Length), count);
         }
         catch (SettingException error)

@@ -37,7 +37,7 @@ internal static class DevStart
         // A founding node is started even if its directory was deleted. It comes up empty and catches up from the
         // others.
         int founderCount = data.FirstNodes.Length == 0 ? 0 : data.FirstNodes.Split(',').Length;
-        int[] founders = [.. Enumerable.Range(0, founderCount).Except(data.Departed)];
+        int[] founders = [.. Enumerable.Range(0, founderCount).Except(data.DepartedFounders)];
         int[] all = [.. founders.Union(data.Members).Order()];
         if (requested is { } count && count != all.Length && count != founders.Length)
             throw new SettingException(

@@ -38,19 +38,19 @@ internal static class DevTls
             Certificate = needsClientCert ? options.Settings.Get(TlsSettings.CertificateFile) : "",
             Key = needsClientCert ? options.Settings.Get(TlsSettings.KeyFile) : "",
         };
-        return options with { Access = new NodeAccess(clients ? policy.Outbound : null, http ? policy.Outbound : null), Tls = userTls.For(clients, http) };
+        return options with { Access = new NodeAccess(clients ? policy.Outbound : null, http ? policy.Outbound : null), Tls = userTls.EnabledFor(clients, http) };
     }
 
     private static DevOptions WithGeneratedFiles(DevOptions options, bool isJoin)
     {
         var directory = new CertificateDirectory(Path.Combine(options.Root, Folder));
-        PairPaths node = directory.NodePaths(NodeName);
+        CertificatePaths node = directory.NodePaths(NodeName);
         if (isJoin && !node.Exist)
             throw new SettingException(
                 $"{options.Root} does not contain the certificates of a running cluster. "
                     + "Use the same --data as that cluster.");
         if (!isJoin)
-            directory.Write(node, directory.OpenAuthority(DateTimeOffset.UtcNow).ForNode([NodeName, options.Host], DateTimeOffset.UtcNow, Lifetime));
+            directory.Write(node, directory.OpenAuthority(DateTimeOffset.UtcNow).IssueForNode([NodeName, options.Host], DateTimeOffset.UtcNow, Lifetime));
         return options.With(
             (TlsSettings.CertificateFile, node.Certificate), (TlsSettings.KeyFile, node.Key),
             (TlsSettings.AuthorityFile, directory.AuthorityPaths.Certificate));

@@ -19,7 +19,7 @@ internal static class EntryJson
     {
         IReadOnlyList<RespValue> parts = entry.Items[1].Items;
         bool isBinary = parts.Any(static part => !Utf8.IsValid(part.Bytes.Span));
-        using (var json = new Utf8JsonWriter(to, TextValue.Unescaped))
+        using (var json = new Utf8JsonWriter(to, TextValue.RelaxedJsonOptions))
         {
             json.WriteStartObject();
             json.WriteNumber("stream", stream);

@@ -92,7 +92,7 @@ internal sealed class FeedConnection : IFeedConnection, IDisposable
     {
         if (_node is null)
         {
-            _node = NodeConnection.OpenExactly(_addresses[_attempts++ % _addresses.Length], _access, Limits);
+            _node = NodeConnection.OpenRedisPort(_addresses[_attempts++ % _addresses.Length], _access, Limits);
             // From this machine, an advertised address may lead to a different cluster.
             if (_node.Address != _addresses[0] && ClusterIdOf(_node) != _clusterId)
                 throw new IOException($"the node at {_node.Address} belongs to another cluster");

@@ -42,7 +42,7 @@ internal static class FeedList
     {
         using var lines = new ByteWriter();
         foreach (RespValue info in feeds)
-            ReplyText.Write(lines, info, ReplyStyle.Json, isReport: false);
+            ReplyText.Write(lines, info, ReplyStyle.Json, isMultilineText: false);
         using Stream output = Console.OpenStandardOutput();
         output.Write(lines.Written);
     }
@@ -56,14 +56,14 @@ internal static class FeedList
             var feed = FeedReport.Of(info);
             sizes.AddRow(
                 feed.Name, $"{info["db"]!.Integer}", Escaped($"{info["prefix"]!.Text}*"), info["values"]!.Text,
-                info["state"]!.Text, $"{info["streams"]!.Items.Count}", Screen.Count(feed.Entries),
+                info["state"]!.Text, $"{info["streams"]!.Items.Count}", Screen.FormatCount(feed.Entries),
                 ByteSize.Format(feed.Bytes),
                 $"{TimeFormat.Duration(info["max-age"]!.Integer * 1000)}, {ByteSize.Format(feed.MaxBytes)}");
             foreach (FeedGroupReport group in feed.Groups)
             {
                 groups.AddRow(
-                    feed.Name, Escaped(group.Name), Screen.Count(group.Lag), $"{Screen.Count(group.LagMs / 1000)} s",
-                    Screen.Count(group.Pending));
+                    feed.Name, Escaped(group.Name), Screen.FormatCount(group.Lag), $"{Screen.FormatCount(group.LagMs / 1000)} s",
+                    Screen.FormatCount(group.Pending));
             }
         }
         Screen.WriteFullWidth(sizes);

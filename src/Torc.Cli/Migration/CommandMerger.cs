@@ -34,17 +34,17 @@ internal sealed class CommandMerger
         var merger = new CommandMerger();
         foreach (PreparedWrite write in writes)
             merger.Add(write);
-        return [.. merger._commands.SelectMany(static merged => merged.Steps().Select(step => (step, merged.First)))];
+        return [.. merger._commands.SelectMany(static merged => merged.CommandsToSend().Select(step => (step, merged.First)))];
     }
 
-    private static Shape? ShapeOf(PreparedWrite write)
+    private static ArgumentLayout? LayoutOf(PreparedWrite write)
     {
         byte[][] args = write.Arguments;
         return write.Name switch
         {
             // Redis replicates: XCLAIM key group consumer 0 id TIME ms RETRYCOUNT n FORCE JUSTID LASTID id
             "xclaim" when args.Length >= 14 && Is(4, "0") && Is(6, "TIME") && Is(12, "LASTID") =>
-                new Shape(Family.PendingEntries, 5, 6, LastIdAt: 13),
+                new ArgumentLayout(Family.PendingEntries, 5, 6, LastIdAt: 13),
             "xack" => TrailingItems(Family.PendingEntries, 3, 1),
             "hdel" => TrailingItems(Family.DeletedFields, 2, 1),
             "hset" => TrailingItems(Family.Fields, 2, 2),
@@ -56,42 +56,42 @@ internal sealed class CommandMerger
 
         bool Is(int at, string word) => at < args.Length && Ascii.EqualsIgnoreCase(args[at], word);
 
-        Shape? TrailingItems(Family family, int start, int step) => args.Length > start && (args.Length - start) % step == 0
-            ? new Shape(family, start, args.Length, step)
+        ArgumentLayout? TrailingItems(Family family, int start, int step) => args.Length > start && (args.Length - start) % step == 0
+            ? new ArgumentLayout(family, start, args.Length, step)
             : null;
 
-        Shape? CountedItems(int at, int step) => Is(at, "FIELDS") && Is(at + 1, $"{(args.Length - at - 2) / step}")
-            && TrailingItems(Family.Fields, at + 2, step) is { } shape ? shape with { CountAt = at + 1 } : null;
+        ArgumentLayout? CountedItems(int at, int step) => Is(at, "FIELDS") && Is(at + 1, $"{(args.Length - at - 2) / step}")
+            && TrailingItems(Family.Fields, at + 2, step) is { } layout ? layout with { CountAt = at + 1 } : null;
     }
 
     private void Add(PreparedWrite write)
     {
-        if (ShapeOf(write) is { } shape)
+        if (LayoutOf(write) is { } layout)
         {
-            Join(write, shape);
+            Join(write, layout);
             return;
         }
-        if (write.ReadsOtherKeys)
+        if (write.ReadsUndeclaredKeys)
             _runs.Clear();
         if (_runs.Count > 0)
             Array.ForEach(write.Keys, key => _runs.Remove(key));
         _commands.Add(new Merged(write, null));
     }
 
-    private void Join(PreparedWrite write, Shape shape)
+    private void Join(PreparedWrite write, ArgumentLayout layout)
     {
         byte[][] args = write.Arguments;
         var key = new KeyName(write.Command.Database, args[1]);
-        if (!_runs.TryGetValue(key, out Run? run) || run.Family != shape.Family)
-            _runs[key] = run = new Run(shape.Family);
-        byte[][] items = args[shape.Start..shape.End];
-        byte[][] names = [.. items.Where((_, at) => at % shape.Step == 0)];
-        byte[] signature = shape.Signature(args);
+        if (!_runs.TryGetValue(key, out Run? run) || run.Family != layout.Family)
+            _runs[key] = run = new Run(layout.Family);
+        byte[][] items = args[layout.Start..layout.End];
+        byte[][] names = [.. items.Where((_, at) => at % layout.Step == 0)];
+        byte[] signature = layout.Signature(args);
         if (!run.BySignature.TryGetValue(signature, out int index)
             || names.Any(name => run.LastUse.GetValueOrDefault(name) > index))
         {
             run.BySignature[signature] = index = _commands.Count;
-            _commands.Add(new Merged(write, shape));
+            _commands.Add(new Merged(write, layout));
         }
         _commands[index].Add(items, args);
         Array.ForEach(names, name => run.LastUse[name] = index);
@@ -108,7 +108,7 @@ internal sealed class CommandMerger
     /// The index of XCLAIM's LASTID value, or 0 if there is none. That ID only grows, so a merged command uses the last
     /// one.
     /// </param>
-    private sealed record Shape(Family Family, int Start, int End, int Step = 1, int CountAt = 0, int LastIdAt = 0)
+    private sealed record ArgumentLayout(Family Family, int Start, int End, int Step = 1, int CountAt = 0, int LastIdAt = 0)
     {
         /// <summary>The arguments that must be equal in commands that are merged.</summary>
         internal byte[] Signature(byte[][] args)
@@ -134,7 +134,7 @@ internal sealed class CommandMerger
         internal Dictionary<byte[], int> LastUse { get; } = new(BytesComparer.Instance);
     }
 
-    private sealed class Merged(PreparedWrite first, Shape? shape)
+    private sealed class Merged(PreparedWrite first, ArgumentLayout? layout)
     {
         private readonly List<byte[]> _items = [];
         private byte[][] _last = [];
@@ -147,14 +147,14 @@ internal sealed class CommandMerger
             _last = args;
         }
 
-        internal ReplayedCommand[] Steps()
+        internal ReplayedCommand[] CommandsToSend()
         {
-            if (shape is null)
-                return first.Steps;
-            int tail = first.Arguments.Length - shape.End;
-            byte[][] args = [.. _last[..shape.Start], .. _items, .. _last[^tail..]];
-            if (shape.CountAt > 0)
-                args[shape.CountAt] = Encoding.ASCII.GetBytes($"{_items.Count / shape.Step}");
+            if (layout is null)
+                return first.CommandsToSend;
+            int tail = first.Arguments.Length - layout.End;
+            byte[][] args = [.. _last[..layout.Start], .. _items, .. _last[^tail..]];
+            if (layout.CountAt > 0)
+                args[layout.CountAt] = Encoding.ASCII.GetBytes($"{_items.Count / layout.Step}");
             return [first.Command with { Arguments = args }];
         }
     }

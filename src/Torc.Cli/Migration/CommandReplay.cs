@@ -21,7 +21,7 @@ internal sealed class CommandReplay : IDisposable
     private readonly IRetryingChannel _cluster;
     private readonly int _argumentBytes;
     private readonly CheckpointWriter _checkpoints;
-    private readonly SlotShare _share;
+    private readonly PrimarySlots _primarySlots;
     private readonly ImportOptions _options;
     private readonly ImportReport _report;
     private readonly SourceKeys? _source;
@@ -40,23 +40,23 @@ internal sealed class CommandReplay : IDisposable
     /// keys cannot be read.
     /// </summary>
     internal CommandReplay(
-        IRetryingChannel cluster, int argumentBytes, SlotShare share, Checkpoint start, ImportOptions options,
+        IRetryingChannel cluster, int argumentBytes, PrimarySlots primarySlots, Checkpoint start, ImportOptions options,
         ImportReport report, SourceKeys? source = null)
     {
         _cluster = cluster;
         _argumentBytes = argumentBytes;
-        _checkpoints = new CheckpointWriter(_cluster, share.First, start);
-        _share = share;
+        _checkpoints = new CheckpointWriter(_cluster, primarySlots.FirstSlot, start);
+        _primarySlots = primarySlots;
         _options = options;
         _report = report;
         _source = source;
         if (source is not null)
         {
-            var copier = new KeyCopier(source, share.Slots is not null, cluster, argumentBytes, options, report);
+            var copier = new KeyCopier(source, primarySlots.Slots is not null, cluster, argumentBytes, options, report);
             _stale = new StaleKeys(copier);
-            _inexact = new InexactKeys(cluster, share.First, copier, report);
+            _inexact = new InexactKeys(cluster, primarySlots.FirstSlot, copier, report);
         }
-        _runner = new WriteRunner(cluster, argumentBytes, share, _checkpoints, _stale, _inexact, options, report);
+        _runner = new WriteRunner(cluster, argumentBytes, primarySlots, _checkpoints, _stale, _inexact, options, report);
         _receivedOffset = start.Offset;
         _database = start.Database;
         _applied = start;
@@ -74,10 +74,10 @@ internal sealed class CommandReplay : IDisposable
         _checkpoints.Invalidate();
         _applied = _checkpoints.Stored;
         _inexact?.Clear();
-        if (_share.Slots is { } slots)
-            new ClusterSweeps(_cluster).DeleteSlots(slots, ClusterReader.Databases);
+        if (_primarySlots.Slots is { } slots)
+            new BulkKeyOperations(_cluster).DeleteSlots(slots, ClusterReader.Databases);
         else
-            _checkpoints.RunWithoutKey(new ClusterSweeps(_cluster).Flush);
+            _checkpoints.RunFlushOrSwap(new BulkKeyOperations(_cluster).Flush);
     }
 
     /// <summary>Continues from a position, and forgets the commands that were received but not applied.</summary>
@@ -108,7 +108,7 @@ internal sealed class CommandReplay : IDisposable
         int batches = _isInTransaction ? TransactionBatchesMax : 1;
         if (_pendingArguments >= batches * BatchArguments
             || _pendingBytes >= Math.Min(batches * BatchBytes, _argumentBytes / 8)
-            || endOffset >= _stale?.DueOffset
+            || endOffset >= _stale?.PendingCopyOffset
             || _pending is [.., { Spec.Keys.IsNone: true }]) // After a flush or SWAPDB, names refer to other keys.
             Commit();
     }
@@ -134,20 +134,20 @@ internal sealed class CommandReplay : IDisposable
     {
         // Before Redis 7.0, claiming a deleted entry keeps it pending. Later versions send XCLAIM to remove it.
         bool needsKeepRef = name == "xclaim" && _source?.MajorVersion < 7;
-        bool isInexact = needsKeepRef && _runner.LacksClaimKeepRef;
+        bool isInexact = needsKeepRef && _runner.RejectsXClaimKeepRef;
         if (needsKeepRef && !isInexact)
             arguments = [.. arguments, [.. "KEEPREF"u8]];
         PreparedWrite? write = ReplayRules.Prepare(name, new(_database, arguments), _options);
         if (write is null or { Kind: WriteKind.Skipped }
-            || (write.Kind == WriteKind.FromOtherDatabase && _source is null))
+            || (write.Kind == WriteKind.FromUnsupportedDatabase && _source is null))
         {
             _report.WarnOnce($"the command {KeyText.Of(arguments[0])} is skipped in database {_database}");
             _report.Add(ImportReport.Counter.Unsupported);
         }
         if (write is null)
             return;
-        _share.CheckOwnership(write.Spec, write.Arguments);
-        _pending.Add(write with { End = (endOffset, _database), IsInexact = isInexact });
+        _primarySlots.CheckOwnership(write.Spec, write.Arguments);
+        _pending.Add(write with { EndPosition = (endOffset, _database), IsInexact = isInexact });
         _pendingArguments += write.Arguments.Length;
         _pendingBytes += write.Bytes;
     }

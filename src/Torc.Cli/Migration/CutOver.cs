@@ -35,12 +35,12 @@ internal sealed class CutOver(RedisSource source, PrimaryFollower[] followers, A
 
     private void Drain(PrimaryFollower follower)
     {
-        SourcePosition end = source.PositionOf(follower.Share);
+        SourcePosition end = source.PositionOf(follower.Slots);
         for (int disconnected = 0; disconnected < DisconnectedPollsMax; Pause())
         {
             long? bytesLeft = follower.LagTo(end);
             status.Show("cutting over", bytesLeft is { } bytes
-                ? $"{RestoreText.Of(bytes, "byte")} left to apply"
+                ? $"{CountText.Of(bytes, "byte")} left to apply"
                 : "waiting for the keys to be copied, or for a connection to the source");
             if (bytesLeft == 0)
                 return;

@@ -24,7 +24,7 @@ internal sealed class ExpiryDrift(long lagMsMax)
 
     /// <summary>Null if no key differs in this way.</summary>
     internal string? Summary => _keys == 0 ? null
-        : $"The expiry times of {RestoreText.Of(_keys, "key")} differ by up to {Screen.Count(LargestMs)} ms, because "
+        : $"The expiry times of {CountText.Of(_keys, "key")} differ by up to {Screen.FormatCount(LargestMs)} ms, because "
             + "Redis before 7.0 replicates relative TTLs. They do not count as differences.";
 
     /// <summary>Returns null for a source whose expiry times must match exactly.</summary>

@@ -25,7 +25,7 @@ internal sealed record ImportOptions(ExistingKeys Existing, bool SkipsUnsupporte
     internal bool AllowsEviction { get; init; }
 
     /// <summary>Whether writes to the source that the import misses are a warning instead of an error.</summary>
-    internal bool AllowsWrites { get; init; }
+    internal bool AllowsSourceWrites { get; init; }
 
     /// <summary>The directory for temporary files, which hold large collections during the import.</summary>
     internal string WorkDirectory { get; init; } = Restore.WorkDirectory.DefaultParent;
@@ -34,7 +34,7 @@ internal sealed record ImportOptions(ExistingKeys Existing, bool SkipsUnsupporte
     /// Throws unless commands can be replayed with these options. The cluster must start empty, because replayed
     /// commands may read or delete any key.
     /// </summary>
-    internal void CheckReplay(ICommandChannel cluster)
+    internal void RequireReplayAllowed(ICommandChannel cluster)
     {
         if (OnlyDatabase is not null)
             throw new SettingException("--db cannot be used with --follow or an append-only file.");
@@ -43,7 +43,7 @@ internal sealed record ImportOptions(ExistingKeys Existing, bool SkipsUnsupporte
             throw new SettingException("--allow-eviction cannot be used with --follow or an append-only file, because "
                 + "a command that is replayed on an evicted key gives a wrong value.");
         }
-        if (Existing != ExistingKeys.Flush && !new ClusterSweeps(cluster).IsEmpty)
+        if (Existing != ExistingKeys.Flush && !new BulkKeyOperations(cluster).IsEmpty)
         {
             throw new MigrationException("--follow and append-only files replay commands, which requires an empty "
                 + "cluster. Add --flush to delete all of the cluster's keys and functions first");

@@ -52,7 +52,7 @@ internal sealed class ImportReport
 
     internal void Print()
     {
-        Console.WriteLine($"Imported {RestoreText.Of(this[Counter.Keys], "key")}.");
+        Console.WriteLine($"Imported {CountText.Of(this[Counter.Keys], "key")}.");
         Print(Counter.Functions, "Imported", "function library", "function libraries");
         Print(Counter.Commands, "Replayed", "command");
         Print(Counter.Expired, "Skipped", "expired key");
@@ -64,6 +64,6 @@ internal sealed class ImportReport
     private void Print(Counter counter, string verb, string singular, string? plural = null)
     {
         if (this[counter] > 0)
-            Console.WriteLine($"{verb} {RestoreText.Of(this[counter], singular, plural)}.");
+            Console.WriteLine($"{verb} {CountText.Of(this[counter], singular, plural)}.");
     }
 }

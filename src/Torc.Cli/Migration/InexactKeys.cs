@@ -22,7 +22,7 @@ internal sealed class InexactKeys(ICommandChannel cluster, int firstSlot, KeyCop
     private readonly string _setKey = Checkpoint.InexactKeyOf(firstSlot);
     private readonly List<KeyName> _deleted = [];
 
-    private HashSet<KeyName> Names => field ??= [.. cluster.Require(0, "SMEMBERS", _setKey).Items
+    private HashSet<KeyName> Names => field ??= [.. cluster.CallOrThrow(0, "SMEMBERS", _setKey).Items
         .Select(static member => new KeyName(member.Bytes.Span[0], member.Bytes[1..].ToArray()))];
 
     /// <summary>
@@ -58,7 +58,7 @@ internal sealed class InexactKeys(ICommandChannel cluster, int firstSlot, KeyCop
     /// <summary>Runs a flush or SWAPDB, which would delete or move the set.</summary>
     /// <param name="change">Changes the databases.</param>
     /// <param name="rename">Gives a key's name after the change, or null if the key is gone.</param>
-    internal void RunWithoutKey(Action change, Func<KeyName, KeyName?> rename)
+    internal void RunFlushOrSwap(Action change, Func<KeyName, KeyName?> rename)
     {
         KeyName[] remaining = [.. Names.Select(rename).OfType<KeyName>()];
         Clear();
@@ -71,7 +71,7 @@ internal sealed class InexactKeys(ICommandChannel cluster, int firstSlot, KeyCop
     {
         Names.Clear();
         _deleted.Clear();
-        cluster.Require(0, "DEL", _setKey);
+        cluster.CallOrThrow(0, "DEL", _setKey);
     }
 
     /// <summary>Replaces the keys with their current values on the source.</summary>
@@ -84,7 +84,7 @@ internal sealed class InexactKeys(ICommandChannel cluster, int firstSlot, KeyCop
         Names.UnionWith(others);
         try
         {
-            foreach (KeyName[] keys in Names.GroupBy(copier.GroupOf).SelectMany(static g => g.Chunk(CopiedAtOnceMax)))
+            foreach (KeyName[] keys in Names.GroupBy(copier.SlotGroupOf).SelectMany(static g => g.Chunk(CopiedAtOnceMax)))
             {
                 KeyCopy copy = copier.Read(keys);
                 beforeStoring(copy.Offset);
@@ -104,17 +104,17 @@ internal sealed class InexactKeys(ICommandChannel cluster, int firstSlot, KeyCop
     /// </summary>
     private static bool DependsOnLayout(PreparedWrite write) => write.Name switch
     {
-        "xadd" or "xtrim" => write.Mentions("ACKED", StreamOptionsMax)
-            && (write.Mentions("MAXLEN", StreamOptionsMax) || write.Mentions("MINID", StreamOptionsMax)),
-        "sort" => write.Mentions("BY") && write.Mentions("ALPHA"),
-        "georadius" or "georadiusbymember" or "geosearchstore" => write.Mentions("ANY"),
+        "xadd" or "xtrim" => write.HasArgument("ACKED", StreamOptionsMax)
+            && (write.HasArgument("MAXLEN", StreamOptionsMax) || write.HasArgument("MINID", StreamOptionsMax)),
+        "sort" => write.HasArgument("BY") && write.HasArgument("ALPHA"),
+        "georadius" or "georadiusbymember" or "geosearchstore" => write.HasArgument("ANY"),
         _ => false,
     };
 
     private void UpdateSet(string command, IEnumerable<KeyName> names)
     {
         foreach (KeyName[] chunk in names.Chunk(ClusterReader.BatchKeys))
-            cluster.Require(0, [command, _setKey, .. chunk.Select(Encode)]);
+            cluster.CallOrThrow(0, [command, _setKey, .. chunk.Select(Encode)]);
 
         static byte[] Encode(KeyName name) => [(byte)name.Database, .. name.Key];
     }

@@ -25,7 +25,7 @@ internal sealed class KeyBatcher(
     /// <summary>Whether the key, or the last of its fields, has expired.</summary>
     internal static bool HasExpired(SavedValue value, long nowMs) =>
         (value.Head.ExpiryMs != 0 && value.Head.ExpiryMs <= nowMs)
-        || (value.Head.HasFieldExpiries(value.Bytes) && !ElementReader.HasLive(value.Bytes, nowMs));
+        || (value.Head.HasFieldExpiries(value.Bytes) && !ElementReader.HasLiveField(value.Bytes, nowMs));
 
     /// <summary>Ignores records other than keys.</summary>
     /// <exception cref="InvalidDataException">The cluster cannot store the key.</exception>
@@ -43,7 +43,7 @@ internal sealed class KeyBatcher(
         }
         else if (limits.ExceededSetting(value) is { } setting)
         {
-            Skip(from, value.Key, $"its {Screen.Count(value.Bytes.Length)} bytes exceed the cluster's "
+            Skip(from, value.Key, $"its {Screen.FormatCount(value.Bytes.Length)} bytes exceed the cluster's "
                 + $"setting {setting}");
         }
         else

@@ -16,7 +16,7 @@ internal sealed class KeyCopier(
     /// Returns a key's hash slot if the source is a Redis Cluster, and 0 otherwise. Only keys in the same group can be
     /// read atomically or affect each other.
     /// </summary>
-    internal int GroupOf(KeyName name) => isCluster ? Slots.Of(name.Key) : 0;
+    internal int SlotGroupOf(KeyName name) => isCluster ? Slots.Of(name.Key) : 0;
 
     internal KeyCopy Read(IEnumerable<KeyName> keys) => source.Read([.. keys]);
 
@@ -30,14 +30,14 @@ internal sealed class KeyCopier(
                 if (record is UnsupportedRecord unsupported)
                     Skip(name, unsupported.Reason);
                 batch.Add("SELECT", name.Database);
-                if (record is KeyRecord large && source.Limits.IsSentAsTrees(large.Value))
+                if (record is KeyRecord large && source.Limits.NeedsPagedUpload(large.Value))
                     new PagedUpload(cluster.Call, name.Database, large.Value).Run();
                 else if (record is KeyRecord key)
-                    LoadCommand.Write(batch.Next(), key.Value, argumentBytes);
+                    LoadCommand.Write(batch.BeginCommand(), key.Value, argumentBytes);
                 else
                     batch.Add("DEL", name.Key);
             }
-            cluster.Require(batch);
+            cluster.CallOrThrow(batch);
         }
     }
 

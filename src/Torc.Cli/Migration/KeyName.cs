@@ -13,6 +13,6 @@ internal readonly record struct KeyName(int Database, byte[] Key)
     public override string ToString() => KeyText.Of(Key, Database);
 
     /// <summary>The name that the key has after SWAPDB.</summary>
-    internal KeyName Swapped(int first, int second) =>
+    internal KeyName AfterSwapDb(int first, int second) =>
         this with { Database = Database == first ? second : Database == second ? first : Database };
 }

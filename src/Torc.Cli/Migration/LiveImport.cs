@@ -44,9 +44,9 @@ internal sealed class LiveImport(RedisSource source, TargetCluster target, Impor
         RequireNoEviction(cluster);
         CheckWrites();
         _report.Print();
-        if (!verifies && _evictions.IsUncertain)
+        if (!verifies && _evictions.MayHaveMissedEvictions)
             Console.Error.WriteLine("torc: comparing all keys, because a node may have evicted some unobserved.");
-        if ((verifies || _evictions.IsUncertain) && !Compare(resumes))
+        if ((verifies || _evictions.MayHaveMissedEvictions) && !Compare(resumes))
         {
             CheckWrites();
             Console.Error.WriteLine(FailureAdvice);
@@ -54,7 +54,7 @@ internal sealed class LiveImport(RedisSource source, TargetCluster target, Impor
         }
         CheckWrites();
         FailureAdvice = FinishAdvice;
-        new ClusterSweeps(cluster).FinishReplay(source.Name);
+        new BulkKeyOperations(cluster).FinishReplay(source.Name);
         FailureAdvice = "The import has ended, and its keys expire again. To repeat it, run it with --flush.";
         _evictions.Refresh();
         _evictions.ThrowIfEvicted();
@@ -70,11 +70,11 @@ internal sealed class LiveImport(RedisSource source, TargetCluster target, Impor
     /// <summary>Creates the followers without changing the cluster. Returns whether they resume an import.</summary>
     private bool Prepare(FailoverChannel cluster, bool verifies)
     {
-        source.PositionOf(source.Shares[0]); // fails for a server that cannot be followed
+        source.PositionOf(source.SlotsByPrimary[0]); // fails for a server that cannot be followed
         source.RequireStableCluster();
         bool flushes = options.Existing == ExistingKeys.Flush;
         ImportPhase? interrupted =
-            !flushes && OpenImport.Read(cluster) is { } open && open.Source == source.Name ? open.Phase : null;
+            !flushes && UnfinishedImport.Read(cluster) is { } open && open.Source == source.Name ? open.Phase : null;
         bool resumes = interrupted == ImportPhase.Replaying;
         if (interrupted == ImportPhase.Flushing)
         {
@@ -84,16 +84,16 @@ internal sealed class LiveImport(RedisSource source, TargetCluster target, Impor
         if (resumes || interrupted == ImportPhase.Flushing)
             FailureAdvice = ResumeAdvice;
         else
-            options.CheckReplay(cluster);
+            options.RequireReplayAllowed(cluster);
         target.RequirePermissions(
             [.. Permissions.Replay, .. flushes ? Permissions.Flush : [], .. verifies ? Permissions.Compare : []]);
         if (resumes)
             _evictions.Start(resumes: true);
         // The source may still refuse a replica, so nothing changes until a primary has agreed to send its snapshot.
-        var unknown = new Checkpoint(source.Name);
-        var startCheckpoint = new Lazy<Checkpoint>(() => resumes ? unknown : Begin(cluster, flushes));
-        _followers = [.. source.Shares.Select(share => new PrimaryFollower(
-            source, share, target, resumes ? Checkpoint.Read(cluster, share.First) ?? unknown : null, startCheckpoint, options,
+        var noPosition = new Checkpoint(source.Name);
+        var startCheckpoint = new Lazy<Checkpoint>(() => resumes ? noPosition : Begin(cluster, flushes));
+        _followers = [.. source.SlotsByPrimary.Select(slots => new PrimaryFollower(
+            source, slots, target, resumes ? Checkpoint.Read(cluster, slots.FirstSlot) ?? noPosition : null, startCheckpoint, options,
             _report.CreateChild()))];
         return resumes;
     }
@@ -101,7 +101,7 @@ internal sealed class LiveImport(RedisSource source, TargetCluster target, Impor
     private Checkpoint Begin(FailoverChannel cluster, bool flushes)
     {
         FailureAdvice = ResumeAdvice;
-        Checkpoint start = new ClusterSweeps(cluster).BeginReplay(source.Name, flushes);
+        Checkpoint start = new BulkKeyOperations(cluster).BeginReplay(source.Name, flushes);
         _evictions.Start(resumes: false);
         return start;
     }
@@ -125,7 +125,7 @@ internal sealed class LiveImport(RedisSource source, TargetCluster target, Impor
                     return null;
                 ShowStatus(status);
             }
-            writes = new SourceWriteCheck(source, options.AllowsWrites);
+            writes = new SourceWriteCheck(source, options.AllowsSourceWrites);
             new CutOver(source, _followers, ThrowIfFailed, status).Run();
             stop.Cancel();
             Task.WhenAll(_running).GetAwaiter().GetResult();
@@ -156,7 +156,7 @@ internal sealed class LiveImport(RedisSource source, TargetCluster target, Impor
         if (_evictions.Evicted == 0)
             return;
         FailureAdvice = RestartAdvice;
-        OpenImport.Record(cluster, ImportPhase.Ended, source.Name);
+        UnfinishedImport.Record(cluster, ImportPhase.Ended, source.Name);
         _evictions.ThrowIfEvicted();
     }
 
@@ -174,12 +174,12 @@ internal sealed class LiveImport(RedisSource source, TargetCluster target, Impor
         ThrowIfFailed();
         SourcePosition?[] ends = [.. _followers.Select(TryGetPosition)];
         long?[] lags = [.. _followers.Zip(ends, static (follower, end) => end is null ? null : follower.LagTo(end))];
-        string keys = $"{RestoreText.Of(_report[ImportReport.Counter.Keys], "key")} copied";
-        string commands = $"{RestoreText.Of(_report[ImportReport.Counter.Commands], "command")} replayed";
+        string keys = $"{CountText.Of(_report[ImportReport.Counter.Keys], "key")} copied";
+        string commands = $"{CountText.Of(_report[ImportReport.Counter.Commands], "command")} replayed";
         if (Array.Exists(ends, static end => end is { IsStale: true }))
             status.Show("stale", $"the source is a replica that has lost the link to its primary; {keys}, {commands}");
         else if (!lags.Contains(null))
-            status.Show("following", $"{keys}, {commands}, lag {RestoreText.Of(lags.Sum()!.Value, "byte")}");
+            status.Show("following", $"{keys}, {commands}, lag {CountText.Of(lags.Sum()!.Value, "byte")}");
         else if (status.IsDue)
             status.Show("synchronizing", keys);
     }
@@ -188,7 +188,7 @@ internal sealed class LiveImport(RedisSource source, TargetCluster target, Impor
     {
         try
         {
-            return source.PositionOf(follower.Share);
+            return source.PositionOf(follower.Slots);
         }
         catch (IOException)
         {

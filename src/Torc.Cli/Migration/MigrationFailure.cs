@@ -12,7 +12,7 @@ internal static class MigrationFailure
     /// </param>
     /// <param name="failureAdvice">Describes the state that a failure leaves behind.</param>
     internal static Task<int> Guard(Func<CancellationToken, bool> run, Func<string> failureAdvice) =>
-        Interruption.Watch(cancelled =>
+        Interruption.RunCancelable(cancelled =>
         {
             try
             {

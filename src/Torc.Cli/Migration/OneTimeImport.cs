@@ -25,7 +25,7 @@ internal sealed class OneTimeImport(
     {
         using var cluster = new FailoverChannel(target);
         if (options.Existing != ExistingKeys.Flush)
-            OpenImport.RequireNone(cluster);
+            UnfinishedImport.RequireNone(cluster);
         if (source.IsFile)
             CheckSource();
         if (_hasCommands)
@@ -34,7 +34,7 @@ internal sealed class OneTimeImport(
             CopyServer(cluster, server);
         else
             Load(cluster);
-        if (_evictions.IsUncertain && !options.AllowsEviction)
+        if (_evictions.MayHaveMissedEvictions && !options.AllowsEviction)
         {
             _report.WarnOnce("the cluster has an eviction policy, and not every node could be asked whether it evicted "
                 + "keys. Check the result with --verify");
@@ -52,7 +52,7 @@ internal sealed class OneTimeImport(
     {
         try
         {
-            HeldExpiry.Hold(key.Value);
+            PostponedExpiry.Postpone(key.Value);
             return null;
         }
         catch (InvalidDataException error)
@@ -64,7 +64,7 @@ internal sealed class OneTimeImport(
     /// <summary>The checksum is at the end of a file, so the whole file is read before the first write.</summary>
     private void CheckSource()
     {
-        using var checker = new SnapshotLoader(target, options, LoadMode.Check, _report);
+        using var checker = new SnapshotLoader(target, options, LoadMode.DryRun, _report);
         int database = 0;
         string? replayProblem = null;
         source.Read("checking", Add, checker.Spool, cancelled);
@@ -92,7 +92,7 @@ internal sealed class OneTimeImport(
 
     private void CopyServer(FailoverChannel cluster, RedisSource server)
     {
-        var writes = new SourceWriteCheck(server, options.AllowsWrites);
+        var writes = new SourceWriteCheck(server, options.AllowsSourceWrites);
         var replicas = new ReplicaCheck(server);
         Load(cluster);
         FailureAdvice = "The keys were imported as they were in the source's snapshot. To replace them, add --flush.";
@@ -112,7 +112,7 @@ internal sealed class OneTimeImport(
         source.Read("importing", Add, loader.Spool, cancelled);
         Begin();
         loader.Drain();
-        _evictions.Settle();
+        _evictions.WaitAndRefresh();
         if (!options.AllowsEviction)
             _evictions.ThrowIfEvicted(evictionAlternative);
         else if (_evictions.Evicted > 0)
@@ -136,8 +136,8 @@ internal sealed class OneTimeImport(
                 + (options.Existing == ExistingKeys.Refuse ? " with --replace or --skip-existing." : ".");
             if (flushes)
             {
-                new ClusterSweeps(cluster).Flush();
-                OpenImport.Clear(cluster);
+                new BulkKeyOperations(cluster).Flush();
+                UnfinishedImport.Clear(cluster);
             }
             _evictions.Start(resumes: false);
         }
@@ -146,21 +146,21 @@ internal sealed class OneTimeImport(
     private void Replay(FailoverChannel cluster)
     {
         bool flushes = options.Existing == ExistingKeys.Flush;
-        options.CheckReplay(cluster);
+        options.RequireReplayAllowed(cluster);
         target.RequirePermissions([.. Permissions.Replay, .. flushes ? Permissions.Flush : [], .. _commands]);
         FailureAdvice = "The import is incomplete, and its keys do not expire. Run it again with --flush.";
-        var sweeps = new ClusterSweeps(cluster);
+        var sweeps = new BulkKeyOperations(cluster);
         Checkpoint start = sweeps.BeginReplay(source.Name, flushes);
         _evictions.Start(resumes: false);
         using var loader = new SnapshotLoader(target, options, LoadMode.BeforeReplay, _report);
         using var replay = new CommandReplay(
-            new FailoverChannel(target), target.ArgumentBytes, SlotShare.Everything, start, options, _report);
+            new FailoverChannel(target), target.ArgumentBytesMax, PrimarySlots.Everything, start, options, _report);
         long commands = 0;
         source.Read("importing", Add, loader.Spool, cancelled);
         replay.Flush();
         sweeps.FinishReplay(source.Name);
         FailureAdvice = "The import is incomplete. Run it again with --flush.";
-        _evictions.Settle();
+        _evictions.WaitAndRefresh();
         _evictions.ThrowIfEvicted();
 
         void Add(SourceRecord record)

@@ -17,7 +17,7 @@ internal enum WriteKind
     Skipped,
 
     /// <summary>Deletes the destination of a command that takes keys from a database that Torc lacks.</summary>
-    FromOtherDatabase,
+    FromUnsupportedDatabase,
 }
 
 /// <summary>A write command from the source of an import, converted to the form that is sent to the cluster.</summary>
@@ -29,32 +29,32 @@ internal sealed record PreparedWrite(string Name, ReplayedCommand Command, Comma
     internal WriteKind Kind { get; init; }
 
     /// <summary>The decoded value if the command is RESTORE.</summary>
-    internal SavedValue? Restored { get; init; }
+    internal SavedValue? RestoreValue { get; init; }
 
     /// <summary>
     /// Set if the command renames or copies a key that may have been skipped. The destination is deleted first, so
     /// that it does not keep its old value in that case.
     /// </summary>
-    internal bool MayLackKey { get; init; }
+    internal bool MayLackSourceKey { get; init; }
 
     /// <summary>Set if the cluster lacks an option that the command needs to give the source's result.</summary>
     internal bool IsInexact { get; init; }
 
     /// <summary>The position in the source after the command.</summary>
-    internal (long Offset, int Database) End { get; init; }
+    internal (long Offset, int Database) EndPosition { get; init; }
 
     internal byte[][] Arguments => Command.Arguments;
 
     internal long Bytes => Arguments.Sum(static argument => argument.LongLength);
 
     /// <summary>Whether the command can read keys that its arguments do not name.</summary>
-    internal bool ReadsOtherKeys => Spec.IsScript || Name == "sort";
+    internal bool ReadsUndeclaredKeys => Spec.IsScript || Name == "sort";
 
     /// <summary>
     /// Whether the command can write keys that its arguments do not name, as a time series does through its compaction
     /// rules.
     /// </summary>
-    internal bool WritesOtherKeys => Spec.IsScript || Name.StartsWith("ts.", StringComparison.Ordinal);
+    internal bool WritesUndeclaredKeys => Spec.IsScript || Name.StartsWith("ts.", StringComparison.Ordinal);
 
     /// <summary>The keys that the command names, in the order of its arguments.</summary>
     internal KeyName[] Keys => field ??= FindKeys();
@@ -68,7 +68,7 @@ internal sealed record PreparedWrite(string Name, ReplayedCommand Command, Comma
     };
 
     /// <summary>The commands to send for this write.</summary>
-    internal ReplayedCommand[] Steps => MayLackKey && Keys is [var source, var target] && source != target
+    internal ReplayedCommand[] CommandsToSend => MayLackSourceKey && Keys is [var source, var target] && source != target
         ? [new(target.Database, [[.. "DEL"u8], target.Key]), Command]
         : [Command];
 
@@ -93,7 +93,7 @@ internal sealed record PreparedWrite(string Name, ReplayedCommand Command, Comma
     }
 
     /// <summary>Whether an argument after the first key is this word. A value can give a false positive.</summary>
-    internal bool Mentions(string word, int argumentsMax = int.MaxValue) =>
+    internal bool HasArgument(string word, int argumentsMax = int.MaxValue) =>
         Arguments.Skip(2).Take(argumentsMax).Any(argument => Ascii.EqualsIgnoreCase(argument, word));
 
     private KeyName[] FindKeys()

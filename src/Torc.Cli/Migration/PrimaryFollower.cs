@@ -12,20 +12,20 @@ namespace Torc.Cli.Migration;
 /// again, as a Redis replica does.
 /// </summary>
 internal sealed class PrimaryFollower(
-    RedisSource source, SlotShare share, TargetCluster target, Checkpoint? resumed, Lazy<Checkpoint> startCheckpoint,
+    RedisSource source, PrimarySlots primarySlots, TargetCluster target, Checkpoint? resumed, Lazy<Checkpoint> startCheckpoint,
     ImportOptions options, ImportReport report) : IDisposable
 {
     private const int ReconnectPauseMs = 500, FailuresMax = 1_200, FullSyncsMax = 3, CaughtUpBytes = 1 << 20;
 
     private readonly CommandReplay _replay = new(
-        new FailoverChannel(target), target.ArgumentBytes, share, resumed ?? new Checkpoint(source.Name), options,
-        report, new SourceKeys(() => source.Connect(share), target.Limits));
+        new FailoverChannel(target), target.ArgumentBytesMax, primarySlots, resumed ?? new Checkpoint(source.Name), options,
+        report, new SourceKeys(() => source.Connect(primarySlots), target.Limits));
 
     private bool _hasKeys = resumed is not null;
     private volatile bool _isStreaming;
     private int _failures, _fullSyncs;
 
-    internal SlotShare Share => share;
+    internal PrimarySlots Slots => primarySlots;
 
     /// <summary>
     /// Returns the replication lag in bytes behind a position, or null while the follower loads a snapshot or
@@ -72,7 +72,7 @@ internal sealed class PrimaryFollower(
 
     private void Follow(CancellationToken stopped)
     {
-        using ReplicationLink link = source.Attach(share, stopped);
+        using ReplicationLink link = source.ConnectAsReplica(primarySlots, stopped);
         Checkpoint position = _replay.ResumePoint;
         (string id, long? snapshotOffset) = link.RequestChanges(position.ReplicationId, position.Offset);
         position = snapshotOffset is { } offset
@@ -107,7 +107,7 @@ internal sealed class PrimaryFollower(
         _replay.StartAt(startCheckpoint.Value); // The first follower to get here prepares the cluster.
         _hasKeys = true;
         using var loader = new SnapshotLoader(target, options, LoadMode.BeforeReplay, report);
-        int database = link.ReadSnapshot(loader.Add, loader.Spool, source.Shares.Length, stopped);
+        int database = link.ReadSnapshot(loader.Add, loader.Spool, source.SlotsByPrimary.Length, stopped);
         loader.Drain();
         return database;
     }
@@ -115,15 +115,15 @@ internal sealed class PrimaryFollower(
     private void DeleteEarlierCopy()
     {
         Console.Error.WriteLine("torc: the source cannot continue from the import's position. Copying again.");
-        if (share.Slots is null)
+        if (primarySlots.Slots is null)
             target.RequirePermissions(Permissions.Flush);
         using var cluster = new FailoverChannel(target);
-        long keys = new ClusterSweeps(cluster).CountImportedKeys(share.Slots);
+        long keys = new BulkKeyOperations(cluster).CountImportedKeys(primarySlots.Slots);
         _replay.Reset();
         report.StartOver(keys);
         if (keys > 0)
         {
-            Console.Error.WriteLine($"torc: warning: deleted {RestoreText.Of(keys, "key")} of the earlier copy. If the "
+            Console.Error.WriteLine($"torc: warning: deleted {CountText.Of(keys, "key")} of the earlier copy. If the "
                 + "source has restarted without its data, the new copy lacks them too.");
         }
     }

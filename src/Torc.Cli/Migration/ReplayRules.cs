@@ -56,14 +56,14 @@ internal static class ReplayRules
             return options.SkipsUnsupported ? Substitute(name, arguments, from, into) : throw new InvalidDataException(
                 $"{command} cannot be replayed: {problem}. To leave such commands out, add --skip-unsupported");
         }
-        HeldExpiry.Hold(name, arguments, HostClock.Now.WallMs);
+        PostponedExpiry.Postpone(name, arguments, HostClock.Now.WallMs);
         // Redis replicates some forms of these commands that it refuses from clients.
         if (name is "xadd" or "xtrim" && arguments.Length > 2)
             command = command with { Arguments = [.. arguments[..2], "REPLAY"u8.ToArray(), .. arguments[2..]] };
         return new PreparedWrite(name, command, spec!)
         {
-            Restored = restored,
-            MayLackKey = options.SkipsUnsupported && name is "rename" or "renamenx" or "copy",
+            RestoreValue = restored,
+            MayLackSourceKey = options.SkipsUnsupported && name is "rename" or "renamenx" or "copy",
         };
     }
 
@@ -85,9 +85,9 @@ internal static class ReplayRules
             ("restore" or "restore-asking" or "move", [_, var key, ..]) when HasDatabase(from) =>
                 Make(WriteKind.Skipped, from, delete, key),
             _ when !HasDatabase(into) => null,
-            ("move", [_, var key, ..]) => Make(WriteKind.FromOtherDatabase, into, delete, key),
-            ("copy", [_, _, var key, ..]) => Make(WriteKind.FromOtherDatabase, into, delete, key),
-            ("swapdb", _) => Make(WriteKind.FromOtherDatabase, into, "FLUSHDB"u8.ToArray()),
+            ("move", [_, var key, ..]) => Make(WriteKind.FromUnsupportedDatabase, into, delete, key),
+            ("copy", [_, _, var key, ..]) => Make(WriteKind.FromUnsupportedDatabase, into, delete, key),
+            ("swapdb", _) => Make(WriteKind.FromUnsupportedDatabase, into, "FLUSHDB"u8.ToArray()),
             _ => null,
         };
 
@@ -107,6 +107,6 @@ internal static class ReplayRules
             return null;
         if (expiresAtMs > 0 && !options.Any(static option => Ascii.EqualsIgnoreCase(option, "ABSTTL"u8)))
             expiresAtMs += HostClock.Now.WallMs;
-        return RdbValues.TryRestore(key, expiresAtMs, dump, out problem) is { } value ? HeldExpiry.Hold(value) : null;
+        return RdbValues.TryRestore(key, expiresAtMs, dump, out problem) is { } value ? PostponedExpiry.Postpone(value) : null;
     }
 }

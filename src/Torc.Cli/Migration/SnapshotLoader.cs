@@ -14,7 +14,7 @@ namespace Torc.Cli.Migration;
 internal enum LoadMode
 {
     /// <summary>A dry run that only reports the errors that loading would cause.</summary>
-    Check,
+    DryRun,
     Load,
 
     /// <summary>
@@ -61,13 +61,13 @@ internal sealed class SnapshotLoader : IDisposable
         switch (record)
         {
             case KeyRecord key when _mode == LoadMode.BeforeReplay:
-                _batcher.Add(key with { Value = HeldExpiry.Hold(key.Value) });
+                _batcher.Add(key with { Value = PostponedExpiry.Postpone(key.Value) });
                 break;
             case FunctionRecord function:
                 AddFunction(function.Code);
                 break;
-            case ScriptRecord script when _mode != LoadMode.Check:
-                _cluster.Require(0, "SCRIPT", "LOAD", script.Code);
+            case ScriptRecord script when _mode != LoadMode.DryRun:
+                _cluster.CallOrThrow(0, "SCRIPT", "LOAD", script.Code);
                 break;
             case WarningRecord warning:
                 _report.WarnOnce(warning.Text);
@@ -76,7 +76,7 @@ internal sealed class SnapshotLoader : IDisposable
                 _batcher.Add(record);
                 break;
         }
-        if (record is KeyRecord { Value.Trees: not null })
+        if (record is KeyRecord { Value.PagedContent: not null })
             Drain(); // The source deletes the value's scratch file when it continues.
     }
 
@@ -109,7 +109,7 @@ internal sealed class SnapshotLoader : IDisposable
 
     private void OnSkipped(string description)
     {
-        if (_mode == LoadMode.Check)
+        if (_mode == LoadMode.DryRun)
             return;
         Console.Error.WriteLine($"torc: skipped {description}.");
         _report.Add(ImportReport.Counter.Unsupported);
@@ -120,7 +120,7 @@ internal sealed class SnapshotLoader : IDisposable
         long nowMs = HostClock.Now.WallMs;
         int expired = values.RemoveAll(value => KeyBatcher.HasExpired(value, nowMs));
         List<SavedValue> written = MayConflict(database) ? WithoutExisting(database, values) : values;
-        if (_mode == LoadMode.Check)
+        if (_mode == LoadMode.DryRun)
             return;
         _loader.Add(database, written);
         _report.Add(ImportReport.Counter.Keys, written.Count);
@@ -129,14 +129,14 @@ internal sealed class SnapshotLoader : IDisposable
     }
 
     private bool MayConflict(int database) =>
-        (_existing == ExistingKeys.Refuse || (_existing == ExistingKeys.Skip && _mode != LoadMode.Check))
-        && !(_wasEmpty[database] ??= new ClusterSweeps(_cluster).HasNoKeys(database));
+        (_existing == ExistingKeys.Refuse || (_existing == ExistingKeys.Skip && _mode != LoadMode.DryRun))
+        && !(_wasEmpty[database] ??= new BulkKeyOperations(_cluster).HasNoKeys(database));
 
     private List<SavedValue> WithoutExisting(int database, List<SavedValue> values)
     {
-        using var batch = CommandBatch.In(database);
+        using var batch = CommandBatch.InDatabase(database);
         values.ForEach(value => batch.Add("EXISTS", value.Key));
-        RespValue[] exists = _cluster.Require(batch)[1..];
+        RespValue[] exists = _cluster.CallOrThrow(batch)[1..];
         int first = Array.FindIndex(exists, static reply => reply.Integer > 0);
         return first >= 0 && _existing == ExistingKeys.Refuse
             ? throw new MigrationException($"{KeyText.Of(values[first].Key, database)} exists. {ConflictAdvice}")
@@ -155,9 +155,9 @@ internal sealed class SnapshotLoader : IDisposable
         {
             _report.WarnOnce($"the function library {name} exists, and is not replaced");
         }
-        else if (_mode != LoadMode.Check)
+        else if (_mode != LoadMode.DryRun)
         {
-            _cluster.Require(0, "FUNCTION", "LOAD", "REPLACE", code);
+            _cluster.CallOrThrow(0, "FUNCTION", "LOAD", "REPLACE", code);
             _report.Add(ImportReport.Counter.Functions);
         }
     }

@@ -42,7 +42,7 @@ internal sealed class SourceComparison : IDisposable
         _options = options;
         _drift = drift;
         _report = report;
-        _isExpirySuspended = OpenImport.Read(_cluster) is not null;
+        _isExpirySuspended = UnfinishedImport.Read(_cluster) is not null;
     }
 
     /// <summary>A key that expires before this time may be gone on one side only, because the clocks differ.</summary>
@@ -63,8 +63,8 @@ internal sealed class SourceComparison : IDisposable
         if (_drift?.Summary is { } drifted)
             Console.WriteLine(drifted);
         long differences = _differences.Values.Sum();
-        Console.WriteLine($"Compared {RestoreText.Of(_compared, "key")}: "
-            + (differences == 0 ? "no differences." : $"{RestoreText.Of(differences, "difference")}."));
+        Console.WriteLine($"Compared {CountText.Of(_compared, "key")}: "
+            + (differences == 0 ? "no differences." : $"{CountText.Of(differences, "difference")}."));
         return differences == 0;
     }
 
@@ -106,7 +106,7 @@ internal sealed class SourceComparison : IDisposable
     {
         // A key that has just expired in the source may outlive it here by the drift.
         long nowMs = HorizonMs + (expected is null ? _drift?.LargestMs ?? 0 : 0);
-        actual = _isExpirySuspended && actual is not null ? HeldExpiry.Release(actual) : actual;
+        actual = _isExpirySuspended && actual is not null ? PostponedExpiry.Undo(actual) : actual;
         if (expected?.Head.ExpiryMs is { } sourceMs && actual is not null
             && _drift?.TryExplain(sourceMs, actual.Head.ExpiryMs) == true)
             actual = actual with { Head = actual.Head with { ExpiryMs = sourceMs } };
@@ -121,7 +121,7 @@ internal sealed class SourceComparison : IDisposable
         {
             cancelled.ThrowIfCancellationRequested();
             IEnumerable<byte[]> extra = keys.Where(key =>
-                !_names.Contains(StableHash.Hash64(key, seed: (ulong)database)) && !Checkpoint.IsKey(database, key));
+                !_names.Contains(StableHash.Hash64(key, seed: (ulong)database)) && !Checkpoint.IsCheckpointKey(database, key));
             foreach (SavedValue actual in _reader.Read(database, extra).OfType<SavedValue>())
                 Compare(database, actual.Key, expected: null, actual);
         }

@@ -67,7 +67,7 @@ internal sealed class SourceKeys(Func<ICommandChannel> connect, ValueLimits limi
             ? new UnsupportedRecord(name.Database, name.Key, problem)
         : limits.ExceededSetting(value) is { } setting
             ? new UnsupportedRecord(name.Database, name.Key, $"it is too large for the cluster's setting {setting}")
-        : new KeyRecord(name.Database, HeldExpiry.Hold(value));
+        : new KeyRecord(name.Database, PostponedExpiry.Postpone(value));
 
     private int ReadMajorVersion()
     {

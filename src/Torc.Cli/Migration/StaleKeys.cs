@@ -28,14 +28,14 @@ internal sealed class StaleKeys(KeyCopier copier)
     internal bool IsEmpty => _stale.Count == 0;
 
     /// <summary>The offset at which <see cref="Advance"/> has to be called, if a copy is waiting.</summary>
-    internal long? DueOffset => _copy?.Offset;
+    internal long? PendingCopyOffset => _copy?.Offset;
 
     /// <summary>Records that a write did not have its effect.</summary>
     /// <exception cref="IOException">The affected keys are unknown, so all keys must be copied again.</exception>
     internal void Add(PreparedWrite write)
     {
         KeyName[] written = write.WrittenKeys;
-        if (write.WritesOtherKeys || written.Length == 0)
+        if (write.WritesUndeclaredKeys || written.Length == 0)
             throw new IOException($"{write.Command} could not be replayed");
         _stale.UnionWith(written);
         if (write.Keys.Length > 1)
@@ -43,16 +43,16 @@ internal sealed class StaleKeys(KeyCopier copier)
     }
 
     /// <summary>Returns true if the write depends on a stale key, and therefore has to be left out.</summary>
-    internal bool Absorbs(PreparedWrite write)
+    internal bool SkipIfStale(PreparedWrite write)
     {
-        if (IsEmpty || !(write.ReadsOtherKeys || write.Keys.Any(_stale.Contains)))
+        if (IsEmpty || !(write.ReadsUndeclaredKeys || write.Keys.Any(_stale.Contains)))
             return false;
         Add(write);
         return true;
     }
 
     internal void Swap(int first, int second) =>
-        _stale.UnionWith([.. _stale.Select(key => key.Swapped(first, second))]);
+        _stale.UnionWith([.. _stale.Select(key => key.AfterSwapDb(first, second))]);
 
     internal void Clear()
     {
@@ -81,8 +81,8 @@ internal sealed class StaleKeys(KeyCopier copier)
 
     private KeyCopy Read(Checkpoint position)
     {
-        int group = copier.GroupOf(_stale.First());
-        KeyName[] keys = [.. _stale.Union(_linked).Where(key => copier.GroupOf(key) == group)];
+        int group = copier.SlotGroupOf(_stale.First());
+        KeyName[] keys = [.. _stale.Union(_linked).Where(key => copier.SlotGroupOf(key) == group)];
         _linked.ExceptWith(keys);
         try
         {

@@ -23,7 +23,7 @@ internal sealed class TransactionLimits(ICommandChannel cluster, int argumentByt
 
     /// <summary>Whether the command must run outside a transaction, regardless of the stored values.</summary>
     internal bool RunsAlone(PreparedWrite write) =>
-        write.Spec.Keys.IsNone || write.Restored is not null || write.Kind == WriteKind.FromOtherDatabase
+        write.Spec.Keys.IsNone || write.RestoreValue is not null || write.Kind == WriteKind.FromUnsupportedDatabase
         || write.Bytes >= _bytesMax || (write.Arguments.Length > ArgumentsMax && write.Keys.Length > 1);
 
     /// <summary>
@@ -130,7 +130,7 @@ internal sealed class TransactionLimits(ICommandChannel cluster, int argumentByt
         using var batch = new CommandBatch();
         foreach (KeyName key in keys)
             batch.Add("SELECT", key.Database).Add("TORC.READ", key.Key, 0, 0);
-        RespValue[] replies = cluster.Require(batch);
+        RespValue[] replies = cluster.CallOrThrow(batch);
         return keys.Index().ToDictionary(
             static key => key.Item,
             key => replies[(2 * key.Index) + 1] is { IsNull: false } value ? value.Items[2].Integer : 0);

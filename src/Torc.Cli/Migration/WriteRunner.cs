@@ -17,7 +17,7 @@ namespace Torc.Cli.Migration;
 /// </remarks>
 /// <param name="cluster">The connection to the cluster.</param>
 /// <param name="argumentBytes">The cluster's limit for one argument.</param>
-/// <param name="share">The hash slots of the primary.</param>
+/// <param name="primarySlots">The hash slots of the primary.</param>
 /// <param name="checkpoints">Stores the replication position in the cluster.</param>
 /// <param name="stale">
 /// The keys to copy again because a write failed. Null for an append-only file, from which keys cannot be copied.
@@ -28,7 +28,7 @@ namespace Torc.Cli.Migration;
 /// <param name="options">The import options, which determine whether a rejected function library is skipped.</param>
 /// <param name="report">Receives the warnings.</param>
 internal sealed class WriteRunner(
-    IRetryingChannel cluster, int argumentBytes, SlotShare share, CheckpointWriter checkpoints, StaleKeys? stale,
+    IRetryingChannel cluster, int argumentBytes, PrimarySlots primarySlots, CheckpointWriter checkpoints, StaleKeys? stale,
     InexactKeys? inexact, ImportOptions options, ImportReport report)
 {
     private const string NoSuchKey = "ERR no such key", UnknownClaimOption = "ERR Unrecognized XCLAIM option";
@@ -39,7 +39,7 @@ internal sealed class WriteRunner(
     /// Whether a node has rejected XCLAIM's KEEPREF option. The cluster's feature level does not guarantee support for
     /// it.
     /// </summary>
-    internal bool LacksClaimKeepRef { get; private set; }
+    internal bool RejectsXClaimKeepRef { get; private set; }
 
     /// <summary>Applies one or more writes from the start of the list, and returns their number.</summary>
     /// <param name="writes">The writes that are left.</param>
@@ -60,21 +60,21 @@ internal sealed class WriteRunner(
         || error.Contains(": THROTTLED ", StringComparison.Ordinal);
 
     /// <summary>Each primary of a cluster replicates the same functions and indexes as the first one.</summary>
-    private bool IsDuplicate(PreparedWrite write) => share.First != 0 && write.Spec.Keys.IsNone
+    private bool IsDuplicate(PreparedWrite write) => primarySlots.FirstSlot != 0 && write.Spec.Keys.IsNone
         && (write.Name == "function" || IndexCommands.IsSearchCommand(write.Name));
 
-    private Checkpoint After(PreparedWrite write, Checkpoint stream) => stale is { IsEmpty: false }
-        ? new Checkpoint(stream.Source, Offset: write.End.Offset)
-        : stream with { Offset = write.End.Offset, Database = write.End.Database };
+    private Checkpoint CheckpointAfter(PreparedWrite write, Checkpoint stream) => stale is { IsEmpty: false }
+        ? new Checkpoint(stream.Source, Offset: write.EndPosition.Offset)
+        : stream with { Offset = write.EndPosition.Offset, Database = write.EndPosition.Database };
 
     private void Transact(List<PreparedWrite> writes, Checkpoint stream)
     {
-        List<PreparedWrite> sent = writes.FindAll(write => stale?.Absorbs(write) != true);
+        List<PreparedWrite> sent = writes.FindAll(write => stale?.SkipIfStale(write) != true);
         if (sent.Count == 0)
             return;
         List<(ReplayedCommand Command, PreparedWrite Write)> commands = CommandMerger.Merge(sent);
         CommitResult result = checkpoints.Commit(
-            commands.ConvertAll(static merged => merged.Command), After(writes[^1], stream));
+            commands.ConvertAll(static merged => merged.Command), CheckpointAfter(writes[^1], stream));
         foreach ((int index, string error) in result.Errors)
         {
             if (IsFatal(error) || (index < 0 && result.State == CommitState.PartlyFailed))
@@ -103,22 +103,22 @@ internal sealed class WriteRunner(
             default:
                 Array.ForEach(result.Errors, error => OnRefused(commands[error.Index].Write, error.Text));
                 // The commands after a failed one have run on a wrong value.
-                writes.ForEach(write => stale?.Absorbs(write));
+                writes.ForEach(write => stale?.SkipIfStale(write));
                 break;
         }
-        checkpoints.Store(After(writes[^1], stream));
+        checkpoints.Store(CheckpointAfter(writes[^1], stream));
     }
 
     private void ApplyAlone(PreparedWrite write, Checkpoint stream)
     {
-        if (stale?.Absorbs(write) == true)
+        if (stale?.SkipIfStale(write) == true)
             return;
-        if (write.Kind == WriteKind.FromOtherDatabase && stale is not null)
+        if (write.Kind == WriteKind.FromUnsupportedDatabase && stale is not null)
         {
             checkpoints.Invalidate();
             stale.Add(write);
         }
-        else if (write.Restored is not null)
+        else if (write.RestoreValue is not null)
         {
             Restore(write);
         }
@@ -130,7 +130,7 @@ internal sealed class WriteRunner(
         {
             RunAlone(write);
         }
-        checkpoints.Store(After(write, stream));
+        checkpoints.Store(CheckpointAfter(write, stream));
     }
 
     /// <summary>
@@ -139,8 +139,8 @@ internal sealed class WriteRunner(
     /// </summary>
     private void Restore(PreparedWrite write)
     {
-        using var batch = CommandBatch.In(write.Command.Database);
-        LoadCommand.Write(batch.Next(), write.Restored!, argumentBytes);
+        using var batch = CommandBatch.InDatabase(write.Command.Database);
+        LoadCommand.Write(batch.BeginCommand(), write.RestoreValue!, argumentBytes);
         if (cluster.Call(batch)[1] is { IsError: true } error)
             OnRefused(write, error.Text);
     }
@@ -149,12 +149,12 @@ internal sealed class WriteRunner(
     {
         checkpoints.Invalidate();
         (int first, int second) = ReplayRules.DatabasesOf(write.Name, write.Command);
-        if (write.Name != "swapdb" && share.Slots is { } slots)
+        if (write.Name != "swapdb" && primarySlots.Slots is { } slots)
         {
-            new ClusterSweeps(cluster).DeleteSlots(slots, write.Name == "flushall" ? ClusterReader.Databases : [first]);
+            new BulkKeyOperations(cluster).DeleteSlots(slots, write.Name == "flushall" ? ClusterReader.Databases : [first]);
             return;
         }
-        checkpoints.RunWithoutKey(inexact is null ? Change : () => inexact.RunWithoutKey(Change, Rename));
+        checkpoints.RunFlushOrSwap(inexact is null ? Change : () => inexact.RunFlushOrSwap(Change, Rename));
         stale?.Swap(first, second);
 
         void Change()
@@ -163,7 +163,7 @@ internal sealed class WriteRunner(
                 throw new MigrationException($"the cluster refuses {write.Command}: {error}");
         }
 
-        KeyName? Rename(KeyName name) => write.Name == "swapdb" ? name.Swapped(first, second)
+        KeyName? Rename(KeyName name) => write.Name == "swapdb" ? name.AfterSwapDb(first, second)
             : write.Name == "flushall" || name.Database == first ? null : name;
     }
 
@@ -172,7 +172,7 @@ internal sealed class WriteRunner(
         if (write.Kind == WriteKind.Index)
         {
             // Retrying is safe, because a repeated index command only fails, which does not stop the import.
-            using CommandBatch batch = CommandBatch.In(write.Command.Database).Add(write.Arguments.AsSpan());
+            using CommandBatch batch = CommandBatch.InDatabase(write.Command.Database).Add(write.Arguments.AsSpan());
             if (cluster.Call(batch)[1] is { IsError: true } reply)
             {
                 report.WarnOnce($"{write.Command} is skipped: {reply.Text.TrimEnd('.', ' ')}. No keys are affected, "
@@ -181,7 +181,7 @@ internal sealed class WriteRunner(
             return;
         }
         checkpoints.Invalidate();
-        foreach (ReplayedCommand piece in write.Steps.SelectMany(_limits.Split))
+        foreach (ReplayedCommand piece in write.CommandsToSend.SelectMany(_limits.Split))
         {
             if (CallOnce(piece) is { } error)
             {
@@ -194,7 +194,7 @@ internal sealed class WriteRunner(
     /// <summary>Returns the error, if the command fails.</summary>
     private string? CallOnce(ReplayedCommand command)
     {
-        using CommandBatch batch = CommandBatch.In(command.Database).Add(command.Arguments.AsSpan());
+        using CommandBatch batch = CommandBatch.InDatabase(command.Database).Add(command.Arguments.AsSpan());
         return cluster.CallOnce(batch)[1] is { IsError: true } error ? error.Text : null;
     }
 
@@ -203,8 +203,8 @@ internal sealed class WriteRunner(
         string refusal = $"the cluster refuses {write.Command}: {error}";
         if (IsFatal(error))
             throw new MigrationException(refusal);
-        LacksClaimKeepRef |= error.StartsWith(UnknownClaimOption, StringComparison.Ordinal);
-        if ((write.MayLackKey && error == NoSuchKey)
+        RejectsXClaimKeepRef |= error.StartsWith(UnknownClaimOption, StringComparison.Ordinal);
+        if ((write.MayLackSourceKey && error == NoSuchKey)
             || (write.Name == "function" && options.SkipsUnsupported))
         {
             report.WarnOnce($"the command {KeyText.Of(write.Arguments[0])} is skipped: {error}");
@@ -223,7 +223,7 @@ internal sealed class WriteRunner(
         {
             report.WarnOnce($"the cluster refuses a replayed {KeyText.Of(write.Arguments[0])}, so the import copies "
                 + "the result of such a command from the source");
-            if (write.Restored is not null)
+            if (write.RestoreValue is not null)
                 checkpoints.Invalidate();
             stale.Add(write);
         }

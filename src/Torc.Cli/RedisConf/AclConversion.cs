@@ -27,7 +27,7 @@ internal sealed class AclConversion
     /// Whether Redis accepts clients without a password whatever requirepass says. It resets the default user when it
     /// loads an ACL file or that user's rules.
     /// </summary>
-    internal bool LeavesDefaultOpen => _users.TryGetValue(DefaultUser, out string[]? rules)
+    internal bool DefaultUserNeedsNoPassword => _users.TryGetValue(DefaultUser, out string[]? rules)
         ? IsOpen([.. rules.Select(static rule => rule.ToLowerInvariant())])
         : _hasFile;
 

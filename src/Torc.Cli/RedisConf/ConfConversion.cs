@@ -32,7 +32,7 @@ internal sealed class ConfConversion
         _file = file;
         Outcome[] outcomes = [.. file.Lines.Select(ConvertLine)]; // users may be defined after requirepass
         foreach ((ConfLine line, Outcome outcome) in file.Lines.Zip(outcomes))
-            Report($"{line.Place}: {line.Redacted}", ReviewPassword(line, outcome));
+            Report($"{line.Location}: {line.Redacted}", ReviewPassword(line, outcome));
         foreach ((string name, string value) in overrides)
             Report($"option --{name}", Set(SettingTable.Find(name)!, value));
         if (_acl.IsNeeded && overrides.ContainsKey(UserSettings.File.Name))
@@ -60,7 +60,7 @@ internal sealed class ConfConversion
         if (line.Problem is { } problem)
             return Outcome.Unresolved(problem);
         if (!Repeatable.Contains(line.Name) && _file.Last(line.Name) is { } last && last != line)
-            return new Outcome(DirectiveStatus.Unneeded, $"{last.Place} overrides it.");
+            return new Outcome(DirectiveStatus.Unneeded, $"{last.Location} overrides it.");
         string value = line.Value.ToLowerInvariant();
         return line.Name switch
         {
@@ -102,7 +102,7 @@ internal sealed class ConfConversion
 
     private Outcome ReviewPassword(ConfLine line, Outcome outcome) =>
         line is { Name: "requirepass", Value.Length: > 0 } && outcome.Status == DirectiveStatus.Converted
-        && _acl.LeavesDefaultOpen
+        && _acl.DefaultUserNeedsNoPassword
             ? outcome.WithCaveat("Redis ignores this password, because its ACL rules let the default user in without "
                 + "one. Torc requires it, so give it to your clients or remove the setting.")
             : outcome;

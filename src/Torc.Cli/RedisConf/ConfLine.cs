@@ -3,10 +3,10 @@ using Torc.Platform.Settings;
 namespace Torc.Cli.RedisConf;
 
 /// <summary>An active line of a redis.conf.</summary>
-/// <param name="Place">The file and line number.</param>
+/// <param name="Location">The file and line number.</param>
 /// <param name="Name">The normalized directive.</param>
 /// <param name="Arguments">The arguments, with quotes and escapes resolved.</param>
-internal sealed record ConfLine(string Place, string Name, string[] Arguments)
+internal sealed record ConfLine(string Location, string Name, string[] Arguments)
 {
     /// <summary>Why the line cannot be used, or null.</summary>
     internal string? Problem { get; init; }

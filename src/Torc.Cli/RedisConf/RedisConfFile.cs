@@ -37,8 +37,8 @@ internal sealed class RedisConfFile
         _open.Add(Path.GetFullPath(path));
         for (int index = 0; index < lines.Length; index++)
         {
-            string place = $"{Path.GetFileName(path)}:{index + 1}";
-            if (Parse(lines[index].Trim(' ', '\t', '\r', '\n'), place) is not { } line)
+            string location = $"{Path.GetFileName(path)}:{index + 1}";
+            if (Parse(lines[index].Trim(' ', '\t', '\r', '\n'), location) is not { } line)
                 continue;
             int position = _lines.Count;
             _lines.Add(line);
@@ -76,14 +76,14 @@ internal sealed class RedisConfFile
         }
     }
 
-    private static ConfLine? Parse(string text, string place)
+    private static ConfLine? Parse(string text, string location)
     {
         if (text.StartsWith('#') && TextLines.CheckComment(text) is { } hidden)
-            return new ConfLine(place, "comment", []) { Problem = hidden };
+            return new ConfLine(location, "comment", []) { Problem = hidden };
         if (string.IsNullOrWhiteSpace(text) || text.StartsWith('#'))
             return null;
         string name = RedisDirectives.Normalize(text.Split(' ', '\t', '=')[0].Trim('"', '\''));
-        var unusable = new ConfLine(place, name, []);
+        var unusable = new ConfLine(location, name, []);
         using var words = new CommandBuffer();
         if (!words.TryAddLine(Encoding.UTF8.GetBytes(text)))
             return unusable with { Problem = "The line has unbalanced quotes." };
@@ -92,6 +92,6 @@ internal sealed class RedisConfFile
         string[] arguments = [.. Enumerable.Range(1, words.Count - 1).Select(i => Encoding.UTF8.GetString(words[i]))];
         return arguments.Any(static argument => argument.AsSpan().ContainsAny('\uFFFD', '\0'))
             ? unusable with { Problem = "The value is not UTF-8 text." }
-            : new ConfLine(place, name, arguments);
+            : new ConfLine(location, name, arguments);
     }
 }

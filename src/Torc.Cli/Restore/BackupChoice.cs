@@ -12,7 +12,7 @@ namespace Torc.Cli.Restore;
 internal sealed record ChosenBackup(BackupFolder Folder, RestorePoint Point, string Kind, string Name)
 {
     /// <summary>True if the user specified this backup, false if it was selected as the newest.</summary>
-    internal bool IsNamed { get; init; }
+    internal bool WasChosenByUser { get; init; }
 
     /// <summary>Describes a newer backup that was skipped, and why. Empty if there is none.</summary>
     internal string Skipped { get; init; } = "";
@@ -103,7 +103,7 @@ internal sealed record BackupChoice(string? Cluster, string? Backup, long? TimeM
         if (manifests.FindLast(manifest => Backup is null ? manifest.IsComplete : manifest.Id == Backup) is { } chosen)
         {
             string newer = Backup is null && manifests[^1] != chosen ? $"backup {manifests[^1].Id}, which is newer and not complete" : "";
-            return new ChosenBackup(folder, await folder.Open(chosen), "backup", chosen.Id) { IsNamed = Backup is not null, Skipped = newer };
+            return new ChosenBackup(folder, await folder.OpenRestorePoint(chosen), "backup", chosen.Id) { WasChosenByUser = Backup is not null, Skipped = newer };
         }
         if (manifests.Count > 0)
             alternatives.Add($"The newest backup of cluster {folder.Cluster} is --backup "
@@ -125,14 +125,14 @@ internal sealed record BackupChoice(string? Cluster, string? Backup, long? TimeM
             : periods.Any(period => period.FromMs < TimeMs && TimeMs <= period.ToMs) ? [TimeMs!.Value] : [];
         foreach (long moment in moments)
         {
-            RestorePoint point = await archive.At(moment);
+            RestorePoint point = await archive.RestorePointAt(moment);
             string newer = moment < moments[0]
                 ? $"later points in time up to {TextOf(moments[0])}, for which the archive has too few replicas"
                 : "";
-            if (TimeMs == moment || point.Uncovered.Count == 0)
+            if (TimeMs == moment || point.IncompletePartitions.Count == 0)
                 return new ChosenBackup(folder, point, "point in time", TextOf(moment))
                 {
-                    IsNamed = TimeMs == moment,
+                    WasChosenByUser = TimeMs == moment,
                     Skipped = newer,
                 };
         }

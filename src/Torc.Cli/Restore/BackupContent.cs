@@ -30,14 +30,14 @@ internal sealed class BackupContent : IDisposable
     /// Whether the logs of <see cref="Cluster"/> form a consistent cut: they all end at the same causal time, and
     /// together cover every partition.
     /// </summary>
-    internal bool HasCommonCut { get; private set; }
+    internal bool IsConsistentCut { get; private set; }
 
     /// <summary>
     /// One message for each absent node, damaged log and lost value. The list can grow as more values are read.
     /// </summary>
     internal IReadOnlyList<string> Problems =>
     [
-        .. _point.Absent,
+        .. _point.AbsenceReasons,
         .. _logs.Where(static log => log.Damages.Count > 0).Select(static log => $"node {log.Shard.Node}, shard {log.Shard.Shard}: {Describe(log.Damages)}"),
         .. Cluster.LostKeys.Select(static lost =>
             $"no replica has all chunks of the last value of {KeyText.Of(lost.Key)} in database {lost.Keyspace}"),
@@ -47,20 +47,20 @@ internal sealed class BackupContent : IDisposable
     /// The partitions that may lack acknowledged writes. A replica in a damaged log does not count as coverage,
     /// although its readable records are still restored.
     /// </summary>
-    internal IReadOnlyList<int> Uncovered =>
-        _point.UncoveredIf((node, shard) => IsDamaged(node, shard) ? shard.AsDamaged() : shard);
+    internal IReadOnlyList<int> IncompletePartitions =>
+        _point.IncompletePartitionsAssuming((node, shard) => IsDamaged(node, shard) ? shard.AsDamaged() : shard);
 
     /// <summary>
     /// Whether the backup is complete only under an assumption: that nodes whose version does not record hinted
     /// handoffs were not delivering hints during the backup. The check assumes the worst for those nodes, namely that
     /// their deliveries never finished, and tests whether a partition could then lack writes.
     /// </summary>
-    internal bool DependsOnUnrecordedHints => Uncovered.Count == 0 && _point.UncoveredIf((node, shard) =>
+    internal bool DependsOnUnrecordedHints => IncompletePartitions.Count == 0 && _point.IncompletePartitionsAssuming((node, shard) =>
         IsDamaged(node, shard) ? shard.AsDamaged()
         : shard with { HintsSettledMs = shard.HintsSettledMs ?? long.MaxValue }).Count > 0;
 
     /// <summary>Whether the backup contains every acknowledged write, judging by the data read so far.</summary>
-    internal bool IsComplete => Uncovered.Count == 0 && Cluster.LostValues == 0;
+    internal bool IsComplete => IncompletePartitions.Count == 0 && Cluster.LostValues == 0;
 
     /// <summary>Fetches every log, and verifies each of its records.</summary>
     /// <param name="folder">The folder with the cluster's backups.</param>
@@ -123,14 +123,14 @@ internal sealed class BackupContent : IDisposable
     /// </summary>
     private void UseCommonCut()
     {
-        RestorePoint intact = _point.Revised((node, shard) => IsDamaged(node, shard) ? shard.AsDamaged() : shard);
+        RestorePoint intact = _point.WithShards((node, shard) => IsDamaged(node, shard) ? shard.AsDamaged() : shard);
         if (intact.CommonCutMs is not { } cutMs)
             return;
         IEnumerable<long?> cuts = _point.Nodes.SelectMany(static node => node.Shards.Select(_ => node.CutMs));
         SavedLog[] logs = [.. _logs.Zip(cuts).Where(log => log.Second == cutMs).Select(static log => log.First)];
-        _point = new RestorePoint(_point.AtMs, [.. _point.Nodes.Where(node => node.CutMs == cutMs)], _point.Absent);
+        _point = new RestorePoint(_point.AtMs, [.. _point.Nodes.Where(node => node.CutMs == cutMs)], _point.AbsenceReasons);
         Cluster = new SavedCluster(_point.Map, logs);
-        HasCommonCut = true;
+        IsConsistentCut = true;
     }
 
     private static string Describe(IReadOnlyList<Damage> damages) =>

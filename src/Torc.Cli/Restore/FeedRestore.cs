@@ -81,8 +81,8 @@ internal sealed class FeedRestore(RestorePlan plan, RestoreTarget target, Cancel
         target.Call(cancelled, "TORC.FEED", "LIST").Items.Any(listed => listed.Text == name);
 
     private string? WhyLeftOut(FeedDefinition feed) =>
-        target.Level < ClusterLevel.Feeds ? $"the cluster is below level {ClusterLevel.Feeds}"
-        : plan.Request.Keyspace is { } only && only.From != only.Into ? "its keys are restored into another database"
+        target.FeatureLevel < ClusterLevel.Feeds ? $"the cluster is below level {ClusterLevel.Feeds}"
+        : plan.Request.OnlyKeyspace is { } only && only.From != only.Into ? "its keys are restored into another database"
         : target.Feeds.Any(other => other.Name == feed.Name) && !Existing.Contains(feed.Name)
             ? "another database has a feed of that name"
         : null;

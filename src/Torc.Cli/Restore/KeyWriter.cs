@@ -21,7 +21,7 @@ internal sealed class KeyWriter(RestoreTarget target, CancellationToken cancelle
 
     internal void Add(byte keyspace, SavedValue value)
     {
-        if (value.Trees is not null || target.Limits.IsSentAsTrees(value))
+        if (value.PagedContent is not null || target.Limits.NeedsPagedUpload(value))
         {
             Upload(keyspace, value);
             return;
@@ -84,7 +84,7 @@ internal sealed class KeyWriter(RestoreTarget target, CancellationToken cancelle
         {
             if (NeedsSelect(index))
                 _output.Command("SELECT", $"{keyspace}");
-            LoadCommand.Write(_output, value, target.ArgumentBytes, FlushIfFull);
+            LoadCommand.Write(_output, value, target.ArgumentBytesMax, FlushIfFull);
         }
         Flush();
     }

@@ -21,17 +21,17 @@ internal sealed class PagedUpload(Func<CommandBatch, RespValue[]> call, int data
     /// <exception cref="MigrationException">The cluster refuses the value.</exception>
     internal void Run()
     {
-        ValueTrees trees = value.Trees?.ForUpload() ?? ValueTrees.Of(value.Head.Kind, value.Bytes);
+        ValueTrees trees = value.PagedContent?.ForUpload() ?? ValueTrees.Of(value.Head.Kind, value.Bytes);
         using IEnumerator<byte[]> nodes = trees.Nodes.GetEnumerator();
         for (bool hasMore = nodes.MoveNext(); hasMore;)
         {
-            using var batch = CommandBatch.In(database);
+            using var batch = CommandBatch.InDatabase(database);
             while (hasMore && batch.Bytes.Length < BatchBytes)
-                hasMore = WriteNodes(batch.Next(), nodes);
+                hasMore = WriteNodes(batch.BeginCommand(), nodes);
             Call(batch);
         }
         using CommandBatch commit =
-            CommandBatch.In(database).Add("TORC.RESTORE", "PAGED", value.Key, value.Head.Encode(), trees.Manifest());
+            CommandBatch.InDatabase(database).Add("TORC.RESTORE", "PAGED", value.Key, value.Head.Encode(), trees.Manifest());
         while (Call(commit).Integer == 0)
         {
             // The replicas are still checking the tree nodes. Each call blocks for a while, so this loop does not spin.

@@ -10,10 +10,10 @@ internal enum RestoreMode
     Plan,
 
     /// <summary>The cluster is compared with the backup, and nothing is written.</summary>
-    Check,
+    CompareWithCluster,
 
     /// <summary>The backup is checked for damage, without contacting a cluster.</summary>
-    Verify,
+    VerifyBackup,
 }
 
 /// <summary>The options of <c>torc restore</c>.</summary>
@@ -25,19 +25,19 @@ internal sealed record RestoreOptions
     /// The single database to restore, and its number in the target. Null restores all databases, along with indexes,
     /// scripts and other definitions.
     /// </summary>
-    internal (byte From, byte Into)? Keyspace { get; init; }
+    internal (byte From, byte Into)? OnlyKeyspace { get; init; }
 
-    internal bool Replaces { get; init; }
+    internal bool ReplacesExistingData { get; init; }
 
     internal bool WithUsers { get; init; }
 
     /// <summary>Whether to proceed even if the backup may lack acknowledged writes.</summary>
     internal bool AcceptsLoss { get; init; }
 
-    internal bool IsFull => Keyspace is null;
+    internal bool IsFull => OnlyKeyspace is null;
 
     internal IReadOnlyList<(byte From, byte Into)> Keyspaces =>
-        Keyspace is { } only ? [only] : [.. Enumerable.Range(0, KeyspaceSettings.UserKeyspacesMax).Select(static id => ((byte)id, (byte)id))];
+        OnlyKeyspace is { } only ? [only] : [.. Enumerable.Range(0, KeyspaceSettings.UserKeyspacesMax).Select(static id => ((byte)id, (byte)id))];
 }
 
 /// <summary>Thrown when a restore cannot start or continue. The message is shown to the operator.</summary>

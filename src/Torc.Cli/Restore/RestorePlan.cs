@@ -32,7 +32,7 @@ internal sealed class RestorePlan(RestoreOptions request, ChosenBackup chosen, B
 
     /// <summary>The command-line options that select the same backup and the same databases.</summary>
     internal string Options =>
-        chosen.Options + (request.Keyspace is { } only ? $" --db {only.From} --into {only.Into}" : "");
+        chosen.Options + (request.OnlyKeyspace is { } only ? $" --db {only.From} --into {only.Into}" : "");
 
     /// <summary>
     /// <see cref="Options"/> as the cluster stores them during a restore. The stored form keeps the old names of
@@ -42,7 +42,7 @@ internal sealed class RestorePlan(RestoreOptions request, ChosenBackup chosen, B
         .Replace(" --point-in-time ", " --moment ", StringComparison.Ordinal);
 
     internal string Source => $"{chosen.Kind} {chosen.Name} of cluster {chosen.Folder.Cluster} "
-        + $"({RestoreText.Topology(Map.Nodes.Count, Map.PartitionCount, Map.ReplicasPerPartition)})";
+        + $"({CountText.Topology(Map.Nodes.Count, Map.PartitionCount, Map.ReplicasPerPartition)})";
 
     internal IReadOnlyList<Definition> Indexes => request.IsFull ? _definitions.Indexes : [];
 
@@ -52,15 +52,15 @@ internal sealed class RestorePlan(RestoreOptions request, ChosenBackup chosen, B
 
     internal SavedFeeds Feeds { get; } = new(content.Cluster);
 
-    internal IReadOnlyList<string> LimitedUsers => request.WithUsers ? _definitions.LimitedUsers : [];
+    internal IReadOnlyList<string> RateLimitedUsers => request.WithUsers ? _definitions.LimitedUsers : [];
 
     internal bool LeavesOutUsers => request is { IsFull: true, WithUsers: false } && !Map.Users.IsEmpty;
 
     private bool HasUnfinishedImport => _hasUnfinishedImport ??= _definitions.HasUnfinishedImport;
 
-    internal IReadOnlyList<Definition> UsersFor(int level) => request.WithUsers ? _definitions.UsersFor(level) : [];
+    internal IReadOnlyList<Definition> UsersFor(int clusterLevel) => request.WithUsers ? _definitions.UsersFor(clusterLevel) : [];
 
-    internal string LevelsOf(int keyspace) => Map.Keyspaces[keyspace].DescribeDefaults();
+    internal string ConsistencyLevelsOf(int keyspace) => Map.Keyspaces[keyspace].DescribeDefaults();
 
     /// <summary>Returns the keys in one partition of the backup, each with its target database.</summary>
     internal IEnumerable<(byte Into, SavedValue Value)> ValuesOf(int partition) =>
@@ -85,7 +85,7 @@ internal sealed class RestorePlan(RestoreOptions request, ChosenBackup chosen, B
         if (_definitions.RestoreNote.Split('|') is not [string options, _])
             return;
         string warning = $"{chosen.Kind} {chosen.Name} dates from a time when a restore into its cluster was unfinished";
-        if (!chosen.IsNamed)
+        if (!chosen.WasChosenByUser)
             throw new RestoreException(
                 $"{warning}. Nothing was changed. To repeat that restore, use {options}; "
                     + $"to restore this one anyway, use {Options}");
@@ -101,9 +101,9 @@ internal sealed class RestorePlan(RestoreOptions request, ChosenBackup chosen, B
         string[] newProblems = [.. content.Problems.Where(_reported.Add)];
         foreach (string problem in newProblems)
             Console.Out.WriteLine($"Missing: {problem}.");
-        string loss = $"{Screen.Count(content.Uncovered.Count)} of {RestoreText.Of(Map.PartitionCount, "partition")} "
+        string loss = $"{Screen.FormatCount(content.IncompletePartitions.Count)} of {CountText.Of(Map.PartitionCount, "partition")} "
             + "may lack acknowledged writes, or contain keys that were deleted.";
-        if (content.Uncovered.Count > 0 && _reported.Add(loss))
+        if (content.IncompletePartitions.Count > 0 && _reported.Add(loss))
             Console.Out.WriteLine(loss);
         else if (newProblems.Length > 0 && content.IsComplete)
             Console.Out.WriteLine(content.DependsOnUnrecordedHints ? UnrecordedHints : CoveredByReplicas);
@@ -128,7 +128,7 @@ internal sealed class RestorePlan(RestoreOptions request, ChosenBackup chosen, B
                     cancelled.ThrowIfCancellationRequested();
                     root += ContentRoot.Of(value);
                     bytes += value.Key.Length + value.Length;
-                    if (value.Trees is null && !value.Head.IsValidValue(value.Bytes) && malformed++ == 0)
+                    if (value.PagedContent is null && !value.Head.IsValidValue(value.Bytes) && malformed++ == 0)
                         Console.Out.WriteLine(
                             $"The value of {KeyText.Of(value.Key)} in database {keyspace} is malformed.");
                 }
@@ -136,7 +136,7 @@ internal sealed class RestorePlan(RestoreOptions request, ChosenBackup chosen, B
         }
         bool isIntact = ReportProblems() && _reported.Count == 0 && malformed == 0;
         Console.Out.WriteLine($"{(isIntact ? "Intact" : "Not intact")}: "
-            + $"{RestoreText.Of(root.Keys, "key")}, {ByteSize.Format(bytes)}, checksum {root.HashText}.");
+            + $"{CountText.Of(root.Keys, "key")}, {ByteSize.Format(bytes)}, checksum {root.HashText}.");
         return isIntact;
     }
 
@@ -148,10 +148,10 @@ internal sealed class RestorePlan(RestoreOptions request, ChosenBackup chosen, B
     {
         bool isOneInstant = Map is { Nodes.Count: 1, Level: >= ClusterLevel.AtomicCommits }
             && (chosen.Kind == "backup" || content.Cluster.Logs.Count == 1);
-        if (content.Uncovered.Count == 0 && (content.HasCommonCut || isOneInstant))
+        if (content.IncompletePartitions.Count == 0 && (content.IsConsistentCut || isOneInstant))
             return;
         string reason = Map.Level < ClusterLevel.CausalCuts ? $"its cluster was below level {ClusterLevel.CausalCuts}"
-            : content.Uncovered.Count > 0 ? "it lacks too many replicas"
+            : content.IncompletePartitions.Count > 0 ? "it lacks too many replicas"
             : "nodes were restarting, were late or had wrong clocks";
         Console.Out.WriteLine($"Warning: this {chosen.Kind} may have only a part of the transactions that were "
             + $"committing at the time, because {reason}.");
@@ -166,7 +166,7 @@ internal sealed class RestorePlan(RestoreOptions request, ChosenBackup chosen, B
         IEnumerable<SavedValue> values =
             content.Cluster.Values(database, partition).Where(value => !Feeds.IsStream(database, value.Key));
         return HasUnfinishedImport
-            ? values.Where(value => !Checkpoint.IsKey(database, value.Key)).Select(HeldExpiry.Release)
+            ? values.Where(value => !Checkpoint.IsCheckpointKey(database, value.Key)).Select(PostponedExpiry.Undo)
             : values;
     }
 }

@@ -25,17 +25,17 @@ internal sealed class RestoreRun(RestorePlan plan, RestoreTarget target, Cancell
     private const long NoteIntervalMicros = 1_000_000;
 
     private readonly RestoreOptions _request = plan.Request;
-    private readonly ExpectedRoots _expected = new(target.Partitions, target.NowMs, target.Level);
-    private readonly IReadOnlyList<Definition> _users = plan.UsersFor(target.Level);
+    private readonly ExpectedChecksums _expected = new(target.Partitions, target.NowMs, target.FeatureLevel);
+    private readonly IReadOnlyList<Definition> _users = plan.UsersFor(target.FeatureLevel);
     private readonly FeedRestore _feeds = new(plan, target, cancelled);
     private readonly Dictionary<byte, long> _existingKeys = [];
     private byte[][] _existingIndexes = [];
     private int _existingLibraries;
 
     /// <summary>The databases whose default consistency levels differ between the backup and the target.</summary>
-    private int[] LevelChanges => _request.IsFull
+    private int[] ConsistencyChanges => _request.IsFull
         ? [.. Enumerable.Range(0, plan.Map.Keyspaces.Count)
-            .Where(keyspace => plan.LevelsOf(keyspace) != target.LevelsOf(keyspace))]
+            .Where(keyspace => plan.ConsistencyLevelsOf(keyspace) != target.ConsistencyLevelsOf(keyspace))]
         : [];
 
     /// <summary>
@@ -51,7 +51,7 @@ internal sealed class RestoreRun(RestorePlan plan, RestoreTarget target, Cancell
     /// <summary>
     /// The databases whose default consistency levels are reset by a policy change to or from active-active.
     /// </summary>
-    private int[] ResetLevels =>
+    private int[] ConsistencyResets =>
     [
         .. from change in PolicyChanges
            where _request.IsFull && (change.Policy == ActiveActive || target.PolicyOf(change.Into) == ActiveActive)
@@ -60,15 +60,15 @@ internal sealed class RestoreRun(RestorePlan plan, RestoreTarget target, Cancell
 
     private static string ActiveActive => KeyspacePolicies.NameOf(KeyspacePolicy.ActiveActive);
 
-    private string Cluster => $"the cluster at {target.Address} ({RestoreText.Topology(target.Nodes, target.Partitions, target.ReplicationFactor)})";
+    private string Cluster => $"the cluster at {target.Address} ({CountText.Topology(target.Nodes, target.Partitions, target.ReplicationFactor)})";
 
     /// <returns>False on a failure, which has already been reported to the operator.</returns>
     internal async Task<bool> Run()
     {
         // A target that cannot store collections as pages needs each value in one piece, up to its size limit.
         if (!target.Limits.SupportsPaging)
-            plan.Content.Cluster.FlatBytesMax = target.Limits.ChunkedBytes;
-        if (_request.Mode == RestoreMode.Check)
+            plan.Content.Cluster.InMemoryBytesMax = target.Limits.ChunkedBytesMax;
+        if (_request.Mode == RestoreMode.CompareWithCluster)
         {
             Console.Out.WriteLine($"Comparing {Cluster} with {plan.Source}.");
             WriteKeys(from: plan.Map.PartitionCount);
@@ -82,10 +82,10 @@ internal sealed class RestoreRun(RestorePlan plan, RestoreTarget target, Cancell
         (string notedOptions, int? written) = ReadNote();
         ShowPlan(written);
         plan.ReportWarnings();
-        if (_request.Replaces && DescribeExistingData() is not null)
+        if (_request.ReplacesExistingData && DescribeExistingData() is not null)
             ValidateValues();
         bool isComplete = plan.ReportProblems();
-        if (written is null && !_request.Replaces && DescribeExistingData() is { } existing)
+        if (written is null && !_request.ReplacesExistingData && DescribeExistingData() is { } existing)
         {
             throw new RestoreException(
                 $"the cluster holds {existing}. Nothing was changed. Use --replace to delete the existing data first"
@@ -101,11 +101,11 @@ internal sealed class RestoreRun(RestorePlan plan, RestoreTarget target, Cancell
 
     private void CheckRateLimits()
     {
-        if (target.Level < ClusterLevel.RateLimits && plan.LimitedUsers is [string user, ..])
+        if (target.FeatureLevel < ClusterLevel.RateLimits && plan.RateLimitedUsers is [string user, ..])
         {
             throw new RestoreException(
                 $"user {user} has rate limits, which require cluster level {ClusterLevel.RateLimits}, but the cluster "
-                + $"is at level {target.Level}. Nothing was changed. Upgrade the cluster, or restore without --users");
+                + $"is at level {target.FeatureLevel}. Nothing was changed. Upgrade the cluster, or restore without --users");
         }
     }
 
@@ -114,12 +114,12 @@ internal sealed class RestoreRun(RestorePlan plan, RestoreTarget target, Cancell
         foreach ((byte database, _) in _request.Keyspaces)
         {
             KeyspacePolicy policy = plan.Map.Keyspaces[database].Policy;
-            byte required = KeyspacePolicies.LevelOf(policy);
-            if (target.Level < required)
+            byte required = KeyspacePolicies.MinClusterLevelOf(policy);
+            if (target.FeatureLevel < required)
             {
                 throw new RestoreException(
                     $"database {database} has the policy {KeyspacePolicies.NameOf(policy)}, which requires cluster "
-                    + $"level {required}, but the cluster is at level {target.Level}. Nothing was changed. Upgrade the "
+                    + $"level {required}, but the cluster is at level {target.FeatureLevel}. Nothing was changed. Upgrade the "
                     + "cluster, or restore other databases with --db");
             }
         }
@@ -132,17 +132,17 @@ internal sealed class RestoreRun(RestorePlan plan, RestoreTarget target, Cancell
             (true, "select dbsize torc.consistency torc.load torc.restore|long torc.restore|note torc.restore|roots"),
             (target.Limits.SupportsPaging, string.Join(' ', PagedUpload.Commands)),
             (_request.IsFull, "ft._list function|list"),
-            (_request.Replaces, _request.IsFull ? "flushall ft.dropindex function|flush" : "flushdb"),
-            (LevelChanges.Length + ResetLevels.Length > 0, "torc.cluster|keyspace torc.cluster|request"),
+            (_request.ReplacesExistingData, _request.IsFull ? "flushall ft.dropindex function|flush" : "flushdb"),
+            (ConsistencyChanges.Length + ConsistencyResets.Length > 0, "torc.cluster|keyspace torc.cluster|request"),
             (PolicyChanges.Length > 0, "torc.cluster|policy"),
             (plan.Indexes.Count > 0, "ft.create ft.dropindex ft.synupdate ft.aliasupdate"),
             (plan.Libraries.Count > 0, "function|load"),
             (plan.Scripts.Count > 0, "script|load"),
-            (_request.Replaces && _feeds.Existing.Length > 0, "torc.feed|drop torc.feed|list"),
+            (_request.ReplacesExistingData && _feeds.Existing.Length > 0, "torc.feed|drop torc.feed|list"),
             (_feeds.Restored.Length > 0, "torc.feed|create torc.feed|list xgroup|create"),
             (_users.Count > 0, "acl|setuser"),
         ];
-        if (target.Denied(needs.Where(static need => need.IsNeeded).SelectMany(static need => need.Commands.Split(' ')).Distinct()) is [_, ..] denied)
+        if (target.DeniedCommands(needs.Where(static need => need.IsNeeded).SelectMany(static need => need.Commands.Split(' ')).Distinct()) is [_, ..] denied)
             throw new RestoreException(
                 $"user {target.User} may not run these on all keys: {string.Join(", ", denied)}. Nothing was changed. "
                     + "Use --user with a user who has these permissions");
@@ -189,7 +189,7 @@ internal sealed class RestoreRun(RestorePlan plan, RestoreTarget target, Cancell
 
     private static string? FormatCounts(params (long Count, string One, string? Several)[] things) =>
         things.Where(static thing => thing.Count > 0)
-            .Select(static thing => RestoreText.Of(thing.Count, thing.One, thing.Several))
+            .Select(static thing => CountText.Of(thing.Count, thing.One, thing.Several))
             .ToArray() is [_, ..] named ? string.Join(", ", named) : null;
 
     /// <summary>
@@ -200,7 +200,7 @@ internal sealed class RestoreRun(RestorePlan plan, RestoreTarget target, Cancell
     {
         if (target.Call(cancelled, "TORC.RESTORE", "NOTE").Text.Split('|') is not [string options, string count] || !int.TryParse(count, out int written))
             return ("", null);
-        bool isResumed = options == plan.StoredOptions && !_request.Replaces;
+        bool isResumed = options == plan.StoredOptions && !_request.ReplacesExistingData;
         return (options, !isResumed ? null : _existingKeys.Values.Sum() == 0 ? 0 : written);
     }
 
@@ -215,24 +215,24 @@ internal sealed class RestoreRun(RestorePlan plan, RestoreTarget target, Cancell
         {
             long keys = plan.Content.Cluster.EstimateKeys(from);
             if (keys + _existingKeys[into] > 0 || !_request.IsFull)
-                table.AddRow($"{from}", $"{into}", Screen.Count(keys), Screen.Count(_existingKeys[into]));
+                table.AddRow($"{from}", $"{into}", Screen.FormatCount(keys), Screen.FormatCount(_existingKeys[into]));
         }
         Screen.WriteFullWidth(table);
         string? extras = FormatCounts((plan.Indexes.Count, "index or table", "indexes and tables"),
             (plan.Libraries.Count, "function library", "function libraries"),
             (plan.Scripts.Count, "script", null),
-                (LevelChanges.Length, "database's consistency levels", "databases' consistency levels"),
+                (ConsistencyChanges.Length, "database's consistency levels", "databases' consistency levels"),
             (PolicyChanges.Length, "conflict policy", "conflict policies"), (_users.Count, "user", null));
         if (extras is not null)
             Console.Out.WriteLine($"Also restored: {extras}.");
         _feeds.ShowPlan();
         if (plan.LeavesOutUsers)
             Console.Out.WriteLine("The backup contains users, which are restored only with --users.");
-        if (_request.Replaces && DescribeExistingData() is { } existing)
+        if (_request.ReplacesExistingData && DescribeExistingData() is { } existing)
             Console.Out.WriteLine($"Deleted first: {existing}.");
         if (written is not null)
             Console.Out.WriteLine("This restore was interrupted. "
-                + $"It resumes after {written} of {RestoreText.Of(plan.Map.PartitionCount, "partition")}.");
+                + $"It resumes after {written} of {CountText.Of(plan.Map.PartitionCount, "partition")}.");
     }
 
     /// <summary>
@@ -241,15 +241,15 @@ internal sealed class RestoreRun(RestorePlan plan, RestoreTarget target, Cancell
     /// </summary>
     private string[] DefaultsOf(int keyspace)
     {
-        string[] wanted = plan.LevelsOf(keyspace).Split(' ');
-        bool resetsOrder = target.LevelsOf(keyspace).Split(' ').Length > wanted.Length;
+        string[] wanted = plan.ConsistencyLevelsOf(keyspace).Split(' ');
+        bool resetsOrder = target.ConsistencyLevelsOf(keyspace).Split(' ').Length > wanted.Length;
         return resetsOrder ? [.. wanted, "PIPELINE-ORDER", "bulk"] : wanted;
     }
 
     private async Task SetDefaults(int[] keyspaces)
     {
         foreach (int keyspace in keyspaces)
-            await new ClusterChange(target.Node, cancelled).Set(["KEYSPACE", $"{keyspace}", .. DefaultsOf(keyspace)]);
+            await new ClusterChange(target.Node, cancelled).SubmitQuietly(["KEYSPACE", $"{keyspace}", .. DefaultsOf(keyspace)]);
     }
 
     private async Task<bool> Restore(int? written)
@@ -257,16 +257,16 @@ internal sealed class RestoreRun(RestorePlan plan, RestoreTarget target, Cancell
         target.RequireQuorums(cancelled);
         if (PolicyChanges.Length > 0)
             target.RequireAllNodes();
-        await SetDefaults(LevelChanges);
+        await SetDefaults(ConsistencyChanges);
         target.BeginWrites();
-        string advice = $"Run it again with {plan.Options}{(_request.Replaces ? " --replace" : "")}";
+        string advice = $"Run it again with {plan.Options}{(_request.ReplacesExistingData ? " --replace" : "")}";
         try
         {
-            if (_request.Replaces)
+            if (_request.ReplacesExistingData)
                 ClearTarget();
             foreach ((byte into, string policy) in PolicyChanges)
                 target.Call(cancelled, "TORC.CLUSTER", "POLICY", $"{into}", policy);
-            await SetDefaults(ResetLevels);
+            await SetDefaults(ConsistencyResets);
             SaveProgress(written ?? 0);
             advice = $"To resume, run torc restore with {plan.Options} and without --replace";
             if (written is null or 0)
@@ -296,7 +296,7 @@ internal sealed class RestoreRun(RestorePlan plan, RestoreTarget target, Cancell
         _feeds.DropExisting();
         Drop(_existingIndexes);
         _existingIndexes = [];
-        if (_request.Keyspace is { } only)
+        if (_request.OnlyKeyspace is { } only)
             target.Call(cancelled, "SELECT", $"{only.Into}");
         else
             target.Call(cancelled, "FUNCTION", "FLUSH");
@@ -363,8 +363,8 @@ internal sealed class RestoreRun(RestorePlan plan, RestoreTarget target, Cancell
             }
         }
         if (_request.Mode == RestoreMode.Restore)
-            Console.Out.WriteLine($"Restored {RestoreText.Of(_expected.All.Keys, "key")}, {ByteSize.Format(bytes)}."
-                + (expired > 0 ? $" Skipped because they have expired: {Screen.Count(expired)}." : ""));
+            Console.Out.WriteLine($"Restored {CountText.Of(_expected.All.Keys, "key")}, {ByteSize.Format(bytes)}."
+                + (expired > 0 ? $" Skipped because they have expired: {Screen.FormatCount(expired)}." : ""));
     }
 
     private bool Verify() => new RestoreVerifier(target, _expected, [.. _request.Keyspaces.Select(static keyspace => keyspace.Into)], cancelled).Run();

@@ -32,7 +32,7 @@ internal sealed class RestoreTarget : IDisposable
         (Address, User, Node) = (address, access.User.Length == 0 ? "default" : access.User, NodeConnection.Open(address, access));
         try
         {
-            Node.WaitAtLeast(ReplyLimitMs);
+            Node.RaiseReplyTimeout(ReplyLimitMs);
             (_info, _askedMicros) = (Node.Call("TORC.RESTORE", "TARGET"), HostClock.MonotonicMicros);
             if (GetInt("on-cluster-port") != 0)
                 throw new RestoreException(
@@ -65,9 +65,9 @@ internal sealed class RestoreTarget : IDisposable
     internal int ReplicationFactor => GetInt("copies");
 
     /// <summary>The maximum combined size of the key and value in a TORC.LOAD command.</summary>
-    internal int ArgumentBytes => GetInt("argument-bytes");
+    internal int ArgumentBytesMax => GetInt("argument-bytes");
 
-    internal int Level => GetInt("level");
+    internal int FeatureLevel => GetInt("level");
 
     /// <summary>The cluster's change feeds when the restore started. Earlier releases do not report any.</summary>
     internal IEnumerable<(string Name, long Database)> Feeds =>
@@ -79,12 +79,12 @@ internal sealed class RestoreTarget : IDisposable
     internal long NowMs => _info["time"]!.Integer + ((HostClock.MonotonicMicros - _askedMicros) / Instant.MicrosPerMs);
 
     /// <summary>Returns a database's default consistency levels, as arguments of TORC.CLUSTER KEYSPACE.</summary>
-    internal string LevelsOf(int keyspace) => _info["levels"]!.Items[keyspace].Text;
+    internal string ConsistencyLevelsOf(int keyspace) => _info["levels"]!.Items[keyspace].Text;
 
     internal string PolicyOf(int keyspace) => _info["policies"]!.Items[keyspace].Text;
 
     /// <summary>Returns the subset of the commands that the user is not allowed to run on all keys.</summary>
-    internal string[] Denied(IEnumerable<string> commands) =>
+    internal string[] DeniedCommands(IEnumerable<string> commands) =>
         [.. Node.Call(["TORC.RESTORE", "TARGET", .. commands])["denied"]!.Items
         .Select(static command => command.Text)];
 
@@ -95,7 +95,7 @@ internal sealed class RestoreTarget : IDisposable
         {
             if (attempt == AttemptsMax)
                 throw new RestoreException(
-                    $"too many nodes are down: {Screen.Count(down)} of {RestoreText.Of(Partitions, "partition")} "
+                    $"too many nodes are down: {Screen.FormatCount(down)} of {CountText.Of(Partitions, "partition")} "
                         + "cannot be written. Nothing was changed. Restart the nodes first");
             cancelled.WaitHandle.WaitOne(PauseMs);
             cancelled.ThrowIfCancellationRequested();
@@ -114,7 +114,7 @@ internal sealed class RestoreTarget : IDisposable
         if (Node.Call("TORC.RESTORE", "TARGET")["nodes-down"]!.Integer is > 0 and long down)
         {
             throw new RestoreException("the restore changes a conflict policy, which needs every node, but the cluster "
-                + $"has {RestoreText.Of(down, "node")} down. Nothing was changed. Start or remove the missing nodes first");
+                + $"has {CountText.Of(down, "node")} down. Nothing was changed. Start or remove the missing nodes first");
         }
     }
 

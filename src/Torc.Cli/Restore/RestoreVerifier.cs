@@ -9,7 +9,7 @@ namespace Torc.Cli.Restore;
 /// Verifies a restore. Every replica of every partition computes content checksums (roots) of its own data, which are
 /// compared with those of the backup.
 /// </summary>
-internal sealed class RestoreVerifier(RestoreTarget target, ExpectedRoots expected, IReadOnlyList<byte> keyspaces, CancellationToken cancelled)
+internal sealed class RestoreVerifier(RestoreTarget target, ExpectedChecksums expected, IReadOnlyList<byte> keyspaces, CancellationToken cancelled)
 {
     private const int PartitionsAtOnceMax = 8, ShownMax = 8;
 
@@ -81,8 +81,8 @@ internal sealed class RestoreVerifier(RestoreTarget target, ExpectedRoots expect
         {
             (long keys, string hash) = (actual.Items[2 * index].Integer, actual.Items[(2 * index) + 1].Text);
             if (keys != roots[index].Keys)
-                yield return $"node {node} has {RestoreText.Of(keys, "key")} in database {keyspaces[index]}, but the "
-                    + $"backup has {Screen.Count(roots[index].Keys)}";
+                yield return $"node {node} has {CountText.Of(keys, "key")} in database {keyspaces[index]}, but the "
+                    + $"backup has {Screen.FormatCount(roots[index].Keys)}";
             else if (hash != roots[index].HashText)
                 yield return $"node {node} has different keys or values in database {keyspaces[index]}";
         }
@@ -92,16 +92,16 @@ internal sealed class RestoreVerifier(RestoreTarget target, ExpectedRoots expect
     {
         if (_differences.Count == 0)
         {
-            Console.Out.WriteLine($"Verified: all {RestoreText.Of(_replicas, "replica")} of "
-                + $"{RestoreText.Of(target.Partitions, "partition")} match the backup: "
-                + $"{RestoreText.Of(_verified.Keys, "key")}, checksum {_verified.HashText}.");
+            Console.Out.WriteLine($"Verified: all {CountText.Of(_replicas, "replica")} of "
+                + $"{CountText.Of(target.Partitions, "partition")} match the backup: "
+                + $"{CountText.Of(_verified.Keys, "key")}, checksum {_verified.HashText}.");
             if (expected.All.Keys > _verified.Keys)
-                Console.Out.WriteLine($"Not compared: {RestoreText.Of(expected.All.Keys - _verified.Keys, "key")} that "
+                Console.Out.WriteLine($"Not compared: {CountText.Of(expected.All.Keys - _verified.Keys, "key")} that "
                     + "expired or will expire soon, or that have such a hash field.");
             return;
         }
         Console.Out.WriteLine(
-            $"Not verified: {Screen.Count(_differences.Count)} of {RestoreText.Of(target.Partitions, "partition")}.");
+            $"Not verified: {Screen.FormatCount(_differences.Count)} of {CountText.Of(target.Partitions, "partition")}.");
         foreach ((int partition, List<string> differences) in _differences.Take(ShownMax))
             Console.Out.WriteLine($"  partition {partition}: {string.Join("; ", differences)}");
         Console.Out.WriteLine("Possible causes are client writes, eviction, and nodes that are down or catching up. "

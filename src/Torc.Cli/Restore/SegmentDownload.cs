@@ -22,13 +22,13 @@ internal sealed class SegmentDownload(BackupFolder folder, string node, StoredSe
     /// <summary>Downloads the segment. Returns the offset and cause of each gap in the intact data.</summary>
     internal async Task<List<(int Offset, string Problem)>> Run(Action<long> onCopied)
     {
-        var pieces = new Queue<SegmentChunk>(segment.Pieces.Where(piece => piece.Offset < segment.Bytes));
+        var pieces = new Queue<SegmentPiece>(segment.Pieces.Where(piece => piece.Offset < segment.Bytes));
         while (pieces.Count > 0)
         {
-            List<(SegmentChunk Piece, Task<Fetched>? Fetch)> batch = StartBatch(pieces);
+            List<(SegmentPiece Piece, Task<Fetched>? Fetch)> batch = StartBatch(pieces);
             await Task.WhenAll(batch.Select(static item => (Task?)item.Fetch).OfType<Task>())
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            foreach ((SegmentChunk piece, Task<Fetched>? fetch) in batch)
+            foreach ((SegmentPiece piece, Task<Fetched>? fetch) in batch)
             {
                 int bytes = EndOf(piece) - Math.Max(_intactEnd, piece.Offset);
                 if (bytes <= 0)
@@ -43,19 +43,19 @@ internal sealed class SegmentDownload(BackupFolder folder, string node, StoredSe
         return _gaps;
     }
 
-    private int EndOf(SegmentChunk piece) => Math.Min(piece.End, segment.Bytes);
+    private int EndOf(SegmentPiece piece) => Math.Min(piece.End, segment.Bytes);
 
     /// <summary>
     /// Starts downloading the next pieces. A piece whose range is covered by earlier pieces is fetched only if one of
     /// them turns out to be damaged.
     /// </summary>
-    private List<(SegmentChunk, Task<Fetched>?)> StartBatch(Queue<SegmentChunk> pieces)
+    private List<(SegmentPiece, Task<Fetched>?)> StartBatch(Queue<SegmentPiece> pieces)
     {
-        var batch = new List<(SegmentChunk, Task<Fetched>?)>();
+        var batch = new List<(SegmentPiece, Task<Fetched>?)>();
         long bytes = 0;
         int plannedEnd = _intactEnd;
         while (batch.Count < BackupFolder.ParallelRequestsMax && bytes < BatchBytesMax
-            && pieces.TryDequeue(out SegmentChunk? piece))
+            && pieces.TryDequeue(out SegmentPiece? piece))
         {
             batch.Add((piece, EndOf(piece) > plannedEnd ? Fetch(piece) : null));
             plannedEnd = Math.Max(plannedEnd, EndOf(piece));
@@ -64,7 +64,7 @@ internal sealed class SegmentDownload(BackupFolder folder, string node, StoredSe
         return batch;
     }
 
-    private async Task<Fetched> Fetch(SegmentChunk piece)
+    private async Task<Fetched> Fetch(SegmentPiece piece)
     {
         folder.Cancelled.ThrowIfCancellationRequested();
         if (IsInFile(piece))
@@ -81,7 +81,7 @@ internal sealed class SegmentDownload(BackupFolder folder, string node, StoredSe
         }
     }
 
-    private bool IsInFile(SegmentChunk piece)
+    private bool IsInFile(SegmentPiece piece)
     {
         if (piece.End > _bytesOfEarlierRun)
             return false;
@@ -90,7 +90,7 @@ internal sealed class SegmentDownload(BackupFolder folder, string node, StoredSe
     }
 
     /// <summary>An intact piece is stored whole, even past the segment's end, so a later run can check it.</summary>
-    private void Store(SegmentChunk piece, Fetched fetched)
+    private void Store(SegmentPiece piece, Fetched fetched)
     {
         if (fetched.Problem is null)
         {

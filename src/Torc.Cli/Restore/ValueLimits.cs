@@ -6,11 +6,11 @@ namespace Torc.Cli.Restore;
 
 /// <summary>The target cluster's limits on the size of a value.</summary>
 /// <param name="RecordBytes">The maximum combined size of the key and value in one log record.</param>
-/// <param name="ChunkedBytes">
+/// <param name="ChunkedBytesMax">
 /// The maximum size of a value that is split into chunks ("parted-bytes" in the reply).
 /// </param>
 /// <param name="CommandBytes">The maximum combined size of a command's arguments.</param>
-internal sealed record ValueLimits(int RecordBytes, int ChunkedBytes, int CommandBytes)
+internal sealed record ValueLimits(int RecordBytes, int ChunkedBytesMax, int CommandBytes)
 {
     /// <summary>An upper bound on the bytes that a record or command needs in addition to the key and value.</summary>
     private const int HeadBytes = 512;
@@ -43,15 +43,15 @@ internal sealed record ValueLimits(int RecordBytes, int ChunkedBytes, int Comman
     }
 
     /// <summary>Whether a value is sent with <see cref="PagedUpload"/> instead of <see cref="LoadCommand"/>.</summary>
-    internal bool IsSentAsTrees(SavedValue value) => SupportsPaging && (value.Trees is not null
-        || (value.Length > Math.Min(FlatBytesMax, ChunkedBytes) && ValueTrees.Supports(value.Head.Kind, value.Bytes)));
+    internal bool NeedsPagedUpload(SavedValue value) => SupportsPaging && (value.PagedContent is not null
+        || (value.Length > Math.Min(FlatBytesMax, ChunkedBytesMax) && ValueTrees.Supports(value.Head.Kind, value.Bytes)));
 
     /// <summary>
     /// Returns why the cluster would reject the value and what to do about it, or null if the value is acceptable.
     /// </summary>
     internal string? WhyRefused(SavedValue value) => ExceededSetting(value) switch
     {
-        _ when value.Trees is not null => SupportsPaging ? null
+        _ when value.PagedContent is not null => SupportsPaging ? null
             : "a collection of this size has to be paged. Restore into a cluster of level 9 or later whose nodes keep "
                 + "their data on disk",
         null => value.Head.IsValidValue(value.Bytes) ? null : "its value in the backup is malformed",
@@ -63,11 +63,11 @@ internal sealed record ValueLimits(int RecordBytes, int ChunkedBytes, int Comman
     /// <summary>The name of the setting that is too small for a value, if any.</summary>
     internal string? ExceededSetting(SavedValue value)
     {
-        if (IsSentAsTrees(value))
+        if (NeedsPagedUpload(value))
             return null;
         long bytes = value.Key.Length + value.Bytes.LongLength + HeadBytes;
         if (bytes - HeadBytes > RecordBytes
-            && !(value.Head.MayBeChunked(value.Bytes) && value.Bytes.Length <= ChunkedBytes))
+            && !(value.Head.MayBeChunked(value.Bytes) && value.Bytes.Length <= ChunkedBytesMax))
             return SegmentSetting;
         return bytes + (bytes / OverheadDivisor) > CommandBytes ? "client-query-buffer-limit" : null;
     }

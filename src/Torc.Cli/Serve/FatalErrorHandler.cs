@@ -30,7 +30,7 @@ internal sealed class FatalErrorHandler(ILogger log) : IFatalErrorHandler
             log.DiskFailed(disk.Message);
         else
             log.Broken(error);
-        int code = disk is null ? ExitCode.Broken : ExitCode.DiskFailed;
+        int code = disk is null ? ExitCode.InternalError : ExitCode.DiskFailed;
         if (PortableMode.IsOn)
             Environment.Exit(code);
         else

@@ -37,7 +37,7 @@ internal static class ServerProcess
     /// <summary>
     /// A hidden option that stops the node when its standard input closes, which happens when the parent process dies.
     /// </summary>
-    internal const string StopWithInputOption = "--stop-with-input";
+    internal const string StopOnStdinCloseOption = "--stop-with-input";
 
     /// <summary>How long a stopping node may spend finishing the commands that it has already read.</summary>
     private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(2);
@@ -48,7 +48,7 @@ internal static class ServerProcess
     /// <summary>How long a connection to the HTTP port may be idle.</summary>
     private static readonly TimeSpan HttpIdleTimeout = TimeSpan.FromSeconds(30);
 
-    internal static async Task<int> Run(SettingValues settings, Func<SettingValues> readAgain, bool stopWithInput)
+    internal static async Task<int> Run(SettingValues settings, Func<SettingValues> readAgain, bool stopOnStdinClose)
     {
         DescriptorBudget descriptors = DescriptorBudget.OfProcess();
         using var provider = new LineLoggerProvider(Console.Error, settings.Get(SettingTable.LogLevel), static () => DateTime.UtcNow);
@@ -60,10 +60,10 @@ internal static class ServerProcess
         var live = new LiveSettings(settings, () => readAgain().WithClientLimit(descriptors.Clients));
         live.Changed += (_, now) => provider.MinLevel = now.Get(SettingTable.LogLevel);
         using var reloader = new SettingsReloader(live, log);
-        using var stop = new StopRequest(stopWithInput);
+        using var stop = new StopRequest(stopOnStdinClose);
         TlsPolicy firstTls = TlsPolicy.Load(settings);
         using NodeStorage storage = NodeStorage.Open(settings);
-        using ListeningPorts ports = ListeningPorts.Take(settings);
+        using ListeningPorts ports = ListeningPorts.OpenAll(settings);
         log.Starts(BuildInfo.Version,
             storage.NodeId == Torc.Core.Maps.NodeInfo.NoId ? "a node without a cluster" : $"node {storage.NodeId}",
             Environment.ProcessId, storage.Name);
@@ -71,23 +71,23 @@ internal static class ServerProcess
         reloader.LogStartupWarnings(storage);
         if (storage.Directory is { } directory && DataDirectory.FindRedisData(directory.Path) is { } redisData)
             log.RedisDataIgnored(redisData);
-        foreach (BindAddress skipped in ports.Skipped)
+        foreach (BindAddress skipped in ports.SkippedAddresses)
             log.BindAddressSkipped(skipped.Host);
         if (ports.ClusterPortProblem.Length > 0)
             log.NoClusterPort(ports.ClusterPortProblem);
         if (PortableMode.IsOn)
             log.PortableModeIsOn();
-        else if (settings.Get(SettingTable.ProcessorPolicy) == ProcessorChoice.Batch
+        else if (settings.Get(SettingTable.ProcessorPolicy) == CpuPolicyChoice.Batch
             && !CpuScheduling.TrySetBatchPolicy())
             log.NoBatchPolicy();
-        if (BuildInfo.LacksProfile) // the code runs without profile-guided optimization
+        if (BuildInfo.RunsWithoutPgo) // the code runs without profile-guided optimization
             log.NoPrecompiledCode();
 
         var fatalErrors = new FatalErrorHandler(log);
         using var tls = new NodeTls(live, firstTls, loggers.CreateLogger("Tls"), fatalErrors.Fail);
-        var exposure = new Exposure(() => live.Now); // detects whether other machines can connect without a password
+        var exposure = new Exposure(() => live.Current); // detects whether other machines can connect without a password
         var clients = new ClientRegistry();
-        var listener = new RespListener(clients, () => live.Now.Get(SettingTable.MaxClients), exposure, descriptors, loggers.CreateLogger("Clients"));
+        var listener = new RespListener(clients, () => live.Current.Get(SettingTable.MaxClients), exposure, descriptors, loggers.CreateLogger("Clients"));
         var http = new HttpConnections(descriptors.Http, loggers.CreateLogger("Http"));
         var report = new NodeReport(settings, listener, tls, exposure);
         using var statusCollector = new ClusterStatusCollector(tls.MakeHttpHandler());
@@ -100,7 +100,7 @@ internal static class ServerProcess
         NodeMonitor monitor = StartMonitoring(host, storage, loggers);
         using var users = new UsersHost(host.Parts.Node, live, log);
         using IDisposable? telemetry = NodeTelemetry.Start(
-            settings, host.Parts.Node.Metrics, monitor.Work, report.WriteMetrics, loggers.CreateLogger("Telemetry"));
+            settings, host.Parts.Node.Metrics, monitor.Operations, report.WriteMetrics, loggers.CreateLogger("Telemetry"));
         using BackupHost? backups = BackupHost.Open(host, storage.Directory, loggers.CreateLogger("Backups"));
         host.ProcessEnvironment.Backups = backups?.Dispatcher;
         host.ProcessEnvironment.StopRequested = stop.Request;
@@ -123,7 +123,7 @@ internal static class ServerProcess
     {
         int ringBuffers = settings.Get(SettingTable.IoUring) == SwitchChoice.On ? RingQueue.InputBuffers : 0;
         var transport = new LoopTransport(settings.EventLoops, static () => HostClock.Now, ringBuffers, fatalErrors.Fail);
-        if (ringBuffers > 0 && !transport.UsesRing && !PortableMode.IsOn)
+        if (ringBuffers > 0 && !transport.UsesIoUring && !PortableMode.IsOn)
             log.NoRing();
         return transport;
     }
@@ -137,7 +137,7 @@ internal static class ServerProcess
         var monitor = new NodeMonitor(host.Parts.Node, storage.DataPath);
         ILogger log = loggers.CreateLogger<NodeHost>();
         var scaling = new ScalingHost(host.Parts.Node, host.Settings, log, host.Stopping);
-        host.Parts.Node.Control.Healing.Check = MachineCheck.Of(host.Settings.Now, log, host.Stopping);
+        host.Parts.Node.Control.Healing.MachineCheck = MachineCheck.Of(host.Settings.Current, log, host.Stopping);
         host.Ticked += monitor.Tick;
         host.Housekeeping += () =>
         {
@@ -147,7 +147,7 @@ internal static class ServerProcess
         return monitor;
     }
 
-    private static void WarnOfSecret(SettingValues settings, ILogger log)
+    private static void WarnOfShortSecret(SettingValues settings, ILogger log)
     {
         int length = settings.ClusterSecrets.Select(static secret => secret.Length).DefaultIfEmpty().Min();
         if (length is > 0 and < ClusterSecret.RecommendedLength)
@@ -162,7 +162,7 @@ internal static class ServerProcess
         await web.StartAsync();
         log.Listens(settings.Get(SettingTable.Bind), settings.Get(SettingTable.Port), settings.Get(SettingTable.PeerPort),
             settings.Get(SettingTable.HttpPort), host.ClusterPort == 0 ? "none" : $"{host.ClusterPort}");
-        WarnOfSecret(settings, log);
+        WarnOfShortSecret(settings, log);
         try
         {
             await Task.Run(() => host.Recover(() => stop.Requested.IsCompleted));
@@ -233,14 +233,14 @@ internal static class ServerProcess
             kestrel.Limits.MaxRequestLineSize = kestrel.Limits.MaxRequestHeadersTotalSize;
             kestrel.Limits.KeepAliveTimeout = HttpIdleTimeout;
             kestrel.Limits.RequestHeadersTimeout = HttpIdleTimeout;
-            foreach (HttpEndPoint endpoint in ports.ForHttp())
+            foreach (HttpEndPoint endpoint in ports.HttpEndPoints())
             {
                 kestrel.Listen(endpoint, options => options
                     .Use(next => connection => http.Serve(connection, next))
                     .Use(next => connection => host.Tls.ServeHttp(connection, next)));
             }
             ListenForClients(kestrel, ports, listener, host, sql, provider);
-            foreach (LoopEndPoint endpoint in ports.ForLoops(SettingTable.PeerPort, peers))
+            foreach (LoopEndPoint endpoint in ports.EventLoopEndPoints(SettingTable.PeerPort, peers))
                 kestrel.Listen(endpoint, options => options.Run(host.Tls.Peers.Wrap(host.OnPeerConnected)));
         });
         builder.Services.AddSingleton<IConnectionListenerFactory>(transport);
@@ -269,7 +269,7 @@ internal static class ServerProcess
         if (ports.Has(SentinelSettings.Port))
         {
             var sentinel = new SentinelPort(
-                host.Parts.Node, host.Settings.Now, host.Clients, listener, loggers.CreateLogger("Sentinel"));
+                host.Parts.Node, host.Settings.Current, host.Clients, listener, loggers.CreateLogger("Sentinel"));
             host.Ticked += sentinel.Tick;
             Listen(SentinelSettings.Port, tls.Wrap(sentinel.Serve));
         }
@@ -283,7 +283,7 @@ internal static class ServerProcess
 
         void Listen(Setting setting, Func<ConnectionContext, Task> serve)
         {
-            foreach (LoopEndPoint endpoint in ports.ForLoops(setting, listener.Limit))
+            foreach (LoopEndPoint endpoint in ports.EventLoopEndPoints(setting, listener.Limit))
                 kestrel.Listen(endpoint, options => options.Run(serve));
         }
     }

@@ -11,14 +11,14 @@ internal sealed class StopRequest : IDisposable
     private readonly TaskCompletionSource<string> _requested = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly PosixSignalRegistration[] _signals;
 
-    internal StopRequest(bool stopWithInput)
+    internal StopRequest(bool stopOnStdinClose)
     {
         _signals =
         [
             .. new[] { PosixSignal.SIGINT, PosixSignal.SIGTERM }
                 .Select(signal => PosixSignalRegistration.Create(signal, OnSignal)),
         ];
-        if (stopWithInput)
+        if (stopOnStdinClose)
             new Thread(WatchInput) { IsBackground = true, Name = "input" }.Start();
     }
 

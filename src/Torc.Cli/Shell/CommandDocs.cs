@@ -65,9 +65,9 @@ internal sealed class CommandDocs
     /// </summary>
     internal IReadOnlyList<string> Completions(string typed)
     {
-        bool inContainer = typed.Contains(' ', StringComparison.Ordinal);
+        bool isSubcommand = typed.Contains(' ', StringComparison.Ordinal);
         return [.. _commands.Keys.Where(name => name.StartsWith(typed, StringComparison.OrdinalIgnoreCase)
-            && name.Contains(' ', StringComparison.Ordinal) == inContainer)];
+            && name.Contains(' ', StringComparison.Ordinal) == isSubcommand)];
     }
 
     /// <summary>

@@ -9,7 +9,7 @@ namespace Torc.Cli.Shell;
 /// <summary>
 /// Thrown when a reply cannot be written to the output, for example because the disk is full or the pipe is closed.
 /// </summary>
-internal sealed class UnwrittenReplyException(string message) : IOException(message);
+internal sealed class ReplyOutputException(string message) : IOException(message);
 
 /// <summary>Runs one command at a time and prints the server's replies.</summary>
 /// <param name="link">The connection to the server.</param>
@@ -33,21 +33,21 @@ internal sealed class CommandRunner(ServerLink link, ReplyStyle style, Stream ou
     /// Whether the last command started a stream of messages, as SUBSCRIBE does. A disconnect in this state does not
     /// lose a command's reply.
     /// </summary>
-    internal bool IsListening { get; private set; }
+    internal bool IsStreamingMessages { get; private set; }
 
     /// <summary>
     /// Runs a command, prints its reply, and returns the exit code. Throws <see cref="NoConnectionException"/>,
-    /// <see cref="LostReplyException"/> or <see cref="UnwrittenReplyException"/> on an I/O failure.
+    /// <see cref="LostReplyException"/> or <see cref="ReplyOutputException"/> on an I/O failure.
     /// </summary>
     internal int Run(CommandBuffer command)
     {
         string name = Word(command, 0);
         bool isReport = Reports.Contains(name) || Reports.Contains($"{name} {Word(command, 1)}");
-        IsListening = false;
+        IsStreamingMessages = false;
         RespValue reply = link.Call(command, push => Show(push, isReport: false));
         Show(reply, isReport);
-        IsListening = !reply.IsError && Streams.Contains(name);
-        while (IsListening)
+        IsStreamingMessages = !reply.IsError && Streams.Contains(name);
+        while (IsStreamingMessages)
             Show(Listen(), isReport: false);
         return reply.IsError ? ExitCode.Failed : ExitCode.Done;
     }
@@ -102,7 +102,7 @@ internal sealed class CommandRunner(ServerLink link, ReplyStyle style, Stream ou
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {
-            throw new UnwrittenReplyException(error.Message);
+            throw new ReplyOutputException(error.Message);
         }
     }
 

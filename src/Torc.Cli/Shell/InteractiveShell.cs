@@ -67,14 +67,14 @@ internal sealed class InteractiveShell
         using var command = new CommandBuffer();
         if (!command.TryAddLine(Encoding.UTF8.GetBytes(text)))
         {
-            if (!Secrets.MayBeIn(text))
+            if (!Secrets.MayAppearIn(text))
                 _history.Add(text);
             _output.WriteLine("Invalid argument(s): quotes do not match");
             return true;
         }
         if (command.Count == 0)
             return true;
-        if (!Secrets.IsIn(command))
+        if (!Secrets.AppearIn(command))
             _history.Add(text);
         string[] words = text.Split(' ', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
         switch (words[0].ToLowerInvariant())
@@ -104,7 +104,7 @@ internal sealed class InteractiveShell
         }
         catch (LostReplyException) when (_isInterrupted)
         {
-            if (!_runner.IsListening)
+            if (!_runner.IsStreamingMessages)
                 _output.WriteLine("Stopped waiting for the reply. The command may still take effect on the server.");
             TryConnect();
         }
@@ -136,8 +136,8 @@ internal sealed class InteractiveShell
 
     private void UpdateFailoverNodes()
     {
-        if (_serverInfo.IsCompletedSuccessfully && _serverInfo.Result.Others.Count > 0)
-            _link.Others = _serverInfo.Result.Others;
+        if (_serverInfo.IsCompletedSuccessfully && _serverInfo.Result.OtherNodes.Count > 0)
+            _link.FailoverNodes = _serverInfo.Result.OtherNodes;
     }
 
     /// <summary>

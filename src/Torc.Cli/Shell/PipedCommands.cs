@@ -43,7 +43,7 @@ internal static class PipedCommands
                     LostReplyException => new LostReplyException(
                         $"line {number}: no reply arrived ({error.Message}); the command may have been executed. "
                             + "Later lines were not sent"),
-                    UnwrittenReplyException => new UnwrittenReplyException(
+                    ReplyOutputException => new ReplyOutputException(
                         $"line {number} was answered, but its reply could not be written ({error.Message}). "
                             + "Later lines were not sent"),
                     _ => new NoConnectionException(

@@ -11,11 +11,11 @@ internal static class Secrets
     /// <summary>
     /// A conservative check for a line that cannot be split into arguments, because its quotes are unbalanced.
     /// </summary>
-    internal static bool MayBeIn(string line) =>
+    internal static bool MayAppearIn(string line) =>
         Keywords.Any(keyword => line.Contains(keyword, StringComparison.OrdinalIgnoreCase))
         || line.Contains("acl", StringComparison.OrdinalIgnoreCase);
 
-    internal static bool IsIn(CommandBuffer command)
+    internal static bool AppearIn(CommandBuffer command)
     {
         string[] words = [.. Enumerable.Range(0, command.Count).Select(index => Encoding.UTF8.GetString(command[index]).ToLowerInvariant())];
         return words switch

@@ -9,8 +9,8 @@ namespace Torc.Cli.Shell;
 /// connection while the user types the first line.
 /// </summary>
 /// <param name="Docs">The server's command documentation.</param>
-/// <param name="Others">The client addresses of the other nodes in the cluster.</param>
-internal sealed record ServerInfo(CommandDocs Docs, IReadOnlyList<HostAndPort> Others)
+/// <param name="OtherNodes">The client addresses of the other nodes in the cluster.</param>
+internal sealed record ServerInfo(CommandDocs Docs, IReadOnlyList<HostAndPort> OtherNodes)
 {
     internal static ServerInfo None { get; } = new(CommandDocs.Empty, []);
 

@@ -32,7 +32,7 @@ internal sealed class ServerLink(HostAndPort first, SessionState session, Action
     internal bool IsConnected => _socket is { HasEnded: false };
 
     /// <summary>The other nodes of the cluster, which are used for failover.</summary>
-    internal IReadOnlyList<HostAndPort> Others { get; set; } = [];
+    internal IReadOnlyList<HostAndPort> FailoverNodes { get; set; } = [];
 
     /// <summary>Connects unless it is connected.</summary>
     internal void Connect()
@@ -41,7 +41,7 @@ internal sealed class ServerLink(HostAndPort first, SessionState session, Action
             return;
         Close();
         NoConnectionException? problem = null;
-        foreach (HostAndPort address in Others.Prepend(Address).Distinct())
+        foreach (HostAndPort address in FailoverNodes.Prepend(Address).Distinct())
         {
             try
             {
@@ -99,7 +99,7 @@ internal sealed class ServerLink(HostAndPort first, SessionState session, Action
             while (true)
             {
                 RespValue reply = socket.Read();
-                if (reply.Kind != RespKind.Push || IsAnswer(reply))
+                if (reply.Kind != RespKind.Push || IsSubscriptionReply(reply))
                     return reply;
                 onPush(reply);
             }
@@ -112,26 +112,26 @@ internal sealed class ServerLink(HostAndPort first, SessionState session, Action
     }
 
     /// <summary>RESP3 confirms a subscription with a push message.</summary>
-    private static bool IsAnswer(RespValue push) => push.Items is [{ } kind, ..] && kind.Text.EndsWith("subscribe", StringComparison.Ordinal);
+    private static bool IsSubscriptionReply(RespValue push) => push.Items is [{ } kind, ..] && kind.Text.EndsWith("subscribe", StringComparison.Ordinal);
 
     /// <summary>Connects to a node, given either its Redis address or its HTTP address.</summary>
     private void Open(HostAndPort address)
     {
         try
         {
-            _socket = OpenExactly(address);
+            _socket = OpenRedisPort(address);
             Address = address;
         }
         catch (IOException error) when (error is OtherProtocolException or TlsRejectedException)
         {
-            if (NodePorts.ForClients(address, session.Access) is not { } clients)
+            if (NodePorts.FindRedisAddress(address, session.Access) is not { } clients)
                 throw;
-            _socket = NodePorts.Follow(address, clients, "Redis", () => OpenExactly(clients));
+            _socket = NodePorts.UseReportedPort(address, clients, "Redis", () => OpenRedisPort(clients));
             Address = clients;
         }
     }
 
-    private RespSocket OpenExactly(HostAndPort address)
+    private RespSocket OpenRedisPort(HostAndPort address)
     {
         NodeAccess access = session.Access;
         RespSocket socket = RespSocket.Connect(address.Host, address.Port, access.ClientsTls, Limits, access.TimeoutMs);
@@ -147,7 +147,7 @@ internal sealed class ServerLink(HostAndPort first, SessionState session, Action
             throw new OtherProtocolException(
                 $"it does not speak the Redis protocol ({error.Message}). {ConnectionOptions.PortAdvice}", error);
         }
-        socket.ReplyLimitMs = 0;
+        socket.ReplyTimeoutMs = 0;
         return socket;
     }
 

@@ -27,7 +27,7 @@ internal sealed class SessionState
         if (options.Database > 0)
             Record("select", ["SELECT", $"{options.Database}"]);
         Database = $"{options.Database}";
-        Access = options.Tls.Open() with
+        Access = options.Tls.LoadAccess() with
         {
             Password = options.Password ?? "",
             User = options.User ?? "",

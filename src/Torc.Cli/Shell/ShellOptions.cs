@@ -50,7 +50,7 @@ internal sealed record ShellOptions
 
     internal int TimeoutMs { get; init; } = ConnectionOptions.DefaultTimeoutMs;
 
-    internal bool Scans { get; init; }
+    internal bool IsScanMode { get; init; }
 
     internal string? ScanPattern { get; init; }
 
@@ -59,7 +59,7 @@ internal sealed record ShellOptions
     internal bool IsResp3 { get; init; }
 
     /// <summary>Whether the command's last argument is read from standard input.</summary>
-    internal bool ReadsLastArgument { get; init; }
+    internal bool ReadsLastArgumentFromStdin { get; init; }
 
     internal ReplyStyle Style { get; init; }
 
@@ -69,7 +69,7 @@ internal sealed record ShellOptions
     internal bool AsksForHelp { get; init; }
 
     /// <summary>How many words of the command line were options; the rest is the command.</summary>
-    internal int OptionWords { get; init; }
+    internal int OptionWordCount { get; init; }
 
     internal static IReadOnlyList<ShellOption> All { get; } =
     [
@@ -101,9 +101,9 @@ internal sealed record ShellOptions
             IsResp3 = false,
         }),
         new(["--stdin", "-x"], null, "Read the last argument of the command from standard input, byte for byte.",
-            static (options, _) => options with { ReadsLastArgument = true }),
+            static (options, _) => options with { ReadsLastArgumentFromStdin = true }),
         new(["--scan"], null, "List the keys of the database, one per line, instead of running a command.",
-            static (options, _) => options with { Scans = true }),
+            static (options, _) => options with { IsScanMode = true }),
         new(["--pattern"], "PATTERN", "With --scan: list only the keys that match.", static (options, value) =>
             options with { ScanPattern = value }),
         new(["--count"], "NUMBER", "With --scan: how many keys to examine per request.", static (options, value) =>
@@ -154,7 +154,7 @@ internal sealed record ShellOptions
             options = option.Apply(options, value);
         }
         options.CheckCombination(hasCommand: at < words.Count);
-        return options with { OptionWords = at, Tls = options.Tls.WithEnvironment(variable) };
+        return options with { OptionWordCount = at, Tls = options.Tls.WithEnvironment(variable) };
     }
 
     /// <summary>
@@ -173,13 +173,13 @@ internal sealed record ShellOptions
 
     private void CheckCombination(bool hasCommand)
     {
-        if (ReadsLastArgument && !hasCommand)
+        if (ReadsLastArgumentFromStdin && !hasCommand)
             throw new SettingException(
                 "-x reads the last argument of a command, but there is no command. Add one, for example: "
                     + "torc cli -x set key < file.");
-        if (Scans && hasCommand)
+        if (IsScanMode && hasCommand)
             throw new SettingException("--scan cannot be combined with a command. Use --pattern to select keys.");
-        if (!Scans && (ScanPattern is not null || ScanCount is not null))
+        if (!IsScanMode && (ScanPattern is not null || ScanCount is not null))
             throw new SettingException("--pattern and --count require --scan.");
     }
 

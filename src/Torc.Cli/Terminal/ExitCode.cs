@@ -15,13 +15,13 @@ public static class ExitCode
     public const int Usage = 2;
 
     /// <summary>The data directory cannot be used.</summary>
-    public const int Data = 3;
+    public const int BadDataDirectory = 3;
 
     /// <summary>A write or a sync failed, and the node stopped.</summary>
     public const int DiskFailed = 4;
 
     /// <summary>An internal invariant was violated, which indicates a bug.</summary>
-    public const int Broken = 5;
+    public const int InternalError = 5;
 
     /// <summary>
     /// <c>torc cli</c> or <c>torc sql</c> could not connect, or lost the connection before the reply arrived. The error

@@ -9,7 +9,7 @@ namespace Torc.Cli.Terminal;
 /// </summary>
 internal static class Interruption
 {
-    internal static async Task<int> Watch(Func<CancellationToken, Task<int>> run)
+    internal static async Task<int> RunCancelable(Func<CancellationToken, Task<int>> run)
     {
         using var stop = new CancellationTokenSource();
         using PosixSignalRegistration interrupted = PosixSignalRegistration.Create(PosixSignal.SIGINT, signal => CancelOrExit(signal, stop));

@@ -32,7 +32,7 @@ internal static class Screen
         Console.Profile.Width = width;
     }
 
-    internal static string Count(long value) => value.ToString("N0", CultureInfo.InvariantCulture);
+    internal static string FormatCount(long value) => value.ToString("N0", CultureInfo.InvariantCulture);
 
     /// <summary>
     /// Returns the suffix that breaks the replication factor down by data center, such as <c> (dc1:3,dc2:2)</c>, or an
@@ -40,7 +40,7 @@ internal static class Screen
     /// </summary>
     internal static string ReplicationSuffix(string replication) => replication.Contains(':', StringComparison.Ordinal) ? $" ({replication})" : "";
 
-    internal static string State(string state) => state switch
+    internal static string ColorState(string state) => state switch
     {
         "up" => "[green]up[/]",
         "down" => "[red]down[/]",

@@ -112,7 +112,7 @@ internal static class AutoscaleCommand
             string Percent(string name) => $"{node[name]!.Integer} %";
             string[] load = node["processor-percent"] is null ? ["-", "-", "-", "-", "-"] :
             [
-                Percent("processor-percent"), Screen.Count(node["requests-per-second"]!.Integer),
+                Percent("processor-percent"), Screen.FormatCount(node["requests-per-second"]!.Integer),
                 string.Create(CultureInfo.InvariantCulture, $"{node["p99-microseconds"]!.Integer / 1000.0:0.0} ms"),
                 Percent("memory-fill-percent"), Percent("disk-fill-percent"),
             ];

@@ -79,7 +79,7 @@ internal sealed class BackupCommand(Func<NodeConnection> connect, CancellationTo
         if (word is not null)
             command.Add(word);
         var access = new AccessOptions(command);
-        command.SetAction((parsed, _) => Interruption.Watch(async cancelled =>
+        command.SetAction((parsed, _) => Interruption.RunCancelable(async cancelled =>
         {
             try
             {
@@ -176,13 +176,13 @@ internal sealed class BackupCommand(Func<NodeConnection> connect, CancellationTo
         if (backup["verified_ms"]!.Integer == beforeMs)
             throw new RefusedException(
                 "the backup destination failed before the whole backup was read; the node's log has the reason");
-        IReadOnlyList<RespValue> found = backup["found"]!.Items;
-        foreach (RespValue problem in found)
+        IReadOnlyList<RespValue> problems = backup["found"]!.Items;
+        foreach (RespValue problem in problems)
             Console.Out.WriteLine(problem.Text);
-        Console.Out.WriteLine(found.Count == 0
+        Console.Out.WriteLine(problems.Count == 0
             ? $"Backup {id} is intact: {Size(backup, "verified_bytes")} read. It is {backup["state"]!.Text}."
             : $"Backup {id} is DAMAGED. Take another backup, which uploads the damaged files again.");
-        return found.Count == 0 ? ExitCode.Done : ExitCode.Failed;
+        return problems.Count == 0 ? ExitCode.Done : ExitCode.Failed;
     }
 
     private Task<int> Change(string subcommand, string word, string? done = null)
@@ -239,7 +239,7 @@ internal sealed class BackupCommand(Func<NodeConnection> connect, CancellationTo
     private RespValue Call(params ReadOnlySpan<string> words)
     {
         _node ??= connect();
-        _node.WaitAtLeast(BackupDispatcher.TimeoutMs + ReplyMarginMs);
+        _node.RaiseReplyTimeout(BackupDispatcher.TimeoutMs + ReplyMarginMs);
         return _node.Call(["TORC.BACKUP", .. words]);
     }
 

@@ -75,7 +75,7 @@ internal sealed class BenchCommand
         };
         var access = new AccessOptions(command);
         command.SetAction(parsed =>
-            Run(() => Read(parsed, access.Read(parsed, usesVariables: false)), parsed.GetValue(_json)));
+            Run(() => Read(parsed, access.Read(parsed, usesEnvironment: false)), parsed.GetValue(_json)));
         return command;
     }
 
@@ -100,13 +100,13 @@ internal sealed class BenchCommand
             WarmUpSeconds = parsed.GetValue(_warmUp),
             Rate = parsed.GetValue(_rate),
             WaitReplicas = parsed.GetValue(_waitReplicas),
-            WaitEach = parsed.GetValue(_waitEach),
+            WaitAfterEachOperation = parsed.GetValue(_waitEach),
             Password = access.Password,
             User = access.User,
             Tls = access.ClientsTls,
             TimeoutMs = access.TimeoutMs,
             Seed = parsed.GetValue(_seed),
-            Load = parsed.GetValue(_load),
+            PreloadKeys = parsed.GetValue(_load),
         }.Validate();
     }
 
@@ -170,7 +170,7 @@ internal sealed class BenchCommand
         try
         {
             BenchOptions options = readOptions();
-            if (options.Load)
+            if (options.PreloadKeys)
                 Drive(options.ForLoading(), "loading", stop.Token);
             Tally tally = Drive(options, $"workload {options.Workload.Name}", stop.Token);
             BenchResult result = BenchResult.Of(options, tally);

@@ -15,7 +15,7 @@ internal sealed class CertificatesCommand
 {
     private const string DirectoryDefault = "./torc-certificates";
     private const int DaysDefault = 730;
-    private const int DaysMax = CertificateAuthority.Years * 366;
+    private const int DaysMax = CertificateAuthority.ValidityYears * 366;
     private const int ClientNameLengthMax = 64;
 
     private readonly Argument<string[]> _nodes = new("host") { Arity = ArgumentArity.ZeroOrMore };
@@ -33,7 +33,7 @@ internal sealed class CertificatesCommand
     private readonly Option<int> _days = new("--days")
     {
         Description = $"How many days the certificates are valid. Default {DaysDefault}; "
-            + $"a new authority is valid for {CertificateAuthority.Years} years.",
+            + $"a new authority is valid for {CertificateAuthority.ValidityYears} years.",
         HelpName = "NUMBER",
         DefaultValueFactory = static _ => DaysDefault,
     };
@@ -77,7 +77,7 @@ internal sealed class CertificatesCommand
         if (string.IsNullOrWhiteSpace(parsed.GetValue(_directory)))
             throw new SettingException("--directory is empty. Specify a path, or omit the option.");
         var directory = new CertificateDirectory(Path.GetFullPath(parsed.GetValue(_directory)!));
-        PairPaths[] paths = [.. nodes.Select(hosts => directory.NodePaths(hosts[0])), .. clients.Select(directory.ClientPaths)];
+        CertificatePaths[] paths = [.. nodes.Select(hosts => directory.NodePaths(hosts[0])), .. clients.Select(directory.ClientPaths)];
         if (paths.CountBy(static pair => pair.Certificate).FirstOrDefault(static counted => counted.Value > 1).Key is { } duplicate)
             throw new SettingException($"two certificates would be written to {duplicate}. Name each node and client once.");
         if (!parsed.GetValue(_renew) && Array.Find(paths, static pair => pair.Exist) is { } existing)
@@ -92,8 +92,8 @@ internal sealed class CertificatesCommand
         for (int i = 0; i < paths.Length; i++)
         {
             CertificatePair pair = i < nodes.Length
-                ? authority.ForNode(nodes[i], now, TimeSpan.FromDays(days))
-                : authority.ForClient(clients[i - nodes.Length], now, TimeSpan.FromDays(days));
+                ? authority.IssueForNode(nodes[i], now, TimeSpan.FromDays(days))
+                : authority.IssueForClient(clients[i - nodes.Length], now, TimeSpan.FromDays(days));
             directory.Write(paths[i], pair);
             using var issued = X509Certificate2.CreateFromPem(pair.Certificate);
             output.WriteLine($"{(i < nodes.Length ? "Node" : "Client")} {CertificateInfo.Name(issued)}, "
@@ -103,7 +103,7 @@ internal sealed class CertificatesCommand
         return ExitCode.Done;
     }
 
-    private static void Advise(TextWriter output, CertificateDirectory directory, PairPaths? node, PairPaths? client)
+    private static void Advise(TextWriter output, CertificateDirectory directory, CertificatePaths? node, CertificatePaths? client)
     {
         output.WriteLine();
         output.WriteLine(

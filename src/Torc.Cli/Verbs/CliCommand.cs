@@ -58,9 +58,9 @@ internal static class CliCommand
         var runner = new CommandRunner(link, style, output);
         try
         {
-            if (options.Scans)
+            if (options.IsScanMode)
                 return runner.Scan(options.ScanPattern, options.ScanCount);
-            if (options.OptionWords < words.Count)
+            if (options.OptionWordCount < words.Count)
                 return RunOnce(runner, words, options);
             if (Console.IsInputRedirected || Console.IsOutputRedirected)
                 return PipedCommands.Run(runner, Console.OpenStandardInput(), output);
@@ -86,9 +86,9 @@ internal static class CliCommand
     private static int RunOnce(CommandRunner runner, IReadOnlyList<string> words, ShellOptions options)
     {
         using var command = new CommandBuffer();
-        foreach (byte[] word in CommandLineBytes.Of(words).Skip(options.OptionWords))
+        foreach (byte[] word in CommandLineBytes.Of(words).Skip(options.OptionWordCount))
             command.Add(word);
-        if (options.ReadsLastArgument)
+        if (options.ReadsLastArgumentFromStdin)
         {
             using var input = new MemoryStream();
             using Stream from = Console.OpenStandardInput();

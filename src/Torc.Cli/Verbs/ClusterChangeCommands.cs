@@ -183,7 +183,7 @@ internal static class ClusterChangeCommands
         return command;
     }
 
-    internal static Task<int> RunReportingErrors(Func<CancellationToken, Task> run) => Interruption.Watch(async cancelled =>
+    internal static Task<int> RunReportingErrors(Func<CancellationToken, Task> run) => Interruption.RunCancelable(async cancelled =>
     {
         try
         {

@@ -75,7 +75,7 @@ internal sealed class ConfigurationCommand(NodeConnection node, string author, s
             {
                 NodeAccess access = options.Read(parsed);
                 using var node = NodeConnection.Open(parsed.GetValue(address)!, access);
-                node.WaitAtLeast(ReplyLimitMs);
+                node.RaiseReplyTimeout(ReplyLimitMs);
                 if (parsed.GetValue(db) != 0)
                     node.Call("SELECT", $"{parsed.GetValue(db)}");
                 return run(

@@ -61,7 +61,7 @@ internal static class ConflictsCommand
             var written = DateTimeOffset.FromUnixTimeMilliseconds(key["last-write-ms"]!.Integer);
             table.AddRow(
                 Markup.Escape(HotKeysCommand.NameOf(key)), $"{key["db"]!.Integer}", Markup.Escape(key["dc"]!.Text),
-                Screen.Count(key["lost-writes"]!.Integer), written.ToString("u", CultureInfo.InvariantCulture));
+                Screen.FormatCount(key["lost-writes"]!.Integer), written.ToString("u", CultureInfo.InvariantCulture));
         }
         if (table.Rows.Count == 0)
             Screen.Console.WriteLine("No node has recorded a conflict since it started.");

@@ -61,7 +61,7 @@ internal static class DevCommand
         {
             SettingValues settings = options.ReadAndWarn(parsed);
             LegacyDataPath.Check(settings); // fails if an old version stored the data under a misparsed path
-            var devOptions = new DevOptions(parsed.GetValue(nodes), parsed.GetValue(dataCenters), settings, options.Given(parsed), options.ConfigFile(parsed));
+            var devOptions = new DevOptions(parsed.GetValue(nodes), parsed.GetValue(dataCenters), settings, options.ExplicitSettings(parsed), options.ConfigFile(parsed));
             devOptions = DevTls.AddTo(devOptions, parsed.GetValue(tls), parsed.GetValue(join));
             if (parsed.GetValue(auto) && (parsed.GetValue(join) || devOptions.DataCenters > 1))
                 throw new SettingException(

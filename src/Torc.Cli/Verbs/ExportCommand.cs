@@ -39,19 +39,19 @@ internal sealed class ExportCommand
     private static Exporter Export(
         FailoverChannel cluster, IExportWriter writer, int[] databases, CancellationToken cancelled)
     {
-        using var progress = new ProgressLine("exporting", new ClusterSweeps(cluster).CountKeys(databases));
+        using var progress = new ProgressLine("exporting", new BulkKeyOperations(cluster).CountKeys(databases));
         var exporter = new Exporter(cluster, keys =>
         {
             cancelled.ThrowIfCancellationRequested();
             progress.Add(keys);
         });
         exporter.Run(writer, databases);
-        if (cluster.Require(0, "FT._LIST").Items.Count > 0)
+        if (cluster.CallOrThrow(0, "FT._LIST").Items.Count > 0)
             exporter.Warnings.Add("search indexes are not exported. Create them again with FT.CREATE");
         if (writer is RdbWriter rdb)
         {
             foreach ((string requirement, long keys) in rdb.Requirements)
-                exporter.Warnings.Add($"because of {RestoreText.Of(keys, "key")}, the file needs {requirement}");
+                exporter.Warnings.Add($"because of {CountText.Of(keys, "key")}, the file needs {requirement}");
         }
         return exporter;
     }
@@ -79,7 +79,7 @@ internal sealed class ExportCommand
         if (Path.Exists(path) && !parsed.GetValue(_replace))
             throw new MigrationException($"{path} exists. Add --replace to overwrite it");
         using var cluster = new FailoverChannel(new TargetCluster(parsed.GetValue(_node)!, access));
-        OpenImport.RequireNone(cluster);
+        UnfinishedImport.RequireNone(cluster);
         using var file = new FileStream(partial, FileMode.CreateNew, FileAccess.Write, FileShare.Delete);
         try
         {
@@ -91,7 +91,7 @@ internal sealed class ExportCommand
             DurableFile.Rename(partial, path, overwrite: parsed.GetValue(_replace));
             foreach (string warning in exporter.Warnings)
                 Console.Error.WriteLine($"torc: warning: {warning}.");
-            Console.WriteLine($"Exported {RestoreText.Of(exporter.Keys, "key")} to {path}.");
+            Console.WriteLine($"Exported {CountText.Of(exporter.Keys, "key")} to {path}.");
             return true;
         }
         finally

@@ -98,7 +98,7 @@ internal static class FeedCommand
         {
             name, checkpoint, from, noWait,
         };
-        return WithAction(command, (parsed, address, access) => Interruption.Watch(interrupted =>
+        return WithAction(command, (parsed, address, access) => Interruption.RunCancelable(interrupted =>
         {
             FollowFrom start = Choice<FollowFrom>(parsed, from);
             FeedCheckpoint? file = parsed.GetValue(checkpoint) switch
@@ -153,7 +153,7 @@ internal static class FeedCommand
         using var node = NodeConnection.Open(address, access);
         if (database != 0)
             node.Call("SELECT", $"{database}");
-        node.WaitAtLeast(ChangeReplyLimitMs);
+        node.RaiseReplyTimeout(ChangeReplyLimitMs);
         node.Call(command);
     }
 

@@ -15,7 +15,7 @@ namespace Torc.Cli.Verbs;
 internal static class HotKeysCommand
 {
     private const int CountMax = 64;
-    private const double MicrosPerPercent = 10_000;
+    private const double CpuMicrosPerPercent = 10_000;
 
     internal static string[] Examples { get; } =
     [
@@ -69,11 +69,11 @@ internal static class HotKeysCommand
         {
             long Of(string name) => key[name]!.Integer;
             table.AddRow(
-                Markup.Escape(NameOf(key)), $"{Of("db")}", Screen.Count(Of("reads")), Screen.Count(Of("writes")),
+                Markup.Escape(NameOf(key)), $"{Of("db")}", Screen.FormatCount(Of("reads")), Screen.FormatCount(Of("writes")),
                 ByteSize.Format(Of("read-bytes") + Of("write-bytes")),
                 string.Create(
                     CultureInfo.InvariantCulture,
-                    $"{(Of("read-cpu-us") + Of("write-cpu-us")) / MicrosPerPercent:0.0} %"),
+                    $"{(Of("read-cpu-us") + Of("write-cpu-us")) / CpuMicrosPerPercent:0.0} %"),
                 Of("tamed") == 1 ? "yes" : "no"); // "tamed" means that the key's requests are coalesced.
         }
         if (table.Rows.Count == 0)

@@ -82,7 +82,7 @@ internal sealed class ImportCommand
             ? "They are copied too, because --follow and --flush apply to all databases"
             : $"They are left out. To include them, remove /{database} from the URL";
         Console.Error.WriteLine(
-            $"torc: warning: the source has {RestoreText.Of(keys, "key")} outside database {database}. {consequence}.");
+            $"torc: warning: the source has {CountText.Of(keys, "key")} outside database {database}. {consequence}.");
     }
 
     private Command Describe()
@@ -132,10 +132,10 @@ internal sealed class ImportCommand
     private bool Finish(TargetCluster target)
     {
         using var cluster = new FailoverChannel(target);
-        OpenImport open = OpenImport.Read(cluster)
+        UnfinishedImport open = UnfinishedImport.Read(cluster)
             ?? throw new MigrationException("this cluster has no unfinished import");
         _failureAdvice = static () => LiveImport.FinishAdvice;
-        new ClusterSweeps(cluster).FinishReplay(open.Source);
+        new BulkKeyOperations(cluster).FinishReplay(open.Source);
         Console.WriteLine("Expiry times are restored.");
         return true;
     }
@@ -196,7 +196,7 @@ internal sealed class ImportCommand
         {
             WorkDirectory = WorkDirectoryOf(parsed),
             AllowsEviction = parsed.GetValue(_allowEviction),
-            AllowsWrites = parsed.GetValue(_allowWrites),
+            AllowsSourceWrites = parsed.GetValue(_allowWrites),
         };
     }
 

@@ -35,7 +35,7 @@ internal static class RepairCommand
         command.SetAction((parsed, _) =>
         {
             int[] chosen = [.. (parsed.GetValue(partitions) ?? []).Select(NumberOf)];
-            return Interruption.Watch(cancelled => Run(parsed.GetValue(node)!, access.Read(parsed), chosen, cancelled));
+            return Interruption.RunCancelable(cancelled => Run(parsed.GetValue(node)!, access.Read(parsed), chosen, cancelled));
         });
         return command;
     }
@@ -129,9 +129,9 @@ internal static class RepairCommand
         for (int i = 0; i < tasks.Length; i++)
         {
             RepairedNode repaired = nodes[i];
-            tasks[i].MaxValue = Math.Max(1, repaired.Pairs);
-            tasks[i].Value = repaired.IsRunning ? repaired.PairsDone : tasks[i].MaxValue;
-            tasks[i].Description = Markup.Escape($"node {repaired.Id}: {Screen.Count(repaired.Delta("rows_fetched"))} rows fetched");
+            tasks[i].MaxValue = Math.Max(1, repaired.Comparisons);
+            tasks[i].Value = repaired.IsRunning ? repaired.ComparisonsDone : tasks[i].MaxValue;
+            tasks[i].Description = Markup.Escape($"node {repaired.Id}: {Screen.FormatCount(repaired.Delta("rows_fetched"))} rows fetched");
         }
     }
 
@@ -153,12 +153,12 @@ internal static class RepairCommand
         foreach (RepairedNode repaired in nodes)
         {
             table.AddRow(
-                Screen.Count(repaired.Id), Screen.Count(repaired.PairsDone - repaired.PairsSkipped), Screen.Count(repaired.PairsSkipped),
-                Screen.Count(repaired.Delta("rows_compared")), Screen.Count(repaired.Delta("rows_fetched")), ByteSize.Format(repaired.Delta("bytes_compared")),
+                Screen.FormatCount(repaired.Id), Screen.FormatCount(repaired.ComparisonsDone - repaired.ComparisonsSkipped), Screen.FormatCount(repaired.ComparisonsSkipped),
+                Screen.FormatCount(repaired.Delta("rows_compared")), Screen.FormatCount(repaired.Delta("rows_fetched")), ByteSize.Format(repaired.Delta("bytes_compared")),
                 Markup.Escape(repaired.Failure ?? ""));
         }
         Screen.Console.Write(table);
-        bool isComplete = nodes.TrueForAll(static repaired => repaired.Failure is null && repaired.PairsSkipped == 0);
+        bool isComplete = nodes.TrueForAll(static repaired => repaired.Failure is null && repaired.ComparisonsSkipped == 0);
         if (!isComplete)
             Console.Error.WriteLine("torc: not everything was compared: a node is down, or a replica is still catching "
                 + "up. Run this again when torc status shows all nodes up.");
@@ -187,7 +187,7 @@ internal static class RepairCommand
         {
             if (poll > 0)
                 await Task.Delay(PollMs, CancellationToken.None);
-            ILookup<long, string> roots = nodes.SelectMany(static repaired => repaired.Roots())
+            ILookup<long, string> roots = nodes.SelectMany(static repaired => repaired.MerkleRoots())
                 .ToLookup(static root => root.Partition, static root => root.Root);
             if (roots.Count == 0)
             {

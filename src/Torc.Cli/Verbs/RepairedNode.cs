@@ -19,11 +19,11 @@ internal sealed class RepairedNode(int id, NodeConnection connection) : IDisposa
     internal bool IsRunning => Failure is null && _now["requested"] != 0;
 
     /// <summary>The number of comparisons in the repair: one for each pair of a partition and a peer replica.</summary>
-    internal long Pairs => _now["requested_pairs"];
+    internal long Comparisons => _now["requested_pairs"];
 
-    internal long PairsDone => _now["requested_pairs_done"];
+    internal long ComparisonsDone => _now["requested_pairs_done"];
 
-    internal long PairsSkipped => _now["requested_pairs_skipped"];
+    internal long ComparisonsSkipped => _now["requested_pairs_skipped"];
 
     /// <summary>Returns how much a counter has increased since the repair started.</summary>
     internal long Delta(string counter) => _now[counter] - _before[counter];
@@ -64,7 +64,7 @@ internal sealed class RepairedNode(int id, NodeConnection connection) : IDisposa
     /// <summary>
     /// Returns the last published Merkle root of each partition, or nothing if the node is unreachable.
     /// </summary>
-    internal IEnumerable<(long Partition, string Root)> Roots()
+    internal IEnumerable<(long Partition, string Root)> MerkleRoots()
     {
         try
         {

@@ -76,8 +76,8 @@ internal sealed class RestoreCommand
         };
         var access = new AccessOptions(command);
         var settings = new SettingOptions(command, [.. SettingTable.All.Except(
-            [.. BackupSettings.OfDestination, EncryptionSettings.KeyFile, EncryptionSettings.KeyCommand])]);
-        command.SetAction((parsed, _) => Interruption.Watch(cancelled => Run(parsed, access, settings, cancelled)));
+            [.. BackupSettings.DestinationSettings, EncryptionSettings.KeyFile, EncryptionSettings.KeyCommand])]);
+        command.SetAction((parsed, _) => Interruption.RunCancelable(cancelled => Run(parsed, access, settings, cancelled)));
         return command;
     }
 
@@ -93,7 +93,7 @@ internal sealed class RestoreCommand
             using var status = new StatusLine();
             using IBackupDestination destination =
                 BackupDestination.Open(settings, RetriesOf(parsed, status), parsed.GetValue(_destination));
-            using RestoreTarget? target = request.Mode == RestoreMode.Verify ? null : new RestoreTarget(parsed.GetValue(_node)!, access.Read(parsed));
+            using RestoreTarget? target = request.Mode == RestoreMode.VerifyBackup ? null : new RestoreTarget(parsed.GetValue(_node)!, access.Read(parsed));
             ChosenBackup chosen = await choice.Find(destination, cancelled);
 
             // Verification checks the files at the destination, so it must not reuse the download of an earlier
@@ -103,7 +103,7 @@ internal sealed class RestoreCommand
             using BackupContent content = await BackupContent.Open(chosen.Folder, chosen.Point, keys, work);
             var plan = new RestorePlan(request, chosen, content);
             bool isDone = target is null ? plan.Verify(cancelled) : await new RestoreRun(plan, target, cancelled).Run();
-            if (request.Mode is RestoreMode.Plan or RestoreMode.Check && work.HasEarlierCopy)
+            if (request.Mode is RestoreMode.Plan or RestoreMode.CompareWithCluster && work.HasEarlierCopy)
                 work.TryKeep();
             return isDone ? ExitCode.Done : ExitCode.Failed;
         }
@@ -131,7 +131,7 @@ internal sealed class RestoreCommand
             throw new SettingException($"--retries '{text}' is not a count. Use 0 or a positive number.");
         return new RetryPolicy(retries)
         {
-            Retrying = error =>
+            OnRetry = error =>
             {
                 lock (status)
                 {
@@ -144,7 +144,7 @@ internal sealed class RestoreCommand
 
     private RestoreOptions ReadOptions(ParseResult parsed)
     {
-        (Option<bool> Option, RestoreMode Mode)[] modes = [(_plan, RestoreMode.Plan), (_check, RestoreMode.Check), (_verify, RestoreMode.Verify)];
+        (Option<bool> Option, RestoreMode Mode)[] modes = [(_plan, RestoreMode.Plan), (_check, RestoreMode.CompareWithCluster), (_verify, RestoreMode.VerifyBackup)];
         modes = Array.FindAll(modes, mode => parsed.GetValue(mode.Option));
         (byte? from, byte? into) = (VerbOptions.Database(parsed, _keyspace), VerbOptions.Database(parsed, _into));
         if (modes.Length > 1)
@@ -157,8 +157,8 @@ internal sealed class RestoreCommand
         return new RestoreOptions
         {
             Mode = modes.FirstOrDefault().Mode,
-            Keyspace = from is { } only ? (only, into ?? only) : null,
-            Replaces = parsed.GetValue(_replace),
+            OnlyKeyspace = from is { } only ? (only, into ?? only) : null,
+            ReplacesExistingData = parsed.GetValue(_replace),
             WithUsers = parsed.GetValue(_users),
             AcceptsLoss = parsed.GetValue(_acceptLoss),
         };

@@ -40,8 +40,8 @@ internal static class RingCommand
         foreach (ShareStatus share in ring.Nodes)
         {
             shares.AddRow(
-                Screen.Count(share.Node), Markup.Escape(share.RespAddress), Markup.Escape($"{share.DataCentre}/{share.Rack}"), Screen.Count(share.Weight),
-                Screen.Count(share.Replicas), Screen.Count(share.Firsts), $"{100.0 * share.Replicas / total:0.0} %");
+                Screen.FormatCount(share.Node), Markup.Escape(share.RespAddress), Markup.Escape($"{share.DataCentre}/{share.Rack}"), Screen.FormatCount(share.Weight),
+                Screen.FormatCount(share.Replicas), Screen.FormatCount(share.Firsts), $"{100.0 * share.Replicas / total:0.0} %");
         }
         Screen.Console.Write(shares);
         if (!all)

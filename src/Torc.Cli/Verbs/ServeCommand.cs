@@ -11,9 +11,9 @@ internal static class ServeCommand
         var command = new Command("serve",
             "Run one node. Without --first-nodes or --seeds, it forms a single-node cluster.");
         var settings = new SettingOptions(command);
-        var stopWithInput = new Option<bool>(ServerProcess.StopWithInputOption) { Hidden = true };
-        command.Add(stopWithInput);
-        command.SetAction((parsed, _) => ServerProcess.Run(settings.Read(parsed), () => settings.Read(parsed), parsed.GetValue(stopWithInput)));
+        var stopOnStdinClose = new Option<bool>(ServerProcess.StopOnStdinCloseOption) { Hidden = true };
+        command.Add(stopOnStdinClose);
+        command.SetAction((parsed, _) => ServerProcess.Run(settings.Read(parsed), () => settings.Read(parsed), parsed.GetValue(stopOnStdinClose)));
         return command;
     }
 }

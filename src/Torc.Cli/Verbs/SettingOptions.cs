@@ -33,7 +33,7 @@ internal sealed class SettingOptions
     }
 
     /// <summary>The options that the user gave, by setting name.</summary>
-    internal Dictionary<string, string> Given(ParseResult parsed)
+    internal Dictionary<string, string> ExplicitSettings(ParseResult parsed)
     {
         var given = new Dictionary<string, string>(StringComparer.Ordinal);
         foreach ((Setting setting, Option<string> option) in _options)
@@ -46,7 +46,7 @@ internal sealed class SettingOptions
 
     internal string? ConfigFile(ParseResult parsed) => parsed.GetValue(_config);
 
-    internal SettingValues Read(ParseResult parsed) => SettingSources.Read(Given(parsed), EnvironmentVariables(), ConfigFile(parsed));
+    internal SettingValues Read(ParseResult parsed) => SettingSources.Read(ExplicitSettings(parsed), EnvironmentVariables(), ConfigFile(parsed));
 
     /// <summary>Reads the settings and prints any warnings on standard error, for commands that have no log.</summary>
     internal SettingValues ReadAndWarn(ParseResult parsed)

@@ -40,7 +40,7 @@ internal static class SettingsCommand
                 if (settings.ConfigFile(parsed) is not null || parsed.GetValue(secrets))
                     throw new SettingException("--from-redis cannot be combined with --config or --secrets.");
                 return ConversionRun.Run(
-                    source, parsed.GetValue(output), settings.Given(parsed), parsed.InvocationConfiguration.Output);
+                    source, parsed.GetValue(output), settings.ExplicitSettings(parsed), parsed.InvocationConfiguration.Output);
             }
             if (parsed.GetValue(output) is not null)
                 throw new SettingException("--output requires --from-redis.");
@@ -56,7 +56,7 @@ internal static class SettingsCommand
     /// <summary>Formats a setting and its source as a valid line of a settings file.</summary>
     private static string Line(Setting setting, SettingValues values, bool withSecrets)
     {
-        string value = setting.Write(values.Written(setting).Value);
+        string value = setting.Write(values.EntryOf(setting).Value);
         string line = setting.IsSecret && value.Length > 0 && !withSecrets
             ? $"# {setting.Name} is set"
             // An empty secret is quoted, because the comment after it would otherwise be read as its value.

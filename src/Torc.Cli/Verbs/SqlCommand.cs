@@ -40,11 +40,11 @@ internal static class SqlCommand
     internal static (ShellOptions Options, string? Statement) Read(IReadOnlyList<string> words, Func<string, string?> variable)
     {
         ShellOptions options = ShellOptions.Read(words, variable, Name, Options);
-        int at = options.OptionWords;
+        int at = options.OptionWordCount;
         if (options.AsksForHelp || at == words.Count)
             return (options, null);
         options = ShellOptions.Read([.. words.Take(at), .. words.Skip(at + 1)], variable, Name, Options);
-        if (!options.AsksForHelp && options.OptionWords < words.Count - 1)
+        if (!options.AsksForHelp && options.OptionWordCount < words.Count - 1)
             throw new SettingException("the statement must be one argument. Put it in quotes: torc sql 'SELECT 1'.");
         return options.ScriptPath is null
             ? (options, words[at])

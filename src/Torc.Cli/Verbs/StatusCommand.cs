@@ -30,9 +30,9 @@ internal static class StatusCommand
             return ExitCode.Failed;
         // The status lists busy keys that lack a hash tag. With requirepass alone, it needs no login, but then omits
         // the names of those keys, so ask again with the password.
-        if (access is { Password.Length: > 0, WasAskedToLogIn: false }
+        if (access is { Password.Length: > 0, SendsPasswordUpFront: false }
             && answer.Value.UntaggedKeys.Any(static keys => keys.Examples.Count == 0))
-            return await Run(node, access with { WasAskedToLogIn = true }, json, cancelled);
+            return await Run(node, access with { SendsPasswordUpFront = true }, json, cancelled);
         if (json)
             Console.Out.WriteLine(answer.Text);
         else
@@ -53,17 +53,17 @@ internal static class StatusCommand
         {
             string[] addresses = [node.RespAddress, node.ClusterAddress, node.PeerAddress, node.HttpAddress];
             table.AddRow([
-                Screen.Count(node.Id), Screen.State(StateOf(node, cluster)), .. addresses.Select(Markup.Escape),
+                Screen.FormatCount(node.Id), Screen.ColorState(StateOf(node, cluster)), .. addresses.Select(Markup.Escape),
                 .. StatsOf(node), Markup.Escape($"{node.DataCentre}/{node.Rack}"),
             ]);
         }
         Screen.WriteFullWidth(table);
         foreach (NodeStatus node in cluster.Nodes.Where(static node => node.Problem.Length > 0))
-            Screen.Console.WriteLine($"Node {Screen.Count(node.Id)} ({node.RespAddress}): {node.Problem}");
+            Screen.Console.WriteLine($"Node {Screen.FormatCount(node.Id)} ({node.RespAddress}): {node.Problem}");
         foreach (NodeStatus node in cluster.Nodes)
         {
             foreach (string warning in node.Warnings)
-                Console.Out.WriteLine($"Warning from node {Screen.Count(node.Id)}: {warning}.");
+                Console.Out.WriteLine($"Warning from node {Screen.FormatCount(node.Id)}: {warning}.");
         }
         if (cluster.Nodes.Any(static node => node.Tls is not null))
             PrintTls(cluster);
@@ -89,7 +89,7 @@ internal static class StatusCommand
         string epoch = node.Epoch == 0 ? "" : $"{node.Epoch}";
         return node.ProcessId == 0
             ? ["", "", "", ""]
-            : [$"{node.ProcessId}", epoch, Screen.Count(node.Keys), ByteSize.Format(node.Bytes)];
+            : [$"{node.ProcessId}", epoch, Screen.FormatCount(node.Keys), ByteSize.Format(node.Bytes)];
     }
 
     /// <summary>
@@ -117,10 +117,10 @@ internal static class StatusCommand
         foreach (NodeStatus node in cluster.Nodes.Where(static node => node.ProcessId != 0))
         {
             string[] cells = node.Tls is { } tls
-                ? [tls.Clients, tls.Peers, tls.Http, Screen.Count(tls.PlainClients), Screen.Count(tls.PlainLinks),
+                ? [tls.Clients, tls.Peers, tls.Http, Screen.FormatCount(tls.PlainClients), Screen.FormatCount(tls.PlainLinks),
                     CertificateInfo.FormatTime(tls.Expires), tls.Authority]
                 : ["off", "off", "off"];
-            table.AddRow([Screen.Count(node.Id), .. cells.Select(Markup.Escape)]);
+            table.AddRow([Screen.FormatCount(node.Id), .. cells.Select(Markup.Escape)]);
         }
         Screen.WriteFullWidth(table);
     }

@@ -35,13 +35,13 @@ public static class TorcCommands
         }
         catch (DataDirectoryException error)
         {
-            return ReportError(error.Message, ExitCode.Data);
+            return ReportError(error.Message, ExitCode.BadDataDirectory);
         }
         catch (DiskFailedException error)
         {
             return ReportError(error.Message, ExitCode.DiskFailed);
         }
-        catch (UnwrittenReplyException error)
+        catch (ReplyOutputException error)
         {
             return ReportError($"{error.Message}. The commands that were sent have been executed.", ExitCode.Failed);
         }

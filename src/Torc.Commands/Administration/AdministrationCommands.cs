@@ -7,8 +7,8 @@ namespace Torc.Commands.Administration;
 internal static class AdministrationCommands
 {
     private const CommandFlags Flags = CommandFlags.Admin | CommandFlags.NoScript;
-    private const CommandFlags Saving = Flags | CommandFlags.NoAsyncLoading;
-    private static readonly IReadOnlyList<string> Fast = ["admin", "fast", "dangerous"];
+    private const CommandFlags SaveFlags = Flags | CommandFlags.NoAsyncLoading;
+    private static readonly IReadOnlyList<string> FastAdminCategories = ["admin", "fast", "dangerous"];
     private static readonly string[] ModuleHelp = ["LIST",
         "    List the Redis modules whose commands are built into Torc."];
 
@@ -17,24 +17,24 @@ internal static class AdministrationCommands
         Make("role", "2.8.12", OnRole, "Always reports a master with no replicas, because every node accepts writes. "
             + "Use CLUSTER SHARDS or torc status to see the cluster.") with
         {
-            Flags = CommandFlags.NoScript | CommandFlags.Loading | CommandFlags.Stale | CommandFlags.Fast, Categories = Fast,
+            Flags = CommandFlags.NoScript | CommandFlags.Loading | CommandFlags.Stale | CommandFlags.Fast, Categories = FastAdminCategories,
         },
         Make("lastsave", "1.0.0", OnLastSave,
             "Returns this node's current time, because every write is logged before it is acknowledged.") with
         {
-            Flags = CommandFlags.Loading | CommandFlags.Stale | CommandFlags.Fast, Categories = Fast, Tips = CommandTips.Nondeterministic,
+            Flags = CommandFlags.Loading | CommandFlags.Stale | CommandFlags.Fast, Categories = FastAdminCategories, Tips = CommandTips.Nondeterministic,
         },
         Make("save", "1.0.0", static (in context) => OnSave(context, "OK"),
             "Accepted for compatibility. There is nothing to save, because every write is logged before it is "
-                + "acknowledged.") with { Flags = Saving | CommandFlags.NoMulti },
+                + "acknowledged.") with { Flags = SaveFlags | CommandFlags.NoMulti },
         Make("bgsave", "1.0.0", static (in context) => OnSave(context, "Background saving started"),
             "Accepted for compatibility. There is nothing to save, because every write is logged before it is "
                 + "acknowledged.") with
         {
-            Arity = -1, Syntax = "[SCHEDULE]", Flags = Saving,
+            Arity = -1, Syntax = "[SCHEDULE]", Flags = SaveFlags,
         },
         Make("bgrewriteaof", "1.0.0", static (in context) => OnSave(context, "Background append only file rewriting started"),
-            "Accepted for compatibility. Torc compacts its log continuously.") with { Flags = Saving },
+            "Accepted for compatibility. Torc compacts its log continuously.") with { Flags = SaveFlags },
         new()
         {
             Name = "module", Arity = -2, Kind = CommandKind.Session, Categories = CategoryNames.Slow, Group = "server", Since = "4.0.0",

@@ -7,7 +7,7 @@ namespace Torc.Commands.Administration;
 /// <summary>COMMAND and its subcommands. Every reply is derived from the specs in the command table.</summary>
 internal static class CommandCommand
 {
-    private const CommandFlags Plain = CommandFlags.Loading | CommandFlags.Stale;
+    private const CommandFlags CommonFlags = CommandFlags.Loading | CommandFlags.Stale;
 
     private static readonly string[] Help =
     [
@@ -30,7 +30,7 @@ internal static class CommandCommand
             Arity = -1,
             Kind = CommandKind.Session,
             OnSession = OnAll,
-            Flags = Plain,
+            Flags = CommonFlags,
             Tips = CommandTips.AnyOrder,
             Categories = CategoryNames.ConnectionSlow,
             Group = "server", Since = "2.8.13", Complexity = "O(N) for N commands",
@@ -59,7 +59,7 @@ internal static class CommandCommand
         Arity = arity,
         Kind = CommandKind.Session,
         OnSession = handler,
-        Flags = Plain,
+        Flags = CommonFlags,
         Tips = name is "docs" or "info" or "list" ? CommandTips.AnyOrder : [],
         Categories = CategoryNames.ConnectionSlow,
         Group = "server",
@@ -180,7 +180,7 @@ internal static class CommandCommand
             context.Reply.Bulk(context.Arguments[keys[index]]);
             CommandDescriptions.WriteWords(
                 context.Reply,
-                spec.KeyUseOfCall?.Invoke(context.Arguments, 2).Split(' ') ?? KeySpecFlags.OfKey(spec, index),
+                spec.KeyFlagsForArguments?.Invoke(context.Arguments, 2).Split(' ') ?? KeySpecFlags.OfKey(spec, index),
                 context.Request.Protocol);
         }
     }
@@ -202,11 +202,11 @@ internal static class CommandCommand
         if (spec.Subcommands.Count > 0 && arguments.Count > 3)
             spec = spec.FindSubcommand(arguments[3]) ?? spec;
         int count = arguments.Count - 2;
-        if (spec.Keys.IsNone || spec.KeyUses is ["not_key"])
+        if (spec.Keys.IsNone || spec.KeySpecFlags is ["not_key"])
             context.Reply.Error("ERR The command has no key arguments"u8);
         else if (!spec.AcceptsArgumentCount(count))
             context.Reply.Error("ERR Invalid number of arguments specified for command"u8);
-        else if (spec is { IsScript: false, Keys.CountAt: > 0 } && !IsKeyCountValid(arguments, 2 + spec.Keys.CountAt))
+        else if (spec is { IsScript: false, Keys.NumKeysAt: > 0 } && !IsKeyCountValid(arguments, 2 + spec.Keys.NumKeysAt))
             context.Reply.Error("ERR Invalid arguments specified for command"u8);
         else
         {

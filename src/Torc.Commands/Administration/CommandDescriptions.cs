@@ -133,10 +133,10 @@ internal static class CommandDescriptions
     /// <summary>Counts the specifications of keys at fixed positions, after a count and at unknown positions.</summary>
     private static (int Plain, int Counted, int Unknown, int Total) CountKeySpecifications(CommandSpec spec)
     {
-        int counted = spec.Keys.CountAt > 0 ? 1 : 0;
-        int unknown = spec.KeyUses.Count(static use => use[0] == KeySpecFlags.UnknownPosition);
-        int plain = spec.Keys.First == 0 ? 0 : Math.Max(spec.KeyUses.Count - counted - unknown, 1);
-        return (plain, counted, unknown, plain + counted + unknown + (spec.Keys.Word is null ? 0 : 1));
+        int counted = spec.Keys.NumKeysAt > 0 ? 1 : 0;
+        int unknown = spec.KeySpecFlags.Count(static use => use[0] == KeySpecFlags.UnknownPosition);
+        int positional = spec.Keys.First == 0 ? 0 : Math.Max(spec.KeySpecFlags.Count - counted - unknown, 1);
+        return (positional, counted, unknown, positional + counted + unknown + (spec.Keys.Keyword is null ? 0 : 1));
     }
 
     /// <summary>
@@ -145,23 +145,23 @@ internal static class CommandDescriptions
     private static void WriteKeySpecifications(ByteWriter reply, CommandSpec spec, RespProtocol protocol)
     {
         KeyPositions keys = spec.Keys;
-        (int plain, int counted, int unknown, int total) = CountKeySpecifications(spec);
+        (int positional, int counted, int unknown, int total) = CountKeySpecifications(spec);
         reply.SetHeader(total, protocol);
-        for (int index = 0; index < plain; index++)
+        for (int index = 0; index < positional; index++)
         {
-            bool isLast = index == plain - 1;
-            int last = plain == 1 || isLast ? (keys.Last < 0 ? keys.Last : keys.Last - keys.First - index) : 0;
+            bool isLast = index == positional - 1;
+            int last = positional == 1 || isLast ? (keys.Last < 0 ? keys.Last : keys.Last - keys.First - index) : 0;
             WriteKeySpecification(
                 reply, KeySpecFlags.Declared(spec, index), keys.First + index, "range",
                 ["lastkey", "keystep", "limit"], [last, keys.Step, 0], protocol);
         }
         if (counted > 0)
             WriteKeySpecification(
-                reply, KeySpecFlags.Declared(spec, plain), keys.CountAt, "keynum",
+                reply, KeySpecFlags.Declared(spec, positional), keys.NumKeysAt, "keynum",
                 ["keynumidx", "firstkey", "keystep"], [0, 1, Math.Max(keys.Step, 1)], protocol);
-        for (int index = plain + counted; index < plain + counted + unknown; index++)
+        for (int index = positional + counted; index < positional + counted + unknown; index++)
             WriteUnknownKeys(reply, KeySpecFlags.Declared(spec, index)[1..], protocol);
-        if (keys.Word is not null)
+        if (keys.Keyword is not null)
             WriteKeysAfterKeyword(reply, spec, protocol);
     }
 
@@ -186,9 +186,9 @@ internal static class CommandDescriptions
         string[] flags = KeySpecFlags.Declared(spec);
         BeginKeySpecification(reply, isExact ? flags : [.. flags, "incomplete"], "keyword", protocol);
         reply.MapHeader(2, protocol);
-        WritePair(reply, "keyword", spec.Keys.Word!);
+        WritePair(reply, "keyword", spec.Keys.Keyword!);
         reply.Bulk("startfrom"u8);
-        reply.Integer(spec.Keys.WordFrom);
+        reply.Integer(spec.Keys.KeywordSearchStart);
         WriteKeyRange(reply, "range", ["lastkey", "keystep", "limit"], [-1, 1, isExact ? 2 : 0], protocol);
     }
 

@@ -9,7 +9,7 @@ namespace Torc.Commands.Administration;
 internal static class ConfigCommand
 {
     private const CommandFlags AdminFlags = CommandFlags.Admin | CommandFlags.NoScript | CommandFlags.Loading | CommandFlags.Stale;
-    private static readonly UTF8Encoding Strict = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
+    private static readonly UTF8Encoding StrictUtf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
     private static readonly string[] ConfigHelp =
     [
@@ -82,7 +82,7 @@ internal static class ConfigCommand
                 matching[name] = EffectiveValue(context, name, value);
         }
         // Remember that this client has been told that there are several databases.
-        context.Session.KnowsDatabases |= matching.ContainsKey("databases") && !context.Session.IsClusterClient;
+        context.Session.KnowsOfMultipleDatabases |= matching.ContainsKey("databases") && !context.Session.IsClusterClient;
         context.Reply.MapHeader(matching.Count, context.Request.Protocol);
         foreach ((string name, string value) in matching)
         {
@@ -141,7 +141,7 @@ internal static class ConfigCommand
     {
         try
         {
-            text = Strict.GetString(bytes);
+            text = StrictUtf8.GetString(bytes);
             return true;
         }
         catch (DecoderFallbackException)

@@ -14,7 +14,7 @@ namespace Torc.Commands.Administration;
 internal static class DebugCommand
 {
     private const long SleepSecondsMax = 3_600;
-    private const int ClockBits = 24;
+    private const int LruClockBits = 24;
 
     private static readonly string[] Help =
     [
@@ -44,8 +44,8 @@ internal static class DebugCommand
                     Kind = CommandKind.Read,
                     OnRead = OnObject,
                     Keys = new KeyPositions(2, 2, 1),
-                    KeyUses = ["RO"],
-                    Flags = CommandFlags.Admin | CommandFlags.NoScript | CommandFlags.Passive,
+                    KeySpecFlags = ["RO"],
+                    Flags = CommandFlags.Admin | CommandFlags.NoScript | CommandFlags.NoTouch,
                 },
                 Make("protocol", DebugProtocol.OnProtocol, "type",
                     "Sends a sample reply of the given RESP type, for testing clients."),
@@ -127,7 +127,7 @@ internal static class DebugCommand
             context.Reply.Error(CommandErrors.NoSuchKey);
             return;
         }
-        long idle = ObjectCommand.IdleSeconds(context), clock = (context.Now.WallMs / 1_000 - idle) & ((1 << ClockBits) - 1);
+        long idle = ObjectCommand.IdleSeconds(context), clock = (context.Now.WallMs / 1_000 - idle) & ((1 << LruClockBits) - 1);
         string encoding = DataTypes.Of(context.Row.Kind).EncodingOf(context.Row, context.Now.WallMs).Text();
         context.Reply.SimpleString($"Value at:0x{context.Request.KeyHash:x} refcount:1 encoding:{encoding} "
             + $"serializedlength:{FullValueLimit.BytesOf(context.Row)} lru:{clock} lru_seconds_idle:{idle}");

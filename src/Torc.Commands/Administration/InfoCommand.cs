@@ -34,10 +34,10 @@ internal static class InfoCommand
         private readonly long[] _keys = new long[KeyspaceSettings.UserKeyspacesMax];
         private readonly long[] _withExpiry = new long[KeyspaceSettings.UserKeyspacesMax];
         private readonly long[] _withFieldExpiry = new long[KeyspaceSettings.UserKeyspacesMax];
-        private int _unanswered;
+        private int _uncountedPartitions;
         private KeySizesQuery? _sizes;
 
-        public override bool EndsWithClient => _sizes is { IsOver: false };
+        public override bool CancelsOnDisconnect => _sizes is { IsOver: false };
 
         public override void Start(PlanContext context)
         {
@@ -65,7 +65,7 @@ internal static class InfoCommand
         {
             if (ReplyReader.IsError(reply))
             {
-                _unanswered += partitions;
+                _uncountedPartitions += partitions;
                 return;
             }
             var reader = new ReplyReader(reply);
@@ -112,7 +112,7 @@ internal static class InfoCommand
         private static long MeanMsToLive(Session session, int keyspace)
         {
             byte physicalDb = session.View.Map!.StorageIds.StorageIdOf((byte)keyspace);
-            double[] seen = [.. session.Node.Shards.Select(shard => shard.Keys.MeanMsToLive(physicalDb)).Where(static mean => mean > 0)];
+            double[] seen = [.. session.Node.Shards.Select(shard => shard.KeyStats.MeanMsToLive(physicalDb)).Where(static mean => mean > 0)];
             return seen.Length == 0 ? 0 : (long)seen.Average();
         }
 
@@ -126,8 +126,8 @@ internal static class InfoCommand
                 text.Append($"avg_ttl={MeanMsToLive(session, keyspace)},");
                 text.Append($"{session.Node.Options.Dialect.FieldTtlCountName}={_withFieldExpiry[keyspace]}\r\n");
             }
-            if (_unanswered > 0)
-                text.Append($"torc_partitions_not_counted:{_unanswered}\r\n");
+            if (_uncountedPartitions > 0)
+                text.Append($"torc_partitions_not_counted:{_uncountedPartitions}\r\n");
         }
 
         /// <summary>

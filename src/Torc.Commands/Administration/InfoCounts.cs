@@ -34,7 +34,7 @@ internal static class InfoCounts
     {
         const double bytesPerKilobyte = 1_024;
         TrafficDescription traffic = session.Host.Traffic;
-        KeyCounts keys = session.Node.Keys;
+        KeyCounts keys = session.Node.KeyStats;
         InfoSections.Line(text, "total_connections_received", traffic.ConnectionsReceived);
         InfoSections.Line(text, "total_commands_processed", traffic.CommandsProcessed);
         InfoSections.Line(text, "instantaneous_ops_per_sec", (long)Math.Round(traffic.Rates.Commands));
@@ -61,7 +61,7 @@ internal static class InfoCounts
         InfoSections.Line(text, "pubsub_channels", session.Node.Broker.CountOf(TopicKind.Channel));
         InfoSections.Line(text, "pubsub_patterns", session.Node.Broker.CountOf(TopicKind.Pattern));
         InfoSections.Line(text, "pubsubshard_channels", session.Node.Broker.CountOf(TopicKind.ShardChannel));
-        TrackingCounts tracked = session.Node.Broker.Tracked;
+        TrackingCounts tracked = session.Node.Broker.TrackingStatistics;
         InfoSections.Line(text, "tracking_total_keys", tracked.Keys);
         InfoSections.Line(text, "tracking_total_items", tracked.Items);
         InfoSections.Line(text, "tracking_total_prefixes", tracked.Prefixes);
@@ -92,7 +92,7 @@ internal static class InfoCounts
     {
         InfoSections.Line(text, "torc_pipelining_clients", session.Node.Pipelines.Connections);
         InfoSections.Line(text, "torc_pipeline_waits", session.Node.Pipelines.Waits);
-        foreach ((string name, RateLimits limits, UserUsage usage) in session.Node.Access.Limited.All)
+        foreach ((string name, RateLimits limits, UserUsage usage) in session.Node.Access.RateLimitedUsers.All)
         {
             InfoSections.Line(text, "torc_user_" + name, string.Create(CultureInfo.InvariantCulture,
                 $"commands_limit={limits.Commands},bytes_limit={limits.Bytes},"

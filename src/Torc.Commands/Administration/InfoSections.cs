@@ -77,7 +77,7 @@ internal static class InfoSections
         Line(text, "client_recent_max_input_buffer", session.Host.Clients.Select(static client => client.QueryBytes).DefaultIfEmpty().Max());
         Line(text, "client_recent_max_output_buffer", session.Host.Clients.Select(static client => client.OutputBytes).DefaultIfEmpty().Max());
         Line(text, "blocked_clients", session.Host.Clients.Count(static client => client.IsBlocked));
-        Line(text, "tracking_clients", session.Node.Broker.Tracked.Clients);
+        Line(text, "tracking_clients", session.Node.Broker.TrackingStatistics.Clients);
         Line(text, "clients_in_timeout_table", 0);
         IReadOnlyList<ClientDescription> clients = session.Host.Clients;
         Line(text, "pubsub_clients", clients.Count(static client => client.IsSubscriber));
@@ -125,7 +125,7 @@ internal static class InfoSections
         Line(text, "mem_replication_backlog", 0);
         Line(text, "active_defrag_running", 0);
         Line(text, "lazyfree_pending_objects", 0);
-        Line(text, "lazyfreed_objects", session.Node.Keys.Flushed);
+        Line(text, "lazyfreed_objects", session.Node.KeyStats.Flushed);
         Line(text, "torc_managed_bytes", process.ManagedBytes);
         Line(text, "torc_directory_bytes", storage.DirectoryBytes); // the in-memory index of the keys
         Line(text, "torc_resident_bytes", storage.ResidentBytes);
@@ -227,7 +227,7 @@ internal static class InfoSections
 
     private static void Repair(Session session, StringBuilder text)
     {
-        foreach ((string name, long value) in RepairFigures.Of(session.Node).Lines)
+        foreach ((string name, long value) in RepairFigures.Of(session.Node).NamedValues)
             Line(text, "torc_repair_" + name, value);
     }
 

@@ -23,7 +23,7 @@ internal sealed class KeySizesJob : ShardJob
                     continue;
                 var walk = new RowWalk(Shard, Keyspace, partition, static _ => true, Visit);
                 while (!walk.IsFinished)
-                    yield return walk.Step(Finished) ?? PendingIoWait.Yield;
+                    yield return walk.Step(CompletedRead) ?? PendingIoWait.Yield;
                 if (walk.FoundDamage)
                     FailForDamage();
             }

@@ -25,12 +25,12 @@ internal sealed class KeySizesQuery
         {
             Level = ConsistencyLevel.One,
             Partitions = context.Session.IsClusterClient ? [.. context.Partitions] : null,
-            TimeLimit = "mapreduce-timeout-ms",
+            TimeoutHint = "mapreduce-timeout-ms",
         };
         _query = new ScatterGatherQuery(context, options, (_, partial) => _sizes.Merge(partial.Span));
     }
 
-    public bool IsOver => _query?.IsOver ?? true;
+    public bool IsOver => _query?.IsFinished ?? true;
 
     public void Start() => _query?.Start();
 

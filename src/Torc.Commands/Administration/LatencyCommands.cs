@@ -62,7 +62,7 @@ internal static class LatencyCommands
     private static void OnLatest(in SessionContext context)
     {
         LatencyMonitor monitor = context.Session.Node.Metrics.Latency;
-        LatencyEvent[] seen = [.. monitor.Seen];
+        LatencyEvent[] seen = [.. monitor.EventsWithSamples];
         context.Reply.ArrayHeader(seen.Length);
         foreach (LatencyEvent latencyEvent in seen)
         {

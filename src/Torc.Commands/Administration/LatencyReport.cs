@@ -43,7 +43,7 @@ internal static class LatencyReport
     public static string Doctor(NodeMetrics metrics, long unixSeconds)
     {
         LatencyMonitor monitor = metrics.Latency;
-        LatencyEvent[] seen = [.. monitor.Seen];
+        LatencyEvent[] seen = [.. monitor.EventsWithSamples];
         if (seen.Length == 0)
         {
             return monitor.IsOn

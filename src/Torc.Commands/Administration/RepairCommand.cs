@@ -38,7 +38,7 @@ internal static class RepairCommand
                         + "this node is missing."),
                 Make("status", 2, OnStatus, "",
                     "Reports the progress of the repair, and the totals since this node started."),
-                Make("roots", 2, OnRoots, "",
+                Make("roots", 2, OnMerkleRoots, "",
                     "Returns a hash of each partition on this node. Replicas with the same data have the same hash.")
                     with
                 {
@@ -66,7 +66,7 @@ internal static class RepairCommand
     {
         if (context.View.Membership >= MembershipState.Removed) // this node was removed, replaced or declared lost
         {
-            context.Reply.Error(context.View.Refusal!);
+            context.Reply.Error(context.View.NotMemberError!);
             return;
         }
         if (context.View.Map is not { } map)
@@ -74,7 +74,7 @@ internal static class RepairCommand
             context.Reply.Error("CLUSTERDOWN the cluster is not formed yet: Torc is waiting for its first nodes"u8);
             return;
         }
-        if (!TryChoose(context.Arguments, map, out bool[]? chosen))
+        if (!TryParsePartitions(context.Arguments, map, out bool[]? chosen))
         {
             context.Reply.Error($"ERR the partition must be a number from 0 to {map.PartitionCount - 1}; torc ring "
                 + "--partitions lists the partitions");
@@ -90,7 +90,7 @@ internal static class RepairCommand
                 "BUSY a repair is already running on this node; check its progress with TORC.REPAIR STATUS"u8);
     }
 
-    private static bool TryChoose(CommandBuffer arguments, ClusterMap map, out bool[]? chosen)
+    private static bool TryParsePartitions(CommandBuffer arguments, ClusterMap map, out bool[]? chosen)
     {
         chosen = arguments.Count > 2 ? new bool[map.PartitionCount] : null;
         for (int i = 2; i < arguments.Count; i++)
@@ -104,7 +104,7 @@ internal static class RepairCommand
 
     private static void OnStatus(in SessionContext context)
     {
-        (string Name, long Value)[] figures = RepairFigures.Of(context.Session.Node).Lines;
+        (string Name, long Value)[] figures = RepairFigures.Of(context.Session.Node).NamedValues;
         context.Reply.MapHeader(figures.Length, context.Request.Protocol);
         foreach ((string name, long value) in figures)
         {
@@ -113,7 +113,7 @@ internal static class RepairCommand
         }
     }
 
-    private static void OnRoots(in SessionContext context)
+    private static void OnMerkleRoots(in SessionContext context)
     {
         TorcNode node = context.Session.Node;
         var roots = new List<(int Partition, ulong Root)>();

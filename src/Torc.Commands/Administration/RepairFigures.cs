@@ -43,7 +43,7 @@ public sealed record RepairFigures
     public long Rounds { get; private set; } = long.MaxValue;
 
     /// <summary>The number of local replicas that are catching up, and so may lack acknowledged writes.</summary>
-    public int Incomplete { get; private set; }
+    public int CatchingUpReplicas { get; private set; }
 
     public static RepairFigures Of(TorcNode node)
     {
@@ -53,17 +53,17 @@ public sealed record RepairFigures
         if (node.View.Map is not { } map)
             return figures;
         for (int partition = 0; partition < map.PartitionCount; partition++)
-            figures.Incomplete += map.IsReplica(partition, node.View.Self) && !node.IsInSyncHere(partition) ? 1 : 0;
+            figures.CatchingUpReplicas += map.IsReplica(partition, node.View.Self) && !node.IsInSyncHere(partition) ? 1 : 0;
         return figures;
     }
 
-    public (string Name, long Value)[] Lines =>
+    public (string Name, long Value)[] NamedValues =>
     [
         ("requested", IsRequested ? 1 : 0), ("requested_pairs", RequestedPairs), ("requested_pairs_done", RequestedPairsDone),
         ("requested_pairs_skipped", RequestedPairsSkipped), ("pairs", Pairs), ("pairs_done", PairsDone),
         ("pairs_skipped", PairsSkipped), ("exchanges", Exchanges),
         ("rows_compared", RowsCompared), ("rows_fetched", RowsFetched), ("bytes_compared", BytesCompared),
-        ("rounds", Rounds), ("incomplete_partitions", Incomplete),
+        ("rounds", Rounds), ("incomplete_partitions", CatchingUpReplicas),
     ];
 
     private void Add(RepairProgress progress)

@@ -106,7 +106,7 @@ internal static class AutoscaleCommands
         reply.Bulk("nodes"u8);
         reply.ArrayHeader(map.Nodes.Count);
         foreach (NodeInfo node in map.Nodes)
-            WriteNode(context, node, state.Added.Contains(node.Id));
+            WriteNode(context, node, state.AddedNodes.Contains(node.Id));
         reply.Bulk("notes"u8);
         reply.ArrayHeader(state.Notes.Length);
         foreach (ScalingNote note in state.Notes)
@@ -118,16 +118,16 @@ internal static class AutoscaleCommands
     }
 
     /// <summary>Writes a node's status. The load fields are omitted if the node is down.</summary>
-    private static void WriteNode(in SessionContext context, NodeInfo node, bool isAdded)
+    private static void WriteNode(in SessionContext context, NodeInfo node, bool wasAutoAdded)
     {
         (string, long)[] measured = context.Session.Node.Loads.Of(node.Id) is not { } load ? [] :
         [
-            ("processor-percent", (long)Math.Round(load.Processor * 100)),
+            ("processor-percent", (long)Math.Round(load.CpuUsage * 100)),
             ("requests-per-second", (long)Math.Round(load.RequestsPerSecond)), ("p99-microseconds", load.P99Micros),
             ("memory-bytes", load.MemoryBytes), ("memory-bytes-max", load.MemoryBytesMax), ("memory-fill-percent", (long)Math.Round(load.MemoryFill * 100)),
             ("disk-bytes", load.DiskBytes), ("disk-bytes-max", load.DiskBytesMax), ("disk-fill-percent", (long)Math.Round(load.DiskFill * 100)),
         ];
-        (string, long)[] numbers = [("id", node.Id), ("weight", node.Weight), ("added", isAdded ? 1 : 0), .. measured];
+        (string, long)[] numbers = [("id", node.Id), ("weight", node.Weight), ("added", wasAutoAdded ? 1 : 0), .. measured];
         context.Reply.MapHeader(numbers.Length, context.Request.Protocol);
         WriteNumbers(context.Reply, numbers);
     }
@@ -168,7 +168,7 @@ internal static class AutoscaleCommands
             Arity = 2 + Numbers.Length,
             Kind = CommandKind.Plan,
             MakePlan = () => new Plan(this),
-            Level = ClusterLevel.Scaling,
+            MinClusterLevel = ClusterLevel.Scaling,
             Flags = Flags | CommandFlags.NoMulti,
             Categories = CategoryNames.Administration,
             Group = "cluster",

@@ -22,15 +22,15 @@ public sealed class Autoscaler : IAutoscaler
     private ScalingController? _controller;
     private ClusterMap? _lastMap;
     private long _nextMicros;
-    private volatile string _ownReason = "";
+    private volatile string _decisionReason = "";
 
     internal Autoscaler(TorcNode node)
     {
         _node = node;
-        Loads = new LoadBoard(node);
+        Loads = new MemberLoads(node);
     }
 
-    public LoadBoard Loads { get; }
+    public MemberLoads Loads { get; }
 
     /// <summary>Creates and removes machines. The host sets it before the node starts, or leaves it null.</summary>
     public IProvisioner? Provisioner { get; set; }
@@ -48,7 +48,7 @@ public sealed class Autoscaler : IAutoscaler
                     "Autoscaling is off. Run 'torc autoscale suggest' to see recommendations, or 'torc autoscale on' "
                         + "to apply them.", ownProvisioner);
             (string reason, string provisioner) = state.Controller == view.Self
-                ? (_ownReason, ownProvisioner)
+                ? (_decisionReason, ownProvisioner)
                 : Loads.ReportOf(state.Controller) is { } report ? (report.Reason, report.Provisioner) : ("", ownProvisioner);
             if (reason.Length == 0)
                 reason = "No controller is reachable. If a majority of the voters is up, they elect one in seconds.";
@@ -59,9 +59,9 @@ public sealed class Autoscaler : IAutoscaler
     /// <summary>
     /// The reason for this node's current scaling decision, or empty if this node is not the controller.
     /// </summary>
-    internal string OwnReason => _ownReason;
+    internal string DecisionReason => _decisionReason;
 
-    bool IAutoscaler.IsController => _ownReason.Length > 0;
+    bool IAutoscaler.IsController => _decisionReason.Length > 0;
 
     void IAutoscaler.SendLoad(ushort to, Outbox outbox) => Loads.SendReport(to, outbox);
 
@@ -77,7 +77,7 @@ public sealed class Autoscaler : IAutoscaler
         (_lastMap, _nextMicros) = (map, now.MonotonicMicros + StepMicros);
         _controller ??= new ScalingController(view.Self, Provisioner);
         ClusterMap? next = _controller.Step(Observe(view, now));
-        _ownReason = _controller.Reason;
+        _decisionReason = _controller.Reason;
         return next;
     }
 

@@ -16,8 +16,8 @@ public interface IBackupDispatcher
 
 /// <summary>A pending TORC.BACKUP command.</summary>
 /// <param name="Session">The client's session. Only the thread that owns the session may use it.</param>
-/// <param name="Words">The subcommand in lower case, then its arguments.</param>
-public sealed record BackupCall(Session Session, string[] Words, RespProtocol Protocol)
+/// <param name="Arguments">The subcommand in lower case, then its arguments.</param>
+public sealed record BackupCall(Session Session, string[] Arguments, RespProtocol Protocol)
 {
     internal byte[]? Reply { get; private set; }
 

@@ -41,7 +41,7 @@ internal static class BloomChunks
         {
             int length = (int)Math.Min(layer.Bytes - offset, ChunkBytesMax);
             context.Reply.Integer(iterator + length);
-            row.CopyTo(layer, (int)offset, context.Reply.BulkToFill(length));
+            row.CopyTo(layer, (int)offset, context.Reply.ReserveBulk(length));
             return;
         }
         using var header = new ByteWriter();

@@ -15,7 +15,7 @@ internal static class BloomCommands
     private static readonly CollectionFamily Family = new("bf", "bloom", "the number of bits that the command uses");
 
     public static IEnumerable<CommandSpec> Specs =>
-        Descriptions.Select(static spec => spec with { Level = ClusterLevel.Redis8 });
+        Descriptions.Select(static spec => spec with { MinClusterLevel = ClusterLevel.Redis8 });
 
     private static CommandSpec[] Descriptions =>
     [

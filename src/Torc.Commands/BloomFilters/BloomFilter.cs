@@ -1,6 +1,6 @@
 namespace Torc.Commands.BloomFilters;
 
-internal enum BloomAddition { Present, Added, Full, TooLarge }
+internal enum BloomAddResult { Present, Added, Full, TooLarge }
 
 /// <summary>
 /// A scalable Bloom filter (Almeida et al. 2007). An item is looked up in every layer and added to the last one. Its
@@ -15,14 +15,14 @@ internal static class BloomFilter
     public static bool Contains(scoped in BloomRow row, scoped ReadOnlySpan<byte> item) =>
         Contains(row, Hash(row.Layout, item));
 
-    public static BloomAddition Add(scoped ref BloomRow row, scoped ReadOnlySpan<byte> item)
+    public static BloomAddResult Add(scoped ref BloomRow row, scoped ReadOnlySpan<byte> item)
     {
         BloomLayout layout = row.Layout;
         ItemHash hash = Hash(layout, item);
         if (Contains(row, hash))
-            return BloomAddition.Present;
+            return BloomAddResult.Present;
         if (layout.Layers[^1].Items >= layout.Layers[^1].Capacity && !(layout.IsScaling && layout.TryGrow()))
-            return layout.IsScaling ? BloomAddition.TooLarge : BloomAddition.Full;
+            return layout.IsScaling ? BloomAddResult.TooLarge : BloomAddResult.Full;
         BloomLayer layer = layout.Layers[^1];
         for (uint index = 0; index < layer.Hashes; index++)
         {
@@ -31,7 +31,7 @@ internal static class BloomFilter
                 row.BlockToChange(bit.Block)[bit.Offset] |= bit.Mask;
         }
         layout.Layers[^1] = layer with { Items = layer.Items + 1 };
-        return BloomAddition.Added;
+        return BloomAddResult.Added;
     }
 
     private static bool Contains(scoped in BloomRow row, ItemHash hash)

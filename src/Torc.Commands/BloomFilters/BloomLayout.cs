@@ -33,7 +33,7 @@ internal sealed class BloomLayout(BloomOptions options, uint expansion)
     /// <summary>
     /// Each layer has half the error rate of the previous layer, so that their sum stays below the target.
     /// </summary>
-    private const double Tightening = 0.5;
+    private const double TighteningRatio = 0.5;
 
     private const byte SettingsBytes = 12, LayerBytes = 53;
 
@@ -57,7 +57,7 @@ internal sealed class BloomLayout(BloomOptions options, uint expansion)
     public static BloomLayout? Create(long capacity, double errorRate, uint expansion, bool isScaling)
     {
         var layout = new BloomLayout(BloomOptions.All & ~(isScaling ? BloomOptions.NonScaling : 0), expansion);
-        double firstRate = isScaling ? errorRate * Tightening : errorRate;
+        double firstRate = isScaling ? errorRate * TighteningRatio : errorRate;
         return layout.TryAppend(BloomLayer.For(capacity, firstRate, roundsUp: false)) ? layout : null;
     }
 
@@ -67,13 +67,13 @@ internal sealed class BloomLayout(BloomOptions options, uint expansion)
         var from = new ByteReader(elements.MoveNext() ? elements.Name : []);
         uint count = from.ReadUInt32();
         var layout = new BloomLayout((BloomOptions)from.ReadUInt32(), from.ReadUInt32());
-        while (from.Complete && layout.Layers.Count < count)
+        while (from.IsFullyRead && layout.Layers.Count < count)
         {
             from = new ByteReader(elements.MoveNext() ? elements.Name : []);
             if (!layout.TryAppend(BloomLayer.Read(ref from)))
                 return null;
         }
-        return from.Complete && count > 0 ? layout : null;
+        return from.IsFullyRead && count > 0 ? layout : null;
     }
 
     /// <summary>Reads the output of <see cref="WriteScanHeader"/>; null if it is malformed or too large.</summary>
@@ -88,7 +88,7 @@ internal sealed class BloomLayout(BloomOptions options, uint expansion)
             if (!layout.TryAppend(BloomLayer.Read(ref from)))
                 return null;
         }
-        return from.Complete && count > 0 && layout.Items == items ? layout : null;
+        return from.IsFullyRead && count > 0 && layout.Items == items ? layout : null;
     }
 
     /// <summary>
@@ -105,7 +105,7 @@ internal sealed class BloomLayout(BloomOptions options, uint expansion)
     }
 
     public bool TryGrow() => TryAppend(BloomLayer.For(
-        Layers[^1].Capacity * expansion, Layers[^1].ErrorRate * Tightening, !options.HasFlag(BloomOptions.ExactSize)));
+        Layers[^1].Capacity * expansion, Layers[^1].ErrorRate * TighteningRatio, !options.HasFlag(BloomOptions.ExactSize)));
 
     /// <summary>
     /// Finds the layer that contains a byte offset of the filter, and makes the offset relative to that layer.
@@ -131,7 +131,7 @@ internal sealed class BloomLayout(BloomOptions options, uint expansion)
     /// <summary>Writes the start of a stored filter, which its blocks must follow.</summary>
     public void Pack(ByteWriter to)
     {
-        ElementWriter.Header(to, Elements);
+        ElementWriter.WriteHeader(to, Elements);
         PackSettings(to);
         PackLayers(to, first: 0);
     }
@@ -158,7 +158,7 @@ internal sealed class BloomLayout(BloomOptions options, uint expansion)
     }
 
     public static void PackBlock(ByteWriter to, ReadOnlySpan<byte> block) =>
-        ElementWriter.Bytes(to, block.ContainsAnyExcept((byte)0) ? block : []);
+        ElementWriter.WriteBytes(to, block.ContainsAnyExcept((byte)0) ? block : []);
 
     public static void PackEmptyBlocks(ByteWriter to, int count)
     {

@@ -44,10 +44,10 @@ internal ref struct BloomRow
         _large = large;
         if (large is not null)
             return;
-        _starts = ArrayPool<int>.Shared.Rent(elements.Left + 1);
-        _starts[0] = elements.End;
+        _starts = ArrayPool<int>.Shared.Rent(elements.Remaining + 1);
+        _starts[0] = elements.NextOffset;
         for (int rank = 1; elements.MoveNext(); rank++)
-            _starts[rank] = elements.End;
+            _starts[rank] = elements.NextOffset;
     }
 
     /// <summary>The filter's layout. A command may change its last layer and append new layers.</summary>
@@ -116,7 +116,7 @@ internal ref struct BloomRow
         }
         if (hasGrown)
             PackNewBlocks(patch.Splice(OffsetOf(RankOf(_storedBlocks)), 0), blocks.AsSpan(next));
-        ElementWriter.Header(patch.Header(), Layout.Elements);
+        ElementWriter.WriteHeader(patch.Header(), Layout.Elements);
     }
 
     public readonly void Dispose()

@@ -15,14 +15,14 @@ namespace Torc.Commands.BloomFilters;
 /// </summary>
 internal sealed class BloomType() : ModuleType(RowKind.Bloom, "MBbloom--")
 {
-    private const int WithBits = 1, WithOptions = 2, WithExpansion = 4;
+    private const int VersionWithBits = 1, VersionWithOptions = 2, VersionWithExpansion = 4;
     private const int BlockBytes = BloomLayer.BlockBytes, LzfLiteralBytesMax = 32;
 
     /// <summary>A block of zeros in LZF: one literal zero, and a reference that repeats it.</summary>
     private static ReadOnlySpan<byte> LzfEmptyBlock => [0, 0, 0xE0, BlockBytes - 10, 0];
 
     public override bool CheckClusterLevel(Request request, ReadOnlySpan<byte> value, ByteWriter reply) =>
-        Redis8Options.Check(request, "restoring a Bloom filter", reply);
+        Redis8Options.CheckClusterLevel(request, "restoring a Bloom filter", reply);
 
     public override bool CheckClusterLevelOfDump(Request request, ReadOnlySpan<byte> payload, ByteWriter reply) =>
         CheckClusterLevel(request, value: [], reply);
@@ -32,18 +32,18 @@ internal sealed class BloomType() : ModuleType(RowKind.Bloom, "MBbloom--")
         if (!base.IsValid(value))
             return false;
         var elements = new ElementReader(Kind, value.Span, 0);
-        bool isValid = BloomLayout.Read(ref elements) is { } layout && elements.Left == layout.Blocks;
+        bool isValid = BloomLayout.Read(ref elements) is { } layout && elements.Remaining == layout.Blocks;
         while (isValid && elements.MoveNext())
             isValid = value.Span[elements.Start] is 0 or BlockBytes;
         return isValid;
     }
 
-    protected override bool KnowsVersion(int version) => version <= WithExpansion;
+    protected override bool KnowsVersion(int version) => version <= VersionWithExpansion;
 
     protected override void DumpItems(
         ByteWriter to, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, int convertedBytesMax)
     {
-        WriteId(to, WithExpansion);
+        WriteId(to, VersionWithExpansion);
         using var row = new BloomRow(value);
         BloomLayout layout = row.Layout;
         to.WriteNumberItems(layout.Items, layout.Layers.Count, (long)layout.Options, layout.Expansion);
@@ -65,8 +65,8 @@ internal sealed class BloomType() : ModuleType(RowKind.Bloom, "MBbloom--")
         int version = VersionOf(dumpId);
         long items = dump.ReadBoundedItem(), count = dump.ReadCountItem();
         var layout = new BloomLayout(
-            version < WithOptions ? BloomOptions.None : (BloomOptions)dump.ReadBoundedItem(uint.MaxValue),
-            version < WithExpansion ? BloomLayout.DefaultExpansion : (uint)dump.ReadBoundedItem(uint.MaxValue));
+            version < VersionWithOptions ? BloomOptions.None : (BloomOptions)dump.ReadBoundedItem(uint.MaxValue),
+            version < VersionWithExpansion ? BloomLayout.DefaultExpansion : (uint)dump.ReadBoundedItem(uint.MaxValue));
         using var blocks = new ByteWriter();
         while (layout.Layers.Count < count)
         {
@@ -85,8 +85,8 @@ internal sealed class BloomType() : ModuleType(RowKind.Bloom, "MBbloom--")
         double errorRate = dump.ReadDoubleItem();
         uint hashes = (uint)dump.ReadBoundedItem(uint.MaxValue);
         double bitsPerItem = dump.ReadDoubleItem();
-        long bits = version < WithBits ? (long)(capacity * bitsPerItem) : dump.ReadBoundedItem();
-        byte log2Bits = (byte)(version < WithBits ? 0 : dump.ReadBoundedItem(byte.MaxValue));
+        long bits = version < VersionWithBits ? (long)(capacity * bitsPerItem) : dump.ReadBoundedItem();
+        byte log2Bits = (byte)(version < VersionWithBits ? 0 : dump.ReadBoundedItem(byte.MaxValue));
         bytes = dump.ReadTextItem();
         long items = dump.ReadBoundedItem();
         return new BloomLayer(bytes.Length, bits, items, errorRate, bitsPerItem, hashes, capacity, log2Bits);
@@ -116,7 +116,7 @@ internal sealed class BloomType() : ModuleType(RowKind.Bloom, "MBbloom--")
         }
         using var compressed = new ByteWriter();
         Compress(compressed, row, layer);
-        to.WriteByte(DumpReader.Compressed);
+        to.WriteByte(DumpReader.CompressedMarker);
         DumpWriter.Number(to, (ulong)compressed.Length);
         DumpWriter.Number(to, (ulong)length);
         to.Write(compressed.Written);

@@ -92,12 +92,12 @@ internal static class BloomWrites
         int at = first;
         for (bool hasRoom = true; hasRoom && at < context.Arguments.Count; at++)
         {
-            BloomAddition addition = BloomFilter.Add(ref row, context.Arguments[at]);
-            hasRoom = addition is BloomAddition.Added or BloomAddition.Present;
+            BloomAddResult addition = BloomFilter.Add(ref row, context.Arguments[at]);
+            hasRoom = addition is BloomAddResult.Added or BloomAddResult.Present;
             if (hasRoom)
-                results.Boolean(addition == BloomAddition.Added, context.Request.Protocol);
+                results.Boolean(addition == BloomAddResult.Added, context.Request.Protocol);
             else
-                results.Error(addition == BloomAddition.Full ? FullError : TooLargeError);
+                results.Error(addition == BloomAddResult.Full ? FullError : TooLargeError);
             if (row.ChangedBytes > context.ValueBytesMax)
             {
                 context.Reply.Error($"{ErrorKinds.ValueTooLarge}: these items change more than {context.ValueBytesMax} "

@@ -53,7 +53,7 @@ internal sealed class LongChunkPlan : CommandPlan
     {
         Request request = context.NewRequest(command);
         request.Arguments.Add(context.Arguments[1]);
-        request.Arguments.Add(DumpReader.Digits(iterator));
+        request.Arguments.Add(DumpReader.ToDecimalBytes(iterator));
         return request;
     }
 }

@@ -30,9 +30,9 @@ internal static class ChangeArguments
             case "JOIN":
                 return Candidates(arguments, at + 1, view, out problem) is { } joining ? new ChangeRequest.Join(joining) : null;
             case "LEAVE" when count > 0:
-                return Nodes(arguments, at + 1, view, isUp: true, out problem) is { } leaving ? new ChangeRequest.Leave(leaving) : null;
+                return Nodes(arguments, at + 1, view, expectsUp: true, out problem) is { } leaving ? new ChangeRequest.Leave(leaving) : null;
             case "REMOVE" when count > 0:
-                return Nodes(arguments, at + 1, view, isUp: false, out problem) is { } removed ? new ChangeRequest.Remove(removed) : null;
+                return Nodes(arguments, at + 1, view, expectsUp: false, out problem) is { } removed ? new ChangeRequest.Remove(removed) : null;
             case "REPLACE" when count is 1 or 2:
                 return Replace(arguments, at + 1, view, out problem);
             case "WEIGHT" when count == 2:
@@ -101,15 +101,15 @@ internal static class ChangeArguments
         return named;
     }
 
-    private static List<ushort>? Nodes(CommandBuffer arguments, int at, ClusterView view, bool isUp, out string problem)
+    private static List<ushort>? Nodes(CommandBuffer arguments, int at, ClusterView view, bool expectsUp, out string problem)
     {
         List<ushort>? nodes = NodeIds(arguments, at, out problem);
         foreach (ushort node in nodes ?? [])
         {
             bool isMember = view.Map!.NodeOf(node) is not null;
-            if (isMember && view.IsUp(node) != isUp)
+            if (isMember && view.IsUp(node) != expectsUp)
             {
-                problem = isUp
+                problem = expectsUp
                     ? $"ERR node {node} is down. If it will not come back, use REMOVE, or use REPLACE with a new node"
                     : $"ERR node {node} is up, so use LEAVE. REMOVE is for nodes that are permanently lost";
                 return null;

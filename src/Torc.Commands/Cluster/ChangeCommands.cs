@@ -82,7 +82,7 @@ internal static class ChangeCommands
                     "Returns a database's conflict policy, or changes it if the database is empty. A change returns "
                         + "after every running node has applied it.") with
                 {
-                    Kind = CommandKind.Plan, MakePlan = static () => new PolicyPlan(), Check = PolicyPlan.Check, Level = ClusterLevel.Policies,
+                    Kind = CommandKind.Plan, MakePlan = static () => new PolicyPlan(), Check = PolicyPlan.Check, MinClusterLevel = ClusterLevel.ConflictPolicies,
                     Flags = CommandFlags.Admin | CommandFlags.NoScript | CommandFlags.NoMulti,
                 },
                 Make("failover", -3, OnChange, "dc [FORCE]",
@@ -148,7 +148,7 @@ internal static class ChangeCommands
         if (context.View.Membership < MembershipState.Removed)
             return ClusterCommands.TryMap(context, out map);
         map = null!;
-        context.Reply.Error(context.View.Refusal!);
+        context.Reply.Error(context.View.NotMemberError!);
         return false;
     }
 
@@ -188,7 +188,7 @@ internal static class ChangeCommands
         {
             plan = ScalingSteps.PlanOperatorChange(map, request);
             // Attach the plan that the operator is shown, and the map on which that plan is based.
-            change = new OperatorRequest.Change(request) { Shown = (map, plan) };
+            change = new OperatorRequest.Change(request) { ShownPlan = (map, plan) };
         }
         else
         {
@@ -218,12 +218,12 @@ internal static class ChangeCommands
         reply.Bulk("bytes"u8);
         reply.Integer(EstimateBytes(context, map, plan.ReplicasMoved));
         reply.Bulk("warnings"u8);
-        string[] warnings = [.. plan.Warnings, .. ChangeWaits.Before(context.View, plan)];
+        string[] warnings = [.. plan.Warnings, .. ChangeWaits.WarningsFor(context.View, plan)];
         reply.ArrayHeader(warnings.Length);
         foreach (string warning in warnings)
             reply.Bulk(warning);
         reply.Bulk("nodes"u8);
-        WriteShares(reply, map, plan);
+        WriteReplicaCounts(reply, map, plan);
         if (plan.Peers is not { } peers)
             return;
         reply.Bulk("peers-before"u8);
@@ -236,9 +236,9 @@ internal static class ChangeCommands
     /// Writes, for each node: its ID, address, state in the plan's first map, replica count before and after the
     /// change, and the number of replicas that it receives.
     /// </summary>
-    private static void WriteShares(ByteWriter reply, ClusterMap map, PlacementPlan plan)
+    private static void WriteReplicaCounts(ByteWriter reply, ClusterMap map, PlacementPlan plan)
     {
-        ClusterMap first = plan.First!;
+        ClusterMap first = plan.FirstMap!;
         NodeInfo[] nodes = [.. first.Nodes.Concat(map.Nodes).DistinctBy(node => node.Id).OrderBy(node => node.Id)];
         var additions = plan.Moves.SelectMany(move => move.Added).CountBy(node => node).ToDictionary();
         var drops = plan.Moves.SelectMany(move => move.Dropped).CountBy(node => node).ToDictionary();
@@ -246,15 +246,15 @@ internal static class ChangeCommands
         foreach (NodeInfo node in nodes)
         {
             int now = map.CountReplicasOn(node.Id);
-            int taken = additions.GetValueOrDefault(node.Id);
+            int added = additions.GetValueOrDefault(node.Id);
             int dropped = drops.GetValueOrDefault(node.Id);
             reply.ArrayHeader(6);
             reply.Integer(node.Id);
             reply.Bulk(node.PeerAddress);
             reply.Bulk(node.State.ToString().ToLowerInvariant());
             reply.Integer(now);
-            reply.Integer(now + taken - dropped);
-            reply.Integer(taken);
+            reply.Integer(now + added - dropped);
+            reply.Integer(added);
         }
     }
 
@@ -289,7 +289,7 @@ internal static class ChangeCommands
         bool isRemoved = context.View.Membership >= MembershipState.Removed;
         if (isRemoved && context.View.Map is null)
         {
-            context.Reply.Error(context.View.Refusal!);
+            context.Reply.Error(context.View.NotMemberError!);
             return;
         }
         if (!ClusterCommands.TryMap(context, out ClusterMap map))
@@ -315,7 +315,7 @@ internal static class ChangeCommands
         reply.Integer(planned);
         reply.Bulk("moves-begun"u8);
         reply.Integer(pending);
-        IReadOnlyList<string> waits = ChangeWaits.Of(context.View);
+        IReadOnlyList<string> waits = ChangeWaits.Describe(context.View);
         reply.Bulk("waits"u8);
         reply.ArrayHeader(waits.Count);
         foreach (string wait in waits)

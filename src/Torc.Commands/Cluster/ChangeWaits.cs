@@ -7,7 +7,7 @@ namespace Torc.Commands.Cluster;
 /// <summary>Explains to the operator what a cluster change is waiting for, as far as this node can see.</summary>
 public static class ChangeWaits
 {
-    public static IReadOnlyList<string> Of(ClusterView view)
+    public static IReadOnlyList<string> Describe(ClusterView view)
     {
         ClusterMap map = view.Map!;
         // Removed and all later states mean that this node is no longer a member.
@@ -51,9 +51,9 @@ public static class ChangeWaits
         select peer.Node.Id;
 
     /// <summary>Returns warnings about down nodes that a planned change would have to wait for.</summary>
-    public static IEnumerable<string> Before(ClusterView view, PlacementPlan plan) =>
+    public static IEnumerable<string> WarningsFor(ClusterView view, PlacementPlan plan) =>
         from node in view.Map!.Nodes
-        where plan.Moves.Count > 0 && !view.IsUp(node.Id) && plan.First!.NodeOf(node.Id) is { State: not NodeState.Gone }
+        where plan.Moves.Count > 0 && !view.IsUp(node.Id) && plan.FirstMap!.NodeOf(node.Id) is { State: not NodeState.Gone }
         select $"Node {node.Id} is down. Any data that must move to or from it will wait until it is back.";
 
     private static bool ReceivesReplicas(ClusterMap map, ushort node)

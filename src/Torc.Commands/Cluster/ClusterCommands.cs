@@ -138,7 +138,7 @@ internal static class ClusterCommands
 
     private static void OnInfo(in SessionContext context)
     {
-        ClientTopology? topology = context.Session.Node.Topology.At(context.Now);
+        ClientTopology? topology = context.Session.Node.Topology.GetCurrent(context.Now);
         int assigned = topology is null ? 0 : Slots.Count;
         int served = topology is null ? 0 : topology.PartitionsServed * topology.Map.SlotsPerPartition;
         int masters = topology?.Ranges.Select(static range => range.Master).Distinct().Count() ?? 0;
@@ -206,10 +206,10 @@ internal static class ClusterCommands
     internal static bool TryTopology(in SessionContext context, [NotNullWhen(true)] out ClientTopology? topology)
     {
         // During discovery, cluster clients try the next node after a LOADING error, but give up after other errors.
-        topology = context.View.IsFormed && context.View.Membership < MembershipState.Removed ? context.Session.Node.Topology.At(context.Now) : null;
+        topology = context.View.IsFormed && context.View.Membership < MembershipState.Removed ? context.Session.Node.Topology.GetCurrent(context.Now) : null;
         if (topology is null)
             context.Reply.Error("LOADING this node is not a member of a formed cluster; try another node"u8);
-        if (context.Session.KnowsDatabases)
+        if (context.Session.KnowsOfMultipleDatabases)
             topology = topology?.AsOneServer(context.View.Self);
         return topology is not null;
     }

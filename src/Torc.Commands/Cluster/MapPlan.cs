@@ -21,7 +21,7 @@ internal abstract class MapPlan(string subject) : CommandPlan
     /// </summary>
     private const int WaitMsMax = 10_000;
 
-    private long _request, _startedMicros;
+    private long _requestNumber, _startedMicros;
     private bool _isDecided;
     private ulong _epoch;
     private MapAuthorization? _authorization;
@@ -31,15 +31,15 @@ internal abstract class MapPlan(string subject) : CommandPlan
         if (TryAnswer(context, reply))
             Finish(context);
         else
-            Wait(context);
+            WaitForTick(context);
     }
 
     protected void Submit(PlanContext context, OperatorRequest request)
     {
         _startedMicros = context.Session.Now.MonotonicMicros;
         _authorization = new MapAuthorization(context.Session, context.Call, PrefixRights);
-        _request = context.Session.Host.RequestChange(request with { Authorize = _authorization.Check });
-        Wait(context);
+        _requestNumber = context.Session.Host.RequestChange(request with { Authorize = _authorization.Check });
+        WaitForTick(context);
     }
 
     /// <summary>Whether the change was denied by the ACL users of the map that it was proposed on.</summary>
@@ -59,10 +59,10 @@ internal abstract class MapPlan(string subject) : CommandPlan
     /// <summary>
     /// Writes the reply if the change has finished, failed or timed out. Returns false to keep waiting.
     /// </summary>
-    private bool TryAnswer(PlanContext context, ReadOnlySpan<byte> tick)
+    private bool TryAnswer(PlanContext context, ReadOnlySpan<byte> tickReply)
     {
         ClusterView view = context.Session.View;
-        ClusterRequestReport? report = _isDecided ? null : context.Session.Node.Control.Requests.FirstOrDefault(known => known.Number == _request);
+        ClusterRequestReport? report = _isDecided ? null : context.Session.Node.Control.Requests.FirstOrDefault(known => known.Number == _requestNumber);
         bool isLate = context.Session.Now.MonotonicMicros - _startedMicros > WaitMsMax * Instant.MicrosPerMs;
         if (_epoch == 0 && _isDecided)
             // Read the epoch one tick after the decision, because the report is published before the new map.
@@ -72,10 +72,10 @@ internal abstract class MapPlan(string subject) : CommandPlan
             context.Reply.Error(denial);
         else if (report is { State: ClusterRequestState.Refused })
             OnRefused(context, report.Text);
-        else if (_epoch > 0 && !IsAnyBehind(view, _epoch) && context.Session.Node.MapEpochInShards >= _epoch)
+        else if (_epoch > 0 && !IsAnyPeerBehind(view, _epoch) && context.Session.Node.MapEpochInShards >= _epoch)
             OnDone(context);
-        else if (ReplyReader.IsError(tick)) // this node is rejecting requests, so polling would only add load
-            context.Reply.Error($"TIMEOUT {subject} may still change: {ReplyReader.ErrorText(tick).Text()}");
+        else if (ReplyReader.IsError(tickReply)) // this node is rejecting requests, so polling would only add load
+            context.Reply.Error($"TIMEOUT {subject} may still change: {ReplyReader.ErrorText(tickReply).Text()}");
         else if (isLate)
             context.Reply.Error(_isDecided
                 ? $"TIMEOUT {subject} have changed, but not all nodes have applied the change yet; check the "
@@ -86,7 +86,7 @@ internal abstract class MapPlan(string subject) : CommandPlan
         return true;
     }
 
-    protected static bool IsAnyBehind(ClusterView view, ulong epoch)
+    protected static bool IsAnyPeerBehind(ClusterView view, ulong epoch)
     {
         foreach (PeerState peer in view.Peers)
         {
@@ -96,6 +96,6 @@ internal abstract class MapPlan(string subject) : CommandPlan
         return false;
     }
 
-    protected static void Wait(PlanContext context) =>
-        context.IssueToPartition(context.NewRequest(InternalCommands.Tick), 0);
+    protected static void WaitForTick(PlanContext context) =>
+        context.IssueToPartition(context.NewRequest(InternalCommands.AwaitTick), 0);
 }

@@ -40,8 +40,8 @@ internal static class SlotKeysCommands
     {
         CommandBuffer arguments = request.Arguments;
         long count = 0;
-        bool numbers = ArgumentText.TryInteger(arguments[2], out long slot) && (arguments.Count == 3 || ArgumentText.TryInteger(arguments[3], out count));
-        if (!numbers)
+        bool areIntegers = ArgumentText.TryInteger(arguments[2], out long slot) && (arguments.Count == 3 || ArgumentText.TryInteger(arguments[3], out count));
+        if (!areIntegers)
             reply.Error(CommandErrors.NotInteger);
         else if (slot is < 0 or >= Slots.Count)
             reply.Error("ERR Invalid slot"u8);

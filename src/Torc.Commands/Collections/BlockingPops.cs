@@ -12,9 +12,9 @@ namespace Torc.Commands.Collections;
 internal static class BlockingPops
 {
     /// <summary>The keys are all arguments between the command name and the final timeout.</summary>
-    private static readonly KeyPositions BeforeLast = new(1, -2, 1);
+    private static readonly KeyPositions KeysBeforeTimeout = new(1, -2, 1);
 
-    private static readonly KeyPositions Counted = new(0, 0, 0, CountAt: 2);
+    private static readonly KeyPositions KeysAfterNumKeys = new(0, 0, 0, NumKeysAt: 2);
 
     public static IEnumerable<CommandSpec> Specs =>
     [
@@ -28,47 +28,47 @@ internal static class BlockingPops
         Make(ScoreCommands.Family, "bzpopmax", "5.0.0", "zpopmax", RowKind.SortedSet,
             "Pops the highest-scoring member of the first non-empty sorted set, waiting up to the timeout if all are "
                 + "empty."),
-        MakeCounted(ListCommands.Family, "blmpop", RowKind.List, "<LEFT | RIGHT>", "lpop", "rpop",
+        MakeMultiPop(ListCommands.Family, "blmpop", RowKind.List, "<LEFT | RIGHT>", "lpop", "rpop",
             "Pops up to count elements from the first non-empty list, waiting up to the timeout if all the lists are "
                 + "empty."),
-        MakeCounted(ScoreCommands.Family, "bzmpop", RowKind.SortedSet, "<MIN | MAX>", "zpopmin", "zpopmax",
+        MakeMultiPop(ScoreCommands.Family, "bzmpop", RowKind.SortedSet, "<MIN | MAX>", "zpopmin", "zpopmax",
             "Pops up to count members from the first non-empty sorted set, waiting up to the timeout if all are "
                 + "empty."),
     ];
 
     private static CommandSpec Make(CollectionFamily family, string name, string since, string command, RowKind kind, string summary) => new Blocking(
-        kind, BeforeLast, static arguments => Blocking.Seconds(arguments[^1]), static (arguments, key, singleKeyCommand) =>
+        kind, KeysBeforeTimeout, static arguments => Blocking.ParseSecondsAsMs(arguments[^1]), static (arguments, key, singleKeyCommand) =>
         {
             singleKeyCommand.Add(arguments[0]);
             singleKeyCommand.Add(arguments[key]);
             singleKeyCommand.Add(arguments[^1]);
-        }).Of(family.Plan(
-            name, -3, since, "key [key ...] timeout", () => new FirstPopPlan(command), BeforeLast, ["RW access delete"], summary, isWrite: true, grows: false,
+        }).ApplyTo(family.Plan(
+            name, -3, since, "key [key ...] timeout", () => new FirstPopPlan(command), KeysBeforeTimeout, ["RW access delete"], summary, isWrite: true, usesMemory: false,
             check: static (request, reply) => Blocking.CheckSeconds(request.Arguments[^1], reply)),
             kind == RowKind.SortedSet ? CommandFlags.Fast : CommandFlags.None);
 
-    private static CommandSpec MakeCounted(CollectionFamily family, string name, RowKind kind, string directions, string frontCommand, string backCommand, string summary)
+    private static CommandSpec MakeMultiPop(CollectionFamily family, string name, RowKind kind, string directions, string frontCommand, string backCommand, string summary)
     {
         bool isList = kind == RowKind.List;
-        var blocking = new Blocking(kind, Counted, static arguments => Blocking.Seconds(arguments[1]), static (arguments, key, singleKeyCommand) =>
+        var blocking = new Blocking(kind, KeysAfterNumKeys, static arguments => Blocking.ParseSecondsAsMs(arguments[1]), static (arguments, key, singleKeyCommand) =>
         {
             singleKeyCommand.Add(arguments[0]);
             singleKeyCommand.Add(arguments[1]);
             singleKeyCommand.Add("1"u8);
             singleKeyCommand.Add(arguments[key]);
-            for (int i = FirstKeyPlan.DirectionAt(arguments, 2); i < arguments.Count; i++)
+            for (int i = MultiPopPlan.DirectionAt(arguments, 2); i < arguments.Count; i++)
                 singleKeyCommand.Add(arguments[i]);
         });
-        return blocking.Of(family.Plan(
+        return blocking.ApplyTo(family.Plan(
             name, -5, "7.0.0", $"timeout numkeys key [key ...] {directions} [COUNT count]",
-            () => new FirstKeyPlan(
-                arguments => PopsFromFront(arguments[FirstKeyPlan.DirectionAt(arguments, 2)]) ? frontCommand : backCommand,
+            () => new MultiPopPlan(
+                arguments => PopsFromFront(arguments[MultiPopPlan.DirectionAt(arguments, 2)]) ? frontCommand : backCommand,
                 hasScores: !isList, countAt: 2),
-            Counted, ["RW access delete"], summary,
-            isWrite: true, grows: false, check: (request, reply) => Blocking.CheckSeconds(request.Arguments[1], reply)
+            KeysAfterNumKeys, ["RW access delete"], summary,
+            isWrite: true, usesMemory: false, check: (request, reply) => Blocking.CheckSeconds(request.Arguments[1], reply)
                 && (isList
-                    ? FirstKeyPlan.Accepts(request, "LEFT"u8, "RIGHT"u8, reply, 2)
-                    : FirstKeyPlan.Accepts(request, "MIN"u8, "MAX"u8, reply, 2))), CommandFlags.None);
+                    ? MultiPopPlan.CheckArguments(request, "LEFT"u8, "RIGHT"u8, reply, 2)
+                    : MultiPopPlan.CheckArguments(request, "MIN"u8, "MAX"u8, reply, 2))), CommandFlags.None);
     }
 
     private static bool PopsFromFront(ReadOnlySpan<byte> word) => word.Is("LEFT"u8) || word.Is("MIN"u8);

@@ -16,26 +16,26 @@ internal sealed class CollectionFamily(string group, string category, string siz
     /// Whether the type serves as a job queue. Its commands then need a global order, because two data centers must
     /// never hand out the same job.
     /// </summary>
-    public bool IsQueue { get; init; }
+    public bool ServesAsJobQueue { get; init; }
 
     /// <summary>Builds the spec of a single-key read.</summary>
     public CommandSpec Read(
         string name, int arity, string since, string syntax, ReadHandler handler, string summary,
-        bool isFast = false, string uses = "RO access", IReadOnlyList<string>? tips = null,
+        bool isFast = false, string keyFlags = "RO access", IReadOnlyList<string>? tips = null,
         ArgumentCheck? check = null) => Make(name, arity, since, syntax, summary, isWrite: false, isFast) with
         {
             Kind = CommandKind.Read,
             OnRead = handler,
             Check = check,
             Keys = KeyPositions.One,
-            KeyUses = [uses],
+            KeySpecFlags = [keyFlags],
             Tips = tips ?? [],
         };
 
     /// <summary>Builds the spec of a single-key read-modify-write.</summary>
     public CommandSpec Update(
-        string name, int arity, string since, string syntax, WriteHandler handler, string uses, string summary,
-        bool isFast = true, bool grows = true, IReadOnlyList<string>? tips = null, ArgumentCheck? check = null)
+        string name, int arity, string since, string syntax, WriteHandler handler, string keyFlags, string summary,
+        bool isFast = true, bool usesMemory = true, IReadOnlyList<string>? tips = null, ArgumentCheck? check = null)
     {
         CommandSpec spec = Make(name, arity, since, syntax, summary, isWrite: true, isFast);
         return spec with
@@ -43,17 +43,17 @@ internal sealed class CollectionFamily(string group, string category, string siz
             Kind = CommandKind.ReadModifyWrite,
             OnWrite = handler,
             Check = check,
-            Flags = spec.Flags | (grows ? CommandFlags.DenyOutOfMemory : CommandFlags.None),
+            Flags = spec.Flags | (usesMemory ? CommandFlags.DenyOutOfMemory : CommandFlags.None),
             Keys = KeyPositions.One,
-            KeyUses = [uses],
+            KeySpecFlags = [keyFlags],
             Tips = tips ?? [],
         };
     }
 
     /// <summary>Builds the spec of a multi-key command.</summary>
     public CommandSpec Plan(
-        string name, int arity, string since, string syntax, Func<CommandPlan>? plan, KeyPositions keys, IReadOnlyList<string> uses, string summary,
-        bool isWrite = false, bool isFast = false, bool grows = true, IReadOnlyList<string>? tips = null, ArgumentCheck? check = null)
+        string name, int arity, string since, string syntax, Func<CommandPlan>? plan, KeyPositions keys, IReadOnlyList<string> keyFlags, string summary,
+        bool isWrite = false, bool isFast = false, bool usesMemory = true, IReadOnlyList<string>? tips = null, ArgumentCheck? check = null)
     {
         CommandSpec spec = Make(name, arity, since, syntax, summary, isWrite, isFast);
         return spec with
@@ -61,10 +61,10 @@ internal sealed class CollectionFamily(string group, string category, string siz
             Kind = CommandKind.Plan,
             MakePlan = plan,
             Check = check,
-            Flags = spec.Flags | (isWrite && grows ? CommandFlags.DenyOutOfMemory : CommandFlags.None)
-                | (keys.CountAt > 0 ? CommandFlags.MovableKeys : CommandFlags.None),
+            Flags = spec.Flags | (isWrite && usesMemory ? CommandFlags.DenyOutOfMemory : CommandFlags.None)
+                | (keys.NumKeysAt > 0 ? CommandFlags.MovableKeys : CommandFlags.None),
             Keys = keys,
-            KeyUses = uses,
+            KeySpecFlags = keyFlags,
             Tips = tips ?? [],
         };
     }
@@ -76,8 +76,8 @@ internal sealed class CollectionFamily(string group, string category, string siz
         Kind = CommandKind.Read,
         Flags = (isWrite ? CommandFlags.Write : CommandFlags.ReadOnly) | (isFast ? CommandFlags.Fast : CommandFlags.None),
         Categories = [isWrite ? "write" : "read", category, isFast ? "fast" : "slow"],
-        Level = ClusterLevel.Collections,
-        NeedsGlobalOrder = IsQueue,
+        MinClusterLevel = ClusterLevel.Collections,
+        NeedsGlobalOrder = ServesAsJobQueue,
         Group = group,
         Since = since,
         Syntax = syntax,

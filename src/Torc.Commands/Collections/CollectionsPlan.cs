@@ -18,17 +18,17 @@ namespace Torc.Commands.Collections;
 internal abstract class CollectionsPlan : PartsPlan
 {
     private readonly List<int> _sources = [];
-    private readonly SortedList<int, long> _longCounts = []; // by source
+    private readonly SortedList<int, long> _largeSourceCounts = []; // by source
     private Phase _phase;
-    private MovedRow?[] _rows = [];
-    private MovedRow? _result;
+    private FetchedValue?[] _rows = [];
+    private FetchedValue? _result;
     private int _target;
-    private long _answer;
+    private long _storedCount;
 
     private enum Phase
     {
         ReadingSources,
-        ReadingLongSources,
+        ReadingLargeSources,
         Storing,
     }
 
@@ -40,7 +40,7 @@ internal abstract class CollectionsPlan : PartsPlan
     public sealed override void Start(PlanContext context)
     {
         AddSources(context.Arguments, _sources);
-        _rows = new MovedRow?[_sources.Count];
+        _rows = new FetchedValue?[_sources.Count];
         Begin(context, _sources.Count);
     }
 
@@ -50,7 +50,7 @@ internal abstract class CollectionsPlan : PartsPlan
     /// <summary>Writes the reply and finishes, or calls <see cref="Store"/>.</summary>
     /// <param name="context">The command's context.</param>
     /// <param name="rows">The row of each source, or null for a missing key.</param>
-    protected abstract void Combine(PlanContext context, MovedRow?[] rows);
+    protected abstract void Combine(PlanContext context, FetchedValue?[] rows);
 
     /// <summary>
     /// Requests the needed members of a large source. Returns false if the command needs all of them.
@@ -64,7 +64,7 @@ internal abstract class CollectionsPlan : PartsPlan
     protected bool TryAskForCommonMembers(PlanContext context, int keyAt, Combination combination)
     {
         int[] candidates = [.. Enumerable.Range(0, combination == Combination.Difference ? 1 : _rows.Length)
-            .Where(source => !IsLong(source))];
+            .Where(source => !IsLargeSource(source))];
         if (candidates.Length == 0)
             return false;
         int shortest = candidates.MinBy(source => _rows[source] is { } row ? row.Value.Length : 0);
@@ -73,11 +73,11 @@ internal abstract class CollectionsPlan : PartsPlan
     }
 
     /// <summary>Whether a source was only counted at first, so that its row may be a subset.</summary>
-    protected bool IsLong(int source) => _longCounts.ContainsKey(source);
+    protected bool IsLargeSource(int source) => _largeSourceCounts.ContainsKey(source);
 
     /// <summary>The number of elements of a whole source, which must be a collection or missing.</summary>
-    protected long CountOf(int source) => IsLong(source) ? _longCounts[source]
-        : _rows[source] is { } row ? new ElementReader(row.Kind, row.Value, 0).Left : 0;
+    protected long CountOf(int source) => IsLargeSource(source) ? _largeSourceCounts[source]
+        : _rows[source] is { } row ? new ElementReader(row.Kind, row.Value, 0).Remaining : 0;
 
     /// <summary>
     /// Stores a collection at the key in argument <paramref name="target"/>, or deletes the key if the collection is
@@ -85,15 +85,15 @@ internal abstract class CollectionsPlan : PartsPlan
     /// </summary>
     protected void Store(PlanContext context, int target, RowKind kind, ReadOnlySpan<byte> packed, long count)
     {
-        _answer = count;
-        StoreRow(context, target, new MovedRow(count == 0 ? RowKind.None : kind, packed));
+        _storedCount = count;
+        StoreRow(context, target, new FetchedValue(count == 0 ? RowKind.None : kind, packed));
     }
 
     /// <summary>
     /// Stores a row at the key in argument <paramref name="target"/>. The subclass must override
     /// <see cref="AnswerStored"/> to write the reply.
     /// </summary>
-    protected void StoreRow(PlanContext context, int target, MovedRow result)
+    protected void StoreRow(PlanContext context, int target, FetchedValue result)
     {
         _result = result;
         _target = target;
@@ -102,14 +102,14 @@ internal abstract class CollectionsPlan : PartsPlan
     }
 
     /// <summary>Writes the reply when the result is stored.</summary>
-    protected virtual void AnswerStored(PlanContext context) => context.Reply.Integer(_answer);
+    protected virtual void AnswerStored(PlanContext context) => context.Reply.Integer(_storedCount);
 
     /// <summary>
     /// Checks that all existing keys have one of the given types. Otherwise, it finishes with WRONGTYPE.
     /// </summary>
-    protected static bool CheckTypes(PlanContext context, MovedRow?[] rows, params ReadOnlySpan<RowKind> kinds)
+    protected static bool CheckTypes(PlanContext context, FetchedValue?[] rows, params ReadOnlySpan<RowKind> kinds)
     {
-        foreach (MovedRow? row in rows)
+        foreach (FetchedValue? row in rows)
         {
             if (row is null || kinds.Contains(row.Kind))
                 continue;
@@ -130,30 +130,30 @@ internal abstract class CollectionsPlan : PartsPlan
         int keyAt = _sources[SourceOf(part)];
         if (_phase == Phase.ReadingSources && ReadsSubsets && context.Session.View.Map!.Level >= ClusterLevel.PagedRows)
         {
-            Request request = context.NewRequest(SubsetCommands.ShortRow);
+            Request request = context.NewRequest(SubsetCommands.RowOrCount);
             request.Arguments.Add(context.Arguments[keyAt]);
             context.Issue(request);
         }
         else if (_phase == Phase.ReadingSources || !TryAskForSubset(context, keyAt))
         {
-            MovedRow.Fetch(context, context.Arguments[keyAt], context.Call.ReadLevel);
+            FetchedValue.Fetch(context, context.Arguments[keyAt], context.Call.ReadLevel);
         }
     }
 
     protected sealed override void OnPart(PlanContext context, int part, ReadOnlySpan<byte> reply)
     {
         if (_phase == Phase.ReadingSources && reply[0] == ':')
-            _longCounts[part] = ReplyReader.IntegerOf(reply);
+            _largeSourceCounts[part] = ReplyReader.IntegerOf(reply);
         else if (_phase != Phase.Storing)
-            _rows[SourceOf(part)] = MovedRow.From(reply);
+            _rows[SourceOf(part)] = FetchedValue.From(reply);
     }
 
     protected sealed override void OnAllDone(PlanContext context)
     {
-        if (_phase == Phase.ReadingSources && _longCounts.Count > 0)
+        if (_phase == Phase.ReadingSources && _largeSourceCounts.Count > 0)
         {
-            _phase = Phase.ReadingLongSources;
-            Begin(context, _longCounts.Count);
+            _phase = Phase.ReadingLargeSources;
+            Begin(context, _largeSourceCounts.Count);
         }
         else if (_phase != Phase.Storing)
         {
@@ -166,5 +166,5 @@ internal abstract class CollectionsPlan : PartsPlan
         }
     }
 
-    private int SourceOf(int part) => _phase == Phase.ReadingSources ? part : _longCounts.GetKeyAtIndex(part);
+    private int SourceOf(int part) => _phase == Phase.ReadingSources ? part : _largeSourceCounts.GetKeyAtIndex(part);
 }

@@ -32,7 +32,7 @@ internal static class ElementMove
     /// Adds a removed element to the destination. If the destination has reached its size limit, this puts the element
     /// back and returns the error. A source that was deleted with its last element also gets its expiry time back.
     /// </summary>
-    public static byte[]? Add(
+    public static byte[]? AddOrPutBack(
         in TransactionContext context, ReadOnlySpan<byte> element, string add, string putBack, long sourceExpiryMs)
     {
         ReadOnlySpan<byte> added = context.Run(add, Destination, element);

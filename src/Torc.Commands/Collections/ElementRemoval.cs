@@ -10,7 +10,7 @@ internal static class ElementRemoval
     /// <summary>Removes the elements named in the arguments, and replies with the number removed.</summary>
     public static void Answer(ref WriteContext context, RowKind kind)
     {
-        if (!context.TryPartialElements(kind, out ElementTable elements))
+        if (!context.TryOpenElements(kind, out ElementTable elements))
             return;
         int before = elements.Count;
         for (int i = 2; i < context.Arguments.Count && elements.Count > 0; i++)

@@ -28,7 +28,7 @@ internal static class ElementScan
         if (!error.IsEmpty)
             reply.Error(error);
         return error.IsEmpty && GlobPattern.Check(options.Pattern, reply)
-            && (kind != RowKind.SortedSet || !options.OmitsValues || Redis8Options.Check(request, "NOSCORES", reply));
+            && (kind != RowKind.SortedSet || !options.OmitsValues || Redis8Options.CheckClusterLevel(request, "NOSCORES", reply));
     }
 
     public static void Answer(in ReadContext context, RowKind kind)

@@ -27,12 +27,12 @@ internal static class RandomElements
     /// A command on a paged collection is retried after each page fault. It must reuse its seed, or each attempt would
     /// need different pages.
     /// </remarks>
-    public static SeededRandom For(Request request, Instant now, bool isPaged)
+    public static SeededRandom CreateRandom(Request request, Instant now, bool isPaged)
     {
         long micros = isPaged ? request.SeedMicros ??= now.MonotonicMicros : now.MonotonicMicros;
         ulong seed = StableHash.Combine((ulong)micros, request.KeyHash);
         // Mix in the numbers that identify the request, so that simultaneous commands on a key get different seeds.
-        return new SeededRandom(StableHash.Combine(seed, (ulong)request.Ticket ^ request.OriginOperation ^ ((ulong)request.Part << 40)));
+        return new SeededRandom(StableHash.Combine(seed, (ulong)request.CommandSequence ^ request.OriginOperation ^ ((ulong)request.Part << 40)));
     }
 
     /// <summary>Chooses distinct random indexes below <paramref name="from"/>, in ascending order.</summary>
@@ -76,13 +76,13 @@ internal static class RandomElements
     /// </summary>
     public static void Answer(in ReadContext context, RowKind kind)
     {
-        if (!context.TryPartialElements(kind, out ElementTable elements))
+        if (!context.TryOpenElements(kind, out ElementTable elements))
             return;
-        SeededRandom random = For(context.Request, context.Now, elements.IsPaged);
+        SeededRandom random = CreateRandom(context.Request, context.Now, elements.IsPaged);
         if (context.Arguments.Count == 2 && elements.Count == 0)
             context.Reply.Null(context.Request.Protocol);
         else if (context.Arguments.Count == 2)
-            context.Reply.Bulk(elements.Name(elements.At(random.Below(elements.Count))));
+            context.Reply.Bulk(elements.Name(elements.SlotOfRank(random.Below(elements.Count))));
         else
             AnswerMany(context, kind, elements, random);
         elements.Dispose();
@@ -98,9 +98,9 @@ internal static class RandomElements
         int start = context.Reply.Length;
         context.Reply.ArrayHeader(withValues && !isNested ? count * 2 : count);
         int firstMember = context.Reply.Length;
-        for (int i = 0; i < count && !ReplyLimit.IsOver(context.Reply, start); i++)
+        for (int i = 0; i < count && !ReplyLimit.FailIfExceeded(context.Reply, start); i++)
         {
-            int index = elements.At(chosen is null ? random.Below(elements.Count) : chosen[i]);
+            int index = elements.SlotOfRank(chosen is null ? random.Below(elements.Count) : chosen[i]);
             if (isNested)
                 context.Reply.ArrayHeader(2);
             context.Reply.Bulk(elements.Name(index));

@@ -16,7 +16,7 @@ internal static class ReplyLimit
     /// </summary>
     /// <param name="reply">The reply buffer.</param>
     /// <param name="start">The offset at which this command's reply starts.</param>
-    public static bool IsOver(ByteWriter reply, int start)
+    public static bool FailIfExceeded(ByteWriter reply, int start)
     {
         if (reply.Length - start <= BytesMax)
             return false;

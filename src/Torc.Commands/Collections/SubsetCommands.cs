@@ -9,13 +9,13 @@ namespace Torc.Commands.Collections;
 
 /// <summary>
 /// The internal commands with which a <see cref="CollectionsPlan"/> reads only the members that it needs of a long set
-/// or sorted set. They reply in the format of <see cref="InternalCommands.Row"/>, and need
+/// or sorted set. They reply in the format of <see cref="InternalCommands.ReadRow"/>, and need
 /// <see cref="ClusterLevel.PagedRows"/>.
 /// </summary>
 internal static class SubsetCommands
 {
     /// <summary>Takes a key. Returns its row, or only the member count of a long set or sorted set.</summary>
-    public const string ShortRow = "torc.shortrow";
+    public const string RowOrCount = "torc.shortrow";
 
     /// <summary>
     /// Takes a key, a row kind and a serialized set or sorted set. Returns the members that are in both.
@@ -25,17 +25,17 @@ internal static class SubsetCommands
     /// <summary>Takes a key and the arguments of ZRANGE. Returns the members in that range.</summary>
     private const string Range = "torc.range";
 
-    private const int ShortBytesMax = 256 << 10;
+    private const int FullRowBytesMax = 256 << 10;
 
     public static IEnumerable<CommandSpec> Specs =>
     [
-        Make(ShortRow, 2, OnShortRow, "Reads a row, or only counts the members of a long set or sorted set."),
+        Make(RowOrCount, 2, OnRowOrCount, "Reads a row, or only counts the members of a long set or sorted set."),
         Make(Members, 4, OnMembers, "Reads the named members of a set or sorted set."),
         Make(Range, -4, OnRange, "Reads a range of a sorted set."),
     ];
 
     /// <summary>Asks for the members of a key that are also in another row. A missing row has no members.</summary>
-    public static void AskForMembers(PlanContext context, ReadOnlySpan<byte> key, MovedRow? names)
+    public static void AskForMembers(PlanContext context, ReadOnlySpan<byte> key, FetchedValue? names)
     {
         bool hasNames = names is not null && HasMembers(names.Kind);
         Request request = context.NewRequest(Members);
@@ -59,7 +59,7 @@ internal static class SubsetCommands
         Name = name,
         Arity = arity,
         Kind = CommandKind.Read,
-        Flags = CommandFlags.Internal | CommandFlags.ReadOnly | CommandFlags.Passive,
+        Flags = CommandFlags.Internal | CommandFlags.ReadOnly | CommandFlags.NoTouch,
         Keys = KeyPositions.One,
         Summary = summary,
         OnRead = handler,
@@ -67,10 +67,10 @@ internal static class SubsetCommands
 
     private static bool HasMembers(RowKind kind) => kind is RowKind.Set or RowKind.SortedSet;
 
-    private static void OnShortRow(in ReadContext context)
+    private static void OnRowOrCount(in ReadContext context)
     {
-        if (context.IsLive && HasMembers(context.Row.Kind) && context.Row.ValueLength > ShortBytesMax)
-            context.Reply.Integer(new ElementReader(context.Row, 0).Left);
+        if (context.IsLive && HasMembers(context.Row.Kind) && context.Row.ValueLength > FullRowBytesMax)
+            context.Reply.Integer(new ElementReader(context.Row, 0).Remaining);
         else
             InternalCommands.OnRow(context);
     }
@@ -83,7 +83,7 @@ internal static class SubsetCommands
             InternalCommands.OnRow(context); // the key has changed since it was counted
             return;
         }
-        context.TryPartialElements(kind, out ElementTable members);
+        context.TryOpenElements(kind, out ElementTable members);
         var found = new ElementTable(kind, default, 0);
         var names = new ElementReader((RowKind)NumberArgument.At(context.Arguments, 2), context.Arguments[3], 0);
         while (names.MoveNext())
@@ -106,10 +106,10 @@ internal static class SubsetCommands
             out MemberRange range);
         (int first, int count) = range.Locate(members);
         using var packed = new ByteWriter();
-        ElementWriter.Header(packed, count);
+        ElementWriter.WriteHeader(packed, count);
         for (members.Skip(first); count > 0 && packed.Length <= FullValueLimit.BytesMax && members.MoveNext(); count--)
         {
-            ElementWriter.Scored(packed, members.Score, members.Name);
+            ElementWriter.WriteScoredMember(packed, members.Score, members.Name);
             members.CheckMemory(packed.Length);
         }
         if (count > 0)

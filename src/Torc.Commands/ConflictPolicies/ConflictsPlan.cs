@@ -25,7 +25,7 @@ internal sealed class ConflictsPlan : CommandPlan
         Kind = CommandKind.Plan,
         MakePlan = static () => new ConflictsPlan(),
         Flags = CommandFlags.Admin | CommandFlags.NoScript | CommandFlags.NoMulti,
-        Level = ClusterLevel.ActiveActive,
+        MinClusterLevel = ClusterLevel.ActiveActive,
         Tips = CommandTips.Nondeterministic,
         Categories = CategoryNames.Administration,
         Group = "server",
@@ -48,7 +48,7 @@ internal sealed class ConflictsPlan : CommandPlan
         {
             TaskCommand.Issue(context, new TaskRequest(TaskPurpose.Conflicts, node.Id, [0])
             {
-                Subject = (ulong)_count + 1, // the limit, plus one to detect that there are more
+                Argument = (ulong)_count + 1, // the limit, plus one to detect that there are more
                 MsLeft = context.Session.Node.Options.OperationTimeoutMs,
             });
         }

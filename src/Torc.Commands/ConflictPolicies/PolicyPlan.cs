@@ -68,11 +68,11 @@ internal sealed class PolicyPlan : CommandPlan
             context.Finish();
             return;
         }
-        byte level = context.Session.View.Map!.Level, required = KeyspacePolicies.LevelOf(_policy);
+        byte level = context.Session.View.Map!.Level, required = KeyspacePolicies.MinClusterLevelOf(_policy);
         if (level < required)
             Fail(context, $"ERR the policy {KeyspacePolicies.NameOf(_policy)} requires cluster level {required}, but "
                 + $"the cluster is at level {level}; upgrade all nodes or raise cluster-level-max");
-        else if (context.Session.View.Map!.Feeds.FindObstacle(_keyspace, "change its policy") is { } obstacle)
+        else if (context.Session.View.Map!.Feeds.FindRefusalReason(_keyspace, "change its policy") is { } obstacle)
             Fail(context, $"ERR {obstacle}");
         else
             VisitPartitions(context, Phase.Counting);
@@ -192,7 +192,7 @@ internal sealed class PolicyPlan : CommandPlan
             && view.Peers.All(peer => peer.MapEpoch >= _fenceEpoch);
         if (isDone && isFencedEverywhere)
         {
-            context.RefreshMapping();
+            context.RefreshDatabaseMapping();
             VisitPartitions(context, Phase.Scanning);
         }
         else if (isDone || context.Reply.Written.StartsWith("-TIMEOUT"u8))

@@ -30,7 +30,7 @@ internal static class SiblingCommands
             Event = "set",
             Flags = CommandFlags.Write | CommandFlags.DenyOutOfMemory | CommandFlags.NoScript | CommandFlags.NoMulti,
             Keys = KeyPositions.One,
-            KeyUses = ["RW update"],
+            KeySpecFlags = ["RW update"],
             Categories = CategoryNames.StringWriteSlow, Group = "string", Syntax = "key value [CONTEXT context]",
             Complexity = "O(N) in the total size of the key's values",
             Summary = "Writes a value in a database with the siblings policy, replacing the values that TORC.GET "
@@ -40,7 +40,7 @@ internal static class SiblingCommands
         new()
         {
             Name = "torc.get", Arity = 2, Kind = CommandKind.Read, Check = CheckKeyspace, OnRead = OnGet,
-            Flags = CommandFlags.ReadOnly | CommandFlags.NoScript | CommandFlags.NoMulti, Keys = KeyPositions.One, KeyUses = ["RO access"],
+            Flags = CommandFlags.ReadOnly | CommandFlags.NoScript | CommandFlags.NoMulti, Keys = KeyPositions.One, KeySpecFlags = ["RO access"],
             Categories = CategoryNames.StringRead, Group = "string", Syntax = "key",
             Complexity = "O(N) in the total size of the key's values",
             Summary = "Returns all concurrent values of a key in a database with the siblings policy, oldest first, "
@@ -62,7 +62,7 @@ internal static class SiblingCommands
         CommandBuffer arguments = request.Arguments;
         if (arguments.Count != 3 && (arguments.Count != SiblingRules.ContextAt + 1 || !arguments[3].Is("CONTEXT"u8)))
             reply.Error(CommandErrors.Syntax);
-        else if (SiblingRules.SeenBy(request, request.Session!.View.Map!.StorageIds.StorageIdOf(request.Keyspace)) is null)
+        else if (SiblingRules.CausalContextOf(request, request.Session!.View.Map!.StorageIds.StorageIdOf(request.Keyspace)) is null)
             reply.Error("ERR the context is not valid for this key; pass the context that TORC.GET returned for it, "u8
                 + "unchanged"u8);
         else
@@ -100,7 +100,7 @@ internal static class SiblingCommands
             context.Reply.Error(CommandErrors.WrongType);
             return;
         }
-        if (SiblingRules.SeenBy(context.Request, context.Request.Keyspace) is not { } seen || seen.Newest >= context.Stamp)
+        if (SiblingRules.CausalContextOf(context.Request, context.Request.Keyspace) is not { } seen || seen.Newest >= context.Stamp)
         {
             context.Reply.Error("ERR the context has timestamps in the future; read the key again with TORC.GET, and "u8
                 + "check the nodes' clocks with torc status"u8);

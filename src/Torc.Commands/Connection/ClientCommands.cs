@@ -7,7 +7,7 @@ namespace Torc.Commands.Connection;
 /// <summary>CLIENT, except for KILL, LIST, PAUSE and the tracking subcommands.</summary>
 internal static class ClientCommands
 {
-    private const CommandFlags Plain = CommandFlags.NoScript | CommandFlags.Loading | CommandFlags.Stale;
+    private const CommandFlags CommonFlags = CommandFlags.NoScript | CommandFlags.Loading | CommandFlags.Stale;
 
     private static readonly string[] Help =
     [
@@ -84,7 +84,7 @@ internal static class ClientCommands
         Arity = arity,
         Kind = CommandKind.Session,
         OnSession = handler,
-        Flags = name is "no-evict" or "unblock" ? Plain | CommandFlags.Admin : Plain,
+        Flags = name is "no-evict" or "unblock" ? CommonFlags | CommandFlags.Admin : CommonFlags,
         Categories = name is "no-evict" or "unblock" ? CategoryNames.ConnectionAdmin : CategoryNames.ConnectionSlow,
         Group = "connection",
         Since = since,

@@ -113,7 +113,7 @@ internal sealed class ClientFilter
             "capa" => HasLetters(property, text, "r", static client => client.Capabilities),
             "type" => OfType(text),
             "db" => InDatabase(value),
-            "user" when _session.Node.Access.Users.Table.Find(Names.Of(value)) is null =>
+            "user" when _session.Node.Access.Users.Table.Find(AclStrings.Of(value)) is null =>
                 Fail($"ERR No such user '{text}'"),
             "user" => client => client.User == text,
             _ => Fail(SyntaxError),

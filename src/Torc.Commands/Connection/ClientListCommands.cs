@@ -9,13 +9,13 @@ namespace Torc.Commands.Connection;
 /// <summary>CLIENT LIST, INFO and KILL, which cover only this node's connections.</summary>
 internal static class ClientListCommands
 {
-    private const CommandFlags Plain = CommandFlags.NoScript | CommandFlags.Loading | CommandFlags.Stale;
+    private const CommandFlags CommonFlags = CommandFlags.NoScript | CommandFlags.Loading | CommandFlags.Stale;
 
     public static IEnumerable<CommandSpec> Specs =>
     [
         new()
         {
-            Name = "client|list", Arity = -2, Kind = CommandKind.Session, OnSession = OnList, Flags = Plain | CommandFlags.Admin,
+            Name = "client|list", Arity = -2, Kind = CommandKind.Session, OnSession = OnList, Flags = CommonFlags | CommandFlags.Admin,
             Tips = CommandTips.Nondeterministic,
             Categories = CategoryNames.ConnectionAdmin, Group = "connection", Since = "2.4.0",
             Complexity = "O(N) for N connections",
@@ -25,14 +25,14 @@ internal static class ClientListCommands
         },
         new()
         {
-            Name = "client|info", Arity = 2, Kind = CommandKind.Session, OnSession = OnInfo, Flags = Plain,
+            Name = "client|info", Arity = 2, Kind = CommandKind.Session, OnSession = OnInfo, Flags = CommonFlags,
             Tips = CommandTips.Nondeterministic,
             Categories = CategoryNames.ConnectionSlow, Group = "connection", Since = "6.2.0",
             Summary = "Describes this connection in the format of CLIENT LIST.",
         },
         new()
         {
-            Name = "client|kill", Arity = -3, Kind = CommandKind.Session, OnSession = OnKill, Flags = Plain | CommandFlags.Admin,
+            Name = "client|kill", Arity = -3, Kind = CommandKind.Session, OnSession = OnKill, Flags = CommonFlags | CommandFlags.Admin,
             Categories = CategoryNames.ConnectionAdmin, Group = "connection", Since = "2.4.0",
             Complexity = "O(N) for N connections",
             Syntax = "ip:port | " + ClientFilter.Syntax,

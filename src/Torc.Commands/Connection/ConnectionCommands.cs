@@ -8,7 +8,7 @@ namespace Torc.Commands.Connection;
 /// <summary>PING and the other commands that affect only their own connection.</summary>
 internal static class ConnectionCommands
 {
-    private const CommandFlags Plain = CommandFlags.Loading | CommandFlags.Stale | CommandFlags.Fast;
+    private const CommandFlags CommonFlags = CommandFlags.Loading | CommandFlags.Stale | CommandFlags.Fast;
     private const CommandFlags BeforeLogin = CommandFlags.NoScript | CommandFlags.NoAuth | CommandFlags.AllowBusy;
 
     public static IEnumerable<CommandSpec> Specs =>
@@ -16,20 +16,20 @@ internal static class ConnectionCommands
         Command("ping", -1, "1.0.0", OnPing, CommandFlags.Fast | CommandFlags.WhileSubscribed, "[message]",
             "Replies with PONG, or with the given message, so that you can test the connection.")
             with { Traits = CommandTraits.Stateless },
-        Command("echo", 2, "1.0.0", OnEcho, Plain, "message", "Sends the message back unchanged.")
+        Command("echo", 2, "1.0.0", OnEcho, CommonFlags, "message", "Sends the message back unchanged.")
             with { Traits = CommandTraits.Stateless },
-        Command("select", 2, "1.0.0", OnSelect, Plain, "index",
+        Command("select", 2, "1.0.0", OnSelect, CommonFlags, "index",
             "Switches this connection to a database from 0 to 15. The port for cluster clients allows only database 0.")
             with { Traits = CommandTraits.SelectsDatabase },
-        Command("quit", -1, "1.0.0", OnQuit, Plain | BeforeLogin | CommandFlags.WhileSubscribed, "",
+        Command("quit", -1, "1.0.0", OnQuit, CommonFlags | BeforeLogin | CommandFlags.WhileSubscribed, "",
             "Replies with OK and then disconnects.")
             with { Traits = CommandTraits.NotQueued },
-        Command("reset", 1, "6.2.0", OnReset, Plain | BeforeLogin | CommandFlags.WhileSubscribed, "",
+        Command("reset", 1, "6.2.0", OnReset, CommonFlags | BeforeLogin | CommandFlags.WhileSubscribed, "",
             "Restores this connection's initial protocol, database, name, subscriptions, consistency levels and user.")
             with { Traits = CommandTraits.NotQueued },
-        Command("readonly", 1, "3.0.0", OnReadMode, Plain, "", "Accepted for Redis Cluster clients. Every replica "
+        Command("readonly", 1, "3.0.0", OnReadMode, CommonFlags, "", "Accepted for Redis Cluster clients. Every replica "
             + "already serves reads, at the connection's consistency level."),
-        Command("readwrite", 1, "3.0.0", OnReadMode, Plain, "",
+        Command("readwrite", 1, "3.0.0", OnReadMode, CommonFlags, "",
             "Accepted for Redis Cluster clients. Every node already accepts writes."),
         Command("asking", 1, "3.0.0", OnOk, CommandFlags.Fast, "",
             "Accepted for Redis Cluster clients. Torc never sends an ASK redirection."),
@@ -63,7 +63,7 @@ internal static class ConnectionCommands
     }
 
     private static bool IsSubscribed(Session session) =>
-        session.Broker.Subscriber is { All: > 0 } || SentinelClient.Of(session) is { IsSubscribed: true };
+        session.Broker.Subscriber is { SubscriptionCount: > 0 } || SentinelClient.Of(session) is { IsSubscribed: true };
 
     /// <summary>
     /// Answers PING with an array, because a subscribed RESP2 client expects every reply in the format of a message.

@@ -11,13 +11,13 @@ namespace Torc.Commands.Connection;
 /// </summary>
 internal static class TrackingCommands
 {
-    private const CommandFlags Plain = CommandFlags.NoScript | CommandFlags.Loading | CommandFlags.Stale;
+    private const CommandFlags CommonFlags = CommandFlags.NoScript | CommandFlags.Loading | CommandFlags.Stale;
 
     public static IEnumerable<CommandSpec> Specs =>
     [
         new()
         {
-            Name = "client|tracking", Arity = -3, Kind = CommandKind.Broker, OnBroker = OnTracking, Flags = Plain | CommandFlags.ChangesSubscriber,
+            Name = "client|tracking", Arity = -3, Kind = CommandKind.Broker, OnBroker = OnTracking, Flags = CommonFlags | CommandFlags.ChangesSubscriber,
             Traits = CommandTraits.SetsTracking,
             Check = CheckLevel, Categories = CategoryNames.ConnectionSlow, Group = "connection", Since = "6.0.0",
             Complexity = "O(1), plus the cost of checking any prefixes",
@@ -40,7 +40,7 @@ internal static class TrackingCommands
         Arity = arity,
         Kind = CommandKind.Session,
         OnSession = handler,
-        Flags = Plain,
+        Flags = CommonFlags,
         Categories = CategoryNames.ConnectionSlow,
         Group = "connection",
         Since = since,
@@ -54,9 +54,9 @@ internal static class TrackingCommands
     /// </summary>
     private static bool CheckLevel(Request request, ByteWriter reply)
     {
-        if (!request.Arguments[2].Is("ON"u8) || request.Session!.View.Map is not { Level: < ClusterLevel.Publications } map)
+        if (!request.Arguments[2].Is("ON"u8) || request.Session!.View.Map is not { Level: < ClusterLevel.PubSub } map)
             return true;
-        reply.Error($"ERR CLIENT TRACKING ON requires cluster level {ClusterLevel.Publications}, but the cluster is at "
+        reply.Error($"ERR CLIENT TRACKING ON requires cluster level {ClusterLevel.PubSub}, but the cluster is at "
             + $"level {map.Level}; upgrade all nodes or raise cluster-level-max");
         return false;
     }
@@ -106,13 +106,13 @@ internal static class TrackingCommands
     private static void OnTrackingInfo(in SessionContext context)
     {
         Tracking? tracking = context.Session.Broker.Subscriber?.Tracking;
-        bool isCachingGiven = context.Session.Broker.Reads is { IsCachingGiven: true };
+        bool isCachingGiven = context.Session.Broker.ReadTracker is { HasClientCaching: true };
         (bool Has, string Name)[] flags =
         [
             (tracking is null, "off"), (tracking is not null, "on"), (tracking is { IsBroadcast: true }, "bcast"),
             (tracking is { OptsIn: true }, "optin"), (tracking is { OptsIn: true } && isCachingGiven, "caching-yes"),
             (tracking is { OptsOut: true }, "optout"), (tracking is { OptsOut: true } && isCachingGiven, "caching-no"),
-            (tracking is { NoLoop: true }, "noloop"), (tracking is { IsBroken: true }, "broken_redirect"),
+            (tracking is { NoLoop: true }, "noloop"), (tracking is { IsRedirectBroken: true }, "broken_redirect"),
         ];
         context.Reply.MapHeader(3, context.Request.Protocol);
         context.Reply.Bulk("flags"u8);

@@ -100,12 +100,12 @@ internal static class TrackingOptions
             foreach (byte[] other in existing)
             {
                 if (Overlap(prefixes[i], other))
-                    return Overlapping(prefixes[i], "an existing", other);
+                    return OverlapError(prefixes[i], "an existing", other);
             }
             foreach (byte[] other in prefixes.Skip(i + 1))
             {
                 if (Overlap(prefixes[i], other))
-                    return Overlapping(prefixes[i], "another provided", other);
+                    return OverlapError(prefixes[i], "another provided", other);
             }
         }
         var all = new List<byte[]>(existing);
@@ -119,6 +119,6 @@ internal static class TrackingOptions
 
     private static bool Overlap(ReadOnlySpan<byte> left, ReadOnlySpan<byte> right) => left.StartsWith(right) || right.StartsWith(left);
 
-    private static string Overlapping(ReadOnlySpan<byte> prefix, string which, ReadOnlySpan<byte> other) =>
+    private static string OverlapError(ReadOnlySpan<byte> prefix, string which, ReadOnlySpan<byte> other) =>
         $"ERR Prefix '{prefix.Text()}' overlaps with {which} prefix '{other.Text()}'. Prefixes for a single client must not overlap.";
 }

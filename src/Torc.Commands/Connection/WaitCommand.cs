@@ -25,7 +25,7 @@ internal static class WaitCommand
         },
         new()
         {
-            Name = "waitaof", Arity = 4, Kind = CommandKind.Plan, MakePlan = static () => new LogPlan(), Check = CheckLog,
+            Name = "waitaof", Arity = 4, Kind = CommandKind.Plan, MakePlan = static () => new WaitAofPlan(), Check = CheckWaitAof,
             Tips = ["request_policy:all_shards", "response_policy:agg_min"], Categories = CategoryNames.ConnectionSlow, Group = "generic", Since = "7.2.0",
             Syntax = "numlocal numreplicas timeout",
             Summary = "Returns how many logs are guaranteed to have all of this connection's writes on disk: the "
@@ -42,7 +42,7 @@ internal static class WaitCommand
         return false;
     }
 
-    private static bool CheckLog(Request request, ByteWriter reply)
+    private static bool CheckWaitAof(Request request, ByteWriter reply)
     {
         if (!ArgumentText.AreIntegers(request, 1, 2, reply))
             return false;
@@ -83,7 +83,7 @@ internal static class WaitCommand
             throw new InvariantException("WAIT issues no requests, but received a reply");
     }
 
-    private sealed class LogPlan : Plan
+    private sealed class WaitAofPlan : Plan
     {
         protected override void Answer(PlanContext context, int replicas)
         {

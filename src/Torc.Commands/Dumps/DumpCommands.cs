@@ -16,9 +16,9 @@ internal static class DumpCommands
     [
         new()
         {
-            Name = "dump", Arity = 2, Kind = CommandKind.Read, OnRead = OnDump, Flags = CommandFlags.ReadOnly, Keys = KeyPositions.One, KeyUses = ["RO access"],
+            Name = "dump", Arity = 2, Kind = CommandKind.Read, OnRead = OnDump, Flags = CommandFlags.ReadOnly, Keys = KeyPositions.One, KeySpecFlags = ["RO access"],
             Categories = CategoryNames.KeyspaceReadSlow, Since = "2.6.0", Syntax = "key",
-            Complexity = "O(N) in the size of the value", Tips = CommandTips.Nondeterministic, Level = ClusterLevel.Collections,
+            Complexity = "O(N) in the size of the value", Tips = CommandTips.Nondeterministic, MinClusterLevel = ClusterLevel.Collections,
             Summary = "Serializes a key's value, without its TTL, for RESTORE in Torc or Redis.",
         },
         MakeRestore("restore", "2.6.0", "Creates a key from a DUMP payload of Torc, Redis 2.6 to 8.8 or Valkey 9. The "
@@ -39,11 +39,11 @@ internal static class DumpCommands
         OnWrite = OnRestore,
         Check = Check,
         Event = "restore",
-        Level = name == "restore" ? ClusterLevel.Collections : ClusterLevel.Redis8,
+        MinClusterLevel = name == "restore" ? ClusterLevel.Collections : ClusterLevel.Redis8,
         Flags = CommandFlags.Write | CommandFlags.DenyOutOfMemory | (name == "restore" ? 0 : CommandFlags.Asking),
         Keys = KeyPositions.One,
-        KeyUses = ["OW update"],
-        Categories = CategoryNames.Flush,
+        KeySpecFlags = ["OW update"],
+        Categories = CategoryNames.KeyspaceWriteDangerous,
         Since = since,
         Syntax = "key ttl serialized-value [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]",
         Complexity = "O(N) in the size of the value",

@@ -10,9 +10,9 @@ namespace Torc.Commands.Dumps;
 /// </summary>
 internal ref struct DumpReader
 {
-    public const byte FourBytes = 0x80, EightBytes = 0x81;
+    public const byte Number32Marker = 0x80, Number64Marker = 0x81;
 
-    public const byte OneByteInteger = 0xC0, TwoByteInteger = 0xC1, FourByteInteger = 0xC2, Compressed = 0xC3;
+    public const byte OneByteInteger = 0xC0, TwoByteInteger = 0xC1, FourByteInteger = 0xC2, CompressedMarker = 0xC3;
     public const int FooterBytes = 10;
 
     private ByteReader _input;
@@ -38,7 +38,7 @@ internal ref struct DumpReader
     public readonly bool Failed => _input.Failed;
 
     /// <summary>Whether the entire input was read without an error.</summary>
-    public readonly bool IsComplete => _input.Complete;
+    public readonly bool IsComplete => _input.IsFullyRead;
 
     /// <summary>
     /// Opens a dump, or returns false if its checksum is wrong. The version is not checked, so a dump from a newer
@@ -75,15 +75,15 @@ internal ref struct DumpReader
         byte first = _input.ReadByte();
         return first switch
         {
-            OneByteInteger => Digits((sbyte)_input.ReadByte()),
-            TwoByteInteger => Digits((short)_input.ReadUInt16()),
-            FourByteInteger => Digits((int)_input.ReadUInt32()),
-            Compressed => ReadCompressed(),
+            OneByteInteger => ToDecimalBytes((sbyte)_input.ReadByte()),
+            TwoByteInteger => ToDecimalBytes((short)_input.ReadUInt16()),
+            FourByteInteger => ToDecimalBytes((int)_input.ReadUInt32()),
+            CompressedMarker => ReadCompressed(),
             _ => _input.Take(CountFrom(first)).ToArray(),
         };
     }
 
-    public static byte[] Digits(long number) => Encoding.ASCII.GetBytes(number.ToString(CultureInfo.InvariantCulture));
+    public static byte[] ToDecimalBytes(long number) => Encoding.ASCII.GetBytes(number.ToString(CultureInfo.InvariantCulture));
 
     /// <summary>
     /// Marks the input as malformed by attempting an invalid read. Returns 0 as a placeholder result.
@@ -111,8 +111,8 @@ internal ref struct DumpReader
     {
         0 => first,
         1 => (ulong)((first & 0x3F) << 8 | _input.ReadByte()),
-        _ when first == FourBytes => BinaryPrimitives.ReverseEndianness(_input.ReadUInt32()),
-        _ when first == EightBytes => BinaryPrimitives.ReverseEndianness(_input.ReadUInt64()),
+        _ when first == Number32Marker => BinaryPrimitives.ReverseEndianness(_input.ReadUInt32()),
+        _ when first == Number64Marker => BinaryPrimitives.ReverseEndianness(_input.ReadUInt64()),
         _ => (ulong)Fail(),
     };
 

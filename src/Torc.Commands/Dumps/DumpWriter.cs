@@ -25,12 +25,12 @@ internal static class DumpWriter
         }
         else if (number <= uint.MaxValue)
         {
-            to.WriteByte(DumpReader.FourBytes);
+            to.WriteByte(DumpReader.Number32Marker);
             to.WriteUInt32(BinaryPrimitives.ReverseEndianness((uint)number));
         }
         else
         {
-            to.WriteByte(DumpReader.EightBytes);
+            to.WriteByte(DumpReader.Number64Marker);
             to.WriteUInt64(BinaryPrimitives.ReverseEndianness(number));
         }
     }

@@ -24,7 +24,7 @@ internal static class PackedItems
             int before = reader.Remaining;
             byte first = reader.ReadByte();
             if (first == End || reader.Failed)
-                return reader.Complete;
+                return reader.IsFullyRead;
             items.Add(ReadListPackItem(first, ref reader));
             int length = before - reader.Remaining;
             int lengthBytes = length switch { < 1 << 7 => 1, < 1 << 14 => 2, < 1 << 21 => 3, < 1 << 28 => 4, _ => 5 };
@@ -42,7 +42,7 @@ internal static class PackedItems
         {
             byte first = reader.ReadByte();
             if (first == End || reader.Failed)
-                return reader.Complete;
+                return reader.IsFullyRead;
             if (first == 0xFE)
                 reader.Take(4); // skip the 32-bit form of the previous item's length
             items.Add(ReadZipListItem(reader.ReadByte(), ref reader));
@@ -59,7 +59,7 @@ internal static class PackedItems
             items.Add(reader.Take(length).ToArray());
             reader.Take(unused);
         }
-        return reader.Complete;
+        return reader.IsFullyRead;
     }
 
     public static bool TryReadIntegers(ReadOnlySpan<byte> packed, List<byte[]> items)
@@ -68,7 +68,7 @@ internal static class PackedItems
         uint width = reader.ReadUInt32(), count = reader.ReadUInt32();
         for (; count > 0 && !reader.Failed; count--)
         {
-            items.Add(DumpReader.Digits(width switch
+            items.Add(DumpReader.ToDecimalBytes(width switch
             {
                 2 => (short)reader.ReadUInt16(),
                 4 => (int)reader.ReadUInt32(),
@@ -76,20 +76,20 @@ internal static class PackedItems
                 _ => Fail(ref reader).Length,
             }));
         }
-        return reader.Complete;
+        return reader.IsFullyRead;
     }
 
     private static byte[] ReadListPackItem(byte first, ref ByteReader reader) => first switch
     {
-        < 0x80 => DumpReader.Digits(first),
+        < 0x80 => DumpReader.ToDecimalBytes(first),
         < 0xC0 => reader.Take(first & 0x3F).ToArray(),
-        < 0xE0 => DumpReader.Digits(((first & 0x1F) << 8 | reader.ReadByte()) << 19 >> 19), // sign-extend 13 bits
+        < 0xE0 => DumpReader.ToDecimalBytes(((first & 0x1F) << 8 | reader.ReadByte()) << 19 >> 19), // sign-extend 13 bits
         < 0xF0 => reader.Take((first & 0x0F) << 8 | reader.ReadByte()).ToArray(),
         0xF0 => reader.Take((int)reader.ReadUInt32()).ToArray(),
-        0xF1 => DumpReader.Digits((short)reader.ReadUInt16()),
-        0xF2 => DumpReader.Digits(ReadThreeBytes(ref reader)),
-        0xF3 => DumpReader.Digits((int)reader.ReadUInt32()),
-        0xF4 => DumpReader.Digits(reader.ReadInt64()),
+        0xF1 => DumpReader.ToDecimalBytes((short)reader.ReadUInt16()),
+        0xF2 => DumpReader.ToDecimalBytes(ReadThreeBytes(ref reader)),
+        0xF3 => DumpReader.ToDecimalBytes((int)reader.ReadUInt32()),
+        0xF4 => DumpReader.ToDecimalBytes(reader.ReadInt64()),
         _ => Fail(ref reader),
     };
 
@@ -98,12 +98,12 @@ internal static class PackedItems
         < 0x40 => reader.Take(first).ToArray(),
         < 0x80 => reader.Take((first & 0x3F) << 8 | reader.ReadByte()).ToArray(),
         0x80 => reader.Take((int)System.Buffers.Binary.BinaryPrimitives.ReverseEndianness(reader.ReadUInt32())).ToArray(),
-        0xC0 => DumpReader.Digits((short)reader.ReadUInt16()),
-        0xD0 => DumpReader.Digits((int)reader.ReadUInt32()),
-        0xE0 => DumpReader.Digits(reader.ReadInt64()),
-        0xF0 => DumpReader.Digits(ReadThreeBytes(ref reader)),
-        0xFE => DumpReader.Digits((sbyte)reader.ReadByte()),
-        > 0xF0 and < 0xFE => DumpReader.Digits((first & 0x0F) - 1),
+        0xC0 => DumpReader.ToDecimalBytes((short)reader.ReadUInt16()),
+        0xD0 => DumpReader.ToDecimalBytes((int)reader.ReadUInt32()),
+        0xE0 => DumpReader.ToDecimalBytes(reader.ReadInt64()),
+        0xF0 => DumpReader.ToDecimalBytes(ReadThreeBytes(ref reader)),
+        0xFE => DumpReader.ToDecimalBytes((sbyte)reader.ReadByte()),
+        > 0xF0 and < 0xFE => DumpReader.ToDecimalBytes((first & 0x0F) - 1),
         _ => Fail(ref reader),
     };
 

@@ -40,8 +40,8 @@ internal static class StreamDump
         DumpWriter.Number(to, (ulong)stream.Count);
         WriteId(to, stream.LastId);
         WriteId(to, stream.FirstId);
-        WriteId(to, stream.RemovedId);
-        DumpWriter.Number(to, (ulong)stream.Added);
+        WriteId(to, stream.MaxDeletedId);
+        DumpWriter.Number(to, (ulong)stream.EntriesAdded);
         StreamGroups groups = stream.GroupList;
         DumpWriter.Number(to, (ulong)groups.Count);
         while (groups.MoveNext())
@@ -184,7 +184,7 @@ internal static class StreamDump
         for (int index = 0; index < count && entries.MoveNext(); index++)
         {
             StreamFields fields = entries.Fields;
-            int names = fields.Left;
+            int names = fields.Remaining;
             if (index == 0)
             {
                 first = entries.Id;
@@ -195,7 +195,7 @@ internal static class StreamDump
             }
             list.Number(0); // flags
             list.Number(unchecked((long)(entries.Id.Ms - first.Ms)));
-            list.Number(unchecked((long)(entries.Id.Number - first.Number)));
+            list.Number(unchecked((long)(entries.Id.Sequence - first.Sequence)));
             list.Number(names);
             while (fields.MoveNext())
             {
@@ -224,7 +224,7 @@ internal static class StreamDump
         while (at < items.Count)
         {
             long flags = Next(items, ref at);
-            var id = new StreamId(unchecked(first.Ms + (ulong)Next(items, ref at)), unchecked(first.Number + (ulong)Next(items, ref at)));
+            var id = new StreamId(unchecked(first.Ms + (ulong)Next(items, ref at)), unchecked(first.Sequence + (ulong)Next(items, ref at)));
             bool hasShared = (flags & SharedNamesFlag) != 0;
             long count = hasShared ? shared : Next(items, ref at);
             if (count < 0 || count > items.Count || count * (hasShared ? 1 : 2) >= items.Count - at)
@@ -326,7 +326,7 @@ internal static class StreamDump
     private static void WriteId(ByteWriter to, StreamId id)
     {
         DumpWriter.Number(to, id.Ms);
-        DumpWriter.Number(to, id.Number);
+        DumpWriter.Number(to, id.Sequence);
     }
 
     private static StreamId ReadId(ref DumpReader dump) => new(dump.Number(), dump.Number());
@@ -334,7 +334,7 @@ internal static class StreamDump
     private static void WriteRawId(ByteWriter to, StreamId id)
     {
         to.WriteUInt64(BinaryPrimitives.ReverseEndianness(id.Ms));
-        to.WriteUInt64(BinaryPrimitives.ReverseEndianness(id.Number));
+        to.WriteUInt64(BinaryPrimitives.ReverseEndianness(id.Sequence));
     }
 
     private static StreamId IdOf(ReadOnlySpan<byte> raw) =>
@@ -348,7 +348,7 @@ internal static class StreamDump
         /// </summary>
         public long CountUpTo(StreamId id, StreamId streamEnd) =>
             Count == 0 || id == streamEnd ? Count
-            : id > FirstId ? StreamGroup.ReadUnknown
+            : id > FirstId ? StreamGroup.EntriesReadUnknown
             : id == FirstId ? 1 : 0;
     }
 }

@@ -13,7 +13,7 @@ internal sealed class ChangeFormat : IChangeFormat
     /// Diffing two values may use this multiple of the entry size limit, because it collects both old and new elements,
     /// including those that only moved.
     /// </summary>
-    private const int ComparedPerWrittenByte = 4;
+    private const int DiffSizeFactor = 4;
 
     public string TypeNameOf(RowKind kind) => DataTypes.NameOf(kind);
 
@@ -29,7 +29,7 @@ internal sealed class ChangeFormat : IChangeFormat
         }
         if (!change.Before.IsLoaded || !change.After.IsLoaded)
             return ChangeValues.Truncated;
-        var difference = new ElementDifference(kind, bytesMax * ComparedPerWrittenByte);
+        var difference = new ElementDifference(kind, bytesMax * DiffSizeFactor);
         if (change.After.Large is LargeEdit edit)
             difference.Compare(edit);
         else
@@ -41,9 +41,9 @@ internal sealed class ChangeFormat : IChangeFormat
 
     private static ChangeValues Describe(RowKind kind, ElementDifference difference, FeedValues wanted)
     {
-        (List<ChangedElement> old, List<ChangedElement> current) = ShownElements.Of(kind, difference);
+        (List<ChangedElement> old, List<ChangedElement> current) = FeedEntryElements.Of(kind, difference);
         using var deleted = new ByteWriter();
-        foreach (ChangedElement element in kind == RowKind.List ? old : Match(old, current))
+        foreach (ChangedElement element in kind == RowKind.List ? old : RemoveUnchanged(old, current))
             WriteField(deleted, "del:"u8, element.Name, default);
         return new ChangeValues(
             wanted.HasFlag(FeedValues.Old) ? Fields(kind, old, isNew: false, isFullValue: false) : [],
@@ -52,7 +52,7 @@ internal sealed class ChangeFormat : IChangeFormat
     }
 
     /// <summary>Removes unchanged elements from both lists, and returns the elements that were deleted.</summary>
-    private static List<ChangedElement> Match(List<ChangedElement> old, List<ChangedElement> current)
+    private static List<ChangedElement> RemoveUnchanged(List<ChangedElement> old, List<ChangedElement> current)
     {
         if (old.Count == 0 || current.Count == 0)
             return old;
@@ -83,7 +83,7 @@ internal sealed class ChangeFormat : IChangeFormat
         }
         var all = new ElementDifference(row.Kind, bytesMax);
         all.Compare(default, 0, row.Value, wallMs);
-        return all.IsTooLarge ? null : Fields(row.Kind, ShownElements.Of(row.Kind, all).Now, isNew, isFullValue: true);
+        return all.IsTooLarge ? null : Fields(row.Kind, FeedEntryElements.Of(row.Kind, all).Now, isNew, isFullValue: true);
     }
 
     private static byte[] Fields(RowKind kind, List<ChangedElement> elements, bool isNew, bool isFullValue)

@@ -30,7 +30,7 @@ internal sealed class CreateFeedPlan : FeedChangePlan
         _ = FeedOptions.Parse(context.Call, out _feed);
         _feed = _feed with { StartMs = view.Clock.Correct(context.Session.Now).WallMs };
         _startEpoch = view.Map!.Epoch;
-        if (!IsNeeded(context))
+        if (!ShouldPropose(context))
             return;
         if (view.Map.Nodes.FirstOrDefault(node => !view.IsUp(node.Id)) is { } down)
         {
@@ -106,7 +106,7 @@ internal sealed class CreateFeedPlan : FeedChangePlan
         for (; _uncheckedKeys < _feed.Streams; _uncheckedKeys++)
         {
             // Read only the key's metadata, to find out whether the key exists.
-            Request request = context.NewRequest(InternalCommands.Head);
+            Request request = context.NewRequest(InternalCommands.ReadMetadata);
             request.Keyspace = _checkedDatabase;
             request.ReadLevel = ConsistencyLevel.Quorum;
             request.Arguments.Add(FeedKeys.StreamKey(_feed, _uncheckedKeys));

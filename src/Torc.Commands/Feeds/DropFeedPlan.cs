@@ -23,7 +23,7 @@ internal sealed class DropFeedPlan : FeedChangePlan
             return;
         }
         _feed = feed;
-        if (IsNeeded(context))
+        if (ShouldPropose(context))
             Propose(context);
     }
 

@@ -58,7 +58,7 @@ internal abstract class FeedChangePlan() : MapPlan("the feeds")
     /// Returns true if the change has to be proposed. Otherwise it replies with an error, or waits for the change that
     /// is already in progress.
     /// </summary>
-    protected bool IsNeeded(PlanContext context)
+    protected bool ShouldPropose(PlanContext context)
     {
         ClusterMap map = context.Session.View.Map!;
         string? error = new MapAuthorization(context.Session, context.Call, PrefixRights).Check(map);
@@ -109,7 +109,7 @@ internal abstract class FeedChangePlan() : MapPlan("the feeds")
         {
             End(context, error);
         }
-        else if (_finalEpoch is { } epoch && !IsAnyBehind(view, epoch)
+        else if (_finalEpoch is { } epoch && !IsAnyPeerBehind(view, epoch)
             && FeedLifecycle.IsAdopted(context.Session.Node.View, context.Session.Node.MapEpochInShards, epoch))
         {
             context.Reply.Ok();
@@ -117,7 +117,7 @@ internal abstract class FeedChangePlan() : MapPlan("the feeds")
         }
         else
         {
-            Wait(context);
+            WaitForTick(context);
         }
     }
 }

@@ -38,7 +38,7 @@ internal static class FeedCommands
         [
             new()
             {
-                Name = "torc.feed|create", Arity = -5, Kind = CommandKind.Plan, Level = ClusterLevel.Feeds,
+                Name = "torc.feed|create", Arity = -5, Kind = CommandKind.Plan, MinClusterLevel = ClusterLevel.Feeds,
                 MakePlan = static () => new CreateFeedPlan(), Check = FeedOptions.Check,
                 Flags = CommandFlags.Admin | CommandFlags.NoScript | CommandFlags.NoMulti,
                 Traits = CommandTraits.LongPoll, Categories = CategoryNames.Administration, Group = "server",
@@ -50,7 +50,7 @@ internal static class FeedCommands
             },
             new()
             {
-                Name = "torc.feed|drop", Arity = 3, Kind = CommandKind.Plan, Level = ClusterLevel.Feeds,
+                Name = "torc.feed|drop", Arity = 3, Kind = CommandKind.Plan, MinClusterLevel = ClusterLevel.Feeds,
                 MakePlan = static () => new DropFeedPlan(),
                 Flags = CommandFlags.Admin | CommandFlags.NoScript | CommandFlags.NoMulti,
                 Traits = CommandTraits.LongPoll, Categories = CategoryNames.Administration, Group = "server",
@@ -59,7 +59,7 @@ internal static class FeedCommands
             },
             new()
             {
-                Name = "torc.feed|info", Arity = 3, Kind = CommandKind.Plan, Level = ClusterLevel.Feeds,
+                Name = "torc.feed|info", Arity = 3, Kind = CommandKind.Plan, MinClusterLevel = ClusterLevel.Feeds,
                 MakePlan = static () => new FeedInfoPlan(), Flags = CommandFlags.NoScript | CommandFlags.NoMulti,
                 Categories = ["read", "slow"], Group = "server", Syntax = "name", Complexity = "O(S) for S streams",
                 Summary = "Describes a change feed, its streams and their consumer groups. The lag of a group that was "

@@ -28,7 +28,7 @@ internal sealed class FeedInfoPlan : PartsPlan
         Field(reply, "key"u8).Bulk(context.Request.Key);
         Field(reply, "length"u8).Integer(stream.Count);
         Field(reply, "bytes"u8).Integer(FeedStream.BytesOf(stream));
-        Field(reply, "start-id"u8).Id(feed is null ? stream.RemovedId : FeedStream.StartOf(feed, stream));
+        Field(reply, "start-id"u8).Id(feed is null ? stream.MaxDeletedId : FeedStream.OldestGaplessPosition(feed, stream));
         Field(reply, "last-id"u8).Id(stream.LastId);
         Field(reply, "groups"u8).ArrayHeader(stream.GroupList.Count);
         for (StreamGroups groups = stream.GroupList; groups.MoveNext();)
@@ -39,7 +39,7 @@ internal sealed class FeedInfoPlan : PartsPlan
             reply.MapHeader(4, context.Request.Protocol);
             Field(reply, "name"u8).Bulk(groups.Name);
             Field(reply, "lag"u8).Integer(
-                isBehind ? new StreamProgress(stream).LagOf(group) ?? FeedStream.EstimateFrom(unread, stream) : 0);
+                isBehind ? new StreamProgress(stream).LagOf(group) ?? FeedStream.EstimateEntriesFrom(unread, stream) : 0);
             Field(reply, "lag-ms"u8).Integer(isBehind ? Math.Max(context.Now.WallMs - (long)unread.Id.Ms, 0) : 0);
             Field(reply, "pending"u8).Integer(group.PendingCount);
         }

@@ -19,8 +19,8 @@ internal static class LifecycleCommands
 
     public static IEnumerable<CommandSpec> Specs =>
     [
-        OnStream(StartTask.OpenCommand, OnOpen, "Creates a stream of a starting feed."),
-        OnStream(DropTask.CloseCommand, OnClose, "Deletes a stream of a dropped feed, and returns its latest time."),
+        MakeStreamCommand(StartTask.OpenCommand, OnOpen, "Creates a stream of a starting feed."),
+        MakeStreamCommand(DropTask.CloseCommand, OnClose, "Deletes a stream of a dropped feed, and returns its latest time."),
         new()
         {
             Name = KeyWalkTask.ScanCommand, Arity = 5, Kind = CommandKind.Plan,
@@ -39,7 +39,7 @@ internal static class LifecycleCommands
     /// Builds the spec of a command on a feed's stream. NoMulti keeps it out of transactions, so that its handler runs
     /// at the coordinator.
     /// </summary>
-    private static CommandSpec OnStream(string name, WriteHandler handler, string summary) => new()
+    private static CommandSpec MakeStreamCommand(string name, WriteHandler handler, string summary) => new()
     {
         Name = name,
         Arity = 3,

@@ -24,7 +24,7 @@ internal static class RelayCommands
     {
         EntryCommands.Family.Read(RelaySteps.Peek, 3, Since, "", OnPeek, "Reads the oldest entries of an outbox."),
         EntryCommands.Family.Update(
-            RelaySteps.Trim, 4, Since, "", OnTrim, "RW delete", "Applies a feed's retention limits.", grows: false),
+            RelaySteps.Trim, 4, Since, "", OnTrim, "RW delete", "Applies a feed's retention limits.", usesMemory: false),
         EntryCommands.Family.Update(
             RelaySteps.Append, 4, Since, "", OnAppend, "RW insert", "Appends entries to a feed's stream."),
         EntryCommands.Family.Plan(
@@ -32,7 +32,7 @@ internal static class RelayCommands
             "Moves entries from outboxes to a feed's stream.", isWrite: true) with { IsTransaction = static _ => true },
         EntryCommands.Family.Read(
             FeedInfoPlan.StreamInfo, 2, Since, "", FeedInfoPlan.OnStreamInfo, "Describes a feed's stream."),
-    }.Select(static spec => spec with { Flags = spec.Flags | CommandFlags.Internal, Level = ClusterLevel.Feeds });
+    }.Select(static spec => spec with { Flags = spec.Flags | CommandFlags.Internal, MinClusterLevel = ClusterLevel.Feeds });
 
     private static void OnPeek(in ReadContext context)
     {
@@ -66,13 +66,13 @@ internal static class RelayCommands
         {
             // All replicas have lost the stream. Mark all earlier IDs as deleted, so that consumers see the gap.
             edit.LastId = new StreamId((ulong)Math.Max(context.Now.WallMs, feed.StartMs + 1), 0);
-            edit.RemovedId = edit.LastId;
+            edit.MaxDeletedId = edit.LastId;
             context.Store(edit);
         }
-        else if (FeedStream.FindLastExcess(stream, oldestMs, bytesMax) is { } last)
+        else if (FeedStream.FindLastToTrim(stream, oldestMs, bytesMax) is { } last)
         {
             removed = edit.Trim(new StreamTrim(null, last.Next, ByWholeBlocks: false, RemovedMax: 0));
-            edit.RemovedId = last;
+            edit.MaxDeletedId = last;
             context.Store(edit);
         }
         context.Reply.Integer(removed);

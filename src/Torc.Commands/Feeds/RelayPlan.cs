@@ -35,18 +35,18 @@ internal sealed class RelayPlan : PartsPlan
         switch (_phase)
         {
             case Phase.Peeking:
-                step = OnOutbox(context, RelaySteps.Peek, OutboxesAt + part, BytesMax(context));
+                step = OutboxRequest(context, RelaySteps.Peek, OutboxesAt + part, BytesMax(context));
                 break;
             case Phase.Trimming:
-                step = OnStream(context, RelaySteps.Trim);
+                step = StreamRequest(context, RelaySteps.Trim);
                 NumberArgument.Add(step.Arguments, (ulong)_entries.Length);
                 break;
             case Phase.Appending:
-                step = OnStream(context, RelaySteps.Append);
+                step = StreamRequest(context, RelaySteps.Append);
                 step.Arguments.Add(_entries.Written);
                 break;
             default:
-                step = OnOutbox(context, "ltrim", _taken[part].At, _taken[part].Count);
+                step = OutboxRequest(context, "ltrim", _taken[part].At, _taken[part].Count);
                 step.Arguments.Add("-1"u8);
                 break;
         }
@@ -75,7 +75,7 @@ internal sealed class RelayPlan : PartsPlan
     private static int BytesMax(PlanContext context) =>
         RelaySteps.BytesMaxOf(context.Session.Node.Shards[0].RecordBytesMax);
 
-    private static Request OnOutbox(PlanContext context, string command, int at, int number)
+    private static Request OutboxRequest(PlanContext context, string command, int at, int number)
     {
         Request step = context.NewRequest(command);
         step.Keyspace = FeedKeys.OutboxKeyspace;
@@ -84,7 +84,7 @@ internal sealed class RelayPlan : PartsPlan
         return step;
     }
 
-    private static Request OnStream(PlanContext context, string command)
+    private static Request StreamRequest(PlanContext context, string command)
     {
         Request step = context.NewRequest(command);
         step.Arguments.Add(context.Arguments[StreamAt]);

@@ -63,7 +63,7 @@ internal static class GeoCommands
 
     private static void OnAdd(ref WriteContext context)
     {
-        if (!context.TryPartialElements(RowKind.SortedSet, out ElementTable members))
+        if (!context.TryOpenElements(RowKind.SortedSet, out ElementTable members))
             return;
         CommandBuffer arguments = context.Arguments;
         (bool ifNew, bool ifExists, bool countsMoved, int at) = Options(arguments);
@@ -90,7 +90,7 @@ internal static class GeoCommands
 
     private static void OnPosition(in ReadContext context)
     {
-        if (!context.TryPartialElements(RowKind.SortedSet, out ElementTable members))
+        if (!context.TryOpenElements(RowKind.SortedSet, out ElementTable members))
             return;
         context.Reply.ArrayHeader(context.Arguments.Count - 2);
         for (int i = 2; i < context.Arguments.Count; i++)
@@ -106,7 +106,7 @@ internal static class GeoCommands
 
     private static void OnHash(in ReadContext context)
     {
-        if (!context.TryPartialElements(RowKind.SortedSet, out ElementTable members))
+        if (!context.TryOpenElements(RowKind.SortedSet, out ElementTable members))
             return;
         Span<byte> hash = stackalloc byte[HashLength];
         context.Reply.ArrayHeader(context.Arguments.Count - 2);

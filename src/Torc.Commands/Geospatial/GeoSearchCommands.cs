@@ -20,7 +20,7 @@ internal static class GeoSearchCommands
 
     public static IEnumerable<CommandSpec> Specs =>
     [
-        Reading("geosearch", -7, "6.2.0", "key" + AreaSyntax + WithSyntax, GeoSearchForm.Search,
+        MakeReadOnly("geosearch", -7, "6.2.0", "key" + AreaSyntax + WithSyntax, GeoSearchForm.Search,
             "Finds the members that lie within a circle, rectangle or polygon. Only a polygon needs no center."),
         GeoCommands.Family.Plan("geosearchstore", -8, "6.2.0", "destination source" + AreaSyntax + " [STOREDIST]",
             static () => new Plan(GeoSearchForm.Store, sourceAt: 2), KeyPositions.Two,
@@ -29,15 +29,15 @@ internal static class GeoSearchCommands
                 isWrite: true,
             check: static (request, reply) => Check(request, GeoSearchForm.Store, mayStore: true, reply))
                 with { EventsOfPlan = EventsOf, IsTransaction = static _ => true },
-        Storing("georadius", -6, PointSyntax + StoreSyntax, GeoSearchForm.Radius,
+        MakeWithStore("georadius", -6, PointSyntax + StoreSyntax, GeoSearchForm.Radius,
             "Finds the members within a radius of a point, and returns or stores them.")
             with { EventsOfPlan = EventsOf },
-        Storing("georadiusbymember", -5, MemberSyntax + StoreSyntax, GeoSearchForm.RadiusByMember,
+        MakeWithStore("georadiusbymember", -5, MemberSyntax + StoreSyntax, GeoSearchForm.RadiusByMember,
             "Finds the members within a radius of another member, and returns or stores them.")
             with { EventsOfPlan = EventsOf },
-        Reading("georadius_ro", -6, "3.2.10", PointSyntax, GeoSearchForm.Radius,
+        MakeReadOnly("georadius_ro", -6, "3.2.10", PointSyntax, GeoSearchForm.Radius,
             "Finds the members within a radius of a point. This is the read-only form of GEORADIUS."),
-        Reading("georadiusbymember_ro", -5, "3.2.10", MemberSyntax, GeoSearchForm.RadiusByMember,
+        MakeReadOnly("georadiusbymember_ro", -5, "3.2.10", MemberSyntax, GeoSearchForm.RadiusByMember,
             "Finds the members within a radius of another member. This is the read-only form of GEORADIUSBYMEMBER."),
     ];
 
@@ -66,11 +66,11 @@ internal static class GeoSearchCommands
         return found;
     }
 
-    private static CommandSpec Reading(string name, int arity, string since, string syntax, GeoSearchForm form, string summary) => GeoCommands.Family.Read(
+    private static CommandSpec MakeReadOnly(string name, int arity, string since, string syntax, GeoSearchForm form, string summary) => GeoCommands.Family.Read(
         name, arity, since, syntax, (in ReadContext context) => OnRead(context, form, mayStore: false), summary,
         check: (request, reply) => Check(request, form, mayStore: false, reply));
 
-    private static CommandSpec Storing(string name, int arity, string syntax, GeoSearchForm form, string summary)
+    private static CommandSpec MakeWithStore(string name, int arity, string syntax, GeoSearchForm form, string summary)
     {
         CommandSpec spec = GeoCommands.Family.Plan(
             name, arity, "3.2.0", syntax, () => new Plan(form, sourceAt: 1), KeyPositions.One, StoreKeyUses, summary,
@@ -78,7 +78,7 @@ internal static class GeoSearchCommands
         return spec with
         {
             Flags = spec.Flags | CommandFlags.MovableKeys,
-            Keys = KeyPositions.One with { FindLast = FindStore },
+            Keys = KeyPositions.One with { FindKeyInOptions = FindStore },
             KindFor = arguments => StoreAt(arguments, name) > 0 ? CommandKind.Plan : CommandKind.Read,
             IsTransaction = static _ => true,
             OnRead = (in ReadContext context) => OnRead(context, form, mayStore: true),
@@ -91,7 +91,7 @@ internal static class GeoSearchCommands
             request.Arguments, form, mayStore, out GeoSearchOptions options, request.Dialect);
         if (error is not null)
             reply.Error(error);
-        return error is null && (options.Polygon is null || Redis8Options.Check(request, "BYPOLYGON", reply));
+        return error is null && (options.Polygon is null || Redis8Options.CheckClusterLevel(request, "BYPOLYGON", reply));
     }
 
     private static void OnRead(in ReadContext context, GeoSearchForm form, bool mayStore)
@@ -119,7 +119,7 @@ internal static class GeoSearchCommands
     {
         protected override void AddSources(CommandBuffer arguments, List<int> sources) => sources.Add(sourceAt);
 
-        protected override void Combine(PlanContext context, MovedRow?[] rows)
+        protected override void Combine(PlanContext context, FetchedValue?[] rows)
         {
             if (!CheckTypes(context, rows, RowKind.SortedSet))
                 return;

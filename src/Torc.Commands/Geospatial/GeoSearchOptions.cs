@@ -91,7 +91,7 @@ internal struct GeoSearchOptions
                 error ??= "ERR syntax error";
             at += taken;
         }
-        return error ?? options.Conflict(arguments, form, dialect ?? Dialect.Redis);
+        return error ?? options.FindConflict(arguments, form, dialect ?? Dialect.Redis);
     }
 
     /// <summary>
@@ -210,7 +210,7 @@ internal struct GeoSearchOptions
         _isBox = _hasShape = true;
     }
 
-    private readonly string? Conflict(CommandBuffer arguments, GeoSearchForm form, Dialect dialect)
+    private readonly string? FindConflict(CommandBuffer arguments, GeoSearchForm form, Dialect dialect)
     {
         if (StoreAt > 0 && (WithDistance || WithHash || WithPoint))
             return $"ERR {(form == GeoSearchForm.Store ? "GEOSEARCHSTORE" : "STORE option in GEORADIUS")} is not "

@@ -63,7 +63,7 @@ internal readonly record struct GeoShape(GeoPoint Center, bool IsBox, double Wid
     {
         double reach = IsBox ? Math.Sqrt(Width / 2 * (Width / 2) + Height / 2 * (Height / 2)) : Width / 2;
         var cell = GeoCell.At(Center, StepsFor(reach));
-        return cell.Steps > 1 && bounds.Exceeds(cell) ? GeoCell.At(Center, cell.Steps - 1) : cell;
+        return cell.Steps > 1 && bounds.ExceedsNeighborsOf(cell) ? GeoCell.At(Center, cell.Steps - 1) : cell;
     }
 
     /// <summary>
@@ -72,10 +72,10 @@ internal readonly record struct GeoShape(GeoPoint Center, bool IsBox, double Wid
     /// </summary>
     private GeoCell CenterCellOfPolygon(in GeoBounds bounds)
     {
-        for (int steps = StepsFor(bounds.ReachFrom(Center)); steps >= 1 && Center.IsOnMap; steps--)
+        for (int steps = StepsFor(bounds.MaxDistanceFrom(Center)); steps >= 1 && Center.IsOnMap; steps--)
         {
             var cell = GeoCell.At(Center, steps);
-            if (!bounds.Exceeds(cell) || cell is { Steps: 1, Column: < 2, Row: < 2 })
+            if (!bounds.ExceedsNeighborsOf(cell) || cell is { Steps: 1, Column: < 2, Row: < 2 })
                 return cell;
         }
         return new GeoCell(Column: 0, Row: 0, Steps: 1); // With its neighbors, this cell covers the whole map.

@@ -14,9 +14,9 @@ namespace Torc.Commands.Hashes;
 internal static class FieldExpiryCommands
 {
     /// <summary>The per-field reply codes of HEXPIRE and related commands.</summary>
-    private const long NoField = -2, NoExpiry = -1, Refused = 0, Done = 1, Removed = 2;
+    private const long NoField = -2, NoExpiry = -1, ConditionNotMet = 0, Done = 1, Removed = 2;
 
-    private static readonly byte Deleted = KeyEvents.Find("hdel");
+    private static readonly byte DeleteEvent = KeyEvents.Find("hdel");
 
     public static IEnumerable<CommandSpec> Specs =>
     [
@@ -39,7 +39,7 @@ internal static class FieldExpiryCommands
         TtlQuery("hpexpiretime", static (expiry, _) => expiry,
             "Reports when each given field expires, in Unix milliseconds."),
         HashCommands.Family.Update("hpersist", -5, "7.4.0", "key FIELDS numfields field [field ...]", OnPersist, "RW update",
-            "Clears the TTL of hash fields, so that they no longer expire.", grows: false,
+            "Clears the TTL of hash fields, so that they no longer expire.", usesMemory: false,
             check: FieldList.Check),
     ];
 
@@ -49,7 +49,7 @@ internal static class FieldExpiryCommands
         check: (request, reply) => FieldOptions.Check(request, reply, FieldCommand.Expire, unit));
 
     private static CommandSpec TtlQuery(string name, Func<long, long, long> convert, string summary) => HashCommands.Family.Read(
-        name, -5, "7.4.0", "key FIELDS numfields field [field ...]", (in ReadContext context) => OnTtlQuery(context, convert), summary, isFast: true, uses: "RO access",
+        name, -5, "7.4.0", "key FIELDS numfields field [field ...]", (in ReadContext context) => OnTtlQuery(context, convert), summary, isFast: true, keyFlags: "RO access",
         tips: name is "httl" or "hpttl" ? CommandTips.Nondeterministic : [], check: FieldList.Check);
 
     private static void OnExpire(ref WriteContext context, ExpiryUnit unit)
@@ -60,7 +60,7 @@ internal static class FieldExpiryCommands
         if (!TryFields(context, expiry, out ElementTable fields))
             return;
         if (expiry <= context.Now.WallMs)
-            context.Event = Deleted;
+            context.Event = DeleteEvent;
         FieldList list = options.Fields;
         int before = fields.Count;
         bool changed = false;
@@ -69,7 +69,7 @@ internal static class FieldExpiryCommands
         {
             int index = fields.Find(arguments[list.First + i]);
             long outcome = index < 0 ? NoField
-                : !ExpiryCondition.Applies(options.Conditions, fields.ExpiryMs(index), expiry) ? Refused
+                : !ExpiryCondition.Applies(options.Conditions, fields.ExpiryMs(index), expiry) ? ConditionNotMet
                 : expiry <= context.Now.WallMs ? Removed
                 : Done;
             if (outcome == Removed)
@@ -90,7 +90,7 @@ internal static class FieldExpiryCommands
     internal static bool TryFields(scoped in WriteContext context, long? expiryTime, out ElementTable fields) =>
         expiryTime > context.Now.WallMs
             ? context.TryElements(RowKind.Hash, out fields)
-            : context.TryPartialElements(RowKind.Hash, out fields);
+            : context.TryOpenElements(RowKind.Hash, out fields);
 
     /// <summary>
     /// Reports the fields that were removed by an expiry time in the past, if the emulated server (Redis or Valkey)
@@ -99,12 +99,12 @@ internal static class FieldExpiryCommands
     internal static void ReportExpired(ref WriteContext context, int count)
     {
         if (count > 0 && context.Request.Dialect.PastTtlIsExpiry)
-            context.Expired = new ExpiredParts(count, EndsKey: false);
+            context.Expired = new ExpiredParts(count, IsWholeKey: false);
     }
 
     private static void OnPersist(ref WriteContext context)
     {
-        if (!context.TryPartialElements(RowKind.Hash, out ElementTable fields))
+        if (!context.TryOpenElements(RowKind.Hash, out ElementTable fields))
             return;
         var list = FieldList.Of(context.Arguments);
         bool changed = false;
@@ -123,7 +123,7 @@ internal static class FieldExpiryCommands
 
     private static void OnTtlQuery(in ReadContext context, Func<long, long, long> convert)
     {
-        if (!context.TryPartialElements(RowKind.Hash, out ElementTable fields))
+        if (!context.TryOpenElements(RowKind.Hash, out ElementTable fields))
             return;
         var list = FieldList.Of(context.Arguments);
         context.Reply.ArrayHeader(list.Count);

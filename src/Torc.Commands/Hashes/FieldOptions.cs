@@ -44,7 +44,7 @@ internal struct FieldOptions
         Dialect dialect = request.Dialect;
         var options = new FieldOptions { _command = command, _combinesConditions = dialect.CombinesFieldConditions };
         if ((options.CheckLastClause(request.Arguments, dialect) ?? options.Parse(request, unit)) is not { } error)
-            return options._redis8Feature is not { } feature || Redis8Options.Check(request, feature, reply);
+            return options._redis8Feature is not { } feature || Redis8Options.CheckClusterLevel(request, feature, reply);
         reply.Error(error);
         return false;
     }

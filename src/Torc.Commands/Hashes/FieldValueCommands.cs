@@ -11,13 +11,13 @@ internal static class FieldValueCommands
 {
     private const string Units = "EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds";
 
-    private static readonly byte Deleted = KeyEvents.Find("hdel"), Persisted = KeyEvents.Find("hpersist");
-    private static readonly byte ExpirySet = KeyEvents.Find("hexpire");
+    private static readonly byte DeleteEvent = KeyEvents.Find("hdel"), PersistEvent = KeyEvents.Find("hpersist");
+    private static readonly byte ExpireEvent = KeyEvents.Find("hexpire");
 
     public static IEnumerable<CommandSpec> Specs =>
     [
         HashCommands.Family.Update("hgetdel", -5, "8.0.0", "key FIELDS numfields field [field ...]", OnGetDelete, "RW access delete",
-            "Reads hash fields and deletes them in one step.", grows: false,
+            "Reads hash fields and deletes them in one step.", usesMemory: false,
             check: FieldList.Check) with { Event = "hdel" },
         HashCommands.Family.Update("hgetex", -5, "8.0.0", $"key [{Units} | PERSIST] FIELDS numfields field [field ...]", OnGetExpire, "RW access update",
             "Reads hash fields, and optionally sets or clears their TTL.",
@@ -34,8 +34,8 @@ internal static class FieldValueCommands
 
     private static void OnGetDelete(ref WriteContext context)
     {
-        context.IsLookUp = true;
-        if (!context.TryPartialElements(RowKind.Hash, out ElementTable fields))
+        context.CountsHitOrMiss = true;
+        if (!context.TryOpenElements(RowKind.Hash, out ElementTable fields))
             return;
         var list = FieldList.Of(context.Arguments);
         int before = fields.Count;
@@ -52,20 +52,20 @@ internal static class FieldValueCommands
 
     private static void OnGetExpire(ref WriteContext context)
     {
-        context.IsLookUp = true;
+        context.CountsHitOrMiss = true;
         var options = FieldOptions.Of(context.Request, FieldCommand.Get);
         long? expiryTime = options.ExpiryTime(context.Now);
         if (!FieldExpiryCommands.TryFields(context, expiryTime, out ElementTable fields))
             return;
         bool isExpired = expiryTime <= context.Now.WallMs;
-        context.Event = isExpired ? Deleted : options.Persists ? Persisted : ExpirySet;
+        context.Event = isExpired ? DeleteEvent : options.Persists ? PersistEvent : ExpireEvent;
         FieldList list = options.Fields;
         bool changed = false;
         int start = context.Reply.Length, before = fields.Count;
         context.Reply.ArrayHeader(list.Count);
         for (int i = 0; i < list.Count; i++)
         {
-            if (ReplyLimit.IsOver(context.Reply, start))
+            if (ReplyLimit.FailIfExceeded(context.Reply, start))
             {
                 fields.Dispose();
                 return;
@@ -108,7 +108,7 @@ internal static class FieldValueCommands
         if (applies && isExpired)
             FieldExpiryCommands.ReportExpired(ref context, list.Count);
         if (expiryTime is not null)
-            context.NextEvent = isExpired && context.Expired.IsNone ? Deleted : ExpirySet;
+            context.NextEvent = isExpired && context.Expired.IsNone ? DeleteEvent : ExpireEvent;
         for (int i = 0; i < list.Count && applies; i++)
         {
             ReadOnlySpan<byte> name = arguments[list.First + i * 2];

@@ -18,37 +18,37 @@ internal static class HashCommands
     [
         Family.Update("hset", -4, "2.0.0", "key field value [field value ...]", OnSet, "RW update",
             "Writes fields to a hash and returns how many of them are new.", check: CheckPairs)
-            with { ElementName = 2 },
+            with { ElementArgumentIndex = 2 },
         Family.Update("hmset", -4, "2.0.0", "key field value [field value ...]", OnSet, "RW update",
             "Writes fields to a hash, like HSET, but replies with OK.", check: CheckPairs)
-            with { Event = "hset", ElementName = 2 },
+            with { Event = "hset", ElementArgumentIndex = 2 },
         Family.Update("hsetnx", 4, "2.0.0", "key field value", OnSetNew, "RW insert",
             "Writes a hash field unless it already exists.")
-            with { Event = "hset", ElementName = 2 },
+            with { Event = "hset", ElementArgumentIndex = 2 },
         Family.Update("hincrby", 4, "2.0.0", "key field increment", OnAdd, "RW access update",
             "Adds an integer to a hash field and returns the result. A missing field counts as 0.",
             check: static (request, reply) => ArgumentText.AreIntegers(request, 3, 3, reply))
-            with { ElementName = 2 },
+            with { ElementArgumentIndex = 2 },
         Family.Update("hincrbyfloat", 4, "2.6.0", "key field increment", OnAddFloat, "RW access update",
             "Adds a floating-point number to a hash field and returns the result. A missing field counts as 0.",
             check: CheckFloat)
-            with { ElementName = 2 },
+            with { ElementArgumentIndex = 2 },
         Family.Update("hdel", -3, "2.0.0", "key field [field ...]",
             static (ref WriteContext context) => ElementRemoval.Answer(ref context, RowKind.Hash), "RW delete",
-            "Removes fields from a hash. Removing the last field deletes the key.", grows: false)
-            with { ElementName = 2 },
+            "Removes fields from a hash. Removing the last field deletes the key.", usesMemory: false)
+            with { ElementArgumentIndex = 2 },
         Family.Read("hget", 3, "2.0.0", "key field", OnGet, "Reads one field of a hash.", isFast: true)
-            with { ElementName = 2 },
+            with { ElementArgumentIndex = 2 },
         Family.Read("hmget", -3, "2.0.0", "key field [field ...]", OnGetMany,
             "Reads several fields of a hash, with nil for each missing field.", isFast: true)
-            with { ElementName = 2 },
+            with { ElementArgumentIndex = 2 },
         Family.Read("hexists", 3, "2.0.0", "key field", OnExists,
-            "Returns 1 if the hash has the field, and 0 otherwise.", isFast: true, uses: "RO")
-            with { ElementName = 2 },
-        Family.Read("hlen", 2, "2.0.0", "key", OnLength, "Counts a hash's fields.", isFast: true, uses: "RO"),
+            "Returns 1 if the hash has the field, and 0 otherwise.", isFast: true, keyFlags: "RO")
+            with { ElementArgumentIndex = 2 },
+        Family.Read("hlen", 2, "2.0.0", "key", OnLength, "Counts a hash's fields.", isFast: true, keyFlags: "RO"),
         Family.Read("hstrlen", 3, "3.2.0", "key field", OnValueLength,
-            "Reports how many bytes a hash field holds.", isFast: true, uses: "RO")
-            with { ElementName = 2 },
+            "Reports how many bytes a hash field holds.", isFast: true, keyFlags: "RO")
+            with { ElementArgumentIndex = 2 },
         Family.Read("hgetall", 2, "2.0.0", "key", OnGetAll,
             "Reads a whole hash as field-value pairs.", tips: CommandTips.AnyOrder),
         Family.Read("hkeys", 2, "2.0.0", "key", OnNames, "Lists a hash's field names.", tips: CommandTips.AnyOrder),
@@ -91,7 +91,7 @@ internal static class HashCommands
             SetOne(ref context, context.Row.Value);
             return;
         }
-        if (!context.TryPartialElements(RowKind.Hash, out ElementTable fields))
+        if (!context.TryOpenElements(RowKind.Hash, out ElementTable fields))
             return;
         int before = fields.Count;
         CommandBuffer arguments = context.Arguments;
@@ -111,14 +111,14 @@ internal static class HashCommands
     private static void SetOne(ref WriteContext context, ReadOnlySpan<byte> packed)
     {
         var fields = new ElementReader(RowKind.Hash, packed, wallMs: 0);
-        int count = fields.Left, begin = fields.End;
+        int count = fields.Remaining, begin = fields.NextOffset;
         bool exists = fields.MoveTo(context.Arguments[2]);
         ByteWriter to = context.UpdateValue(RowKind.Hash);
-        ElementWriter.Header(to, exists ? count : count + 1);
+        ElementWriter.WriteHeader(to, exists ? count : count + 1);
         to.Write(packed[begin..(exists ? fields.Start : packed.Length)]);
-        ElementWriter.Bytes(to, context.Arguments[2]);
-        ElementWriter.Bytes(to, context.Arguments[3]);
-        to.Write(packed[(exists ? fields.End : packed.Length)..]);
+        ElementWriter.WriteBytes(to, context.Arguments[2]);
+        ElementWriter.WriteBytes(to, context.Arguments[3]);
+        to.Write(packed[(exists ? fields.NextOffset : packed.Length)..]);
         context.Reply.Integer(exists ? 0 : 1);
     }
 
@@ -137,7 +137,7 @@ internal static class HashCommands
 
     private static void OnSetNew(ref WriteContext context)
     {
-        if (!context.TryPartialElements(RowKind.Hash, out ElementTable fields))
+        if (!context.TryOpenElements(RowKind.Hash, out ElementTable fields))
             return;
         bool isNew = fields.Find(context.Arguments[2]) < 0;
         if (isNew)
@@ -148,7 +148,7 @@ internal static class HashCommands
 
     private static void OnAdd(ref WriteContext context)
     {
-        if (!context.TryPartialElements(RowKind.Hash, out ElementTable fields))
+        if (!context.TryOpenElements(RowKind.Hash, out ElementTable fields))
             return;
         long increment = ArgumentText.Integer(context.Arguments[3]), old = 0;
         int index = fields.Find(context.Arguments[2]);
@@ -167,7 +167,7 @@ internal static class HashCommands
 
     private static void OnAddFloat(ref WriteContext context)
     {
-        if (!context.TryPartialElements(RowKind.Hash, out ElementTable fields))
+        if (!context.TryOpenElements(RowKind.Hash, out ElementTable fields))
             return;
         ExtendedFloat old = default;
         int index = fields.Find(context.Arguments[2]);
@@ -209,11 +209,11 @@ internal static class HashCommands
 
     private static void OnGetMany(in ReadContext context)
     {
-        if (!context.TryPartialElements(RowKind.Hash, out ElementTable fields))
+        if (!context.TryOpenElements(RowKind.Hash, out ElementTable fields))
             return;
         int start = context.Reply.Length;
         context.Reply.ArrayHeader(context.Arguments.Count - 2);
-        for (int i = 2; i < context.Arguments.Count && !ReplyLimit.IsOver(context.Reply, start); i++)
+        for (int i = 2; i < context.Arguments.Count && !ReplyLimit.FailIfExceeded(context.Reply, start); i++)
         {
             int index = fields.Find(context.Arguments[i]);
             if (index >= 0)

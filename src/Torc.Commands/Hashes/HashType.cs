@@ -16,9 +16,9 @@ internal sealed class HashType() : CollectionType(RowKind.Hash, "hash",
     /// <summary>The RDB version of Redis 7.4, which introduced field expiry.</summary>
     private const ushort FieldExpiryDumpVersion = 12;
 
-    public override DocumentKind? Document => DocumentKind.Hash;
+    public override DocumentKind? IndexedAs => DocumentKind.Hash;
 
-    public override MappedKind? Mapped => MappedKind.Hash;
+    public override MappedKind? MapReduceKind => MappedKind.Hash;
 
     public override ReadOnlySpan<byte> EncodingOf(scoped in RowView row, long wallMs) =>
         FitsListpack(row, wallMs) ? "listpack"u8 : "hashtable"u8;

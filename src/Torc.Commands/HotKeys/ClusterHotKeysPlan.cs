@@ -38,7 +38,7 @@ internal sealed class ClusterHotKeysPlan : CommandPlan
             if (isAsked)
                 TaskCommand.Issue(context, new TaskRequest(TaskPurpose.HotKeys, other, [0])
                 {
-                    Subject = (ulong)_count,
+                    Argument = (ulong)_count,
                     MsLeft = node.Options.OperationTimeoutMs
                 });
         }

@@ -27,7 +27,7 @@ internal static class HotKeysCommands
 
     public static IEnumerable<CommandSpec> Specs =>
     [
-        RoundCommand.Spec,
+        HotKeyReadCommand.Spec,
         new()
         {
             Name = "hotkeys", Arity = -2, Kind = CommandKind.Session, Categories = CategoryNames.Slow, Group = "server",

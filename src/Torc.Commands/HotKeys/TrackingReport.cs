@@ -56,14 +56,14 @@ internal sealed record TrackingReport(
     /// <summary>Writes the reply, omitting keys that the user may not read.</summary>
     public void Write(ByteWriter reply, RespProtocol protocol, Login login)
     {
-        (string Name, double Value)[] figures = [.. Figures()];
+        (string Name, double Value)[] metrics = [.. Metrics()];
         HotKey[] shown = [.. Keys.Where(key => key.IsShownTo(login))];
         reply.ArrayHeader(1);
-        reply.MapHeader(3 + figures.Length + (Options.HasCpu ? 1 : 0) + (Options.HasBytes ? 1 : 0), protocol);
+        reply.MapHeader(3 + metrics.Length + (Options.HasCpu ? 1 : 0) + (Options.HasBytes ? 1 : 0), protocol);
         Write(reply, "tracking-active", IsActive ? 1 : 0);
         Write(reply, "sample-ratio", Options.SampleRatio);
         WriteSlots(reply);
-        foreach ((string name, double value) in figures)
+        foreach ((string name, double value) in metrics)
             Write(reply, name, value);
         if (Options.HasCpu)
             WriteKeys(reply, "by-cpu-time-us", shown, HotKeyOrder.Processor);
@@ -79,7 +79,7 @@ internal sealed record TrackingReport(
         reply.Integer((long)Math.Round(value));
     }
 
-    private IEnumerable<(string Name, double Value)> Figures()
+    private IEnumerable<(string Name, double Value)> Metrics()
     {
         bool hasSlots = Options.Slots.Length > 0, isSampled = hasSlots && Options.SampleRatio > 1;
         (bool IsIncluded, string Name, double Value)[] all =
@@ -96,7 +96,7 @@ internal sealed record TrackingReport(
             (HasProcessTimes, "total-cpu-time-sys-ms", (End.SystemSeconds - Start.SystemSeconds) * MsPerSecond),
             (Options.HasBytes, "total-net-bytes", Selected.Bytes),
         ];
-        return all.Where(static figure => figure.IsIncluded).Select(static figure => (figure.Name, figure.Value));
+        return all.Where(static metric => metric.IsIncluded).Select(static metric => (metric.Name, metric.Value));
     }
 
     /// <summary>Writes the selected slots as ranges, each as [first, last] or as a single slot.</summary>

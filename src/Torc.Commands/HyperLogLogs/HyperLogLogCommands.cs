@@ -50,15 +50,15 @@ internal static class HyperLogLogCommands
 
     private static void OnAdd(ref WriteContext context)
     {
-        if (!StringRow.TryValue(context.Row, context.IsLive, context.Reply, out ReadOnlySpan<byte> old))
+        if (!StringRow.TryGetValue(context.Row, context.IsLive, context.Reply, out ReadOnlySpan<byte> old))
             return;
-        Span<byte> registers = stackalloc byte[Registers.Count];
+        Span<byte> registers = stackalloc byte[ChosenVersions.Count];
         registers.Clear();
         if (context.IsLive && !TryMerge(old, registers, context.Reply))
             return;
         bool isChanged = !context.IsLive;
         for (int i = 2; i < context.Arguments.Count; i++)
-            isChanged |= Registers.Add(registers, context.Arguments[i]);
+            isChanged |= ChosenVersions.Add(registers, context.Arguments[i]);
         if (isChanged)
         {
             using var value = new ByteWriter();
@@ -71,16 +71,16 @@ internal static class HyperLogLogCommands
 
     private static void OnCount(in ReadContext context)
     {
-        if (!StringRow.TryValue(context.Row, context.IsLive, context.Reply, out ReadOnlySpan<byte> value))
+        if (!StringRow.TryGetValue(context.Row, context.IsLive, context.Reply, out ReadOnlySpan<byte> value))
             return;
-        Span<byte> registers = stackalloc byte[Registers.Count];
+        Span<byte> registers = stackalloc byte[ChosenVersions.Count];
         registers.Clear();
         if (!context.IsLive)
             context.Reply.Integer(0);
         else if (HyperLogLogCodec.IsHyperLogLog(value) && HyperLogLogCodec.TryEstimate(value, out long estimate))
             context.Reply.Integer(estimate);
         else if (TryMerge(value, registers, context.Reply))
-            context.Reply.Integer(Registers.Estimate(registers));
+            context.Reply.Integer(ChosenVersions.Estimate(registers));
     }
 
     /// <param name="isMerge">
@@ -90,13 +90,13 @@ internal static class HyperLogLogCommands
     {
         protected override void AddSources(CommandBuffer arguments, List<int> sources) => sources.AddRange(Enumerable.Range(1, arguments.Count - 1));
 
-        protected override void Combine(PlanContext context, MovedRow?[] rows)
+        protected override void Combine(PlanContext context, FetchedValue?[] rows)
         {
             if (!CheckTypes(context, rows, RowKind.String))
                 return;
-            var registers = new byte[Registers.Count];
+            var registers = new byte[ChosenVersions.Count];
             bool isDense = false;
-            foreach (MovedRow? row in rows)
+            foreach (FetchedValue? row in rows)
             {
                 if (row is null)
                     continue;
@@ -109,14 +109,14 @@ internal static class HyperLogLogCommands
             }
             if (!isMerge)
             {
-                context.Reply.Integer(Registers.Estimate(registers));
+                context.Reply.Integer(ChosenVersions.Estimate(registers));
                 context.Finish();
                 return;
             }
             using var value = new ByteWriter();
             int sparseBytesMax = isDense ? 0 : context.Session.Node.Options.Commands.SparseHyperLogLogBytesMax;
             HyperLogLogCodec.Write(registers, sparseBytesMax, value);
-            StoreRow(context, 1, rows[0]?.With(value.Written) ?? new MovedRow(RowKind.String, value.Written));
+            StoreRow(context, 1, rows[0]?.With(value.Written) ?? new FetchedValue(RowKind.String, value.Written));
         }
 
         protected override void AnswerStored(PlanContext context) => context.Reply.Ok();

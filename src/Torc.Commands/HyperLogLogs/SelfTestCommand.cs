@@ -30,24 +30,24 @@ internal static class SelfTestCommand
             },
             Flags = CommandFlags.Admin,
             Keys = KeyPositions.None,
-            KeyUses = [],
+            KeySpecFlags = [],
             Categories = ["hyperloglog", "admin", "slow", "dangerous"],
         },
     ];
 
     private static bool Passes()
     {
-        var registers = new byte[Registers.Count];
+        var registers = new byte[ChosenVersions.Count];
         Span<byte> element = stackalloc byte[sizeof(int)];
         int next = 1;
         for (int count = 1; count <= ElementsMax; count++)
         {
             BinaryPrimitives.WriteInt32LittleEndian(element, count);
-            Registers.Add(registers, element);
+            ChosenVersions.Add(registers, element);
             if (count < next)
                 continue;
             next *= 10;
-            bool isNear = Math.Abs(Registers.Estimate(registers) - count) <= Math.Ceiling(count * ErrorMax);
+            bool isNear = Math.Abs(ChosenVersions.Estimate(registers) - count) <= Math.Ceiling(count * ErrorMax);
             if (!isNear || !RoundTrips(registers, isDense: true) || !RoundTrips(registers, isDense: false))
                 return false;
         }
@@ -58,7 +58,7 @@ internal static class SelfTestCommand
     {
         using var value = new ByteWriter();
         HyperLogLogCodec.Write(registers, isDense ? 0 : CommandOptions.Default.SparseHyperLogLogBytesMax, value);
-        var read = new byte[Registers.Count];
+        var read = new byte[ChosenVersions.Count];
         return HyperLogLogCodec.IsHyperLogLog(value.Written) && HyperLogLogCodec.TryMerge(value.Written, read) && registers.SequenceEqual(read);
     }
 }

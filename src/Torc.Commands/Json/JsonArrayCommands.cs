@@ -25,9 +25,9 @@ internal static class JsonArrayCommands
             "Inserts values before an index in each array at a path."),
         JsonCall.Update("json.arrpop", -2, "1.0.0", "key [path [index]]", OnPop,
             "Pops an element from each array at a path: the last element, or the one nearest to the given index.",
-            grows: false),
+            usesMemory: false),
         JsonCall.Update("json.arrtrim", 5, "1.0.0", "key path start stop", OnTrim,
-            "Keeps only the elements from start to stop of each array at a path.", grows: false),
+            "Keeps only the elements from start to stop of each array at a path.", usesMemory: false),
     ];
 
     /// <summary>Resolves a possibly negative index and clamps it to the array. Returns 0 for an empty array.</summary>
@@ -99,20 +99,20 @@ internal static class JsonArrayCommands
             int count = call.Tree.CountChildren(array), position = positionForLength(count);
             if (position == count)
             {
-                rewrite.KeepOpen(array);
+                rewrite.CopyUnclosed(array);
                 rewrite.Add(values);
             }
             else
             {
-                rewrite.To.WriteByte((byte)'[');
+                rewrite.Output.WriteByte((byte)'[');
                 foreach (int element in call.Tree.Children(array))
                 {
                     if (position-- == 0)
                         rewrite.Add(values);
-                    rewrite.Keep(element);
+                    rewrite.CopyChild(element);
                 }
             }
-            rewrite.To.WriteByte((byte)']');
+            rewrite.Output.WriteByte((byte)']');
         }
     }
 
@@ -169,8 +169,8 @@ internal static class JsonArrayCommands
 
     private static void KeepOnly(JsonRewrite rewrite, List<int> elements)
     {
-        rewrite.To.WriteByte((byte)'[');
-        elements.ForEach(rewrite.Keep);
-        rewrite.To.WriteByte((byte)']');
+        rewrite.Output.WriteByte((byte)'[');
+        elements.ForEach(rewrite.CopyChild);
+        rewrite.Output.WriteByte((byte)']');
     }
 }

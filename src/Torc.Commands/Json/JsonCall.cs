@@ -56,8 +56,8 @@ internal sealed class JsonCall : IDisposable
     public static CommandSpec Read(string name, int arity, string since, string syntax, Action<JsonCall> handler, string summary) =>
         Family.Read(name, arity, since, syntax, (in context) => OnRead(context, handler), summary);
 
-    public static CommandSpec Update(string name, int arity, string since, string syntax, Action<JsonCall> handler, string summary, bool grows = true) =>
-        Family.Update(name, arity, since, syntax, (ref context) => OnWrite(ref context, handler), "RW access update", summary, isFast: false, grows);
+    public static CommandSpec Update(string name, int arity, string since, string syntax, Action<JsonCall> handler, string summary, bool usesMemory = true) =>
+        Family.Update(name, arity, since, syntax, (ref context) => OnWrite(ref context, handler), "RW access update", summary, isFast: false, usesMemory);
 
     public static CommandSpec Plan(
         string name, int arity, string since, string syntax, Func<CommandPlan> plan, KeyPositions keys, bool isWrite,
@@ -71,7 +71,7 @@ internal sealed class JsonCall : IDisposable
     public DocumentPath PathAt(int index)
     {
         DocumentPath path = index < Arguments.Count ? DocumentPath.Parse(Arguments[index]) : DocumentPath.LegacyRoot;
-        Limits.Spend(StepsPerPathCharacter * path.Text.Length);
+        Limits.SpendSteps(StepsPerPathCharacter * path.Text.Length);
         return path;
     }
 

@@ -37,7 +37,7 @@ internal static class JsonCbor
     public static bool TryConvert(ReadOnlySpan<byte> cbor, ByteWriter text)
     {
         var from = new ByteReader(cbor);
-        return TryRead(ref from, text, depth: 0) && from.Complete;
+        return TryRead(ref from, text, depth: 0) && from.IsFullyRead;
     }
 
     private static bool TryRead(ref ByteReader from, ByteWriter text, int depth)
@@ -101,7 +101,7 @@ internal static class JsonCbor
         text.Write(isMap ? "{"u8 : "["u8);
         for (; count > 0; count--)
         {
-            JsonText.Separate(text);
+            JsonText.WriteCommaIfNeeded(text);
             if (isMap)
             {
                 if (!TryRead(ref from, text, depth))
@@ -121,12 +121,12 @@ internal static class JsonCbor
         text.Write("["u8);
         while (from is { Remaining: > 0, Failed: false } && text.Length <= JsonLimits.DocumentBytesMax)
         {
-            JsonText.Separate(text);
+            JsonText.WriteCommaIfNeeded(text);
             if (!TryWriteElement(tag, ref from, text))
                 return false;
         }
         text.Write("]"u8);
-        return from.Complete && Enum.IsDefined(tag);
+        return from.IsFullyRead && Enum.IsDefined(tag);
     }
 
     private static bool TryWriteElement(ArrayTag tag, ref ByteReader from, ByteWriter text) => tag switch

@@ -14,9 +14,9 @@ internal sealed class JsonDocumentType() : ModuleType(RowKind.Json, "ReJSON-RL")
     /// <summary>The versions of RedisJSON's encoding.</summary>
     private const int Tree = 0, TextWithIndex = 2, Text = 3, Cbor = 4;
 
-    public override DocumentKind? Document => DocumentKind.Json;
+    public override DocumentKind? IndexedAs => DocumentKind.Json;
 
-    public override MappedKind? Mapped => MappedKind.Json;
+    public override MappedKind? MapReduceKind => MappedKind.Json;
 
     public override bool IsValid(ReadOnlyMemory<byte> value)
     {

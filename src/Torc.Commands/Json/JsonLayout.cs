@@ -63,7 +63,7 @@ internal sealed class JsonLayout(JsonCall call)
         to.WriteByte(text[0]);
         foreach (int child in Tree.Children(value))
         {
-            Begin(child == value + 1, Tree.Label(child), depth + 1, to);
+            Begin(child == value + 1, Tree.NameWithColon(child), depth + 1, to);
             Write(child, depth + 1, to);
         }
         End(text[^1], depth, to);
@@ -111,7 +111,7 @@ internal sealed class JsonLayout(JsonCall call)
         }
         using var text = new ByteWriter();
         Write(value, 0, text);
-        call.Limits.SpendOn(text.Written);
+        call.Limits.SpendStepsOn(text.Written);
         call.Reply.Bulk(text.Written);
         JsonLimits.CheckReply(call.Reply.Length - _replyStart);
     }

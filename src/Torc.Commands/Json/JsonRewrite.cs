@@ -17,9 +17,9 @@ internal sealed class JsonRewrite
     private readonly List<int> _chosen;
     private readonly ValueChange? _change;
 
-    private JsonRewrite(JsonTree tree, List<int> chosen, ValueChange? change, ByteWriter to) => (_tree, _chosen, _change, To) = (tree, chosen, change, to);
+    private JsonRewrite(JsonTree tree, List<int> chosen, ValueChange? change, ByteWriter to) => (_tree, _chosen, _change, Output) = (tree, chosen, change, to);
 
-    public ByteWriter To { get; }
+    public ByteWriter Output { get; }
 
     /// <summary>The number of values that were changed or removed.</summary>
     private int Changed { get; set; }
@@ -47,35 +47,35 @@ internal sealed class JsonRewrite
     }
 
     /// <summary>Copies an object member or array element, applying any changes to it or its descendants.</summary>
-    public void Keep(int child)
+    public void CopyChild(int child)
     {
         if (_change is null && IsChosen(child))
         {
             Changed++;
             return;
         }
-        Add(_tree.Label(child));
+        Add(_tree.NameWithColon(child));
         Value(child);
     }
 
     /// <summary>Appends the start of a member or element, preceded by a comma if needed.</summary>
     public void Add(ReadOnlySpan<byte> text)
     {
-        JsonText.Separate(To);
-        To.Write(text);
+        JsonText.WriteCommaIfNeeded(Output);
+        Output.Write(text);
     }
 
     /// <summary>Copies an array or object without its closing bracket, so that the caller can append to it.</summary>
-    public void KeepOpen(int value)
+    public void CopyUnclosed(int value)
     {
         if (!HasChosenInside(value))
         {
-            To.Write(_tree.Text(value)[..^1]);
+            Output.Write(_tree.Text(value)[..^1]);
             return;
         }
-        To.WriteByte(_tree.Text(value)[0]);
+        Output.WriteByte(_tree.Text(value)[0]);
         foreach (int child in _tree.Children(value))
-            Keep(child);
+            CopyChild(child);
     }
 
     /// <summary>
@@ -89,11 +89,11 @@ internal sealed class JsonRewrite
     {
         if (patches.TypeOf(patch) != JsonType.Object)
         {
-            To.Write(patches.Text(patch));
+            Output.Write(patches.Text(patch));
             return;
         }
         OrderedDictionary<string, int> wanted = patches.MembersByName(patch);
-        To.WriteByte((byte)'{');
+        Output.WriteByte((byte)'{');
         foreach (int member in value != JsonTree.None && _tree.TypeOf(value) == JsonType.Object ? _tree.ListChildren(value) : [])
         {
             if (wanted.TryGetValue(_tree.KeyOf(member), out int inner, out int index))
@@ -103,19 +103,19 @@ internal sealed class JsonRewrite
             }
             else
             {
-                Keep(member);
+                CopyChild(member);
             }
         }
         foreach (int inner in wanted.Values.Where(static inner => inner != JsonTree.None))
             MergeMember(JsonTree.None, patches, inner);
-        To.WriteByte((byte)'}');
+        Output.WriteByte((byte)'}');
     }
 
     private void MergeMember(int member, JsonTree patches, int patch)
     {
         if (patches.TypeOf(patch) == JsonType.Null)
             return;
-        Add(patches.Label(patch));
+        Add(patches.NameWithColon(patch));
         Merge(member, patches, patch);
     }
 
@@ -128,10 +128,10 @@ internal sealed class JsonRewrite
         }
         else
         {
-            KeepOpen(value);
-            To.WriteByte(_tree.Text(value)[^1]);
+            CopyUnclosed(value);
+            Output.WriteByte(_tree.Text(value)[^1]);
         }
-        if (To.Length > JsonLimits.DocumentBytesMax)
+        if (Output.Length > JsonLimits.DocumentBytesMax)
             throw JsonLimits.TooLong(JsonLimits.DocumentBytesMax);
     }
 

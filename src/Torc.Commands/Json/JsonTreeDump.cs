@@ -39,7 +39,7 @@ internal static class JsonTreeDump
                 new JsonNumber(null, real).Write(text);
                 break;
             case NodeType.Integer:
-                text.Write(DumpReader.Digits((long)dump.ReadNumberItem()));
+                text.Write(DumpReader.ToDecimalBytes((long)dump.ReadNumberItem()));
                 break;
             case NodeType.Boolean:
                 text.Write(dump.ReadTextItem() is [(byte)'1', ..] ? "true"u8 : "false"u8);
@@ -57,7 +57,7 @@ internal static class JsonTreeDump
         text.Write(isObject ? "{"u8 : "["u8);
         for (int left = dump.ReadCountItem(); left > 0; left--)
         {
-            JsonText.Separate(text);
+            JsonText.WriteCommaIfNeeded(text);
             if (isObject)
             {
                 if ((NodeType)dump.ReadNumberItem() != NodeType.Member)

@@ -18,11 +18,11 @@ internal static class JsonWriteCommands
         JsonCall.Update("json.merge", 4, "2.6.0", "key path value", OnMerge,
             "Applies a JSON merge patch (RFC 7396) to the values at a path. A null in the patch removes that member."),
         JsonCall.Update("json.del", -2, "1.0.0", "key [path]", OnDelete,
-            "Removes the values at a path. Removing the root, or the last value in it, deletes the key.", grows: false),
-        JsonCall.Update("json.forget", -2, "1.0.0", "key [path]", OnDelete, "Same as JSON.DEL.", grows: false)
+            "Removes the values at a path. Removing the root, or the last value in it, deletes the key.", usesMemory: false),
+        JsonCall.Update("json.forget", -2, "1.0.0", "key [path]", OnDelete, "Same as JSON.DEL.", usesMemory: false)
             with { Event = "json.del" },
         JsonCall.Update("json.clear", -2, "2.0.0", "key [path]", OnClear,
-            "Empties the arrays and objects at a path, and sets the numbers there to 0.", grows: false),
+            "Empties the arrays and objects at a path, and sets the numbers there to 0.", usesMemory: false),
         JsonCall.Update("json.toggle", 3, "2.0.0", "key path", OnToggle, "Inverts each boolean at a path."),
         JsonCall.Update("json.strappend", -3, "1.0.0", "key [path] value", OnAppend, "Appends a JSON string to each string at a path."),
         Arithmetic("json.numincrby", static (number, other) => number.Plus(other),
@@ -43,12 +43,12 @@ internal static class JsonWriteCommands
             return (call.Exists ? !ifMissing : !ifPresent) && SetRoot(call, path, value);
         List<int> found = ifMissing ? [] : path.Find(call.Tree);
         if (found.Count > 0)
-            return call.Rewrite(found, (rewrite, _) => rewrite.To.Write(value), depth) > 0;
+            return call.Rewrite(found, (rewrite, _) => rewrite.Output.Write(value), depth) > 0;
         return !ifPresent && AddMember(call, path, value, depth);
     }
 
     private static CommandSpec Arithmetic(string name, Func<JsonNumber, JsonNumber, JsonNumber> calculate, string summary) =>
-        JsonCall.Update(name, 4, "1.0.0", "key path value", call => OnArithmetic(call, calculate), summary, grows: false);
+        JsonCall.Update(name, 4, "1.0.0", "key path value", call => OnArithmetic(call, calculate), summary, usesMemory: false);
 
     private static bool SetRoot(JsonCall call, DocumentPath path, byte[] value)
     {
@@ -62,7 +62,7 @@ internal static class JsonWriteCommands
     /// </summary>
     private static bool AddMember(JsonCall call, DocumentPath path, byte[] value, int depth)
     {
-        if (!Array.TrueForAll(path.Steps, static step => step.IsStatic))
+        if (!Array.TrueForAll(path.Steps, static step => step.SelectsAtMostOne))
             throw new JsonRefusalException(
                 "ERR wrong static path: to add a member, use a path that has only single names and indexes");
         if (path.Find(call.Tree).Count > 0)
@@ -75,7 +75,7 @@ internal static class JsonWriteCommands
 
         void Add(JsonRewrite rewrite, int parent)
         {
-            rewrite.KeepOpen(parent);
+            rewrite.CopyUnclosed(parent);
             rewrite.Add([.. member.Name, (byte)':', .. value, (byte)'}']);
         }
     }
@@ -129,7 +129,7 @@ internal static class JsonWriteCommands
         List<int> found = path.Find(tree);
         // Skip values with nothing to clear: the number 0, and other values without children.
         found.RemoveAll(value => tree.TypeOf(value) == JsonType.Number ? JsonNumber.Of(tree.Text(value)).Real == 0 : tree.SubtreeEnd(value) == value + 1);
-        call.Reply.Integer(call.Rewrite(found, (rewrite, value) => rewrite.To.Write(
+        call.Reply.Integer(call.Rewrite(found, (rewrite, value) => rewrite.Output.Write(
             tree.TypeOf(value) switch { JsonType.Object => "{}"u8, JsonType.Array => "[]"u8, _ => "0"u8 })));
     }
 
@@ -137,7 +137,7 @@ internal static class JsonWriteCommands
     {
         DocumentPath path = call.PathAt(2);
         call.ChangeEach(path, JsonType.Boolean, () => DocumentPath.Missing(path.Text, "not a bool"), Answer,
-            (rewrite, value) => rewrite.To.Write(Toggled(value)));
+            (rewrite, value) => rewrite.Output.Write(Toggled(value)));
 
         ReadOnlySpan<byte> Toggled(int value) => call.Tree.Text(value)[0] == 't' ? "false"u8 : "true"u8;
 
@@ -168,8 +168,8 @@ internal static class JsonWriteCommands
 
         void Append(JsonRewrite rewrite, int value)
         {
-            rewrite.To.Write(call.Tree.Text(value)[..^1]);
-            rewrite.To.Write(added.AsSpan(1));
+            rewrite.Output.Write(call.Tree.Text(value)[..^1]);
+            rewrite.Output.Write(added.AsSpan(1));
         }
     }
 
@@ -193,7 +193,7 @@ internal static class JsonWriteCommands
             WriteAll();
         if (text.Length > 0)
             call.Reply.Bulk(text.Written);
-        call.Rewrite(numbers, (rewrite, value) => Result(value).Write(rewrite.To));
+        call.Rewrite(numbers, (rewrite, value) => Result(value).Write(rewrite.Output));
 
         JsonNumber Result(int value) => calculate(JsonNumber.Of(tree.Text(value)), other);
 
@@ -202,7 +202,7 @@ internal static class JsonWriteCommands
             text.WriteByte((byte)'[');
             foreach (int value in found)
             {
-                JsonText.Separate(text);
+                JsonText.WriteCommaIfNeeded(text);
                 if (tree.TypeOf(value) == JsonType.Number)
                     Result(value).Write(text);
                 else

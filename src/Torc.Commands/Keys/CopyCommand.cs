@@ -14,7 +14,7 @@ internal static class CopyCommand
             Name = "copy", Arity = -3, Kind = CommandKind.Plan, MakePlan = static () => new Plan(), IsTransaction = static _ => true, Check = CheckOptions,
             EventsOfPlan = EventsOf,
             Flags = CommandFlags.Write | CommandFlags.DenyOutOfMemory, Keys = new KeyPositions(1, 2, 1), Categories = CategoryNames.KeyspaceWriteSlow,
-            KeyUses = ["RO access", "OW update"],
+            KeySpecFlags = ["RO access", "OW update"],
             Since = "6.2.0", Syntax = "source destination [DB destination-db] [REPLACE]",
             Complexity = "O(N) in the size of the value",
             Summary = "Duplicates a key, including its TTL, under another name or in another database.",
@@ -62,10 +62,10 @@ internal static class CopyCommand
 
     private sealed class Plan : CommandPlan
     {
-        private MovedRow? _row;
+        private FetchedValue? _row;
         private bool _isWriting;
 
-        public override void Start(PlanContext context) => MovedRow.Fetch(context, context.Arguments[1]);
+        public override void Start(PlanContext context) => FetchedValue.Fetch(context, context.Arguments[1]);
 
         public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
         {
@@ -73,7 +73,7 @@ internal static class CopyCommand
                 context.Reply.Write(reply);
             else if (_isWriting)
                 context.Reply.Integer(ReplyReader.IsNull(reply) ? 0 : 1);
-            else if ((_row = MovedRow.From(reply)) is not null)
+            else if ((_row = FetchedValue.From(reply)) is not null)
                 Write(context);
             else
                 context.Reply.Integer(0);

@@ -13,25 +13,25 @@ internal static class ExistenceCommands
 {
     public static IEnumerable<CommandSpec> Specs =>
     [
-        Deleting("del", "1.0.0", CategoryNames.KeyspaceWriteSlow, CommandFlags.Write,
+        MakeDelete("del", "1.0.0", CategoryNames.KeyspaceWriteSlow, CommandFlags.Write,
             "Removes the given keys and returns how many existed. At QUORUM and above, all keys are removed or "
             + "none. At lower consistency levels, each key is removed separately.")
             with { Traits = DeleteTraits },
-        Deleting("unlink", "4.0.0", CategoryNames.KeyspaceWrite, CommandFlags.Write | CommandFlags.Fast,
+        MakeDelete("unlink", "4.0.0", CategoryNames.KeyspaceWrite, CommandFlags.Write | CommandFlags.Fast,
             "Same as DEL, which also never makes a command wait for memory to be freed.")
             with { Event = "del", Traits = DeleteTraits },
-        Counting("exists", "1.0.0", CommandFlags.Passive,
+        MakeCount("exists", "1.0.0", CommandFlags.NoTouch,
             "Counts how many of the given keys exist. At QUORUM and above, it never sees part of a transaction.")
             with { Traits = CommandTraits.MetadataOnly | CommandTraits.AtomicAtQuorum | CommandTraits.IgnoresValues },
-        Counting("touch", "3.2.1", CommandFlags.None,
+        MakeCount("touch", "3.2.1", CommandFlags.None,
             "Resets the idle time of the given keys, and counts how many of them exist.")
             with { Traits = CommandTraits.MetadataOnly | CommandTraits.AlwaysTouches },
         new()
         {
             Name = "type", Arity = 2, Kind = CommandKind.Read, OnRead = OnType,
             Traits = CommandTraits.MetadataOnly,
-            Flags = CommandFlags.ReadOnly | CommandFlags.Fast | CommandFlags.Passive, Keys = KeyPositions.One, Categories = CategoryNames.KeyspaceRead,
-            KeyUses = ["RO"],
+            Flags = CommandFlags.ReadOnly | CommandFlags.Fast | CommandFlags.NoTouch, Keys = KeyPositions.One, Categories = CategoryNames.KeyspaceRead,
+            KeySpecFlags = ["RO"],
             Since = "1.0.0", Syntax = "key",
             Summary = "Names a key's data type, such as string or hash, or returns none for a missing key.",
         },
@@ -41,7 +41,7 @@ internal static class ExistenceCommands
         CommandTraits.MetadataOnly | CommandTraits.DeletesKeys | CommandTraits.AtomicAtQuorum
         | CommandTraits.IgnoresValues;
 
-    private static CommandSpec Deleting(string name, string since, IReadOnlyList<string> categories, CommandFlags flags, string summary) => new()
+    private static CommandSpec MakeDelete(string name, string since, IReadOnlyList<string> categories, CommandFlags flags, string summary) => new()
     {
         Name = name,
         Arity = -2,
@@ -52,7 +52,7 @@ internal static class ExistenceCommands
         Flags = flags,
         Tips = CommandTips.SumOfKeys,
         Keys = KeyPositions.All,
-        KeyUses = ["RM delete"],
+        KeySpecFlags = ["RM delete"],
         Categories = categories,
         Since = since,
         Syntax = "key [key ...]",
@@ -60,7 +60,7 @@ internal static class ExistenceCommands
         Summary = summary,
     };
 
-    private static CommandSpec Counting(string name, string since, CommandFlags passive, string summary) => new()
+    private static CommandSpec MakeCount(string name, string since, CommandFlags extraFlags, string summary) => new()
     {
         Name = name,
         Arity = -2,
@@ -68,10 +68,10 @@ internal static class ExistenceCommands
         KindFor = static arguments => arguments.Count == 2 ? CommandKind.Read : CommandKind.Plan,
         OnRead = OnExists,
         MakePlan = static () => new KeySum(),
-        Flags = CommandFlags.ReadOnly | CommandFlags.Fast | passive,
+        Flags = CommandFlags.ReadOnly | CommandFlags.Fast | extraFlags,
         Tips = CommandTips.SumOfKeys,
         Keys = KeyPositions.All,
-        KeyUses = ["RO"],
+        KeySpecFlags = ["RO"],
         Categories = CategoryNames.KeyspaceRead,
         Since = since,
         Syntax = "key [key ...]",

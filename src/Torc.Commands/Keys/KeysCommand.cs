@@ -15,13 +15,13 @@ internal static class KeysCommand
         new()
         {
             Name = "keys", Arity = 2, Kind = CommandKind.Plan, MakePlan = static () => new Plan(),
-            Reconcile = UncommittedKeys.List,
+            MergeUncommitted = UncommittedKeys.AdjustKeys,
             Check = static (request, reply) => GlobPattern.Check(request.Arguments[1], reply),
             Flags = CommandFlags.ReadOnly, Categories = CategoryNames.KeyspaceDangerous,
             Tips = CommandTips.AllShardsAnyOrder,
             Since = "1.0.0", Syntax = "pattern", Complexity = "O(N) for N keys in the cluster",
             Summary = "Lists the keys that match a pattern, across the whole cluster and without duplicates. A reply "
-                + "over 64 MiB is refused; use SCAN for larger results." + KeyspaceCommands.OnClusterPort,
+                + "over 64 MiB is refused; use SCAN for larger results." + KeyspaceCommands.ClusterPortNote,
         },
     ];
 

@@ -14,7 +14,7 @@ namespace Torc.Commands.Keys;
 internal static class KeyspaceCommands
 {
     /// <summary>A note appended to the summary of each command that covers all keys.</summary>
-    internal const string OnClusterPort =
+    internal const string ClusterPortNote =
         " On the port for cluster clients, it covers only the slots for which this node is the master.";
 
     public static IEnumerable<CommandSpec> Specs =>
@@ -22,25 +22,25 @@ internal static class KeyspaceCommands
         new()
         {
             Name = "dbsize", Arity = 1, Kind = CommandKind.Plan, MakePlan = static () => new DbSizePlan(),
-            Reconcile = UncommittedKeys.Count,
+            MergeUncommitted = UncommittedKeys.AdjustDbSize,
             Flags = CommandFlags.ReadOnly | CommandFlags.Fast, Categories = CategoryNames.KeyspaceRead, Group = "server",
             Tips = CommandTips.SumOfShards,
             Since = "1.0.0", Complexity = "O(P) for P partitions",
             Summary = "Counts the current database's keys across the whole cluster. One replica counts each partition, "
                 + "so the total may or may not include writes in progress and expired keys that have not been deleted "
-                + "yet." + OnClusterPort,
+                + "yet." + ClusterPortNote,
         },
         Flush("flushdb", "Empties the current database across the whole cluster.")
-            with { Traits = CommandTraits.Audited, Reconcile = UncommittedKeys.FlushDatabase },
+            with { Traits = CommandTraits.Audited, MergeUncommitted = UncommittedKeys.FlushDatabase },
         Flush("flushall", "Empties every database across the whole cluster.")
-            with { Traits = CommandTraits.Audited, Reconcile = UncommittedKeys.FlushAll },
+            with { Traits = CommandTraits.Audited, MergeUncommitted = UncommittedKeys.FlushAll },
     ];
 
     /// <summary>
     /// Returns the reason why a change feed prevents the flush, or null. A flush cannot report its keys to a feed, so
     /// it is refused before anything is deleted.
     /// </summary>
-    internal static string? FindFeedObstacle(PlanContext context) => context.Session.View.Map!.Feeds.FindObstacle(
+    internal static string? FindFeedObstacle(PlanContext context) => context.Session.View.Map!.Feeds.FindRefusalReason(
         FlushesAll(context) ? null : context.Call.Keyspace, "be flushed");
 
     private static bool FlushesAll(PlanContext context) =>
@@ -55,14 +55,14 @@ internal static class KeyspaceCommands
         Check = CheckFlush,
         Flags = CommandFlags.Write,
         Tips = CommandTips.AllShardsSucceed,
-        Categories = CategoryNames.Flush,
+        Categories = CategoryNames.KeyspaceWriteDangerous,
         Group = "server",
         Since = "1.0.0",
         Syntax = "[ASYNC | SYNC]",
         Complexity = "O(P) for P partitions",
         Summary = summary + " Each partition is flushed separately: all earlier writes are deleted, but a concurrent "
             + "write may survive. ASYNC and SYNC behave the same. After a TIMEOUT, only some partitions may be empty, "
-            + "and it is safe to flush again." + OnClusterPort,
+            + "and it is safe to flush again." + ClusterPortNote,
     };
 
     private static bool CheckFlush(Request request, ByteWriter reply)
@@ -109,7 +109,7 @@ internal static class KeyspaceCommands
         {
             if (_survey is not { IsDone: false })
                 base.OnReply(context, part, reply);
-            else if (_survey.Take(part, reply))
+            else if (_survey.AcceptReply(part, reply))
                 BeginFlushing(context);
         }
 
@@ -120,7 +120,7 @@ internal static class KeyspaceCommands
             {
                 if (!all && database != context.Call.Keyspace)
                     continue;
-                foreach (ushort partition in _survey?.Occupied(database, _partitions) ?? _partitions)
+                foreach (ushort partition in _survey?.NonEmptyPartitions(database, _partitions) ?? _partitions)
                     _parts.Add((database, partition));
             }
             // Clients that track keys expect an invalidation even if the database was empty.
@@ -135,7 +135,7 @@ internal static class KeyspaceCommands
         /// partition.
         /// </summary>
         private static IReadOnlyList<ushort> ClusterClientPartitions(Session session) =>
-            session.Node.Topology.At(session.Now)?.OwnOrUnsettled(session.Now, session.Node.Control.LinkSilenceMs * Instant.MicrosPerMs) ?? [];
+            session.Node.Topology.GetCurrent(session.Now)?.OwnOrRecentlyMoved(session.Now, session.Node.Control.LinkSilenceMs * Instant.MicrosPerMs) ?? [];
 
         protected override void Issue(PlanContext context, int part)
         {

@@ -12,7 +12,7 @@ internal static class MoveCommand
         new()
         {
             Name = "move", Arity = 3, Kind = CommandKind.Plan, MakePlan = static () => new Plan(), IsTransaction = static _ => true, Check = Check,
-            Flags = CommandFlags.Write | CommandFlags.Fast, Keys = KeyPositions.One, KeyUses = ["RW access update"], Categories = CategoryNames.KeyspaceWrite,
+            Flags = CommandFlags.Write | CommandFlags.Fast, Keys = KeyPositions.One, KeySpecFlags = ["RW access update"], Categories = CategoryNames.KeyspaceWrite,
             EventsOfPlan = static call =>
                 [new("move_from", KeyAt: 1), new("move_to", KeyAt: 1, (byte)ArgumentText.Integer(call.Arguments[2]))],
             Since = "1.0.0", Syntax = "key db",
@@ -35,10 +35,10 @@ internal static class MoveCommand
 
     private sealed class Plan : CommandPlan
     {
-        private MovedRow? _row;
+        private FetchedValue? _row;
         private bool _isPut;
 
-        public override void Start(PlanContext context) => MovedRow.Fetch(context, context.Arguments[1]);
+        public override void Start(PlanContext context) => FetchedValue.Fetch(context, context.Arguments[1]);
 
         public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
         {
@@ -46,7 +46,7 @@ internal static class MoveCommand
             {
                 context.Reply.Write(reply);
             }
-            else if (_row is null && (_row = MovedRow.From(reply)) is not null)
+            else if (_row is null && (_row = FetchedValue.From(reply)) is not null)
             {
                 _row.Put(context, context.Arguments[1], (byte)ArgumentText.Integer(context.Arguments[2]), onlyIfMissing: true);
                 return;

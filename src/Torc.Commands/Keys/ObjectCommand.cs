@@ -46,11 +46,11 @@ internal static class ObjectCommand
         Arity = 3,
         Kind = CommandKind.Read,
         OnRead = handler,
-        Flags = CommandFlags.ReadOnly | CommandFlags.Passive,
+        Flags = CommandFlags.ReadOnly | CommandFlags.NoTouch,
         Traits = CommandTraits.ReadsAccessTime,
         Tips = CommandTips.Nondeterministic,
         Keys = SecondArgument,
-        KeyUses = ["RO"],
+        KeySpecFlags = ["RO"],
         Categories = CategoryNames.KeyspaceReadSlow,
         Since = "2.2.3",
         Syntax = "key",
@@ -71,7 +71,7 @@ internal static class ObjectCommand
     {
         if (!context.IsLive)
             context.Reply.Null(context.Request.Protocol);
-        else if (context.Uses is { } uses)
+        else if (context.AccessFrequency is { } uses)
             context.Reply.Integer(uses);
         else
             context.Reply.Error(

@@ -31,8 +31,8 @@ internal abstract class PartitionWalk : CommandPlan
     {
         if (_survey is { IsDone: false })
         {
-            if (_survey.Take(part, reply))
-                Walk(context, _survey.Occupied(context.Call.Keyspace, _partitions));
+            if (_survey.AcceptReply(part, reply))
+                Walk(context, _survey.NonEmptyPartitions(context.Call.Keyspace, _partitions));
             return;
         }
         _partitionOfPart.Remove(part, out int partition);
@@ -62,7 +62,7 @@ internal abstract class PartitionWalk : CommandPlan
         _partitions = partitions;
         if (partitions.Count > PartitionsAtOnceMax)
         {
-            _scale = Math.Min(context.Session.View.Map?.PartitionScale ?? 1, ScaleMax);
+            _scale = Math.Min(context.Session.View.Map?.PartitionLimitMultiplier ?? 1, ScaleMax);
             // First ask the nodes which partitions have keys (a survey), so that empty partitions can be skipped.
             _survey = PartitionSurvey.TryStart(context, TaskPurpose.SurveyKeys);
         }

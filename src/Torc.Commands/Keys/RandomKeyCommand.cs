@@ -11,7 +11,7 @@ namespace Torc.Commands.Keys;
 /// </summary>
 internal static class RandomKeyCommand
 {
-    private const int RangeBudget = 16;
+    private const int RecordsPerScan = 16;
 
     /// <summary>
     /// After this many empty partitions, the plan asks the nodes which partitions have keys (a survey).
@@ -23,11 +23,11 @@ internal static class RandomKeyCommand
         new()
         {
             Name = "randomkey", Arity = 1, Kind = CommandKind.Plan, MakePlan = static () => new Plan(),
-            Reconcile = UncommittedKeys.Pick,
+            MergeUncommitted = UncommittedKeys.AdjustRandomKey,
             Flags = CommandFlags.ReadOnly, Categories = CategoryNames.KeyspaceReadSlow,
             Tips = CommandTips.AllShardsSpecial,
             Since = "1.0.0",
-            Summary = "Picks a key at random from the current database, across the whole cluster." + KeyspaceCommands.OnClusterPort,
+            Summary = "Picks a key at random from the current database, across the whole cluster." + KeyspaceCommands.ClusterPortNote,
             Complexity = "O(1) if most partitions have keys, and at worst O(P) for P partitions",
         },
     ];
@@ -57,15 +57,15 @@ internal static class RandomKeyCommand
             }
             SeededRandom random = context.Session.Random;
             _index = random.Below(_partitions.Count);
-            ScanRequests.Issue(context, _partitions[_index], random.Next(), RangeBudget);
+            ScanRequests.Issue(context, _partitions[_index], random.Next(), RecordsPerScan);
         }
 
         public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
         {
             if (_survey is { IsDone: false })
             {
-                if (_survey.Take(part, reply))
-                    Search(context, _survey.Occupied(context.Call.Keyspace, _partitions));
+                if (_survey.AcceptReply(part, reply))
+                    Search(context, _survey.NonEmptyPartitions(context.Call.Keyspace, _partitions));
                 return;
             }
             if (ReplyReader.IsError(reply))
@@ -81,7 +81,7 @@ internal static class RandomKeyCommand
             for (; keys > 0; keys--)
             {
                 ReadOnlySpan<byte> key = reader.Bulk();
-                if (!UncommittedKeys.IsDeleted(context.Enclosing, context.Call.Keyspace, key))
+                if (!UncommittedKeys.IsDeleted(context.EnclosingTransaction, context.Call.Keyspace, key))
                     candidates.Add(key.ToArray());
             }
             if (candidates.Count == 0)
@@ -107,7 +107,7 @@ internal static class RandomKeyCommand
                 return;
             if (end == 0)
                 _index = (_index + 1) % partitions;
-            ScanRequests.Issue(context, _partitions[_index], end, RangeBudget);
+            ScanRequests.Issue(context, _partitions[_index], end, RecordsPerScan);
         }
 
         private static void AnswerNone(PlanContext context)

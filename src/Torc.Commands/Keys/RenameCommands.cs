@@ -26,7 +26,7 @@ internal static class RenameCommands
             Name = "rename", Arity = 3, Kind = CommandKind.Plan, MakePlan = static () => new Plan(), IsTransaction = static _ => true,
             EventsOfPlan = EventsOf,
             Flags = CommandFlags.Write, Keys = new KeyPositions(1, 2, 1), Categories = CategoryNames.KeyspaceWriteSlow,
-            KeyUses = ["RW access delete", "OW update"],
+            KeySpecFlags = ["RW access delete", "OW update"],
             Since = "1.0.0", Syntax = "key newkey",
             Summary = "Gives a key a new name, replacing any key that has that name." + AtomicityNote,
         },
@@ -35,7 +35,7 @@ internal static class RenameCommands
             Name = "renamenx", Arity = 3, Kind = CommandKind.Plan, MakePlan = static () => new Plan(), IsTransaction = static _ => true,
             EventsOfPlan = EventsOf,
             Flags = CommandFlags.Write | CommandFlags.Fast, Keys = new KeyPositions(1, 2, 1), Categories = CategoryNames.KeyspaceWrite,
-            KeyUses = ["RW access delete", "OW insert"],
+            KeySpecFlags = ["RW access delete", "OW insert"],
             Since = "1.0.0", Syntax = "key newkey",
             Summary = "Gives a key a new name, unless that name is already in use." + AtomicityNote,
         },
@@ -52,11 +52,11 @@ internal static class RenameCommands
 
     private sealed class Plan : CommandPlan
     {
-        private MovedRow? _row, _written;
+        private FetchedValue? _row, _written;
         private Step _step = Step.ReadSource;
         private int _attempts;
 
-        public override void Start(PlanContext context) => MovedRow.Fetch(context, context.Arguments[1]);
+        public override void Start(PlanContext context) => FetchedValue.Fetch(context, context.Arguments[1]);
 
         public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
         {
@@ -83,7 +83,7 @@ internal static class RenameCommands
                 case Step.DeleteSource:
                     TryAgain(context);
                     break;
-                case Step.ReadDestination when MovedRow.From(reply) is { } written && written.HasSameValue(_written!):
+                case Step.ReadDestination when FetchedValue.From(reply) is { } written && written.HasSameValue(_written!):
                     _step = Step.DeleteDestination;
                     written.Remove(context, context.Arguments[2]);
                     break;
@@ -98,7 +98,7 @@ internal static class RenameCommands
 
         private void OnSource(PlanContext context, ReadOnlySpan<byte> reply)
         {
-            _row = MovedRow.From(reply);
+            _row = FetchedValue.From(reply);
             if (_row is null && _attempts == 0)
             {
                 context.Reply.Error(CommandErrors.NoSuchKey);
@@ -109,7 +109,7 @@ internal static class RenameCommands
                 // Other clients have popped the source's last elements since it was copied. Delete the destination, so
                 // that those elements are not delivered twice.
                 _step = Step.ReadDestination;
-                MovedRow.Fetch(context, context.Arguments[2]);
+                FetchedValue.Fetch(context, context.Arguments[2]);
             }
             else if (_row is null)
             {
@@ -138,7 +138,7 @@ internal static class RenameCommands
                 return;
             }
             _step = Step.ReadSource;
-            MovedRow.Fetch(context, context.Arguments[1]);
+            FetchedValue.Fetch(context, context.Arguments[1]);
         }
 
         private void Fail(PlanContext context, ReadOnlySpan<byte> reply)

@@ -34,18 +34,18 @@ internal static class ScanCommand
         new()
         {
             Name = "scan", Arity = -2, Kind = CommandKind.Plan, MakePlan = static () => new Plan(), Check = CheckOptions,
-            Reconcile = UncommittedKeys.Scan,
+            MergeUncommitted = UncommittedKeys.AdjustScan,
             Flags = CommandFlags.ReadOnly, Categories = CategoryNames.KeyspaceReadSlow,
             Tips = CommandTips.Cursor,
             Since = "2.8.0", Syntax = "cursor [MATCH pattern] [COUNT count] [TYPE type]",
             Complexity = "O(count) per call, and O(N) to scan all N keys in the cluster",
             Summary = "Lists the keys of the whole cluster in batches, using a cursor that any node accepts. A key "
-                + "that exists throughout the scan is returned exactly once." + KeyspaceCommands.OnClusterPort,
+                + "that exists throughout the scan is returned exactly once." + KeyspaceCommands.ClusterPortNote,
         },
         new()
         {
             Name = "clusterscan", Arity = -2, Kind = CommandKind.Plan, MakePlan = static () => new Plan(),
-            Check = CheckOptions, Reconcile = UncommittedKeys.Scan,
+            Check = CheckOptions, MergeUncommitted = UncommittedKeys.AdjustScan,
             Flags = CommandFlags.ReadOnly, Categories = CategoryNames.KeyspaceReadSlow, Tips = CommandTips.Nondeterministic,
             Group = "cluster", Since = "9.1.0", Syntax = "cursor [MATCH pattern] [COUNT count] [TYPE type] [SLOT slot]",
             Complexity = "O(count) per call, and O(N) to scan all N keys in the cluster",
@@ -171,7 +171,7 @@ internal static class ScanCommand
         {
             if (_survey is { IsDone: false })
             {
-                if (_survey.Take(part, reply))
+                if (_survey.AcceptReply(part, reply))
                     SkipEmptyPartitions(context, _survey);
                 return;
             }
@@ -193,7 +193,7 @@ internal static class ScanCommand
 
         private void SkipEmptyPartitions(PlanContext context, PartitionSurvey survey)
         {
-            _partitions = survey.Occupied(context.Call.Keyspace, _partitions.Skip(_index));
+            _partitions = survey.NonEmptyPartitions(context.Call.Keyspace, _partitions.Skip(_index));
             _index = 0;
             if (_partitions.Count == 0)
                 Finish(context, 0);

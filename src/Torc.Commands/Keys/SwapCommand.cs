@@ -17,7 +17,7 @@ internal static class SwapCommand
     [
         new()
         {
-            Name = "swapdb", Arity = 3, Kind = CommandKind.Plan, MakePlan = static () => new Plan(), Check = Check, Level = ClusterLevel.SwappedDatabases,
+            Name = "swapdb", Arity = 3, Kind = CommandKind.Plan, MakePlan = static () => new Plan(), Check = Check, MinClusterLevel = ClusterLevel.SwappedDatabases,
             Traits = CommandTraits.Audited,
             Flags = CommandFlags.Write | CommandFlags.Fast | CommandFlags.NoScript, Categories = CategoryNames.KeyspaceSwap, Group = "server", Since = "4.0.0",
             Syntax = "index1 index2", Complexity = "O(1)",

@@ -7,7 +7,7 @@ using Torc.Protocols.Resp;
 namespace Torc.Commands.Keys;
 
 /// <summary>
-/// The <see cref="CommandSpec.Reconcile"/> handlers of DBSIZE, KEYS, SCAN, RANDOMKEY and the flushes. The store does
+/// The <see cref="CommandSpec.MergeUncommitted"/> handlers of DBSIZE, KEYS, SCAN, RANDOMKEY and the flushes. The store does
 /// not see the uncommitted writes of a transaction or script, so they are merged into its replies here.
 /// </summary>
 internal static class UncommittedKeys
@@ -15,7 +15,7 @@ internal static class UncommittedKeys
     public static bool IsDeleted(Transaction? transaction, byte keyspace, ReadOnlySpan<byte> key) =>
         transaction?.Rows.Find(keyspace, key)?.KindsAt(transaction.Now.WallMs).Now == RowKind.None;
 
-    public static ReadOnlySpan<byte> Count(Transaction transaction, Request request, ReadOnlySpan<byte> stored)
+    public static ReadOnlySpan<byte> AdjustDbSize(Transaction transaction, Request request, ReadOnlySpan<byte> stored)
     {
         long count = ReplyReader.IntegerOf(stored);
         foreach (TransactionRow row in transaction.Rows.Of(request.Keyspace))
@@ -28,7 +28,7 @@ internal static class UncommittedKeys
         return reply.Written.ToArray();
     }
 
-    public static ReadOnlySpan<byte> List(Transaction transaction, Request request, ReadOnlySpan<byte> stored)
+    public static ReadOnlySpan<byte> AdjustKeys(Transaction transaction, Request request, ReadOnlySpan<byte> stored)
     {
         using var reply = new ByteWriter();
         var filter = new KeyFilter(new GlobPattern(request.Arguments[1]), Kind: null);
@@ -39,7 +39,7 @@ internal static class UncommittedKeys
     /// <summary>
     /// Adjusts a SCAN reply. Keys that the transaction has created are added to the scan's first batch.
     /// </summary>
-    public static ReadOnlySpan<byte> Scan(Transaction transaction, Request request, ReadOnlySpan<byte> stored)
+    public static ReadOnlySpan<byte> AdjustScan(Transaction transaction, Request request, ReadOnlySpan<byte> stored)
     {
         using var reply = new ByteWriter();
         var reader = new ReplyReader(stored);
@@ -54,7 +54,7 @@ internal static class UncommittedKeys
     /// Adjusts a RANDOMKEY reply. The command already skips deleted keys, so this only supplies a newly created key if
     /// the store had none.
     /// </summary>
-    public static ReadOnlySpan<byte> Pick(Transaction transaction, Request request, ReadOnlySpan<byte> stored)
+    public static ReadOnlySpan<byte> AdjustRandomKey(Transaction transaction, Request request, ReadOnlySpan<byte> stored)
     {
         if (!ReplyReader.IsNull(stored) || Created(transaction, request.Keyspace, default) is not [{ } key, ..])
             return stored;

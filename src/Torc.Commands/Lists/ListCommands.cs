@@ -11,11 +11,11 @@ namespace Torc.Commands.Lists;
 /// </summary>
 internal static class ListCommands
 {
-    public static readonly CollectionFamily Family = new("list", "list") { IsQueue = true };
+    public static readonly CollectionFamily Family = new("list", "list") { ServesAsJobQueue = true };
 
     public static IEnumerable<CommandSpec> Specs =>
     [
-        Family.Read("llen", 2, "1.0.0", "key", OnLength, "Counts a list's elements.", isFast: true, uses: "RO"),
+        Family.Read("llen", 2, "1.0.0", "key", OnLength, "Counts a list's elements.", isFast: true, keyFlags: "RO"),
         Family.Read("lindex", 3, "1.0.0", "key index", OnIndex,
             "Reads the list element at an index, where 0 is the head and -1 is the tail.",
             check: static (request, reply) => ArgumentText.AreIntegers(request, 2, 2, reply)),
@@ -31,16 +31,16 @@ internal static class ListCommands
         Family.Update("lrem", 4, "1.0.0", "key count element", OnRemove, "RW delete",
             "Removes up to count occurrences of an element, starting at the head, or at the tail if count is negative. "
                 + "A count of 0 removes all occurrences.",
-            isFast: false, grows: false, check: static (request, reply) => ArgumentText.AreIntegers(request, 2, 2, reply)),
+            isFast: false, usesMemory: false, check: static (request, reply) => ArgumentText.AreIntegers(request, 2, 2, reply)),
         Family.Update("ltrim", 4, "1.0.0", "key start stop", OnTrim, "RW delete",
             "Keeps only the list elements from start to stop, inclusive.",
-            isFast: false, grows: false, check: static (request, reply) => ArgumentText.AreIntegers(request, 2, 3, reply)),
+            isFast: false, usesMemory: false, check: static (request, reply) => ArgumentText.AreIntegers(request, 2, 3, reply)),
     ];
 
     private static void OnLength(in ReadContext context)
     {
         if (context.TryElements(RowKind.List, out ElementReader elements))
-            context.Reply.Integer(elements.Left);
+            context.Reply.Integer(elements.Remaining);
     }
 
     private static void OnIndex(in ReadContext context)
@@ -48,8 +48,8 @@ internal static class ListCommands
         if (!context.TryElements(RowKind.List, out ElementReader elements))
             return;
         long index = ArgumentText.Integer(context.Arguments[2]);
-        index += index < 0 ? elements.Left : 0;
-        if (index >= 0 && index < elements.Left && elements.Skip((int)index) && elements.MoveNext())
+        index += index < 0 ? elements.Remaining : 0;
+        if (index >= 0 && index < elements.Remaining && elements.Skip((int)index) && elements.MoveNext())
             context.Reply.Bulk(elements.Name);
         else
             context.Reply.Null(context.Request.Protocol);
@@ -59,7 +59,7 @@ internal static class ListCommands
     {
         if (!context.TryElements(RowKind.List, out ElementReader elements))
             return;
-        var range = IndexRange.Of(context.Arguments, 2, elements.Left);
+        var range = IndexRange.Of(context.Arguments, 2, elements.Remaining);
         context.Reply.ArrayHeader(range.Count);
         elements.Skip(range.Start);
         for (int i = 0; i < range.Count && elements.MoveNext(); i++)
@@ -68,13 +68,13 @@ internal static class ListCommands
 
     private static void OnSet(ref WriteContext context)
     {
-        if (!context.TryPartialElements(RowKind.List, out ElementTable elements))
+        if (!context.TryOpenElements(RowKind.List, out ElementTable elements))
             return;
         long index = ArgumentText.Integer(context.Arguments[2]);
         index += index < 0 ? elements.Count : 0;
         bool isInRange = index >= 0 && index < elements.Count;
         if (isInRange)
-            elements.SetName(elements.At((int)index), context.Arguments[3]);
+            elements.SetName(elements.SlotOfRank((int)index), context.Arguments[3]);
         context.StoreIf(isInRange, RowKind.List, ref elements);
         if (isInRange)
             context.Reply.Ok();
@@ -92,7 +92,7 @@ internal static class ListCommands
 
     private static void OnInsert(ref WriteContext context)
     {
-        if (!context.TryPartialElements(RowKind.List, out ElementTable elements))
+        if (!context.TryOpenElements(RowKind.List, out ElementTable elements))
             return;
         List<int> found = Find(context, fromEnd: false, wanted: 1);
         if (found is [int rank])
@@ -108,12 +108,12 @@ internal static class ListCommands
 
     private static void OnRemove(ref WriteContext context)
     {
-        if (!context.TryPartialElements(RowKind.List, out ElementTable elements))
+        if (!context.TryOpenElements(RowKind.List, out ElementTable elements))
             return;
         long count = ArgumentText.Integer(context.Arguments[2]);
         List<int> found = Find(context, fromEnd: count < 0, count is 0 or long.MinValue ? long.MaxValue : Math.Abs(count));
         foreach (int rank in found)
-            elements.Remove(elements.At(rank));
+            elements.Remove(elements.SlotOfRank(rank));
         int removed = found.Count;
         context.StoreIf(removed > 0, RowKind.List, ref elements);
         context.Reply.Integer(removed);
@@ -121,7 +121,7 @@ internal static class ListCommands
 
     private static void OnTrim(ref WriteContext context)
     {
-        if (context.TryLarge(RowKind.List, out LargeRow? large))
+        if (context.TryGetLargeRow(RowKind.List, out LargeRow? large))
         {
             var kept = IndexRange.Of(context.Arguments, 2, large.Count);
             if (kept.Count == 0)
@@ -134,10 +134,10 @@ internal static class ListCommands
         if (!context.TryElements(RowKind.List, out ReadOnlySpan<byte> packed))
             return;
         var elements = new ElementReader(RowKind.List, packed, 0);
-        int count = elements.Left;
+        int count = elements.Remaining;
         var range = IndexRange.Of(context.Arguments, 2, count);
         elements.Skip(range.Start);
-        int start = elements.End;
+        int start = elements.NextOffset;
         elements.Skip(range.Count);
         if (range.Count == 0 && context.IsLive)
         {
@@ -146,8 +146,8 @@ internal static class ListCommands
         else if (range.Count < count)
         {
             ByteWriter to = context.UpdateValue(RowKind.List);
-            ElementWriter.Header(to, range.Count);
-            to.Write(packed[start..elements.End]);
+            ElementWriter.WriteHeader(to, range.Count);
+            to.Write(packed[start..elements.NextOffset]);
         }
         context.Reply.Ok();
     }

@@ -20,7 +20,7 @@ internal static class ListSearch
     public static List<int> Find(ElementReader list, ReadOnlySpan<byte> element, bool fromEnd, long wanted, long examinedMax = long.MaxValue)
     {
         List<int> found = [];
-        int count = list.Left, limit = (int)Math.Min(count, examinedMax);
+        int count = list.Remaining, limit = (int)Math.Min(count, examinedMax);
         for (int done = 0, batchSize; done < limit && found.Count < wanted; done += batchSize)
         {
             batchSize = Math.Min(list.IsLarge ? done + FirstBatchSize : limit, limit - done);

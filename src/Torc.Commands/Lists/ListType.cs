@@ -10,7 +10,7 @@ internal sealed class ListType()
 {
     private const int ListpackBytesMax = 8192;
 
-    public override MappedKind? Mapped => MappedKind.List;
+    public override MappedKind? MapReduceKind => MappedKind.List;
 
     public override ReadOnlySpan<byte> EncodingOf(scoped in RowView row, long wallMs) =>
         row.ValueLength <= ListpackBytesMax ? "listpack"u8 : "quicklist"u8;

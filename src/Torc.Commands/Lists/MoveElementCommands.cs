@@ -17,8 +17,8 @@ internal static class MoveElementCommands
     /// <summary>
     /// Blocks only on the source key. When that key has an element, the original command runs unchanged.
     /// </summary>
-    private static readonly Blocking Wait = new(
-        RowKind.List, KeyPositions.One, static arguments => Blocking.Seconds(arguments[^1]), static (arguments, _, command) => command.CopyFrom(arguments));
+    private static readonly Blocking BlockOnSource = new(
+        RowKind.List, KeyPositions.One, static arguments => Blocking.ParseSecondsAsMs(arguments[^1]), static (arguments, _, command) => command.CopyFrom(arguments));
 
     public static IEnumerable<CommandSpec> Specs =>
     [
@@ -42,7 +42,7 @@ internal static class MoveElementCommands
         };
 
     private static CommandSpec MakeBlocking(string name, int arity, string since, string syntax, string summary) =>
-        Wait.Of(MakeMove(name, arity, since, syntax, CheckBlocking, summary));
+        BlockOnSource.ApplyTo(MakeMove(name, arity, since, syntax, CheckBlocking, summary));
 
     private static CommandSpec MakeMove(
         string name, int arity, string since, string syntax, ArgumentCheck? check, string summary) =>
@@ -76,15 +76,15 @@ internal static class MoveElementCommands
     private static void OnRotate(ref WriteContext context)
     {
         bool fromHead = TakesFromHead(context.Arguments), toHead = PutsAtHead(context.Arguments);
-        context.IsLookUp = true;
+        context.CountsHitOrMiss = true;
         context.Event = toHead ? PushedAtHead : PushedAtTail;
         context.NextEvent = fromHead ? PoppedAtHead : PoppedAtTail;
-        if (fromHead != toHead && context.TryLarge(RowKind.List, out LargeRow? large))
+        if (fromHead != toHead && context.TryGetLargeRow(RowKind.List, out LargeRow? large))
         {
             context.Reply.Bulk(context.Rotate(large, fromHead));
             return;
         }
-        if (!context.TryPartialElements(RowKind.List, out ElementTable elements))
+        if (!context.TryOpenElements(RowKind.List, out ElementTable elements))
             return;
         if (elements.Count == 0)
         {
@@ -92,7 +92,7 @@ internal static class MoveElementCommands
             context.Reply.Null(context.Request.Protocol);
             return;
         }
-        int count = elements.Count, index = elements.At(fromHead ? 0 : count - 1);
+        int count = elements.Count, index = elements.SlotOfRank(fromHead ? 0 : count - 1);
         byte[] element = elements.Name(index).ToArray();
         // As in Redis, a move to the same end is a write too, which WATCH and subscribers notice.
         elements.Remove(index);
@@ -125,7 +125,7 @@ internal static class MoveElementCommands
             return;
         ReadOnlySpan<byte> element = ReplyReader.BulkOf(popped);
         if (context.TryPush(ElementMove.Destination, toHead, element, toHead ? PushedAtHead : PushedAtTail)
-            || ElementMove.Add(context, element, PushAt(toHead), PushAt(fromHead), expiryMs) is not { } error)
+            || ElementMove.AddOrPutBack(context, element, PushAt(toHead), PushAt(fromHead), expiryMs) is not { } error)
             return;
         context.Reply.Truncate(replyStart);
         context.Reply.Write(error);

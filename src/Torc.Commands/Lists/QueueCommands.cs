@@ -32,12 +32,12 @@ internal static class QueueCommands
         bool atHead = name[0] == 'l';
         return ListCommands.Family.Update(
             name, -2, "1.0.0", "key [count]", (ref WriteContext context) => OnPop(ref context, atHead),
-            "RW access delete", summary, grows: false, check: PoppedCount.Check);
+            "RW access delete", summary, usesMemory: false, check: PoppedCount.Check);
     }
 
     private static void OnPush(ref WriteContext context, bool atHead, bool mustExist)
     {
-        if (context.TryLarge(RowKind.List, out LargeRow? large))
+        if (context.TryGetLargeRow(RowKind.List, out LargeRow? large))
         {
             PushToLarge(ref context, large, atHead);
             return;
@@ -51,12 +51,12 @@ internal static class QueueCommands
         }
         CommandBuffer arguments = context.Arguments;
         var elements = new ElementReader(RowKind.List, packed, 0);
-        int count = elements.Left + arguments.Count - 2;
+        int count = elements.Remaining + arguments.Count - 2;
         ByteWriter to = context.UpdateValue(RowKind.List);
-        ElementWriter.Header(to, count);
+        ElementWriter.WriteHeader(to, count);
         if (atHead)
             WritePushed(to, arguments, atHead);
-        to.Write(packed[elements.End..]);
+        to.Write(packed[elements.NextOffset..]);
         if (!atHead)
             WritePushed(to, arguments, atHead);
         context.Reply.Integer(count);
@@ -80,13 +80,13 @@ internal static class QueueCommands
     private static void WritePushed(ByteWriter to, CommandBuffer arguments, bool atHead)
     {
         for (int i = 2; i < arguments.Count; i++)
-            ElementWriter.Bytes(to, arguments[atHead ? arguments.Count + 1 - i : i]);
+            ElementWriter.WriteBytes(to, arguments[atHead ? arguments.Count + 1 - i : i]);
     }
 
     private static void OnPop(ref WriteContext context, bool atHead)
     {
-        context.IsLookUp = true;
-        if (context.TryLarge(RowKind.List, out LargeRow? large))
+        context.CountsHitOrMiss = true;
+        if (context.TryGetLargeRow(RowKind.List, out LargeRow? large))
         {
             PopFromLarge(ref context, large, atHead);
             return;
@@ -95,7 +95,7 @@ internal static class QueueCommands
             return;
         var elements = new ElementReader(RowKind.List, packed, 0);
         bool isSingle = context.Arguments.Count == 2;
-        int count = elements.Left, start = elements.End, taken = PoppedCount.Of(context.Arguments, count);
+        int count = elements.Remaining, start = elements.NextOffset, taken = PoppedCount.Of(context.Arguments, count);
         if (count == 0 && isSingle)
             context.Reply.Null(context.Request.Protocol);
         else if (count == 0)
@@ -106,7 +106,7 @@ internal static class QueueCommands
             return;
         if (!atHead)
             elements.Skip(count - taken);
-        int middle = elements.End;
+        int middle = elements.NextOffset;
         if (atHead || taken == 1)
             Answer(context.Reply, ref elements, taken);
         else
@@ -117,8 +117,8 @@ internal static class QueueCommands
             return;
         }
         ByteWriter to = context.UpdateValue(RowKind.List);
-        ElementWriter.Header(to, count - taken);
-        to.Write(atHead ? packed[elements.End..] : packed[start..middle]);
+        ElementWriter.WriteHeader(to, count - taken);
+        to.Write(atHead ? packed[elements.NextOffset..] : packed[start..middle]);
     }
 
     private static void PopFromLarge(ref WriteContext context, LargeRow large, bool atHead)

@@ -39,13 +39,13 @@ internal sealed class MapJob : PrefixJob
 
     public override IEnumerable<PendingIoWait> Compute(ByteWriter partial)
     {
-        if (!_call.TryMakeMachine(null, (int)StableHash.Combine((ulong)WallMs, Partitions[0]), out MapReduceMachine? machine, out string? error))
+        if (!_call.TryCreateInterpreter(null, (int)StableHash.Combine((ulong)WallMs, Partitions[0]), out MapReduceMachine? machine, out string? error))
         {
             Fail(error);
             yield break;
         }
         _machine = machine;
-        foreach (PendingIoWait wait in TakeAll())
+        foreach (PendingIoWait wait in ProcessAllRows())
             yield return wait;
         if (_rows > 0)
         {
@@ -57,7 +57,7 @@ internal sealed class MapJob : PrefixJob
         partial.Write(_machine.Output);
     }
 
-    private static MappedKind? KindOf(RowKind kind) => DataTypes.Find(kind)?.Mapped;
+    private static MappedKind? KindOf(RowKind kind) => DataTypes.Find(kind)?.MapReduceKind;
 
     protected override IEnumerable<PendingIoWait> AfterStep()
     {
@@ -79,14 +79,14 @@ internal sealed class MapJob : PrefixJob
 
     protected override bool Wants(RowKind kind) => KindOf(kind) is { } mapped && mapped == (_call.Kind ?? mapped);
 
-    protected override string? Excess(long bytes) => bytes <= Math.Min(_call.MemoryBytesMax, FullValueLimit.BytesMax) ? null
+    protected override string? TooLargeError(long bytes) => bytes <= Math.Min(_call.MemoryBytesMax, FullValueLimit.BytesMax) ? null
         : "has more than "
             + (_call.MemoryBytesMax < FullValueLimit.BytesMax
-                ? _call.MemoryLimit
+                ? _call.MemoryLimitText
                 : $"{FullValueLimit.BytesMax} bytes (the limit for one read)")
             + ": exclude it with a longer prefix or with TYPE";
 
-    protected override void Take(ReadOnlySpan<byte> key, in RowView row)
+    protected override void ProcessRow(ReadOnlySpan<byte> key, in RowView row)
     {
         int start = _copies.Length;
         try

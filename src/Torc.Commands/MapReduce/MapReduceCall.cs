@@ -40,12 +40,12 @@ internal sealed class MapReduceCall
     /// <summary>
     /// The name of the setting or option that determined <see cref="TimeoutMs"/>, for error messages.
     /// </summary>
-    public string TimeLimit { get; private set; } = "mapreduce-timeout-ms";
+    public string TimeoutSource { get; private set; } = "mapreduce-timeout-ms";
 
     public long MemoryBytesMax { get; private set; }
 
     /// <summary>Describes the memory limit and its source, for error messages.</summary>
-    public string MemoryLimit => $"{MemoryBytesMax} bytes ({_memoryLimit})";
+    public string MemoryLimitText => $"{MemoryBytesMax} bytes ({_memoryLimit})";
 
     public static bool TryRead(
         CommandBuffer arguments, NodeOptions options, [NotNullWhen(true)] out MapReduceCall? call,
@@ -67,7 +67,7 @@ internal sealed class MapReduceCall
 
     /// <summary>Compiles the script and creates an interpreter for it.</summary>
     /// <param name="replyProtocol">The client's protocol for the reduce phase, or null for the map phase.</param>
-    public bool TryMakeMachine(RespProtocol? replyProtocol, int seed, [NotNullWhen(true)] out MapReduceMachine? machine, [NotNullWhen(false)] out string? error)
+    public bool TryCreateInterpreter(RespProtocol? replyProtocol, int seed, [NotNullWhen(true)] out MapReduceMachine? machine, [NotNullWhen(false)] out string? error)
     {
         machine = CompiledScript.TryCompile(_arguments[ScriptAt], out CompiledScript? script, out error)
             ? new MapReduceMachine(script, _arguments, _firstArgument, replyProtocol, MemoryBytesMax, seed)
@@ -77,7 +77,7 @@ internal sealed class MapReduceCall
 
     public string ErrorOf(MapReduceMachine failed) =>
         failed.IsOutOfMemory
-            ? $"ERR the map-reduce job needs more than {MemoryLimit}; emit less data, or merge values with combine"
+            ? $"ERR the map-reduce job needs more than {MemoryLimitText}; emit less data, or merge values with combine"
             : failed.Error!;
 
     /// <summary>Parses one option. Returns null on success, or a description of the expected input.</summary>
@@ -100,7 +100,7 @@ internal sealed class MapReduceCall
         {
             if (!isNumber || number < 1)
                 return "a TIMEOUT of at least 1 ms";
-            (TimeoutMs, TimeLimit) = number < TimeoutMs ? ((int)number, "TIMEOUT") : (TimeoutMs, TimeLimit);
+            (TimeoutMs, TimeoutSource) = number < TimeoutMs ? ((int)number, "TIMEOUT") : (TimeoutMs, TimeoutSource);
         }
         else if (option.Is("MEMORY"u8))
         {

@@ -39,7 +39,7 @@ internal static class MapReduceCommands
                     Kind = CommandKind.Plan,
                     MakePlan = static () => new MapReducePlan(),
                     MakeJob = static () => new MapJob(),
-                    Flags = CommandFlags.ReadOnly | CommandFlags.NoScript | CommandFlags.NoMulti, Level = ClusterLevel.Indexes,
+                    Flags = CommandFlags.ReadOnly | CommandFlags.NoScript | CommandFlags.NoMulti, MinClusterLevel = ClusterLevel.Indexes,
                     Categories = ["read", .. Categories], Group = "scripting", Syntax = RunSyntax,
                     Complexity = "O(N) for N keys in the database",
                     Summary = "Runs a Lua map function over every key with a prefix, on the nodes that store the keys, "

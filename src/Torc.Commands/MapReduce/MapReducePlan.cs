@@ -32,19 +32,19 @@ internal sealed class MapReducePlan : CommandPlan
     private bool _needsInput;
     private int _pausePart = -1, _tickPart = -1; // request numbers of the pending script step and timer tick, or -1
 
-    public override bool EndsWithClient => true;
+    public override bool CancelsOnDisconnect => true;
 
     public override void Start(PlanContext context)
     {
         TorcNode node = context.Session.Node;
         if (!MapReduceCall.TryRead(context.Arguments, node.Options, out MapReduceCall? call, out string? error)
-            || !call.TryMakeMachine(context.Call.Protocol, (int)context.Session.Random.Next(), out MapReduceMachine? machine, out error))
+            || !call.TryCreateInterpreter(context.Call.Protocol, (int)context.Session.Random.Next(), out MapReduceMachine? machine, out error))
         {
             End(context, error);
             return;
         }
         (_call, _machine) = (call, machine);
-        if (!context.Session.Login.TryAdmitPrefix(context.Call, call.Prefix, KeyRights.Read, context.Reply))
+        if (!context.Session.Login.TryAuthorizePrefix(context.Call, call.Prefix, KeyRights.Read, context.Reply))
             context.Finish();
         else if ((_progress = node.MapReduces.TryBegin(context.Session, call)) is null)
             End(context, $"BUSY this node is already running the maximum of {MapReduceTable.RunningMax} map-reduce "
@@ -65,7 +65,7 @@ internal sealed class MapReducePlan : CommandPlan
         if (_progress!.IsCancelled)
             End(context, "ERR the map-reduce job was canceled");
         else if (_progress.ElapsedMs(context.Session.Now) >= _call.TimeoutMs)
-            End(context, ScatterGatherQuery.TimeoutError(_call.TimeoutMs, _call.TimeLimit));
+            End(context, ScatterGatherQuery.TimeoutError(_call.TimeoutMs, _call.TimeoutSource));
         else if (hasStepped && ReplyReader.IsError(reply))
             End(context, ReplyReader.ErrorText(reply).Text());
         else if (hasStepped)
@@ -88,7 +88,7 @@ internal sealed class MapReducePlan : CommandPlan
         // Wake up on every tick to check for a timeout, or a cancellation from another connection, because no other
         // reply may arrive for a long time.
         if (!context.Finished && _tickPart < 0)
-            _tickPart = context.IssueToPartition(context.NewRequest(InternalCommands.Tick), 0);
+            _tickPart = context.IssueToPartition(context.NewRequest(InternalCommands.AwaitTick), 0);
     }
 
     /// <summary>
@@ -102,15 +102,15 @@ internal sealed class MapReducePlan : CommandPlan
             _gather = new ScatterGatherQuery(context, new GatherOptions(_call.TimeoutMs)
             {
                 PartitionsMax = PartitionsMax,
-                Spreads = true,
-                ComparesFirst = true,
-                TimeLimit = _call.TimeLimit
+                BalancesAcrossReplicas = true,
+                ComparesReplicasFirst = true,
+                TimeoutHint = _call.TimeoutSource
             }, OnPartialResult);
             _gather.Start();
         }
         while (_needsInput && _answers.TryDequeue(out (int Part, byte[] Reply) answer))
             _gather.OnReply(answer.Part, answer.Reply);
-        if (!_needsInput || !_gather.IsOver)
+        if (!_needsInput || !_gather.IsFinished)
             return;
         _machine.EndInput();
         _needsInput = false;

@@ -44,7 +44,7 @@ internal static class BinaryReplies
     private static void WriteNumber(ByteWriter to, BinaryCall call, ReadOnlySpan<byte> digits, ulong cas)
     {
         Span<byte> bytes = stackalloc byte[sizeof(ulong)];
-        Check.That(MemcachedWords.TryUnsigned(digits, out ulong number));
+        Check.That(MemcachedWords.TryParseUInt64(digits, out ulong number));
         BinaryPrimitives.WriteUInt64BigEndian(bytes, number);
         call.Respond(to, value: bytes, cas: cas);
     }

@@ -15,7 +15,7 @@ internal sealed class BinaryRequests(Session session, CommandDraft draft, Pendin
 
     private static ReadOnlySpan<byte> Mechanism => "PLAIN"u8;
 
-    public void Take(MemcachedRequest request, BinaryCall call, Instant now)
+    public void Dispatch(MemcachedRequest request, BinaryCall call, Instant now)
     {
         _response.Clear();
         ReplyForm form = Prepare(request, call);

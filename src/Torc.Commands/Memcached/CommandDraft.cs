@@ -15,7 +15,7 @@ internal sealed class CommandDraft : IDisposable
     private const int HeaderBytesMax = 5;
 
     private const int NumberBytesMax = 20;
-    private const int KeptBytesMax = 16 * 1024;
+    private const int RetainedBufferBytesMax = 16 * 1024;
 
     private readonly ByteWriter _bytes = new();
     private int _count;
@@ -58,7 +58,7 @@ internal sealed class CommandDraft : IDisposable
         (header[1], header[2]) = (_count < 10 ? (byte)'*' : (byte)('0' + (_count / 10)), (byte)('0' + (_count % 10)));
         var command = new ReadOnlySequence<byte>(_bytes.WrittenMemory[(_count < 10 ? 1 : 0)..]);
         session.Receive(ref command, now);
-        _bytes.ClearAndKeep(KeptBytesMax);
+        _bytes.ClearAndTrim(RetainedBufferBytesMax);
     }
 
     public void Dispose() => _bytes.Dispose();

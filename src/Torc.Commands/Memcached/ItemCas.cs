@@ -28,7 +28,7 @@ internal static class ItemCas
         RequestId requestId = context.Request.RequestId;
         // Inside a transaction the timestamp is provisional, and only the salt makes it unique.
         ulong write = StableHash.Combine(Hash(context.Stamp) ^ context.StampSalt, requestId.Node);
-        return options.NewCas != 0 ? options.NewCas : Fit(StableHash.Combine(write, requestId.Number));
+        return options.NewCas != 0 ? options.NewCas : ToCas(StableHash.Combine(write, requestId.Number));
     }
 
     /// <summary>
@@ -40,10 +40,10 @@ internal static class ItemCas
         if (row.Attributes is { IsNone: false } stored)
             return stored.Cas;
         ulong version = Hash(row.ContentVersion);
-        return Fit(row.IsLoaded && row.ValueLength <= HashedBytesMax ? StableHash.Hash64(row.Value, version) : version);
+        return ToCas(row.IsLoaded && row.ValueLength <= HashedBytesMax ? StableHash.Hash64(row.Value, version) : version);
     }
 
     private static ulong Hash(Version version) => StableHash.Combine(version.Stamp, version.ActorValue);
 
-    private static ulong Fit(ulong hash) => Math.Max(1, hash >> (64 - Bits));
+    private static ulong ToCas(ulong hash) => Math.Max(1, hash >> (64 - Bits));
 }

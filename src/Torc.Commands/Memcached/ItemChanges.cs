@@ -29,14 +29,14 @@ internal static class ItemChanges
 
     public static void OnSet(ref WriteContext context)
     {
-        var options = ItemOptions.Of(context.Arguments, ItemCommands.AfterValue);
+        var options = ItemOptions.Of(context.Arguments, ItemCommands.OptionsAfterValue);
         bool isConcat = options.Has(ItemOption.Append | ItemOption.Prepend);
         var attributes = new ItemAttributes(ItemCas.ForWrite(context, options), options.Flags, ItemMarks.None);
         long expiryMs = ItemOptions.ExpiryOf(isConcat ? options.Vivify : options.Ttl, context.Now);
         if (options.Has(ItemOption.Modes | ItemOption.Cas) && !MayStore(ref context, options, ref attributes, ref expiryMs))
             return;
         scoped ReadOnlySpan<byte> value = context.Arguments[2], old = default;
-        if (isConcat && !StringRow.TryValue(context.Row, context.IsLive, context.Reply, out old))
+        if (isConcat && !StringRow.TryGetValue(context.Row, context.IsLive, context.Reply, out old))
             return;
         if (!Fits(context, old.Length + value.Length))
             return;
@@ -54,8 +54,8 @@ internal static class ItemChanges
 
     public static void OnTouch(ref WriteContext context)
     {
-        var options = ItemOptions.Of(context.Arguments, ItemCommands.AfterKey);
-        context.IsLookUp = true;
+        var options = ItemOptions.Of(context.Arguments, ItemCommands.OptionsAfterKey);
+        context.CountsHitOrMiss = true;
         if (!context.IsLive && options.Has(ItemOption.Vivify))
         {
             Vivify(ref context, options, default, ItemMarks.Claimed);
@@ -66,7 +66,7 @@ internal static class ItemChanges
             Answer(context, ItemOutcome.NotFound);
             return;
         }
-        if (!IsExpected(context, options))
+        if (!CheckTypeAndCas(context, options))
             return;
         ItemAttributes before = context.Row.Attributes with { Cas = ItemCas.Of(context.Row) };
         bool needsRecache = (options.Has(ItemOption.Claim) && before.Marks == ItemMarks.Stale)
@@ -89,7 +89,7 @@ internal static class ItemChanges
 
     public static void OnIncrement(ref WriteContext context)
     {
-        var options = ItemOptions.Of(context.Arguments, ItemCommands.AfterValue);
+        var options = ItemOptions.Of(context.Arguments, ItemCommands.OptionsAfterValue);
         Span<byte> text = stackalloc byte[NumberBytesMax];
         if (!context.IsLive && options.Has(ItemOption.Vivify))
         {
@@ -98,14 +98,14 @@ internal static class ItemChanges
         }
         // For an empty value, memcached reports "not a number" before it compares the CAS value.
         bool isEmpty = context is { IsLive: true, Row: { Kind: RowKind.String, ValueLength: 0 } };
-        if ((!isEmpty && !IsExpected(context, options)) || !StringRow.TryValue(context.Row, isLive: true, context.Reply, out ReadOnlySpan<byte> old))
+        if ((!isEmpty && !CheckTypeAndCas(context, options)) || !StringRow.TryGetValue(context.Row, isLive: true, context.Reply, out ReadOnlySpan<byte> old))
             return;
-        if (!MemcachedWords.TryUnsigned(FirstWord(old), out ulong number))
+        if (!MemcachedWords.TryParseUInt64(FirstWord(old), out ulong number))
         {
             context.Reply.Error(NotNumberError);
             return;
         }
-        MemcachedWords.TryUnsigned(context.Arguments[2], out ulong delta);
+        MemcachedWords.TryParseUInt64(context.Arguments[2], out ulong delta);
         ReadOnlySpan<byte> value = Format(options.Has(ItemOption.Decr) ? number - Math.Min(number, delta) : unchecked(number + delta), text);
         ItemAttributes attributes = context.Row.Attributes with { Cas = ItemCas.ForWrite(context, options) };
         long expiryMs = options.Has(ItemOption.Ttl) ? ItemOptions.ExpiryOf(options.Ttl, context.Now) : context.Row.ExpiryMs;
@@ -116,9 +116,9 @@ internal static class ItemChanges
 
     public static void OnDelete(ref WriteContext context)
     {
-        var options = ItemOptions.Of(context.Arguments, ItemCommands.AfterKey);
+        var options = ItemOptions.Of(context.Arguments, ItemCommands.OptionsAfterKey);
         bool isKept = options.Has(ItemOption.Invalidate | ItemOption.Empty);
-        if ((!context.IsLive || isKept || options.Has(ItemOption.Cas)) && !IsExpected(context, options))
+        if ((!context.IsLive || isKept || options.Has(ItemOption.Cas)) && !CheckTypeAndCas(context, options))
             return;
         if (!isKept || (!options.Has(ItemOption.Empty) && context.Row.ValueLength > BytesMax(context)))
         {
@@ -179,7 +179,7 @@ internal static class ItemChanges
     /// Checks that the key holds a string, and that its CAS value matches if one was given. Otherwise it writes the
     /// reply and returns false.
     /// </summary>
-    private static bool IsExpected(in WriteContext context, in ItemOptions options) => !context.IsLive
+    private static bool CheckTypeAndCas(in WriteContext context, in ItemOptions options) => !context.IsLive
         ? Answer(context, ItemOutcome.NotFound)
         : IsString(context) && (!options.Has(ItemOption.Cas) || options.Cas == ItemCas.Of(context.Row) || Answer(context, ItemOutcome.Exists));
 
@@ -190,7 +190,7 @@ internal static class ItemChanges
         return context.Row.Kind == RowKind.String;
     }
 
-    private static int BytesMax(in WriteContext context) => context.ValueBytesMax - context.Request.Key.Length - ChunkedRows.HeadBytes;
+    private static int BytesMax(in WriteContext context) => context.ValueBytesMax - context.Request.Key.Length - ChunkedRows.RecordOverheadBytes;
 
     private static bool Fits(in WriteContext context, int bytes)
     {
@@ -207,7 +207,7 @@ internal static class ItemChanges
     private static ByteWriter? Begin(ref WriteContext context, ItemAttributes attributes, long expiryMs, bool isRelative)
     {
         if (!HasPassed(context, expiryMs))
-            return context.SetItem(attributes, expiryMs, isRelative);
+            return context.SetMemcachedItem(attributes, expiryMs, isRelative);
         context.Event = Deleted;
         context.Delete();
         return null;

@@ -19,12 +19,12 @@ internal static class ItemCommands
     /// <summary>
     /// The argument index of the first option: after the key, or after the value or delta that follows it.
     /// </summary>
-    public const int AfterKey = 2, AfterValue = 3;
+    public const int OptionsAfterKey = 2, OptionsAfterValue = 3;
 
     private const ItemOption ReplyOptions = ItemOption.WithValue | ItemOption.WithCas;
     private const CommandFlags NotInTransactions = CommandFlags.NoScript | CommandFlags.NoMulti;
 
-    public static CommandSpec Get { get; } = MakeSpec("torc.mcget", AfterKey, ReplyOptions, "key [WITHVALUE] [WITHCAS]",
+    public static CommandSpec Get { get; } = MakeSpec("torc.mcget", OptionsAfterKey, ReplyOptions, "key [WITHVALUE] [WITHCAS]",
         "Reads a memcached item: its flags, CAS value, TTL in seconds, size, state, a 0, and optionally its value. "
             + "Returns 3 if the key does not hold a string.") with
     {
@@ -37,56 +37,56 @@ internal static class ItemCommands
     public static CommandSpec Peek { get; } = Get with
     {
         Name = "torc.mcpeek",
-        Flags = Get.Flags | CommandFlags.Passive,
+        Flags = Get.Flags | CommandFlags.NoTouch,
         Summary = "Like TORC.MCGET, but does not count as a use of the key. The sixth number is the idle time in "
             + "seconds.",
     };
 
     public static CommandSpec Set { get; } = MakeSpec(
-        "torc.mcset", AfterValue,
+        "torc.mcset", OptionsAfterValue,
         ItemOption.Modes | ItemOption.Flags | ItemOption.Ttl | ItemOption.Cas | ItemOption.NewCas | ItemOption.Vivify
             | ItemOption.Invalidate | ItemOption.WithCas,
         "key value [ADD | REPLACE | APPEND | PREPEND] [FLAGS flags] [TTL time] [CAS cas] [NEWCAS cas] [VIVIFY time] [INVALIDATE] [WITHCAS]",
         "Implements memcached's storage commands. Returns 0 or the item on success, 1 if the mode forbids the write, 2 "
             + "if the CAS value differs, and 3 if there is no item to compare with.") with
     {
-        KindFor = static arguments => ItemOptions.Of(arguments, AfterValue).Has(ItemOption.Modes | ItemOption.Cas)
+        KindFor = static arguments => ItemOptions.Of(arguments, OptionsAfterValue).Has(ItemOption.Modes | ItemOption.Cas)
             ? CommandKind.ReadModifyWrite
             : CommandKind.Write,
         OnWrite = ItemChanges.OnSet,
-        KeyUses = ["RW update"],
+        KeySpecFlags = ["RW update"],
     };
 
     public static CommandSpec Touch { get; } = MakeSpec(
-        "torc.mctouch", AfterKey, ReplyOptions | ItemOption.Times | ItemOption.Cas | ItemOption.NewCas | ItemOption.Claim,
+        "torc.mctouch", OptionsAfterKey, ReplyOptions | ItemOption.Times | ItemOption.Cas | ItemOption.NewCas | ItemOption.Claim,
         "key [TTL time] [VIVIFY time] [RECACHE time] [CLAIM] [CAS cas] [NEWCAS cas] [WITHVALUE] [WITHCAS]",
         "Implements memcached's touch, gat and mg: changes an item's TTL or claims the right to recache it, and "
             + "returns the item.") with
     {
         OnWrite = ItemChanges.OnTouch,
         Flags = NotInTransactions | CommandFlags.Write | CommandFlags.Fast,
-        KeyUses = ["RW access update"],
+        KeySpecFlags = ["RW access update"],
     };
 
     public static CommandSpec Increment { get; } = MakeSpec(
-        "torc.mcincr", AfterValue, ReplyOptions | ItemOption.Decr | ItemOption.Ttl | ItemOption.Vivify | ItemOption.Initial | ItemOption.Cas | ItemOption.NewCas,
+        "torc.mcincr", OptionsAfterValue, ReplyOptions | ItemOption.Decr | ItemOption.Ttl | ItemOption.Vivify | ItemOption.Initial | ItemOption.Cas | ItemOption.NewCas,
         "key delta [DECR] [TTL time] [VIVIFY time] [INITIAL number] [CAS cas] [NEWCAS cas] [WITHVALUE] [WITHCAS]",
         "Implements memcached's incr and decr on an unsigned 64-bit number, which wraps on overflow and stops at 0. "
             + "Returns the item.") with
     {
         OnWrite = ItemChanges.OnIncrement,
-        KeyUses = ["RW access update"],
+        KeySpecFlags = ["RW access update"],
     };
 
     public static CommandSpec Delete { get; } = MakeSpec(
-        "torc.mcdel", AfterKey, ItemOption.Cas | ItemOption.NewCas | ItemOption.Invalidate | ItemOption.Empty | ItemOption.Ttl,
+        "torc.mcdel", OptionsAfterKey, ItemOption.Cas | ItemOption.NewCas | ItemOption.Invalidate | ItemOption.Empty | ItemOption.Ttl,
         "key [CAS cas] [INVALIDATE] [EMPTY] [TTL time] [NEWCAS cas]",
         "Implements memcached's delete and md: deletes, invalidates or empties an item. Returns 0, 2 or 3, like "
             + "TORC.MCSET.") with
     {
         OnWrite = ItemChanges.OnDelete,
         Flags = NotInTransactions | CommandFlags.Write | CommandFlags.Fast,
-        KeyUses = ["RW delete"],
+        KeySpecFlags = ["RW delete"],
     };
 
     public static IEnumerable<CommandSpec> Specs => [Get, Peek, Set, Touch, Increment, Delete];
@@ -116,7 +116,7 @@ internal static class ItemCommands
         Check = (request, reply) => CheckArguments(request, first, allowed, reply),
         Flags = NotInTransactions | CommandFlags.Write | CommandFlags.DenyOutOfMemory | CommandFlags.Fast,
         Keys = KeyPositions.One,
-        Level = ClusterLevel.Collections,
+        MinClusterLevel = ClusterLevel.Collections,
         Categories = CategoryNames.StringWrite,
         Group = "string",
         Syntax = syntax,
@@ -127,7 +127,7 @@ internal static class ItemCommands
     {
         if (!ItemOptions.TryParse(request.Arguments, first, out ItemOptions options) || options.Has(~allowed))
             reply.Error(CommandErrors.Syntax);
-        else if ((allowed & ItemOption.Decr) != 0 && !MemcachedWords.TryUnsigned(request.Arguments[2], out _))
+        else if ((allowed & ItemOption.Decr) != 0 && !MemcachedWords.TryParseUInt64(request.Arguments[2], out _))
             reply.Error(CommandErrors.NotInteger);
         else
             return true;
@@ -142,12 +142,12 @@ internal static class ItemCommands
             context.Reply.Integer((long)ItemOutcome.NotFound);
             return;
         }
-        var options = ItemOptions.Of(context.Arguments, AfterKey);
+        var options = ItemOptions.Of(context.Arguments, OptionsAfterKey);
         ItemAttributes attributes = row.Attributes;
         var item = new ItemReply(
             attributes.Flags, options.Has(ItemOption.WithCas) ? ItemCas.Of(row) : attributes.Cas, ItemReply.TtlOf(row.ExpiryMs, context.Now), row.ValueLength,
             (ItemState)attributes.Marks | (context.UnusedSeconds is null ? ItemState.None : ItemState.Used),
-            context.Request.Spec.Has(CommandFlags.Passive) ? ObjectCommand.IdleSeconds(context) : 0);
+            context.Request.Spec.Has(CommandFlags.NoTouch) ? ObjectCommand.IdleSeconds(context) : 0);
         TryAnswer(row, item, options, context.Request, context.Reply);
     }
 }

@@ -104,19 +104,19 @@ internal struct ItemOptions
         switch (option)
         {
             case ItemOption.Ttl:
-                return MemcachedWords.TryTime(word, out Ttl);
+                return MemcachedWords.TryParseExpiry(word, out Ttl);
             case ItemOption.Vivify:
-                return MemcachedWords.TryTime(word, out Vivify);
+                return MemcachedWords.TryParseExpiry(word, out Vivify);
             case ItemOption.Recache:
-                return MemcachedWords.TryTime(word, out Recache);
+                return MemcachedWords.TryParseExpiry(word, out Recache);
             case ItemOption.Cas:
-                return MemcachedWords.TryUnsigned(word, out Cas);
+                return MemcachedWords.TryParseUInt64(word, out Cas);
             case ItemOption.NewCas:
-                return MemcachedWords.TryUnsigned(word, out NewCas);
+                return MemcachedWords.TryParseUInt64(word, out NewCas);
             case ItemOption.Initial:
-                return MemcachedWords.TryUnsigned(word, out Initial);
+                return MemcachedWords.TryParseUInt64(word, out Initial);
             default:
-                bool isNumber = MemcachedWords.TryUnsigned(word, out ulong flags);
+                bool isNumber = MemcachedWords.TryParseUInt64(word, out ulong flags);
                 Flags = (uint)flags;
                 return isNumber && flags <= uint.MaxValue;
         }

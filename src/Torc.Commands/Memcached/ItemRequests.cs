@@ -6,7 +6,7 @@ namespace Torc.Commands.Memcached;
 internal static class ItemRequests
 {
     /// <summary>Returns whether a read may also modify the item.</summary>
-    public static bool Touches(MemcachedRequest request) => request.Ttl is not null || request.VivifyTtl is not null || request.RecacheTtl is not null;
+    public static bool Touches(MemcachedRequest request) => request.Ttl is not null || request.CreateOnMissTtl is not null || request.RecacheTtl is not null;
 
     /// <param name="request">A single-key request.</param>
     /// <param name="draft">Receives the command.</param>
@@ -26,19 +26,19 @@ internal static class ItemRequests
             case MemcachedVerb.Delete:
                 draft.Begin(ItemCommands.Delete, request.Key);
                 if (isAuthenticated)
-                    AddWriteOptions(request, draft).With(ItemOption.Invalidate, request.Invalidates).With(ItemOption.Empty, request.Empties);
+                    AddWriteOptions(request, draft).With(ItemOption.Invalidate, request.MarksStale).With(ItemOption.Empty, request.ClearsValue);
                 return request.IsMeta ? ReplyForm.MetaDelete : ReplyForm.Deleted;
             case MemcachedVerb.Count: // incr, decr and ma
                 draft.Begin(ItemCommands.Increment, request.Key).Add(request.Delta);
                 if (isAuthenticated)
-                    AddCount(request, draft);
-                return request.IsMeta ? ReplyForm.MetaCount : ReplyForm.Number;
+                    AddArithmetic(request, draft);
+                return request.IsMeta ? ReplyForm.MetaArithmetic : ReplyForm.Number;
             case MemcachedVerb.Describe:
                 draft.Begin(ItemCommands.Peek, request.Key).With(ItemOption.WithCas);
-                return ReplyForm.Description;
+                return ReplyForm.MetaDebug;
             default:
                 // A passive read does not count as an access of the item.
-                draft.Begin(Touches(request) ? ItemCommands.Touch : request.IsPassive ? ItemCommands.Peek : ItemCommands.Get, request.Key);
+                draft.Begin(Touches(request) ? ItemCommands.Touch : request.SkipsAccessUpdate ? ItemCommands.Peek : ItemCommands.Get, request.Key);
                 if (isAuthenticated)
                     AddRead(request, draft);
                 return request.Verb == MemcachedVerb.Touch ? ReplyForm.Touched
@@ -59,13 +59,13 @@ internal static class ItemRequests
         };
         // WITHCAS returns all of the item's metadata, which the meta flag s (size) needs too.
         AddWriteOptions(request, draft).With(mode, mode != ItemOption.None).With(ItemOption.Flags, request.Flags == 0 ? null : (uint?)request.Flags)
-            .With(ItemOption.Vivify, request.VivifyTtl).With(ItemOption.Invalidate, request.Invalidates)
+            .With(ItemOption.Vivify, request.CreateOnMissTtl).With(ItemOption.Invalidate, request.MarksStale)
             .With(ItemOption.WithCas, request.WantsCas || request.ReplyFlags.Written.IndexOf(" s"u8) >= 0);
     }
 
-    private static void AddCount(MemcachedRequest request, CommandDraft draft) =>
+    private static void AddArithmetic(MemcachedRequest request, CommandDraft draft) =>
         AddWriteOptions(request, draft).With(ItemOption.Decr, request.Mode == MemcachedMode.Decrement).With(ItemOption.WithValue, request.WantsValue)
-            .With(ItemOption.Vivify, request.VivifyTtl).With(ItemOption.Initial, request.Initial == 0 ? null : (ulong?)request.Initial);
+            .With(ItemOption.Vivify, request.CreateOnMissTtl).With(ItemOption.Initial, request.InitialValue == 0 ? null : (ulong?)request.InitialValue);
 
     private static CommandDraft AddWriteOptions(MemcachedRequest request, CommandDraft draft) =>
         draft.With(ItemOption.Ttl, request.Ttl).With(ItemOption.Cas, request.Cas).With(ItemOption.NewCas, request.NewCas);
@@ -75,7 +75,7 @@ internal static class ItemRequests
         draft.With(ItemOption.WithValue, request.WantsValue).With(ItemOption.WithCas, request.WantsCas);
         if (Touches(request))
         {
-            draft.With(ItemOption.Ttl, request.Ttl).With(ItemOption.Vivify, request.VivifyTtl).With(ItemOption.Recache, request.RecacheTtl)
+            draft.With(ItemOption.Ttl, request.Ttl).With(ItemOption.Vivify, request.CreateOnMissTtl).With(ItemOption.Recache, request.RecacheTtl)
                 .With(ItemOption.NewCas, request.NewCas).With(ItemOption.Claim, request.IsMeta);
         }
     }

@@ -57,7 +57,7 @@ internal static class MemcachedReplies
             WriteMeta(to, pending, echo, outcome, item, value);
         else if (pending.IsQuiet || (pending.Form is ReplyForm.Value or ReplyForm.ValueWithCas && outcome != ItemOutcome.Done))
             return;
-        else if (pending.Form == ReplyForm.Description)
+        else if (pending.Form == ReplyForm.MetaDebug)
             WriteDescription(to, echo, outcome, item);
         else if (outcome != ItemOutcome.Done)
             to.Write(outcome == ItemOutcome.NotStored ? "NOT_STORED\r\n"u8 : outcome == ItemOutcome.Exists ? "EXISTS\r\n"u8 : "NOT_FOUND\r\n"u8);
@@ -107,7 +107,7 @@ internal static class MemcachedReplies
         in ItemReply item, ReadOnlySpan<byte> value)
     {
         bool isGet = pending.Form == ReplyForm.MetaGet, isDone = outcome == ItemOutcome.Done;
-        bool hasValue = isDone && pending.WantsValue && pending.Form is ReplyForm.MetaGet or ReplyForm.MetaCount;
+        bool hasValue = isDone && pending.WantsValue && pending.Form is ReplyForm.MetaGet or ReplyForm.MetaArithmetic;
         if (pending.IsQuiet && (isGet ? !isDone : isDone && !hasValue))
             return;
         if (hasValue)

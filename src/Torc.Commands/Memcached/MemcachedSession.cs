@@ -19,7 +19,7 @@ public sealed class MemcachedSession(Session session) : IDisposable
     /// <summary>The limit on requests in flight. Further input waits in the socket.</summary>
     private const int PendingMax = 2 * Session.CommandsOutstandingMax;
 
-    private const int KeptBytesMax = 64 * 1024;
+    private const int RetainedBufferBytesMax = 64 * 1024;
 
     private readonly MemcachedReader _reader = new();
     private readonly CommandDraft _draft = new();
@@ -40,7 +40,7 @@ public sealed class MemcachedSession(Session session) : IDisposable
 
     private bool IsAuthenticated => session.Login.IsAuthenticated;
 
-    private int ItemBytesMax => Math.Min(session.Node.Limits.BulkBytesMax, session.Node.ShortCommandBytes - MemcachedRequest.KeyBytesMax);
+    private int ItemBytesMax => Math.Min(session.Node.Limits.BulkBytesMax, session.Node.SingleRecordCommandBytes - MemcachedRequest.KeyBytesMax);
 
     /// <summary>
     /// Parses and dispatches requests, and advances the input past them. See <see cref="Session.Receive"/>.
@@ -125,10 +125,10 @@ public sealed class MemcachedSession(Session session) : IDisposable
             return;
         }
         if (request.Binary is { } call)
-            (_binary ??= new BinaryRequests(session, _draft, _pending)).Take(request, call, _now);
+            (_binary ??= new BinaryRequests(session, _draft, _pending)).Dispatch(request, call, _now);
         else
             Dispatch(request);
-        request.Value.ClearAndKeep(KeptBytesMax);
+        request.Value.ClearAndTrim(RetainedBufferBytesMax);
     }
 
     private void Dispatch(MemcachedRequest request)
@@ -206,7 +206,7 @@ public sealed class MemcachedSession(Session session) : IDisposable
     {
         if (MemcachedStats.Draft(group, _draft) is not { } form)
         {
-            QueueReply(MemcachedStats.IsEmptyGroup(group) ? "END\r\n"u8 : Line(MemcachedErrors.Unknown), isQuiet: false);
+            QueueReply(MemcachedStats.IsEmptyGroup(group) ? "END\r\n"u8 : Line(MemcachedErrors.UnknownCommand), isQuiet: false);
             return;
         }
         _pending.Add(form, isQuiet: false, form == ReplyForm.Stats ? [] : "RESET\r\n"u8, key: group);
@@ -240,7 +240,7 @@ public sealed class MemcachedSession(Session session) : IDisposable
             _pending.RemoveFirst();
         }
         Check.That(replies.IsEmpty);
-        session.Output.ClearAndKeep(KeptBytesMax);
+        session.Output.ClearAndTrim(RetainedBufferBytesMax);
     }
 
     private ReadOnlySpan<byte> TranslateStats(ReadOnlySpan<byte> replies, BinaryCall? binary, bool wantsSettings)

@@ -32,11 +32,11 @@ internal enum ReplyForm : byte
     Deleted,
     Touched,
     Number,
-    Description,
+    MetaDebug,
     MetaGet,
     MetaStore,
     MetaDelete,
-    MetaCount,
+    MetaArithmetic,
 }
 
 /// <summary>A request whose reply has not been written.</summary>
@@ -63,7 +63,7 @@ internal readonly record struct PendingReply(
 /// </summary>
 internal sealed class PendingReplies : IDisposable
 {
-    private const int KeptBytesMax = 4096;
+    private const int RetainedBufferBytesMax = 4096;
 
     private readonly Queue<PendingReply> _queue = new();
     private readonly ByteWriter _bytes = new();
@@ -94,13 +94,13 @@ internal sealed class PendingReplies : IDisposable
         PendingReply first = _queue.Dequeue();
         _start += first.LiteralBytes + first.KeyBytes;
         int left = _bytes.Length - _start;
-        if (left > 0 && _start < Math.Max(left, KeptBytesMax))
+        if (left > 0 && _start < Math.Max(left, RetainedBufferBytesMax))
             return;
         _bytes.Written[_start..].CopyTo(_bytes.Patch(0, left));
         _bytes.Truncate(left);
         _start = 0;
         if (left == 0)
-            _bytes.ClearAndKeep(KeptBytesMax);
+            _bytes.ClearAndTrim(RetainedBufferBytesMax);
     }
 
     public void Dispose() => _bytes.Dispose();

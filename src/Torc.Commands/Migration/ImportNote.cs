@@ -2,7 +2,7 @@ namespace Torc.Commands.Migration;
 
 /// <summary>
 /// Names the key in the system database that marks an unfinished import. While its value is not empty, expiry times may
-/// still be postponed by <see cref="HeldExpiry"/>.
+/// still be postponed by <see cref="PostponedExpiry"/>.
 /// </summary>
 public static class ImportNote
 {

@@ -8,17 +8,17 @@ namespace Torc.Commands.Migration;
 /// <summary>MIGRATE, and the part of Redis's replication protocol that <c>redis-cli --rdb</c> uses.</summary>
 internal static class MigrateCommands
 {
-    private const CommandFlags Standalone = CommandFlags.NoScript | CommandFlags.NoMulti;
+    private const CommandFlags NotInTransactions = CommandFlags.NoScript | CommandFlags.NoMulti;
 
     public static IEnumerable<CommandSpec> Specs =>
     [
         new()
         {
             Name = "migrate", Arity = -6, Kind = CommandKind.Plan, MakePlan = static () => new Plan(isSync: false),
-            Flags = Standalone | CommandFlags.Write | CommandFlags.MovableKeys, Level = ClusterLevel.Redis8,
-            Keys = new KeyPositions(3, 3, 1, Word: "KEYS", WordFrom: -2, FindRange: MigrateOptions.FindKeys),
-            KeyUses = ["RW access delete"],
-            IsSecret = MigrateOptions.IsSecret, Categories = CategoryNames.Flush, Tips = CommandTips.Nondeterministic,
+            Flags = NotInTransactions | CommandFlags.Write | CommandFlags.MovableKeys, MinClusterLevel = ClusterLevel.Redis8,
+            Keys = new KeyPositions(3, 3, 1, Keyword: "KEYS", KeywordSearchStart: -2, FindRange: MigrateOptions.FindKeys),
+            KeySpecFlags = ["RW access delete"],
+            IsSecret = MigrateOptions.IsSecret, Categories = CategoryNames.KeyspaceWriteDangerous, Tips = CommandTips.Nondeterministic,
             Since = "2.6.0", Complexity = "O(N) in the size of the values",
             Syntax = "host port key destination-db timeout [COPY] [REPLACE] [AUTH password | AUTH2 username password] "
                 + "[KEYS key [key ...]]",
@@ -28,7 +28,7 @@ internal static class MigrateCommands
         new()
         {
             Name = "sync", Arity = 1, Kind = CommandKind.Plan, MakePlan = static () => new Plan(isSync: true),
-            Flags = Standalone | CommandFlags.Admin | CommandFlags.NoAsyncLoading, Level = ClusterLevel.Redis8,
+            Flags = NotInTransactions | CommandFlags.Admin | CommandFlags.NoAsyncLoading, MinClusterLevel = ClusterLevel.Redis8,
             Categories = CategoryNames.Administration, Group = "server", Complexity = "O(N) in the size of the data",
             Summary = "Sends the whole cluster's keys and functions to redis-cli --rdb. Each key is read separately, "
                 + "and later changes are not sent.",

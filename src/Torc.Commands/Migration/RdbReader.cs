@@ -52,7 +52,7 @@ public sealed class RdbReader(SourceInput input, SpoolOptions? spool = null) : I
             bool hasKeys = Key is not null;
             SourceRecord? record = ReadItem(opcode);
             if (!hasKeys && Key is not null && (_hasSlots || (_isFromServer && version >= FirstVersionWithSlots)))
-                yield return new OriginRecord(_hasSlots);
+                yield return new ClusterModeRecord(_hasSlots);
             if (record is not null)
                 yield return record;
         }

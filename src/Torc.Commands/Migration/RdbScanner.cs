@@ -204,10 +204,10 @@ internal sealed class RdbScanner(SourceInput input)
             DumpReader.OneByteInteger => sizeof(byte),
             DumpReader.TwoByteInteger => sizeof(short),
             DumpReader.FourByteInteger => sizeof(int),
-            DumpReader.Compressed => ReadNumber(),
+            DumpReader.CompressedMarker => ReadNumber(),
             _ => NumberFrom(first),
         };
-        if (first == DumpReader.Compressed && ReadNumber() is var expanded && expanded > length)
+        if (first == DumpReader.CompressedMarker && ReadNumber() is var expanded && expanded > length)
             _savedBytes += (long)Math.Min(expanded - length, SourceInput.RecordBytesMax);
         input.Take(length);
     }
@@ -216,8 +216,8 @@ internal sealed class RdbScanner(SourceInput input)
     {
         < 0x40 => first,
         < 0x80 => (ulong)((first & 0x3F) << 8 | input.ReadByte()),
-        DumpReader.FourBytes => BinaryPrimitives.ReadUInt32BigEndian(input.Take(sizeof(uint))),
-        DumpReader.EightBytes => BinaryPrimitives.ReadUInt64BigEndian(input.Take(sizeof(ulong))),
+        DumpReader.Number32Marker => BinaryPrimitives.ReadUInt32BigEndian(input.Take(sizeof(uint))),
+        DumpReader.Number64Marker => BinaryPrimitives.ReadUInt64BigEndian(input.Take(sizeof(ulong))),
         _ => throw new InvalidDataException("a length is damaged"),
     };
 }

@@ -45,7 +45,7 @@ internal sealed class RdbSpooler(SourceInput input, RdbScanner scanner, SpoolOpt
         _type = type;
         _left = scanner.ReadNumber();
         _batches.Clear();
-        long limit = scanner.UncompressedOffset + options.FlatBytesMax;
+        long limit = scanner.UncompressedOffset + options.InMemoryBytesMax;
         while (_left > 0 && scanner.UncompressedOffset < limit)
             ScanBatch();
         _file = _left > 0 ? options.OpenFile() : null;
@@ -76,7 +76,7 @@ internal sealed class RdbSpooler(SourceInput input, RdbScanner scanner, SpoolOpt
         if (!isValid || !(collection.Kind == RowKind.Stream ? TryEndStream(collection) : collection.TryEnd()))
             return null;
         var head = new ValueHead(collection.Kind, expiryMs);
-        return new SavedValue(key, head, collection.Header.ToArray()) { Trees = new Content(collection) };
+        return new SavedValue(key, head, collection.Header.ToArray()) { PagedContent = new Content(collection) };
     }
 
     /// <summary>Deletes the scratch file of the last value. The spooler can be used again.</summary>

@@ -13,7 +13,7 @@ public sealed record KeyRecord(long Database, SavedValue Value) : SourceRecord;
 public sealed record UnsupportedRecord(long Database, byte[] Key, string Reason) : SourceRecord;
 
 /// <summary>Precedes the first key of a snapshot whose format shows whether its server was part of a cluster.</summary>
-public sealed record OriginRecord(bool IsClusterNode) : SourceRecord;
+public sealed record ClusterModeRecord(bool IsClusterNode) : SourceRecord;
 
 public sealed record FunctionRecord(byte[] Code) : SourceRecord;
 

@@ -24,27 +24,27 @@ internal static class TransferCommands
     [
         new()
         {
-            Name = "torc.read", Arity = 4, Kind = CommandKind.Read, OnRead = OnRead, Level = ClusterLevel.Redis8,
-            Flags = CommandFlags.ReadOnly | CommandFlags.Passive | CommandFlags.NoScript | CommandFlags.NoMulti,
-            Keys = KeyPositions.One, KeyUses = ["RO access"], Categories = CategoryNames.KeyspaceReadSlow,
+            Name = "torc.read", Arity = 4, Kind = CommandKind.Read, OnRead = OnRead, MinClusterLevel = ClusterLevel.Redis8,
+            Flags = CommandFlags.ReadOnly | CommandFlags.NoTouch | CommandFlags.NoScript | CommandFlags.NoMulti,
+            Keys = KeyPositions.One, KeySpecFlags = ["RO access"], Categories = CategoryNames.KeyspaceReadSlow,
             Syntax = "key offset count", Complexity = "O(N) in the number of bytes returned",
             Summary = "Returns a key's header, version and length, and a range of its value in the form that TORC.LOAD "
                 + "accepts. For a paged value it may return fewer bytes. Used by torc export.",
         },
         new()
         {
-            Name = "torc.unhold", Arity = 2, Kind = CommandKind.ReadModifyWrite, OnWrite = OnUnhold, Event = "expire",
-            Level = ClusterLevel.Redis8, Flags = CommandFlags.Write | CommandFlags.NoScript | CommandFlags.NoMulti,
-            Keys = KeyPositions.One, KeyUses = ["RW update"], Categories = CategoryNames.Flush, Syntax = "key",
+            Name = "torc.unhold", Arity = 2, Kind = CommandKind.ReadModifyWrite, OnWrite = OnRestoreExpiry, Event = "expire",
+            MinClusterLevel = ClusterLevel.Redis8, Flags = CommandFlags.Write | CommandFlags.NoScript | CommandFlags.NoMulti,
+            Keys = KeyPositions.One, KeySpecFlags = ["RW update"], Categories = CategoryNames.KeyspaceWriteDangerous, Syntax = "key",
             Complexity = "O(1), or O(N) for a hash with field TTLs",
             Summary = "Restores the real expiry times of a key that an import kept from expiring. Used by torc import.",
         },
         new()
         {
             Name = "torc.checkpoint", Arity = 3, Kind = CommandKind.Write, OnWrite = OnCheckpoint, Event = "set",
-            Level = ClusterLevel.Redis8, Flags = CommandFlags.Write | CommandFlags.NoScript,
-            Traits = CommandTraits.SkippedAfterError, Keys = KeyPositions.One, KeyUses = ["OW update"],
-            Categories = CategoryNames.Flush, Syntax = "key value",
+            MinClusterLevel = ClusterLevel.Redis8, Flags = CommandFlags.Write | CommandFlags.NoScript,
+            Traits = CommandTraits.SkippedAfterError, Keys = KeyPositions.One, KeySpecFlags = ["OW update"],
+            Categories = CategoryNames.KeyspaceWriteDangerous, Syntax = "key value",
             Summary = "Like SET, but EXEC skips it if an earlier command of the transaction has failed. Used by torc "
                 + "import.",
         },
@@ -72,9 +72,9 @@ internal static class TransferCommands
         Name = "torc.import|" + name,
         Arity = arity,
         Kind = CommandKind.Plan,
-        MakePlan = static () => new NotePlan([.. ImportNote.Key]),
+        MakePlan = static () => new ProgressNotePlan([.. ImportNote.Key]),
         Flags = ImportFlags,
-        Level = ClusterLevel.Redis8,
+        MinClusterLevel = ClusterLevel.Redis8,
         Categories = CategoryNames.Administration,
         Group = "server",
         Syntax = syntax,
@@ -114,23 +114,23 @@ internal static class TransferCommands
         reply.Bulk(ValueHead.Of(context.Row).Encode());
         reply.Bulk(context.Row.MaxVersion.ToString());
         reply.Integer(length);
-        Span<byte> piece = reply.BulkToFill((int)Math.Min(count, length - start));
+        Span<byte> piece = reply.ReserveBulk((int)Math.Min(count, length - start));
         int inFront = (int)Math.Clamp(front.Length - start, 0, piece.Length);
         front.Slice((int)Math.Min(start, front.Length), inFront).CopyTo(piece);
-        large?.CopyText(Math.Max(start - front.Length, 0), piece[inFront..]);
+        large?.CopyContent(Math.Max(start - front.Length, 0), piece[inFront..]);
     }
 
-    private static void OnUnhold(ref WriteContext context)
+    private static void OnRestoreExpiry(ref WriteContext context)
     {
         context.Reply.Ok();
         if (!context.IsLive)
             return;
-        long expiryMs = HeldExpiry.Release(context.Row.ExpiryMs);
+        long expiryMs = PostponedExpiry.Undo(context.Row.ExpiryMs);
         byte[]? fields = context.Row.HasFieldExpiries
-            ? HeldExpiry.Release(new SavedValue([], ValueHead.Of(context.Row), context.Row.Value.ToArray())).Bytes
+            ? PostponedExpiry.Undo(new SavedValue([], ValueHead.Of(context.Row), context.Row.Value.ToArray())).Bytes
             : null;
         if ((expiryMs != 0 && expiryMs <= context.Now.WallMs)
-            || (fields is not null && !ElementReader.HasLive(fields, context.Now.WallMs)))
+            || (fields is not null && !ElementReader.HasLiveField(fields, context.Now.WallMs)))
             context.Delete();
         else if (fields is not null && !context.Row.Value.SequenceEqual(fields))
             context.SetValue(RowKind.Hash, expiryMs).Write(fields);

@@ -24,14 +24,14 @@ public static class ValueFingerprint
             case RowKind.Hash or RowKind.Set or RowKind.SortedSet:
                 return OfUnordered(new ElementReader(value.Head.Kind, value.Bytes, nowMs), contents);
             case RowKind.String when HyperLogLogCodec.IsHyperLogLog(value.Bytes):
-                byte[] registers = new byte[Registers.Count];
+                byte[] registers = new byte[ChosenVersions.Count];
                 return XxHash128.HashToUInt128(
                     HyperLogLogCodec.TryMerge(value.Bytes, registers) ? registers : value.Bytes);
             case RowKind.Stream:
                 WriteStream(contents, new StreamView(value.Bytes));
                 return XxHash128.HashToUInt128(contents.Written);
             default:
-                return XxHash128.HashToUInt128(DataTypes.Of(value.Head.Kind).Comparable(value.Bytes));
+                return XxHash128.HashToUInt128(DataTypes.Of(value.Head.Kind).NormalizeForComparison(value.Bytes));
         }
     }
 
@@ -79,6 +79,6 @@ public static class ValueFingerprint
     private static void WriteId(ByteWriter to, StreamId id)
     {
         to.WriteUInt64(id.Ms);
-        to.WriteUInt64(id.Number);
+        to.WriteUInt64(id.Sequence);
     }
 }

@@ -19,14 +19,14 @@ internal sealed class PrefixIndex(Shard shard, byte keyspace, PrefixIndexScope s
 
     public PrefixIndexScope Scope => scope;
 
-    public long UsedMicros { get; set; }
+    public long LastUsedMicros { get; set; }
 
     /// <summary>The error that explains why the index was abandoned, or null while it is maintained.</summary>
     public string? AbandonReason { get; private set; }
 
     public long Keys => _partitions.Sum(static partitionIndex => (long)(partitionIndex?.Count ?? 0));
 
-    private IEnumerable<ushort> Partitions => shard.Node.AllPartitions.Where(partition => shard.IsHere(partition));
+    private IEnumerable<ushort> Partitions => shard.Node.AllPartitions.Where(partition => shard.OwnsPartition(partition));
 
     /// <summary>The index of one of this shard's partitions, created on first use.</summary>
     public PrefixIndexPartition this[ushort partition] => _partitions[partition / shard.ShardCount] ??=
@@ -64,7 +64,7 @@ internal sealed class PrefixIndex(Shard shard, byte keyspace, PrefixIndexScope s
     /// <summary>Queues a key whose row cannot be read now, so that the background scan loads it.</summary>
     public void Defer(ushort partition, ReadOnlySpan<byte> key)
     {
-        this[partition].Unread.Enqueue(key.ToArray());
+        this[partition].DeferredKeys.Enqueue(key.ToArray());
         Build();
     }
 
@@ -109,14 +109,14 @@ internal sealed class PrefixIndex(Shard shard, byte keyspace, PrefixIndexScope s
             PrefixIndexPartition partitionIndex = index[partition];
             while (!partitionIndex.IsBuilt)
             {
-                int resets = partitionIndex.Resets;
+                int resets = partitionIndex.ResetCount;
                 var walk = new RowWalk(shard, index.Keyspace, partition, key => key.StartsWith(index.Scope.Prefix),
                     (ReadOnlySpan<byte> key, in RowView row) => index.OnScanned(partition, key, row));
                 while (!walk.IsFinished && shard.Store.Counts(index.Keyspace, partition).Records > 0)
-                    yield return walk.Step(Finished) ?? PendingIoWait.Yield;
-                partitionIndex.IsBuilt = partitionIndex.Resets == resets;
+                    yield return walk.Step(CompletedRead) ?? PendingIoWait.Yield;
+                partitionIndex.IsBuilt = partitionIndex.ResetCount == resets;
             }
-            while (partitionIndex.Unread.TryPeek(out byte[]? key))
+            while (partitionIndex.DeferredKeys.TryPeek(out byte[]? key))
             {
                 PagedRead read = Load(partition, key);
                 if (read.Error is { } error)
@@ -132,7 +132,7 @@ internal sealed class PrefixIndex(Shard shard, byte keyspace, PrefixIndexScope s
         private PagedRead Load(ushort partition, byte[] name)
         {
             var key = new RecordKey(index.Keyspace, partition, name);
-            FindOutcome found = shard.Rows.Read(key, Finished, shard.Outbox, out RowView row, out ColdRead? cold);
+            FindOutcome found = shard.Rows.Read(key, CompletedRead, shard.Outbox, out RowView row, out ColdRead? cold);
             if (found == FindOutcome.Cold)
                 return new PagedRead(new PendingIoWait(cold), null);
             if (found == FindOutcome.Damaged)
@@ -140,12 +140,12 @@ internal sealed class PrefixIndex(Shard shard, byte keyspace, PrefixIndexScope s
             if (!row.IsLoaded && index.Scope.Includes(row.Kind))
             {
                 shard.Chunks.Load(key);
-                return new PagedRead(PendingIoWait.Later, null);
+                return new PagedRead(PendingIoWait.NextTickOrLogWrite, null);
             }
             PagedRead read = Pages.Read(key, row, index.VisitorFor(partition));
             if (read is { Wait: null, Error: null })
             {
-                index[partition].Unread.Dequeue();
+                index[partition].DeferredKeys.Dequeue();
                 index[partition].Failure = null;
             }
             return read;

@@ -37,7 +37,7 @@ internal abstract class PrefixIndexJob : ShardJob
             PrefixIndexPartition? partitionIndex;
             while ((partitionIndex = TryGetPartition(partition)) is null)
                 yield return WaitForBuild();
-            foreach ((byte[] key, PrefixIndexEntry entry) in partitionIndex.Present.OrderBy(static entry => entry.Value.Fingerprint))
+            foreach ((byte[] key, PrefixIndexEntry entry) in partitionIndex.LiveEntries.OrderBy(static entry => entry.Value.Fingerprint))
                 keys.Add(partition, key, entry.Fingerprint);
         }
     }
@@ -45,7 +45,7 @@ internal abstract class PrefixIndexJob : ShardJob
     /// <summary>
     /// Gets or creates the index, from <see cref="ShardJob.Open"/>. Fails the task if there are too many indexes.
     /// </summary>
-    protected bool TryUse(PrefixIndexScope scope)
+    protected bool TryOpenIndex(PrefixIndexScope scope)
     {
         _beganMicros = Shard.Now.MonotonicMicros;
         if (Shard.PrefixIndexes.GetOrCreate(Keyspace, scope) is { } index)
@@ -56,7 +56,7 @@ internal abstract class PrefixIndexJob : ShardJob
         return Error is null;
     }
 
-    protected PendingIoWait WaitForBuild() => _waits++ < EagerWaitsMax ? PendingIoWait.Yield : PendingIoWait.Later;
+    protected PendingIoWait WaitForBuild() => _waits++ < EagerWaitsMax ? PendingIoWait.Yield : PendingIoWait.NextTickOrLogWrite;
 
     /// <summary>
     /// Returns a partition's index as of the query's time, and records its digest. Returns null if the index is not
@@ -77,7 +77,7 @@ internal abstract class PrefixIndexJob : ShardJob
             _index.Build();
             return null;
         }
-        partitionIndex.MoveTo(WallMs);
+        partitionIndex.EvaluateExpiryAt(WallMs);
         _digests[partition] = partitionIndex.Digest;
         return partitionIndex;
     }

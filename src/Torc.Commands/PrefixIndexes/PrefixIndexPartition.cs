@@ -38,15 +38,15 @@ internal sealed class PrefixIndexPartition(ulong seed, bool hasHistory)
     public bool IsBuilt { get; set; }
 
     /// <summary>How many times the index has been reset.</summary>
-    public int Resets { get; private set; }
+    public int ResetCount { get; private set; }
 
     /// <summary>Keys whose rows have to be loaded before they can be indexed.</summary>
-    public Queue<byte[]> Unread { get; } = [];
+    public Queue<byte[]> DeferredKeys { get; } = [];
 
-    /// <summary>The last failure to load the first key in <see cref="Unread"/>, with its time.</summary>
+    /// <summary>The last failure to load the first key in <see cref="DeferredKeys"/>, with its time.</summary>
     public (string Error, long Micros)? Failure { get; set; }
 
-    public bool IsReady => IsBuilt && Unread.Count == 0;
+    public bool IsReady => IsBuilt && DeferredKeys.Count == 0;
 
     /// <summary>
     /// The digest of the live keys, or 0 if there are none. It has only 48 bits, because a watcher carries one for each
@@ -58,7 +58,7 @@ internal sealed class PrefixIndexPartition(ulong seed, bool hasHistory)
     public int Count => _entries.Count;
 
     /// <summary>The live keys, in no particular order.</summary>
-    public IEnumerable<KeyValuePair<byte[], PrefixIndexEntry>> Present => _entries.Where(static entry => entry.Value.IsLive);
+    public IEnumerable<KeyValuePair<byte[], PrefixIndexEntry>> LiveEntries => _entries.Where(static entry => entry.Value.IsLive);
 
     /// <param name="fingerprint">The row's fingerprint, or 0 if the key was deleted.</param>
     public void Set(ReadOnlySpan<byte> key, ulong fingerprint, long expiryMs, ReadOnlySpan<byte> payload)
@@ -81,14 +81,14 @@ internal sealed class PrefixIndexPartition(ulong seed, bool hasHistory)
         foreach (byte[] key in _entries.Keys.ToArray())
             Set(key, 0, 0, default);
         IsBuilt = false;
-        Unread.Clear();
-        Resets++;
+        DeferredKeys.Clear();
+        ResetCount++;
     }
 
     /// <summary>
     /// Reevaluates which keys have expired as of the given time, which may be earlier than in the previous call.
     /// </summary>
-    public void MoveTo(long wallMs)
+    public void EvaluateExpiryAt(long wallMs)
     {
         _wallMs = wallMs;
         if (wallMs >= _sinceMs && wallMs < _untilMs)

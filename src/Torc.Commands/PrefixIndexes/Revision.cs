@@ -38,7 +38,7 @@ internal sealed class Revision(int partitions)
                 return null;
             revision._digests[partition] = from.ReadUInt32() | (ulong)from.ReadUInt16() << 32;
         }
-        return from.ReadUInt16() == (ushort)StableHash.Hash64(bytes.AsSpan(0, length - sizeof(ushort))) && from.Complete ? revision : null;
+        return from.ReadUInt16() == (ushort)StableHash.Hash64(bytes.AsSpan(0, length - sizeof(ushort))) && from.IsFullyRead ? revision : null;
     }
 
     public byte[] Encode()

@@ -48,11 +48,11 @@ internal sealed class ShardPrefixIndexes(Shard shard) : IRowObserver
             && known.Scope.GetType() == scope.GetType()
             && known.Scope.Prefix.AsSpan().SequenceEqual(scope.Prefix));
         if (index is null && _all.Count >= IndexesMax)
-            Drop(EvictableAfterMicros);
+            DropIdle(EvictableAfterMicros);
         if (index is null && _all.Count(known => known.Scope.GetType() == scope.GetType()) < IndexesMax)
             _all.Add(index = new PrefixIndex(shard, keyspace, scope));
         if (index is { AbandonReason: null })
-            index.UsedMicros = shard.Now.MonotonicMicros;
+            index.LastUsedMicros = shard.Now.MonotonicMicros;
         index?.Build();
         return index;
     }
@@ -68,7 +68,7 @@ internal sealed class ShardPrefixIndexes(Shard shard) : IRowObserver
         if (_all.Count == 0 || shard.Now.MonotonicMicros < _nextCleanupMicros)
             return;
         _nextCleanupMicros = shard.Deadline(0) + CleanupIntervalMicros;
-        Drop(UnusedMicrosMax);
+        DropIdle(UnusedMicrosMax);
         while (_all.Sum(static index => index.Keys) > KeysMax)
             _all.MaxBy(static index => index.Keys)!.Abandon($"ERR watched prefixes and series have more than "
                 + $"{KeysMax} keys in one shard: watch a longer prefix, or add nodes");
@@ -127,10 +127,10 @@ internal sealed class ShardPrefixIndexes(Shard shard) : IRowObserver
             index.Defer(key.Partition, key.Key);
     }
 
-    private void Drop(long unusedMicros)
+    private void DropIdle(long unusedMicros)
     {
         foreach (PrefixIndex unused in _all.FindAll(index =>
-            shard.Now.MonotonicMicros - index.UsedMicros
+            shard.Now.MonotonicMicros - index.LastUsedMicros
             > (index.AbandonReason is null ? unusedMicros : EvictableAfterMicros)))
         {
             unused.Abandon("UNAVAILABLE the query took too long; try again");

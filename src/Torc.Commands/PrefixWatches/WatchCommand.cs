@@ -16,7 +16,7 @@ internal sealed record WatchCommand(byte[] Prefix, Revision? From, long? WaitMs)
         Traits = CommandTraits.LongPoll,
         Arity = -2,
         Kind = CommandKind.Plan,
-        Level = ClusterLevel.PrefixIndexes,
+        MinClusterLevel = ClusterLevel.PrefixIndexes,
         Flags = CommandFlags.ReadOnly | CommandFlags.Blocking | CommandFlags.NoScript | CommandFlags.NoMulti,
         Categories = ["keyspace", "read", "slow", "blocking"],
         Syntax = "prefix [FROM revision] [WAIT milliseconds]",

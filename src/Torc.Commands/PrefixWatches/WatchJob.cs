@@ -20,7 +20,7 @@ internal enum WatchOptions
 
 internal enum WatchOutcome : byte
 {
-    All,
+    Complete,
 
     /// <summary>Further partitions have changes, which did not fit or took too long to read.</summary>
     More,
@@ -54,7 +54,7 @@ internal sealed class WatchJob : PrefixIndexJob
     private long _bytes, _softDeadlineMicros;
     private int _keysOfStep, _bytesOfStep;
 
-    private WatchOptions RequestedOptions => (WatchOptions)CurrentTask.Subject;
+    private WatchOptions RequestedOptions => (WatchOptions)CurrentTask.Argument;
 
     private RespProtocol Protocol => RequestedOptions.HasFlag(WatchOptions.InResp3) ? RespProtocol.Resp3 : RespProtocol.Resp2;
 
@@ -66,7 +66,7 @@ internal sealed class WatchJob : PrefixIndexJob
             return false;
         }
         _from = RequestedOptions.HasFlag(WatchOptions.FromScratch) ? null : command.From;
-        return TryUse(new AllKeys(command.Prefix));
+        return TryOpenIndex(new AllKeys(command.Prefix));
     }
 
     public override IEnumerable<PendingIoWait> Compute(ByteWriter partial)
@@ -100,9 +100,9 @@ internal sealed class WatchJob : PrefixIndexJob
     private bool ShouldContinue(ByteWriter partial)
     {
         bool isLate = partial.Length > sizeof(WatchOutcome) && Shard.Now.MonotonicMicros > _softDeadlineMicros;
-        if (_outcome == WatchOutcome.All && (isLate || partial.Length > SoftLimitBytes))
+        if (_outcome == WatchOutcome.Complete && (isLate || partial.Length > SoftLimitBytes))
             _outcome = WatchOutcome.More;
-        return _outcome == WatchOutcome.All;
+        return _outcome == WatchOutcome.Complete;
     }
 
     private void Write(ByteWriter partial, ushort partition, ulong digest)
@@ -140,7 +140,7 @@ internal sealed class WatchJob : PrefixIndexJob
         var key = new RecordKey(Keyspace, partition, name);
         RowView row = RowView.Absent;
         ColdRead? cold = null;
-        FindOutcome found = exists ? Shard.Rows.Read(key, Finished, Shard.Outbox, out row, out cold) : FindOutcome.NotFound;
+        FindOutcome found = exists ? Shard.Rows.Read(key, CompletedRead, Shard.Outbox, out row, out cold) : FindOutcome.NotFound;
         if (found == FindOutcome.Cold)
             return new PendingIoWait(cold);
         if (found == FindOutcome.Damaged)
@@ -157,7 +157,7 @@ internal sealed class WatchJob : PrefixIndexJob
         if (row.IsLoaded)
             return ReadAll(key, row, AddChange);
         Shard.Chunks.Load(key);
-        return PendingIoWait.Later;
+        return PendingIoWait.NextTickOrLogWrite;
     }
 
     private bool IncludesValue(in RowView row) => row.IsLive(WallMs) && row.Length <= ValueBytesMax;

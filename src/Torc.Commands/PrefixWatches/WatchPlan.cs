@@ -21,7 +21,7 @@ internal sealed class WatchPlan : CommandPlan, IUnblockable
     private const int PauseMs = 50, PollTimeoutMs = 10_000;
 
     /// <summary>The maximum age at which another watcher's poll is reused.</summary>
-    private const long SharedMicros = 50_000;
+    private const long SharedPollAgeMicrosMax = 50_000;
 
     private const long KeepAliveIntervalMicros = 5_000_000;
 
@@ -32,11 +32,11 @@ internal sealed class WatchPlan : CommandPlan, IUnblockable
     private ScatterGatherQuery? _gather;
     private WatchSnapshot _poll = null!;
     private WatchOutcome _outcome;
-    private bool _isReset, _differs;
-    private int _count, _pausePart = -1;
+    private bool _returnsAllKeys, _hasChanges;
+    private int _count, _pauseRequest = -1;
     private long _endMicros;
 
-    public override bool EndsWithClient => true;
+    public override bool CancelsOnDisconnect => true;
 
     private Session Session => _context.Session;
 
@@ -52,18 +52,18 @@ internal sealed class WatchPlan : CommandPlan, IUnblockable
             Fail(error);
             return;
         }
-        (_command, _isReset, _endMicros) = (command, command.From is null, NowMicros + (command.WaitMs * Instant.MicrosPerMs) ?? long.MaxValue);
+        (_command, _returnsAllKeys, _endMicros) = (command, command.From is null, NowMicros + (command.WaitMs * Instant.MicrosPerMs) ?? long.MaxValue);
         _revision = command.From ?? new Revision(Session.Node.PartitionCount);
         Poll(StableHash.Hash64(_revision.Encode()));
     }
 
     public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
     {
-        if (part == _pausePart && ReplyReader.IsError(reply))
+        if (part == _pauseRequest && ReplyReader.IsError(reply))
         {
             Fail(ReplyReader.ErrorText(reply).Text());
         }
-        else if (part == _pausePart)
+        else if (part == _pauseRequest)
         {
             OnPaused();
         }
@@ -87,8 +87,8 @@ internal sealed class WatchPlan : CommandPlan, IUnblockable
 
     private void OnPaused()
     {
-        _context.RefreshMapping();
-        if (Session.Node.WatchSnapshots.Find(WatchId) is { } last && last.State == _poll.State && NowMicros - last.Micros < SharedMicros)
+        _context.RefreshDatabaseMapping();
+        if (Session.Node.WatchSnapshots.Find(WatchId) is { } last && last.State == _poll.State && NowMicros - last.Micros < SharedPollAgeMicrosMax)
             PauseOrAnswer();
         else
             Poll(_poll.State);
@@ -103,7 +103,7 @@ internal sealed class WatchPlan : CommandPlan, IUnblockable
         Session.Login.Refresh();
         if (Session.Login.Reauthorize(_context.Call, isAtExec: false) is { } denied)
             Fail(denied);
-        else if (!Session.Login.TryAdmitPrefix(_context.Call, _command.Prefix, KeyRights.Read, _context.Reply))
+        else if (!Session.Login.TryAuthorizePrefix(_context.Call, _command.Prefix, KeyRights.Read, _context.Reply))
             _context.Finish();
         if (_context.Finished)
             return;
@@ -114,11 +114,11 @@ internal sealed class WatchPlan : CommandPlan, IUnblockable
             Session.Node.WatchSnapshots.Store(_poll);
         if (needsKeepAlive)
             SendKeepAlives();
-        WatchOptions options = (_isReset ? WatchOptions.FromScratch : 0) | (_context.Call.Protocol == RespProtocol.Resp3 ? WatchOptions.InResp3 : 0);
+        WatchOptions options = (_returnsAllKeys ? WatchOptions.FromScratch : 0) | (_context.Call.Protocol == RespProtocol.Resp3 ? WatchOptions.InResp3 : 0);
         _gather = new ScatterGatherQuery(_context, new GatherOptions(PollTimeoutMs)
         {
-            Subject = (ulong)options,
-            TimeLimit = "the first watch of a prefix scans all keys, and the scan continues in the background; "
+            Argument = (ulong)options,
+            TimeoutHint = "the first watch of a prefix scans all keys, and the scan continues in the background; "
                 + "try again"
         }, MergePartial);
         _gather.Start();
@@ -137,10 +137,10 @@ internal sealed class WatchPlan : CommandPlan, IUnblockable
         {
             foreach (ushort node in view.Map!.ReplicasOf(partition))
             {
-                if (view.IsUp(node) && asked.Add((node, partition % (Session.Node.TaskLayouts.ShardsOf(node) ?? Session.Node.Shards.Count))))
-                    TaskCommand.Issue(_context, new TaskRequest(TaskPurpose.Roots, node, [partition])
+                if (view.IsUp(node) && asked.Add((node, partition % (Session.Node.TaskLayouts.ShardCountOf(node) ?? Session.Node.Shards.Count))))
+                    TaskCommand.Issue(_context, new TaskRequest(TaskPurpose.MerkleRoots, node, [partition])
                     {
-                        Id = Session.NextHoldId(),
+                        Id = Session.NextUniqueId(),
                         KnownEpoch = view.Map.Epoch,
                         MsLeft = PollTimeoutMs
                     });
@@ -154,7 +154,7 @@ internal sealed class WatchPlan : CommandPlan, IUnblockable
         _outcome = (WatchOutcome)Math.Max((byte)_outcome, from.ReadByte());
         while (from.Remaining > 0)
         {
-            (_revision[from.ReadUInt16()], _differs) = (from.ReadUInt64(), true);
+            (_revision[from.ReadUInt16()], _hasChanges) = (from.ReadUInt64(), true);
             _count += (int)from.ReadUInt32();
             _changes.Write(from.ReadBlob());
         }
@@ -162,7 +162,7 @@ internal sealed class WatchPlan : CommandPlan, IUnblockable
 
     private void FinishPollIfDone()
     {
-        if (_gather is not { IsOver: true } gather)
+        if (_gather is not { IsFinished: true } gather)
             return;
         _gather = null;
         if (gather.Error is { } error)
@@ -171,25 +171,25 @@ internal sealed class WatchPlan : CommandPlan, IUnblockable
         }
         else if (_outcome == WatchOutcome.HistoryLost)
         {
-            (_revision, _isReset, _outcome, _count) = (new Revision(Session.Node.PartitionCount), true, WatchOutcome.All, 0);
+            (_revision, _returnsAllKeys, _outcome, _count) = (new Revision(Session.Node.PartitionCount), true, WatchOutcome.Complete, 0);
             _changes.Clear();
             Poll(_poll.State);
         }
         else
         {
-            if (_outcome == WatchOutcome.All && !(Session.Node.WatchSnapshots.Find(WatchId)?.Micros > _poll.Micros))
-                Session.Node.WatchSnapshots.Store(_differs || _isReset ? _poll with { State = StableHash.Hash64(_revision.Encode()) } : _poll);
+            if (_outcome == WatchOutcome.Complete && !(Session.Node.WatchSnapshots.Find(WatchId)?.Micros > _poll.Micros))
+                Session.Node.WatchSnapshots.Store(_hasChanges || _returnsAllKeys ? _poll with { State = StableHash.Hash64(_revision.Encode()) } : _poll);
             PauseOrAnswer();
         }
     }
 
     private void PauseOrAnswer()
     {
-        if (!_differs && !_isReset && NowMicros < _endMicros)
+        if (!_hasChanges && !_returnsAllKeys && NowMicros < _endMicros)
         {
-            Request pause = _context.NewRequest(InternalCommands.Tick);
+            Request pause = _context.NewRequest(InternalCommands.AwaitTick);
             NumberArgument.Add(pause.Arguments, PauseMs);
-            _pausePart = _context.IssueToPartition(pause, 0);
+            _pauseRequest = _context.IssueToPartition(pause, 0);
             return;
         }
         (ByteWriter reply, RespProtocol protocol) = (_context.Reply, _context.Call.Protocol);
@@ -197,7 +197,7 @@ internal sealed class WatchPlan : CommandPlan, IUnblockable
         reply.Bulk("revision"u8);
         reply.Bulk(_revision.Encode());
         reply.Bulk("reset"u8);
-        reply.Integer(_isReset ? 1 : 0);
+        reply.Integer(_returnsAllKeys ? 1 : 0);
         reply.Bulk("more"u8);
         reply.Integer(_outcome == WatchOutcome.More ? 1 : 0);
         reply.Bulk("changes"u8);

@@ -59,7 +59,7 @@ internal static class PubSubCommand
         OnBroker = handler,
         Check = name.EndsWith("channels", StringComparison.Ordinal) ? HasOnePattern : null,
         Flags = Flags,
-        Level = ClusterLevel.Publications,
+        MinClusterLevel = ClusterLevel.PubSub,
         Categories = CategoryNames.PubSubSlow,
         Group = "pubsub",
         Since = since,

@@ -21,7 +21,7 @@ internal static class PublishCommands
         {
             Name = "publish", Arity = 3, Kind = CommandKind.Broker, OnBroker = static (broker, request) => broker.Publish(request, TopicKind.Channel),
             Traits = CommandTraits.Propagated,
-            Flags = Flags, Level = ClusterLevel.Publications, Categories = CategoryNames.PubSubFast, Group = "pubsub",
+            Flags = Flags, MinClusterLevel = ClusterLevel.PubSub, Categories = CategoryNames.PubSubFast, Group = "pubsub",
             Since = "2.0.0", Channels = (TopicKind.Channel, AreAll: false),
             Complexity = "O(N+M) for N subscribers of the channel and M subscribed patterns",
             Syntax = "channel message",
@@ -31,8 +31,8 @@ internal static class PublishCommands
         {
             Name = "spublish", Arity = 3, Kind = CommandKind.Broker, OnBroker = static (broker, request) => broker.Publish(request, TopicKind.ShardChannel),
             Traits = CommandTraits.Propagated,
-            Flags = Flags, Level = ClusterLevel.Publications, Categories = CategoryNames.PubSubFast, Group = "pubsub", Since = "7.0.0",
-            Keys = KeyPositions.One, KeyUses = ShardChannels.KeyUses, Channels = (TopicKind.ShardChannel, AreAll: false),
+            Flags = Flags, MinClusterLevel = ClusterLevel.PubSub, Categories = CategoryNames.PubSubFast, Group = "pubsub", Since = "7.0.0",
+            Keys = KeyPositions.One, KeySpecFlags = ShardChannels.KeyUses, Channels = (TopicKind.ShardChannel, AreAll: false),
             Complexity = "O(N) for N subscribers of the shard channel",
             Syntax = "shardchannel message",
             Summary = "Sends a message to a shard channel's subscribers on all nodes, and returns their number.",

@@ -42,10 +42,10 @@ internal static class SubscribeCommands
         // ACLs check all arguments as channel names, except when unsubscribing (arity -1).
         Channels = arity == -1 ? null : (kind, AreAll: true),
         Keys = kind == TopicKind.ShardChannel ? KeyPositions.All : KeyPositions.None,
-        KeyUses = kind == TopicKind.ShardChannel ? ShardChannels.KeyUses : [],
+        KeySpecFlags = kind == TopicKind.ShardChannel ? ShardChannels.KeyUses : [],
         Check = kind == TopicKind.ShardChannel ? ShardChannels.AreInOneSlot
             : name == "psubscribe" ? CheckPatterns : null,
-        Level = ClusterLevel.Publications,
+        MinClusterLevel = ClusterLevel.PubSub,
         Categories = CategoryNames.PubSubSlow,
         Group = "pubsub",
         Since = since,

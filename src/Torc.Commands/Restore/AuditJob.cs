@@ -47,7 +47,7 @@ internal sealed class AuditJob : ShardJob
         AuditState state;
         long untilMicros = Shard.Deadline(WaitMs);
         while ((state = Poll()) == AuditState.Running && Shard.Now.MonotonicMicros < untilMicros)
-            yield return PendingIoWait.Later;
+            yield return PendingIoWait.NextTickOrLogWrite;
         partial.WriteByte((byte)state);
     }
 
@@ -111,11 +111,11 @@ internal sealed class AuditJob : ShardJob
                 _state = AuditState.Passed;
                 owner.Trees.AddLease(Roots, ChunkSweep.UnusedGraceMs(Shard));
                 while (IsLeased) // the write of the manifest shortens the lease
-                    yield return PendingIoWait.Later;
+                    yield return PendingIoWait.NextTickOrLogWrite;
                 yield break;
             }
             for (long until = Shard.Deadline(ChunkSweep.ReleasedGraceMs(Shard)); Shard.Now.MonotonicMicros < until;)
-                yield return PendingIoWait.Later; // stay alive so that the next poll finds the failure
+                yield return PendingIoWait.NextTickOrLogWrite; // stay alive so that the next poll finds the failure
         }
 
         private IEnumerable<PendingIoWait> CheckAll()
@@ -141,7 +141,7 @@ internal sealed class AuditJob : ShardJob
             owner.Trees.InUseUntilMicros = Shard.Deadline(ChunkSweep.UnusedGraceMs(Shard));
             Array.ForEach(nodes, owner.Trees.Claim);
             var search = new ChunkSearch(this, owner.Trees, nodes);
-            foreach (PendingIoWait wait in search.Run(stores: true))
+            foreach (PendingIoWait wait in search.Run(storesLocally: true))
                 yield return wait;
             if (search.FetchedBytes > 0)
                 // Schedule a cleanup, in case no manifest ever refers to the fetched nodes.

@@ -29,7 +29,7 @@ internal sealed class ChunkedValue
     }
 
     /// <summary>The chunks that the caller must pass to <see cref="AddChunk"/>, in this order.</summary>
-    public IEnumerable<ChunkId> Chunks => _row.Manifest!.All;
+    public IEnumerable<ChunkId> Chunks => _row.Manifest!.AllChunks;
 
     private bool HasJournal => _row.Manifest!.JournalBytes > 0;
 

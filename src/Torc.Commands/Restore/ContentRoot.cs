@@ -29,12 +29,12 @@ public readonly record struct ContentRoot(long Keys, UInt128 Hash)
     /// <summary>Returns the root of a single saved value, which may have to be read from disk in pieces.</summary>
     public static ContentRoot Of(SavedValue value, int level = ClusterLevel.Newest)
     {
-        if (value.Trees is null)
+        if (value.PagedContent is null)
             return Of(value.Key, value.Head, value.Bytes, level);
         var hasher = new ContentHasher();
         hasher.Begin(value.Key, value.Head, level);
         hasher.Append(value.Bytes);
-        foreach (ReadOnlyMemory<byte> piece in value.Trees.Pieces())
+        foreach (ReadOnlyMemory<byte> piece in value.PagedContent.Pieces())
             hasher.Append(piece.Span);
         return hasher.End();
     }

@@ -43,7 +43,7 @@ internal sealed class PagedContentCopier(ShardJob job, byte[] key, Version versi
     {
         Shard shard = job.Shard;
         var name = new RecordKey(job.Keyspace, job.Partitions[0], key);
-        FindOutcome found = shard.Rows.Read(name, job.Finished, shard.Outbox, out RowView row, out ColdRead? cold);
+        FindOutcome found = shard.Rows.Read(name, job.CompletedRead, shard.Outbox, out RowView row, out ColdRead? cold);
         if (found == FindOutcome.Cold)
             return new PendingIoWait(cold);
         if (found != FindOutcome.Found || row.MaxVersion != version || row.Large is not LargeRow large)
@@ -54,12 +54,12 @@ internal sealed class PagedContentCopier(ShardJob job, byte[] key, Version versi
         if (!large.IsLoaded)
         {
             shard.Chunks.Load(name);
-            return PendingIoWait.Later;
+            return PendingIoWait.NextTickOrLogWrite;
         }
         try
         {
             using PageFaults.Scope scope = _faults.Enter(shard.Paging.Cache, reply: null);
-            large.CopyText(offset, to);
+            large.CopyContent(offset, to);
             return null;
         }
         catch (PageFaultException fault)

@@ -10,7 +10,7 @@ namespace Torc.Commands.Restore;
 
 /// <summary>
 /// <c>TORC.RESTORE PAGED key head manifest</c> completes the restore of a paged (disk-backed) collection, whose tree
-/// nodes <see cref="NodesLoad"/> has stored. The head holds the type and expiry time, and the manifest names the tree
+/// nodes <see cref="TreeNodesLoad"/> has stored. The head holds the type and expiry time, and the manifest names the tree
 /// roots. The replicas first validate all tree nodes (<see cref="AuditJob"/>), which can exceed the timeout of a write.
 /// The reply is 0 during that audit, and the client repeats the command until the key is written and the reply is 1.
 /// </summary>
@@ -37,9 +37,9 @@ internal sealed class PagedLoad : CommandPlan
         if (!CanPage(context.Session.Node.Shards[0], map))
             context.Reply.Error(UnsupportedError);
         else if (!ValueHead.TryRead(context.Arguments[HeadAt], out _head))
-            context.Reply.Error(RestoreCommands.HeadError);
+            context.Reply.Error(RestoreCommands.InvalidHeaderError);
         else if (TreeAudit.ReadManifest(context.Arguments[ManifestAt])?.Kind != _head.Kind)
-            context.Reply.Error(RestoreCommands.ValueError);
+            context.Reply.Error(RestoreCommands.InvalidValueError);
         else
             AskReplicas(context, map);
         if (context.Outstanding == 0)
@@ -63,7 +63,7 @@ internal sealed class PagedLoad : CommandPlan
         {
             TaskCommand.Issue(context, new TaskRequest(TaskPurpose.Compute, node, [partition])
             {
-                Id = context.Session.NextHoldId(),
+                Id = context.Session.NextUniqueId(),
                 NeededEpoch = map.EpochOf(partition),
                 KnownEpoch = map.Epoch,
                 WallMs = context.Session.Now.WallMs,
@@ -107,7 +107,7 @@ internal sealed class PagedLoad : CommandPlan
                     + "if segment-bytes is below 16 MB. Use larger segments, or remove pending entries at the source");
                 break;
             default:
-                context.Reply.Error(RestoreCommands.ValueError);
+                context.Reply.Error(RestoreCommands.InvalidValueError);
                 break;
         }
     }

@@ -25,13 +25,13 @@ internal static class RestoreCommands
 {
     public const string Load = "torc.load";
 
-    public const string HeadError = "ERR the header is not a valid type and expiry time; this command is only for torc "
+    public const string InvalidHeaderError = "ERR the header is not a valid type and expiry time; this command is only for torc "
         + "restore, which must be the same version as the node";
-    public const string ValueError = "ERR the payload is not a valid value of its type; this command is only for torc "
+    public const string InvalidValueError = "ERR the payload is not a valid value of its type; this command is only for torc "
         + "restore, which must be the same version as the node";
 
-    private const CommandFlags Standalone = CommandFlags.NoScript | CommandFlags.NoMulti;
-    private const CommandFlags Writes = Standalone | CommandFlags.Write | CommandFlags.DenyOutOfMemory;
+    private const CommandFlags NotInTransactions = CommandFlags.NoScript | CommandFlags.NoMulti;
+    private const CommandFlags WriteFlags = NotInTransactions | CommandFlags.Write | CommandFlags.DenyOutOfMemory;
 
     private static readonly string[] Help =
     [
@@ -52,10 +52,10 @@ internal static class RestoreCommands
     [
         new()
         {
-            Name = Load, Arity = 4, Kind = CommandKind.ReadModifyWrite, OnWrite = OnLoad, Check = CheckLoad, Flags = Writes, Level = ClusterLevel.Collections,
+            Name = Load, Arity = 4, Kind = CommandKind.ReadModifyWrite, OnWrite = OnLoad, Check = CheckLoad, Flags = WriteFlags, MinClusterLevel = ClusterLevel.Collections,
             Event = "restore",
             KindFor = static arguments => arguments[2] is [(byte)RowKind.String or (byte)RowKind.Sibling, ..] ? CommandKind.Write : CommandKind.ReadModifyWrite,
-            Keys = KeyPositions.One, KeyUses = ["OW update"], Categories = CategoryNames.Flush, Syntax = "key head value",
+            Keys = KeyPositions.One, KeySpecFlags = ["OW update"], Categories = CategoryNames.KeyspaceWriteDangerous, Syntax = "key head value",
             Complexity = "O(N) in the size of the value",
             Summary = "Writes a value from a backup, with its expiry time, to a key. Used by torc restore.",
         },
@@ -65,27 +65,27 @@ internal static class RestoreCommands
             Syntax = "<subcommand> [argument ...]", Summary = "Groups the subcommands that torc restore uses.",
             Subcommands =
             [
-                Make("long", -5, static () => new LongLoad(), "key head piece [piece ...]",
+                Make("long", -5, static () => new LargeValueLoad(), "key head piece [piece ...]",
                     "Like TORC.LOAD, but for a value of any size.") with
                 {
-                    Flags = Writes, Keys = new KeyPositions(2, 2, 1), KeyUses = ["OW update"], Categories = CategoryNames.Flush,
+                    Flags = WriteFlags, Keys = new KeyPositions(2, 2, 1), KeySpecFlags = ["OW update"], Categories = CategoryNames.KeyspaceWriteDangerous,
                     Complexity = "O(N) in the size of the value",
                 },
-                Make("nodes", -4, static () => new NodesLoad(), "key node [node ...]",
+                Make("nodes", -4, static () => new TreeNodesLoad(), "key node [node ...]",
                     "Stores tree nodes of a paged value for a later TORC.RESTORE PAGED.") with
                 {
-                    Flags = Writes, Keys = new KeyPositions(2, 2, 1), KeyUses = ["OW update"],
-                    Level = ClusterLevel.PagedRows,
+                    Flags = WriteFlags, Keys = new KeyPositions(2, 2, 1), KeySpecFlags = ["OW update"],
+                    MinClusterLevel = ClusterLevel.PagedRows,
                     Complexity = "O(N) in the size of the nodes",
                 },
-                Make("note", -2, static () => new NotePlan([.. NoteKey]), "[text]",
+                Make("note", -2, static () => new ProgressNotePlan([.. NoteKey]), "[text]",
                     "Returns or sets the progress note of a restore."),
                 Make("paged", 5, static () => new PagedLoad(), "key head manifest",
                     "Writes the paged value whose nodes TORC.RESTORE NODES has stored, and returns 1. While the "
                         + "replicas are still checking the nodes, it returns 0 and has to be repeated.") with
                 {
-                    Flags = Writes, Keys = new KeyPositions(2, 2, 1), KeyUses = ["OW update"],
-                    Level = ClusterLevel.PagedRows,
+                    Flags = WriteFlags, Keys = new KeyPositions(2, 2, 1), KeySpecFlags = ["OW update"],
+                    MinClusterLevel = ClusterLevel.PagedRows,
                     MakeJob = static () => new AuditJob(),
                     Complexity = "O(N) in the size of the value",
                 },
@@ -112,8 +112,8 @@ internal static class RestoreCommands
         Arity = arity,
         Kind = CommandKind.Plan,
         MakePlan = plan,
-        Flags = Standalone | CommandFlags.Admin,
-        Level = ClusterLevel.Collections,
+        Flags = NotInTransactions | CommandFlags.Admin,
+        MinClusterLevel = ClusterLevel.Collections,
         Categories = CategoryNames.Administration,
         Group = "server",
         Syntax = syntax,
@@ -123,9 +123,9 @@ internal static class RestoreCommands
     private static bool CheckLoad(Request request, ByteWriter reply)
     {
         if (!ValueHead.TryRead(request.Arguments[2], out ValueHead head))
-            reply.Error(HeadError);
+            reply.Error(InvalidHeaderError);
         else if (head.Kind != RowKind.String && !head.IsValidValue(request.Arguments[3].ToArray()))
-            reply.Error(ValueError);
+            reply.Error(InvalidValueError);
         else
             return DataTypes.Find(head.Kind)?.CheckClusterLevel(request, request.Arguments[3], reply) ?? true;
         return false;
@@ -139,7 +139,7 @@ internal static class RestoreCommands
             LoadSiblings(ref context, head);
             return;
         }
-        ByteWriter value = head.Item.IsNone ? context.SetValue(head.Kind, head.ExpiryMs) : context.SetItem(head.Item, head.ExpiryMs, isRelative: false);
+        ByteWriter value = head.Attributes.IsNone ? context.SetValue(head.Kind, head.ExpiryMs) : context.SetMemcachedItem(head.Attributes, head.ExpiryMs, isRelative: false);
         value.Write(context.Arguments[3]);
         context.Reply.Ok();
     }
@@ -166,7 +166,7 @@ internal static class RestoreCommands
         [
             ("level", map.Level), ("nodes", map.Nodes.Count), ("partitions", map.PartitionCount),
             ("copies", map.ReplicasPerPartition), ("time", context.Now.WallMs),
-            ("argument-bytes", Math.Min(node.ShortCommandBytes - ChunkedRows.HeadBytes, node.Limits.BulkBytesMax)),
+            ("argument-bytes", Math.Min(node.SingleRecordCommandBytes - ChunkedRows.RecordOverheadBytes, node.Limits.BulkBytesMax)),
             ("on-cluster-port", context.Session.IsClusterClient ? 1 : 0),
             ("record-bytes", node.Shards[0].RecordBytesMax),
             // The size limit of a chunked value.
@@ -225,6 +225,6 @@ internal static class RestoreCommands
         foreach (Range word in command.Split((byte)'|'))
             words.Add(command[word]);
         return session.Node.Commands.FindPublic(command) is { } spec
-            && session.Login.User.Selectors.Any(selector => selector.AllowsPrefix(default, KeyRights.Both) && selector.Commands.Allow(spec, words, 0));
+            && session.Login.User.Selectors.Any(selector => selector.AllowsPrefix(default, KeyRights.Both) && selector.Commands.Allows(spec, words, 0));
     }
 }

@@ -56,7 +56,7 @@ internal sealed class RootsJob : ShardJob
             var walk = new RowWalk(Shard, Keyspace, Partitions[0], static _ => true, Visit);
             while (!walk.IsFinished && Shard.Store.Counts(Keyspace, Partitions[0]).Records > 0)
             {
-                yield return walk.Step(Finished) ?? PendingIoWait.Yield;
+                yield return walk.Step(CompletedRead) ?? PendingIoWait.Yield;
                 while (_longKeys.TryDequeue(out byte[]? key))
                 {
                     foreach (PendingIoWait wait in AddLong(key))
@@ -133,7 +133,7 @@ internal sealed class RootsJob : ShardJob
     private bool TryBegin(byte[] key, out IEnumerable<PendingIoWait> rest, out ColdRead? cold)
     {
         rest = [];
-        FindOutcome found = Shard.Rows.Read(new RecordKey(Keyspace, Partitions[0], key), Finished, Shard.Outbox, out RowView row, out cold);
+        FindOutcome found = Shard.Rows.Read(new RecordKey(Keyspace, Partitions[0], key), CompletedRead, Shard.Outbox, out RowView row, out cold);
         if (found == FindOutcome.Damaged)
         {
             Fail(Unreadable);
@@ -160,7 +160,7 @@ internal sealed class RootsJob : ShardJob
 
     private bool TryRead(byte[] key, ChunkId chunk, out byte[]? bytes, out ColdRead? cold)
     {
-        FindOutcome found = Shard.Store.Find(ChunkOwner.KeyOf(chunk, new RecordKey(Keyspace, Partitions[0], key)), Finished, out RecordView record, out cold);
+        FindOutcome found = Shard.Store.Find(ChunkOwner.KeyOf(chunk, new RecordKey(Keyspace, Partitions[0], key)), CompletedRead, out RecordView record, out cold);
         bytes = found == FindOutcome.Found ? record.Row.ToArray() : null;
         return found != FindOutcome.Cold;
     }

@@ -36,7 +36,7 @@ internal sealed class RootsPlan : CommandPlan
         else if (RootsJob.KeyspacesOf(arguments) is null)
             context.Reply.Error($"ERR specify at most {KeyspaceSettings.UserKeyspacesMax} databases, each from 0 to "
                 + $"{KeyspaceSettings.UserKeyspacesMax - 1}");
-        else if (context.Session.Login.TryAdmitPrefix(context.Call, default, KeyRights.Read, context.Reply))
+        else if (context.Session.Login.TryAuthorizePrefix(context.Call, default, KeyRights.Read, context.Reply))
             AskReplicas(context, map, (ushort)partition, expiryCutoffMs);
         if (context.Outstanding == 0)
             context.Finish();
@@ -68,7 +68,7 @@ internal sealed class RootsPlan : CommandPlan
         {
             TaskCommand.Issue(context, new TaskRequest(TaskPurpose.Compute, node, [partition])
             {
-                Id = context.Session.NextHoldId(),
+                Id = context.Session.NextUniqueId(),
                 NeededEpoch = map.EpochOf(partition),
                 KnownEpoch = map.Epoch,
                 WallMs = expiryCutoffMs,

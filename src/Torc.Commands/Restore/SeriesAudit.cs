@@ -38,7 +38,7 @@ internal sealed class SeriesAudit(int elements) : IContentAudit
     private static bool IsHead(ReadOnlySpan<byte> element)
     {
         using var series = new ByteWriter();
-        ElementWriter.Header(series, count: 1);
+        ElementWriter.WriteHeader(series, count: 1);
         series.Write(element);
         return SeriesRow.IsValid(series.WrittenMemory);
     }
@@ -47,9 +47,9 @@ internal sealed class SeriesAudit(int elements) : IContentAudit
     {
         var block = new SampleBlock(PackedElements.Read(RowKind.Series, element).Name);
         _samples.Clear();
-        if (!block.TryRead(_samples) || block.First <= _lastTime)
+        if (!block.TryRead(_samples) || block.FirstTime <= _lastTime)
             return false;
-        _lastTime = block.Last;
+        _lastTime = block.LastTime;
         return true;
     }
 }

@@ -11,7 +11,7 @@ namespace Torc.Commands.Restore;
 /// <code>kind u8 | expiry in Unix ms i64, 0 for none | only for a memcached item: CAS u64, flags u32, marks u8</code>
 /// A string with concurrent values has the kind Sibling here, and its bytes are those values as blobs, oldest first.
 /// </summary>
-public readonly record struct ValueHead(RowKind Kind, long ExpiryMs, ItemAttributes Item = default)
+public readonly record struct ValueHead(RowKind Kind, long ExpiryMs, ItemAttributes Attributes = default)
 {
     public static ValueHead Of(in RowView row) => HasSiblings(row) ? new(RowKind.Sibling, row.ExpiryMs) : new(row.Kind, row.ExpiryMs, row.Attributes);
 
@@ -34,7 +34,7 @@ public readonly record struct ValueHead(RowKind Kind, long ExpiryMs, ItemAttribu
         var values = new List<byte[]>();
         while (from is { Failed: false, Remaining: > 0 })
             values.Add(from.ReadBlob().ToArray());
-        return from.Complete && values.Count > 1 ? values : null;
+        return from.IsFullyRead && values.Count > 1 ? values : null;
     }
 
     public static bool TryRead(ReadOnlySpan<byte> bytes, out ValueHead head)
@@ -43,11 +43,11 @@ public readonly record struct ValueHead(RowKind Kind, long ExpiryMs, ItemAttribu
         head = new ValueHead((RowKind)reader.ReadByte(), reader.ReadInt64());
         if (head.Kind == RowKind.String && reader.Remaining > 0)
         {
-            head = head with { Item = new ItemAttributes(reader.ReadUInt64(), reader.ReadUInt32(), (ItemMarks)reader.ReadByte()) };
-            if (head.Item.IsNone || head.Item.Marks > (ItemMarks.Stale | ItemMarks.Claimed))
+            head = head with { Attributes = new ItemAttributes(reader.ReadUInt64(), reader.ReadUInt32(), (ItemMarks)reader.ReadByte()) };
+            if (head.Attributes.IsNone || head.Attributes.Marks > (ItemMarks.Stale | ItemMarks.Claimed))
                 return false;
         }
-        return reader.Complete && head.ExpiryMs >= 0 && Enum.IsDefined(head.Kind) && head.Kind is not (RowKind.None or RowKind.Counter);
+        return reader.IsFullyRead && head.ExpiryMs >= 0 && Enum.IsDefined(head.Kind) && head.Kind is not (RowKind.None or RowKind.Counter);
     }
 
     public byte[] Encode()
@@ -55,11 +55,11 @@ public readonly record struct ValueHead(RowKind Kind, long ExpiryMs, ItemAttribu
         using var to = new ByteWriter();
         to.WriteByte((byte)Kind);
         to.WriteInt64(ExpiryMs);
-        if (!Item.IsNone)
+        if (!Attributes.IsNone)
         {
-            to.WriteUInt64(Item.Cas);
-            to.WriteUInt32(Item.Flags);
-            to.WriteByte((byte)Item.Marks);
+            to.WriteUInt64(Attributes.Cas);
+            to.WriteUInt32(Attributes.Flags);
+            to.WriteByte((byte)Attributes.Marks);
         }
         return to.Written.ToArray();
     }
@@ -74,7 +74,7 @@ public readonly record struct ValueHead(RowKind Kind, long ExpiryMs, ItemAttribu
     }
 
     /// <summary>Returns whether the value can be stored in chunks.</summary>
-    public bool MayBeChunked(ReadOnlySpan<byte> value) => Item.IsNone && DataTypes.Find(Kind)?.MayBeChunked(value) == true;
+    public bool MayBeChunked(ReadOnlySpan<byte> value) => Attributes.IsNone && DataTypes.Find(Kind)?.MayBeChunked(value) == true;
 
     /// <summary>
     /// Returns whether untrusted bytes are a valid stored value of this kind. A hash or set must not be flagged as
@@ -82,7 +82,7 @@ public readonly record struct ValueHead(RowKind Kind, long ExpiryMs, ItemAttribu
     /// </summary>
     public bool IsValidValue(ReadOnlyMemory<byte> value) =>
         Kind == RowKind.Sibling ? SiblingsIn(value.Span) is not null
-        : !NameOrder.IsFlagged(Kind, value.Span) && DataTypes.Of(Kind).IsValid(value);
+        : !NameOrder.IsOrderedByName(Kind, value.Span) && DataTypes.Of(Kind).IsValid(value);
 
     private static bool HasSiblings(scoped in RowView row) =>
         row.Kind == RowKind.String && !row.SiblingsVersion.IsNone

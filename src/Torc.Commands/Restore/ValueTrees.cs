@@ -7,7 +7,7 @@ using Torc.Node.Replication.Paging;
 namespace Torc.Commands.Restore;
 
 /// <summary>
-/// A large collection as trees of disk pages, the form in which a restore uploads it (<see cref="NodesLoad"/> and
+/// A large collection as trees of disk pages, the form in which a restore uploads it (<see cref="TreeNodesLoad"/> and
 /// <see cref="PagedLoad"/>).
 /// </summary>
 /// <param name="Nodes">The nodes of its trees in any order, which are produced as they are enumerated.</param>
@@ -37,7 +37,7 @@ public sealed record ValueTrees(IEnumerable<byte[]> Nodes, Func<byte[]> Manifest
     {
         using ByteWriter summary = new(), manifest = new();
         RowWriter.Value(summary, new Version(1, 0), kind, header, expiryMs: 0);
-        new ChunkManifest().With(header, roots, journalBytes: 0).WriteManifest(manifest, summary.Written, contentBytes);
+        new ChunkManifest().WithCheckpoint(header, roots, journalBytes: 0).WriteManifest(manifest, summary.Written, contentBytes);
         return manifest.Written.ToArray();
     }
 }

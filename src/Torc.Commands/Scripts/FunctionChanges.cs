@@ -24,7 +24,7 @@ internal static class FunctionChanges
             return;
         }
         context.Reply.Bulk(ScriptStore.Bytes(library.Name));
-        ScriptStore.Issue(context, "hset", ScriptStore.Functions, ScriptStore.Bytes(library.Name), source);
+        ScriptStore.Issue(context, "hset", ScriptStore.FunctionsKey, ScriptStore.Bytes(library.Name), source);
     }
 
     public static void Delete(PlanContext context, FunctionTable functions)
@@ -36,13 +36,13 @@ internal static class FunctionChanges
             return;
         }
         context.Reply.Ok();
-        ScriptStore.Issue(context, "hdel", ScriptStore.Functions, ScriptStore.Bytes(name));
+        ScriptStore.Issue(context, "hdel", ScriptStore.FunctionsKey, ScriptStore.Bytes(name));
     }
 
     public static void Flush(PlanContext context, FunctionTable functions)
     {
         context.Reply.Ok();
-        ScriptStore.Issue(context, "del", ScriptStore.Functions);
+        ScriptStore.Issue(context, "del", ScriptStore.FunctionsKey);
     }
 
     public static void Restore(PlanContext context, FunctionTable functions)
@@ -78,9 +78,9 @@ internal static class FunctionChanges
         }
         context.Reply.Ok();
         if (flushes || restored.Count == 0)
-            ScriptStore.Issue(context, flushes ? "del" : "exists", ScriptStore.Functions);
+            ScriptStore.Issue(context, flushes ? "del" : "exists", ScriptStore.FunctionsKey);
         if (restored.Count > 0)
-            ScriptStore.Issue(context, "hset", ScriptStore.Functions,
+            ScriptStore.Issue(context, "hset", ScriptStore.FunctionsKey,
                 [.. restored.SelectMany(static library =>
                 new[] { ScriptStore.Bytes(library.Name), library.Source.ToArray() })]);
     }

@@ -61,7 +61,7 @@ internal static class FunctionCommands
                     MakePlan = null,
                     OnSession = ScriptCommands.OnKill,
                     Flags = CommandFlags.NoScript | CommandFlags.AllowBusy,
-                    Level = 0, // needs no support from other nodes
+                    MinClusterLevel = 0, // needs no support from other nodes
                     Tips = CommandTips.OneShardSucceeds,
                 },
                 HelpCommand.Make("function", "7.0.0", Categories, Help, "scripting"),
@@ -77,7 +77,7 @@ internal static class FunctionCommands
         MakePlan = step is null ? null : () => isWrite ? new FunctionPlan(step) : new FunctionReadPlan(step),
         Flags = CommandFlags.NoScript | (isWrite ? CommandFlags.Write : CommandFlags.None),
         Categories = isWrite ? WriteCategories : Categories,
-        Level = ClusterLevel.Collections,
+        MinClusterLevel = ClusterLevel.Collections,
         Group = "scripting",
         Since = "7.0.0",
         Syntax = syntax,

@@ -15,7 +15,7 @@ internal sealed class FunctionReadPlan(FunctionStep step) : CommandPlan
     private ScriptLookup? _lookup;
 
     public override void Start(PlanContext context) =>
-        _lookup = new ScriptLookup(context, InternalCommands.Row, ScriptStore.Functions);
+        _lookup = new ScriptLookup(context, InternalCommands.ReadRow, ScriptStore.FunctionsKey);
 
     public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
     {
@@ -47,7 +47,7 @@ internal sealed class FunctionPlan(FunctionStep step) : CommandPlan
         Rereading,
     }
 
-    public override void Start(PlanContext context) => ScriptStore.Issue(context, InternalCommands.Row, ScriptStore.Functions);
+    public override void Start(PlanContext context) => ScriptStore.Issue(context, InternalCommands.ReadRow, ScriptStore.FunctionsKey);
 
     public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
     {
@@ -73,10 +73,10 @@ internal sealed class FunctionPlan(FunctionStep step) : CommandPlan
             _phase = Phase.Changing;
             step(context, ScriptStore.CacheFunctions(context.Session.Node.Scripts, reply));
         }
-        else if (context.Outstanding == 0 && ScriptStore.IsReadLocally(context))
+        else if (context.Outstanding == 0 && ScriptStore.AllowsLocalQuorumReads(context))
         {
             _phase = Phase.Propagating;
-            ScriptStore.Propagate(context, ScriptStore.Functions);
+            ScriptStore.PropagateToDataCenters(context, ScriptStore.FunctionsKey);
         }
         else if (context.Outstanding == 0)
         {

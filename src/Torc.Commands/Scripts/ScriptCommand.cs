@@ -27,10 +27,10 @@ internal sealed class ScriptCommand(FunctionTable? functions) : IScriptCommand
     }
 
     /// <summary>Whether the call can be sent to another node, which would run it identically.</summary>
-    public bool IsPortable(Session session, Request call)
+    public bool CanRunOnAnyNode(Session session, Request call)
     {
         using var ignored = new ByteWriter();
-        return !ScriptCall.IsFunctionCommand(call.Spec) && ScriptTrace.IfWanted(session) is null
+        return !ScriptCall.IsFunctionCommand(call.Spec) && ScriptTrace.CreateIfEnabled(session) is null
             && call.Spec.Check!(call, ignored) && ScriptCall.TryFind(session, call, ignored, out _);
     }
 

@@ -12,7 +12,7 @@ internal static class ScriptCommands
     private const CommandFlags EvalFlags = CommandFlags.NoScript | CommandFlags.Stale | CommandFlags.MovableKeys
         | CommandFlags.NoMandatoryKeys | CommandFlags.SkipMonitor;
     private static readonly IReadOnlyList<string> Categories = ["slow", "scripting"];
-    private static readonly KeyPositions EvalKeys = new(0, 0, 0, CountAt: 2);
+    private static readonly KeyPositions EvalKeys = new(0, 0, 0, NumKeysAt: 2);
 
     private static readonly string[] Help =
     [
@@ -101,9 +101,9 @@ internal static class ScriptCommands
         Check = ScriptCall.Check,
         Flags = EvalFlags | (isReadOnly ? CommandFlags.ReadOnly : CommandFlags.None),
         Keys = EvalKeys,
-        KeyUses = [isReadOnly ? "RO access" : "RW access update"],
+        KeySpecFlags = [isReadOnly ? "RO access" : "RW access update"],
         Categories = Categories,
-        Level = ClusterLevel.Collections,
+        MinClusterLevel = ClusterLevel.Collections,
         Group = "scripting",
         Since = since,
         Syntax = syntax,
@@ -116,7 +116,7 @@ internal static class ScriptCommands
     {
         Kind = CommandKind.Plan,
         MakePlan = plan,
-        Level = ClusterLevel.Collections,
+        MinClusterLevel = ClusterLevel.Collections,
         Check = name == "flush" ? static (request, reply) => CheckFlush(request, reply, "SCRIPT") : null,
     };
 
@@ -158,10 +158,10 @@ internal static class ScriptCommands
                 context.Reply.Clear();
                 context.Reply.Write(reply);
             }
-            else if (!_isStored && ScriptStore.IsReadLocally(context))
+            else if (!_isStored && ScriptStore.AllowsLocalQuorumReads(context))
             {
                 _isStored = true;
-                ScriptStore.Propagate(context, ScriptStore.Scripts);
+                ScriptStore.PropagateToDataCenters(context, ScriptStore.ScriptsKey);
                 return;
             }
             context.Finish();
@@ -182,7 +182,7 @@ internal static class ScriptCommands
             context.Session.Node.Scripts.Add(script);
             byte[] hash = ScriptStore.Bytes(script.Hash);
             context.Reply.Bulk(hash);
-            ScriptStore.Issue(context, "hsetnx", ScriptStore.Scripts, hash, context.Arguments[2].ToArray());
+            ScriptStore.Issue(context, "hsetnx", ScriptStore.ScriptsKey, hash, context.Arguments[2].ToArray());
         }
     }
 
@@ -192,7 +192,7 @@ internal static class ScriptCommands
         {
             context.Session.Node.Scripts.Clear();
             context.Reply.Ok();
-            ScriptStore.Issue(context, "del", ScriptStore.Scripts);
+            ScriptStore.Issue(context, "del", ScriptStore.ScriptsKey);
         }
     }
 
@@ -230,7 +230,7 @@ internal static class ScriptCommands
                 string hash = ScriptCall.HashOf(context.Arguments[_next++]);
                 if (!context.Session.Node.Scripts.TryFind(hash, out _))
                 {
-                    _lookup = new ScriptLookup(context, "hexists", ScriptStore.Scripts, ScriptStore.Bytes(hash));
+                    _lookup = new ScriptLookup(context, "hexists", ScriptStore.ScriptsKey, ScriptStore.Bytes(hash));
                     return;
                 }
                 context.Reply.Integer(1);
@@ -248,7 +248,7 @@ internal static class ScriptCommands
             string hash = ScriptCall.HashOf(context.Arguments[2]);
             if (!context.Session.Node.Scripts.TryFind(hash, out CompiledScript? script))
             {
-                _lookup = new ScriptLookup(context, "hget", ScriptStore.Scripts, ScriptStore.Bytes(hash));
+                _lookup = new ScriptLookup(context, "hget", ScriptStore.ScriptsKey, ScriptStore.Bytes(hash));
                 return;
             }
             context.Reply.Bulk(script.Source.Span);

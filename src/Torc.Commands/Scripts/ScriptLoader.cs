@@ -20,7 +20,7 @@ internal sealed class ScriptLoader : IScriptLoader
     public ScriptLoader(PlanContext context, params IEnumerable<Request> calls)
     {
         _context = context;
-        _firstPart = context.Issued;
+        _firstPart = context.IssuedCount;
         _wanted = new Queue<string?>(calls
             .Select(static call => ScriptCall.IsFunctionCommand(call.Spec) ? null : ScriptCall.HashOf(call.Arguments[1]))
             .Distinct());
@@ -61,7 +61,7 @@ internal sealed class ScriptLoader : IScriptLoader
         if (!_wanted.TryPeek(out string? hash))
             return;
         _lookup = hash is null
-            ? new ScriptLookup(_context, InternalCommands.Row, ScriptStore.Functions)
-            : new ScriptLookup(_context, "hget", ScriptStore.Scripts, ScriptStore.Bytes(hash));
+            ? new ScriptLookup(_context, InternalCommands.ReadRow, ScriptStore.FunctionsKey)
+            : new ScriptLookup(_context, "hget", ScriptStore.ScriptsKey, ScriptStore.Bytes(hash));
     }
 }

@@ -9,7 +9,7 @@ namespace Torc.Commands.Scripts;
 /// <summary>
 /// One read of the <see cref="ScriptStore"/>, from a majority of all replicas. For a client at a local read level, it
 /// first asks a local quorum, which has every change that was made while this data center could be reached
-/// (<see cref="ScriptStore.Propagate"/>).
+/// (<see cref="ScriptStore.PropagateToDataCenters"/>).
 /// </summary>
 internal sealed class ScriptLookup
 {
@@ -24,7 +24,7 @@ internal sealed class ScriptLookup
         _command = command;
         _key = key.ToArray();
         _arguments = arguments;
-        bool isLocal = Levels.IsLocal(context.Call.ReadLevel) && ScriptStore.IsReadLocally(context)
+        bool isLocal = Levels.IsLocal(context.Call.ReadLevel) && ScriptStore.AllowsLocalQuorumReads(context)
             && !NeedsStalledReplica(context.Session.View, key);
         Issue(context, isLocal ? ConsistencyLevel.LocalQuorum : ConsistencyLevel.Quorum);
     }

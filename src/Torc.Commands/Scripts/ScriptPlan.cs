@@ -35,7 +35,7 @@ internal sealed class ScriptPlan : CommandPlan, ITransactionBody
     private ScriptCache Cache => _context.Session.Node.Scripts;
 
     /// <summary>Another node can run the script from its command alone.</summary>
-    bool ITransactionBody.IsPortable => true;
+    bool ITransactionBody.CanRunOnOtherNode => true;
 
     public override void Start(PlanContext context)
     {
@@ -96,7 +96,7 @@ internal sealed class ScriptPlan : CommandPlan, ITransactionBody
     {
         _transaction?.Close();
         _external?.Close();
-        if (!context.IsShared)
+        if (!context.IsInUseByShard)
             EndRun();
     }
 
@@ -108,11 +108,11 @@ internal sealed class ScriptPlan : CommandPlan, ITransactionBody
         _cpuNanos = 0;
         _context.Reply.Clear();
         _commands = new TransactionExecutor(transaction);
-        _trace = ScriptTrace.IfWanted(_context.Session);
+        _trace = ScriptTrace.CreateIfEnabled(_context.Session);
         _seed ??= _context.NewSeed();
         _run = new ScriptRun(_context.Session, _context.Call, _script!, _seed.Value) { Trace = _trace };
         TransactionOutcome outcome = Handle(_run.Start(_commands, _context.Reply));
-        if (transaction.IsInTurn)
+        if (transaction.IsRunningOnShard)
             EndRun(); // release the interpreter, so that the shard's next script can reuse it
         return outcome;
     }
@@ -186,26 +186,26 @@ internal sealed class ScriptPlan : CommandPlan, ITransactionBody
 
     private TransactionOutcome Handle(ScriptWait wait)
     {
-        while (wait == ScriptWait.Command && !_transaction!.IsInTurn
+        while (wait == ScriptWait.Command && !_transaction!.IsRunningOnShard
             && (_external ??= new ExternalCommands(_context)).TryRun(_run!.Request, _transaction, out ExternalReply answer))
             wait = _run.Resume(_commands, answer, _context.Reply);
         switch (wait)
         {
             case ScriptWait.None:
-                return _commands.NeedsSession ? TransactionOutcome.Waits : TransactionOutcome.Done;
-            case ScriptWait.Yield or ScriptWait.Limit when _transaction!.IsInTurn:
-                return TransactionOutcome.Waits;
+                return _commands.NeedsSession ? TransactionOutcome.Suspended : TransactionOutcome.Done;
+            case ScriptWait.Yield or ScriptWait.Limit when _transaction!.IsRunningOnShard:
+                return TransactionOutcome.Suspended;
             case ScriptWait.Limit:
-                _transaction!.DiscardIfValid();
-                return TransactionOutcome.Waits;
+                _transaction!.DiscardOrRetry();
+                return TransactionOutcome.Suspended;
             case ScriptWait.Yield:
                 if (_running is null)
                     Cache.Running.Add(_running = new(ScriptCall.IsFunctionCommand(_context.Call.Spec), _startedMicros));
                 // Yield by issuing a request that has no effect. Its reply resumes the script.
                 _yieldPart = _context.Issue(HoldCommands.NewRequest(_context, HoldCommands.Release, _context.Call.Keyspace, default, holdId: 0));
-                return TransactionOutcome.Waits;
+                return TransactionOutcome.Suspended;
             default:
-                return TransactionOutcome.Waits;
+                return TransactionOutcome.Suspended;
         }
     }
 
@@ -221,7 +221,7 @@ internal sealed class ScriptPlan : CommandPlan, ITransactionBody
         else if (_cpuNanos > _run!.Limits.CpuMsMax * 1_000_000)
         {
             _run.Stop(_run.Limits.StepsError, _context.Reply);
-            _transaction!.DiscardIfValid();
+            _transaction!.DiscardOrRetry();
         }
         else if (!_renewal.TryBegin(_transaction!.Rows))
         {
@@ -235,7 +235,7 @@ internal sealed class ScriptPlan : CommandPlan, ITransactionBody
         int thresholdMs = node.Options.Commands.BusyThresholdMs;
         long elapsedMs = (_context.Session.Now.MonotonicMicros - _startedMicros) / Instant.MicrosPerMs;
         if (thresholdMs > 0 && elapsedMs >= thresholdMs && running.BusyCommand is null)
-            Cache.Running.MarkBusy(node, running, CommandLog.Shorten(_context.Call));
+            Cache.Running.MarkBusy(node, running, CommandLog.TruncateArguments(_context.Call));
     }
 
     /// <summary>

@@ -123,8 +123,8 @@ internal sealed class ScriptRun : IDisposable
             Stop(Limits.MemoryError, reply);
             return ScriptWait.Limit;
         }
-        Lua.Charge(((long)answer.Requests * StepsPerRequest) + (answer.Bytes.Length / BytesPerStep));
-        _step = Lua.Resume(commands.Reconcile(Request, answer.Bytes));
+        Lua.ChargeCpuSteps(((long)answer.Requests * StepsPerRequest) + (answer.Bytes.Length / BytesPerStep));
+        _step = Lua.Resume(commands.MergeUncommitted(Request, answer.Bytes));
         return RunUntilWait(commands, reply);
     }
 
@@ -137,37 +137,37 @@ internal sealed class ScriptRun : IDisposable
 
     public void Dispose()
     {
-        _reply.ClearAndKeep(RetainedReplyBytesMax);
+        _reply.ClearAndTrim(RetainedReplyBytesMax);
         Session.Return(Request);
         FreeList<Machine>.Return(_machine);
     }
 
     private ScriptWait RunUntilWait(TransactionExecutor commands, ByteWriter reply)
     {
-        while (_step is ScriptStep.Calls or ScriptStep.AsksPermission)
+        while (_step is ScriptStep.CallsCommand or ScriptStep.AsksPermission)
         {
-            if (IsSliceOver(commands) || commands is { IsInTurn: true, IsIncomplete: true })
+            if (IsSliceOver(commands) || commands is { IsRunningOnShard: true, IsMissingRows: true })
                 return Pause(commands);
             _calls++;
-            Lua.Charge(StepsPerCall);
+            Lua.ChargeCpuSteps(StepsPerCall);
             _reply.Clear();
             if (_step == ScriptStep.AsksPermission)
                 AnswerPermission();
             else if (!TryAdmit(commands))
-                CountError(commands.IsTrial); // a trial run will be repeated, so its errors are not counted
+                CountError(commands.WillBeRepeated); // a trial run will be repeated, so its errors are not counted
             else if (!TryRun(commands))
-                return commands.IsIncomplete ? ScriptWait.None : ScriptWait.Command;
+                return commands.IsMissingRows ? ScriptWait.None : ScriptWait.Command;
             _step = Lua.Resume(_reply.Written);
         }
         if (_step == ScriptStep.Paused)
             return Pause(commands);
-        commands.Transaction.Workspace?.Charge(Lua.StepsTaken, Lua.Reply.Length);
+        commands.Transaction.Workspace?.CountScriptWork(Lua.StepsTaken, Lua.Reply.Length);
         reply.Write(Lua.Reply);
-        return Lua.HasExceededLimit && !commands.IsIncomplete ? ScriptWait.Limit : ScriptWait.None;
+        return Lua.HasExceededLimit && !commands.IsMissingRows ? ScriptWait.Limit : ScriptWait.None;
     }
 
     private bool IsSliceOver(TransactionExecutor commands) =>
-        _calls >= (commands.IsInTurn ? CallsInTurn : CallsInSlice)
+        _calls >= (commands.IsRunningOnShard ? CallsInTurn : CallsInSlice)
         || commands.BytesWorkedOn - _bytesAtSliceStart > BytesInSlice
         || Lua.StepsTaken - _stepsAtSliceStart > StepsBetweenPausesMax;
 
@@ -175,7 +175,7 @@ internal sealed class ScriptRun : IDisposable
     private bool TryRun(TransactionExecutor commands)
     {
         long bytesBefore = commands.BytesWorkedOn;
-        commands.Show(Request, isFromScript: true);
+        commands.RecordForMonitor(Request, isFromScript: true);
         Trace?.BeginCommand();
         // PUBLISH and SPUBLISH join the transaction. Other pub/sub commands run outside it.
         if (Request.Kind == CommandKind.Broker && Request.Spec.IsPropagated)
@@ -185,14 +185,14 @@ internal sealed class ScriptRun : IDisposable
         else
             commands.Run(Request, _reply);
         Trace?.EndCommand(Request);
-        Lua.Charge(Math.Min((commands.BytesWorkedOn - bytesBefore) / RowBytesPerStep, StepsOfRowsMax));
+        Lua.ChargeCpuSteps(Math.Min((commands.BytesWorkedOn - bytesBefore) / RowBytesPerStep, StepsOfRowsMax));
         return true;
     }
 
     /// <summary>
     /// Yields, unless the run lacks some rows. Such a run only discovers keys and will be repeated, so it ends here.
     /// </summary>
-    private static ScriptWait Pause(TransactionExecutor commands) => commands.IsIncomplete ? ScriptWait.None : ScriptWait.Yield;
+    private static ScriptWait Pause(TransactionExecutor commands) => commands.IsMissingRows ? ScriptWait.None : ScriptWait.Yield;
 
     private void CountError(bool isTrial)
     {

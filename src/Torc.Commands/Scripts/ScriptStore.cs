@@ -12,9 +12,9 @@ namespace Torc.Commands.Scripts;
 /// </summary>
 internal static class ScriptStore
 {
-    public static ReadOnlySpan<byte> Scripts => "scripts"u8;
+    public static ReadOnlySpan<byte> ScriptsKey => "scripts"u8;
 
-    public static ReadOnlySpan<byte> Functions => "functions"u8;
+    public static ReadOnlySpan<byte> FunctionsKey => "functions"u8;
 
     /// <summary>
     /// Issues a quorum command on one of the two hashes, and returns the request's index in the plan.
@@ -23,14 +23,14 @@ internal static class ScriptStore
         PlanContext context, string command, ReadOnlySpan<byte> key, params ReadOnlySpan<byte[]> arguments) =>
         Issue(context, ConsistencyLevel.Quorum, command, key, arguments);
 
-    public static bool IsReadLocally(PlanContext context) =>
+    public static bool AllowsLocalQuorumReads(PlanContext context) =>
         context.Session.View.Map is { DataCenterCount: > 1, Level: >= ClusterLevel.LocalScripts };
 
     /// <summary>
     /// Propagates a write to a quorum in every data center by triggering read repair. The caller ignores an error,
     /// because an unreachable data center must not block changes, and catches up when it returns.
     /// </summary>
-    public static void Propagate(PlanContext context, ReadOnlySpan<byte> key) =>
+    public static void PropagateToDataCenters(PlanContext context, ReadOnlySpan<byte> key) =>
         Issue(context, ConsistencyLevel.EachQuorum, "exists", key, []);
 
     public static int Issue(
@@ -49,11 +49,11 @@ internal static class ScriptStore
     }
 
     /// <summary>
-    /// Updates the node's cached libraries from a reply to <see cref="InternalCommands.Row"/>, and returns them.
+    /// Updates the node's cached libraries from a reply to <see cref="InternalCommands.ReadRow"/>, and returns them.
     /// </summary>
     public static FunctionTable CacheFunctions(ScriptCache cache, ReadOnlySpan<byte> reply)
     {
-        MovedRow? row = MovedRow.From(reply);
+        FetchedValue? row = FetchedValue.From(reply);
         Version version = row?.Version ?? Version.None;
         FunctionTable functions = cache.Functions;
         if (functions.Version != version)

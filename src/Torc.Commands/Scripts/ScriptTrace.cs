@@ -23,7 +23,7 @@ internal sealed class ScriptTrace(Session session)
 
     private CommandLog SlowLog => session.Node.Metrics.SlowLog;
 
-    public static ScriptTrace? IfWanted(Session session) =>
+    public static ScriptTrace? CreateIfEnabled(Session session) =>
         session.Node.Metrics.SlowLog.Threshold is >= 0 and < TracedBelowMicros ? new(session) : null;
 
     public void BeginCommand() => _startedNanos = session.Host.ThreadCpuNanos;
@@ -33,7 +33,7 @@ internal sealed class ScriptTrace(Session session)
         long micros = (session.Host.ThreadCpuNanos - _startedNanos) / NanosPerMicro;
         if (!SlowLog.Accepts(micros))
             return;
-        _entries.Enqueue((CommandLog.Shorten(command), micros));
+        _entries.Enqueue((CommandLog.TruncateArguments(command), micros));
         if (_entries.Count > session.Node.Options.SlowLogLengthMax)
             _entries.Dequeue();
     }

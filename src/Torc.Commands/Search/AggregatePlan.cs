@@ -18,13 +18,13 @@ internal sealed class AggregatePlan() : QueryPlan(AggregateQuery.TryParse)
 
     private AggregateMerge? _merge;
     private RowsReply? _rows;
-    private int _pausePart;
+    private int _pauseRequest;
 
     public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
     {
         if (_merge is null)
             base.OnReply(context, part, reply);
-        else if (part == _pausePart && IsInTime(context))
+        else if (part == _pauseRequest && IsInTime(context))
             Advance(context);
     }
 
@@ -42,7 +42,7 @@ internal sealed class AggregatePlan() : QueryPlan(AggregateQuery.TryParse)
         else if (outcome == StepOutcome.Done && _rows is null)
             BeginReply(context, _merge!.Result!);
         if (!context.Finished && _rows?.TryWrite(context) != true)
-            _pausePart = TaskCommand.Pause(context);
+            _pauseRequest = TaskCommand.Pause(context);
     }
 
     private void BeginReply(PlanContext context, AggregateResult result)
@@ -60,6 +60,6 @@ internal sealed class AggregatePlan() : QueryPlan(AggregateQuery.TryParse)
             return;
         }
         long idleMs = query.CursorIdleMs is > 0 and long asked ? Math.Min(asked, options.CursorIdleMsMax) : options.CursorIdleMsMax;
-        _rows = new RowsReply(context, result, new Cursor(Math.Max((long)context.Session.NextHoldId() & IdMask, 1), Index.CreatedEpoch, result, count, idleMs), count);
+        _rows = new RowsReply(context, result, new Cursor(Math.Max((long)context.Session.NextUniqueId() & IdMask, 1), Index.CreatedEpoch, result, count, idleMs), count);
     }
 }

@@ -14,7 +14,7 @@ namespace Torc.Commands.Search;
 /// <summary>FT.DEL: looks the key up in the index, and deletes it only if it is there.</summary>
 internal sealed class DeleteDocumentPlan() : QueryPlan(TryParse)
 {
-    private int? _deletion;
+    private int? _deleteRequest;
 
     protected override KeyRights RequiredRights => KeyRights.Both;
 
@@ -30,11 +30,11 @@ internal sealed class DeleteDocumentPlan() : QueryPlan(TryParse)
 
     public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
     {
-        if (_deletion is null)
+        if (_deleteRequest is null)
         {
             base.OnReply(context, part, reply);
         }
-        else if (part == _deletion)
+        else if (part == _deleteRequest)
         {
             context.Reply.Write(reply);
             context.Finish();
@@ -52,6 +52,6 @@ internal sealed class DeleteDocumentPlan() : QueryPlan(TryParse)
         Request request = context.NewRequest("del");
         request.Keyspace = IndexCatalog.Keyspace;
         request.Arguments.Add(context.Arguments[2]);
-        _deletion = context.Issue(request);
+        _deleteRequest = context.Issue(request);
     }
 }

@@ -16,17 +16,17 @@ namespace Torc.Commands.Search;
 /// FT.DROPINDEX. With DD, the documents are deleted first, so that repeating the command after an error finishes the
 /// work.
 /// </summary>
-internal sealed class DropPlan() : QueryPlan(AllKeys)
+internal sealed class DropPlan() : QueryPlan(CreateAllKeysQuery)
 {
     private const int DeletesAtOnceMax = 256, PartitionsAtOnceMax = 8;
 
     private RemoveIndex? _removal;
-    private bool _deletes;
-    private int _firstPart, _issued, _answered;
+    private bool _isDeleting;
+    private int _firstRequestOfPhase, _issued, _answered;
 
     protected override KeyRights RequiredRights => KeyRights.Both;
 
-    public static bool AllKeys(
+    public static bool CreateAllKeysQuery(
         IndexDefinition definition, CommandBuffer command, SearchLimits limits,
         [NotNullWhen(true)] out IndexQuery? query, [NotNullWhen(false)] out string? error)
     {
@@ -52,13 +52,13 @@ internal sealed class DropPlan() : QueryPlan(AllKeys)
 
     public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
     {
-        if (part < _firstPart)
+        if (part < _firstRequestOfPhase)
             return;
         if (_removal is not null)
         {
             _removal.OnReply(context, part, reply);
         }
-        else if (!_deletes)
+        else if (!_isDeleting)
         {
             base.OnReply(context, part, reply);
         }
@@ -73,11 +73,11 @@ internal sealed class DropPlan() : QueryPlan(AllKeys)
         }
     }
 
-    protected override GatherOptions AdjustOptions(GatherOptions options) => options with { PartitionsMax = PartitionsAtOnceMax, ComparesFirst = true };
+    protected override GatherOptions AdjustOptions(GatherOptions options) => options with { PartitionsMax = PartitionsAtOnceMax, ComparesReplicasFirst = true };
 
     protected override void OnGathered(PlanContext context)
     {
-        (_deletes, _firstPart) = (true, context.Issued);
+        (_isDeleting, _firstRequestOfPhase) = (true, context.IssuedCount);
         Delete(context);
     }
 
@@ -97,7 +97,7 @@ internal sealed class DropPlan() : QueryPlan(AllKeys)
 
     private void Remove(PlanContext context)
     {
-        (_removal, _firstPart) = (new RemoveIndex(), context.Issued);
+        (_removal, _firstRequestOfPhase) = (new RemoveIndex(), context.IssuedCount);
         _removal.Start(context);
     }
 }

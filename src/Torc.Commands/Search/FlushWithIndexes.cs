@@ -44,7 +44,7 @@ internal sealed class FlushWithIndexes(CommandPlan flush) : CommandPlan
         protected override IndexCatalog Apply(IndexCatalog catalog, ulong epoch) => IndexCatalog.Empty;
 
         protected override IEnumerable<PrefixRight> RightsNeeded(IndexCatalog catalog) =>
-            catalog.Indexes.Values.SelectMany(static index => ToChange(index.Definition));
+            catalog.Indexes.Values.SelectMany(static index => RightsToChange(index.Definition));
 
         protected override void OnDone(PlanContext context) => IsDone = true;
 

@@ -31,9 +31,9 @@ internal abstract class IndexChange() : MapPlan("the indexes")
     {
         _indexes = context.Session.Node.Indexes;
         ClusterMap map = context.Session.View.Map!;
-        if (TryPrepare(context) && TryAdmit(context, map) && Next(map) is not null)
+        if (TryPrepare(context) && TryAdmit(context, map) && EncodeNextCatalog(map) is not null)
         {
-            Submit(context, new OperatorRequest.ChangeIndexes(Next));
+            Submit(context, new OperatorRequest.ChangeIndexes(EncodeNextCatalog));
             return;
         }
         if (_error is not null)
@@ -55,14 +55,14 @@ internal abstract class IndexChange() : MapPlan("the indexes")
     /// <summary>The rights that the command needs to change this catalog. Any thread may call it.</summary>
     protected abstract IEnumerable<PrefixRight> RightsNeeded(IndexCatalog catalog);
 
-    protected sealed override IEnumerable<PrefixRight> PrefixRights(ClusterMap map) => RightsNeeded(_indexes.Of(map));
+    protected sealed override IEnumerable<PrefixRight> PrefixRights(ClusterMap map) => RightsNeeded(_indexes.CatalogOf(map));
 
-    protected static IEnumerable<PrefixRight> ToRead(IndexDefinition? index) =>
+    protected static IEnumerable<PrefixRight> RightsToRead(IndexDefinition? index) =>
         index?.Prefixes.Select(static prefix => new PrefixRight(prefix, KeyRights.Read)) ?? [];
 
     /// <summary>Reading and writing are listed separately because different key patterns may grant them.</summary>
-    protected static IEnumerable<PrefixRight> ToChange(IndexDefinition? index) =>
-        ToRead(index).Concat(ToRead(index).Select(static right => right with { Needed = KeyRights.Write }));
+    protected static IEnumerable<PrefixRight> RightsToChange(IndexDefinition? index) =>
+        RightsToRead(index).Concat(RightsToRead(index).Select(static right => right with { Needed = KeyRights.Write }));
 
     protected IndexCatalog? Refuse(string error)
     {
@@ -79,12 +79,12 @@ internal abstract class IndexChange() : MapPlan("the indexes")
     }
 
     private bool TryAdmit(PlanContext context, ClusterMap map) => PrefixRights(map).All(
-        right => context.Session.Login.TryAdmitPrefix(context.Call, right.Prefix, right.Needed, context.Reply));
+        right => context.Session.Login.TryAuthorizePrefix(context.Call, right.Prefix, right.Needed, context.Reply));
 
-    private byte[]? Next(ClusterMap map)
+    private byte[]? EncodeNextCatalog(ClusterMap map)
     {
         _error = null;
-        byte[]? bytes = Apply(_indexes.Of(map), map.Epoch + 1)?.Encode();
+        byte[]? bytes = Apply(_indexes.CatalogOf(map), map.Epoch + 1)?.Encode();
         if (bytes is { Length: > ClusterMap.IndexesBytesMax })
             Refuse($"ERR index definitions are limited to {ClusterMap.IndexesBytesMax} bytes in total; drop an index "
                 + "first");
@@ -107,7 +107,7 @@ internal sealed class CreateIndex : IndexChange
             context.Reply.Error(error);
         else
             // Some options can be parsed only by nodes with feature level 7 (Redis 8 support).
-            return _definition.Level7Option is not { } name || Redis8Options.Check(context.Call, name, context.Reply);
+            return _definition.OptionNeedingClusterLevel7 is not { } name || Redis8Options.CheckClusterLevel(context.Call, name, context.Reply);
         return false;
     }
 
@@ -121,7 +121,7 @@ internal sealed class CreateIndex : IndexChange
         byte[] name = Encoding.UTF8.GetBytes(_definition.Name);
         bool replacesTable = catalog.Find(_definition.Name) is null
             && _definition.Prefixes.Any(prefix => prefix.AsSpan().StartsWith(table) || prefix.SequenceEqual(name));
-        return replacesTable ? ToChange(_definition) : ToRead(_definition);
+        return replacesTable ? RightsToChange(_definition) : RightsToRead(_definition);
     }
 
     protected override IndexCatalog? Apply(IndexCatalog catalog, ulong epoch) =>
@@ -138,22 +138,22 @@ internal sealed class CreateIndex : IndexChange
 /// <param name="at">The argument position of the index name.</param>
 internal abstract class NamedIndexChange(int at = 1) : IndexChange
 {
-    private IndexEntry? _named;
+    private IndexEntry? _target;
     private string _unknownIndexError = "";
 
-    protected IndexDefinition Named => _named!.Definition;
+    protected IndexDefinition TargetDefinition => _target!.Definition;
 
     protected override bool TryPrepare(PlanContext context)
     {
         _unknownIndexError = NamedIndex.UnknownError(context.Call.Spec, context.Arguments[at]);
-        _named = NamedIndex.Find(context.Session, context.Call, context.Reply, at);
-        return _named is not null;
+        _target = NamedIndex.Find(context.Session, context.Call, context.Reply, at);
+        return _target is not null;
     }
 
-    protected override IEnumerable<PrefixRight> RightsNeeded(IndexCatalog catalog) => ToChange(Named);
+    protected override IEnumerable<PrefixRight> RightsNeeded(IndexCatalog catalog) => RightsToChange(TargetDefinition);
 
     protected sealed override IndexCatalog? Apply(IndexCatalog catalog, ulong epoch) =>
-        catalog.Indexes.GetValueOrDefault(_named!.Name) is { } index && index.CreatedEpoch == _named.CreatedEpoch ? Apply(catalog, index, epoch) : Refuse(_unknownIndexError);
+        catalog.Indexes.GetValueOrDefault(_target!.Name) is { } index && index.CreatedEpoch == _target.CreatedEpoch ? Apply(catalog, index, epoch) : Refuse(_unknownIndexError);
 
     protected abstract IndexCatalog? Apply(IndexCatalog catalog, IndexEntry index, ulong epoch);
 }
@@ -172,8 +172,8 @@ internal sealed class RedefineIndex(Redefinition redefine) : NamedIndexChange
         _command = [.. Enumerable.Range(0, context.Arguments.Count).Select(position => context.Arguments[position].ToArray())];
         if (!base.TryPrepare(context))
             return false;
-        redefine(Named, context.Arguments, out IndexDefinition? after, out _); // Apply reports any error
-        return after?.Level7Option is not { } name || Redis8Options.Check(context.Call, name, context.Reply);
+        redefine(TargetDefinition, context.Arguments, out IndexDefinition? after, out _); // Apply reports any error
+        return after?.OptionNeedingClusterLevel7 is not { } name || Redis8Options.CheckClusterLevel(context.Call, name, context.Reply);
     }
 
     protected override IndexCatalog? Apply(IndexCatalog catalog, IndexEntry index, ulong epoch)
@@ -214,7 +214,7 @@ internal sealed class SetAlias(bool replaces) : NamedIndexChange(at: 2)
     protected override IEnumerable<PrefixRight> RightsNeeded(IndexCatalog catalog)
     {
         IndexEntry? before = replaces && catalog.Aliases.ContainsKey(_alias) ? catalog.Find(_alias) : null;
-        return before?.Name == Named.Name ? ToRead(Named) : ToRead(Named).Concat(ToChange(before?.Definition));
+        return before?.Name == TargetDefinition.Name ? RightsToRead(TargetDefinition) : RightsToRead(TargetDefinition).Concat(RightsToChange(before?.Definition));
     }
 
     protected override IndexCatalog? Apply(IndexCatalog catalog, IndexEntry index, ulong epoch) =>
@@ -237,7 +237,7 @@ internal sealed class DeleteAlias : IndexChange
     }
 
     protected override IEnumerable<PrefixRight> RightsNeeded(IndexCatalog catalog) =>
-        ToChange(catalog.Aliases.ContainsKey(_alias) ? catalog.Find(_alias)?.Definition : null);
+        RightsToChange(catalog.Aliases.ContainsKey(_alias) ? catalog.Find(_alias)?.Definition : null);
 
     protected override IndexCatalog? Apply(IndexCatalog catalog, ulong epoch) =>
         catalog.Aliases.ContainsKey(_alias) ? catalog with { Aliases = catalog.Aliases.Remove(_alias) } : Refuse("Alias does not exist");

@@ -13,7 +13,7 @@ namespace Torc.Commands.Search;
 /// </summary>
 internal static class NamedIndex
 {
-    public static IndexCatalog CatalogOf(Session session) => session.View.Map is { } map ? session.Node.Indexes.Of(map) : IndexCatalog.Empty;
+    public static IndexCatalog CatalogOf(Session session) => session.View.Map is { } map ? session.Node.Indexes.CatalogOf(map) : IndexCatalog.Empty;
 
     /// <summary>
     /// Finds an index by name or alias. Writes an error and returns null if it does not exist or the user may not use
@@ -32,7 +32,7 @@ internal static class NamedIndex
     /// </summary>
     private static bool IsAllowed(
         Session session, Request call, IndexDefinition definition, ByteWriter reply, KeyRights needed) =>
-        session.Login.IsUnrestricted || definition.Prefixes.All(prefix => session.Login.TryAdmitPrefix(call, prefix, needed, reply));
+        session.Login.IsUnrestricted || definition.Prefixes.All(prefix => session.Login.TryAuthorizePrefix(call, prefix, needed, reply));
 
     /// <summary>
     /// Returns the error for an unknown index. Redis words it differently for each command, and clients match the text.

@@ -16,7 +16,7 @@ namespace Torc.Commands.Search;
 internal class QueryPlan(IndexQueryParser parse) : CommandPlan
 {
     /// <summary>The timeout error ends with this hint at how to raise the limit.</summary>
-    private const string TimeLimit = "TIMEOUT, or the setting search-timeout";
+    private const string TimeoutHint = "TIMEOUT, or the setting search-timeout";
 
     private ScatterGatherQuery? _gather;
     private long _startedMicros;
@@ -62,7 +62,7 @@ internal class QueryPlan(IndexQueryParser parse) : CommandPlan
     {
         if (MsSinceStart(context) <= _timeoutMs)
             return true;
-        Fail(context, ScatterGatherQuery.TimeoutError(_timeoutMs, TimeLimit));
+        Fail(context, ScatterGatherQuery.TimeoutError(_timeoutMs, TimeoutHint));
         return false;
     }
 
@@ -98,8 +98,8 @@ internal class QueryPlan(IndexQueryParser parse) : CommandPlan
             && context.Session.Node.Indexes.Stats is not { Unbuilt: 0, Unloaded: 0 };
         var gatherOptions = new GatherOptions(_timeoutMs)
         {
-            Subject = index.Revision,
-            TimeLimit = TimeLimit,
+            Argument = index.Revision,
+            TimeoutHint = TimeoutHint,
             Level = _asksOneReplica ? ConsistencyLevel.One : null,
             IsOutdated = () => NamedIndex.CatalogOf(context.Session).Indexes.GetValueOrDefault(index.Name)?.Revision != index.Revision,
         };
@@ -118,7 +118,7 @@ internal class QueryPlan(IndexQueryParser parse) : CommandPlan
 
     private void FinishIfDone(PlanContext context)
     {
-        if (!_gather!.IsOver)
+        if (!_gather!.IsFinished)
             return;
         if (_gather.Error is { } error)
             Fail(context, error);

@@ -19,24 +19,24 @@ internal static class SearchCommands
 {
     public const string Group = "search";
 
-    private const string MapChangeRemark =
+    private const string SchemaChangeRemark =
         " It needs a majority of the voters, and returns after every running node has applied the change.";
 
     public static IEnumerable<CommandSpec> Specs =>
     [
-        MakeChange(
+        MakeSchemaChange(
             "ft.create", -4,
             "index [ON HASH | JSON | STRING] [PREFIX count prefix [prefix ...]] [FILTER expression] [option ...] "
             + "SCHEMA field [AS alias] type [option ...] [field ...]",
             "Creates a cluster-wide index over keys in database 0, and builds it in the background.",
             static () => new CreateIndex()),
-        MakeChange(
+        MakeSchemaChange(
             "ft.alter", -6, "index SCHEMA ADD field [AS alias] type [option ...] [field ...]",
             "Adds fields to an index and rebuilds the index.",
             static () => new RedefineIndex(
                 static (before, command, [NotNullWhen(true)] out after, [NotNullWhen(false)] out error) =>
                 before.TryAlter(command, out after, out error))),
-        MakeChange(
+        MakeSchemaChange(
             "ft.synupdate", -4, "index group [SKIPINITIALSCAN] term [term ...]",
             "Adds terms to a synonym group. The change also applies to existing documents.",
             static () => new RedefineIndex(
@@ -46,18 +46,18 @@ internal static class SearchCommands
             "Drops an index and its aliases. With DD, it first deletes the indexed documents, one at a time."),
         Drop("ft.drop", "index [KEEPDOCS]",
             "The older form of FT.DROPINDEX. It deletes the indexed documents unless you pass KEEPDOCS."),
-        MakeChange("ft.aliasadd", 3, "alias index",
+        MakeSchemaChange("ft.aliasadd", 3, "alias index",
             "Creates an alias for an index.", static () => new SetAlias(replaces: false)),
-        MakeChange("ft.aliasupdate", 3, "alias index",
+        MakeSchemaChange("ft.aliasupdate", 3, "alias index",
             "Points an alias at an index, replacing its previous target.", static () => new SetAlias(replaces: true)),
-        MakeChange("ft.aliasdel", 2, "alias", "Deletes an alias.", static () => new DeleteAlias()),
+        MakeSchemaChange("ft.aliasdel", 2, "alias", "Deletes an alias.", static () => new DeleteAlias()),
         MakeQuery(
             "ft.search", -3,
             "index query [NOCONTENT] [RETURN count field [field ...]] [SORTBY field [ASC | DESC]] [LIMIT offset count] "
             + "[PARAMS count name value [name value ...]] [TIMEOUT milliseconds] [DIALECT number] [option ...]",
             "Finds the documents that match a query, at the connection's read level. A document that does not change "
                 + "during the query is counted exactly once.",
-            SearchQuery.TryParse, hasQuery: true),
+            SearchQuery.TryParse, filtersDocuments: true),
         MakeQuery(
             "ft.aggregate", -3,
             "index query [LOAD count field [field ...]] "
@@ -65,30 +65,30 @@ internal static class SearchCommands
             + "[APPLY expression AS name] [FILTER expression] [SORTBY count field [field ...]] [LIMIT offset count] "
             + "[WITHCURSOR [COUNT count]] [option ...]",
             "Groups, reduces and sorts the documents that match a query, at the connection's read level.",
-            AggregateQuery.TryParse, hasQuery: true) with { MakePlan = static () => new AggregatePlan() },
+            AggregateQuery.TryParse, filtersDocuments: true) with { MakePlan = static () => new AggregatePlan() },
         MakeQuery("ft.profile", -5, "index <SEARCH | AGGREGATE> [LIMITED] QUERY query [option ...]",
-            "Runs a search or aggregation and reports its cost along with the result.", TryParseProfile, hasQuery: true),
+            "Runs a search or aggregation and reports its cost along with the result.", TryParseProfile, filtersDocuments: true),
         MakeQuery("ft.mget", -3, "index doc-id [doc-id ...]",
             "Returns the fields of each key, or nil for a key that is not in the index.",
-            LookupQuery.TryParse, hasQuery: true) with { Level = ClusterLevel.Redis8 },
+            LookupQuery.TryParse, filtersDocuments: true) with { MinClusterLevel = ClusterLevel.Redis8 },
         Make("ft.del", -3, "index doc-id [DD]",
             "Deletes a key if it is a document of the index, with or without DD. The lookup and the deletion are "
                 + "separate steps.",
             static () => new DeleteDocumentPlan()) with
         {
-            MakeJob = static () => new IndexJob(DeleteDocumentPlan.TryParse, hasQuery: true),
+            MakeJob = static () => new IndexJob(DeleteDocumentPlan.TryParse, filtersDocuments: true),
             Flags = CommandFlags.Write | CommandFlags.NoScript,
             Categories = ["write", Group, "slow"],
-            Level = ClusterLevel.Redis8,
+            MinClusterLevel = ClusterLevel.Redis8,
         },
         MakeQuery("ft.tagvals", 3, "index field",
-            "Lists the distinct values of a TAG field.", TagValuesQuery.TryParse, hasQuery: false),
+            "Lists the distinct values of a TAG field.", TagValuesQuery.TryParse, filtersDocuments: false),
         MakeQuery("ft.spellcheck", -3, "index query [DISTANCE distance] [DIALECT number]",
             "Suggests indexed terms for the query terms that are not in the index.",
-            SpellingQuery.TryParse, hasQuery: false),
+            SpellingQuery.TryParse, filtersDocuments: false),
         MakeQuery("ft.info", 2, "index",
             "Describes an index: its fields, its cluster-wide document count and its build progress.",
-            TryParseInfo, hasQuery: false),
+            TryParseInfo, filtersDocuments: false),
         MakeLocal("ft.explain", -3, "index query [DIALECT number]",
             "Shows how Torc parses a query.",
             static (index, context) => Explanation.Write(index, context.Arguments, context.Reply, context.Call.Protocol, asLines: false)),
@@ -109,7 +109,7 @@ internal static class SearchCommands
         Arity = arity,
         Kind = plan is null ? CommandKind.Session : CommandKind.Plan,
         MakePlan = plan,
-        Level = ClusterLevel.Indexes,
+        MinClusterLevel = ClusterLevel.Indexes,
         Flags = CommandFlags.ReadOnly | CommandFlags.NoScript,
         Categories = ["read", Group, "slow"],
         Group = Group,
@@ -118,19 +118,19 @@ internal static class SearchCommands
         Summary = summary,
     };
 
-    private static CommandSpec Drop(string name, string syntax, string summary) => MakeChange(name, -2, syntax, summary, static () => new DropPlan()) with
+    private static CommandSpec Drop(string name, string syntax, string summary) => MakeSchemaChange(name, -2, syntax, summary, static () => new DropPlan()) with
     {
-        MakeJob = static () => new IndexJob(DropPlan.AllKeys, hasQuery: true),
+        MakeJob = static () => new IndexJob(DropPlan.CreateAllKeysQuery, filtersDocuments: true),
         Categories = ["write", Group, "slow", "dangerous"],
         Complexity = "O(1), or O(N) if it deletes N documents",
     };
 
-    private static CommandSpec MakeChange(string name, int arity, string syntax, string summary, Func<CommandPlan> plan) =>
-        Make(name, arity, syntax, summary + MapChangeRemark, plan) with { Flags = CommandFlags.Write | CommandFlags.NoScript, Categories = ["write", Group, "slow"] };
+    private static CommandSpec MakeSchemaChange(string name, int arity, string syntax, string summary, Func<CommandPlan> plan) =>
+        Make(name, arity, syntax, summary + SchemaChangeRemark, plan) with { Flags = CommandFlags.Write | CommandFlags.NoScript, Categories = ["write", Group, "slow"] };
 
-    private static CommandSpec MakeQuery(string name, int arity, string syntax, string summary, IndexQueryParser parse, bool hasQuery) =>
+    private static CommandSpec MakeQuery(string name, int arity, string syntax, string summary, IndexQueryParser parse, bool filtersDocuments) =>
         Make(name, arity, syntax, summary, () => new QueryPlan(parse))
-            with { MakeJob = () => new IndexJob(parse, hasQuery), Complexity = "O(N) for N documents examined" };
+            with { MakeJob = () => new IndexJob(parse, filtersDocuments), Complexity = "O(N) for N documents examined" };
 
     /// <summary>Creates the spec of a command that is answered from the index definition alone.</summary>
     private static CommandSpec MakeLocal(

@@ -31,7 +31,7 @@ public sealed class SentinelClient : IPortCommands
     internal SentinelService Service { get; }
 
     /// <summary>Returns null for a connection to any other port.</summary>
-    public static SentinelClient? Of(Session session) => session.Lookup.Port as SentinelClient;
+    public static SentinelClient? Of(Session session) => session.Lookup.PortCommands as SentinelClient;
 
     CommandSpec? IPortCommands.Resolve(CommandSpec command) => Service.Commands.GetValueOrDefault(command.Name);
 

@@ -36,7 +36,7 @@ public sealed class SentinelService(TorcNode node, IReadOnlyList<string> masterN
     internal IReadOnlyDictionary<string, CommandSpec> Commands { get; } = SentinelPortCommands.Build(node.Commands);
 
     /// <summary>Makes a new session a Sentinel connection. Call it before the session receives input.</summary>
-    public void Attach(Session session) => session.Lookup.Port = new SentinelClient(this, session);
+    public void Attach(Session session) => session.Lookup.PortCommands = new SentinelClient(this, session);
 
     /// <summary>Takes a new snapshot, and returns the events to publish. Call it from one thread.</summary>
     public IReadOnlyList<SentinelEvent> Tick()

@@ -28,17 +28,17 @@ internal static class CombinationCommands
             with { EventsOfPlan = PlanEvents.OnFirstKey },
         MemberCommands.Family.Plan("sintercard", -3, "7.0.0", "numkeys key [key ...] [LIMIT limit]",
             static () => new Plan(Combination.Intersection, isCounting: true),
-            new KeyPositions(0, 0, 0, CountAt: 1),
+            new KeyPositions(0, 0, 0, NumKeysAt: 1),
             ["RO access"],
                 "Counts the members that are in every one of the sets, up to an optional limit.",
-                check: static (request, reply) => CountedKeys.CheckCardinality(request, reply)),
+                check: static (request, reply) => NumKeysArguments.CheckCardinality(request, reply)),
     ];
 
     private static CommandSpec Make(string name, string since, Combination combination, string summary) => MemberCommands.Family.Plan(
         name, -2, since, "key [key ...]", () => new Plan(combination), KeyPositions.All, ["RO access"], summary, tips: CommandTips.AnyOrder);
 
-    private static CommandSpec Store(string name, Combination combination, string uses, string summary) => MemberCommands.Family.Plan(
-        name, -3, "1.0.0", "destination key [key ...]", () => new Plan(combination, isStoring: true), StoreKeys, [uses, "RO access"], summary, isWrite: true) with
+    private static CommandSpec Store(string name, Combination combination, string keyFlags, string summary) => MemberCommands.Family.Plan(
+        name, -3, "1.0.0", "destination key [key ...]", () => new Plan(combination, isStoring: true), StoreKeys, [keyFlags, "RO access"], summary, isWrite: true) with
     {
         IsTransaction = static _ => true,
     };
@@ -59,7 +59,7 @@ internal static class CombinationCommands
                 sources.Add(key);
         }
 
-        protected override void Combine(PlanContext context, MovedRow?[] rows)
+        protected override void Combine(PlanContext context, FetchedValue?[] rows)
         {
             if (!CheckTypes(context, rows, RowKind.Set))
                 return;
@@ -107,7 +107,7 @@ internal static class CombinationCommands
         {
             if (isCounting)
             {
-                long limit = CountedKeys.LimitOf(context.Arguments);
+                long limit = NumKeysArguments.LimitOf(context.Arguments);
                 context.Reply.Integer(limit == 0 ? result.Count : Math.Min(limit, result.Count));
                 context.Finish();
                 return;

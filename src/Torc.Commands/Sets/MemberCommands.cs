@@ -15,21 +15,21 @@ internal static class MemberCommands
     [
         Family.Update("sadd", -3, "1.0.0", "key member [member ...]", OnAdd, "RW insert",
             "Adds members to a set and returns how many of them are new.")
-            with { ElementName = 2 },
+            with { ElementArgumentIndex = 2 },
         Family.Update("srem", -3, "1.0.0", "key member [member ...]",
             static (ref WriteContext context) => ElementRemoval.Answer(ref context, RowKind.Set), "RW delete",
-            "Removes members from a set. Removing the last member deletes the key.", grows: false)
-            with { ElementName = 2 },
+            "Removes members from a set. Removing the last member deletes the key.", usesMemory: false)
+            with { ElementArgumentIndex = 2 },
         Family.Update("spop", -2, "1.0.0", "key [count]", OnPop, "RW access delete",
             "Pops one random member, or up to count members, from a set.",
-            grows: false, tips: CommandTips.Nondeterministic, check: PoppedCount.Check),
-        Family.Read("scard", 2, "1.0.0", "key", OnCount, "Counts a set's members.", isFast: true, uses: "RO"),
+            usesMemory: false, tips: CommandTips.Nondeterministic, check: PoppedCount.Check),
+        Family.Read("scard", 2, "1.0.0", "key", OnCount, "Counts a set's members.", isFast: true, keyFlags: "RO"),
         Family.Read("sismember", 3, "1.0.0", "key member", OnIsMember,
-            "Returns 1 if the set contains the member, and 0 otherwise.", isFast: true, uses: "RO")
-            with { ElementName = 2 },
+            "Returns 1 if the set contains the member, and 0 otherwise.", isFast: true, keyFlags: "RO")
+            with { ElementArgumentIndex = 2 },
         Family.Read("smismember", -3, "6.2.0", "key member [member ...]", OnAreMembers,
             "Like SISMEMBER, but checks several members at once.", isFast: true)
-            with { ElementName = 2 },
+            with { ElementArgumentIndex = 2 },
         Family.Read("smembers", 2, "1.0.0", "key", OnMembers,
             "Lists every member of a set.", tips: CommandTips.AnyOrder),
         Family.Read("srandmember", -2, "1.0.0", "key [count]", static (in ReadContext context) => RandomElements.Answer(context, RowKind.Set),
@@ -45,7 +45,7 @@ internal static class MemberCommands
 
     private static void OnAdd(ref WriteContext context)
     {
-        if (!context.TryPartialElements(RowKind.Set, out ElementTable members))
+        if (!context.TryOpenElements(RowKind.Set, out ElementTable members))
             return;
         int before = members.Count;
         for (int i = 2; i < context.Arguments.Count; i++)
@@ -60,13 +60,13 @@ internal static class MemberCommands
 
     private static void OnPop(ref WriteContext context)
     {
-        context.IsLookUp = true;
-        if (!context.TryPartialElements(RowKind.Set, out ElementTable members))
+        context.CountsHitOrMiss = true;
+        if (!context.TryOpenElements(RowKind.Set, out ElementTable members))
             return;
         bool isSingle = context.Arguments.Count == 2;
         int count = PoppedCount.Of(context.Arguments, members.Count);
         members.CheckRoomFor(count);
-        SeededRandom random = RandomElements.For(context.Request, context.Now, members.IsPaged);
+        SeededRandom random = RandomElements.CreateRandom(context.Request, context.Now, members.IsPaged);
         int[] chosen = RandomElements.Choose(random, members.Count, count);
         if (!isSingle)
             context.Reply.SetHeader(count, context.Request.Protocol);
@@ -75,7 +75,7 @@ internal static class MemberCommands
         int start = context.Reply.Length;
         foreach (int rank in chosen.AsSpan(0, count))
         {
-            int index = members.At(rank);
+            int index = members.SlotOfRank(rank);
             context.Reply.Bulk(members.Name(index));
             members.Remove(index);
         }
@@ -88,7 +88,7 @@ internal static class MemberCommands
     private static void OnCount(in ReadContext context)
     {
         if (context.TryElements(RowKind.Set, out ElementReader members))
-            context.Reply.Integer(members.Left);
+            context.Reply.Integer(members.Remaining);
     }
 
     private static void OnIsMember(in ReadContext context)
@@ -99,7 +99,7 @@ internal static class MemberCommands
 
     private static void OnAreMembers(in ReadContext context)
     {
-        if (!context.TryPartialElements(RowKind.Set, out ElementTable members))
+        if (!context.TryOpenElements(RowKind.Set, out ElementTable members))
             return;
         context.Reply.ArrayHeader(context.Arguments.Count - 2);
         for (int i = 2; i < context.Arguments.Count; i++)
@@ -111,8 +111,8 @@ internal static class MemberCommands
     {
         if (!context.TryElements(RowKind.Set, out ElementReader members))
             return;
-        context.Reply.SetHeader(members.Left, context.Request.Protocol);
-        int start = context.Reply.Length, count = members.Left;
+        context.Reply.SetHeader(members.Remaining, context.Request.Protocol);
+        int start = context.Reply.Length, count = members.Remaining;
         while (members.MoveNext())
             context.Reply.Bulk(members.Name);
         IntegerOrder.Sort(context.Reply, start, count);

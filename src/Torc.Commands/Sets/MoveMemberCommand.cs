@@ -14,7 +14,7 @@ internal static class MoveMemberCommand
         MemberCommands.Family.Plan(
             "smove", 4, "1.0.0", "source destination member", plan: null, KeyPositions.Two,
             ["RW access delete", "RW insert"], "Removes a member from the source set and adds it to the destination.",
-            isWrite: true, isFast: true, grows: false) with
+            isWrite: true, isFast: true, usesMemory: false) with
         {
             IsTransaction = static _ => true,
             OnTransaction = OnMove,
@@ -35,7 +35,7 @@ internal static class MoveMemberCommand
         ReadOnlySpan<byte> removed = context.Run("srem", ElementMove.Source, member);
         if (ReplyReader.IsError(removed) || ElementMove.IsZero(removed))
             context.Reply.Write(removed);
-        else if (ElementMove.Add(context, member, "sadd", putBack: "sadd", expiryMs) is { } error)
+        else if (ElementMove.AddOrPutBack(context, member, "sadd", putBack: "sadd", expiryMs) is { } error)
             context.Reply.Write(error);
         else
             context.Reply.Integer(1);

@@ -10,7 +10,7 @@ namespace Torc.Commands.Sets;
 internal sealed class SetType()
     : CollectionType(RowKind.Set, "set", [DumpType.Set, DumpType.IntegerSet, DumpType.ListPackSet])
 {
-    public override MappedKind? Mapped => MappedKind.Set;
+    public override MappedKind? MapReduceKind => MappedKind.Set;
 
     public override ReadOnlySpan<byte> EncodingOf(scoped in RowView row, long wallMs) =>
         FitsIntset(row) ? "intset"u8 : FitsListpack(row, wallMs) ? "listpack"u8 : "hashtable"u8;
@@ -18,7 +18,7 @@ internal sealed class SetType()
     private static bool FitsIntset(scoped in RowView row)
     {
         var members = new ElementReader(row, 0);
-        if (members.Left > IntegerOrder.MembersMax)
+        if (members.Remaining > IntegerOrder.MembersMax)
             return false;
         while (members.MoveNext())
         {

@@ -76,7 +76,7 @@ internal ref struct MemberRange
     public readonly (int First, int Count) Locate(ElementReader members)
     {
         if (_by == RangeBy.Index)
-            return LocateIndexes(members.Left);
+            return LocateIndexes(members.Remaining);
         int first = -1, end = 0;
         if (_by == RangeBy.Score && members.IsLarge)
         {
@@ -105,14 +105,14 @@ internal ref struct MemberRange
     /// Returns the number of members below a score, optionally including those with exactly that score.
     /// </summary>
     private static int RankOf(in ElementReader members, double score, bool includesEqual) =>
-        includesEqual && double.IsPositiveInfinity(score) ? members.Left : members.RankOf(includesEqual ? Math.BitIncrement(score) : score, default);
+        includesEqual && double.IsPositiveInfinity(score) ? members.Remaining : members.RankOf(includesEqual ? Math.BitIncrement(score) : score, default);
 
     /// <summary>The number of members before a lexicographic bound, optionally including the bound itself.</summary>
     private static int RankOf(in ElementReader members, double score, ReadOnlySpan<byte> bound, bool includesEqual) =>
         bound[0] switch
         {
             (byte)'-' => 0,
-            (byte)'+' => members.Left,
+            (byte)'+' => members.Remaining,
             _ => includesEqual ? members.RankOf(score, [.. bound[1..], 0]) : members.RankOf(score, bound[1..]),
         };
 
@@ -120,7 +120,7 @@ internal ref struct MemberRange
     private static double? CommonScore(ElementReader members)
     {
         ElementReader last = members;
-        last.Skip(last.Left - 1);
+        last.Skip(last.Remaining - 1);
         return members.MoveNext() && last.MoveNext() && members.Score == last.Score ? members.Score : null;
     }
 

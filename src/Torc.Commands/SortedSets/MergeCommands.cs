@@ -12,7 +12,7 @@ internal static class MergeCommands
     private const string Keys = "numkeys key [key ...]", Scores = " [WITHSCORES]";
     private const string Weights = " [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX | COUNT>]";
 
-    private static readonly KeyPositions SourceKeys = new(0, 0, 0, CountAt: 1), StoreKeys = new(1, 1, 1, CountAt: 2);
+    private static readonly KeyPositions SourceKeys = new(0, 0, 0, NumKeysAt: 1), StoreKeys = new(1, 1, 1, NumKeysAt: 2);
 
     public static IEnumerable<CommandSpec> Specs =>
     [
@@ -34,20 +34,20 @@ internal static class MergeCommands
         ScoreCommands.Family.Plan("zintercard", -3, "7.0.0", Keys + " [LIMIT limit]",
             static () => new Plan(Combination.Intersection, 1, isCounting: true), SourceKeys, ["RO access"],
             "Counts the members that are in every one of the sorted sets, up to an optional limit.",
-            check: static (request, reply) => CountedKeys.CheckCardinality(request, reply)),
+            check: static (request, reply) => NumKeysArguments.CheckCardinality(request, reply)),
         ScoreCommands.Family.Plan("zrangestore", -5, "6.2.0",
             "dst src min max [BYSCORE | BYLEX] [REV] [LIMIT offset count]",
             static () => new RangePlan(), KeyPositions.Two, ["OW update", "RO access"],
             "Like ZRANGE, but writes the result to the destination key.",
             isWrite: true, check: CheckRange) with { EventsOfPlan = PlanEvents.OnFirstKey, IsTransaction = static _ => true },
         ScoreCommands.Family.Plan("zmpop", -4, "7.0.0", Keys + " <MIN | MAX> [COUNT count]",
-            static () => new FirstKeyPlan(
-                static arguments => arguments[FirstKeyPlan.DirectionAt(arguments)].Is("MIN"u8) ? "zpopmin" : "zpopmax",
+            static () => new MultiPopPlan(
+                static arguments => arguments[MultiPopPlan.DirectionAt(arguments)].Is("MIN"u8) ? "zpopmin" : "zpopmax",
                 hasScores: true),
             SourceKeys, ["RW access delete"],
             "Pops up to count of the lowest- or highest-scoring members from the first non-empty sorted set.",
-            isWrite: true, grows: false,
-            check: static (request, reply) => FirstKeyPlan.Accepts(request, "MIN"u8, "MAX"u8, reply))
+            isWrite: true, usesMemory: false,
+            check: static (request, reply) => MultiPopPlan.CheckArguments(request, "MIN"u8, "MAX"u8, reply))
             with { Traits = CommandTraits.AtomicAtQuorum },
     ];
 
@@ -73,9 +73,9 @@ internal static class MergeCommands
     }
 
     /// <param name="combination">The set operation.</param>
-    /// <param name="countAt">The argument position of numkeys. It is 2 if a destination key precedes it.</param>
+    /// <param name="numKeysAt">The argument position of numkeys. It is 2 if a destination key precedes it.</param>
     /// <param name="isCounting">Whether to return only the number of members.</param>
-    private sealed class Plan(Combination combination, int countAt, bool isCounting = false) : CollectionsPlan
+    private sealed class Plan(Combination combination, int numKeysAt, bool isCounting = false) : CollectionsPlan
     {
         // An intersection or difference needs only some members of a large set, so only those are fetched.
         protected override bool ReadsSubsets => combination != Combination.Union;
@@ -85,17 +85,17 @@ internal static class MergeCommands
 
         protected override void AddSources(CommandBuffer arguments, List<int> sources)
         {
-            for (int key = 0; key < ArgumentText.Integer(arguments[countAt]); key++)
-                sources.Add(countAt + 1 + key);
+            for (int key = 0; key < ArgumentText.Integer(arguments[numKeysAt]); key++)
+                sources.Add(numKeysAt + 1 + key);
         }
 
-        protected override void Combine(PlanContext context, MovedRow?[] rows)
+        protected override void Combine(PlanContext context, FetchedValue?[] rows)
         {
             if (!CheckTypes(context, rows, RowKind.SortedSet, RowKind.Set))
                 return;
             MergeOptions options = default;
             if (!isCounting)
-                MergeOptions.TryParse(context.Arguments, countAt, combination, isStoring: countAt == 2, out options);
+                MergeOptions.TryParse(context.Arguments, numKeysAt, combination, isStoring: numKeysAt == 2, out options);
             var result = new ElementTable(RowKind.SortedSet, default, 0);
             int[] order = OrderOf(rows);
             for (int i = 0; i < order.Length; i++)
@@ -104,12 +104,12 @@ internal static class MergeCommands
             result.Pack(packed);
             int count = result.Count;
             result.Dispose();
-            if (countAt == 2)
+            if (numKeysAt == 2)
             {
                 Store(context, 1, RowKind.SortedSet, packed.Written, count);
                 return;
             }
-            long limit = isCounting ? CountedKeys.LimitOf(context.Arguments) : 0;
+            long limit = isCounting ? NumKeysArguments.LimitOf(context.Arguments) : 0;
             if (isCounting)
                 context.Reply.Integer(limit == 0 ? count : Math.Min(limit, count));
             else
@@ -121,18 +121,18 @@ internal static class MergeCommands
         /// Orders the sets from smallest to largest, as Redis does, because the order affects rounding and sums of
         /// infinities.
         /// </summary>
-        private int[] OrderOf(MovedRow?[] rows)
+        private int[] OrderOf(FetchedValue?[] rows)
         {
             IEnumerable<int> order = Enumerable.Range(0, rows.Length);
             return [.. combination == Combination.Difference ? order : order.OrderBy(CountOf)];
         }
 
-        private void ApplySet(ref ElementTable result, MovedRow? row, int number, double weight, in MergeOptions options)
+        private void ApplySet(ref ElementTable result, FetchedValue? row, int setIndex, double weight, in MergeOptions options)
         {
             RowKind kind = row?.Kind ?? RowKind.Set;
             ReadOnlySpan<byte> packed = row is null ? default : row.Value;
             bool usesScores = kind != RowKind.Set && options.Aggregate != Aggregate.Count;
-            if (number > 0 && combination == Combination.Intersection)
+            if (setIndex > 0 && combination == Combination.Intersection)
             {
                 Intersect(ref result, new ElementTable(kind, packed, 0), usesScores, weight, options);
                 return;
@@ -142,8 +142,8 @@ internal static class MergeCommands
             {
                 double score = (usesScores ? members.Score : 1) * weight;
                 score = double.IsNaN(score) ? 0 : score; // 0 times infinity is 0, as in Redis
-                int index = number == 0 ? -1 : result.Find(members.Name);
-                if (combination == Combination.Difference && number > 0)
+                int index = setIndex == 0 ? -1 : result.Find(members.Name);
+                if (combination == Combination.Difference && setIndex > 0)
                 {
                     if (index >= 0)
                         result.Remove(index);
@@ -154,7 +154,7 @@ internal static class MergeCommands
                 }
                 else
                 {
-                    result.SetScore(index, options.Join(result.Score(index), score));
+                    result.SetScore(index, options.CombineScores(result.Score(index), score));
                 }
             }
         }
@@ -171,7 +171,7 @@ internal static class MergeCommands
                 if (other < 0)
                     result.Remove(index);
                 else
-                    result.SetScore(index, options.Join(result.Score(index), score * weight));
+                    result.SetScore(index, options.CombineScores(result.Score(index), score * weight));
             }
             others.Dispose();
         }
@@ -190,7 +190,7 @@ internal static class MergeCommands
 
         protected override void AddSources(CommandBuffer arguments, List<int> sources) => sources.Add(2);
 
-        protected override void Combine(PlanContext context, MovedRow?[] rows)
+        protected override void Combine(PlanContext context, FetchedValue?[] rows)
         {
             if (!CheckTypes(context, rows, RowKind.SortedSet))
                 return;
@@ -198,13 +198,13 @@ internal static class MergeCommands
             var members = new ElementReader(RowKind.SortedSet, all, 0);
             MemberRange.TryParse(context.Arguments, 3, RangeBy.Index, isReversed: false, isZRange: true, out MemberRange range);
             // For a large sorted set, only the requested range was fetched.
-            (int first, int count) = IsLong(0) ? (0, members.Left) : range.Locate(members);
+            (int first, int count) = IsLargeSource(0) ? (0, members.Remaining) : range.Locate(members);
             members.Skip(first);
-            int start = members.End;
+            int start = members.NextOffset;
             members.Skip(count);
             using var packed = new ByteWriter();
-            ElementWriter.Header(packed, count);
-            packed.Write(all[start..members.End]);
+            ElementWriter.WriteHeader(packed, count);
+            packed.Write(all[start..members.NextOffset]);
             Store(context, 1, RowKind.SortedSet, packed.Written, count);
         }
     }

@@ -23,7 +23,7 @@ internal struct MergeOptions
     /// <summary>The argument position of the first source key.</summary>
     public int KeysAt { readonly get; private set; }
 
-    public int Keys { readonly get; private set; }
+    public int KeyCount { readonly get; private set; }
 
     public Aggregate Aggregate { readonly get; private set; }
 
@@ -51,14 +51,14 @@ internal struct MergeOptions
 
     public static bool TryParse(CommandBuffer arguments, int at, Combination combination, bool isStoring, out MergeOptions options)
     {
-        options = new MergeOptions { KeysAt = at + 1, Keys = (int)ArgumentText.Integer(arguments[at]) };
+        options = new MergeOptions { KeysAt = at + 1, KeyCount = (int)ArgumentText.Integer(arguments[at]) };
         bool allowsWeights = combination != Combination.Difference;
-        for (int i = options.KeysAt + options.Keys; i < arguments.Count; i++)
+        for (int i = options.KeysAt + options.KeyCount; i < arguments.Count; i++)
         {
-            if (allowsWeights && arguments[i].Is("WEIGHTS"u8) && arguments.Count - i > options.Keys)
+            if (allowsWeights && arguments[i].Is("WEIGHTS"u8) && arguments.Count - i > options.KeyCount)
             {
                 options._weightsAt = i + 1;
-                i += options.Keys;
+                i += options.KeyCount;
             }
             else if (allowsWeights && arguments[i].Is("AGGREGATE"u8) && i + 1 < arguments.Count && AggregateOf(arguments[i + 1]) is { } aggregate)
             {
@@ -86,7 +86,7 @@ internal struct MergeOptions
     }
 
     /// <summary>Aggregates two scores. The sum of opposite infinities is 0, as in Redis.</summary>
-    public readonly double Join(double left, double right) => Aggregate switch
+    public readonly double CombineScores(double left, double right) => Aggregate switch
     {
         Aggregate.Min => right < left ? right : left, // keeps left if right is NaN
         Aggregate.Max => right > left ? right : left,
@@ -95,7 +95,7 @@ internal struct MergeOptions
 
     private readonly bool HasValidWeights(CommandBuffer arguments)
     {
-        for (int key = 0; key < Keys && _weightsAt > 0; key++)
+        for (int key = 0; key < KeyCount && _weightsAt > 0; key++)
         {
             if (!ArgumentText.TryDouble(arguments[_weightsAt + key], out _))
                 return false;

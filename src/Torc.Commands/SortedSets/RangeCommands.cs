@@ -66,7 +66,7 @@ internal static class RangeCommands
         check: (request, reply) => CheckRange(request, 2, by, false, false, reply));
 
     private static CommandSpec Remove(string name, string since, string syntax, RangeBy by, string summary) => ScoreCommands.Family.Update(
-        name, 4, since, syntax, (ref WriteContext context) => OnRemove(ref context, by), "RW delete", summary, isFast: false, grows: false,
+        name, 4, since, syntax, (ref WriteContext context) => OnRemove(ref context, by), "RW delete", summary, isFast: false, usesMemory: false,
         check: (request, reply) => CheckRange(request, 2, by, false, false, reply));
 
     internal static bool CheckRange(Request request, int at, RangeBy by, bool isReversed, bool isZRange, ByteWriter reply)
@@ -104,10 +104,10 @@ internal static class RangeCommands
             }
             return;
         }
-        context.TryPartialElements(RowKind.SortedSet, out ElementTable all);
+        context.TryOpenElements(RowKind.SortedSet, out ElementTable all);
         for (int rank = first + count - 1; rank >= first; rank--)
         {
-            int index = all.At(rank);
+            int index = all.SlotOfRank(rank);
             AnswerMember(context.Reply, all.Name(index), all.Score(index), range.WithScores, isNested, protocol);
         }
         all.Dispose();
@@ -123,7 +123,7 @@ internal static class RangeCommands
 
     private static void OnRemove(ref WriteContext context, RangeBy by)
     {
-        if (context.TryLarge(RowKind.SortedSet, out LargeRow? large))
+        if (context.TryGetLargeRow(RowKind.SortedSet, out LargeRow? large))
         {
             MemberRange.TryParse(context.Arguments, 2, by, isReversed: false, isZRange: false, out MemberRange removedRange);
             (int start, int removed) = removedRange.Locate(new ElementReader(context.Row, 0));
@@ -137,7 +137,7 @@ internal static class RangeCommands
         var members = new ElementReader(RowKind.SortedSet, packed, 0);
         MemberRange.TryParse(context.Arguments, 2, by, isReversed: false, isZRange: false, out MemberRange range);
         (int first, int count) = range.Locate(members);
-        int all = members.Left, begin = members.End;
+        int all = members.Remaining, begin = members.NextOffset;
         context.Reply.Integer(count);
         if (count == 0)
             return;
@@ -147,11 +147,11 @@ internal static class RangeCommands
             return;
         }
         members.Skip(first);
-        int from = members.End;
+        int from = members.NextOffset;
         members.Skip(count);
         ByteWriter to = context.UpdateValue(RowKind.SortedSet);
-        ElementWriter.Header(to, all - count);
+        ElementWriter.WriteHeader(to, all - count);
         to.Write(packed[begin..from]);
-        to.Write(packed[members.End..]);
+        to.Write(packed[members.NextOffset..]);
     }
 }

@@ -17,23 +17,23 @@ internal static class ScoreCommands
     [
         Family.Update("zadd", -4, "1.2.0", "key [NX | XX] [GT | LT] [CH] [INCR] score member [score member ...]", OnAdd, "RW update",
             "Writes members with their scores to a sorted set, and returns how many of them are new.", check: CheckAdd)
-            with { ElementName = ^1 },
+            with { ElementArgumentIndex = ^1 },
         Family.Update("zincrby", 4, "1.2.0", "key increment member", OnIncrement, "RW access update",
             "Adds a number to a member's score and returns the result. A missing member starts at 0.",
             check: CheckIncrement)
-            with { Event = "zincr", ElementName = ^1 },
+            with { Event = "zincr", ElementArgumentIndex = ^1 },
         Family.Update("zrem", -3, "1.2.0", "key member [member ...]",
             static (ref WriteContext context) => ElementRemoval.Answer(ref context, RowKind.SortedSet), "RW delete",
-            "Removes members from a sorted set. Removing the last member deletes the key.", grows: false)
-            with { ElementName = 2 },
+            "Removes members from a sorted set. Removing the last member deletes the key.", usesMemory: false)
+            with { ElementArgumentIndex = 2 },
         Pop("zpopmin", fromEnd: false, "Pops the member with the lowest score, or up to count such members."),
         Pop("zpopmax", fromEnd: true, "Pops the member with the highest score, or up to count such members."),
-        Family.Read("zcard", 2, "1.2.0", "key", OnCount, "Counts a sorted set's members.", isFast: true, uses: "RO"),
+        Family.Read("zcard", 2, "1.2.0", "key", OnCount, "Counts a sorted set's members.", isFast: true, keyFlags: "RO"),
         Family.Read("zscore", 3, "1.2.0", "key member", OnScore, "Looks up a member's score.", isFast: true)
-            with { ElementName = 2 },
+            with { ElementArgumentIndex = 2 },
         Family.Read("zmscore", -3, "6.2.0", "key member [member ...]", OnScores,
             "Looks up the scores of several members, with nil for each missing member.", isFast: true)
-            with { ElementName = 2 },
+            with { ElementArgumentIndex = 2 },
         Rank("zrank", isReversed: false, "Reports a member's position, counting from 0 at the lowest score."),
         Rank("zrevrank", isReversed: true, "Reports a member's position, counting from 0 at the highest score."),
         Family.Read("zrandmember", -2, "6.2.0", "key [count [WITHSCORES]]",
@@ -50,14 +50,14 @@ internal static class ScoreCommands
 
     private static CommandSpec Pop(string name, bool fromEnd, string summary) => Family.Update(
         name, -2, "5.0.0", "key [count]", (ref WriteContext context) => OnPop(ref context, fromEnd), "RW access delete",
-        summary, grows: false, check: PoppedCount.Check);
+        summary, usesMemory: false, check: PoppedCount.Check);
 
     private static CommandSpec Rank(string name, bool isReversed, string summary)
     {
         CommandSpec spec = Family.Read(
             name, -3, "2.0.0", "key member [WITHSCORE]", (in ReadContext context) => OnRank(context, isReversed),
             summary, isFast: true, check: CheckRank);
-        return spec with { ElementName = 2 };
+        return spec with { ElementArgumentIndex = 2 };
     }
 
     private static bool CheckAdd(Request request, ByteWriter reply)
@@ -77,14 +77,14 @@ internal static class ScoreCommands
         if (ArgumentText.TryDouble(request.Arguments[at], out _))
             return true;
         if (HexadecimalDouble.TryParse(request.Arguments[at], out _))
-            return Redis8Options.Check(request, "a hexadecimal score", reply);
+            return Redis8Options.CheckClusterLevel(request, "a hexadecimal score", reply);
         reply.Error(CommandErrors.NotFloat);
         return false;
     }
 
     private static void OnAdd(ref WriteContext context)
     {
-        if (!context.TryPartialElements(RowKind.SortedSet, out ElementTable members))
+        if (!context.TryOpenElements(RowKind.SortedSet, out ElementTable members))
             return;
         CommandBuffer arguments = context.Arguments;
         AddOptions options = AddOptions.Parse(arguments);
@@ -132,7 +132,7 @@ internal static class ScoreCommands
 
     private static void OnIncrement(ref WriteContext context)
     {
-        if (!context.TryPartialElements(RowKind.SortedSet, out ElementTable members))
+        if (!context.TryOpenElements(RowKind.SortedSet, out ElementTable members))
             return;
         Check.That(ArgumentText.TryAnyDouble(context.Arguments[2], out double score));
         int index = members.Find(context.Arguments[3]);
@@ -152,15 +152,15 @@ internal static class ScoreCommands
 
     private static void OnPop(ref WriteContext context, bool fromEnd)
     {
-        context.IsLookUp = true;
-        if (!context.TryPartialElements(RowKind.SortedSet, out ElementTable members))
+        context.CountsHitOrMiss = true;
+        if (!context.TryOpenElements(RowKind.SortedSet, out ElementTable members))
             return;
         bool isSingle = context.Arguments.Count == 2, isNested = !isSingle && context.Request.Protocol == RespProtocol.Resp3;
         int all = members.Count, count = PoppedCount.Of(context.Arguments, all);
         context.Reply.ArrayHeader(isNested ? count : count * 2);
         for (int i = 0; i < count; i++)
         {
-            int index = members.At(fromEnd ? all - 1 - i : i);
+            int index = members.SlotOfRank(fromEnd ? all - 1 - i : i);
             if (isNested)
                 context.Reply.ArrayHeader(2);
             context.Reply.Bulk(members.Name(index));
@@ -173,7 +173,7 @@ internal static class ScoreCommands
     private static void OnCount(in ReadContext context)
     {
         if (context.TryElements(RowKind.SortedSet, out ElementReader members))
-            context.Reply.Integer(members.Left);
+            context.Reply.Integer(members.Remaining);
     }
 
     private static void OnScore(in ReadContext context)
@@ -188,7 +188,7 @@ internal static class ScoreCommands
 
     private static void OnScores(in ReadContext context)
     {
-        if (!context.TryPartialElements(RowKind.SortedSet, out ElementTable members))
+        if (!context.TryOpenElements(RowKind.SortedSet, out ElementTable members))
             return;
         context.Reply.ArrayHeader(context.Arguments.Count - 2);
         for (int i = 2; i < context.Arguments.Count; i++)
@@ -215,7 +215,7 @@ internal static class ScoreCommands
     {
         if (!context.TryElements(RowKind.SortedSet, out ElementReader members))
             return;
-        int count = members.Left;
+        int count = members.Remaining;
         bool withScore = context.Arguments.Count == 4;
         if (!members.MoveTo(context.Arguments[2]))
         {
@@ -227,7 +227,7 @@ internal static class ScoreCommands
         }
         if (withScore)
             context.Reply.ArrayHeader(2);
-        context.Reply.Integer(isReversed ? members.Left : count - members.Left - 1);
+        context.Reply.Integer(isReversed ? members.Remaining : count - members.Remaining - 1);
         if (withScore)
             context.Reply.Double(members.Score, context.Request.Protocol);
     }

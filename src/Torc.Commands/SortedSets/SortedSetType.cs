@@ -9,7 +9,7 @@ namespace Torc.Commands.SortedSets;
 internal sealed class SortedSetType() : CollectionType(RowKind.SortedSet, "zset",
     [DumpType.SortedSet, DumpType.OldSortedSet, DumpType.ZipListSortedSet, DumpType.ListPackSortedSet])
 {
-    public override MappedKind? Mapped => MappedKind.SortedSet;
+    public override MappedKind? MapReduceKind => MappedKind.SortedSet;
 
     public override ReadOnlySpan<byte> EncodingOf(scoped in RowView row, long wallMs) =>
         FitsListpack(row, wallMs) ? "listpack"u8 : "skiplist"u8;

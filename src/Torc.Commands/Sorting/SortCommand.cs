@@ -35,11 +35,11 @@ internal static class SortCommand
             : null,
         Check = (request, reply) => Check(request, mayStore, reply),
         Flags = CommandFlags.MovableKeys | (mayStore ? CommandFlags.Write | CommandFlags.DenyOutOfMemory : CommandFlags.ReadOnly),
-        Keys = mayStore ? KeyPositions.One with { FindLast = FindDestination } : KeyPositions.One,
+        Keys = mayStore ? KeyPositions.One with { FindKeyInOptions = FindDestination } : KeyPositions.One,
         // Redis's key spec flags. A leading ? marks keys whose positions depend on the options.
-        KeyUses = mayStore ? ["RO access", "? RO access", "? OW update"] : ["RO access", "? RO access"],
+        KeySpecFlags = mayStore ? ["RO access", "? RO access", "? OW update"] : ["RO access", "? RO access"],
         Categories = [mayStore ? "write" : "read", "set", "sortedset", "list", "slow", "dangerous"],
-        Level = ClusterLevel.Collections,
+        MinClusterLevel = ClusterLevel.Collections,
         Since = since,
         Syntax = syntax,
         Complexity = "O(N+M*log(M)) for N elements, of which M are returned",
@@ -82,7 +82,7 @@ internal static class SortCommand
         private Step _step;
         private byte[]?[] _found = []; // first the BY weights, and later the GET values
         private RowKind _kind;
-        private MovedRow? _result;
+        private FetchedValue? _result;
         private int _count;
 
         protected override bool IsReading => _step != Step.Store;
@@ -98,7 +98,7 @@ internal static class SortCommand
             switch (_step)
             {
                 case Step.ReadKey:
-                    MovedRow.Fetch(context, context.Arguments[1], context.Call.ReadLevel);
+                    FetchedValue.Fetch(context, context.Arguments[1], context.Call.ReadLevel);
                     break;
                 case Step.ReadWeights:
                     _options.By!.IssueRead(context, _elements[part]);
@@ -118,7 +118,7 @@ internal static class SortCommand
         protected override void OnPart(PlanContext context, int part, ReadOnlySpan<byte> reply)
         {
             if (_step == Step.ReadKey)
-                LoadElements(context, MovedRow.From(reply));
+                LoadElements(context, FetchedValue.From(reply));
             else if (_step is Step.ReadWeights or Step.ReadGetValues && !ReplyReader.IsError(reply) && !ReplyReader.IsNull(reply))
                 _found[part] = ReplyReader.BulkOf(reply).ToArray();
         }
@@ -143,7 +143,7 @@ internal static class SortCommand
             Begin(context, parts);
         }
 
-        private void LoadElements(PlanContext context, MovedRow? row)
+        private void LoadElements(PlanContext context, FetchedValue? row)
         {
             if (row is null)
                 return;
@@ -216,7 +216,7 @@ internal static class SortCommand
             foreach (byte[] element in _elements)
             {
                 foreach (SortKeyPattern pattern in _options.Get)
-                    yield return pattern.NamesKey ? _found[read++] : pattern.IsElement ? element : null;
+                    yield return pattern.NamesKey ? _found[read++] : pattern.IsElementItself ? element : null;
             }
         }
 
@@ -230,18 +230,18 @@ internal static class SortCommand
                 return;
             }
             using var packed = new ByteWriter();
-            ElementWriter.Header(packed, _count);
+            ElementWriter.WriteHeader(packed, _count);
             foreach (byte[]? value in _found)
             {
-                if (ReplyLimit.IsOver(packed, 0))
+                if (ReplyLimit.FailIfExceeded(packed, 0))
                 {
                     context.Reply.Write(packed.Written);
                     context.Finish();
                     return;
                 }
-                ElementWriter.Bytes(packed, value);
+                ElementWriter.WriteBytes(packed, value);
             }
-            _result = new MovedRow(_count == 0 ? RowKind.None : RowKind.List, packed.Written);
+            _result = new FetchedValue(_count == 0 ? RowKind.None : RowKind.List, packed.Written);
             Begin(context, Step.Store, 1);
         }
 
@@ -251,7 +251,7 @@ internal static class SortCommand
                 context.Reply.Integer(_count);
             else
                 context.Reply.ArrayHeader(_count);
-            for (int i = 0; i < _count && _options.StoreAt == 0 && !ReplyLimit.IsOver(context.Reply, 0); i++)
+            for (int i = 0; i < _count && _options.StoreAt == 0 && !ReplyLimit.FailIfExceeded(context.Reply, 0); i++)
             {
                 if (_found[i] is { } value)
                     context.Reply.Bulk(value);

@@ -27,10 +27,10 @@ internal sealed class SortOptions
     public int StoreAt { get; private set; }
 
     /// <summary>Parses the options. Returns the error, or an empty span on success.</summary>
-    public static ReadOnlySpan<byte> TryParse(CommandBuffer arguments, bool mayStore, out SortOptions options, int from = 0)
+    public static ReadOnlySpan<byte> TryParse(CommandBuffer arguments, bool mayStore, out SortOptions options, int commandAt = 0)
     {
         options = new SortOptions();
-        for (int i = from + 2; i < arguments.Count; i++)
+        for (int i = commandAt + 2; i < arguments.Count; i++)
         {
             ReadOnlySpan<byte> word = arguments[i];
             int rest = arguments.Count - i - 1;
@@ -80,7 +80,7 @@ internal sealed class SortKeyPattern
 
     public SortKeyPattern(ReadOnlySpan<byte> pattern)
     {
-        IsElement = pattern.SequenceEqual("#"u8);
+        IsElementItself = pattern.SequenceEqual("#"u8);
         int asterisk = pattern.IndexOf((byte)'*');
         int arrow = asterisk < 0 ? -1 : pattern[asterisk..].IndexOf("->"u8) + asterisk;
         bool hasField = arrow > asterisk && arrow + 2 < pattern.Length;
@@ -90,7 +90,7 @@ internal sealed class SortKeyPattern
         _after = NamesKey ? pattern[(asterisk + 1)..(hasField ? arrow : pattern.Length)].ToArray() : [];
     }
 
-    public bool IsElement { get; }
+    public bool IsElementItself { get; }
 
     /// <summary>Whether the pattern has an asterisk. As in Redis, other patterns except # yield nil.</summary>
     public bool NamesKey { get; }

@@ -27,7 +27,7 @@ internal sealed class PrefixRowsJob : PrefixJob
     {
         try
         {
-            (_prefix, _scan) = (Arguments[2].ToArray(), RowsQuery.DecodeScan(Arguments[RowsQuery.ScanAt], Shard.Options.Search.Limits));
+            (_prefix, _scan) = (Arguments[2].ToArray(), RowsQuery.DecodeScan(Arguments[RowsQuery.ScanArgumentIndex], Shard.Options.Search.Limits));
             _filter = new RowProcessor(_scan);
         }
         catch (SearchException refusal)
@@ -39,18 +39,18 @@ internal sealed class PrefixRowsJob : PrefixJob
 
     public override IEnumerable<PendingIoWait> Compute(ByteWriter partial)
     {
-        foreach (PendingIoWait wait in TakeAll())
+        foreach (PendingIoWait wait in ProcessAllRows())
             yield return wait;
         RowsQuery.WritePartial(_filter, partial);
     }
 
-    protected override bool Wants(RowKind kind) => KindOf(kind) is { } documentKind && documentKind == (_scan.Kind ?? documentKind);
+    protected override bool Wants(RowKind kind) => KindOf(kind) is { } documentKind && documentKind == (_scan.KeyType ?? documentKind);
 
-    protected override string? Excess(long bytes) => bytes > RowDocuments.JsonBytesMax
+    protected override string? TooLargeError(long bytes) => bytes > RowDocuments.JsonBytesMax
         ? $"exceeds the limit of {RowDocuments.JsonBytesMax} bytes for a table row"
         : null;
 
-    protected override void Take(ReadOnlySpan<byte> key, in RowView row)
+    protected override void ProcessRow(ReadOnlySpan<byte> key, in RowView row)
     {
         try
         {
@@ -66,5 +66,5 @@ internal sealed class PrefixRowsJob : PrefixJob
             Fail($"ERR The query reads more than {Shard.Options.Search.Limits.DocumentsReadMax} documents (search-documents-max): narrow it");
     }
 
-    private static DocumentKind? KindOf(RowKind kind) => DataTypes.Find(kind)?.Document;
+    private static DocumentKind? KindOf(RowKind kind) => DataTypes.Find(kind)?.IndexedAs;
 }

@@ -14,7 +14,7 @@ namespace Torc.Commands.Sql;
 /// </summary>
 internal sealed class RowsPlan(bool usesIndex) : CommandPlan, IUnblockable
 {
-    private const int NameAt = 2, RangeAt = RowsQuery.ScanAt + 1;
+    private const int NameAt = 2, RangeAt = RowsQuery.ScanArgumentIndex + 1;
     private const long ReplyBytesMax = 64 << 20;
 
     private readonly List<ReadOnlyMemory<byte>> _partials = [];
@@ -37,19 +37,19 @@ internal sealed class RowsPlan(bool usesIndex) : CommandPlan, IUnblockable
         }
         var options = new GatherOptions((int)timeoutMs)
         {
-            TimeLimit = "sql-timeout-ms",
+            TimeoutHint = "sql-timeout-ms",
             Partitions = count == all.Count ? null : [.. all.Skip((int)first).Take((int)count)]
         };
         if (usesIndex && NamedIndex.Find(context.Session, context.Call, context.Reply, NameAt) is { } index)
             options = options with
             {
-                Subject = index.Revision,
+                Argument = index.Revision,
                 IsOutdated = () =>
                     NamedIndex.CatalogOf(context.Session).Indexes.GetValueOrDefault(index.Name)?.Revision
                     != index.Revision
             };
-        else if (!usesIndex && context.Session.Login.TryAdmitPrefix(context.Call, arguments[NameAt], KeyRights.Read, context.Reply))
-            options = options with { Spreads = true, ComparesFirst = true };
+        else if (!usesIndex && context.Session.Login.TryAuthorizePrefix(context.Call, arguments[NameAt], KeyRights.Read, context.Reply))
+            options = options with { BalancesAcrossReplicas = true, ComparesReplicasFirst = true };
         else
             context.Finish();
         if (context.Finished)
@@ -82,7 +82,7 @@ internal sealed class RowsPlan(bool usesIndex) : CommandPlan, IUnblockable
 
     private void FinishIfDone()
     {
-        if (!_gather!.IsOver)
+        if (!_gather!.IsFinished)
             return;
         if ((_gather.IsOutdated ? "UNAVAILABLE the index changed during the query; try again" : _gather.Error) is { } error)
         {

@@ -57,7 +57,7 @@ internal static class SqlCommands
                     "Filters, sorts or aggregates the documents of an index.") with
                 {
                     MakePlan = static () => new RowsPlan(usesIndex: true),
-                    MakeJob = static () => new IndexJob(RowsQuery.TryParse, hasQuery: true),
+                    MakeJob = static () => new IndexJob(RowsQuery.TryParse, filtersDocuments: true),
                 },
                 Make(Rows + "|prefix", 7, "prefix " + Range,
                     "Filters, sorts or aggregates the keys with a prefix.") with
@@ -80,7 +80,7 @@ internal static class SqlCommands
         Name = name,
         Arity = arity,
         Kind = CommandKind.Plan,
-        Level = ClusterLevel.Indexes,
+        MinClusterLevel = ClusterLevel.Indexes,
         Flags = CommandFlags.ReadOnly | CommandFlags.NoScript | CommandFlags.NoMulti,
         Categories = Categories,
         Group = SearchCommands.Group,
@@ -102,7 +102,7 @@ internal static class SqlCommands
             context.Reply.Bulk(index.Definition.Encode());
         }
         // The last element says whether every node supports scans with exact decimals and column type checks.
-        context.Reply.Integer(context.Session.View.Map?.Level >= ClusterLevel.CheckedScans ? 1 : 0);
+        context.Reply.Integer(context.Session.View.Map?.Level >= ClusterLevel.TypeCheckedSqlScans ? 1 : 0);
     }
 
     private static void OnQueries(in SessionContext context)

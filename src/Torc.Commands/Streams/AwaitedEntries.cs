@@ -16,12 +16,12 @@ internal static class AwaitedEntries
     /// <param name="keywordFrom">
     /// The first argument position at which STREAMS can appear: 1 for XREAD, and 4 for XREADGROUP.
     /// </param>
-    public static Blocking Of(int keywordFrom) =>
-        new(RowKind.Stream, KeyPositions.AfterKeyword("STREAMS", keywordFrom), TimeoutMs, Narrow)
+    public static Blocking BlockingWithStreamsFrom(int keywordFrom) =>
+        new(RowKind.Stream, KeyPositions.AfterKeyword("STREAMS", keywordFrom), TimeoutMs, RewriteForOneKey)
         {
-            IsOptional = true,
+            BlocksOnlyWithOption = true,
             PinArguments = keywordFrom == 1 ? ResolveIds : null,
-            EndsWithKey = keywordFrom != 1,
+            EndsOnKeyDeletion = keywordFrom != 1,
             RetryMs = keywordFrom == 1 ? null : RetryMs,
         };
 
@@ -40,7 +40,7 @@ internal static class AwaitedEntries
             : null;
     }
 
-    private static void Narrow(CommandBuffer arguments, int key, CommandBuffer singleKeyCommand)
+    private static void RewriteForOneKey(CommandBuffer arguments, int key, CommandBuffer singleKeyCommand)
     {
         ReadOptions.TryParse(arguments, out ReadOptions options);
         for (int i = 0; i < options.KeysAt; i++)
@@ -65,7 +65,7 @@ internal static class AwaitedEntries
                 continue;
             }
             StreamId last = new StreamHeader(transaction.HeaderOf(RowKind.Stream, keyspace, arguments[key])).LastId;
-            resolved.Add(Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"{last.Ms}-{last.Number}")));
+            resolved.Add(Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"{last.Ms}-{last.Sequence}")));
         }
     }
 }

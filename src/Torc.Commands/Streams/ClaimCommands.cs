@@ -23,11 +23,11 @@ internal static class ClaimCommands
             OnClaim, "RW update",
             "Reassigns the given pending entries to a consumer, if they have been idle for long enough. KEEPREF is for "
                 + "`torc import`.",
-            grows: false, tips: CommandTips.Nondeterministic) with { ChangesOnlyGroups = true },
+            usesMemory: false, tips: CommandTips.Nondeterministic) with { ChangesOnlyGroups = true },
         EntryCommands.Family.Update("xautoclaim", -6, "6.2.0", "key group consumer min-idle-time start [COUNT count] [JUSTID]", OnAutoClaim, "RW delete",
             "Scans a group's pending entries from an ID, reassigns the idle ones to a consumer, and returns the ID to "
                 + "continue from.",
-            grows: false, tips: CommandTips.Nondeterministic, check: CheckAutoClaim) with { ChangesOnlyGroups = true },
+            usesMemory: false, tips: CommandTips.Nondeterministic, check: CheckAutoClaim) with { ChangesOnlyGroups = true },
     ];
 
     private struct Options
@@ -60,7 +60,7 @@ internal static class ClaimCommands
             else if (hasMore && word.Is("LASTID"u8))
             {
                 if (!StreamIdText.TryParse(arguments[++i], 0, out options.LastId))
-                    return StreamIdText.Invalid.Text();
+                    return StreamIdText.InvalidIdError.Text();
             }
             else if (hasMore && (word.Is("IDLE"u8) || word.Is("TIME"u8) || word.Is("RETRYCOUNT"u8)))
             {
@@ -81,7 +81,7 @@ internal static class ClaimCommands
 
     private static void OnClaim(ref WriteContext context)
     {
-        context.IsLookUp = true;
+        context.CountsHitOrMiss = true;
         if (!context.TryStream(out StreamView stream))
             return;
         CommandBuffer arguments = context.Arguments;
@@ -118,11 +118,11 @@ internal static class ClaimCommands
     private static bool RefusesTrimmed(
         in WriteContext context, in StreamView stream, StreamGroup group, in Options options)
     {
-        FeedGaps gaps = FeedGaps.Of(context);
-        for (int at = IdsAt; at < options.IdsEnd && stream.RemovedId != StreamId.Zero; at++)
+        FeedGapCheck gaps = FeedGapCheck.Of(context);
+        for (int at = IdsAt; at < options.IdsEnd && stream.MaxDeletedId != StreamId.Zero; at++)
         {
             StreamId id = StreamIdText.Parse(context.Arguments[at]);
-            if (gaps.RefusesPending(group, id, id, stream))
+            if (gaps.RefusesTrimmedPending(group, id, id, stream))
                 return true;
         }
         return false;
@@ -152,7 +152,7 @@ internal static class ClaimCommands
             if (!isClaimed)
                 continue;
             PendingEntry entry = index < 0 ? new PendingEntry { Deliveries = 1 } : group.Pending[index];
-            long deliveries = options.IdsOnly ? entry.Deliveries : entry.NextDeliveries;
+            long deliveries = options.IdsOnly ? entry.Deliveries : entry.NextDeliveryCount;
             group.Assign(id, consumer, deliveredMs, options.Deliveries >= 0 ? options.Deliveries : deliveries);
             group.Consumers[consumer].ActiveMs = nowMs;
             claimed.Add(id);
@@ -178,7 +178,7 @@ internal static class ClaimCommands
                 reply.Entry(id, entry.Fields);
             else
                 reply.Null(context.Request.Protocol);
-            if (ReplyLimit.IsOver(reply, start))
+            if (ReplyLimit.FailIfExceeded(reply, start))
                 return false;
         }
         return true;
@@ -219,7 +219,7 @@ internal static class ClaimCommands
 
     private static void OnAutoClaim(ref WriteContext context)
     {
-        context.IsLookUp = true;
+        context.CountsHitOrMiss = true;
         if (!context.TryStream(out StreamView stream))
             return;
         CommandBuffer arguments = context.Arguments;
@@ -229,7 +229,7 @@ internal static class ClaimCommands
             context.Reply.NoGroup(arguments[1], arguments[2]);
             return;
         }
-        if (FeedGaps.Of(context).RefusesPending(group, options.From, StreamId.Max, stream))
+        if (FeedGapCheck.Of(context).RefusesTrimmedPending(group, options.From, StreamId.Max, stream))
         {
             group.Dispose();
             return;
@@ -254,7 +254,7 @@ internal static class ClaimCommands
     {
         var finder = new StreamFinder(stream);
         Span<PendingEntry> pending = group.Pending;
-        int index = group.PendingFrom(options.From);
+        int index = group.PendingLowerBound(options.From);
         for (long attempts = options.Count * ScanFactor; attempts > 0 && claimed.Count + deleted.Count < options.Count && index < pending.Length; attempts--, index++)
         {
             ref PendingEntry entry = ref pending[index];
@@ -266,7 +266,7 @@ internal static class ClaimCommands
             }
             if (!entry.IsIdleFor(options.IdleMs, nowMs))
                 continue;
-            group.Assign(entry.Id, consumer, nowMs, options.IdsOnly ? entry.Deliveries : entry.NextDeliveries);
+            group.Assign(entry.Id, consumer, nowMs, options.IdsOnly ? entry.Deliveries : entry.NextDeliveryCount);
             group.Consumers[consumer].ActiveMs = nowMs;
             claimed.Add(entry.Id);
         }

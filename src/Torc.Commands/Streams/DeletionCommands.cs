@@ -22,11 +22,11 @@ internal static class DeletionCommands
             static (ref WriteContext context) => OnDelete(ref context, acknowledges: false), "RW delete",
             "Deletes stream entries. DELREF also removes them from every group's pending entries, and ACKED deletes "
                 + "only entries that every group has acknowledged.",
-            grows: false) with { Level = ClusterLevel.Redis8 },
+            usesMemory: false) with { MinClusterLevel = ClusterLevel.Redis8 },
         EntryCommands.Family.Update("xackdel", -6, "8.2.0", $"key group {Policies} IDS numids id [id ...]",
             static (ref WriteContext context) => OnDelete(ref context, acknowledges: true), "RW update delete",
             "Acknowledges pending entries of a group, and then deletes them as XDELEX does.",
-            grows: false) with { Level = ClusterLevel.Redis8 },
+            usesMemory: false) with { MinClusterLevel = ClusterLevel.Redis8 },
     ];
 
     private struct Options

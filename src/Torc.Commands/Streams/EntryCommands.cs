@@ -11,7 +11,7 @@ namespace Torc.Commands.Streams;
 /// </summary>
 internal static class EntryCommands
 {
-    public static readonly CollectionFamily Family = new("stream", "stream") { IsQueue = true };
+    public static readonly CollectionFamily Family = new("stream", "stream") { ServesAsJobQueue = true };
 
     private const string Trimming = "<MAXLEN | MINID> [= | ~] threshold [LIMIT count]";
     private const string Idempotency = "[IDMPAUTO producer | IDMP producer idempotency-id]";
@@ -30,12 +30,12 @@ internal static class EntryCommands
             tips: CommandTips.Nondeterministic, check: CheckAdd),
         Family.Update("xtrim", -4, "5.0.0", $"key [REPLAY] {Trimming} {DeletionCommands.Policies}", OnTrim, "RW delete",
             "Removes a stream's oldest entries, down to a maximum length or up to a minimum ID.",
-            isFast: false, grows: false, tips: CommandTips.Nondeterministic, check: CheckTrim),
+            isFast: false, usesMemory: false, tips: CommandTips.Nondeterministic, check: CheckTrim),
         Family.Update("xdel", -3, "5.0.0", "key id [id ...]", OnDelete, "RW delete",
-            "Deletes stream entries by ID and returns how many existed.", grows: false),
+            "Deletes stream entries by ID and returns how many existed.", usesMemory: false),
         Family.Update("xsetid", -3, "5.0.0", "key last-id [ENTRIESADDED entries-added] [MAXDELETEDID max-deleted-id]", OnSetId, "RW update",
             "Sets a stream's last ID, which the next entry's ID must exceed.", check: CheckSetId),
-        Family.Read("xlen", 2, "5.0.0", "key", OnLength, "Counts a stream's entries.", isFast: true, uses: "RO"),
+        Family.Read("xlen", 2, "5.0.0", "key", OnLength, "Counts a stream's entries.", isFast: true, keyFlags: "RO"),
         .. DeletionCommands.Specs,
         .. IdempotencyCommands.Specs,
     ];
@@ -49,7 +49,7 @@ internal static class EntryCommands
             reply.Error(error);
         else if (words < 2 || words % 2 != 0)
             reply.Error(CommandErrors.WrongArgumentCount(request.Spec));
-        else if (NewStreamId.TryParse(arguments[options.IdAt], out NewStreamId id) && id is { HasNumber: true, Given: { } given } && given == StreamId.Zero)
+        else if (NewStreamId.TryParse(arguments[options.IdAt], out NewStreamId id) && id is { HasSequence: true, Given: { } given } && given == StreamId.Zero)
             reply.Error("ERR The ID specified in XADD must be greater than 0-0"u8);
         else
             return CheckLevel(request, options, reply);
@@ -58,7 +58,7 @@ internal static class EntryCommands
 
     private static bool CheckLevel(Request request, in TrimOptions options, ByteWriter reply) =>
         options.Redis8OptionAt == 0
-        || Redis8Options.Check(request, request.Arguments[options.Redis8OptionAt].Text(), reply);
+        || Redis8Options.CheckClusterLevel(request, request.Arguments[options.Redis8OptionAt].Text(), reply);
 
     private static void OnAdd(ref WriteContext context)
     {
@@ -73,7 +73,7 @@ internal static class EntryCommands
             context.Reply.Null(context.Request.Protocol);
         else if (stream.LastId == StreamId.Max)
             context.Reply.Error("ERR The stream has exhausted the last possible ID, unable to add more items"u8);
-        else if (wanted.After(stream.LastId, context.Now.WallMs) is not { } id)
+        else if (wanted.ResolveAfter(stream.LastId, context.Now.WallMs) is not { } id)
             context.Reply.Error("ERR The ID specified in XADD is equal or smaller than the target stream top item"u8);
         else
             Add(ref context, stream, id, options);
@@ -89,7 +89,7 @@ internal static class EntryCommands
             fields.Add(arguments[i], arguments[i + 1]);
         GroupReferences? references = options.OpenReferences(stream);
         ByteWriter? producers =
-            options.ProducerAt > 0 ? IdempotencyCommands.WithEntry(context, stream, options, id) : null;
+            options.ProducerAt > 0 ? IdempotencyCommands.EncodeProducersAfterAdd(context, stream, options, id) : null;
         var edit = new StreamEdit(stream) { References = references, Producers = producers };
         int blockEntriesMax = context.Options.Commands.StreamBlockEntriesMax;
         edit.Add(id, fields, blockEntriesMax);
@@ -163,7 +163,7 @@ internal static class EntryCommands
     {
         options = new LastIdOptions { Added = -1 };
         if (!StreamIdText.TryParse(arguments[2], 0, out options.LastId))
-            return StreamIdText.Invalid;
+            return StreamIdText.InvalidIdError;
         for (int i = 3; i < arguments.Count; i += 2)
         {
             bool isAdded = arguments[i].Is("ENTRIESADDED"u8);
@@ -174,7 +174,7 @@ internal static class EntryCommands
             if (isAdded && options.Added < 0)
                 return "ERR entries_added must be positive"u8;
             if (!isAdded && !StreamIdText.TryParse(arguments[i + 1], 0, out options.RemovedId))
-                return StreamIdText.Invalid;
+                return StreamIdText.InvalidIdError;
             if (!isAdded && options.LastId < options.RemovedId)
                 return "ERR The ID specified in XSETID is smaller than the provided max_deleted_entry_id"u8;
         }
@@ -188,7 +188,7 @@ internal static class EntryCommands
         TryParse(context.Arguments, out LastIdOptions options);
         if (!context.IsLive)
             context.Reply.Error(CommandErrors.NoSuchKey);
-        else if (options.LastId < stream.RemovedId)
+        else if (options.LastId < stream.MaxDeletedId)
             context.Reply.Error("ERR The ID specified in XSETID is smaller than current max_deleted_entry_id"u8);
         else if (stream.HasAfter(options.LastId))
             context.Reply.Error("ERR The ID specified in XSETID is smaller than the target stream top item"u8);
@@ -198,9 +198,9 @@ internal static class EntryCommands
         {
             var edit = new StreamEdit(stream) { LastId = options.LastId };
             if (options.Added >= 0)
-                edit.Added = options.Added;
+                edit.EntriesAdded = options.Added;
             if (options.RemovedId != StreamId.Zero)
-                edit.RemovedId = options.RemovedId;
+                edit.MaxDeletedId = options.RemovedId;
             context.Store(edit);
             context.Reply.Ok();
         }

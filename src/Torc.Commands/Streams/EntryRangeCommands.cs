@@ -56,7 +56,7 @@ internal static class EntryRangeCommands
         if (!context.TryStream(out StreamView stream))
             return;
         TryParse(context.Arguments, isReversed, out Options options);
-        if (FeedGaps.Of(context).RefusesFrom(options.From, stream))
+        if (FeedGapCheck.Of(context).RefusesReadFrom(options.From, stream))
             return;
         StreamEntries entries = stream.Entries(options.From, options.To);
         int countMax = StreamReplies.LimitOf(options.Count ?? 0);
@@ -72,7 +72,7 @@ internal static class EntryRangeCommands
     {
         int start = reply.Length;
         reply.ArrayHeader(count);
-        while (count-- > 0 && !ReplyLimit.IsOver(reply, start) && entries.MoveNext())
+        while (count-- > 0 && !ReplyLimit.FailIfExceeded(reply, start) && entries.MoveNext())
             reply.Entry(entries.Id, entries.Fields);
     }
 }

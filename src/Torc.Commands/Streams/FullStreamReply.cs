@@ -32,10 +32,10 @@ internal static class FullStreamReply
             reply.MapHeader(hasRedis8Fields ? 8 : 7, protocol);
             reply.Bulk("name"u8);
             reply.Bulk(groups.Name);
-            InfoCommands.Progress(reply, group, progress, request);
-            InfoCommands.Pair(reply, "pel-count"u8, group.PendingCount);
+            InfoCommands.WriteProgress(reply, group, progress, request);
+            InfoCommands.WriteField(reply, "pel-count"u8, group.PendingCount);
             if (hasRedis8Fields)
-                InfoCommands.Pair(reply, "nacked-count"u8, group.ReleasedEntries().Length);
+                InfoCommands.WriteField(reply, "nacked-count"u8, group.ReleasedEntries().Length);
             Pending(reply, group, consumer: -1, countMax);
             Consumers(reply, group, countMax, protocol);
         }
@@ -51,9 +51,9 @@ internal static class FullStreamReply
             reply.MapHeader(5, protocol);
             reply.Bulk("name"u8);
             reply.Bulk(group.NameOf(index));
-            InfoCommands.Pair(reply, "seen-time"u8, consumer.SeenMs);
-            InfoCommands.Pair(reply, "active-time"u8, consumer.ActiveMs);
-            InfoCommands.Pair(reply, "pel-count"u8, consumer.Pending);
+            InfoCommands.WriteField(reply, "seen-time"u8, consumer.SeenMs);
+            InfoCommands.WriteField(reply, "active-time"u8, consumer.ActiveMs);
+            InfoCommands.WriteField(reply, "pel-count"u8, consumer.Pending);
             Pending(reply, group, index, countMax);
         }
     }

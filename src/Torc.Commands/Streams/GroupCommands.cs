@@ -7,7 +7,7 @@ namespace Torc.Commands.Streams;
 /// <summary>XGROUP: manages consumer groups and their consumers.</summary>
 internal static class GroupCommands
 {
-    private const int KeyAt = 2, GroupAt = 3, LastAt = 4;
+    private const int KeyAt = 2, GroupAt = 3, IdOrConsumerAt = 4;
 
     private static readonly string[] Help =
     [
@@ -32,17 +32,17 @@ internal static class GroupCommands
             [
                 Make("create", -5, "5.0.0", "key group <id | $> [MKSTREAM] [ENTRIESREAD entries-read]", OnCreate, "RW insert",
                     "Adds a consumer group, whose consumers share the entries that come after an ID.",
-                    grows: true, CheckOptions),
+                    mayGrow: true, CheckOptions),
                 Make("setid", -5, "5.0.0", "key group <id | $> [ENTRIESREAD entries-read]", OnSetId, "RW update",
-                    "Makes a consumer group continue reading after the given ID.", grows: false, CheckOptions),
+                    "Makes a consumer group continue reading after the given ID.", mayGrow: false, CheckOptions),
                 Make("destroy", 4, "5.0.0", "key group", OnDestroy, "RW delete",
-                    "Deletes a group with its consumers and its list of pending entries.", grows: false),
+                    "Deletes a group with its consumers and its list of pending entries.", mayGrow: false),
                 Make("createconsumer", 5, "6.2.0", "key group consumer", OnCreateConsumer, "RW insert",
-                    "Adds a consumer to a group. XREADGROUP also does this on first use.", grows: true),
+                    "Adds a consumer to a group. XREADGROUP also does this on first use.", mayGrow: true),
                 Make("delconsumer", 5, "5.0.0", "key group consumer", OnDeleteConsumer, "RW delete",
                     "Removes a consumer and returns how many pending entries it had. Those entries are not delivered "
                         + "again.",
-                    grows: false),
+                    mayGrow: false),
                 HelpCommand.Make("xgroup", "5.0.0", ["stream", "slow"], Help, "stream"),
             ],
         },
@@ -55,10 +55,10 @@ internal static class GroupCommands
     }
 
     private static CommandSpec Make(
-        string name, int arity, string since, string syntax, WriteHandler handler, string uses, string summary,
-        bool grows, ArgumentCheck? check = null) =>
+        string name, int arity, string since, string syntax, WriteHandler handler, string keyFlags, string summary,
+        bool mayGrow, ArgumentCheck? check = null) =>
         EntryCommands.Family.Update(
-            "xgroup|" + name, arity, since, syntax, handler, uses, summary, isFast: false, grows: grows,
+            "xgroup|" + name, arity, since, syntax, handler, keyFlags, summary, isFast: false, usesMemory: mayGrow,
             check: check) with
         {
             Keys = new KeyPositions(KeyAt, KeyAt, 1),
@@ -76,8 +76,8 @@ internal static class GroupCommands
     private static string? TryParse(Request request, out Options options)
     {
         CommandBuffer arguments = request.Arguments;
-        options = new Options { EntriesRead = StreamGroup.ReadUnknown };
-        for (int i = LastAt + 1; i < arguments.Count; i++)
+        options = new Options { EntriesRead = StreamGroup.EntriesReadUnknown };
+        for (int i = IdOrConsumerAt + 1; i < arguments.Count; i++)
         {
             if (request.Spec.Name == "xgroup|create" && arguments[i].Is("MKSTREAM"u8))
             {
@@ -88,7 +88,7 @@ internal static class GroupCommands
                 return CommandErrors.WrongSubcommand(arguments);
             if (!ArgumentText.TryInteger(arguments[++i], out options.EntriesRead))
                 return CommandErrors.NotInteger.Text();
-            if (options.EntriesRead < StreamGroup.ReadUnknown)
+            if (options.EntriesRead < StreamGroup.EntriesReadUnknown)
                 return "ERR value for ENTRIESREAD must be positive or -1";
         }
         return null;
@@ -102,7 +102,7 @@ internal static class GroupCommands
     {
         if (!context.TryStream(out stream))
             return false;
-        if (FeedGaps.Of(context).RefusesMissing())
+        if (FeedGapCheck.Of(context).RefusesMissingStream())
             return false;
         if (context.IsLive || makesStream)
             return true;
@@ -124,12 +124,12 @@ internal static class GroupCommands
         return group;
     }
 
-    private static bool TryParseLast(ReadOnlySpan<byte> text, StreamId last, ByteWriter reply, out StreamId id)
+    private static bool TryParseLastId(ReadOnlySpan<byte> text, StreamId last, ByteWriter reply, out StreamId id)
     {
         id = last;
         if (text.SequenceEqual("$"u8) || StreamIdText.TryParse(text, 0, out id))
             return true;
-        reply.Error(StreamIdText.Invalid);
+        reply.Error(StreamIdText.InvalidIdError);
         return false;
     }
 
@@ -139,14 +139,14 @@ internal static class GroupCommands
         if (!TryStream(ref context, options.MakesStream, out StreamView stream))
             return;
         ReadOnlySpan<byte> name = context.Arguments[GroupAt];
-        if (!TryParseLast(context.Arguments[LastAt], stream.LastId, context.Reply, out StreamId last))
+        if (!TryParseLastId(context.Arguments[IdOrConsumerAt], stream.LastId, context.Reply, out StreamId last))
             return;
         if (stream.GroupList.MoveTo(name))
         {
             context.Reply.Error("BUSYGROUP Consumer Group name already exists"u8);
             return;
         }
-        using StreamGroup group = StreamGroup.Create(last, Math.Min(options.EntriesRead, stream.Added));
+        using StreamGroup group = StreamGroup.Create(last, Math.Min(options.EntriesRead, stream.EntriesAdded));
         GroupAccess.Store(ref context, stream, name, group);
         context.Reply.Ok();
     }
@@ -156,13 +156,13 @@ internal static class GroupCommands
         TryParse(context.Request, out Options options);
         if (FindGroup(ref context, out StreamView stream) is not { } group)
             return;
-        ReadOnlySpan<byte> text = context.Arguments[LastAt];
-        bool isEnd = text.Length == 1 && text[0] is (byte)'-' or (byte)'+';
+        ReadOnlySpan<byte> text = context.Arguments[IdOrConsumerAt];
+        bool isMinOrMax = text.Length == 1 && text[0] is (byte)'-' or (byte)'+';
         StreamId last = text is [(byte)'+'] ? StreamId.Max : StreamId.Zero;
-        if (isEnd || TryParseLast(text, stream.LastId, context.Reply, out last))
+        if (isMinOrMax || TryParseLastId(text, stream.LastId, context.Reply, out last))
         {
             group.LastId = last;
-            group.EntriesRead = Math.Min(options.EntriesRead, stream.Added);
+            group.EntriesRead = Math.Min(options.EntriesRead, stream.EntriesAdded);
             GroupAccess.Store(ref context, stream, context.Arguments[GroupAt], group);
             context.Reply.Ok();
         }
@@ -183,7 +183,7 @@ internal static class GroupCommands
     {
         if (FindGroup(ref context, out StreamView stream) is not { } group)
             return;
-        ReadOnlySpan<byte> name = context.Arguments[LastAt];
+        ReadOnlySpan<byte> name = context.Arguments[IdOrConsumerAt];
         bool isNew = group.FindConsumer(name) < 0;
         if (isNew)
         {
@@ -198,7 +198,7 @@ internal static class GroupCommands
     {
         if (FindGroup(ref context, out StreamView stream) is not { } group)
             return;
-        int consumer = group.FindConsumer(context.Arguments[LastAt]), pending = 0;
+        int consumer = group.FindConsumer(context.Arguments[IdOrConsumerAt]), pending = 0;
         if (consumer >= 0)
         {
             pending = group.Consumers[consumer].Pending;

@@ -20,9 +20,9 @@ internal static class GroupReading
 
     public static void OnRead(ref WriteContext context)
     {
-        context.IsLookUp = true;
-        FeedGaps gaps = FeedGaps.Of(context);
-        if (!context.TryStream(out StreamView stream) || gaps.RefusesDropped())
+        context.CountsHitOrMiss = true;
+        FeedGapCheck gaps = FeedGapCheck.Of(context);
+        if (!context.TryStream(out StreamView stream) || gaps.RefusesDroppedFeed())
             return;
         CommandBuffer arguments = context.Arguments;
         ReadOptions.TryParse(arguments, out ReadOptions options);
@@ -63,7 +63,7 @@ internal static class GroupReading
         if (text.Length == 1 && text[0] is (byte)'$' or (byte)'+')
             reply.Error($"ERR The {(char)text[0]}{MeaninglessIdText}{(char)text[0]} ID would just return an empty result set.");
         else
-            reply.Error(StreamIdText.Invalid);
+            reply.Error(StreamIdText.InvalidIdError);
         return false;
     }
 
@@ -84,7 +84,7 @@ internal static class GroupReading
         ReadCommands.BeginAnswer(request, reply, options);
         StreamEntries entries = stream.Entries(group.LastId.Next, StreamId.Max);
         int count = hasNew ? entries.CountUpTo(countMax - idle.Length) : 0;
-        if (!options.IsAcknowledged)
+        if (!options.IsNoAck)
             MakeRoom(group, entries, count);
         var progress = new StreamProgress(stream);
         reply.ArrayHeader(idle.Length + count);
@@ -93,9 +93,9 @@ internal static class GroupReading
             StreamEntries entry = stream.Entries(pending.Id, pending.Id);
             entry.MoveNext();
             reply.Entry(entry.Id, entry.Fields, Math.Max(nowMs - pending.DeliveredMs, 0), pending.Deliveries);
-            if (ReplyLimit.IsOver(reply, start))
+            if (ReplyLimit.FailIfExceeded(reply, start))
                 return null;
-            group.Assign(pending.Id, consumer, nowMs, pending.NextDeliveries);
+            group.Assign(pending.Id, consumer, nowMs, pending.NextDeliveryCount);
             group.Consumers[consumer].ActiveMs = nowMs;
         }
         while (count-- > 0 && entries.MoveNext())
@@ -104,10 +104,10 @@ internal static class GroupReading
                 reply.Entry(entries.Id, entries.Fields);
             else
                 reply.Entry(entries.Id, entries.Fields, idleMs: 0, deliveries: 0);
-            if (ReplyLimit.IsOver(reply, start))
+            if (ReplyLimit.FailIfExceeded(reply, start))
                 return null;
             progress.Advance(group, entries.Id);
-            if (options.IsAcknowledged)
+            if (options.IsNoAck)
                 continue;
             group.Assign(entries.Id, consumer, nowMs, deliveries: 1);
             group.Consumers[consumer].ActiveMs = nowMs;
@@ -144,7 +144,7 @@ internal static class GroupReading
     /// </summary>
     private static void MakeRoom(StreamGroup group, StreamEntries entries, int count)
     {
-        if (group.PendingFrom(group.LastId.Next) == group.Pending.Length)
+        if (group.PendingLowerBound(group.LastId.Next) == group.Pending.Length)
             return;
         StreamId[] ids = new StreamId[count];
         for (int i = 0; i < count && entries.MoveNext(); i++)
@@ -162,7 +162,7 @@ internal static class GroupReading
     {
         int start = reply.Length;
         ReadCommands.BeginAnswer(request, reply, options);
-        Span<PendingEntry> pending = group.Pending[group.PendingFrom(after.Next)..];
+        Span<PendingEntry> pending = group.Pending[group.PendingLowerBound(after.Next)..];
         int countMax = StreamReplies.LimitOf(options.Count), count = 0;
         for (int index = 0; index < pending.Length && count < countMax; index++)
             count += pending[index].Consumer == consumer ? 1 : 0;
@@ -179,9 +179,9 @@ internal static class GroupReading
             {
                 reply.Entry(found.Id, found.Fields);
                 entry.DeliveredMs = nowMs;
-                entry.Deliveries = entry.NextDeliveries;
+                entry.Deliveries = entry.NextDeliveryCount;
                 isChanged = true;
-                if (ReplyLimit.IsOver(reply, start))
+                if (ReplyLimit.FailIfExceeded(reply, start))
                     return null;
                 continue;
             }

@@ -21,10 +21,10 @@ internal static class IdempotencyCommands
             OnConfigure, "RW update",
             "Sets how long a stream keeps idempotency IDs, and how many for each producer. Changing either setting "
                 + "discards the current IDs.",
-            grows: false) with { Level = ClusterLevel.Redis8 },
+            usesMemory: false) with { MinClusterLevel = ClusterLevel.Redis8 },
         EntryCommands.Family.Update("xidmprecord", 5, "8.6.2", "key producer idempotency-id id", OnRecord, "RW update",
             "Records an idempotency ID for an existing entry. Redis writes this command to its append-only file.",
-            check: CheckRecord) with { Level = ClusterLevel.Redis8 },
+            check: CheckRecord) with { MinClusterLevel = ClusterLevel.Redis8 },
     ];
 
     /// <summary>Replies with the original entry's ID if an XADD repeats an earlier one.</summary>
@@ -53,11 +53,11 @@ internal static class IdempotencyCommands
     /// <summary>
     /// Encodes the stream's idempotency records, including that of a new entry. The caller disposes of the buffer.
     /// </summary>
-    public static ByteWriter WithEntry(
+    public static ByteWriter EncodeProducersAfterAdd(
         in WriteContext context, in StreamView stream, in TrimOptions options, StreamId id)
     {
         var section = new ByteWriter();
-        ProducersOf(context, stream).WriteWith(
+        ProducersOf(context, stream).WriteWithRecord(
             section, context.Arguments[options.ProducerAt], IdempotencyIdOf(context.Arguments, options), id);
         return section;
     }
@@ -148,7 +148,7 @@ internal static class IdempotencyCommands
     private static bool CheckRecord(Request request, ByteWriter reply)
     {
         if (!StreamIdText.TryParse(request.Arguments[4], 0, out _))
-            reply.Error(StreamIdText.Invalid);
+            reply.Error(StreamIdText.InvalidIdError);
         else if (request.Arguments[2].IsEmpty)
             reply.Error("ERR producer ID must be non-empty"u8);
         else if (request.Arguments[3].IsEmpty)
@@ -174,7 +174,7 @@ internal static class IdempotencyCommands
         if (recorded is null)
         {
             using var section = new ByteWriter();
-            producers.WriteWith(section, producer, idempotencyId, id);
+            producers.WriteWithRecord(section, producer, idempotencyId, id);
             context.Store(new StreamEdit(stream) { Producers = section });
         }
         if (recorded is null || recorded == id)

@@ -83,28 +83,28 @@ internal static class InfoCommands
         int blocks = stream.BlockCount;
         StreamProducers producers = stream.Producers(context.Now.WallMs);
         context.Reply.MapHeader((isFull ? 9 : 10) + (producers.IsStored ? 6 : 0), context.Request.Protocol);
-        Pair(context.Reply, "length"u8, stream.Count);
-        Pair(context.Reply, "radix-tree-keys"u8, blocks);
-        Pair(context.Reply, "radix-tree-nodes"u8, blocks + 1);
-        Pair(context.Reply, "last-generated-id"u8, stream.LastId);
-        Pair(context.Reply, "max-deleted-entry-id"u8, stream.RemovedId);
-        Pair(context.Reply, "entries-added"u8, stream.Added);
-        Pair(context.Reply, "recorded-first-entry-id"u8, stream.FirstId);
+        WriteField(context.Reply, "length"u8, stream.Count);
+        WriteField(context.Reply, "radix-tree-keys"u8, blocks);
+        WriteField(context.Reply, "radix-tree-nodes"u8, blocks + 1);
+        WriteField(context.Reply, "last-generated-id"u8, stream.LastId);
+        WriteField(context.Reply, "max-deleted-entry-id"u8, stream.MaxDeletedId);
+        WriteField(context.Reply, "entries-added"u8, stream.EntriesAdded);
+        WriteField(context.Reply, "recorded-first-entry-id"u8, stream.FirstId);
         // Clients for Redis 7 may reject unknown fields, so only streams that use features of Redis 8 have the rest.
         if (!producers.IsStored)
             return;
         (int producerCount, int idCount) = producers.Count();
-        Pair(context.Reply, "idmp-duration"u8, producers.Header.DurationSeconds);
-        Pair(context.Reply, "idmp-maxsize"u8, producers.Header.IdsMax);
-        Pair(context.Reply, "pids-tracked"u8, producerCount);
-        Pair(context.Reply, "iids-tracked"u8, idCount);
-        Pair(context.Reply, "iids-added"u8, producers.Header.Added);
-        Pair(context.Reply, "iids-duplicates"u8, producers.Header.Duplicates);
+        WriteField(context.Reply, "idmp-duration"u8, producers.Header.DurationSeconds);
+        WriteField(context.Reply, "idmp-maxsize"u8, producers.Header.IdsMax);
+        WriteField(context.Reply, "pids-tracked"u8, producerCount);
+        WriteField(context.Reply, "iids-tracked"u8, idCount);
+        WriteField(context.Reply, "iids-added"u8, producers.Header.Added);
+        WriteField(context.Reply, "iids-duplicates"u8, producers.Header.Duplicates);
     }
 
     private static void AnswerFirstAndLast(in ReadContext context, in StreamView stream)
     {
-        Pair(context.Reply, "groups"u8, stream.GroupList.Count);
+        WriteField(context.Reply, "groups"u8, stream.GroupList.Count);
         StreamEntries first = stream.Entries(StreamId.Zero, StreamId.Max);
         StreamEntriesBackwards last = stream.Backwards(StreamId.Zero, StreamId.Max);
         context.Reply.Bulk("first-entry"u8);
@@ -133,9 +133,9 @@ internal static class InfoCommands
             context.Reply.MapHeader(6, protocol);
             context.Reply.Bulk("name"u8);
             context.Reply.Bulk(groups.Name);
-            Pair(context.Reply, "consumers"u8, group.Consumers.Length);
-            Pair(context.Reply, "pending"u8, group.PendingCount);
-            Progress(context.Reply, group, progress, context.Request);
+            WriteField(context.Reply, "consumers"u8, group.Consumers.Length);
+            WriteField(context.Reply, "pending"u8, group.PendingCount);
+            WriteProgress(context.Reply, group, progress, context.Request);
         }
     }
 
@@ -155,20 +155,20 @@ internal static class InfoCommands
             context.Reply.MapHeader(4, context.Request.Protocol);
             context.Reply.Bulk("name"u8);
             context.Reply.Bulk(group.NameOf(index));
-            Pair(context.Reply, "pending"u8, consumer.Pending);
-            Pair(context.Reply, "idle"u8, Math.Max(context.Now.WallMs - consumer.SeenMs, 0));
-            Pair(context.Reply, "inactive"u8, consumer.ActiveMs < 0 ? -1 : context.Now.WallMs - consumer.ActiveMs);
+            WriteField(context.Reply, "pending"u8, consumer.Pending);
+            WriteField(context.Reply, "idle"u8, Math.Max(context.Now.WallMs - consumer.SeenMs, 0));
+            WriteField(context.Reply, "inactive"u8, consumer.ActiveMs < 0 ? -1 : context.Now.WallMs - consumer.ActiveMs);
         }
         group.Dispose();
     }
 
     /// <summary>Writes a group's last delivered ID, its number of entries read, and its lag.</summary>
-    internal static void Progress(ByteWriter reply, StreamGroup group, in StreamProgress progress, Request request)
+    internal static void WriteProgress(ByteWriter reply, StreamGroup group, in StreamProgress progress, Request request)
     {
         RespProtocol protocol = request.Protocol;
-        Pair(reply, "last-delivered-id"u8, group.LastId);
+        WriteField(reply, "last-delivered-id"u8, group.LastId);
         reply.Bulk("entries-read"u8);
-        if (group.EntriesRead == StreamGroup.ReadUnknown)
+        if (group.EntriesRead == StreamGroup.EntriesReadUnknown)
             reply.Null(protocol);
         else
             reply.Integer(group.EntriesRead);
@@ -179,13 +179,13 @@ internal static class InfoCommands
             reply.Null(protocol);
     }
 
-    internal static void Pair(ByteWriter reply, ReadOnlySpan<byte> name, long number)
+    internal static void WriteField(ByteWriter reply, ReadOnlySpan<byte> name, long number)
     {
         reply.Bulk(name);
         reply.Integer(number);
     }
 
-    internal static void Pair(ByteWriter reply, ReadOnlySpan<byte> name, StreamId id)
+    internal static void WriteField(ByteWriter reply, ReadOnlySpan<byte> name, StreamId id)
     {
         reply.Bulk(name);
         reply.Id(id);

@@ -11,7 +11,7 @@ internal static class PendingCommands
     [
         EntryCommands.Family.Update("xack", -4, "5.0.0", "key group id [id ...]", OnAcknowledge, "RW update",
             "Marks pending entries of a group as processed, and returns how many were pending.",
-            grows: false) with { ChangesOnlyGroups = true },
+            usesMemory: false) with { ChangesOnlyGroups = true },
         EntryCommands.Family.Read("xpending", -3, "5.0.0", "key group [[IDLE min-idle-time] start end count [consumer]]", OnPending,
             "Summarizes or lists the entries that a group has delivered but that are not yet acknowledged.",
             tips: CommandTips.Nondeterministic, check: Check),
@@ -115,10 +115,10 @@ internal static class PendingCommands
         }
         context.Reply.Id(group.Pending[0].Id);
         context.Reply.Id(group.Pending[^1].Id);
-        int busy = 0;
+        int consumersWithPending = 0;
         foreach (ref readonly StreamConsumer consumer in group.Consumers)
-            busy += consumer.Pending > 0 ? 1 : 0;
-        context.Reply.ArrayHeader(busy);
+            consumersWithPending += consumer.Pending > 0 ? 1 : 0;
+        context.Reply.ArrayHeader(consumersWithPending);
         foreach (int index in group.ConsumersByName())
         {
             if (group.Consumers[index].Pending == 0)
@@ -135,7 +135,7 @@ internal static class PendingCommands
         bool filtersByConsumer = options.ConsumerAt > 0;
         var found = new List<int>();
         Span<PendingEntry> pending = group.Pending;
-        for (int index = group.PendingFrom(options.From); index < pending.Length && pending[index].Id <= options.To && found.Count < options.Count; index++)
+        for (int index = group.PendingLowerBound(options.From); index < pending.Length && pending[index].Id <= options.To && found.Count < options.Count; index++)
         {
             bool isWanted = (!filtersByConsumer || pending[index].Consumer == consumer)
                 && pending[index].IsIdleFor(options.IdleMs, context.Now.WallMs);

@@ -17,22 +17,22 @@ internal static class ReadCommands
     /// </summary>
     public const string HasGroup = "torc.group";
 
-    private const string Streams = "[COUNT count] [BLOCK milliseconds]", Keys = "STREAMS key [key ...] id [id ...]";
+    private const string CommonOptions = "[COUNT count] [BLOCK milliseconds]", Keys = "STREAMS key [key ...] id [id ...]";
 
     public static IEnumerable<CommandSpec> Specs =>
     [
-        EntryCommands.Family.Plan("xread", -4, "5.0.0", $"{Streams} {Keys}", static () => new ReadPlan(), KeyPositions.AfterKeyword("STREAMS", 1), ["RO access"],
+        EntryCommands.Family.Plan("xread", -4, "5.0.0", $"{CommonOptions} {Keys}", static () => new ReadPlan(), KeyPositions.AfterKeyword("STREAMS", 1), ["RO access"],
             "Reads the entries after a given ID from each stream. With BLOCK, it waits for new entries.",
             check: Check) with
         {
             Flags = CommandFlags.ReadOnly | CommandFlags.Blocking | CommandFlags.MovableKeys,
-            Blocking = AwaitedEntries.Of(1),
+            Blocking = AwaitedEntries.BlockingWithStreamsFrom(1),
             Categories = ["read", "stream", "slow", "blocking"],
             KindFor = static arguments => KindOf(arguments, 1, CommandKind.Read),
             OnRead = OnRead,
         },
         EntryCommands.Family.Plan("xreadgroup", -7, "5.0.0",
-            $"GROUP group consumer {Streams} [CLAIM min-idle-time] [NOACK] {Keys}",
+            $"GROUP group consumer {CommonOptions} [CLAIM min-idle-time] [NOACK] {Keys}",
             static () => new ReadPlan(), KeyPositions.AfterKeyword("STREAMS", 4), ["RO access"],
             "Delivers new entries to a consumer in a group, or rereads that consumer's pending entries. Each new entry "
                 + "goes to only one consumer, even if consumers use different nodes. CLAIM first takes over idle "
@@ -41,7 +41,7 @@ internal static class ReadCommands
         {
             Flags = CommandFlags.Write | CommandFlags.Blocking | CommandFlags.MovableKeys,
             Traits = CommandTraits.AtomicAtQuorum,
-            Blocking = AwaitedEntries.Of(4),
+            Blocking = AwaitedEntries.BlockingWithStreamsFrom(4),
             Categories = ["write", "stream", "slow", "blocking"],
             KindFor = static arguments => KindOf(arguments, 4, CommandKind.ReadModifyWrite),
             OnWrite = GroupReading.OnRead,
@@ -67,7 +67,7 @@ internal static class ReadCommands
         ReadOnlySpan<byte> error = ReadOptions.TryParse(request.Arguments, out ReadOptions options);
         if (!error.IsEmpty)
             reply.Error(error);
-        return error.IsEmpty && (options.ClaimIdleMs is null || Redis8Options.Check(request, "CLAIM", reply));
+        return error.IsEmpty && (options.ClaimIdleMs is null || Redis8Options.CheckClusterLevel(request, "CLAIM", reply));
     }
 
     private static void OnRead(in ReadContext context)
@@ -82,8 +82,8 @@ internal static class ReadCommands
             context.Reply.Error(error);
             return;
         }
-        FeedGaps gaps = FeedGaps.Of(context);
-        if (gaps.RefusesAfter(after, stream) || (position.Contains((byte)'-') && gaps.RefusesUnknown(after, stream)))
+        FeedGapCheck gaps = FeedGapCheck.Of(context);
+        if (gaps.RefusesReadAfter(after, stream) || (position.Contains((byte)'-') && gaps.RefusesUnknownId(after, stream)))
             return;
         if (!stream.HasAfter(after))
         {
@@ -112,7 +112,7 @@ internal static class ReadCommands
         }
         if (text.SequenceEqual(">"u8))
             return "ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option."u8;
-        return StreamIdText.TryParse(text, 0, out after) ? default : StreamIdText.Invalid;
+        return StreamIdText.TryParse(text, 0, out after) ? default : StreamIdText.InvalidIdError;
     }
 
     /// <summary>
@@ -137,7 +137,7 @@ internal static class ReadCommands
     {
         if (!context.TryStream(out StreamView stream))
             return;
-        if (FeedGaps.Of(context).RefusesDropped())
+        if (FeedGapCheck.Of(context).RefusesDroppedFeed())
             return;
         StreamGroups groups = stream.GroupList;
         if (!groups.MoveTo(context.Arguments[2]))
@@ -152,6 +152,6 @@ internal static class ReadCommands
         CommandBuffer arguments = context.Arguments;
         bool claims = NumberArgument.At(arguments, 5) != 0;
         return !GroupReading.TryParseAfter(arguments[4], context.Reply, out StreamId after)
-            || FeedGaps.Of(context).RefusesGroupRead(group, arguments[3], after, claims, stream);
+            || FeedGapCheck.Of(context).RefusesGroupRead(group, arguments[3], after, claims, stream);
     }
 }

@@ -18,7 +18,7 @@ internal struct ReadOptions
     public int GroupAt { readonly get; private set; }
 
     /// <summary>NOACK: delivered entries count as acknowledged immediately.</summary>
-    public bool IsAcknowledged { readonly get; private set; }
+    public bool IsNoAck { readonly get; private set; }
 
     /// <summary>CLAIM: also deliver pending entries that have been idle for this long.</summary>
     public long? ClaimIdleMs { readonly get; private set; }
@@ -99,7 +99,7 @@ internal struct ReadOptions
         }
         else
         {
-            IsAcknowledged = true;
+            IsNoAck = true;
         }
         return default;
     }

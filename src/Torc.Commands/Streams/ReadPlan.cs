@@ -63,7 +63,7 @@ internal sealed class ReadPlan : PartsPlan
             request.Arguments.Add(arguments[_options.GroupAt]);
             request.Arguments.Add(arguments[_options.GroupAt + 1]);
         }
-        if (_options.IsAcknowledged)
+        if (_options.IsNoAck)
             request.Arguments.Add("NOACK"u8);
         if (_options.ClaimIdleMs is { } idleMs)
         {

@@ -14,9 +14,9 @@ internal static class ReleaseCommand
         "key group <SILENT | FAIL | FATAL> IDS numids id [id ...] [RETRYCOUNT count] [FORCE]", OnRelease, "RW update",
         "Releases pending entries, so that any consumer can claim them at once. SILENT lowers their delivery count by "
             + "one, FAIL keeps it, and FATAL sets it to the maximum.",
-        grows: false) with
+        usesMemory: false) with
     {
-        Level = ClusterLevel.Redis8,
+        MinClusterLevel = ClusterLevel.Redis8,
         ChangesOnlyGroups = true,
     };
 

@@ -11,7 +11,7 @@ internal static class StreamIdText
     /// <summary>Two numbers of up to 20 digits, and a dash.</summary>
     private const int BytesMax = 41;
 
-    public static ReadOnlySpan<byte> Invalid => "ERR Invalid stream ID specified as stream command argument"u8;
+    public static ReadOnlySpan<byte> InvalidIdError => "ERR Invalid stream ID specified as stream command argument"u8;
 
     /// <summary>Parses one ID.</summary>
     /// <param name="text">The client's argument.</param>
@@ -35,7 +35,7 @@ internal static class StreamIdText
             return default;
         bool isExclusive = text.Length > 1 && text[0] == '(';
         if (!TryParse(isExclusive ? text[1..] : text, isStart ? 0 : ulong.MaxValue, out id))
-            return Invalid;
+            return InvalidIdError;
         if (!isExclusive)
             return default;
         if (id == (isStart ? StreamId.Max : StreamId.Zero))
@@ -53,7 +53,7 @@ internal static class StreamIdText
         {
             if (TryParse(arguments[i], 0, out _))
                 continue;
-            reply.Error(Invalid);
+            reply.Error(InvalidIdError);
             return false;
         }
         return true;
@@ -67,7 +67,7 @@ internal static class StreamIdText
         {
             if (TryParse(arguments[first + i], 0, out ids[i]))
                 continue;
-            reply.Error(Invalid);
+            reply.Error(InvalidIdError);
             return null;
         }
         return ids;
@@ -86,7 +86,7 @@ internal static class StreamIdText
         Span<byte> text = stackalloc byte[BytesMax];
         bool fits = id.Ms.TryFormat(text, out int length, default, CultureInfo.InvariantCulture);
         text[length++] = (byte)'-';
-        fits &= id.Number.TryFormat(text[length..], out int more, default, CultureInfo.InvariantCulture);
+        fits &= id.Sequence.TryFormat(text[length..], out int more, default, CultureInfo.InvariantCulture);
         Check.That(fits);
         reply.Bulk(text[..(length + more)]);
     }

@@ -28,7 +28,7 @@ internal static class StreamReplies
     private static void IdAndFields(this ByteWriter reply, StreamId id, StreamFields fields)
     {
         reply.Id(id);
-        reply.ArrayHeader(fields.Left * 2);
+        reply.ArrayHeader(fields.Remaining * 2);
         while (fields.MoveNext())
         {
             reply.Bulk(fields.Name);
@@ -47,7 +47,7 @@ internal static class StreamReplies
         while (count-- > 0 && entries.MoveNext())
         {
             reply.Entry(entries.Id, entries.Fields);
-            if (ReplyLimit.IsOver(reply, start))
+            if (ReplyLimit.FailIfExceeded(reply, start))
                 return false;
         }
         return true;

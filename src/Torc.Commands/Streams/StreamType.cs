@@ -35,9 +35,9 @@ internal sealed class StreamType() : DataType(RowKind.Stream, "stream")
 
     public override bool CheckClusterLevel(Request request, ReadOnlySpan<byte> value, ByteWriter reply) =>
         !new StreamView(value).UsesRedis8Format()
-        || Redis8Options.Check(request, "restoring a stream that has used XNACK or idempotency", reply);
+        || Redis8Options.CheckClusterLevel(request, "restoring a stream that has used XNACK or idempotency", reply);
 
     public override bool CheckClusterLevelOfDump(Request request, ReadOnlySpan<byte> payload, ByteWriter reply) =>
         (DumpType)payload[0] is not (DumpType.StreamWithProducers or DumpType.StreamWithReleased)
-        || Redis8Options.Check(request, "restoring a stream from Redis 8.6 or later", reply);
+        || Redis8Options.CheckClusterLevel(request, "restoring a stream from Redis 8.6 or later", reply);
 }

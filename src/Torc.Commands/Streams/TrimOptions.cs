@@ -64,14 +64,14 @@ internal struct TrimOptions
             else if (isAdd && word is [<= (byte)'9', ..])
                 break;
             else if (!options.TryTakeRedis8Option(arguments, ref at, isAdd, out error))
-                return isAdd ? StreamIdText.Invalid : CommandErrors.Syntax;
+                return isAdd ? StreamIdText.InvalidIdError : CommandErrors.Syntax;
             if (!error.IsEmpty)
                 return error;
         }
         options.IdAt = at;
         // An invalid ID is reported before conflicting options.
         if (isAdd && at < arguments.Count && !NewStreamId.TryParse(arguments[at], out _))
-            return StreamIdText.Invalid;
+            return StreamIdText.InvalidIdError;
         if (options is { ProducerAt: > 0, IsReplay: false } && at < arguments.Count && !arguments[at].Is("*"u8))
             return "ERR syntax error, IDMP/IDMPAUTO can be used only with auto-generated IDs"u8;
         return options.CheckCombination(isAdd);
@@ -134,7 +134,7 @@ internal struct TrimOptions
         {
             Trim = new StreamTrim(null, default, _isApproximate, 0);
             if (!StreamIdText.TryParse(next, 0, out StreamId from))
-                return StreamIdText.Invalid;
+                return StreamIdText.InvalidIdError;
             Trim = new StreamTrim(null, from, _isApproximate, 0);
             return default;
         }

@@ -15,8 +15,8 @@ internal static class BoundedIncrementCommand
 {
     private const int IntegerBytesMax = 20;
 
-    private static readonly byte FloatAdded = KeyEvents.Find("incrbyfloat"), Deleted = KeyEvents.Find("del");
-    private static readonly byte Persisted = KeyEvents.Find("persist");
+    private static readonly byte FloatIncrementEvent = KeyEvents.Find("incrbyfloat"), DeleteEvent = KeyEvents.Find("del");
+    private static readonly byte PersistEvent = KeyEvents.Find("persist");
 
     public static CommandSpec Spec => new()
     {
@@ -26,7 +26,7 @@ internal static class BoundedIncrementCommand
         OnWrite = OnIncrement,
         Check = Check,
         Event = "incrby",
-        Level = ClusterLevel.Redis8,
+        MinClusterLevel = ClusterLevel.Redis8,
         Flags = CommandFlags.Write | CommandFlags.DenyOutOfMemory | CommandFlags.Fast,
         Keys = KeyPositions.One,
         Categories = CategoryNames.StringWrite,
@@ -89,7 +89,7 @@ internal static class BoundedIncrementCommand
 
     private static void AddFloat(ref WriteContext context, in IncrementOptions options)
     {
-        if (!StringRow.TryValue(context.Row, context.IsLive, context.Reply, out ReadOnlySpan<byte> stored))
+        if (!StringRow.TryGetValue(context.Row, context.IsLive, context.Reply, out ReadOnlySpan<byte> stored))
             return;
         ExtendedFloat old = default;
         bool isNumber = !context.IsLive || ExtendedFloat.TryParse(stored, out old);
@@ -117,7 +117,7 @@ internal static class BoundedIncrementCommand
         using ByteWriter resultText = new(), addedText = new();
         result.Format(resultText);
         added.Format(addedText);
-        context.Event = FloatAdded;
+        context.Event = FloatIncrementEvent;
         if (applies)
             Store(ref context, resultText.Written, options);
         context.Reply.ArrayHeader(2);
@@ -136,7 +136,7 @@ internal static class BoundedIncrementCommand
         else if (options.Persists && expiryMs != 0)
         {
             expiryMs = 0;
-            context.NextEvent = Persisted;
+            context.NextEvent = PersistEvent;
         }
 
         if (expiryMs == 0 || expiryMs > context.Now.WallMs)
@@ -145,7 +145,7 @@ internal static class BoundedIncrementCommand
         }
         else if (context.IsLive)
         {
-            context.Event = Deleted;
+            context.Event = DeleteEvent;
             context.Delete();
         }
     }

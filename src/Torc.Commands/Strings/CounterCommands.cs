@@ -39,7 +39,7 @@ internal static class CounterCommands
         Arity = arity,
         Kind = CommandKind.ReadModifyWrite,
         OnWrite = handler,
-        Traits = CommandTraits.AddsToTotal,
+        Traits = CommandTraits.MergesAcrossDataCenters,
         Check = check,
         Flags = CommandFlags.Write | CommandFlags.DenyOutOfMemory | CommandFlags.Fast,
         Keys = KeyPositions.One,
@@ -85,7 +85,7 @@ internal static class CounterCommands
     public static bool TryNumber(ref WriteContext context, out long number)
     {
         number = 0;
-        if (!StringRow.TryValue(context.Row, context.IsLive, context.Reply, out ReadOnlySpan<byte> text))
+        if (!StringRow.TryGetValue(context.Row, context.IsLive, context.Reply, out ReadOnlySpan<byte> text))
             return false;
         if (!context.IsLive || ArgumentText.TryInteger(text, out number))
             return true;
@@ -119,7 +119,7 @@ internal static class CounterCommands
 
     private static void OnIncrementByFloat(ref WriteContext context)
     {
-        if (!StringRow.TryValue(context.Row, context.IsLive, context.Reply, out ReadOnlySpan<byte> text))
+        if (!StringRow.TryGetValue(context.Row, context.IsLive, context.Reply, out ReadOnlySpan<byte> text))
             return;
         ExtendedFloat old = default;
         if (context.IsLive && !ExtendedFloat.TryParse(text, out old))

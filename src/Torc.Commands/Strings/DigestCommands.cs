@@ -16,19 +16,19 @@ internal static class DigestCommands
     [
         new()
         {
-            Name = "digest", Arity = 2, Kind = CommandKind.Read, OnRead = OnDigest, Level = ClusterLevel.Collections,
+            Name = "digest", Arity = 2, Kind = CommandKind.Read, OnRead = OnDigest, MinClusterLevel = ClusterLevel.Collections,
             Flags = CommandFlags.ReadOnly | CommandFlags.Fast, Keys = KeyPositions.One, Categories = CategoryNames.StringRead,
-            KeyUses = ["RO access"],
+            KeySpecFlags = ["RO access"],
             Group = "string", Since = "8.4.0", Syntax = "key", Complexity = "O(N) in the size of the value",
             Summary = "Hashes a string with XXH3 and returns 16 hexadecimal digits, for use in the conditions of SET "
                 + "and DELEX.",
         },
         new()
         {
-            Name = "delex", Arity = -2, Kind = CommandKind.ReadModifyWrite, Check = CheckDelete, OnWrite = OnDelete, Level = ClusterLevel.Collections,
+            Name = "delex", Arity = -2, Kind = CommandKind.ReadModifyWrite, Check = CheckDelete, OnWrite = OnDelete, MinClusterLevel = ClusterLevel.Collections,
             Event = "del",
             Flags = CommandFlags.Write | CommandFlags.Fast, Keys = KeyPositions.One, Categories = CategoryNames.StringWrite,
-            KeyUses = ["RW delete"], KeyUseOfCall = static (arguments, from) => arguments.Count > from + 2 ? "RW access delete" : "RW delete",
+            KeySpecFlags = ["RW delete"], KeyFlagsForArguments = static (arguments, from) => arguments.Count > from + 2 ? "RW access delete" : "RW delete",
             Group = "string", Since = "8.4.0", Syntax = "key [IFEQ ifeq-value | IFNE ifne-value | IFDEQ ifdeq-digest | IFDNE ifdne-digest]",
             Complexity = "O(N) in the size of the value",
             Summary = "Deletes a key, optionally only if its string value or digest equals, or differs from, the one "
@@ -37,8 +37,8 @@ internal static class DigestCommands
         new()
         {
             Name = "delifeq", Arity = 3, Kind = CommandKind.ReadModifyWrite, OnWrite = OnDeleteIfEqual, Event = "del",
-            Level = ClusterLevel.Redis8, Flags = CommandFlags.Write | CommandFlags.Fast,
-            Keys = KeyPositions.One, KeyUses = ["RW access delete"], Categories = CategoryNames.StringWrite,
+            MinClusterLevel = ClusterLevel.Redis8, Flags = CommandFlags.Write | CommandFlags.Fast,
+            Keys = KeyPositions.One, KeySpecFlags = ["RW access delete"], Categories = CategoryNames.StringWrite,
             Group = "string", Since = "9.0.0", Syntax = "key value", Complexity = "O(N) in the size of the value",
             Summary = "Deletes a key if it holds the given string. This is Valkey's form of DELEX IFEQ.",
         },
@@ -46,7 +46,7 @@ internal static class DigestCommands
 
     private static void OnDeleteIfEqual(ref WriteContext context)
     {
-        if (!StringRow.TryValue(context.Row, context.IsLive, context.Reply, out ReadOnlySpan<byte> value))
+        if (!StringRow.TryGetValue(context.Row, context.IsLive, context.Reply, out ReadOnlySpan<byte> value))
             return;
         bool isEqual = context.IsLive && value.SequenceEqual(context.Arguments[2]);
         if (isEqual)
@@ -56,7 +56,7 @@ internal static class DigestCommands
 
     private static void OnDigest(in ReadContext context)
     {
-        if (!StringRow.TryValue(context.Row, context.IsLive, context.Reply, out ReadOnlySpan<byte> value))
+        if (!StringRow.TryGetValue(context.Row, context.IsLive, context.Reply, out ReadOnlySpan<byte> value))
             return;
         if (context.IsLive)
             ValueConditions.ReplyDigest(value, context.Reply);

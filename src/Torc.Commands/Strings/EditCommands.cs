@@ -13,7 +13,7 @@ internal static class EditCommands
             Name = "append", Arity = 3, Kind = CommandKind.ReadModifyWrite, OnWrite = OnAppend,
             Flags = CommandFlags.Write | CommandFlags.DenyOutOfMemory | CommandFlags.Fast | CommandFlags.UpdatesRange,
             Keys = KeyPositions.One, Categories = CategoryNames.StringWrite,
-            KeyUses = ["RW insert"],
+            KeySpecFlags = ["RW insert"],
             Group = "string", Since = "2.0.0", Syntax = "key value",
             Complexity = "O(N) in the bytes written, or in the size of the whole value if it is under 16 KB",
             Summary = "Adds bytes to the end of a string and returns the new length. A missing key counts as empty.",
@@ -23,7 +23,7 @@ internal static class EditCommands
             Name = "setrange", Arity = 4, Kind = CommandKind.ReadModifyWrite, Check = CheckSetRange, OnWrite = OnSetRange,
             Flags = CommandFlags.Write | CommandFlags.DenyOutOfMemory | CommandFlags.UpdatesRange,
             Keys = KeyPositions.One, Categories = CategoryNames.StringWriteSlow,
-            KeyUses = ["RW update"],
+            KeySpecFlags = ["RW update"],
             Group = "string", Since = "2.2.0", Syntax = "key offset value",
             Complexity = "O(N) in the bytes written, or in the size of the whole value if it is under 16 KB",
             Summary = "Writes bytes into a string at an offset, padding with zeros if needed. A missing key counts as "
@@ -33,7 +33,7 @@ internal static class EditCommands
 
     private static void OnAppend(ref WriteContext context)
     {
-        if (!StringRow.TryParts(context.Row, context.IsLive, context.Reply, out StringParts old))
+        if (!StringRow.TryGetParts(context.Row, context.IsLive, context.Reply, out StringParts old))
             return;
         ReadOnlySpan<byte> tail = context.Arguments[2];
         int length = old.Length + tail.Length;
@@ -61,7 +61,7 @@ internal static class EditCommands
 
     private static void OnSetRange(ref WriteContext context)
     {
-        if (!StringRow.TryParts(context.Row, context.IsLive, context.Reply, out StringParts old))
+        if (!StringRow.TryGetParts(context.Row, context.IsLive, context.Reply, out StringParts old))
             return;
         long offset = ArgumentText.Integer(context.Arguments[2]);
         ReadOnlySpan<byte> part = context.Arguments[3];

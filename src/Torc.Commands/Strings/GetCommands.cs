@@ -21,7 +21,7 @@ internal static class GetCommands
             Name = "getdel", Arity = 2, Kind = CommandKind.ReadModifyWrite, OnWrite = OnGetDel,
             Event = "del",
             Flags = CommandFlags.Write | CommandFlags.Fast, Keys = KeyPositions.One, Categories = CategoryNames.StringWrite,
-            KeyUses = ["RW access delete"],
+            KeySpecFlags = ["RW access delete"],
             Group = "string", Since = "6.2.0", Syntax = "key",
             Summary = "Reads a string and deletes its key in one step.",
         },
@@ -39,7 +39,7 @@ internal static class GetCommands
             Name = "strlen", Arity = 2, Kind = CommandKind.Read, OnRead = OnStrLen,
             Traits = CommandTraits.MetadataOnly,
             Flags = CommandFlags.ReadOnly | CommandFlags.Fast, Keys = KeyPositions.One, Categories = CategoryNames.StringRead,
-            KeyUses = ["RO"],
+            KeySpecFlags = ["RO"],
             Group = "string", Since = "2.2.0", Syntax = "key", Summary = "Reports how many bytes a string holds.",
         },
         Range("getrange", "2.4.0", "Reads the bytes of a string from start to end, inclusive."),
@@ -67,7 +67,7 @@ internal static class GetCommands
 
     private static void OnStrLen(in ReadContext context)
     {
-        if (StringRow.TryParts(context.Row, context.IsLive, context.Reply, out StringParts value))
+        if (StringRow.TryGetParts(context.Row, context.IsLive, context.Reply, out StringParts value))
             context.Reply.Integer(value.Length);
     }
 
@@ -75,7 +75,7 @@ internal static class GetCommands
 
     private static void OnGetRange(in ReadContext context)
     {
-        if (!StringRow.TryParts(context.Row, context.IsLive, context.Reply, out StringParts value))
+        if (!StringRow.TryGetParts(context.Row, context.IsLive, context.Reply, out StringParts value))
             return;
         long start = ArgumentText.Integer(context.Arguments[2]);
         long end = ArgumentText.Integer(context.Arguments[3]);
@@ -93,7 +93,7 @@ internal static class GetCommands
 
     private static void OnGetDel(ref WriteContext context)
     {
-        context.IsLookUp = true;
+        context.CountsHitOrMiss = true;
         if (StringRow.ReplyValue(context.Row, context.IsLive, context.Request, context.Reply) && context.IsLive)
             context.Delete();
     }
@@ -111,7 +111,7 @@ internal static class GetCommands
 
     private static void OnGetEx(ref WriteContext context)
     {
-        context.IsLookUp = true;
+        context.CountsHitOrMiss = true;
         if (!StringRow.ReplyValue(context.Row, context.IsLive, context.Request, context.Reply) || !context.IsLive)
             return;
         var options = StringOptions.Of(context.Arguments, 2, forGetEx: true);

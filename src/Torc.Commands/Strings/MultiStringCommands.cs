@@ -72,10 +72,10 @@ internal static class MultiStringCommands
 
         protected override void OnAllDone(PlanContext context)
         {
-            context.Reply.ArrayHeader(Done);
+            context.Reply.ArrayHeader(CompletedParts);
             // Reserve the space at once, because growing in steps would allocate twice as much.
             context.Reply.GetSpan(_values.Bytes);
-            for (int part = 0; part < Done; part++)
+            for (int part = 0; part < CompletedParts; part++)
             {
                 if (ReplyReader.IsError(_values[part]))
                     context.Reply.Null(context.Call.Protocol);

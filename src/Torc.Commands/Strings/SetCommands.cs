@@ -10,7 +10,7 @@ namespace Torc.Commands.Strings;
 internal static class SetCommands
 {
     public static IEnumerable<CommandSpec> Specs =>
-        [.. PublicSpecs, Internal(InternalCommands.SetLong, eventName: "set"), Internal(InternalCommands.Set, eventName: "new")];
+        [.. PublicSpecs, Internal(InternalCommands.SetChunked, eventName: "set"), Internal(InternalCommands.Set, eventName: "new")];
 
     private static IEnumerable<CommandSpec> PublicSpecs =>
     [
@@ -19,7 +19,7 @@ internal static class SetCommands
             Name = "set", Arity = -3, Kind = CommandKind.Write, KindFor = SetKind, Check = CheckSet, OnWrite = OnSet,
             SetForm = new(ValueAt: 2),
             Flags = CommandFlags.Write | CommandFlags.DenyOutOfMemory, Keys = KeyPositions.One, Categories = CategoryNames.StringWriteSlow,
-            KeyUses = ["RW access update variable_flags"], KeyUseOfCall = KeyUseOfSet,
+            KeySpecFlags = ["RW access update variable_flags"], KeyFlagsForArguments = KeyFlagsOfSet,
             Group = "string", Since = "1.0.0",
             Syntax = "key value [NX | XX | IFEQ ifeq-value | IFNE ifne-value | IFDEQ ifdeq-digest | "
                 + "IFDNE ifdne-digest] [GET] [EX seconds | PX milliseconds | EXAT unix-time-seconds | "
@@ -32,7 +32,7 @@ internal static class SetCommands
             Name = "setnx", Arity = 3, Kind = CommandKind.ReadModifyWrite, OnWrite = OnSetNx,
             Event = "set", SetForm = new(ValueAt: 2, "NX", RepliesWithInteger: true), Traits = CommandTraits.MetadataOnly,
             Flags = CommandFlags.Write | CommandFlags.DenyOutOfMemory | CommandFlags.Fast, Keys = KeyPositions.One, Categories = CategoryNames.StringWrite,
-            KeyUses = ["OW insert"],
+            KeySpecFlags = ["OW insert"],
             Group = "string", Since = "1.0.0", Syntax = "key value",
             Summary = "Stores a string unless the key already exists.",
         },
@@ -76,9 +76,9 @@ internal static class SetCommands
     /// <summary>
     /// Returns the key flags of a SET call. It needs read access if it returns or compares the old value.
     /// </summary>
-    private static string KeyUseOfSet(CommandBuffer arguments, int from)
+    private static string KeyFlagsOfSet(CommandBuffer arguments, int commandAt)
     {
-        for (int i = from + 3; i < arguments.Count; i++)
+        for (int i = commandAt + 3; i < arguments.Count; i++)
         {
             if (arguments[i].Is("GET"u8) || ValueConditions.Of(arguments[i]) != ValueCondition.None)
                 return "RW access update";
@@ -129,7 +129,7 @@ internal static class SetCommands
             context.Reply.Ok();
             return;
         }
-        context.IsLookUp = options.Get;
+        context.CountsHitOrMiss = options.Get;
         bool refused = options.IfMissing ? context.IsLive : options.IfPresent && !context.IsLive;
         if (options.Condition != ValueCondition.None && !TryCompare(ref context, options, out refused))
             return;
@@ -155,7 +155,7 @@ internal static class SetCommands
     private static bool TryCompare(ref WriteContext context, in StringOptions options, out bool refused)
     {
         refused = options.Condition is ValueCondition.Equal or ValueCondition.EqualDigest;
-        if (!StringRow.TryValue(context.Row, context.IsLive, context.Reply, out ReadOnlySpan<byte> value))
+        if (!StringRow.TryGetValue(context.Row, context.IsLive, context.Reply, out ReadOnlySpan<byte> value))
             return false;
         if (!context.IsLive)
             return true;
@@ -184,7 +184,7 @@ internal static class SetCommands
 
     private static void OnGetSet(ref WriteContext context)
     {
-        context.IsLookUp = true;
+        context.CountsHitOrMiss = true;
         if (StringRow.ReplyValue(context.Row, context.IsLive, context.Request, context.Reply))
             context.SetString(context.Arguments[2], 0);
     }

@@ -15,7 +15,7 @@ internal static class SetTogetherCommands
         {
             Name = "msetnx", Arity = -3, Kind = CommandKind.Plan, MakePlan = static () => new Plan(1), IsTransaction = static _ => true, Check = CheckPairs,
             Flags = CommandFlags.Write | CommandFlags.DenyOutOfMemory, Keys = new KeyPositions(1, -1, 2), Categories = CategoryNames.StringWriteSlow,
-            KeyUses = ["OW insert"],
+            KeySpecFlags = ["OW insert"],
             Group = "string", Since = "1.0.1", Syntax = "key value [key value ...]", Complexity = "O(N) for N keys",
             Summary = "Writes several strings, provided that none of the keys exists. At a local consistency level, "
                 + "another client may create one of the keys during the command; the reply is then 0, but the other "
@@ -23,9 +23,9 @@ internal static class SetTogetherCommands
         },
         new()
         {
-            Name = "msetex", Arity = -4, Kind = CommandKind.Plan, MakePlan = static () => new Plan(2), IsTransaction = static _ => true, Check = CheckCounted,
-            Flags = CommandFlags.Write | CommandFlags.DenyOutOfMemory | CommandFlags.MovableKeys, Keys = new KeyPositions(0, 0, 2, CountAt: 1),
-            Categories = CategoryNames.StringWriteSlow, KeyUses = ["OW update"], Tips = CommandTips.EachKeySucceeds, Level = ClusterLevel.Collections,
+            Name = "msetex", Arity = -4, Kind = CommandKind.Plan, MakePlan = static () => new Plan(2), IsTransaction = static _ => true, Check = CheckMsetEx,
+            Flags = CommandFlags.Write | CommandFlags.DenyOutOfMemory | CommandFlags.MovableKeys, Keys = new KeyPositions(0, 0, 2, NumKeysAt: 1),
+            Categories = CategoryNames.StringWriteSlow, KeySpecFlags = ["OW update"], Tips = CommandTips.EachKeySucceeds, MinClusterLevel = ClusterLevel.Collections,
             Group = "string", Since = "8.4.0",
             Syntax = "numkeys key value [key value ...] [NX | XX] "
                 + "[EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]",
@@ -43,7 +43,7 @@ internal static class SetTogetherCommands
         return false;
     }
 
-    private static bool CheckCounted(Request request, ByteWriter reply)
+    private static bool CheckMsetEx(Request request, ByteWriter reply)
     {
         CommandBuffer arguments = request.Arguments;
         if (!ArgumentText.TryInteger(arguments[1], out long count) || count is < 1 or > int.MaxValue)
@@ -59,11 +59,11 @@ internal static class SetTogetherCommands
     }
 
     /// <summary>Checks which keys exist if NX or XX applies, and then sets all of them.</summary>
-    /// <param name="first">
+    /// <param name="firstKeyAt">
     /// The argument position of the first key: 1 for MSETNX, and 2 for MSETEX, which begins with numkeys and may end
     /// with options.
     /// </param>
-    private sealed class Plan(int first) : PartsPlan
+    private sealed class Plan(int firstKeyAt) : PartsPlan
     {
         private readonly List<int> _keys = [];
         private int _optionsAt;
@@ -74,9 +74,9 @@ internal static class SetTogetherCommands
         public override void Start(PlanContext context)
         {
             CommandBuffer arguments = context.Arguments;
-            _optionsAt = first == 1 ? arguments.Count : 2 + 2 * (int)ArgumentText.Integer(arguments[1]);
+            _optionsAt = firstKeyAt == 1 ? arguments.Count : 2 + 2 * (int)ArgumentText.Integer(arguments[1]);
             _options = StringOptions.Of(arguments, _optionsAt, forGetEx: false);
-            _options.IfMissing |= first == 1;
+            _options.IfMissing |= firstKeyAt == 1;
             KeepLastOfEachKey(arguments);
             _isSetting = !_options.IfMissing && !_options.IfPresent;
             Begin(context, _keys.Count);
@@ -84,7 +84,7 @@ internal static class SetTogetherCommands
 
         protected override void Issue(PlanContext context, int part)
         {
-            Request request = context.NewRequest(!_isSetting ? "exists" : first == 1 ? "setnx" : "set");
+            Request request = context.NewRequest(!_isSetting ? "exists" : firstKeyAt == 1 ? "setnx" : "set");
             request.Arguments.Add(context.Arguments[_keys[part]]);
             if (_isSetting)
                 request.Arguments.Add(context.Arguments[_keys[part] + 1]);
@@ -94,7 +94,7 @@ internal static class SetTogetherCommands
         }
 
         protected override void OnPart(PlanContext context, int part, ReadOnlySpan<byte> reply) =>
-            _hits += _isSetting && first != 1 ? (ReplyReader.IsNull(reply) ? 0 : 1) : ReplyReader.IntegerOf(reply);
+            _hits += _isSetting && firstKeyAt != 1 ? (ReplyReader.IsNull(reply) ? 0 : 1) : ReplyReader.IntegerOf(reply);
 
         protected override void OnAllDone(PlanContext context)
         {
@@ -113,7 +113,7 @@ internal static class SetTogetherCommands
         private void KeepLastOfEachKey(CommandBuffer arguments)
         {
             var seen = new HashSet<string>(StringComparer.Ordinal);
-            for (int key = _optionsAt - 2; key >= first; key -= 2)
+            for (int key = _optionsAt - 2; key >= firstKeyAt; key -= 2)
             {
                 if (seen.Add(Encoding.Latin1.GetString(arguments[key])))
                     _keys.Add(key);

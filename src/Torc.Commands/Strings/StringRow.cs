@@ -13,7 +13,7 @@ internal static class StringRow
     /// Gets the entire value, which is empty for a missing key. Writes an error and returns false if the key has
     /// another type or the value is too large.
     /// </summary>
-    public static bool TryValue(in RowView row, bool isLive, ByteWriter reply, out ReadOnlySpan<byte> value)
+    public static bool TryGetValue(in RowView row, bool isLive, ByteWriter reply, out ReadOnlySpan<byte> value)
     {
         value = default;
         if (!isLive)
@@ -30,9 +30,9 @@ internal static class StringRow
     }
 
     /// <summary>
-    /// Like <see cref="TryValue"/>, but gives access to ranges, so that a large string is not reassembled.
+    /// Like <see cref="TryGetValue"/>, but gives access to ranges, so that a large string is not reassembled.
     /// </summary>
-    public static bool TryParts(in RowView row, bool isLive, ByteWriter reply, out StringParts parts)
+    public static bool TryGetParts(in RowView row, bool isLive, ByteWriter reply, out StringParts parts)
     {
         parts = default;
         if (isLive && row.Kind == RowKind.String && row.Large is LargeRow large)
@@ -40,7 +40,7 @@ internal static class StringRow
             parts = new StringParts(default, large);
             return true;
         }
-        bool isString = TryValue(row, isLive, reply, out ReadOnlySpan<byte> value);
+        bool isString = TryGetValue(row, isLive, reply, out ReadOnlySpan<byte> value);
         parts = new StringParts(value, null);
         return isString;
     }
@@ -61,10 +61,10 @@ internal static class StringRow
         {
             if (!FullValueLimit.Fits(row, reply))
                 return false;
-            large.CopyText(0, reply.BulkToFill(large.TextLength));
+            large.CopyContent(0, reply.ReserveBulk(large.TextLength));
             return true;
         }
-        if (!TryValue(row, isLive, reply, out ReadOnlySpan<byte> value))
+        if (!TryGetValue(row, isLive, reply, out ReadOnlySpan<byte> value))
             return false;
         if (isLive)
             reply.Bulk(value);

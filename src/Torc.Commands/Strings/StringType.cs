@@ -15,9 +15,9 @@ internal sealed class StringType() : DataType(RowKind.String, "string")
 
     public override IReadOnlyList<DumpType> DumpTypes { get; } = [DumpType.String];
 
-    public override DocumentKind? Document => DocumentKind.String;
+    public override DocumentKind? IndexedAs => DocumentKind.String;
 
-    public override MappedKind? Mapped => MappedKind.String;
+    public override MappedKind? MapReduceKind => MappedKind.String;
 
     public override ReadOnlySpan<byte> EncodingOf(scoped in RowView row, long wallMs) =>
         row.ValueLength > EmbeddedBytesMax ? "raw"u8 : ArgumentText.TryInteger(row.Value, out _) ? "int"u8 : "embstr"u8;
@@ -26,7 +26,7 @@ internal sealed class StringType() : DataType(RowKind.String, "string")
     {
         to.WriteByte((byte)DumpType.String);
         DumpWriter.Text(to, value);
-        return PlainDumpVersion;
+        return Redis5DumpVersion;
     }
 
     public override bool TryLoad(ref DumpReader dump, DumpType type, ByteWriter value)

@@ -55,7 +55,7 @@ internal readonly ref struct Suggestion
     /// </summary>
     public static void Seek(ref ElementReader entries, scoped ReadOnlySpan<byte> folded, scoped ReadOnlySpan<byte> text)
     {
-        for (int count = entries.Left; count > 0;)
+        for (int count = entries.Remaining; count > 0;)
         {
             ElementReader probe = entries;
             int half = count / 2;

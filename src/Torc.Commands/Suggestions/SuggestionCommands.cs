@@ -24,9 +24,9 @@ internal static class SuggestionCommands
             "Adds a suggestion to an autocomplete dictionary, or changes its score, and returns the dictionary's "
                 + "size."),
         Family.Update("ft.sugdel", 3, "1.0.0", "key string", OnDelete, "RW delete",
-            "Removes a suggestion from a dictionary. Removing the last suggestion deletes the key.", grows: false),
+            "Removes a suggestion from a dictionary. Removing the last suggestion deletes the key.", usesMemory: false),
         Family.Read("ft.suglen", 2, "1.0.0", "key", OnLength,
-            "Counts a dictionary's suggestions.", isFast: true, uses: "RO"),
+            "Counts a dictionary's suggestions.", isFast: true, keyFlags: "RO"),
         Family.Read(
             "ft.sugget", -3, "1.0.0", "key prefix [FUZZY] [WITHSCORES] [WITHPAYLOADS] [MAX max]", OnGet,
             "Returns the best suggestions (five by default) that start with a prefix, ignoring case. FUZZY allows one "
@@ -36,7 +36,7 @@ internal static class SuggestionCommands
     private static void OnLength(in ReadContext context)
     {
         if (context.TryElements(Kind, out ElementReader entries))
-            context.Reply.Integer(entries.Left);
+            context.Reply.Integer(entries.Remaining);
     }
 
     private static void OnAdd(ref WriteContext context)
@@ -47,14 +47,14 @@ internal static class SuggestionCommands
             context.Reply.Error(error);
             return;
         }
-        if (!context.TryPartialElements(Kind, out ElementTable entries))
+        if (!context.TryOpenElements(Kind, out ElementTable entries))
             return;
         bool exists = Find(context, out int rank);
-        Suggestion old = exists ? new Suggestion(entries.Name(entries.At(rank))) : default;
+        Suggestion old = exists ? new Suggestion(entries.Name(entries.SlotOfRank(rank))) : default;
         float score = (float)given + (increments ? old.Score : 0);
         byte[] element = Suggestion.Pack(arguments[2], score, payload.IsEmpty ? old.Payload : payload);
         if (exists)
-            entries.SetName(entries.At(rank), element);
+            entries.SetName(entries.SlotOfRank(rank), element);
         else
             entries.Insert(rank, element);
         if (float.IsFinite(score))
@@ -84,12 +84,12 @@ internal static class SuggestionCommands
 
     private static void OnDelete(ref WriteContext context)
     {
-        if (!context.TryPartialElements(Kind, out ElementTable entries))
+        if (!context.TryOpenElements(Kind, out ElementTable entries))
             return;
         int rank = 0;
         bool exists = Suggestion.IsText(context.Arguments[2]) && Find(context, out rank);
         if (exists)
-            entries.Remove(entries.At(rank));
+            entries.Remove(entries.SlotOfRank(rank));
         context.StoreIf(exists, Kind, ref entries);
         context.Reply.Integer(exists ? 1 : 0);
     }
@@ -99,9 +99,9 @@ internal static class SuggestionCommands
     {
         ElementReader entries = context.IsLive ? new ElementReader(context.Row, 0) : new ElementReader(Kind, default, 0);
         ReadOnlySpan<byte> text = context.Arguments[2];
-        int count = entries.Left;
+        int count = entries.Remaining;
         Suggestion.Seek(ref entries, Suggestion.Fold(text), text);
-        rank = count - entries.Left;
+        rank = count - entries.Remaining;
         return entries.MoveNext() && new Suggestion(entries.Name).Text.SequenceEqual(text);
     }
 
@@ -156,7 +156,7 @@ internal static class SuggestionCommands
                 reply.Null(context.Request.Protocol);
             else if (options.HasPayloads)
                 reply.Bulk(entry.Payload);
-            if (ReplyLimit.IsOver(reply, start))
+            if (ReplyLimit.FailIfExceeded(reply, start))
                 return;
         }
     }

@@ -23,7 +23,7 @@ internal static class SuggestionSearch
         ReadOnlySpan<byte> prefix = FullFolding.Fold(lower);
         ReadOnlySpan<byte> shared = isFuzzy ? default : prefix[..FullFolding.UnambiguousLength(prefix)];
         var best = new PriorityQueue<int, (float Score, int Earlier)>();
-        int count = entries.Left, steps = 0;
+        int count = entries.Remaining, steps = 0;
         Suggestion.Seek(ref entries, shared, default);
         for (; steps <= StepsMax && entries.MoveNext(); steps++)
         {
@@ -31,7 +31,7 @@ internal static class SuggestionSearch
             if (!entry.Folded.StartsWith(shared))
                 break;
             ReadOnlySpan<byte> word = FullFolding.Fold(entry.Folded);
-            int edits = Edits(word, prefix, out int mismatchLength), rank = count - entries.Left - 1;
+            int edits = Edits(word, prefix, out int mismatchLength), rank = count - entries.Remaining - 1;
             int skipLength = isFuzzy ? mismatchLength : word.CommonPrefixLength(prefix) + 1;
             if (edits <= (isFuzzy ? 1 : 0))
             {

@@ -22,7 +22,7 @@ internal sealed class SuggestionsType() : ModuleType(RowKind.Suggestions, "triet
     {
         WriteId(to, DumpVersion);
         var entries = new ElementReader(Kind, value, 0);
-        to.WriteNumberItems(entries.Left);
+        to.WriteNumberItems(entries.Remaining);
         while (entries.MoveNext())
         {
             var entry = new Suggestion(entries.Name);
@@ -45,9 +45,9 @@ internal sealed class SuggestionsType() : ModuleType(RowKind.Suggestions, "triet
             if (!isEntry || !entries.Add(Suggestion.Pack(text.AsSpan(..^1), score, payload.AsSpan(..^1))))
                 return false;
         }
-        ElementWriter.Header(value, entries.Count);
+        ElementWriter.WriteHeader(value, entries.Count);
         foreach (byte[] entry in entries)
-            ElementWriter.Bytes(value, entry);
+            ElementWriter.WriteBytes(value, entry);
         return entries.Count > 0;
     }
 

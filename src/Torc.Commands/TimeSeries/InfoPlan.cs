@@ -16,7 +16,7 @@ internal sealed class InfoPlan : LinksPlan
     private long _samples;
     private long? _uncountedFrom;
 
-    protected override int Keys => 1;
+    protected override int KeyCount => 1;
 
     public override void Start(PlanContext context)
     {
@@ -30,15 +30,15 @@ internal sealed class InfoPlan : LinksPlan
     }
 
     /// <summary>Called when the series' metadata (its head) and its links to other series have been read.</summary>
-    protected override void OnLinks(PlanContext context)
+    protected override void OnLinksRead(PlanContext context)
     {
-        OnStep(FirstHead);
+        OnStep(FirstKeyHeadReply);
         OnStepsDone(context);
     }
 
     protected override void IssueStep(PlanContext context, int part)
     {
-        Request request = context.NewRequest(RollUpCommands.Head);
+        Request request = context.NewRequest(RollUpCommands.ReadHead);
         request.Arguments.Add(context.Arguments[1]);
         request.Arguments.Add("ALL"u8);
         NumberArgument.Add(request.Arguments, (ulong)_uncountedFrom!.Value);
@@ -69,44 +69,44 @@ internal sealed class InfoPlan : LinksPlan
     private void Answer(PlanContext context)
     {
         (ByteWriter reply, RespProtocol protocol, bool isDebug) = (context.Reply, context.Call.Protocol, context.Arguments.Count == 3);
-        var answer = new ReplyReader(FirstHead);
+        var answer = new ReplyReader(FirstKeyHeadReply);
         answer.ArrayHeader();
         var head = new SeriesHead(answer.Bulk());
         answer.Integer(); // the first step's sample count, which _samples already includes
         long samples = _samples, bytes = answer.Integer(), first = answer.Integer(), last = answer.Integer();
         long blocks = answer.Integer();
         reply.MapHeader(Fields + (isDebug ? DebugFields : 0), protocol);
-        Numbers(reply, ("totalSamples", samples), ("memoryUsage", bytes), ("firstTimestamp", first),
+        WriteIntegerFields(reply, ("totalSamples", samples), ("memoryUsage", bytes), ("firstTimestamp", first),
             ("lastTimestamp", last), ("retentionTime", head.Settings.RetentionMs));
-        Numbers(reply, ("chunkCount", Math.Max(blocks, 1)), ("chunkSize", head.Settings.ChunkBytes));
-        Named(reply, "chunkType").SimpleString(head.Settings.IsUncompressed ? "uncompressed" : "compressed");
-        Named(reply, "duplicatePolicy").SimpleString(head.Settings.Policy.ToString().ToLowerInvariant());
-        SeriesReplies.WriteLabels(Named(reply, "labels"), Labels.ToList(head.Labels), protocol);
-        SeriesReplies.WriteText(Named(reply, "sourceKey"), Links[0].Source, protocol);
-        WriteRules(Named(reply, "rules"), Links[0].Rules, protocol);
-        Numbers(reply, ("ignoreMaxTimeDiff", head.Settings.IgnoredMs));
-        Named(reply, "ignoreMaxValDiff").Double(head.Settings.IgnoredDifference, protocol);
+        WriteIntegerFields(reply, ("chunkCount", Math.Max(blocks, 1)), ("chunkSize", head.Settings.ChunkBytes));
+        WriteName(reply, "chunkType").SimpleString(head.Settings.IsUncompressed ? "uncompressed" : "compressed");
+        WriteName(reply, "duplicatePolicy").SimpleString(head.Settings.Policy.ToString().ToLowerInvariant());
+        SeriesReplies.WriteLabels(WriteName(reply, "labels"), Labels.ToList(head.Labels), protocol);
+        SeriesReplies.WriteText(WriteName(reply, "sourceKey"), Links[0].Source, protocol);
+        WriteRules(WriteName(reply, "rules"), Links[0].Rules, protocol);
+        WriteIntegerFields(reply, ("ignoreMaxTimeDiff", head.Settings.IgnoreMaxTimeDiffMs));
+        WriteName(reply, "ignoreMaxValDiff").Double(head.Settings.IgnoreMaxValueDiff, protocol);
         if (isDebug)
         {
-            Named(reply, "keySelfName").Bulk(Links[0].OwnKey);
-            Named(reply, "Chunks").ArrayHeader(1); // Report all blocks as one chunk, because there are many small ones.
+            WriteName(reply, "keySelfName").Bulk(Links[0].OwnKey);
+            WriteName(reply, "Chunks").ArrayHeader(1); // Report all blocks as one chunk, because there are many small ones.
             reply.MapHeader(5, protocol);
-            Numbers(reply, ("startTimestamp", samples == 0 ? -1 : first), ("endTimestamp", samples == 0 ? -1 : last), ("samples", samples), ("size", bytes));
-            Named(reply, "bytesPerSample").Double(samples == 0 ? 0 : (double)bytes / samples, protocol);
+            WriteIntegerFields(reply, ("startTimestamp", samples == 0 ? -1 : first), ("endTimestamp", samples == 0 ? -1 : last), ("samples", samples), ("size", bytes));
+            WriteName(reply, "bytesPerSample").Double(samples == 0 ? 0 : (double)bytes / samples, protocol);
         }
         context.Finish();
     }
 
-    private static ByteWriter Named(ByteWriter reply, string name)
+    private static ByteWriter WriteName(ByteWriter reply, string name)
     {
         reply.SimpleString(name);
         return reply;
     }
 
-    private static void Numbers(ByteWriter reply, params ReadOnlySpan<(string Name, long Value)> fields)
+    private static void WriteIntegerFields(ByteWriter reply, params ReadOnlySpan<(string Name, long Value)> fields)
     {
         foreach ((string name, long value) in fields)
-            Named(reply, name).Integer(value);
+            WriteName(reply, name).Integer(value);
     }
 
     private static void WriteRules(ByteWriter reply, List<RollUpRule> rules, RespProtocol protocol)

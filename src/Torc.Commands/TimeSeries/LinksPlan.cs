@@ -13,27 +13,27 @@ namespace Torc.Commands.TimeSeries;
 internal abstract class LinksPlan : PartsPlan
 {
     private readonly SortedDictionary<byte[], SeriesLinks?> _links = new(BytesComparer.Instance);
-    private List<byte[]> _asked = [];
+    private List<byte[]> _requestedKeys = [];
     private byte[]? _refusal;
     private int _phase;
 
     /// <summary>The number of leading arguments that are keys.</summary>
-    protected abstract int Keys { get; }
+    protected abstract int KeyCount { get; }
 
     /// <summary>
-    /// The full reply of <see cref="RollUpCommands.Head"/> for the first key: its metadata and statistics.
+    /// The full reply of <see cref="RollUpCommands.ReadHead"/> for the first key: its metadata and statistics.
     /// </summary>
-    protected byte[] FirstHead { get; private set; } = [];
+    protected byte[] FirstKeyHeadReply { get; private set; } = [];
 
     /// <summary>
     /// The valid links of each key. Phases 0 and 1 read and verify them, and the subclass's own phases follow.
     /// </summary>
     protected SeriesLinks[] Links { get; private set; } = [];
 
-    public override void Start(PlanContext context) => ReadHeads(context, [.. Enumerable.Range(1, Keys).Select(position => context.Arguments[position].ToArray())]);
+    public override void Start(PlanContext context) => ReadHeads(context, [.. Enumerable.Range(1, KeyCount).Select(position => context.Arguments[position].ToArray())]);
 
     /// <summary>Writes the reply and finishes, or begins a phase of <see cref="IssueStep"/>.</summary>
-    protected abstract void OnLinks(PlanContext context);
+    protected abstract void OnLinksRead(PlanContext context);
 
     protected virtual void IssueStep(PlanContext context, int part) =>
         throw new InvariantException("the command has no steps");
@@ -59,8 +59,8 @@ internal abstract class LinksPlan : PartsPlan
             IssueStep(context, part);
             return;
         }
-        Request request = context.NewRequest(RollUpCommands.Head);
-        request.Arguments.Add(_asked[part]);
+        Request request = context.NewRequest(RollUpCommands.ReadHead);
+        request.Arguments.Add(_requestedKeys[part]);
         if (_phase == 0 && part == 0)
             request.Arguments.Add("ALL"u8);
         context.Issue(request);
@@ -71,11 +71,11 @@ internal abstract class LinksPlan : PartsPlan
         if (_phase >= 2)
             OnStep(reply);
         else
-            _links[_asked[part]] = ReplyReader.IsError(reply) ? null : SeriesLinks.Of(_asked[part], RollUpCommands.HeadIn(reply).Links);
+            _links[_requestedKeys[part]] = ReplyReader.IsError(reply) ? null : SeriesLinks.Of(_requestedKeys[part], RollUpCommands.ParseHead(reply).Links);
         if (_phase == 0 && ReplyReader.IsError(reply))
             _refusal ??= reply.ToArray();
         if (_phase == 0 && part == 0)
-            FirstHead = reply.ToArray();
+            FirstKeyHeadReply = reply.ToArray();
     }
 
     protected sealed override void OnAllDone(PlanContext context)
@@ -91,7 +91,7 @@ internal abstract class LinksPlan : PartsPlan
         }
         else if (_phase == 1)
         {
-            Links = [.. _asked.Select(key => _links[key]!)];
+            Links = [.. _requestedKeys.Select(key => _links[key]!)];
             ReadHeads(context, [.. Links
                 .SelectMany(static links => links.Rules.Select(static rule => rule.Target).Append(links.Source))
                 .OfType<byte[]>()
@@ -104,9 +104,9 @@ internal abstract class LinksPlan : PartsPlan
                 links.Rules.RemoveAll(rule => _links[rule.Target]?.IsRollUpOf(links.OwnKey) != true);
                 links.Source = links.Source is { } source && _links[source]?.RuleFor(links.OwnKey) is not null ? source : null;
             }
-            OnLinks(context);
+            OnLinksRead(context);
         }
     }
 
-    private void ReadHeads(PlanContext context, List<byte[]> keys) => Begin(context, (_asked = keys).Count);
+    private void ReadHeads(PlanContext context, List<byte[]> keys) => Begin(context, (_requestedKeys = keys).Count);
 }

@@ -26,11 +26,11 @@ internal sealed class RangeRequest
     public RangeRequest(CommandBuffer arguments, int at = 0)
     {
         ReadOnlySpan<byte> name = arguments[at]["ts."u8.Length..];
-        bool isIndex = name.Is("queryindex"u8);
-        (_arguments, IsMultiSeries, IsNewestOnly) = (arguments, isIndex || (name[0] | 0x20) == 'm', name[^3..].Is("get"u8));
+        bool isQueryIndex = name.Is("queryindex"u8);
+        (_arguments, IsMultiSeries, IsNewestOnly) = (arguments, isQueryIndex || (name[0] | 0x20) == 'm', name[^3..].Is("get"u8));
         _next = _rangeAt = at + (IsMultiSeries ? 1 : 2);
         Query = new SampleQuery(0, long.MaxValue) { IsBackwards = IsNewestOnly || name.Is("revrange"u8) || name.Is("mrevrange"u8), Count = IsNewestOnly ? 1 : long.MaxValue };
-        string? error = isIndex ? ReadFilters(readsToEnd: true) : IsNewestOnly ? null : ReadRange();
+        string? error = isQueryIndex ? ReadFilters(readsToEnd: true) : IsNewestOnly ? null : ReadRange();
         while (error is null && _next < arguments.Count)
             error = ReadOption(NextArgument());
         Error = (error ?? Validate()) is { } why ? SeriesErrors.Prefix + why : null;
@@ -133,10 +133,10 @@ internal sealed class RangeRequest
         {
             Query = Query with
             {
-                Values = ArgumentText.TryDouble(NextArgument(), out double min)
+                ValueRange = ArgumentText.TryDouble(NextArgument(), out double min)
                     && ArgumentText.TryDouble(NextArgument(), out double max) ? (min, max) : null
             };
-            error = Query.Values is null ? "FILTER_BY_VALUE requires a minimum and a maximum value" : null;
+            error = Query.ValueRange is null ? "FILTER_BY_VALUE requires a minimum and a maximum value" : null;
         }
         else if (word.Is("ALIGN"u8) && _next < _arguments.Count)
         {

@@ -17,12 +17,12 @@ internal static class RollUpCommands
     /// timestamps, and the block count. The samples of a paged (disk-backed) series are counted in steps, and an extra
     /// element then gives the time from which to continue.
     /// </summary>
-    public const string Head = "torc.ts.head";
+    public const string ReadHead = "torc.ts.head";
 
     /// <summary>
     /// <c>key links event</c>: replaces the series' roll-up links, and emits the given keyspace notification.
     /// </summary>
-    public const string Link = "torc.ts.link";
+    public const string SetLinks = "torc.ts.link";
 
     /// <summary>
     /// <c>roll-up source rule</c>: applies the rule's pending updates that the roll-up does not have yet. Returns 0 if
@@ -40,17 +40,17 @@ internal static class RollUpCommands
     /// <c>source roll-up</c>: returns the aggregate of the open bucket as a packed sample, or an empty string if there
     /// is none.
     /// </summary>
-    public const string Open = "torc.ts.open";
+    public const string ReadOpenBucket = "torc.ts.open";
 
-    public static SeriesHead HeadIn(ReadOnlySpan<byte> reply)
+    public static SeriesHead ParseHead(ReadOnlySpan<byte> reply)
     {
         var answer = new ReplyReader(reply);
         answer.ArrayHeader();
         return new SeriesHead(answer.Bulk());
     }
 
-    /// <summary>Reads the time of the newest sample from a reply to <see cref="Head"/> with ALL.</summary>
-    public static long? NewestTimeIn(ReadOnlySpan<byte> reply)
+    /// <summary>Reads the time of the newest sample from a reply to <see cref="ReadHead"/> with ALL.</summary>
+    public static long? ParseNewestTime(ReadOnlySpan<byte> reply)
     {
         var answer = new ReplyReader(reply);
         answer.ArrayHeader();
@@ -114,7 +114,7 @@ internal static class RollUpCommands
         SeriesAccess.Store(ref context, row, SeriesAccess.HeadWith(row, links));
     }
 
-    public static void OnOpen(in ReadContext context)
+    public static void OnReadOpenBucket(in ReadContext context)
     {
         if (!context.HasSeries())
             return;
@@ -128,10 +128,10 @@ internal static class RollUpCommands
     private static long[] StatsOf(in ReadContext context, in SeriesRow row)
     {
         long cutoff = row.RetentionCutoff, from = context.Arguments.Count > 3 ? (long)NumberArgument.At(context.Arguments, 3) : 0;
-        long samples = row.CountFrom(Math.Max(cutoff, from), out long? rest);
+        long samples = row.CountFrom(Math.Max(cutoff, from), out long? resumeFrom);
         long first = row.Nearest(cutoff, isBackwards: false)?.Time ?? 0;
-        long[] stats = [samples, FullValueLimit.BytesOf(context.Row), first, row.Newest?.Time ?? 0, row.Blocks];
-        return rest is { } time ? [.. stats, time] : stats;
+        long[] stats = [samples, FullValueLimit.BytesOf(context.Row), first, row.Newest?.Time ?? 0, row.BlockCount];
+        return resumeFrom is { } time ? [.. stats, time] : stats;
     }
 
     private static SeriesLinks? LinksOf(bool isLive, scoped in RowView row, ReadOnlySpan<byte> key) =>

@@ -18,7 +18,7 @@ internal sealed class RollUpDelivery(PlanContext context)
 
     public void Begin(ReadOnlySpan<byte> source)
     {
-        Request request = NewRequest(RollUpCommands.Head, source);
+        Request request = NewRequest(RollUpCommands.ReadHead, source);
         request.ReadLevel = request.WriteLevel; // deliver only updates that a quorum has stored
         _outstanding[context.Issue(request)] = (source.ToArray(), null);
     }
@@ -28,7 +28,7 @@ internal sealed class RollUpDelivery(PlanContext context)
         if (!_outstanding.Remove(part, out (byte[] Source, RollUpRule? Rule) step) || ReplyReader.IsError(reply))
             return;
         if (step.Rule is null)
-            Write(step.Source, SeriesLinks.Of(step.Source, RollUpCommands.HeadIn(reply).Links));
+            Write(step.Source, SeriesLinks.Of(step.Source, RollUpCommands.ParseHead(reply).Links));
         else
             MarkDelivered(step.Source, step.Rule, ReplyReader.IntegerOf(reply) != 0);
     }

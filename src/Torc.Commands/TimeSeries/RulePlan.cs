@@ -15,7 +15,7 @@ internal sealed class RulePlan(bool creates) : LinksPlan
 {
     private Aggregation _aggregation;
 
-    protected override int Keys => 2;
+    protected override int KeyCount => 2;
 
     public override void Start(PlanContext context)
     {
@@ -25,17 +25,17 @@ internal sealed class RulePlan(bool creates) : LinksPlan
             base.Start(context);
     }
 
-    protected override void OnLinks(PlanContext context)
+    protected override void OnLinksRead(PlanContext context)
     {
         if ((creates ? AddRule(Links[0], Links[1], FindRuleStart(context)) : RemoveRule(Links[0], Links[1])) is { } error)
             Refuse(context, error);
         else
-            Begin(context, Keys);
+            Begin(context, KeyCount);
     }
 
     protected override void IssueStep(PlanContext context, int part)
     {
-        Request request = context.NewRequest(RollUpCommands.Link);
+        Request request = context.NewRequest(RollUpCommands.SetLinks);
         request.Arguments.Add(Links[part].OwnKey);
         request.Arguments.Add(Links[part].Encode());
         request.Arguments.Add(Encoding.ASCII.GetBytes($"{context.Call.Spec.Name}:{(part == 0 ? "src" : "dest")}"));
@@ -62,7 +62,7 @@ internal sealed class RulePlan(bool creates) : LinksPlan
     /// source is empty, or if older nodes in the cluster cannot store a start time.
     /// </summary>
     private long FindRuleStart(PlanContext context) =>
-        context.Session.View.Map!.Level >= ClusterLevel.RuleStarts && RollUpCommands.NewestTimeIn(FirstHead) is { } time
+        context.Session.View.Map!.Level >= ClusterLevel.RollUpStartTimes && RollUpCommands.ParseNewestTime(FirstKeyHeadReply) is { } time
             ? Math.Min(time, long.MaxValue - 1) + 1
             : 0;
 

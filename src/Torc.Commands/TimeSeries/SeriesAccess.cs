@@ -34,7 +34,7 @@ internal static class SeriesAccess
     /// <param name="head">The new encoded metadata, or empty to keep the current metadata.</param>
     public static void Store(ref WriteContext context, scoped in SeriesRow row, scoped ReadOnlySpan<byte> head)
     {
-        if (!context.TryPartialElements(Kind, out ElementTable elements))
+        if (!context.TryOpenElements(Kind, out ElementTable elements))
             return;
         row.Store(ref elements, head);
         context.Store(Kind, ref elements);

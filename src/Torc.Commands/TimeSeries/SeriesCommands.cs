@@ -33,7 +33,7 @@ internal static class SeriesCommands
         .. Write(SampleWrites.Decrease, -3, $"key decrement [TIMESTAMP time] {Settings}", SampleWrites.OnIncrease,
             "Adds a sample whose value is the newest value minus a number."),
         .. Write(SampleWrites.Delete, 4, "key from to", SampleWrites.OnDelete,
-            "Deletes the samples in a time range and returns their number.", grows: false),
+            "Deletes the samples in a time range and returns their number.", mayGrow: false),
         Family.Plan(
             "ts.madd", -4, Since, "key time value [key time value ...]", static () => new AddManyPlan(), new KeyPositions(1, -1, 3), ["RW insert"],
             "Adds samples to existing series, and returns a timestamp or an error for each sample. Several series "
@@ -48,51 +48,51 @@ internal static class SeriesCommands
         Read("ts.get", -2, "key [LATEST]", "Returns the newest sample of a time series."),
         Read("ts.range", -4, $"key {Query}", "Returns the samples in a time range, or one aggregate per bucket."),
         Read("ts.revrange", -4, $"key {Query}", "Like TS.RANGE, but newest first."),
-        Many("ts.mget", -3, $"[LATEST] {Filter}", SeriesAnswer.Samples,
+        MultiSeriesRead("ts.mget", -3, $"[LATEST] {Filter}", SeriesAnswer.Samples,
             "Returns the newest sample of each series whose labels match the filters."),
-        Many("ts.mrange", -5, Groups, SeriesAnswer.Samples, "Reads a time range from each series whose labels match "
+        MultiSeriesRead("ts.mrange", -5, Groups, SeriesAnswer.Samples, "Reads a time range from each series whose labels match "
             + "the filters, optionally grouped by a label. Each series is read separately."),
-        Many("ts.mrevrange", -5, Groups, SeriesAnswer.Samples, "Like TS.MRANGE, but newest first."),
-        Many("ts.queryindex", -2, "filter [filter ...]", SeriesAnswer.Keys,
+        MultiSeriesRead("ts.mrevrange", -5, Groups, SeriesAnswer.Samples, "Like TS.MRANGE, but newest first."),
+        MultiSeriesRead("ts.queryindex", -2, "filter [filter ...]", SeriesAnswer.Keys,
             "Lists the keys of the series whose labels match the filters."),
         Family.Plan("ts.info", -2, Since, "key [DEBUG]", static () => new InfoPlan(), KeyPositions.One, ["RO access"],
             "Returns the size, settings, labels and rules of a series."),
         Internal(Family.Update(SampleWrites.AddMany, -4, Since, "", SampleWrites.OnAddMany, "RW insert", "Adds samples to one series.")
             with { Event = "ts.add" }),
-        Internal(Family.Update(RollUpCommands.Link, 4, Since, "", RollUpCommands.OnLink, "RW update",
-            "Replaces the roll-up links of a series.", grows: false)),
+        Internal(Family.Update(RollUpCommands.SetLinks, 4, Since, "", RollUpCommands.OnLink, "RW update",
+            "Replaces the roll-up links of a series.", usesMemory: false)),
         Internal(Family.Update(RollUpCommands.Deliver, 4, Since, "", RollUpCommands.OnDeliver, "RW update",
             "Delivers pending samples to a roll-up.")
             with { Event = "ts.add:dest" }),
         Internal(Family.Update(RollUpCommands.Acknowledge, 5, Since, "", RollUpCommands.OnAcknowledge, "RW update",
-            "Marks the pending roll-up samples of a series as delivered.", grows: false)
-            with { Traits = CommandTraits.KeepsValue }),
-        Internal(Family.Read(RollUpCommands.Head, -2, Since, "", RollUpCommands.OnHead,
+            "Marks the pending roll-up samples of a series as delivered.", usesMemory: false)
+            with { Traits = CommandTraits.InvisibleToClients }),
+        Internal(Family.Read(RollUpCommands.ReadHead, -2, Since, "", RollUpCommands.OnHead,
             "Returns the header of a series.")),
-        Internal(Family.Read(RollUpCommands.Open, 3, Since, "", RollUpCommands.OnOpen,
+        Internal(Family.Read(RollUpCommands.ReadOpenBucket, 3, Since, "", RollUpCommands.OnReadOpenBucket,
             "Returns the open bucket of a roll-up rule.")),
         Internal(Family.Read(SampleReads.ReadPacked, -5, Since, "", SampleReads.OnReadPacked,
             "Returns the samples of one series in packed form.")),
     ];
 
     private static CommandSpec Internal(CommandSpec spec) =>
-        spec with { Flags = spec.Flags | CommandFlags.Internal, Traits = spec.Traits | CommandTraits.OrdinaryStep };
+        spec with { Flags = spec.Flags | CommandFlags.Internal, Traits = spec.Traits | CommandTraits.AllowsAnyCoordinator };
 
     /// <summary>
     /// Creates the specs of a public write command and of the internal command that its plan issues before updating
     /// roll-ups.
     /// </summary>
-    private static CommandSpec[] Write(string inner, int arity, string syntax, WriteHandler handler, string summary, bool grows = true) =>
+    private static CommandSpec[] Write(string inner, int arity, string syntax, WriteHandler handler, string summary, bool mayGrow = true) =>
     [
         Family.Plan(inner["torc.".Length..], arity, Since, syntax, () => new SampleWritePlan(inner), KeyPositions.One,
-            [grows ? "RW update" : "RW delete"], summary, isWrite: true, isFast: grows, grows),
-        Internal(Family.Update(inner, arity, Since, "", handler, "RW update", summary, grows: grows))
+            [mayGrow ? "RW update" : "RW delete"], summary, isWrite: true, isFast: mayGrow, mayGrow),
+        Internal(Family.Update(inner, arity, Since, "", handler, "RW update", summary, usesMemory: mayGrow))
             with { Event = inner["torc.".Length..] },
     ];
 
     private static CommandSpec Rule(string name, int arity, string syntax, bool creates, string summary) =>
         Family.Plan(name, arity, Since, syntax, () => new RulePlan(creates), KeyPositions.Two,
-            ["RW access update", "RW update"], summary, isWrite: true, grows: creates)
+            ["RW access update", "RW update"], summary, isWrite: true, usesMemory: creates)
             with { IsTransaction = static _ => true };
 
     private static CommandSpec Read(string name, int arity, string syntax, string summary) =>
@@ -102,7 +102,7 @@ internal static class SeriesCommands
         MakePlan = static () => new SeriesReadPlan(SeriesAnswer.Samples),
     };
 
-    private static CommandSpec Many(string name, int arity, string syntax, SeriesAnswer answer, string summary) =>
+    private static CommandSpec MultiSeriesRead(string name, int arity, string syntax, SeriesAnswer answer, string summary) =>
         Family.Plan(name, arity, Since, syntax, () => new SeriesReadPlan(answer), KeyPositions.None, [], summary) with
     {
         Flags = CommandFlags.ReadOnly | CommandFlags.NoScript,
@@ -118,8 +118,8 @@ internal static class SeriesCommands
             return;
         }
         ByteWriter value = context.UpdateValue(SeriesAccess.Kind);
-        ElementWriter.Header(value, 1);
-        ElementWriter.Bytes(value, options.NewHead);
+        ElementWriter.WriteHeader(value, 1);
+        ElementWriter.WriteBytes(value, options.NewHead);
         context.Reply.Ok();
     }
 

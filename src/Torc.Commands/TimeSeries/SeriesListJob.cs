@@ -11,16 +11,16 @@ namespace Torc.Commands.TimeSeries;
 /// </summary>
 internal sealed class SeriesListJob(bool matchesPrefix) : PrefixIndexJob
 {
-    private const int SeriesInStep = 20_000;
+    private const int SeriesPerYield = 20_000;
 
-    private static readonly AllSeries Scope = new();
+    private static readonly AllSeries IndexScope = new();
 
     private List<LabelFilter> _filters = [];
 
     public override bool Open()
     {
         _filters = matchesPrefix ? [] : new RangeRequest(Arguments).Filters;
-        return TryUse(Scope);
+        return TryOpenIndex(IndexScope);
     }
 
     public override IEnumerable<PendingIoWait> Compute(ByteWriter partial)
@@ -31,14 +31,14 @@ internal sealed class SeriesListJob(bool matchesPrefix) : PrefixIndexJob
             PrefixIndexPartition? index;
             while ((index = TryGetPartition(partition)) is null)
                 yield return WaitForBuild();
-            foreach ((byte[] key, PrefixIndexEntry entry) in index.Present
+            foreach ((byte[] key, PrefixIndexEntry entry) in index.LiveEntries
                 .Where(entry => Accepts(entry.Key, entry.Value.Payload))
                 .OrderBy(static entry => entry.Value.Fingerprint))
             {
                 partial.WriteBlob(key);
                 partial.WriteBlob(entry.Payload);
             }
-            if ((seen += index.Count) < SeriesInStep)
+            if ((seen += index.Count) < SeriesPerYield)
                 continue;
             seen = 0;
             yield return PendingIoWait.Yield;

@@ -73,7 +73,7 @@ internal struct SeriesOptions(SeriesSettings settings, bool takesTime = false)
         if (word.Is("IGNORE"u8))
         {
             double difference = ++index < arguments.Count && ArgumentText.TryDouble(arguments[index], out double given) ? given : -1;
-            return Apply(isNumber && difference >= 0, Settings with { IgnoredMs = number, IgnoredDifference = difference },
+            return Apply(isNumber && difference >= 0, Settings with { IgnoreMaxTimeDiffMs = number, IgnoreMaxValueDiff = difference },
                 "Couldn't parse IGNORE: expected a non-negative time difference and value difference");
         }
         if (word.Is("TIMESTAMP"u8) && index < arguments.Count)
@@ -106,8 +106,8 @@ internal struct SeriesOptions(SeriesSettings settings, bool takesTime = false)
             if (index + 2 == arguments.Count || arguments[index + 1].IsEmpty || arguments[index + 2].IsEmpty
                 || !Samples.Labels.Find(packed.Written, arguments[index + 1]).IsEmpty)
                 return "Couldn't parse LABELS: expected pairs of a unique name and a value, neither of them empty";
-            ElementWriter.Bytes(packed, arguments[index + 1]);
-            ElementWriter.Bytes(packed, arguments[index + 2]);
+            ElementWriter.WriteBytes(packed, arguments[index + 1]);
+            ElementWriter.WriteBytes(packed, arguments[index + 2]);
             if (packed.Length > Samples.Labels.BytesMax)
                 return $"Couldn't parse LABELS: labels are limited to {Samples.Labels.BytesMax} bytes in total";
         }

@@ -61,11 +61,11 @@ internal sealed class SeriesReadPlan(SeriesAnswer answer) : PartsPlan
             _found.Add(new FoundSeries(context.Arguments[1].ToArray(), []));
             Read(context);
         }
-        else if (_range is not null || context.Session.Login.TryAdmitPrefix(context.Call, context.Arguments[PrefixAt], KeyRights.Read, context.Reply))
+        else if (_range is not null || context.Session.Login.TryAuthorizePrefix(context.Call, context.Arguments[PrefixAt], KeyRights.Read, context.Reply))
         {
             (_gather = new ScatterGatherQuery(context, new GatherOptions(FindTimeoutMs)
             {
-                TimeLimit = "the first query by labels scans all keys, and the scan continues in the background; "
+                TimeoutHint = "the first query by labels scans all keys, and the scan continues in the background; "
                     + "try again"
             }, AddMatches)).Start();
             ContinueAfterSearch(context);
@@ -91,13 +91,13 @@ internal sealed class SeriesReadPlan(SeriesAnswer answer) : PartsPlan
 
     public override void OnClosed(PlanContext context) => _gather?.Cancel();
 
-    protected override bool IsExpectedError(ReadOnlySpan<byte> reply) => (_range!.IsMultiSeries || _command == RollUpCommands.Open) && SeriesAccess.IsNoSeriesError(reply);
+    protected override bool IsExpectedError(ReadOnlySpan<byte> reply) => (_range!.IsMultiSeries || _command == RollUpCommands.ReadOpenBucket) && SeriesAccess.IsNoSeriesError(reply);
 
     protected override void Issue(PlanContext context, int part)
     {
         FoundSeries series = _targets[part];
         Request request = context.NewRequest(_command);
-        if (_command == RollUpCommands.Open)
+        if (_command == RollUpCommands.ReadOpenBucket)
             request.Arguments.Add(series.Source);
         request.Arguments.Add(series.Key);
         if (_command == SampleReads.ReadPacked)
@@ -112,9 +112,9 @@ internal sealed class SeriesReadPlan(SeriesAnswer answer) : PartsPlan
         FoundSeries series = _targets[part];
         if (ReplyReader.IsError(reply))
             return;
-        if (_command == RollUpCommands.Head)
-            series.Source = SeriesLinks.Of(series.Key, RollUpCommands.HeadIn(reply).Links).Source;
-        else if (_command == RollUpCommands.Open)
+        if (_command == RollUpCommands.ReadHead)
+            series.Source = SeriesLinks.Of(series.Key, RollUpCommands.ParseHead(reply).Links).Source;
+        else if (_command == RollUpCommands.ReadOpenBucket)
             series.OpenBucket = ReplyReader.BulkOf(reply).ToArray();
         else if ((_samples += (series.Samples = PackedSamples.Read(ReplyReader.BulkOf(reply))).Count) > SampleQuery.SamplesMax)
             Fail(context, SeriesErrors.TooMany);
@@ -127,9 +127,9 @@ internal sealed class SeriesReadPlan(SeriesAnswer answer) : PartsPlan
             SeriesListReply.WriteSamples(context.Reply, _range!, _found.FindAll(static series => series.Samples is not null), context.Call.Protocol);
             context.Finish();
         }
-        else if (_command == RollUpCommands.Head)
+        else if (_command == RollUpCommands.ReadHead)
         {
-            RunOnEach(context, RollUpCommands.Open, _found.FindAll(static series => series.Source is not null));
+            RunOnEach(context, RollUpCommands.ReadOpenBucket, _found.FindAll(static series => series.Source is not null));
         }
         else
         {
@@ -151,9 +151,9 @@ internal sealed class SeriesReadPlan(SeriesAnswer answer) : PartsPlan
 
     private void ContinueAfterSearch(PlanContext context)
     {
-        if (_gather is not { IsOver: true } gather)
+        if (_gather is not { IsFinished: true } gather)
             return;
-        (_gather, _firstPart) = (null, context.Issued);
+        (_gather, _firstPart) = (null, context.IssuedCount);
         _found.Sort(static (one, other) => one.Key.AsSpan().SequenceCompareTo(other.Key));
         Login login = context.Session.Login;
         if (gather.Error is { } error)
@@ -176,7 +176,7 @@ internal sealed class SeriesReadPlan(SeriesAnswer answer) : PartsPlan
         }
     }
 
-    private void Read(PlanContext context) => RunOnEach(context, _range!.IsLatest ? RollUpCommands.Head : SampleReads.ReadPacked, _found);
+    private void Read(PlanContext context) => RunOnEach(context, _range!.IsLatest ? RollUpCommands.ReadHead : SampleReads.ReadPacked, _found);
 
     private void RunOnEach(PlanContext context, string command, List<FoundSeries> series)
     {

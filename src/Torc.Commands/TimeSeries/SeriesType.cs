@@ -20,7 +20,7 @@ internal sealed class SeriesType() : ModuleType(RowKind.Series, "TSDB-TYPE")
         new DumpReader(payload[1..], 0).Number() == StoredFormId;
 
     public override bool CheckClusterLevelOfDump(Request request, ReadOnlySpan<byte> payload, ByteWriter reply) =>
-        IsStoredForm(payload) || Redis8Options.Check(request, "restoring a time series from Redis", reply);
+        IsStoredForm(payload) || Redis8Options.CheckClusterLevel(request, "restoring a time series from Redis", reply);
 
     public override bool IsValid(ReadOnlyMemory<byte> value) => SeriesRow.IsValid(value);
 
@@ -30,7 +30,7 @@ internal sealed class SeriesType() : ModuleType(RowKind.Series, "TSDB-TYPE")
         dumpId == StoredFormId ? null : SeriesDumpReader.UnsupportedFeature(ref items, VersionOf(dumpId));
 
     /// <summary>Leaves out roll-up links, as DUMP does in Redis, and samples that are beyond the retention.</summary>
-    public override ReadOnlySpan<byte> Comparable(ReadOnlySpan<byte> value)
+    public override ReadOnlySpan<byte> NormalizeForComparison(ReadOnlySpan<byte> value)
     {
         using var row = new SeriesRow(new ElementReader(Kind, value, 0));
         using var builder = new SeriesBuilder();

@@ -24,7 +24,7 @@ internal abstract class CollectionType(RowKind kind, string name, DumpType[] dum
     {
         to.WriteByte((byte)dumpTypes[0]);
         ElementDump.Write(to, Kind, value, wallMs);
-        return PlainDumpVersion;
+        return Redis5DumpVersion;
     }
 
     public override bool TryLoad(ref DumpReader dump, DumpType type, ByteWriter value) =>
@@ -41,10 +41,10 @@ internal abstract class CollectionType(RowKind kind, string name, DumpType[] dum
     /// <summary>Whether Redis would store the elements in a listpack.</summary>
     protected static bool FitsListpack(scoped in RowView row, long wallMs)
     {
-        if (new ElementReader(row, 0).Left > CountedElementsMax)
+        if (new ElementReader(row, 0).Remaining > CountedElementsMax)
             return false;
         var elements = new ElementReader(row, wallMs);
-        if (elements.Left > ListpackElementsMax)
+        if (elements.Remaining > ListpackElementsMax)
             return false;
         while (elements.MoveNext())
         {

@@ -17,7 +17,7 @@ namespace Torc.Commands.Types;
 internal abstract class DataType(RowKind kind, string name)
 {
     /// <summary>The RDB version of Redis 5, the oldest that DUMP writes.</summary>
-    protected const ushort PlainDumpVersion = 9;
+    protected const ushort Redis5DumpVersion = 9;
 
     public RowKind Kind => kind;
 
@@ -27,10 +27,10 @@ internal abstract class DataType(RowKind kind, string name)
     public virtual IReadOnlyList<DumpType> DumpTypes => [];
 
     /// <summary>How indexes and SQL see a value; null if they ignore this type.</summary>
-    public virtual DocumentKind? Document => null;
+    public virtual DocumentKind? IndexedAs => null;
 
     /// <summary>How map-reduce scripts see a value; null if they ignore this type.</summary>
-    public virtual MappedKind? Mapped => null;
+    public virtual MappedKind? MapReduceKind => null;
 
     /// <summary>The encoding that Redis 7.2 would use for such a value with its default settings.</summary>
     public virtual ReadOnlySpan<byte> EncodingOf(scoped in RowView row, long wallMs) => "raw"u8;
@@ -54,7 +54,7 @@ internal abstract class DataType(RowKind kind, string name)
     /// Normalizes a stored value for comparison, by removing details that may legitimately differ between Redis and
     /// Torc.
     /// </summary>
-    public virtual ReadOnlySpan<byte> Comparable(ReadOnlySpan<byte> value) => value;
+    public virtual ReadOnlySpan<byte> NormalizeForComparison(ReadOnlySpan<byte> value) => value;
 
     /// <summary>Whether a long value can be stored in chunks.</summary>
     public virtual bool MayBeChunked(ReadOnlySpan<byte> value) => true;

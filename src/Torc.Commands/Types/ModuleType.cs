@@ -45,7 +45,7 @@ internal abstract class ModuleType(RowKind kind, string name) : DataType(kind, n
         to.WriteByte((byte)DumpType.Module);
         DumpItems(to, key, value, convertedBytesMax);
         to.WriteByte(ModuleItems.EndOpcode);
-        return PlainDumpVersion;
+        return Redis5DumpVersion;
     }
 
     public sealed override bool TryLoad(ref DumpReader dump, DumpType type, ByteWriter value) =>

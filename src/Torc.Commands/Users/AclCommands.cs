@@ -52,7 +52,7 @@ internal static class AclCommands
                     "Checks whether a user may run a command, without running it.") with { Since = "7.0.0", IsSecret = static (_, index) => index > 3 },
                 Unprivileged("genpass", -2, OnMakePassword, "[bits]", "Creates a random password, of 256 bits by default."),
                 Admin("getuser", 3, OnUser, "username", "Shows a user's flags, password hashes and permissions."),
-                Admin("list", 2, static (in context) => WriteAll(context.Reply, [.. UsersOf(context).All.Select(static user => user.Line)]), "",
+                Admin("list", 2, static (in context) => WriteAll(context.Reply, [.. UsersOf(context).All.Select(static user => user.AclLine)]), "",
                     "Shows every user's rules, in aclfile syntax."),
                 Change("load", 2, static () => new LoadUsers(), "",
                     "Replaces all users with those in this node's aclfile."),
@@ -64,7 +64,7 @@ internal static class AclCommands
                 {
                     IsSecret = static (arguments, index) => index == 2
                         ? arguments[2].ContainsAny(" ><"u8)
-                        : index > 2 && !RuleText.IsSafeToLog(Names.Of(arguments[index])),
+                        : index > 2 && !RuleText.IsSafeToLog(AclStrings.Of(arguments[index])),
                 },
                 Admin("users", 2, static (in context) => WriteAll(context.Reply, [.. UsersOf(context).All.Select(static user => user.Name)]), "",
                     "Returns the name of every user."),
@@ -98,7 +98,7 @@ internal static class AclCommands
         };
 
     private static CommandSpec Change(string name, int arity, Func<CommandPlan> plan, string syntax, string summary) =>
-        Admin(name, arity, null, syntax, summary + ClusterWideNote) with { Kind = CommandKind.Plan, MakePlan = plan, Level = ClusterLevel.Users };
+        Admin(name, arity, null, syntax, summary + ClusterWideNote) with { Kind = CommandKind.Plan, MakePlan = plan, MinClusterLevel = ClusterLevel.Users };
 
     private static UserTable UsersOf(in SessionContext context) => context.Session.Node.Access.Users.Table;
 
@@ -141,7 +141,7 @@ internal static class AclCommands
         const int from = 3;
         CommandBuffer arguments = context.Arguments;
         CommandSpec? spec = context.Table.FindCalled(arguments, from);
-        if (UsersOf(context).Find(Names.Of(arguments[2])) is not { } user)
+        if (UsersOf(context).Find(AclStrings.Of(arguments[2])) is not { } user)
             context.Reply.Error($"ERR User '{arguments[2].Text()}' not found");
         else if (spec is null)
             context.Reply.Error($"ERR Command '{arguments[from].Text()}' not found");
@@ -156,12 +156,12 @@ internal static class AclCommands
     private static void OnUser(in SessionContext context)
     {
         (ByteWriter reply, RespProtocol protocol) = (context.Reply, context.Request.Protocol);
-        if (UsersOf(context).Find(Names.Of(context.Arguments[2])) is not { } user)
+        if (UsersOf(context).Find(AclStrings.Of(context.Arguments[2])) is not { } user)
         {
             reply.Null(protocol);
             return;
         }
-        reply.MapHeader(6 + user.Limits.Named.Count(), protocol);
+        reply.MapHeader(6 + user.Limits.NamesAndValues.Count(), protocol);
         reply.Bulk("flags"u8);
         string[] flags = [.. user.Flags];
         reply.SetHeader(flags.Length, protocol);
@@ -176,7 +176,7 @@ internal static class AclCommands
             reply.MapHeader(3, protocol);
             Write(reply, selector);
         }
-        foreach ((string name, long value) in user.Limits.Named)
+        foreach ((string name, long value) in user.Limits.NamesAndValues)
         {
             reply.Bulk(name);
             reply.Integer(value);
@@ -213,7 +213,7 @@ internal static class AclCommands
     private static void OnSave(in SessionContext context)
     {
         AccessControl access = context.Session.Node.Access;
-        UserTable users = access.Users.ByRules;
+        UserTable users = access.Users.WithoutRequirePass;
         byte[] text = RuleText.Write(users);
         bool roundTrips = RuleText.Read(text, "", context.Table, access.AllChannelsByDefault, out _)?.Users is { } read
             && read.All.SelectMany(static user => user.StoredRules).SequenceEqual(users.All.SelectMany(static user => user.StoredRules));
@@ -263,7 +263,7 @@ internal static class AclCommands
         Write(reply, text);
     }
 
-    private static void Write(ByteWriter reply, string text) => reply.Bulk(Names.Bytes(text));
+    private static void Write(ByteWriter reply, string text) => reply.Bulk(AclStrings.Bytes(text));
 
     private static void WriteAll(ByteWriter reply, IReadOnlyList<string> texts)
     {

@@ -45,14 +45,14 @@ internal abstract class UserChange() : MapPlan("the users")
     /// cluster map that the change is attempted on.
     /// </summary>
     /// <param name="users">The users before the change.</param>
-    /// <param name="birth">The map epoch to record as the creation epoch of new users.</param>
+    /// <param name="createdEpoch">The map epoch to record as the creation epoch of new users.</param>
     /// <param name="error">The error message, without the ERR prefix.</param>
-    protected abstract UserTable? Apply(EffectiveUsers users, ulong birth, out string? error);
+    protected abstract UserTable? Apply(EffectiveUsers users, ulong createdEpoch, out string? error);
 
     protected sealed override void OnRefused(PlanContext context, string reason)
     {
         if (_error is { } error)
-            context.Reply.Error(Names.Bytes("ERR " + error));
+            context.Reply.Error(AclStrings.Bytes("ERR " + error));
         else
             base.OnRefused(context, reason);
     }
@@ -68,9 +68,9 @@ internal abstract class UserChange() : MapPlan("the users")
 
     private byte[]? EncodeNextUsers(ClusterMap map)
     {
-        EffectiveUsers before = Access.DefinedBy(map);
+        EffectiveUsers before = Access.UsersDefinedBy(map);
         UserTable? after = Apply(before, map.Epoch + 1, out string? error);
-        _disablesCaller = before.ByRules.Find(_caller) is { IsOn: true } && after?.Find(_caller) is { IsOn: false };
+        _disablesCaller = before.WithoutRequirePass.Find(_caller) is { IsOn: true } && after?.Find(_caller) is { IsOn: false };
         // An older node would drop a user whose rules it cannot read.
         if (map.Level < ClusterLevel.RateLimits && after?.All.Any(static user => !user.Limits.IsNone) == true)
         {
@@ -99,13 +99,13 @@ internal sealed class SetUser : UserChange
 
     protected override string? Prepare(CommandBuffer arguments)
     {
-        if (arguments.HeldBytes > ArgumentBytesMax)
+        if (arguments.BytesWithOverhead > ArgumentBytesMax)
             return $"ACL SETUSER accepts at most {ArgumentBytesMax} bytes of rules per call. Send the remaining rules "
                 + "in another call";
-        _name = Names.Of(arguments[2]);
-        if (Names.HasSpace(_name))
+        _name = AclStrings.Of(arguments[2]);
+        if (AclStrings.HasSpace(_name))
             return "Usernames can't contain spaces or null characters";
-        if (RuleText.Join(Enumerable.Range(3, arguments.Count - 3).Select(index => Names.Of(arguments[index])), out string unclosed) is not { } rules)
+        if (RuleText.JoinSelectors(Enumerable.Range(3, arguments.Count - 3).Select(index => AclStrings.Of(arguments[index])), out string unclosed) is not { } rules)
             return $"Unmatched parenthesis in acl selector starting at '{unclosed}'.";
         _rules = rules;
         return null;
@@ -115,13 +115,13 @@ internal sealed class SetUser : UserChange
     /// Password rules are applied to the user's effective passwords, so they copy this node's <c>requirepass</c> into
     /// the cluster-wide user. Other rules leave <c>requirepass</c> as a node setting.
     /// </summary>
-    protected override UserTable? Apply(EffectiveUsers users, ulong birth, out string? error)
+    protected override UserTable? Apply(EffectiveUsers users, ulong createdEpoch, out string? error)
     {
-        User before = (_rules.Exists(User.IsAboutPasswords) ? users.Table : users.ByRules).Find(_name)
-            ?? new User(_name, birth, Commands, Access.AllChannelsByDefault);
+        User before = (_rules.Exists(User.IsAboutPasswords) ? users.Table : users.WithoutRequirePass).Find(_name)
+            ?? new User(_name, createdEpoch, Commands, Access.AllChannelsByDefault);
         User? after = before.With(_rules, Access.AllChannelsByDefault, out RuleProblem? problem);
         error = problem is null ? null : $"Error in ACL SETUSER modifier '{problem.Rule}': {problem.Why}";
-        return after is null ? null : users.ByRules.With(after);
+        return after is null ? null : users.WithoutRequirePass.With(after);
     }
 }
 
@@ -132,15 +132,15 @@ internal sealed class DeleteUsers : UserChange
 
     protected override string? Prepare(CommandBuffer arguments)
     {
-        _names = [.. Enumerable.Range(2, arguments.Count - 2).Select(index => Names.Of(arguments[index]))];
+        _names = [.. Enumerable.Range(2, arguments.Count - 2).Select(index => AclStrings.Of(arguments[index]))];
         return _names.Contains(User.DefaultName) ? "The 'default' user cannot be removed" : null;
     }
 
-    protected override UserTable? Apply(EffectiveUsers users, ulong birth, out string? error)
+    protected override UserTable? Apply(EffectiveUsers users, ulong createdEpoch, out string? error)
     {
         error = null;
-        var left = new UserTable(users.ByRules.All.Where(user => !_names.Contains(user.Name)));
-        _deleted = users.ByRules.All.Count - left.All.Count;
+        var left = new UserTable(users.WithoutRequirePass.All.Where(user => !_names.Contains(user.Name)));
+        _deleted = users.WithoutRequirePass.All.Count - left.All.Count;
         return left;
     }
 
@@ -163,15 +163,15 @@ internal sealed class LoadUsers : UserChange
         return _fileContent is null ? $"{problem} WARNING: ACL errors detected, no change to the previously active ACL rules was performed" : null;
     }
 
-    protected override UserTable? Apply(EffectiveUsers users, ulong birth, out string? error)
+    protected override UserTable? Apply(EffectiveUsers users, ulong createdEpoch, out string? error)
     {
-        if (_fileContent!.DefinesNoUser && !users.ByRules.IsOpen)
+        if (_fileContent!.DefinesNoUser && !users.WithoutRequirePass.AllowsAnonymous)
         {
-            error = RuleText.NoUser(Access.File!.Name);
+            error = RuleText.NoUsersError(Access.File!.Name);
             return null;
         }
         error = null;
         return new UserTable(
-            _fileContent.Users.All.Select(user => user.WithCreatedEpoch(users.ByRules.Find(user.Name)?.CreatedEpoch ?? birth)));
+            _fileContent.Users.All.Select(user => user.WithCreatedEpoch(users.WithoutRequirePass.Find(user.Name)?.CreatedEpoch ?? createdEpoch)));
     }
 }

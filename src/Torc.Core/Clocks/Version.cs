@@ -41,7 +41,7 @@ public readonly record struct Version(ulong Stamp, ulong ActorValue) : IComparab
     /// The version for a follow-up write by the same writer, derived without reading the clock. It is above
     /// <see cref="Next"/>, which any node may derive, and below every later version that a clock issues.
     /// </summary>
-    public Version Following => FromNumber(ToNumber() + 2);
+    public Version SecondSuccessor => FromNumber(ToNumber() + 2);
 
     public Unsigned128 ToNumber() => new(Stamp, ActorValue);
 

@@ -3,7 +3,7 @@ namespace Torc.Core.Consensus;
 /// <summary>
 /// A Paxos acceptor that votes on the successor of this node's cluster map. A reply is sent only when the state that it
 /// reports is durable: <see cref="TakeUnsaved"/> returns the state to save, and <see cref="TakeAnswer"/> releases a
-/// reply only after <see cref="Saved"/> has confirmed that state or a later one.
+/// reply only after <see cref="OnSaved"/> has confirmed that state or a later one.
 /// </summary>
 /// <remarks>
 /// Rejections wait too, because they reveal a promise. The algorithm is from Lamport's "Paxos Made Simple", with one
@@ -21,7 +21,7 @@ public sealed class Acceptor
     private readonly Queue<(ulong StateNumber, Answer Answer)> _waiting = new();
     private Electorate _electorate;
     private AcceptorState _state;
-    private ulong _stateNumber, _handedOut, _saved;
+    private ulong _stateNumber, _lastTakenForSaving, _saved;
 
     /// <param name="self">This node and the birth of its data directory.</param>
     /// <param name="electorate">The voters of the map that this node has persisted.</param>
@@ -75,14 +75,14 @@ public sealed class Acceptor
 
     /// <summary>
     /// Returns true if the state has changed since the last call. The caller must save it, and pass its number to
-    /// <see cref="Saved"/>.
+    /// <see cref="OnSaved"/>.
     /// </summary>
     public bool TakeUnsaved(out AcceptorState state, out ulong number)
     {
         state = _state;
         number = _stateNumber;
-        bool isNew = _stateNumber > _handedOut;
-        _handedOut = _stateNumber;
+        bool isNew = _stateNumber > _lastTakenForSaving;
+        _lastTakenForSaving = _stateNumber;
         return isNew;
     }
 
@@ -90,9 +90,9 @@ public sealed class Acceptor
     /// Reports that the state with this number is durable, and that no earlier state will overwrite it. Intermediate
     /// states may be skipped.
     /// </summary>
-    public void Saved(ulong number)
+    public void OnSaved(ulong number)
     {
-        Check.That(number <= _handedOut);
+        Check.That(number <= _lastTakenForSaving);
         _saved = Math.Max(_saved, number);
     }
 

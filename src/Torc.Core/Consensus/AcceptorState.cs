@@ -39,7 +39,7 @@ public sealed record AcceptorState(ulong Epoch, ulong Birth, Ballot Promised, Ba
         ulong epoch = from.ReadUInt64(), birth = from.ReadUInt64();
         Ballot promised = ConsensusMessage.ReadBallot(ref from), accepted = ConsensusMessage.ReadBallot(ref from);
         ReadOnlySpan<byte> value = from.ReadBlob();
-        if (!from.Complete || value.Length > ConsensusMessage.ValueBytesMax || value.IsEmpty != (accepted == Ballot.None) || accepted > promised)
+        if (!from.IsFullyRead || value.Length > ConsensusMessage.ValueBytesMax || value.IsEmpty != (accepted == Ballot.None) || accepted > promised)
             return false;
         state = new AcceptorState(epoch, birth, promised, accepted, value.ToArray());
         return true;

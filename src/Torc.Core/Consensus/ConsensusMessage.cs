@@ -81,7 +81,7 @@ public sealed record ConsensusMessage(
         var sender = new Voter(from.ReadUInt16(), from.ReadUInt64());
         Ballot ballot = ReadBallot(ref from), accepted = ReadBallot(ref from);
         ReadOnlySpan<byte> value = from.ReadBlob();
-        if (!from.Complete || value.Length > ValueBytesMax || !Enum.IsDefined(kind))
+        if (!from.IsFullyRead || value.Length > ValueBytesMax || !Enum.IsDefined(kind))
             return false;
         if (kind is ConsensusKind.Accept or ConsensusKind.Decided && value.IsEmpty)
             return false;

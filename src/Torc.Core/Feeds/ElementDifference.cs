@@ -124,7 +124,7 @@ public sealed class ElementDifference(RowKind kind, int bytesMax)
     {
         left--;
         if (to is not null)
-            Add(to, elements, elements.DeclaredCount - 1 - elements.Left, isLast: left == 0);
+            Add(to, elements, elements.DeclaredCount - 1 - elements.Remaining, isLast: left == 0);
         elements.MoveNext();
     }
 
@@ -134,7 +134,7 @@ public sealed class ElementDifference(RowKind kind, int bytesMax)
         {
             var element = new ElementReader(kind, packed);
             element.MoveNext();
-            packed = packed[element.End..];
+            packed = packed[element.NextOffset..];
             Add(to, element, index++, reachesEnd && packed.IsEmpty);
         }
     }

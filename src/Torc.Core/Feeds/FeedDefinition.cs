@@ -76,7 +76,7 @@ public sealed record FeedDefinition(ulong Id, string Name, byte Database, byte S
     public bool HasSnapshot { get; init; }
 
     /// <summary>The partition at which an interrupted snapshot resumes.</summary>
-    public int SnapshotPartitions { get; init; }
+    public int SnapshotPartitionsDone { get; init; }
 
     public long MaxAgeSeconds { get; init; } = DefaultMaxAgeSeconds;
 

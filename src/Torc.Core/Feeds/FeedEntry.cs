@@ -31,8 +31,8 @@ public ref struct FeedEntry(ReadOnlySpan<byte> entry)
 
     public static void WriteField(ByteWriter to, ReadOnlySpan<byte> name, ReadOnlySpan<byte> value)
     {
-        ElementWriter.Bytes(to, name);
-        ElementWriter.Bytes(to, value);
+        ElementWriter.WriteBytes(to, name);
+        ElementWriter.WriteBytes(to, value);
     }
 
     public static void WriteField(ByteWriter to, ReadOnlySpan<byte> name, long value)
@@ -57,8 +57,8 @@ public ref struct FeedEntry(ReadOnlySpan<byte> entry)
     {
         if (_rest.Rest.IsEmpty)
             return false;
-        Name = _rest.Bytes();
-        Value = _rest.Bytes();
+        Name = _rest.ReadBytes();
+        Value = _rest.ReadBytes();
         return true;
     }
 }

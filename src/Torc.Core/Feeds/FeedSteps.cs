@@ -11,7 +11,7 @@ public static class FeedSteps
     /// </summary>
     public static ClusterMap Add(ClusterMap map, FeedDefinition feed)
     {
-        ClusterMapDraft draft = ClusterMapDraft.After(map);
+        ClusterMapDraft draft = ClusterMapDraft.SuccessorOf(map);
         feed = feed with
         {
             Id = draft.Epoch,
@@ -38,14 +38,14 @@ public static class FeedSteps
     }
 
     public static ClusterMap RecordSnapshot(ClusterMap map, ulong id, int partitions) =>
-        Replace(map, map.Feeds.Find(id)! with { SnapshotPartitions = partitions }).ToMap();
+        Replace(map, map.Feeds.Find(id)! with { SnapshotPartitionsDone = partitions }).ToMap();
 
-    public static ClusterMap Break(ClusterMap map, ulong id, FeedFault fault) =>
+    public static ClusterMap MarkBroken(ClusterMap map, ulong id, FeedFault fault) =>
         Replace(map, map.Feeds.Find(id)! with { Fault = fault }).ToMap();
 
     public static ClusterMap RecordLostWrites(ClusterMap map)
     {
-        ClusterMapDraft draft = ClusterMapDraft.After(map);
+        ClusterMapDraft draft = ClusterMapDraft.SuccessorOf(map);
         draft.Feeds = map.Feeds.WithLostWrites();
         return draft.ToMap();
     }
@@ -53,7 +53,7 @@ public static class FeedSteps
     /// <summary>Removes a feed whose entry IDs had no later time than <paramref name="lastMs"/>.</summary>
     public static ClusterMap Remove(ClusterMap map, ulong id, long lastMs)
     {
-        ClusterMapDraft draft = ClusterMapDraft.After(map);
+        ClusterMapDraft draft = ClusterMapDraft.SuccessorOf(map);
         FeedDefinition feed = map.Feeds.Find(id)!;
         long retiredMs = Math.Max(map.Feeds.RetiredMs, Math.Max(lastMs, feed.StartMs));
         draft.Feeds = new FeedTable(map.Feeds.All.Remove(feed), retiredMs);
@@ -62,7 +62,7 @@ public static class FeedSteps
 
     private static ClusterMapDraft Replace(ClusterMap map, FeedDefinition feed)
     {
-        ClusterMapDraft draft = ClusterMapDraft.After(map);
+        ClusterMapDraft draft = ClusterMapDraft.SuccessorOf(map);
         draft.Feeds = new FeedTable(map.Feeds.All.Replace(map.Feeds.Find(feed.Id)!, feed), map.Feeds.RetiredMs);
         return draft;
     }

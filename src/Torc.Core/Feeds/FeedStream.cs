@@ -5,7 +5,7 @@ namespace Torc.Core.Feeds;
 
 /// <summary>
 /// The rules for a feed's stream. It is an ordinary stream, except that trimming records the last entry that it removes
-/// as <see cref="StreamView.RemovedId"/>, so a reader can tell whether it has missed anything.
+/// as <see cref="StreamView.MaxDeletedId"/>, so a reader can tell whether it has missed anything.
 /// </summary>
 public static class FeedStream
 {
@@ -21,16 +21,16 @@ public static class FeedStream
     public static long BytesOf(in StreamView stream) => stream.Blocks.Length;
 
     /// <summary>Estimates the number of entries from one entry to the end, from their share of the bytes.</summary>
-    public static long EstimateFrom(in StreamEntries entry, in StreamView stream) =>
+    public static long EstimateEntriesFrom(in StreamEntries entry, in StreamView stream) =>
         (long)Math.Ceiling((1 - ((double)entry.Start / BytesOf(stream))) * stream.Count);
 
     /// <summary>The oldest position after which the stream still has every entry.</summary>
-    public static StreamId StartOf(FeedDefinition feed, in StreamView stream) =>
-        stream.RemovedId > OriginOf(feed) ? stream.RemovedId : OriginOf(feed);
+    public static StreamId OldestGaplessPosition(FeedDefinition feed, in StreamView stream) =>
+        stream.MaxDeletedId > OriginOf(feed) ? stream.MaxDeletedId : OriginOf(feed);
 
     /// <summary>Whether a reader that continues after a position would miss entries. 0 is the feed's start.</summary>
     public static bool HasGapAfter(StreamId position, FeedDefinition feed, in StreamView stream) =>
-        position < (position == StreamId.Zero ? stream.RemovedId : StartOf(feed, stream));
+        position < (position == StreamId.Zero ? stream.MaxDeletedId : OldestGaplessPosition(feed, stream));
 
     /// <summary>The last ID of a new stream. No entry has it.</summary>
     public static StreamId OriginOf(FeedDefinition feed) => new((ulong)feed.StartMs, 0);
@@ -44,9 +44,9 @@ public static class FeedStream
         using var builder = new StreamBuilder();
         NewStreamFields fields = FreeList<NewStreamFields>.Rent();
         long length = stream.Blocks.Length;
-        long kept = length - stream.LastBlock < ReopenedBlockBytesMax ? stream.LastBlock : length;
-        if (kept < length)
-            Reopen(stream.Blocks.At(kept), builder, fields);
+        long keptOffset = length - stream.LastBlockOffset < ReopenedBlockBytesMax ? stream.LastBlockOffset : length;
+        if (keptOffset < length)
+            Reopen(stream.Blocks.At(keptOffset), builder, fields);
         StreamId id = stream.LastId;
         int added = 0, blockBytes = 0;
         for (var rest = new ByteReader(entries); rest.Remaining > 0; added++)
@@ -66,15 +66,15 @@ public static class FeedStream
         FreeList<NewStreamFields>.Return(fields);
         ReadOnlySpan<byte> blocks = builder.EndBlocks(out int lastBlock);
         var patch = new PatchWriter(to);
-        patch.Splice(kept, length - kept).Write(blocks);
+        patch.Splice(keptOffset, length - keptOffset).Write(blocks);
         var header = new StreamHeader
         {
-            BlocksLength = kept + blocks.Length,
-            LastBlock = kept + lastBlock,
+            BlocksLength = keptOffset + blocks.Length,
+            LastBlockOffset = keptOffset + lastBlock,
             Count = stream.Count + added,
-            Added = stream.Added + added,
+            EntriesAdded = stream.EntriesAdded + added,
             LastId = id,
-            RemovedId = stream.RemovedId,
+            MaxDeletedId = stream.MaxDeletedId,
         };
         header.Write(patch.Header());
     }
@@ -83,7 +83,7 @@ public static class FeedStream
     /// <param name="stream">The stream.</param>
     /// <param name="oldestMs">Entries with an earlier time are too old.</param>
     /// <param name="bytesMax">The size that may remain, which can be negative.</param>
-    public static StreamId? FindLastExcess(in StreamView stream, long oldestMs, long bytesMax)
+    public static StreamId? FindLastToTrim(in StreamView stream, long oldestMs, long bytesMax)
     {
         if (stream.Count == 0)
             return null;
@@ -91,10 +91,10 @@ public static class FeedStream
         StreamId first = stream.FirstId, from = new((ulong)Math.Max(oldestMs, 0), 0);
         while (from.Ms > first.Ms + 1 && blocks.Find(from) > AgedBytesMax)
             from = new StreamId((first.Ms + from.Ms) / 2, 0);
-        long kept = 0;
-        while (blocks.Length - kept > Math.Max(bytesMax, 0))
-            kept = blocks.At(kept).End;
-        StreamId fitting = kept < blocks.Length ? blocks.At(kept).FirstId : StreamId.Max;
+        long keptOffset = 0;
+        while (blocks.Length - keptOffset > Math.Max(bytesMax, 0))
+            keptOffset = blocks.At(keptOffset).End;
+        StreamId fitting = keptOffset < blocks.Length ? blocks.At(keptOffset).FirstId : StreamId.Max;
         from = fitting > from ? fitting : from;
         if (from <= first)
             return null;
@@ -107,7 +107,7 @@ public static class FeedStream
         for (var entries = new StreamEntries(block, StreamId.Zero, StreamId.Max); entries.MoveNext();)
         {
             StreamFields old = entries.Fields;
-            fields.Begin(old.Left);
+            fields.Begin(old.Remaining);
             while (old.MoveNext())
                 fields.Add(old.Name, old.Value);
             builder.TryAdd(entries.Id, fields);

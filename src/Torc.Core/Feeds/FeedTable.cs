@@ -40,7 +40,7 @@ public sealed class FeedTable
     /// <summary>
     /// The feeds that capture writes in the database with a storage number (see <see cref="DatabaseMapping"/>).
     /// </summary>
-    public ReadOnlySpan<FeedDefinition> At(byte storageId) =>
+    public ReadOnlySpan<FeedDefinition> CapturingIn(byte storageId) =>
         storageId < _capturingByStorageId.Length ? _capturingByStorageId[storageId] : default;
 
     /// <summary>Whether a write of the key must be captured for any feed.</summary>
@@ -48,7 +48,7 @@ public sealed class FeedTable
 
     public FeedDefinition? FirstCovering(byte storageId, ReadOnlySpan<byte> key)
     {
-        foreach (FeedDefinition feed in At(storageId))
+        foreach (FeedDefinition feed in CapturingIn(storageId))
         {
             if (feed.Covers(storageId, key))
                 return feed;
@@ -87,7 +87,7 @@ public sealed class FeedTable
     /// <summary>Returns why a database cannot be flushed, swapped or given another policy, or null if it can.</summary>
     /// <param name="database">The database's number, or null for all databases.</param>
     /// <param name="action">Completes "it cannot", for example "be flushed".</param>
-    public string? FindObstacle(byte? database, string action) =>
+    public string? FindRefusalReason(byte? database, string action) =>
         All.FirstOrDefault(feed => database is null || feed.Database == database) is { } found
             ? $"database {found.Database} has the change feed {found.Name}, so it cannot {action}; drop the feed first "
                 + $"with TORC.FEED DROP {found.Name}"

@@ -34,7 +34,7 @@ internal static class FeedTableCodec
             to.WriteInt64(feed.MaxAgeSeconds);
             to.WriteInt64(feed.MaxBytes);
             to.WriteInt64(feed.StartMs);
-            to.WriteUInt16((ushort)feed.SnapshotPartitions);
+            to.WriteUInt16((ushort)feed.SnapshotPartitionsDone);
             to.WriteByte((byte)feed.Fault);
         }
         return to.Written.ToArray();
@@ -47,7 +47,7 @@ internal static class FeedTableCodec
         var from = new ByteReader(bytes);
         long retiredMs = from.ReadInt64();
         List<FeedDefinition> all = [];
-        while (!from.Complete)
+        while (!from.IsFullyRead)
         {
             ulong id = from.ReadUInt64();
             if (!ClusterMapCodec.TryReadText(ref from, out string? name))
@@ -61,7 +61,7 @@ internal static class FeedTableCodec
                 MaxAgeSeconds = from.ReadInt64(),
                 MaxBytes = from.ReadInt64(),
                 StartMs = from.ReadInt64(),
-                SnapshotPartitions = from.ReadUInt16(),
+                SnapshotPartitionsDone = from.ReadUInt16(),
                 Fault = (FeedFault)from.ReadByte(),
             });
         }
@@ -82,7 +82,7 @@ internal static class FeedTableCodec
 
     private static bool IsValid(FeedDefinition feed, ClusterMapDraft map) =>
         feed.Id <= map.Epoch && FeedDefinition.IsValidName(feed.Name) && Enum.IsDefined(feed.State)
-        && feed.SnapshotPartitions < map.Replicas.Length && feed.StorageId == map.StorageIds.StorageIdOf(feed.Database) && feed is
+        && feed.SnapshotPartitionsDone < map.Replicas.Length && feed.StorageId == map.StorageIds.StorageIdOf(feed.Database) && feed is
         {
             Id: > 0,
             Database: < KeyspaceSettings.UserKeyspacesMax,

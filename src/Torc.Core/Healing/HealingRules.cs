@@ -12,8 +12,8 @@ internal abstract record HealingPlan
     public sealed record Blocked(string Why) : HealingPlan;
 
     /// <param name="Action">Completes the sentence "Self-healing will".</param>
-    /// <param name="First">The first map of the change, or null if the node is rebuilt in place.</param>
-    public sealed record Ready(string Action, ClusterMap? First) : HealingPlan;
+    /// <param name="FirstMap">The first map of the change, or null if the node is rebuilt in place.</param>
+    public sealed record Ready(string Action, ClusterMap? FirstMap) : HealingPlan;
 }
 
 /// <summary>Decides from one snapshot of the cluster whether a dead node can be given up safely, and how.</summary>
@@ -22,7 +22,7 @@ internal sealed class HealingRules
     /// <summary>The share of its memory or disk that a node may be expected to use after a removal.</summary>
     private const double FillMax = 0.9;
 
-    private const int PlacementsMax = 16;
+    private const int CachedPlansMax = 16;
 
     /// <summary>
     /// Caches plans by dead node and spare, because the rules run every second and planning a large cluster is slow.
@@ -72,7 +72,7 @@ internal sealed class HealingRules
             .OrderBy(spare => spare.Rack != old.Rack);
         foreach (NodeInfo spare in spares)
         {
-            if (Place(cluster.Map, dead, spare).First is { } first)
+            if (Place(cluster.Map, dead, spare).FirstMap is { } first)
                 return new HealingPlan.Ready($"replace node {dead} with {spare.PeerAddress}", first);
         }
         return null;
@@ -82,17 +82,17 @@ internal sealed class HealingRules
     {
         PlacementPlan plan = Place(cluster.Map, dead, spare: null);
         const string Advice = "; start a spare node with --seeds";
-        if (plan.First is null || plan.Moves.Any(static move => move.Added.Count < move.Dropped.Count))
+        if (plan.FirstMap is null || plan.Moves.Any(static move => move.Added.Count < move.Dropped.Count))
             return new HealingPlan.Blocked($"too few nodes would remain for the replication factor{Advice}");
         // A full node already refuses writes, perhaps because of tombstones that only the removal can free.
         if (!cluster.Members.Any(static member => member.IsFull) && FindOverfilled(cluster, plan) is { } member)
             return new HealingPlan.Blocked($"node {member.Id} has too little space for more replicas{Advice}");
-        return new HealingPlan.Ready($"remove node {dead}", plan.First);
+        return new HealingPlan.Ready($"remove node {dead}", plan.FirstMap);
     }
 
     private PlacementPlan Place(ClusterMap map, ushort dead, NodeInfo? spare)
     {
-        if (map != _planned || _placements.Count >= PlacementsMax)
+        if (map != _planned || _placements.Count >= CachedPlansMax)
             _placements.Clear();
         _planned = map;
         if (_placements.TryGetValue((dead, spare), out PlacementPlan? known))

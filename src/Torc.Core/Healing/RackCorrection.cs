@@ -26,7 +26,7 @@ public static class RackCorrection
         ClusterMap map = cluster.Map;
         bool mayMove = IsNeeded(map, self) && ScalingState.Of(map).Task == ScalingTask.None
             && cluster.Members.All(static member => member is { IsAlive: true, IsInSync: true, IsFull: false });
-        ClusterMap? first = mayMove ? ChangePlanner.Plan(map, new ChangeRequest.Rack(self.Id, self.Rack)).First : null;
+        ClusterMap? first = mayMove ? ChangePlanner.Plan(map, new ChangeRequest.Rack(self.Id, self.Rack)).FirstMap : null;
         return first is null || OverloadsNewRack(map, first, self) ? null : first;
     }
 

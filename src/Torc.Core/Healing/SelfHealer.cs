@@ -21,7 +21,7 @@ public sealed record HealingStatus(long DownSeconds, string Plan)
     public static HealingStatus Idle { get; } = new(0, "");
 }
 
-/// <summary>Call <see cref="Observe"/> about once a second, and then <see cref="Decide"/> or <see cref="Yield"/>.</summary>
+/// <summary>Call <see cref="Observe"/> about once a second, and then <see cref="Decide"/> or <see cref="RevokeInquiry"/>.</summary>
 public sealed class SelfHealer
 {
     private const long MicrosPerSecond = 1_000_000;
@@ -61,14 +61,14 @@ public sealed class SelfHealer
         }
         _outages = outages;
         if (elapsed > GapMicrosMax || (_inquiry is not null && !outages.ContainsKey(_inquiry.Node.Id)))
-            Yield();
+            RevokeInquiry();
         Status = HasOutage
             ? new HealingStatus(_outages.Values.Max(static outage => outage.DownMicros) / MicrosPerSecond, "")
             : HealingStatus.Idle;
     }
 
     /// <summary>Revokes the inquiry, because this node does not drive cluster changes, or must not act now.</summary>
-    public void Yield()
+    public void RevokeInquiry()
     {
         _inquiry?.Revoke();
         _inquiry = null;
@@ -106,12 +106,12 @@ public sealed class SelfHealer
                 _ => "Self-healing is checking whether the machine is gone.",
             },
         };
-        return machine == MachineState.Gone ? ready.First : null;
+        return machine == MachineState.Gone ? ready.FirstMap : null;
     }
 
     private ClusterMap? Wait(string plan)
     {
-        Yield();
+        RevokeInquiry();
         Status = Status with { Plan = plan };
         return null;
     }
@@ -123,7 +123,7 @@ public sealed class SelfHealer
                 || now.MonotonicMicros - _lastUnansweredMicros < AnswerLifetimeMicros);
         if (!isCurrent)
         {
-            Yield();
+            RevokeInquiry();
             _inquiry = new MachineInquiry(node);
             check.Begin(_inquiry);
         }

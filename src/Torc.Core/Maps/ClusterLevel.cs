@@ -56,7 +56,7 @@ public static class ClusterLevel
     public const byte Collections = 5;
 
     /// <summary>From this level on nodes exchange pub/sub subscriptions and messages.</summary>
-    public const byte Publications = 5;
+    public const byte PubSub = 5;
 
     /// <summary>From this level on a map can record the effect of SWAPDB.</summary>
     public const byte SwappedDatabases = 5;
@@ -64,7 +64,7 @@ public static class ClusterLevel
     /// <summary>
     /// From this level on a counter that is incremented at a local consistency level has a total for each coordinator.
     /// </summary>
-    public const byte Totals = 5;
+    public const byte CounterTotals = 5;
 
     /// <summary>From this level on a map can hold users.</summary>
     public const byte Users = 5;
@@ -91,7 +91,7 @@ public static class ClusterLevel
     /// From this level on a database can be linearizable or keep siblings, and a new replica learns the other replicas'
     /// Paxos promises.
     /// </summary>
-    public const byte Policies = 5;
+    public const byte ConflictPolicies = 5;
 
     /// <summary>From this level on a map can fence a database while its conflict policy is being changed.</summary>
     public const byte KeyspaceFences = 6;
@@ -100,7 +100,7 @@ public static class ClusterLevel
     /// From this level on GC watermarks advance without gone nodes, because every node keeps rejecting writes below the
     /// watermark after a restart.
     /// </summary>
-    public const byte WatermarksWithoutGone = 6;
+    public const byte WatermarksWithoutGoneNodes = 6;
 
     /// <summary>From this level on nodes ping silent peers, and hedge the requests that wait for them.</summary>
     public const byte StallDetection = 7;
@@ -109,7 +109,7 @@ public static class ClusterLevel
     public const byte AtomicCommits = 7;
 
     /// <summary>From this level on WATCH and key locks learn when a missing key was last written.</summary>
-    public const byte Absences = 7;
+    public const byte MissingKeyVersions = 7;
 
     /// <summary>From this level on any of three replicas can commit a read-modify-write in one round trip.</summary>
     public const byte OneRoundCommands = 7;
@@ -130,7 +130,7 @@ public static class ClusterLevel
     public const byte Redis8 = 7;
 
     /// <summary>From this level on a roll-up rule records which samples the series had before the rule.</summary>
-    public const byte RuleStarts = 7;
+    public const byte RollUpStartTimes = 7;
 
     /// <summary>From this level on a forwarded request says whether its client expects Valkey's behavior.</summary>
     public const byte Dialects = 7;
@@ -141,19 +141,19 @@ public static class ClusterLevel
     /// <summary>
     /// From this level on an SQL scan can read exact decimals, and refuse values that do not fit their column.
     /// </summary>
-    public const byte CheckedScans = 7;
+    public const byte TypeCheckedSqlScans = 7;
 
     /// <summary>
     /// From this level on nodes send transactions on busy keys to a single shard (the keys' home), and mirror each
     /// other's large rows.
     /// </summary>
-    public const byte Homes = 8;
+    public const byte TransactionHomes = 8;
 
     /// <summary>From this level on a database has a setting for how strictly pipelined commands are ordered.</summary>
     public const byte PipelineOrders = 8;
 
     /// <summary>From this level on a write batch tells replicas which of its reads count as key accesses.</summary>
-    public const byte BatchAccesses = 8;
+    public const byte BatchKeyAccesses = 8;
 
     /// <summary>
     /// From this level on a client whose WATCH keeps failing reserves its keys, so that competing clients take turns.
@@ -193,10 +193,10 @@ public static class ClusterLevel
     public const byte LocalScripts = 9;
 
     /// <summary>From this level on updates and write batches can commit in one round trip between sites.</summary>
-    public const byte SiteRounds = 9;
+    public const byte OneRoundCrossSiteCommits = 9;
 
     /// <summary>From this level on a cluster has three voters if five would not survive the loss of a site.</summary>
-    public const byte SiteVoters = 9;
+    public const byte SiteAwareVoters = 9;
 
     /// <summary>From this level on the users in a map can have rate limits.</summary>
     public const byte RateLimits = 9;

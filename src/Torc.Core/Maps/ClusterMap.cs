@@ -146,7 +146,7 @@ public sealed class ClusterMap
     /// to 256 replicas. With more replicas each one is smaller, so the same data would otherwise take longer to sweep,
     /// repair or move.
     /// </summary>
-    public int PartitionScale => ((PartitionCount * ReplicasPerPartition) - 1) / (Nodes.Count * 256) + 1;
+    public int PartitionLimitMultiplier => ((PartitionCount * ReplicasPerPartition) - 1) / (Nodes.Count * 256) + 1;
 
     /// <summary>Always a power of two, like the number of partitions.</summary>
     public int SlotsPerPartition { get; }
@@ -162,11 +162,11 @@ public sealed class ClusterMap
         _replicas.AsSpan(partition * ReplicasPerPartition, _counts[partition]);
 
     /// <summary>The set that a partition is moving to, in order of preference; empty unless the move has begun.</summary>
-    public ReadOnlySpan<ushort> PendingOf(int partition) =>
+    public ReadOnlySpan<ushort> MoveTargetsOf(int partition) =>
         _moves?[partition] is { Stage: MoveStage.Pending } move ? move.Replicas : default;
 
     /// <summary>Whether a move of the partition has begun and not ended.</summary>
-    public bool IsPending(int partition) => _members?[partition] is not null;
+    public bool IsMoving(int partition) => _members?[partition] is not null;
 
     /// <summary>
     /// All nodes that receive the partition's requests: its replicas, followed by the new replicas of a pending move.
@@ -192,7 +192,7 @@ public sealed class ClusterMap
     /// <summary>
     /// Whether a node is a new replica in a pending move, and so may lack writes from before the move.
     /// </summary>
-    public bool IsNewcomer(int partition, ushort node) => IsPending(partition) && !IsReplica(partition, node) && PendingOf(partition).Contains(node);
+    public bool IsIncomingReplica(int partition, ushort node) => IsMoving(partition) && !IsReplica(partition, node) && MoveTargetsOf(partition).Contains(node);
 
     /// <summary>The move that a change plans for a partition or has begun, or null.</summary>
     public ReplicaMove? MoveOf(int partition) => _moves?[partition];

@@ -148,33 +148,33 @@ internal static class ClusterMapCodec
             byte stage = from.ReadByte();
             draft.Moves[partition] = stage == 0 ? null : new ReplicaMove((MoveStage)stage, ReadSet(ref from));
         }
-        return TryReadEnd(ref from, draft) && from.Complete && draft.TryToMap(out map);
+        return TryReadEnd(ref from, draft) && from.IsFullyRead && draft.TryToMap(out map);
     }
 
     private static bool TryReadEnd(ref ByteReader from, ClusterMapDraft draft)
     {
-        if (from.Failed || from.Complete)
+        if (from.Failed || from.IsFullyRead)
             return true;
         if (!DatabaseMapping.TryOf(from.Take(KeyspaceSettings.UserKeyspacesMax), out DatabaseMapping? mapping))
             return false;
         draft.StorageIds = mapping;
-        if (from.Complete)
+        if (from.IsFullyRead)
             return !mapping.IsIdentity;
         draft.Users = from.ReadBlob().ToArray();
-        if (from.Complete)
+        if (from.IsFullyRead)
             return !draft.Users.IsEmpty;
         draft.Indexes = from.ReadBlob().ToArray();
-        if (from.Complete)
+        if (from.IsFullyRead)
             return !draft.Indexes.IsEmpty;
         draft.Scaling = from.ReadBlob().ToArray();
-        if (from.Complete)
+        if (from.IsFullyRead)
             return !draft.Scaling.IsEmpty;
         ReadOnlySpan<byte> history = from.ReadBlob();
         if (FailoverHistory.TryDecode(history, out FailoverHistory? failovers))
             draft.Failovers = failovers;
         else if (!history.IsEmpty)
             return false;
-        if (from.Complete)
+        if (from.IsFullyRead)
             return !history.IsEmpty;
         if (!FeedTableCodec.TryDecode(from.ReadBlob(), out FeedTable? feeds))
             return false;
@@ -197,7 +197,7 @@ internal static class ClusterMapCodec
     {
         int total = from.ReadByte(), dataCenters = level >= ClusterLevel.ReplicasByDataCenter ? from.ReadByte() : 0;
         if (dataCenters == 0)
-            return total is > 0 and <= ReplicaSet.ReplicasMax ? ReplicationFactor.Spread(total) : null;
+            return total is > 0 and <= ReplicaSet.ReplicasMax ? ReplicationFactor.ClusterWide(total) : null;
         var listed = new List<DataCenterReplicas>();
         for (int left = dataCenters; left > 0; left--)
         {

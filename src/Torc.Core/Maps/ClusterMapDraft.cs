@@ -43,7 +43,7 @@ internal sealed class ClusterMapDraft
     public required ulong[] PartitionEpochs { get; init; }
 
     /// <summary>Returns a copy of a map with the next epoch.</summary>
-    public static ClusterMapDraft After(ClusterMap map)
+    public static ClusterMapDraft SuccessorOf(ClusterMap map)
     {
         var draft = new ClusterMapDraft
         {

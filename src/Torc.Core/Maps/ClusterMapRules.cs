@@ -99,7 +99,7 @@ internal static class ClusterMapRules
                 return "order of keyspaces";
             if (!Levels.IsKnown((byte)keyspaces[index].Read) || !Levels.IsKnown((byte)keyspaces[index].Write))
                 return $"consistency level of keyspace {keyspaces[index].Id}";
-            if (!Enum.IsDefined(keyspaces[index].Policy) || level < KeyspacePolicies.LevelOf(keyspaces[index].Policy))
+            if (!Enum.IsDefined(keyspaces[index].Policy) || level < KeyspacePolicies.MinClusterLevelOf(keyspaces[index].Policy))
                 return $"policy of keyspace {keyspaces[index].Id}";
             PipelineOrder order = keyspaces[index].PipelineOrder;
             if (!Enum.IsDefined(order) || (order != PipelineOrder.Bulk && level < ClusterLevel.PipelineOrders))

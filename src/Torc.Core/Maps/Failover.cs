@@ -14,7 +14,7 @@ public sealed record Failover(ulong Id, string DataCenter, int Replicas, IReadOn
     /// The total replication factor before the failover. If earlier failovers were still awaiting their failbacks, this
     /// is the factor from before the earliest of them.
     /// </summary>
-    public int FormerTotal { get; init; }
+    public int FormerReplicationFactor { get; init; }
 
     public bool AwaitsFailback => Nodes.Count > 0;
 }

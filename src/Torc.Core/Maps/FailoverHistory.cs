@@ -44,9 +44,9 @@ public sealed class FailoverHistory
     public Failover? Find(string dataCenter) =>
         AwaitingFailback.FirstOrDefault(failover => failover.DataCenter == dataCenter);
 
-    internal FailoverHistory Add(Failover failover) => new([.. Close(failover.DataCenter)._all, failover]);
+    internal FailoverHistory Add(Failover failover) => new([.. StopAwaitingFailback(failover.DataCenter)._all, failover]);
 
-    internal FailoverHistory Close(string dataCenter) =>
+    internal FailoverHistory StopAwaitingFailback(string dataCenter) =>
         new(Array.ConvertAll(_all, known => known.DataCenter == dataCenter ? known with { Nodes = [] } : known));
 
     internal FailoverHistory WithLostNode(LostNode node) =>
@@ -63,7 +63,7 @@ public sealed class FailoverHistory
             to.WriteUInt64(failover.Id);
             ClusterMapCodec.WriteText(to, failover.DataCenter);
             to.WriteByte((byte)failover.Replicas);
-            to.WriteByte((byte)failover.FormerTotal);
+            to.WriteByte((byte)failover.FormerReplicationFactor);
             to.WriteUInt16((ushort)failover.Nodes.Count);
             foreach (LostNode node in failover.Nodes)
             {
@@ -87,7 +87,7 @@ public sealed class FailoverHistory
                 return false;
             all.Add(failover);
         }
-        while (!from.Complete);
+        while (!from.IsFullyRead);
         history = new FailoverHistory([.. all]);
         return true;
     }
@@ -110,6 +110,6 @@ public sealed class FailoverHistory
         }
         return from.Failed || Math.Max(replicas, formerTotal) > ReplicaSet.ReplicasMax
             ? null
-            : new Failover(id, dataCenter, replicas, nodes) { FormerTotal = formerTotal };
+            : new Failover(id, dataCenter, replicas, nodes) { FormerReplicationFactor = formerTotal };
     }
 }

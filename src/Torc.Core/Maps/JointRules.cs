@@ -22,12 +22,12 @@ public static class JointRules
     /// <summary>
     /// Whether a replica's reply counts toward a quorum. It must be in sync, or be a new replica in a pending move.
     /// </summary>
-    public static bool Counts(ClusterMap map, int partition, ushort node, bool isInSync) => isInSync || map.IsNewcomer(partition, node);
+    public static bool CountsTowardQuorum(ClusterMap map, int partition, ushort node, bool isInSync) => isInSync || map.IsIncomingReplica(partition, node);
 
     /// <summary>Returns the quorum rule for a consistency level, which covers both sets if a move is pending.</summary>
     public static QuorumRule Of(ClusterMap map, ConsistencyLevel level, int partition, ushort coordinator)
     {
-        ReadOnlySpan<ushort> pending = map.PendingOf(partition);
+        ReadOnlySpan<ushort> pending = map.MoveTargetsOf(partition);
         if (pending.IsEmpty)
             return LevelRules.Of(map, level, partition, coordinator);
         ReadOnlySpan<ushort> all = map.MembersOf(partition);
@@ -35,7 +35,7 @@ public static class JointRules
         foreach (ushort node in pending)
             target = target.With(all.IndexOf(node));
         QuorumRule rule = default;
-        LevelRules.Require(ref rule, map, level, all, ReplicaSet.FirstOf(map.ReplicasOf(partition).Length), coordinator);
+        LevelRules.Require(ref rule, map, level, all, ReplicaSet.FirstN(map.ReplicasOf(partition).Length), coordinator);
         LevelRules.Require(ref rule, map, level, all, target, coordinator);
         return rule;
     }

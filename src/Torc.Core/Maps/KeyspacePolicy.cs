@@ -29,11 +29,11 @@ public static class KeyspacePolicies
     public static string NameOf(KeyspacePolicy policy) => Names[(int)policy];
 
     /// <summary>The lowest cluster level at which a database can have the policy.</summary>
-    public static byte LevelOf(KeyspacePolicy policy) => policy switch
+    public static byte MinClusterLevelOf(KeyspacePolicy policy) => policy switch
     {
         KeyspacePolicy.Lww => 0,
         KeyspacePolicy.ActiveActive => ClusterLevel.ActiveActive,
-        _ => ClusterLevel.Policies,
+        _ => ClusterLevel.ConflictPolicies,
     };
 
     /// <summary>Parses a policy name, ignoring case.</summary>

@@ -31,7 +31,7 @@ public sealed record KeyspaceSettings(byte Id, ConsistencyLevel Read, Consistenc
     public const byte ChunksId = 252;
 
     /// <summary>Holds the tree nodes of paged values, in the partition of their key.</summary>
-    public const byte NodesId = 251;
+    public const byte TreeNodesId = 251;
 
     /// <summary>Holds the hints that this node keeps for replicas that are down. It is local to this node.</summary>
     public const byte HintsId = 253;

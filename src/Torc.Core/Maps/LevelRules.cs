@@ -19,7 +19,7 @@ public static class LevelRules
     {
         ReadOnlySpan<ushort> replicas = map.ReplicasOf(partition);
         QuorumRule rule = default;
-        Require(ref rule, map, level, replicas, ReplicaSet.FirstOf(replicas.Length), coordinator);
+        Require(ref rule, map, level, replicas, ReplicaSet.FirstN(replicas.Length), coordinator);
         return rule;
     }
 
@@ -36,13 +36,13 @@ public static class LevelRules
         switch (level)
         {
             case ConsistencyLevel.LocalOne or ConsistencyLevel.LocalQuorum:
-                ReplicaSet local = In(map, members, set, map.DataCenterOf(coordinator));
+                ReplicaSet local = InDataCenter(map, members, set, map.DataCenterOf(coordinator));
                 rule.Require(local, Levels.Required(level, Math.Max(1, local.Count)));
                 break;
             case ConsistencyLevel.EachQuorum:
                 for (ReplicaSet left = set; !left.IsEmpty;)
                 {
-                    ReplicaSet together = In(map, members, left, map.DataCenterOf(members[left.First]));
+                    ReplicaSet together = InDataCenter(map, members, left, map.DataCenterOf(members[left.First]));
                     rule.Require(together, Levels.Required(ConsistencyLevel.Quorum, together.Count));
                     left = left.Except(together);
                 }
@@ -58,7 +58,7 @@ public static class LevelRules
     /// <param name="members">The node ID for each replica index.</param>
     /// <param name="set">The replicas to filter.</param>
     /// <param name="dataCenter">An index from <see cref="ClusterMap.DataCenterOf"/>.</param>
-    public static ReplicaSet In(ClusterMap map, ReadOnlySpan<ushort> members, ReplicaSet set, int dataCenter)
+    public static ReplicaSet InDataCenter(ClusterMap map, ReadOnlySpan<ushort> members, ReplicaSet set, int dataCenter)
     {
         ReplicaSet found = ReplicaSet.Empty;
         foreach (int replica in set)

@@ -31,14 +31,14 @@ public sealed class ReplicationFactor : IEquatable<ReplicationFactor>
     public bool IsByDataCenter => ByDataCenter.Count > 0;
 
     /// <summary>Creates a cluster-wide factor, from 1 to <see cref="ReplicaSet.ReplicasMax"/>.</summary>
-    public static ReplicationFactor Spread(int replicas)
+    public static ReplicationFactor ClusterWide(int replicas)
     {
         Check.That(replicas is > 0 and <= ReplicaSet.ReplicasMax);
         return new ReplicationFactor(replicas, []);
     }
 
     /// <summary>Converts a number to a cluster-wide factor.</summary>
-    public static implicit operator ReplicationFactor(int replicas) => Spread(replicas);
+    public static implicit operator ReplicationFactor(int replicas) => ClusterWide(replicas);
 
     /// <summary>
     /// Creates a factor from counts per data center, in any order. If they are invalid, returns null and sets
@@ -62,7 +62,7 @@ public sealed class ReplicationFactor : IEquatable<ReplicationFactor>
         {
             bool isNumber = int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int total) && total is > 0 and <= ReplicaSet.ReplicasMax;
             problem = isNumber ? "" : $"'{text}' is not a valid replication factor. Use {Range}.";
-            factor = isNumber ? Spread(total) : null;
+            factor = isNumber ? ClusterWide(total) : null;
             return isNumber;
         }
         var byDataCenter = new List<DataCenterReplicas>();
@@ -81,7 +81,7 @@ public sealed class ReplicationFactor : IEquatable<ReplicationFactor>
     }
 
     /// <summary>Returns a data center's replica count, or 0 if it is not listed.</summary>
-    public int In(string dataCenter)
+    public int ReplicasIn(string dataCenter)
     {
         foreach (DataCenterReplicas center in ByDataCenter)
         {
@@ -95,7 +95,7 @@ public sealed class ReplicationFactor : IEquatable<ReplicationFactor>
     /// Returns an error message if a listed data center has no nodes, or else null. Having fewer nodes than replicas is
     /// not an error.
     /// </summary>
-    public string? FindUnknown(IReadOnlyList<NodeInfo> nodes)
+    public string? FindUnknownDataCenter(IReadOnlyList<NodeInfo> nodes)
     {
         string[] known = [.. nodes.Where(node => !node.IsDeparting).Select(node => node.DataCenter).Distinct().Order(StringComparer.Ordinal)];
         DataCenterReplicas? unknown = ByDataCenter.FirstOrDefault(center => !known.Contains(center.DataCenter));

@@ -26,7 +26,7 @@ public static class AddressCorrection
             return false;
         string[] others = [.. ConfiguredPeers(self, settings)];
         // The addresses that the initial members had when the cluster formed say nothing about where they are now.
-        bool hasNewAddress = !others.All(address => settings.Founders?.Contains(address) == true);
+        bool hasNewAddress = !others.All(address => settings.OriginalFirstNodes?.Contains(address) == true);
         return others.Length > 0 && hasNewAddress && !map.Nodes.Any(node => node.Id != self.Id && others.Contains(node.PeerAddress));
     }
 
@@ -46,14 +46,14 @@ public static class AddressCorrection
         // changed one by one.
         bool haveAllMoved = HaveAllMoved(map, self, settings) && !map.Nodes.Any(node =>
             node.Id != self.Id && node.PeerAddress.Length > 0 && addressOf(node.Id) == node.PeerAddress);
-        return ChangeSteps.Move(map, self, haveAllMoved ? [.. map.Nodes.Select(static node => node.Id)] : []);
+        return ChangeSteps.UpdateAddresses(map, self, haveAllMoved ? [.. map.Nodes.Select(static node => node.Id)] : []);
     }
 
     /// <summary>
     /// Returns this node's entry in a map, or null if it is not a member. A node without an ID is matched by its birth,
     /// or by its address if it was wiped.
     /// </summary>
-    public static NodeInfo? Find(ClusterMap map, NodeInfo self)
+    public static NodeInfo? FindOwnEntry(ClusterMap map, NodeInfo self)
     {
         NodeInfo? listed = self.Id != NodeInfo.NoId
             ? map.NodeOf(self.Id)
@@ -66,7 +66,7 @@ public static class AddressCorrection
     /// Whether another data directory has served as this node since the current map, as when a disk is replaced and
     /// later put back. This node then lacks the writes that were acknowledged in between.
     /// </summary>
-    public static bool HadSuccessor(ClusterMap current, ClusterMap newer, NodeInfo self) =>
+    public static bool WasDiskReplaced(ClusterMap current, ClusterMap newer, NodeInfo self) =>
         current.NodeOf(self.Id)?.Birth == self.Birth && newer.NodeOf(self.Id) is { } listed && listed.Birth != self.Birth;
 
     /// <summary>The configured addresses of other nodes.</summary>

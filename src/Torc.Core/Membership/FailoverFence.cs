@@ -24,7 +24,7 @@ public static class FailoverFence
     }
 
     /// <summary>Whether this node and the sender have fenced each other, so that both sides accept writes.</summary>
-    public static bool IsSplit(ClusterMap own, ClusterMap theirs, ushort self, ushort sender) =>
+    public static bool IsSplitBrain(ClusterMap own, ClusterMap theirs, ushort self, ushort sender) =>
         own.ClusterId == theirs.ClusterId && own.Failovers.Id != theirs.Failovers.Id
         && own.IsFenced(sender) && theirs.IsFenced(self);
 
@@ -37,7 +37,7 @@ public static class FailoverFence
     {
         if (theirs.Failovers.HasLost(self.Birth))
             return theirs;
-        ClusterMapDraft draft = ClusterMapDraft.After(theirs);
+        ClusterMapDraft draft = ClusterMapDraft.SuccessorOf(theirs);
         draft.Epoch = theirs.Epoch;
         draft.Failovers = theirs.Failovers.WithLostNode(new LostNode(self.Id, self.Birth, self.PeerAddress));
         return draft.ToMap();

@@ -184,7 +184,7 @@ public sealed class Formation
         bool hasId = _self.Id != NodeInfo.NoId;
         if (map.Failovers.Id != 0 && map.IsFenced(_self.Id))
             return FormationOutcome.MustJoin;
-        if (AddressCorrection.Find(map, _self) is not { } listed || (listed.Birth != _self.Birth && listed.PeerAddress != _self.PeerAddress))
+        if (AddressCorrection.FindOwnEntry(map, _self) is not { } listed || (listed.Birth != _self.Birth && listed.PeerAddress != _self.PeerAddress))
             return !hasId ? FormationOutcome.NotAMember : map.IsRemoved(_self.Id) ? Refuse() : FormationOutcome.ForeignCluster;
         if (_settings.FindPartitionProblem(map) is { } problem)
             return Report(problem);
@@ -251,7 +251,7 @@ public sealed class Formation
         bool hasOrder = _settings.Keyspaces.Any(static keyspace => keyspace.PipelineOrder != PipelineOrder.Bulk);
         return hasOrder && level < ClusterLevel.PipelineOrders
             ? LevelProblem("The setting pipeline-order", ClusterLevel.PipelineOrders, level)
-            : _settings.WantedReplicas.FindUnknown(nodes);
+            : _settings.WantedReplicas.FindUnknownDataCenter(nodes);
     }
 
     private static string LevelProblem(string feature, byte required, byte level) =>

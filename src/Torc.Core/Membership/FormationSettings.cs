@@ -35,7 +35,7 @@ public sealed record FormationSettings(
     /// For an existing member, the original first nodes of its cluster, even if the setting has changed since. A wiped
     /// first node must be started with this same list, because the list determines its ID.
     /// </summary>
-    public IReadOnlyList<string>? Founders { get; init; }
+    public IReadOnlyList<string>? OriginalFirstNodes { get; init; }
 
     /// <summary>An optional name that distinguishes clusters with the same addresses.</summary>
     public string Name { get; init; } = "";
@@ -74,7 +74,7 @@ public sealed record FormationSettings(
     /// </summary>
     public ulong Digest()
     {
-        IReadOnlyList<string> founders = Founders ?? FirstNodes;
+        IReadOnlyList<string> founders = OriginalFirstNodes ?? FirstNodes;
         if (founders.Count == 0)
             return 0;
         using var bytes = new ByteWriter();

@@ -177,9 +177,9 @@ public sealed class Gossip
         int live = _peers.Count(static peer => peer.IsLive), dead = _peers.Count - live;
         for (int i = 0; i < _tunables.GossipTargets && i < live; i++)
             ChooseOne(wantsLive: true, live);
-        if (dead > 0 && _random.Unit() < dead / (live + 1.0))
+        if (dead > 0 && _random.NextDouble() < dead / (live + 1.0))
             ChooseOne(wantsLive: false, dead);
-        if (_peers.Count > 0 && (live == 0 || _random.Unit() < (double)SeedsMax / _peers.Count))
+        if (_peers.Count > 0 && (live == 0 || _random.NextDouble() < (double)SeedsMax / _peers.Count))
             Choose(_peers[_random.Below(Math.Min(SeedsMax, _peers.Count))].Node);
     }
 
@@ -352,9 +352,9 @@ public sealed class Gossip
         var reader = new ByteReader(body);
         ushort origin = reader.ReadUInt16();
         uint sequence = reader.ReadUInt32();
-        if (reader.Complete)
+        if (reader.IsFullyRead)
             SendProbeAnswer(from, _self, origin, sequence, outbox);
-        return reader.Complete;
+        return reader.IsFullyRead;
     }
 
     private bool TryProbeRequest(ushort from, ReadOnlySpan<byte> body, IGossipOutbox outbox)
@@ -362,9 +362,9 @@ public sealed class Gossip
         var reader = new ByteReader(body);
         ushort suspect = reader.ReadUInt16();
         uint sequence = reader.ReadUInt32();
-        if (reader.Complete && Find(suspect) is not null)
+        if (reader.IsFullyRead && Find(suspect) is not null)
             SendProbe(suspect, from, sequence, outbox);
-        return reader.Complete;
+        return reader.IsFullyRead;
     }
 
     private bool TryProbeAnswer(ReadOnlySpan<byte> body, Instant now, IGossipOutbox outbox)
@@ -372,7 +372,7 @@ public sealed class Gossip
         var reader = new ByteReader(body);
         ushort probed = reader.ReadUInt16(), origin = reader.ReadUInt16();
         uint sequence = reader.ReadUInt32();
-        if (!reader.Complete)
+        if (!reader.IsFullyRead)
             return false;
         if (origin != _self && Find(origin) is not null && Find(probed) is not null)
             SendProbeAnswer(origin, probed, origin, sequence, outbox);

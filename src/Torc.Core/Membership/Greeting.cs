@@ -68,7 +68,7 @@ public sealed record Greeting(ulong SettingsDigest, NodeInfo Sender, byte Level,
         for (int index = 0; index < count; index++)
             identities[index] = from.ReadUInt64();
         ReadOnlySpan<byte> mapBytes = from.ReadBlob();
-        if (!from.Complete)
+        if (!from.IsFullyRead)
             return false;
         ClusterMap? map = null;
         if (!mapBytes.IsEmpty && !ClusterMap.TryDecode(mapBytes, out map))

@@ -76,7 +76,7 @@ internal sealed class HeartbeatDigest
             if (isValid)
                 digest.Entries.Add(new Entry((ushort)node, counter, incarnation));
         }
-        if (!isValid || !from.Complete)
+        if (!isValid || !from.IsFullyRead)
             digest = null;
         return digest is not null;
     }

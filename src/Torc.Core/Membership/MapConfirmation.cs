@@ -53,7 +53,7 @@ internal sealed class MapConfirmation(NodeInfo self)
     /// </summary>
     private bool MayHaveForgottenFailover(ClusterMap map) =>
         map is { DataCenterCount: > 1, Level: >= ClusterLevel.Failovers }
-        && AddressCorrection.Find(map, self) is { } listed
+        && AddressCorrection.FindOwnEntry(map, self) is { } listed
         && (listed.Birth != self.Birth || (self.Id != NodeInfo.NoId && map.Epoch > Planner.FirstEpoch));
 
     private bool CanBeConfirmed(Greeting greeting) => greeting.Map!.Nodes.Any(node =>

@@ -62,7 +62,7 @@ public static class MapDelta
             newer.Write(older.Written.Slice((int)from, (int)copied));
             newer.Write(inserted);
         }
-        if (!reader.Complete || StableHash.Hash64(newer.Written) != hash || !ClusterMap.TryDecode(newer.Written, out ClusterMap? map))
+        if (!reader.IsFullyRead || StableHash.Hash64(newer.Written) != hash || !ClusterMap.TryDecode(newer.Written, out ClusterMap? map))
             return null;
         return map.ClusterId == clusterId && map.Epoch == epoch ? map : null;
     }

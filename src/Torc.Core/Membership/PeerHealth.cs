@@ -49,7 +49,7 @@ public sealed class PeerHealth(ushort self, PeerHealthTunables tunables)
     {
         Peer peer = PeerOf(node);
         peer.IgnoredUntilMicros = now.MonotonicMicros;
-        peer.Epochs.Clear();
+        peer.ClockEpochSamples.Clear();
     }
 
     /// <summary>Undoes <see cref="IgnoreSilence"/>, so that silence is measured from the peer's last message again.</summary>
@@ -92,14 +92,14 @@ public sealed class PeerHealth(ushort self, PeerHealthTunables tunables)
         if (node == self || roundTripMicros < 0 || roundTripMicros > tunables.ClockRoundTripMaxMs * Instant.MicrosPerMs)
             return;
         Peer peer = PeerOf(node);
-        if (peer.Epochs.Count >= tunables.ClockSamplesMax)
-            peer.Epochs.Dequeue();
-        peer.Epochs.Enqueue(peerWallMs + roundTripMicros / 2 / Instant.MicrosPerMs - (now.MonotonicMicros / Instant.MicrosPerMs));
-        peer.EpochMs = Median([.. peer.Epochs], near: EpochMsOf(now));
+        if (peer.ClockEpochSamples.Count >= tunables.ClockSamplesMax)
+            peer.ClockEpochSamples.Dequeue();
+        peer.ClockEpochSamples.Enqueue(peerWallMs + roundTripMicros / 2 / Instant.MicrosPerMs - (now.MonotonicMicros / Instant.MicrosPerMs));
+        peer.EpochMs = Median([.. peer.ClockEpochSamples], near: EpochMsOf(now));
     }
 
     /// <summary>How far a peer's wall clock is ahead of this node's, in milliseconds; 0 while unknown.</summary>
-    public long ClockOffsetMs(ushort node, Instant now) => Find(node) is { Epochs.Count: > 0 } peer ? peer.EpochMs - EpochMsOf(now) : 0;
+    public long ClockOffsetMs(ushort node, Instant now) => Find(node) is { ClockEpochSamples.Count: > 0 } peer ? peer.EpochMs - EpochMsOf(now) : 0;
 
     /// <summary>
     /// Returns the median clock of this node and its peers. With only one peer, neither clock can be identified as
@@ -114,7 +114,7 @@ public sealed class PeerHealth(ushort self, PeerHealthTunables tunables)
         var epochs = new List<long> { EpochMsOf(now) };
         for (int node = 0; node < _peers.Length; node++)
         {
-            if (_peers[node] is { Epochs.Count: > 0 } peer && (map is null || map.NodeOf((ushort)node) is not null))
+            if (_peers[node] is { ClockEpochSamples.Count: > 0 } peer && (map is null || map.NodeOf((ushort)node) is not null))
                 epochs.Add(peer.EpochMs);
         }
         return new AgreedClock(epochs.Count < ClocksMin ? null : Median([.. epochs], near: EpochMsOf(now)), skewMsMax);
@@ -175,7 +175,7 @@ public sealed class PeerHealth(ushort self, PeerHealthTunables tunables)
     private sealed class Peer(int intervalsMax)
     {
         public readonly PhiAccrual Intervals = new(intervalsMax);
-        public readonly Queue<long> Epochs = new();
+        public readonly Queue<long> ClockEpochSamples = new();
         public bool IsLinked;
         public long HeardMicros;
         public long IgnoredUntilMicros;

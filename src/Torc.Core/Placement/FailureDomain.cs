@@ -58,10 +58,10 @@ internal sealed class FailureDomain
     }
 
     /// <summary>Copies each node's remaining share into an array.</summary>
-    public void Collect(int[] replicasPerNode)
+    public void CopySharesTo(int[] replicasPerNode)
     {
         foreach (FailureDomain child in Children)
-            child.Collect(replicasPerNode);
+            child.CopySharesTo(replicasPerNode);
         if (NodeIndex >= 0)
             replicasPerNode[NodeIndex] = Remaining;
     }
@@ -69,18 +69,18 @@ internal sealed class FailureDomain
     /// <summary>
     /// Whether the shares let each partition's replicas be spread as widely as possible at every level.
     /// </summary>
-    public bool KeepsApart(int partitions)
+    public bool CanSpreadReplicas(int partitions)
     {
         if (NodeIndex >= 0)
             return true;
         long[] caps = Caps(Remaining, partitions);
-        return Children.Zip(caps).All(pair => pair.First.Remaining <= pair.Second && pair.First.KeepsApart(partitions));
+        return Children.Zip(caps).All(pair => pair.First.Remaining <= pair.Second && pair.First.CanSpreadReplicas(partitions));
     }
 
     /// <summary>
     /// Divides replicas among the children by weight, within the caps that keep a partition's replicas apart.
     /// </summary>
-    public void Share(int replicas, int partitions)
+    public void DivideAmongChildren(int replicas, int partitions)
     {
         Remaining = replicas;
         if (NodeIndex >= 0)
@@ -88,7 +88,7 @@ internal sealed class FailureDomain
         int[] shares = Apportionment.Divide(replicas, [.. Children.Select(child => child.Weight)], Caps(replicas, partitions),
             [.. Children.Select(child => child.Current)]);
         for (int index = 0; index < shares.Length; index++)
-            Children[index].Share(shares[index], partitions);
+            Children[index].DivideAmongChildren(shares[index], partitions);
     }
 
     /// <summary>

@@ -44,7 +44,7 @@ internal sealed class IncrementalPlacement
     private readonly List<int>[] _sets;
     private readonly int[] _held;
     private readonly int[] _shares; // replicas that each node should hold
-    private readonly int[] _firsts;
+    private readonly int[] _firstReplicaCounts;
     private readonly bool[] _isChanged;
     private readonly ReplicaSpread _spread;
     private readonly SharedPartitions _shared;
@@ -65,10 +65,10 @@ internal sealed class IncrementalPlacement
         _original = replicas;
         _sets = [.. replicas.Select(members => members.ToList())];
         _held = new int[nodes.Length];
-        _firsts = new int[nodes.Length];
+        _firstReplicaCounts = new int[nodes.Length];
         _isChanged = new bool[replicas.Length];
         foreach (int[] members in replicas.Where(members => members.Length > 0))
-            _firsts[members[0]]++;
+            _firstReplicaCounts[members[0]]++;
         foreach (int node in replicas.SelectMany(members => members))
             _held[node]++;
         _spread = new ReplicaSpread(nodes, _eligible, replicaCount);
@@ -208,7 +208,7 @@ internal sealed class IncrementalPlacement
     {
         if (_isChanged[partition] || _original[partition] is not [int first, ..])
             return 0;
-        return _firsts[first] * _replicaCount > _shares[first] ? 1 : first == from ? -1 : 0;
+        return _firstReplicaCounts[first] * _replicaCount > _shares[first] ? 1 : first == from ? -1 : 0;
     }
 
     /// <summary>How much better a node fits the partition's other replicas than the node it would replace.</summary>
@@ -273,7 +273,7 @@ internal sealed class IncrementalPlacement
     private void Change(int partition, int dropped, int added)
     {
         if (!_isChanged[partition] && _original[partition].Length > 0)
-            _firsts[_original[partition][0]]--;
+            _firstReplicaCounts[_original[partition][0]]--;
         _isChanged[partition] = true;
         _shared.Add(_sets[partition], -1);
         if (dropped >= 0)

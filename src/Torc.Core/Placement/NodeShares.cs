@@ -25,11 +25,11 @@ internal static class NodeShares
             current);
         FailureDomain? root = replicaCount > 0 ? FailureDomain.TreeOf(staying) : null;
         root?.SetShares(divided);
-        if (root?.KeepsApart(partitions) == false)
+        if (root?.CanSpreadReplicas(partitions) == false)
         {
             root.SetCurrent(current);
-            root.Share(partitions * replicaCount, partitions);
-            root.Collect(divided);
+            root.DivideAmongChildren(partitions * replicaCount, partitions);
+            root.CopySharesTo(divided);
         }
         var shares = new int[nodes.Length];
         for (int index = 0; index < stayingIndices.Length; index++)

@@ -25,7 +25,7 @@ internal sealed record PlacementPart(string? DataCenter, int[] Members, NodeInfo
         List<PlacementPart> parts =
         [
             .. all.GroupBy(index => nodes[index].DataCenter)
-                .Select(center => Make(center.Key, [.. center], nodes, wanted.In(center.Key)))
+                .Select(center => Make(center.Key, [.. center], nodes, wanted.ReplicasIn(center.Key)))
         ];
         IEnumerable<DataCenterReplicas> empty = wanted.ByDataCenter.Where(center => parts.TrueForAll(part => part.DataCenter != center.DataCenter));
         parts.AddRange([.. empty.Select(center => Make(center.DataCenter, [], nodes, center.Replicas))]);
@@ -38,7 +38,7 @@ internal sealed record PlacementPart(string? DataCenter, int[] Members, NodeInfo
     /// <summary>
     /// Restricts replica sets to this part's nodes, and converts cluster indices to indices within the part.
     /// </summary>
-    public int[][] Within(IReadOnlyList<IReadOnlyList<int>> sets) =>
+    public int[][] Restrict(IReadOnlyList<IReadOnlyList<int>> sets) =>
         [.. sets.Select(set => set.Select(node => Array.BinarySearch(Members, node)).Where(index => index >= 0).ToArray())];
 
     /// <summary>Returns warnings about the requirements that this part's placement does not meet.</summary>

@@ -12,7 +12,7 @@ public sealed record PartitionChange(int Partition, IReadOnlyList<ushort> Added,
 /// <param name="Refusal">
 /// The error message if the change is refused, in which case the other members are empty. Otherwise null.
 /// </param>
-/// <param name="First">
+/// <param name="FirstMap">
 /// The first map to propose. It holds the target of every move, and <see cref="Topology.ChangeSteps"/> derives the later
 /// maps from it.
 /// </param>
@@ -20,7 +20,7 @@ public sealed record PartitionChange(int Partition, IReadOnlyList<ushort> Added,
 /// <param name="ReplicasAfter">The total number of replicas after the change.</param>
 /// <param name="Warnings">Messages for the operator about requirements that the plan cannot meet.</param>
 public sealed record PlacementPlan(
-    string? Refusal, ClusterMap? First, IReadOnlyList<PartitionChange> Moves, int ReplicasAfter, IReadOnlyList<string> Warnings)
+    string? Refusal, ClusterMap? FirstMap, IReadOnlyList<PartitionChange> Moves, int ReplicasAfter, IReadOnlyList<string> Warnings)
 {
     /// <summary>The number of replicas that are copied to another node.</summary>
     public int ReplicasMoved => Moves.Sum(move => move.Added.Count);
@@ -38,7 +38,7 @@ public sealed record PlacementPlan(
     internal Dictionary<ushort, double> PeakGrowth() => Moves
         .SelectMany(move => move.Added)
         .CountBy(node => node)
-        .Select(added => (Node: added.Key, Added: added.Value, Held: First!.CountReplicasOn(added.Key)))
+        .Select(added => (Node: added.Key, Added: added.Value, Held: FirstMap!.CountReplicasOn(added.Key)))
         .Where(counts => counts.Held > 0)
         .ToDictionary(counts => counts.Node, counts => (double)counts.Added / counts.Held);
 

@@ -16,7 +16,7 @@ public static class Planner
     /// <param name="partitionCount">A power of two, at most <see cref="Slots.Count"/>.</param>
     /// <param name="factor">
     /// The replication factor, which is capped by the available nodes. If it lists data centers, at least one must have
-    /// a node (see <see cref="ReplicationFactor.FindUnknown"/>).
+    /// a node (see <see cref="ReplicationFactor.FindUnknownDataCenter"/>).
     /// </param>
     /// <param name="keyspaces">The database settings, with distinct IDs, in any order.</param>
     /// <param name="warnings">Messages for the operator about requirements that the placement cannot meet.</param>

@@ -22,7 +22,7 @@ internal static class PreferenceOrder
         var held = new int[nodes];
         foreach (int node in partitions.SelectMany(members => members))
             held[node]++;
-        var firsts = new int[nodes];
+        var timesFirst = new int[nodes];
         int replicaCount = partitions[0].Length;
         SharedPartitions? shared = level >= ClusterLevel.RingPlacement ? new SharedPartitions(partitions, nodes) : null;
         foreach (int[] members in partitions)
@@ -31,41 +31,41 @@ internal static class PreferenceOrder
             foreach (int node in members)
             {
                 int closer = Closeness(node, members) - Closeness(best, members);
-                if (closer > 0 || (closer == 0 && (long)firsts[node] * held[best] < (long)firsts[best] * held[node]))
+                if (closer > 0 || (closer == 0 && (long)timesFirst[node] * held[best] < (long)timesFirst[best] * held[node]))
                     best = node;
             }
             MakeFirst(members, best);
-            firsts[best]++;
+            timesFirst[best]++;
         }
         // A shift moves one first position away from a node, or to it, along a chain of partitions.
-        var shifts = new FirstReplicaShifts(partitions, firsts);
+        var shifts = new FirstReplicaShifts(partitions, timesFirst);
         for (int node = 0; node < nodes; node++)
         {
-            while (firsts[node] > High(node))
-                Check.That(shifts.TryShift(node, other => firsts[other] < High(other), away: true));
-            while (firsts[node] < Low(node))
-                Check.That(shifts.TryShift(node, other => firsts[other] > Low(other), away: false));
+            while (timesFirst[node] > TimesFirstMax(node))
+                Check.That(shifts.TryShift(node, other => timesFirst[other] < TimesFirstMax(other), away: true));
+            while (timesFirst[node] < TimesFirstMin(node))
+                Check.That(shifts.TryShift(node, other => timesFirst[other] > TimesFirstMin(other), away: false));
         }
-        ArrangeSeconds(partitions, nodes);
+        ArrangeSecondReplicas(partitions, nodes);
 
-        int Low(int node) => held[node] / replicaCount;
-        int High(int node) => (held[node] + replicaCount - 1) / replicaCount;
+        int TimesFirstMin(int node) => held[node] / replicaCount;
+        int TimesFirstMax(int node) => (held[node] + replicaCount - 1) / replicaCount;
         int Closeness(int node, int[] members) =>
-            shared is not null && firsts[node] * replicaCount < held[node] ? shared.With(node, members) : 0;
+            shared is not null && timesFirst[node] * replicaCount < held[node] ? shared.SharedWithSet(node, members) : 0;
     }
 
-    private static void ArrangeSeconds(int[][] partitions, int nodes)
+    private static void ArrangeSecondReplicas(int[][] partitions, int nodes)
     {
         var follows = new Dictionary<(int First, int Second), int>();
-        var seconds = new int[nodes];
+        var timesSecond = new int[nodes];
         foreach (int[] members in partitions)
         {
             if (members.Length < 3)
                 continue;
             int first = members[0];
-            int second = members[1..].OrderBy(node => follows.GetValueOrDefault((first, node))).ThenBy(node => seconds[node]).ThenBy(node => node).First();
+            int second = members[1..].OrderBy(node => follows.GetValueOrDefault((first, node))).ThenBy(node => timesSecond[node]).ThenBy(node => node).First();
             follows[(first, second)] = follows.GetValueOrDefault((first, second)) + 1;
-            seconds[second]++;
+            timesSecond[second]++;
             MakeFirst(members.AsSpan(1), second);
         }
     }

@@ -42,8 +42,8 @@ internal sealed class ReplicaPlacement
         if (_root is null)
             return _chosen = [.. Enumerable.Range(0, _partitions).Select(_ => Array.Empty<int>())];
         _root.SetShares(_byWeight);
-        if (!_root.KeepsApart(_partitions))
-            _root.Share(_partitions * _replicaCount, _partitions);
+        if (!_root.CanSpreadReplicas(_partitions))
+            _root.DivideAmongChildren(_partitions * _replicaCount, _partitions);
         IFillOrder order =
             level >= ClusterLevel.RingPlacement ? new RingOrder(_root, _replicaCount) : new ScatteredOrder(_partitions);
         _chosen = new int[_partitions][];

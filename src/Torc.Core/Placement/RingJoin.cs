@@ -30,7 +30,7 @@ internal static class RingJoin
         // A partition that does not move keeps its first replica, which should be the middle one of its ring neighbors.
         // So the partitions that already have that node first are the ones that stay.
         var shared = new SharedPartitions(ring, part.Nodes.Length);
-        int middle = unmoved.MaxBy(node => shared.With(node, unmoved));
+        int middle = unmoved.MaxBy(node => shared.SharedWithSet(node, unmoved));
         IEnumerable<int> partitions =
             Enumerable.Range(0, current.Length).OrderByDescending(partition => current[partition][0] == middle);
         var planned = new int[current.Length][];

@@ -113,8 +113,8 @@ internal sealed class RingRebalance
     private bool IsSpread(PlacementPart part)
     {
         var spread = new ReplicaSpread(part.Nodes, Array.ConvertAll(part.Nodes, _ => true), part.ReplicaCount);
-        int[][] sets = part.Within(_current);
+        int[][] sets = part.Restrict(_current);
         return Array.TrueForAll(sets, set => set.Length == part.ReplicaCount)
-            && sets.Sum(set => spread.Penalty([.. set])) <= part.Within(_ring).Sum(set => spread.Penalty([.. set]));
+            && sets.Sum(set => spread.Penalty([.. set])) <= part.Restrict(_ring).Sum(set => spread.Penalty([.. set]));
     }
 }

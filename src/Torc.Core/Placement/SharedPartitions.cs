@@ -15,7 +15,7 @@ internal sealed class SharedPartitions
     public int Between(int node, int other) => _counts[node, other];
 
     /// <summary>How many partitions a node shares with the other members of a set, summed over those members.</summary>
-    public int With(int node, int[] set) => set.Sum(other => other == node ? 0 : _counts[node, other]);
+    public int SharedWithSet(int node, int[] set) => set.Sum(other => other == node ? 0 : _counts[node, other]);
 
     /// <summary>Counts more partitions with this set of replicas, or fewer if the number is negative.</summary>
     public void Add(IReadOnlyList<int> set, int partitions)

@@ -49,7 +49,7 @@ public static class VoterChoice
             chosen.Add(next);
             candidates.Remove(next);
         }
-        if (level >= ClusterLevel.SiteVoters
+        if (level >= ClusterLevel.SiteAwareVoters
             && !SurviveAnyDataCenter(chosen) && SurviveAnyDataCenter([.. chosen.Take(TolerantVotersMin)]))
             chosen = chosen[..TolerantVotersMin];
         return [.. chosen.Select(node => node.Id).Order()];

@@ -9,22 +9,22 @@ namespace Torc.Core.Repair;
 /// <param name="Own">
 /// The pulling replica's watermark. A row that it lacks at or below this timestamp has been deleted.
 /// </param>
-/// <param name="PeerProof">
+/// <param name="PeerProvenLiveUpTo">
 /// The timestamp up to which the peer's rows are known not to have been deleted, or 0 if the peer is catching up.
 /// </param>
 /// <param name="PruneBelow">
 /// The peer's watermark if the local replica is catching up from an in-sync peer, and otherwise 0. Data at or below it
 /// that only the local replica has belongs to a deleted row whose tombstone was collected.
 /// </param>
-public readonly record struct ExchangeWatermarks(ulong Own, ulong PeerProof, ulong PruneBelow)
+public readonly record struct ExchangeWatermarks(ulong Own, ulong PeerProvenLiveUpTo, ulong PruneBelow)
 {
     /// <summary>
     /// Locally missing rows at or below this timestamp are not accepted from the peer, because the peer may have missed
     /// their deletes. If this is 0, rows of any age are accepted.
     /// </summary>
-    public ulong UntrustedBelow => PeerProof >= Own ? 0 : Own;
+    public ulong UntrustedBelow => PeerProvenLiveUpTo >= Own ? 0 : Own;
 
     /// <summary>Whether to skip a row that the peer has and the local replica lacks.</summary>
     public bool Skips(in RangeEntry theirs) =>
-        theirs.Max.Stamp <= Own && (UntrustedBelow != 0 || theirs.Digest == Torc.Core.Rows.RowView.Tombstone(theirs.Max).Digest);
+        theirs.MaxVersion.Stamp <= Own && (UntrustedBelow != 0 || theirs.Digest == Torc.Core.Rows.RowView.Tombstone(theirs.MaxVersion).Digest);
 }

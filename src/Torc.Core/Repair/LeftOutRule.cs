@@ -28,7 +28,7 @@ public static class LeftOutRule
     /// </summary>
     public static ulong MarkedAfter(ulong lastUnmarked, int replica) => lastUnmarked + 1 + (ulong)replica;
 
-    public static bool IsWithoutGone(ulong stamp) => (stamp & WithoutGoneMark) == WithoutGoneMark;
+    public static bool WasAgreedWithoutGoneNodes(ulong stamp) => (stamp & WithoutGoneMark) == WithoutGoneMark;
 
     /// <summary>
     /// Whether a majority of the replicas still takes part, so that the agreement shares a replica with every other

@@ -3,13 +3,13 @@ namespace Torc.Core.Repair;
 public enum ExchangeStep
 {
     /// <summary>
-    /// Request the roots of the peer's trees, and pass them to <see cref="PartitionExchange.PeerRoots"/>.
+    /// Request the roots of the peer's trees, and pass them to <see cref="PartitionExchange.OnPeerRoots"/>.
     /// </summary>
     AskRoots,
 
     /// <summary>
     /// Request the children of the nodes in <see cref="PartitionExchange.NodesToExpand"/> from the peer, and pass them to
-    /// <see cref="PartitionExchange.PeerNodes"/>.
+    /// <see cref="PartitionExchange.OnPeerNodes"/>.
     /// </summary>
     AskNodes,
 
@@ -25,7 +25,7 @@ public enum ExchangeStep
     ScanLocal,
 
     /// <summary>
-    /// Fetch the rows counted by <see cref="PartitionExchange.ToFetch"/> from the peer, merge them durably, and then
+    /// Fetch the rows counted by <see cref="PartitionExchange.FetchCount"/> from the peer, merge them durably, and then
     /// call <see cref="PartitionExchange.RowsMerged"/>.
     /// </summary>
     FetchRows,
@@ -119,7 +119,7 @@ public sealed class PartitionExchange : IDisposable
     public bool PeerWasInSync { get; private set; }
 
     /// <summary>The number of rows to fetch. <see cref="KeyToFetch"/> returns their keys by index.</summary>
-    public int ToFetch => _toFetch.Count;
+    public int FetchCount => _toFetch.Count;
 
     /// <summary>
     /// The indexes of the rows in the last <see cref="LocalListed"/> listing that the peer does not have. Their data at
@@ -148,7 +148,7 @@ public sealed class PartitionExchange : IDisposable
     /// <summary>
     /// Accepts the peer's roots, in the format of <see cref="PeerRoot"/>. Returns false if they are malformed.
     /// </summary>
-    public bool PeerRoots(bool peerIsInSync, ReadOnlySpan<byte> roots, in ExchangeWatermarks watermarks = default)
+    public bool OnPeerRoots(bool peerIsInSync, ReadOnlySpan<byte> roots, in ExchangeWatermarks watermarks = default)
     {
         Check.That(Step == ExchangeStep.AskRoots);
         BytesCompared += roots.Length;
@@ -164,12 +164,12 @@ public sealed class PartitionExchange : IDisposable
     /// Accepts the 8-byte hashes of the children of the nodes in <see cref="NodesToExpand"/>. <paramref name="answered"/> is
     /// false if the peer currently has no such tree.
     /// </summary>
-    public void PeerNodes(bool answered, ReadOnlySpan<byte> hashes)
+    public void OnPeerNodes(bool answered, ReadOnlySpan<byte> hashes)
     {
         Check.That(Step == ExchangeStep.AskNodes);
         BytesCompared += hashes.Length;
         MerkleTree? own = null;
-        bool compared = answered && _trees!.TryGetTree(Keyspace, out own) && _descent.Answer(hashes, own);
+        bool compared = answered && _trees!.TryGetTree(Keyspace, out own) && _descent.TryAcceptReply(hashes, own);
         if (!compared)
             WithoutTree();
         else if (_descent.IsFinished)
@@ -219,7 +219,7 @@ public sealed class PartitionExchange : IDisposable
             while (own < local.Count && local.CompareKeys(own, _remote, index) < 0)
                 own++;
             bool isHeld = own < local.Count && local.CompareKeys(own, _remote, index) == 0;
-            bool isSame = isHeld && local[own].Max == theirs.Max && local[own].Digest == theirs.Digest;
+            bool isSame = isHeld && local[own].MaxVersion == theirs.MaxVersion && local[own].Digest == theirs.Digest;
             if (!isSame && (isHeld || !IsUserKeyspace || !Watermarks.Skips(theirs)))
                 _toFetch.Add(index);
         }
@@ -309,7 +309,7 @@ public sealed class PartitionExchange : IDisposable
                 SkippedKeyspace = true;
                 continue;
             }
-            _descent.TakeAll();
+            _descent.SelectFullRange();
             FirstRange();
             return;
         }
@@ -324,7 +324,7 @@ public sealed class PartitionExchange : IDisposable
             NextKeyspace();
             return;
         }
-        _descent.TakeAll();
+        _descent.SelectFullRange();
         FirstRange();
     }
 

@@ -24,10 +24,10 @@ public sealed class PartitionTree
     public bool IsBuilding => _building is not null;
 
     /// <summary>The hash at which the next range of the scan begins.</summary>
-    public ulong Reached => _reached;
+    public ulong ScanPosition => _reached;
 
     /// <summary>Whether the tree is missing or too shallow for the given row count, and so must be built.</summary>
-    public bool IsShallow(long rows) => Tree is null || MerkleTree.DepthFor(rows) > Tree.Depth;
+    public bool NeedsBuild(long rows) => Tree is null || MerkleTree.DepthFor(rows) > Tree.Depth;
 
     /// <summary>Records that a key's row hash has changed. A row hash of 0 means that there is no row.</summary>
     public void Change(ulong keyHash, ulong before, ulong after)
@@ -46,14 +46,14 @@ public sealed class PartitionTree
     /// <summary>Discards the build in progress, and keeps the current tree.</summary>
     public void AbandonBuild() => _building = null;
 
-    /// <summary>Adds a scanned row of the range that begins at <see cref="Reached"/> to the new tree.</summary>
-    public void Count(ulong keyHash, ulong rowHash) => _building!.Change(keyHash, rowHash);
+    /// <summary>Adds a scanned row of the range that begins at <see cref="ScanPosition"/> to the new tree.</summary>
+    public void AddScannedRow(ulong keyHash, ulong rowHash) => _building!.Change(keyHash, rowHash);
 
     /// <summary>
     /// Moves the scan position to <paramref name="end"/>, or finishes the build if that is 0. All rows of the range
-    /// must have been passed to <see cref="Count"/>, with no write between the first of them and this call.
+    /// must have been passed to <see cref="AddScannedRow"/>, with no write between the first of them and this call.
     /// </summary>
-    public void RangeCounted(ulong end)
+    public void OnRangeScanned(ulong end)
     {
         Check.That(HashRange.IsNonEmpty(_reached, end));
         _reached = end;

@@ -59,8 +59,8 @@ public sealed class RangeListing : IDisposable
         foreach (RangeEntry entry in _entries)
         {
             to.WriteBlob(KeyOf(entry));
-            to.WriteUInt64(entry.Max.Stamp);
-            to.WriteUInt64(entry.Max.ActorValue);
+            to.WriteUInt64(entry.MaxVersion.Stamp);
+            to.WriteUInt64(entry.MaxVersion.ActorValue);
             to.WriteUInt64(entry.Digest);
         }
     }
@@ -96,7 +96,7 @@ public sealed class RangeListing : IDisposable
             if (index > 0 && Compare(_entries[index - 1], _entries[index]) >= 0)
                 return false;
         }
-        return reader.Complete;
+        return reader.IsFullyRead;
     }
 
     public void Dispose() => _keys.Dispose();

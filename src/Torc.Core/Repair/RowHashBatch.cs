@@ -14,7 +14,7 @@ public struct RowHashInput
     /// <summary>None if <see cref="Hash"/> is already known.</summary>
     internal RowKind Kind;
     internal bool HasExpiry;
-    internal bool HasChanges; // whether the row records the request IDs of recent updates
+    internal bool HasRequestIds; // whether the row records the request IDs of recent updates
 
     /// <summary>Captures the input for a row's hash. The parameters are those of <see cref="RowHash.Of"/>.</summary>
     // If inlined, every write would have to zero this method's large stack frame, even when Merkle trees are off.
@@ -22,7 +22,7 @@ public struct RowHashInput
     public static void Read(ulong keyHash, in RowView row, Version watermark, out RowHashInput input)
     {
         input = default;
-        if (row.IsPlainString || row.MaxVersion <= watermark || row.Large is not null || !SimpleRow.Is(row.Encoded))
+        if (row.IsPlainString || row.MaxVersion <= watermark || row.Large is not null || !SimpleRow.IsSimple(row.Encoded))
         {
             input.Hash = RowHash.Of(keyHash, row, watermark);
             return;
@@ -32,7 +32,7 @@ public struct RowHashInput
         input.ExpiryMs = row.ExpiryMs;
         input.Kind = row.Kind;
         input.HasExpiry = RowCodec.HasExpiry(flags);
-        input.HasChanges = RowCodec.HasRequestIds(flags);
+        input.HasRequestIds = RowCodec.HasRequestIds(flags);
     }
 }
 
@@ -50,7 +50,7 @@ public sealed class RowHashBatch(ulong[] sums)
     private const int RowsMax = 32;
 
     private const int KindBits = 8;
-    private const ulong KindMask = (1 << KindBits) - 1, ExpiryFlag = 1 << KindBits, ChangesFlag = 2 << KindBits;
+    private const ulong KindMask = (1 << KindBits) - 1, ExpiryFlag = 1 << KindBits, RequestIdsFlag = 2 << KindBits;
 
     private readonly ulong[] _keyHashes = new ulong[RowsMax];
     private readonly ulong[] _stamps = new ulong[RowsMax];
@@ -75,7 +75,7 @@ public sealed class RowHashBatch(ulong[] sums)
         _stamps[index] = row.Version.Stamp;
         _actors[index] = row.Version.ActorValue;
         _expiries[index] = (ulong)row.ExpiryMs;
-        _shapes[index] = (ulong)row.Kind | (row.HasExpiry ? ExpiryFlag : 0) | (row.HasChanges ? ChangesFlag : 0);
+        _shapes[index] = (ulong)row.Kind | (row.HasExpiry ? ExpiryFlag : 0) | (row.HasRequestIds ? RequestIdsFlag : 0);
         // A cell is a separately versioned part of a row. The hash of the value's cell starts from a seed for its type.
         _cellSeeds[index] = RowCell.ValueKeyHash(row.Kind);
         if (_count == RowsMax)
@@ -100,18 +100,18 @@ public sealed class RowHashBatch(ulong[] sums)
         var actors = new Vector<ulong>(_actors, first);
         var shapes = new Vector<ulong>(_shapes, first);
         Vector<ulong> lacksExpiry = Vector.IsZero(shapes & Vector.Create(ExpiryFlag));
-        Vector<ulong> lacksChanges = Vector.IsZero(shapes & Vector.Create(ChangesFlag));
+        Vector<ulong> lacksRequestIds = Vector.IsZero(shapes & Vector.Create(RequestIdsFlag));
 
         Vector<ulong> value = StableHash.Combine(StableHash.Combine(new Vector<ulong>(_cellSeeds, first), stamps), actors);
-        Vector<ulong> changes = Vector.Create(RowCell.ValueKeyHash(RowKind.None));
-        changes = StableHash.Combine(StableHash.Combine(changes, stamps), actors);
+        Vector<ulong> requestIds = Vector.Create(RowCell.ValueKeyHash(RowKind.None));
+        requestIds = StableHash.Combine(StableHash.Combine(requestIds, stamps), actors);
 
         Vector<ulong> digests = StableHash.Combine((shapes & Vector.Create(KindMask)) + Vector<ulong>.One, stamps);
         digests = StableHash.Combine(digests, actors);
         digests = StableHash.Combine(digests, Vector.AndNot(stamps, lacksExpiry));
         digests = StableHash.Combine(digests, Vector.AndNot(actors, lacksExpiry));
         digests = StableHash.Combine(digests, new Vector<ulong>(_expiries, first));
-        digests = StableHash.Combine(digests, value + Vector.AndNot(changes, lacksChanges));
+        digests = StableHash.Combine(digests, value + Vector.AndNot(requestIds, lacksRequestIds));
         digests = Vector.Max(digests, Vector<ulong>.One);
         return StableHash.Combine(StableHash.Combine(~new Vector<ulong>(_keyHashes, first), stamps), digests);
     }

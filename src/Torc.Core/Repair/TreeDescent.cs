@@ -56,7 +56,7 @@ public sealed class TreeDescent
     /// Skips the descent and reports the whole hash space as one range. This is used when either side has no tree, or
     /// the local replica has no rows.
     /// </summary>
-    public void TakeAll()
+    public void SelectFullRange()
     {
         IsFinished = true;
         _ranges.Clear();
@@ -71,7 +71,7 @@ public sealed class TreeDescent
     /// Processes the peer's reply, which has the hashes of all children of <see cref="NodesToExpand"/> in order. Returns
     /// false if the reply is malformed, or if the local tree is no longer deep enough.
     /// </summary>
-    public bool Answer(ReadOnlySpan<byte> hashes, MerkleTree? own)
+    public bool TryAcceptReply(ReadOnlySpan<byte> hashes, MerkleTree? own)
     {
         ReadOnlySpan<int> requested = NodesToExpand;
         if (IsFinished || hashes.Length != requested.Length * MerkleTree.FanOut * sizeof(ulong) || own is null || own.Depth <= Level)

@@ -47,7 +47,7 @@ public static class Levels
     };
 
     /// <summary>Raises a level that is below quorum, or local to one data center, to QUORUM.</summary>
-    public static ConsistencyLevel AtLeastQuorumOfAll(ConsistencyLevel level) =>
+    public static ConsistencyLevel AtLeastGlobalQuorum(ConsistencyLevel level) =>
         level is ConsistencyLevel.All or ConsistencyLevel.EachQuorum ? level : ConsistencyLevel.Quorum;
 
     public static string NameOf(ConsistencyLevel level) => Names[(int)level];

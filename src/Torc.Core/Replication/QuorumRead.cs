@@ -83,7 +83,7 @@ public sealed class QuorumRead
         Check.That(replicas is > 0 and <= ReplicaSet.ReplicasMax && localIndex < replicas);
         _rule = rule;
         _local = localIndex;
-        _all = ReplicaSet.FirstOf(replicas);
+        _all = ReplicaSet.FirstN(replicas);
         _answered = _late = _inSync = _withData = _failed = _asked = _holdsMerged = _repairsSent = ReplicaSet.Empty;
         _mergedDigest = 0;
         MaxVersion = Version.None;

@@ -89,7 +89,7 @@ public struct QuorumRule
     /// Returns the replicas that could still help: the members of unsatisfied clauses that are not in
     /// <paramref name="having"/>.
     /// </summary>
-    public readonly ReplicaSet Lacking(ReplicaSet having)
+    public readonly ReplicaSet StillUseful(ReplicaSet having)
     {
         ReplicaSet lacking = ReplicaSet.Empty;
         for (int i = 0; i < _count; i++)

@@ -64,7 +64,7 @@ public sealed class QuorumWrite
     {
         Check.That(replicas is > 0 and <= ReplicaSet.ReplicasMax);
         _rule = rule;
-        _all = ReplicaSet.FirstOf(replicas);
+        _all = ReplicaSet.FirstN(replicas);
         _answered = _counted = _failed = _hintsAwaited = Stored = Hinted = ReplicaSet.Empty;
         Winner = Version.None;
         Decision = WriteDecision.Waiting;

@@ -20,7 +20,7 @@ public readonly record struct ReplicaSet(ushort Bits)
     /// <summary>The lowest index, or -1.</summary>
     public int First => Bits == 0 ? -1 : BitOperations.TrailingZeroCount(Bits);
 
-    public static ReplicaSet FirstOf(int count)
+    public static ReplicaSet FirstN(int count)
     {
         Check.That(count is >= 0 and <= ReplicasMax);
         return new ReplicaSet((ushort)((1 << count) - 1));

@@ -74,8 +74,8 @@ internal sealed class ElementBuffers
 
     public void Clear()
     {
-        Added.ClearAndKeep(KeptBytesMax);
-        Packed.ClearAndKeep(KeptBytesMax);
+        Added.ClearAndTrim(KeptBytesMax);
+        Packed.ClearAndTrim(KeptBytesMax);
         Removed.Clear();
         Splices.Clear();
         if (Elements.Length > KeptElementsMax)

@@ -91,13 +91,13 @@ public ref struct ElementReader
     public readonly bool IsPaged => _paged is not null;
 
     /// <summary>The number of elements not yet visited, including expired ones.</summary>
-    public readonly int Left => _left != NotComputed ? _left : _large!.Count - 1 - _index - PageTree.PositionOf(_page!).Rank;
+    public readonly int Remaining => _left != NotComputed ? _left : _large!.Count - 1 - _index - PageTree.PositionOf(_page!).Rank;
 
     /// <summary>The offset of the current element in the packed bytes.</summary>
     public int Start { readonly get; private set; }
 
     /// <summary>The offset of the next element. Before the first move, this is the length of the header.</summary>
-    public readonly int End => _next;
+    public readonly int NextOffset => _next;
 
     /// <summary>The field, the member, or the element of a list.</summary>
     public readonly ReadOnlySpan<byte> Name => _packed.Slice(_nameStart, _nameLength);
@@ -117,17 +117,17 @@ public ref struct ElementReader
     public static bool HasExpiries(ReadOnlySpan<byte> packed) => !packed.IsEmpty && (packed[0] & 1) != 0;
 
     /// <summary>Whether elements of this kind have unique names. Other elements are addressed only by rank.</summary>
-    internal static bool HasNames(RowKind kind) =>
+    internal static bool HasUniqueNames(RowKind kind) =>
         kind is not (RowKind.List or RowKind.Suggestions or RowKind.Series or RowKind.Bloom);
 
     /// <summary>Whether a packed hash has any unexpired field.</summary>
-    public static bool HasLive(ReadOnlySpan<byte> packed, long wallMs) => new ElementReader(RowKind.Hash, packed, wallMs).MoveNext();
+    public static bool HasLiveField(ReadOnlySpan<byte> packed, long wallMs) => new ElementReader(RowKind.Hash, packed, wallMs).MoveNext();
 
     /// <summary>Counts the remaining unexpired elements.</summary>
     public readonly int Count()
     {
         if (!_hasExpiries)
-            return Left;
+            return Remaining;
         ElementReader rest = this;
         int count = 0;
         while (rest.MoveNext())
@@ -144,9 +144,9 @@ public ref struct ElementReader
     /// <summary>Advances to the element with a name. Returns false if no remaining element has that name.</summary>
     public bool MoveTo(ReadOnlySpan<byte> name)
     {
-        if (_large is not null && HasNames(_kind))
+        if (_large is not null && HasUniqueNames(_kind))
             return MoveToLarge(name);
-        if (_paged is not null && HasNames(_kind))
+        if (_paged is not null && HasUniqueNames(_kind))
             return MoveToPaged(name);
         while (MoveNext())
         {
@@ -177,8 +177,8 @@ public ref struct ElementReader
         }
         if (_large is not null && count > 0)
         {
-            int rank = _large.Count - Left + Math.Min(count, Left);
-            bool hasAll = count <= Left;
+            int rank = _large.Count - Remaining + Math.Min(count, Remaining);
+            bool hasAll = count <= Remaining;
             GoTo(rank < _large.Count ? _large.At(rank) : default, rank);
             return hasAll;
         }
@@ -190,7 +190,7 @@ public ref struct ElementReader
     public bool MoveNext()
     {
         if (_left == NotComputed)
-            _left = Left;
+            _left = Remaining;
         while (_left > 0)
         {
             _left--;
@@ -214,7 +214,7 @@ public ref struct ElementReader
     public readonly int RankOf(double score, ReadOnlySpan<byte> name)
     {
         if (((ElementContent?)_large ?? _paged) is { } content)
-            return content.Before(score, name).Rank;
+            return content.InsertionPoint(score, name).Rank;
         ElementReader members = this;
         int rank = 0;
         while (members.MoveNext() && (members.Score < score || (members.Score == score && members.Name.SequenceCompareTo(name) < 0)))
@@ -226,7 +226,7 @@ public ref struct ElementReader
     /// For a time series, returns the range of ranks to search for the block that contains a timestamp. Only a paged
     /// series can narrow the range.
     /// </summary>
-    public readonly (int First, int Count) RanksAround(long time) => _paged?.RanksAround(time) ?? (0, Left);
+    public readonly (int First, int Count) RanksAround(long time) => _paged?.RanksAround(time) ?? (0, Remaining);
 
     private bool MoveToPaged(ReadOnlySpan<byte> name)
     {
@@ -246,7 +246,7 @@ public ref struct ElementReader
     private bool MoveToLarge(ReadOnlySpan<byte> name)
     {
         bool exists = _large!.TryLocate(name, out ElementLocation location)
-            && (_left == _large.Count || location.Rank >= _large.Count - Left);
+            && (_left == _large.Count || location.Rank >= _large.Count - Remaining);
         GoTo(exists ? location : default, exists ? _large.Count - 1 : _large.Count);
         if (!exists)
             return false;

@@ -13,7 +13,7 @@ namespace Torc.Core.Rows;
 /// Elements are addressed by their slot in the table. Slots are stable until the next <see cref="Insert"/>, because a
 /// removed element keeps its slot and is only marked as not live.
 /// For a <see cref="LargeRow"/>, the table holds only the added elements and those that <see cref="Find"/> and
-/// <see cref="At"/> have loaded, and the result is an edit of the row instead of a new value.
+/// <see cref="SlotOfRank"/> have loaded, and the result is an edit of the row instead of a new value.
 /// </remarks>
 public ref struct ElementTable
 {
@@ -41,7 +41,7 @@ public ref struct ElementTable
         _moved = None;
         _buffers = FreeList<ElementBuffers>.Rent();
         var elements = new ElementReader(kind, packed, wallMs);
-        _buffers.Reserve(elements.Left + 1);
+        _buffers.Reserve(elements.Remaining + 1);
         Element[] items = _buffers.Elements;
         while (elements.MoveNext())
         {
@@ -49,7 +49,7 @@ public ref struct ElementTable
             items[SlotCount++] = new Element
             {
                 Start = elements.Start,
-                End = elements.End,
+                End = elements.NextOffset,
                 NameStart = nameStart,
                 NameLength = nameLength,
                 ValueStart = valueStart,
@@ -106,7 +106,7 @@ public ref struct ElementTable
     /// Returns the slot of the element that had this rank when the table was opened. For a large row, returns -1 if the
     /// element has been removed.
     /// </summary>
-    public int At(int rank) => _large is null ? rank : Load(_large.Elements.Find(rank));
+    public int SlotOfRank(int rank) => _large is null ? rank : Load(_large.Elements.Find(rank));
 
     /// <summary>
     /// Appends an element. Its name must be unique, except in a list. A sorted set is sorted later, when it is packed.
@@ -194,7 +194,7 @@ public ref struct ElementTable
         bool hasExpiries = false;
         for (int slot = 0; _kind == RowKind.Hash && slot < SlotCount && !hasExpiries; slot++)
             hasExpiries = IsLive(slot) && _buffers.Elements[slot].ExpiryMs != 0;
-        ElementWriter.Header(to, Count, hasExpiries);
+        ElementWriter.WriteHeader(to, Count, hasExpiries);
         int from = 0, end = 0; // the current run of unchanged bytes
         for (int slot = 0; slot < SlotCount; slot++)
         {
@@ -236,7 +236,7 @@ public ref struct ElementTable
             int length = packed.Length - start;
             if (length > 0 && (_kind == RowKind.SortedSet || (isNew && _large.Elements.IsOrderedByName)))
             {
-                splices.Add(new Splice(_large.Elements.Before(element.Score, Name(slot)).Offset, 0, start, length));
+                splices.Add(new Splice(_large.Elements.InsertionPoint(element.Score, Name(slot)).Offset, 0, start, length));
                 length = 0;
             }
             else if (isNew)
@@ -246,7 +246,7 @@ public ref struct ElementTable
             if (!isNew)
                 splices.Add(new Splice(_large.Elements.OffsetOfLocation(element.OldLocation), element.OldLength, start, length));
         }
-        Splice.Replace(edit, _large.Elements, splices, packed.Written);
+        Splice.AddToEdit(edit, _large.Elements, splices, packed.Written);
         edit.End(version, expiryMs, Count);
         return edit;
     }
@@ -306,13 +306,13 @@ public ref struct ElementTable
     {
         ReadOnlySpan<byte> name = Bytes(element.NameStart, element.NameLength);
         if (_kind == RowKind.SortedSet)
-            ElementWriter.Scored(to, element.Score, name);
+            ElementWriter.WriteScoredMember(to, element.Score, name);
         else
-            ElementWriter.Bytes(to, name);
+            ElementWriter.WriteBytes(to, name);
         if (_kind == RowKind.Hash)
-            ElementWriter.Bytes(to, Bytes(element.ValueStart, element.ValueLength));
+            ElementWriter.WriteBytes(to, Bytes(element.ValueStart, element.ValueLength));
         if (hasExpiries)
-            ElementWriter.Expiry(to, element.ExpiryMs);
+            ElementWriter.WriteExpiry(to, element.ExpiryMs);
     }
 
     private readonly ref Element MarkChanged(int slot)

@@ -6,22 +6,22 @@ namespace Torc.Core.Rows;
 public static class ElementWriter
 {
     /// <summary>Writes the header that precedes the elements.</summary>
-    public static void Header(ByteWriter to, int count, bool hasExpiries = false) => Varint.Write(to, (ulong)count << 1 | (hasExpiries ? 1UL : 0UL));
+    public static void WriteHeader(ByteWriter to, int count, bool hasExpiries = false) => Varint.Write(to, (ulong)count << 1 | (hasExpiries ? 1UL : 0UL));
 
     /// <summary>Writes an element of a list or a set, or the name or the value of a hash field.</summary>
-    public static void Bytes(ByteWriter to, ReadOnlySpan<byte> bytes)
+    public static void WriteBytes(ByteWriter to, ReadOnlySpan<byte> bytes)
     {
         Varint.Write(to, (ulong)bytes.Length);
         to.Write(bytes);
     }
 
     /// <summary>Writes a sorted set member with its score.</summary>
-    public static void Scored(ByteWriter to, double score, ReadOnlySpan<byte> member)
+    public static void WriteScoredMember(ByteWriter to, double score, ReadOnlySpan<byte> member)
     {
         BinaryPrimitives.WriteDoubleLittleEndian(to.GetSpan(sizeof(double)), score);
         to.Advance(sizeof(double));
-        Bytes(to, member);
+        WriteBytes(to, member);
     }
 
-    internal static void Expiry(ByteWriter to, long expiryMs) => Varint.Write(to, (ulong)expiryMs);
+    internal static void WriteExpiry(ByteWriter to, long expiryMs) => Varint.Write(to, (ulong)expiryMs);
 }

@@ -2,12 +2,12 @@ namespace Torc.Core.Rows;
 
 /// <summary>The parts of a row that have expired.</summary>
 /// <param name="Fields">The number of expired hash fields; 0 if the key's own TTL has passed.</param>
-/// <param name="EndsKey">
+/// <param name="IsWholeKey">
 /// Whether the entire key has expired, either by its own TTL or because all its fields have.
 /// </param>
-public readonly record struct ExpiredParts(int Fields, bool EndsKey)
+public readonly record struct ExpiredParts(int Fields, bool IsWholeKey)
 {
-    public bool IsNone => Fields == 0 && !EndsKey;
+    public bool IsNone => Fields == 0 && !IsWholeKey;
 }
 
 /// <summary>Finds and removes data that has expired but is still stored: an entire key, or fields of a hash.</summary>
@@ -23,7 +23,7 @@ public static class Expirations
             return new ExpiredParts(Fields: 0, row.IsExpired(wallMs));
         var fields = new ElementReader(row.Kind, row.Value, wallMs);
         int live = fields.Count();
-        return new ExpiredParts(fields.Left - live, EndsKey: live == 0);
+        return new ExpiredParts(fields.Remaining - live, IsWholeKey: live == 0);
     }
 
     /// <summary>The earliest expiry time of the key and its fields, or <see cref="long.MaxValue"/>.</summary>
@@ -61,5 +61,5 @@ public static class Expirations
     }
 
     private static bool HasExpiredFields(scoped in RowView row, long wallMs) =>
-        row.HasFieldExpiries && new ElementReader(row.Kind, row.Value, wallMs) is var fields && fields.Count() < fields.Left;
+        row.HasFieldExpiries && new ElementReader(row.Kind, row.Value, wallMs) is var fields && fields.Count() < fields.Remaining;
 }

@@ -16,12 +16,12 @@ namespace Torc.Core.Rows;
 /// </remarks>
 public sealed class Lineage
 {
-    /// <summary>The <see cref="Writer"/> of a row that a quorum of every data center has agreed on.</summary>
+    /// <summary>The <see cref="WriterSite"/> of a row that a quorum of every data center has agreed on.</summary>
     public const uint AllSites = 0;
 
     private const int HeaderBytes = 12, EntryBytes = 24;
     /// <summary>The entry's request ID. Its node is 0xFFFC, one of the reserved IDs at the top of the range.</summary>
-    private static readonly RequestId Id = new(RequestId.ByVersion - 2, 1);
+    private static readonly RequestId Id = new(RequestId.PlainWriteNode - 2, 1);
 
     private readonly List<Entry> _entries = [];
 
@@ -35,20 +35,20 @@ public sealed class Lineage
     private readonly record struct Entry(uint Site, ulong Written, ulong Touched, uint Count);
 
     /// <summary>Writes up to this timestamp have expired, or were flushed, evicted or deleted everywhere.</summary>
-    public ulong Origin { get; private set; }
+    public ulong DiscardedUpTo { get; private set; }
 
     /// <summary>The data center that wrote the row at a local consistency level, or <see cref="AllSites"/>.</summary>
-    public uint Writer { get; set; }
+    public uint WriterSite { get; set; }
 
     public static bool IsIn(in RowView row) => RowRequestIds.TryFind(row.RequestIds, Id, out _);
 
     /// <summary>Copies a row's request IDs without its lineage.</summary>
     public static void CopyRequestIds(ReadOnlySpan<byte> requestIds, ByteWriter to)
     {
-        while (RowRequestIds.TryRead(ref requestIds, out RowRequestEntry change))
+        while (RowRequestIds.TryRead(ref requestIds, out RowRequestEntry entry))
         {
-            if (change.Id != Id)
-                RowRequestIds.Write(to, change);
+            if (entry.Id != Id)
+                RowRequestIds.Write(to, entry);
         }
     }
 
@@ -60,13 +60,13 @@ public sealed class Lineage
     public void Load(in RowView row, ulong collectedUpTo = 0)
     {
         _entries.Clear();
-        Writer = AllSites;
-        Origin = Math.Max(row.BaseVersion.Stamp, row.IsDeleted ? collectedUpTo : 0);
+        WriterSite = AllSites;
+        DiscardedUpTo = Math.Max(row.BaseVersion.Stamp, row.IsDeleted ? collectedUpTo : 0);
         if (!RowRequestIds.TryFind(row.RequestIds, Id, out ReadOnlySpan<byte> bytes))
             return;
         var from = new ByteReader(bytes);
-        Origin = from.ReadUInt64();
-        Writer = from.ReadUInt32();
+        DiscardedUpTo = from.ReadUInt64();
+        WriterSite = from.ReadUInt32();
         while (from.Remaining >= EntryBytes)
             _entries.Add(new Entry(from.ReadUInt32(), from.ReadUInt64(), from.ReadUInt64(), from.ReadUInt32()));
     }
@@ -77,8 +77,8 @@ public sealed class Lineage
         requestIds.WriteUInt16(Id.Node);
         requestIds.WriteUInt64(Id.Number);
         Varint.Write(requestIds, (ulong)(HeaderBytes + (_entries.Count * EntryBytes)));
-        requestIds.WriteUInt64(Origin);
-        requestIds.WriteUInt32(Writer);
+        requestIds.WriteUInt64(DiscardedUpTo);
+        requestIds.WriteUInt32(WriterSite);
         foreach (Entry entry in _entries)
         {
             requestIds.WriteUInt32(entry.Site);
@@ -106,9 +106,9 @@ public sealed class Lineage
     {
         Entry current = EntryOf(site);
         Entry kept = newer.EntryOf(site);
-        if (current.Written <= Math.Max(kept.Written, newer.Origin))
+        if (current.Written <= Math.Max(kept.Written, newer.DiscardedUpTo))
             return 0;
-        uint keptCount = kept.Written > Origin ? kept.Count : 0;
+        uint keptCount = kept.Written > DiscardedUpTo ? kept.Count : 0;
         return Math.Max(1, unchecked((int)(current.Count - keptCount)));
     }
 

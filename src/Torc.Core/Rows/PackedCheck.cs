@@ -15,7 +15,7 @@ public static class PackedCheck
     {
         try
         {
-            return !packed.IsEmpty && (kind == RowKind.Stream ? IsStream(new StreamView(packed.Span)) : AreElements(kind, packed));
+            return !packed.IsEmpty && (kind == RowKind.Stream ? IsValidStream(new StreamView(packed.Span)) : AreValidElements(kind, packed));
         }
         catch (InvariantException)
         {
@@ -23,10 +23,10 @@ public static class PackedCheck
         }
     }
 
-    private static bool AreElements(RowKind kind, ReadOnlyMemory<byte> packed)
+    private static bool AreValidElements(RowKind kind, ReadOnlyMemory<byte> packed)
     {
         var header = new ByteReader(packed.Span);
-        bool isByName = NameOrder.IsFlagged(kind, packed.Span) && !ElementReader.HasExpiries(packed.Span);
+        bool isByName = NameOrder.IsOrderedByName(kind, packed.Span) && !ElementReader.HasExpiries(packed.Span);
         ulong declaredCount = (Varint.Read(ref header) - (isByName ? NameOrder.HeaderFlag : 0)) >> 1;
         var elements = new ElementReader(kind, packed.Span, 0);
         List<(ulong Hash, int Start, int Length)> names = [];
@@ -39,10 +39,10 @@ public static class PackedCheck
             isInOrder &= !isByName || count == 0 || NameOrder.Compare(previous.Name, elements.Name) < 0;
             if (!isInOrder || double.IsNaN(elements.Score))
                 return false;
-            if (ElementReader.HasNames(kind))
+            if (ElementReader.HasUniqueNames(kind))
                 names.Add((StableHash.Hash64(elements.Name), elements.Ranges.NameStart, elements.Ranges.NameLength));
         }
-        return count > 0 && count == declaredCount && elements.End == packed.Length
+        return count > 0 && count == declaredCount && elements.NextOffset == packed.Length
             && (kind == RowKind.Hash || !ElementReader.HasExpiries(packed.Span)) && AreDistinct(names, packed);
     }
 
@@ -62,7 +62,7 @@ public static class PackedCheck
                 : packed.Span.Slice(left.Start, left.Length).SequenceCompareTo(packed.Span.Slice(right.Start, right.Length));
     }
 
-    private static bool IsStream(in StreamView stream)
+    private static bool IsValidStream(in StreamView stream)
     {
         StreamId last = StreamId.Zero;
         int count = 0;
@@ -70,16 +70,16 @@ public static class PackedCheck
         for (long start = 0; start < stream.Blocks.Length;)
         {
             StreamBlock block = stream.Blocks.At(start);
-            if (!IsBlock(block, ref last))
+            if (!IsValidBlock(block, ref last))
                 return false;
             (count, lastBlock, start) = (count + block.Count, start, block.End);
         }
-        return count == stream.Count && lastBlock == stream.LastBlock && last <= stream.LastId && AreGroups(stream.GroupList);
+        return count == stream.Count && lastBlock == stream.LastBlockOffset && last <= stream.LastId && AreValidGroups(stream.GroupList);
     }
 
     /// <param name="block">The stream block to validate.</param>
     /// <param name="last">On entry, the last ID before the block. On return, the last ID in the block.</param>
-    internal static bool IsBlock(in StreamBlock block, ref StreamId last)
+    internal static bool IsValidBlock(in StreamBlock block, ref StreamId last)
     {
         if (block.FirstId <= last)
             return false;
@@ -89,17 +89,17 @@ public static class PackedCheck
         {
             if (entries.Id <= last || entries.Id < block.FirstId)
                 return false;
-            for (StreamFields fields = entries.Fields; fields.Left > 0;)
+            for (StreamFields fields = entries.Fields; fields.Remaining > 0;)
                 fields.MoveNext();
         }
         return count > 0 && count == block.Count;
     }
 
-    internal static bool AreGroups(StreamGroups groups)
+    internal static bool AreValidGroups(StreamGroups groups)
     {
         for (ReadOnlySpan<byte> previous = default; groups.MoveNext(); previous = groups.Name)
         {
-            if (groups.Left < groups.Count - 1 && previous.SequenceCompareTo(groups.Name) >= 0)
+            if (groups.Remaining < groups.Count - 1 && previous.SequenceCompareTo(groups.Name) >= 0)
                 return false;
             using StreamGroup group = groups.Open();
             for (int next = 1; next < group.Pending.Length; next++)
@@ -108,6 +108,6 @@ public static class PackedCheck
                     return false;
             }
         }
-        return new StreamProducers(groups.Trailer(), nowMs: 0).IsValid();
+        return new StreamProducers(groups.ProducerSection(), nowMs: 0).IsValid();
     }
 }

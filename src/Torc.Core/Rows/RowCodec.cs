@@ -77,9 +77,9 @@ internal static class RowCodec
             : head.Expiry == head.Max ? ExpiryAtMax
             : head.Expiry == head.Base ? ExpiryAtBase
             : ExpiryExplicit;
-        Check.Deep(head.Kind != RowKind.Counter && (head.Item.IsNone || head.Kind == RowKind.String));
+        Check.Deep(head.Kind != RowKind.Counter && (head.Attributes.IsNone || head.Kind == RowKind.String));
         bool isHighKind = (int)head.Kind >= FirstHighKind;
-        to.WriteByte((byte)((head.Item.IsNone && !isHighKind ? (int)head.Kind : ExtendedKind)
+        to.WriteByte((byte)((head.Attributes.IsNone && !isHighKind ? (int)head.Kind : ExtendedKind)
             | baseTag << BaseTagShift | expiryTag << ExpiryTagShift | (isShort ? 0 : GeneralForm)));
         if (baseTag == BaseExplicit)
             WriteVersion(to, head.Base);
@@ -89,10 +89,10 @@ internal static class RowCodec
             Varint.Write(to, (ulong)head.ExpiryMs);
         if (isHighKind)
             Varint.Write(to, (ulong)head.Kind << 1 | 1);
-        if (head.Item.IsNone)
+        if (head.Attributes.IsNone)
             return;
-        Varint.Write(to, ((ulong)head.Item.Flags << MarkBits | (byte)head.Item.Marks) << 1);
-        to.WriteUInt64(head.Item.Cas);
+        Varint.Write(to, ((ulong)head.Attributes.Flags << MarkBits | (byte)head.Attributes.Marks) << 1);
+        to.WriteUInt64(head.Attributes.Cas);
     }
 
     public static void WriteCell(ByteWriter to, scoped in RowHead head, scoped in RowCell cell)
@@ -141,9 +141,9 @@ internal static class RowCodec
         head = new RowHead(max, baseVersion, kind, expiry, (long)expiryMs, item);
         valid &= expiryTag switch
         {
-            ExpiryAtMax => !head.Covers(max),
+            ExpiryAtMax => !head.Supersedes(max),
             ExpiryAtBase => baseTag == BaseExplicit && kind != RowKind.None,
-            ExpiryExplicit => IsExplicit(expiry, max) && expiry != baseVersion && !head.Covers(expiry),
+            ExpiryExplicit => IsExplicit(expiry, max) && expiry != baseVersion && !head.Supersedes(expiry),
             _ => true,
         };
         if (baseTag == BaseAtMaxWithRequestIds)
@@ -193,7 +193,7 @@ internal static class RowCodec
         ReadOnlySpan<byte> subKey = Varint.ReadBytes(ref from);
         ReadOnlySpan<byte> value = isTombstone ? default : Varint.ReadBytes(ref from);
         cell = new RowCell(kind, subKey, version, isTombstone, value);
-        valid &= !head.Covers(version) && (int)kind <= LastKind;
+        valid &= !head.Supersedes(version) && (int)kind <= LastKind;
         valid &= kind != RowKind.None || (subKey.IsEmpty && !isTombstone && RowRequestIds.IsValid(value));
         valid &= kind != RowKind.String || (subKey.IsEmpty && !isTombstone);
         return valid && !from.Failed;

@@ -9,14 +9,14 @@ namespace Torc.Core.Rows;
 /// <param name="Kind">The base's data type. A base of kind <see cref="RowKind.None"/> is a delete.</param>
 /// <param name="Expiry">The expiry's version; None when the row has no expiry.</param>
 /// <param name="ExpiryMs">The expiry time in Unix milliseconds. 0 clears an older expiry time (PERSIST).</param>
-/// <param name="Item">The memcached attributes, which only a string can have.</param>
-public readonly record struct RowHead(Version Max, Version Base, RowKind Kind, Version Expiry, long ExpiryMs, ItemAttributes Item = default)
+/// <param name="Attributes">The memcached attributes, which only a string can have.</param>
+public readonly record struct RowHead(Version Max, Version Base, RowKind Kind, Version Expiry, long ExpiryMs, ItemAttributes Attributes = default)
 {
     /// <summary>
     /// Whether the base supersedes a cell or an expiry with this version. Every base supersedes lower versions, and a
     /// delete also supersedes its own version.
     /// </summary>
-    public bool Covers(Version version) => Kind == RowKind.None ? version <= Base : version < Base;
+    public bool Supersedes(Version version) => Kind == RowKind.None ? version <= Base : version < Base;
 
     /// <summary>
     /// Orders bases by version. On a tie, a delete wins, then the greater kind, and then the greater attributes.
@@ -27,7 +27,7 @@ public readonly record struct RowHead(Version Max, Version Base, RowKind Kind, V
         if (order != 0)
             return order;
         if (left.Kind == right.Kind)
-            return left.Item == right.Item ? 0 : ItemAttributes.Compare(left.Item, right.Item);
+            return left.Attributes == right.Attributes ? 0 : ItemAttributes.Compare(left.Attributes, right.Attributes);
         if (left.Kind == RowKind.None)
             return 1;
         return right.Kind == RowKind.None ? -1 : left.Kind.CompareTo(right.Kind);

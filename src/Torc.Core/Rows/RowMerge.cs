@@ -55,7 +55,7 @@ public static class RowMerge
         RowHead head = MergeHeads(left.Head, right.Head, max);
         // A delete must not hide a later sibling (one of several concurrent values that a key keeps). Replace the
         // delete with a string base at the next version, which supersedes the same versions.
-        if (head.Kind == RowKind.None && !head.Covers(Version.Max(left.SiblingsVersion, right.SiblingsVersion)))
+        if (head.Kind == RowKind.None && !head.Supersedes(Version.Max(left.SiblingsVersion, right.SiblingsVersion)))
             head = head with { Base = head.Base.Next, Kind = RowKind.String };
         MergeAnalysis analysis = default;
         analysis.Analyze(left, right, head);
@@ -83,7 +83,7 @@ public static class RowMerge
     /// earlier write with a faster clock would apply to it. A TTL change has no effect on a row that was deleted before
     /// it.
     /// </summary>
-    public static bool Reflects(in RowView merged, in RowView delta)
+    public static bool ContainsWrite(in RowView merged, in RowView delta)
     {
         Version version = delta.MaxVersion;
         if (delta.IsAbsent)
@@ -117,8 +117,8 @@ public static class RowMerge
     {
         RowHead greater = RowHead.CompareBases(left, right) >= 0 ? left : right;
         RowHead expiry = RowHead.CompareExpiries(left, right) >= 0 ? left : right;
-        bool isKept = !expiry.Expiry.IsNone && !greater.Covers(expiry.Expiry);
-        return new RowHead(max, greater.Base, greater.Kind, isKept ? expiry.Expiry : Version.None, isKept ? expiry.ExpiryMs : 0, greater.Item);
+        bool isKept = !expiry.Expiry.IsNone && !greater.Supersedes(expiry.Expiry);
+        return new RowHead(max, greater.Base, greater.Kind, isKept ? expiry.Expiry : Version.None, isKept ? expiry.ExpiryMs : 0, greater.Attributes);
     }
 
     private static void Write(in RowView left, in RowView right, in RowHead head, in MergeAnalysis analysis, ByteWriter into)
@@ -130,7 +130,7 @@ public static class RowMerge
         var pairs = new CellPairs(left, right);
         while (pairs.MoveNext())
         {
-            if (head.Covers(pairs.Greater.Version))
+            if (head.Supersedes(pairs.Greater.Version))
                 continue;
             if (isShort)
                 into.Write(pairs.Greater.Value);
@@ -155,7 +155,7 @@ public static class RowMerge
             var pairs = new CellPairs(left, right);
             while (pairs.MoveNext())
             {
-                bool isKept = !head.Covers(pairs.Greater.Version);
+                bool isKept = !head.Supersedes(pairs.Greater.Version);
                 IsLeft &= isKept ? pairs.IsLeft : !pairs.InLeft;
                 IsRight &= isKept ? pairs.IsRight : !pairs.InRight;
                 if (!isKept)

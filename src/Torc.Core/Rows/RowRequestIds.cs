@@ -7,20 +7,20 @@ namespace Torc.Core.Rows;
 /// Identifies one update of a key across retries and coordinators. It consists of the node that received the command
 /// and a number that is unique on that node.
 /// </summary>
-/// <param name="Node">The node's id, or <see cref="ByClient"/>, or <see cref="ByVersion"/>.</param>
+/// <param name="Node">The node's id, or <see cref="ClientSuppliedNode"/>, or <see cref="PlainWriteNode"/>.</param>
 /// <param name="Number">
-/// A timestamp from that node's clock, which also gives the request's age. For <see cref="ByClient"/>, it is a hash of
+/// A timestamp from that node's clock, which also gives the request's age. For <see cref="ClientSuppliedNode"/>, it is a hash of
 /// the ID that the client supplied.
 /// </param>
 public readonly record struct RequestId(ushort Node, ulong Number)
 {
     /// <summary>A reserved node ID which means that the client supplied the request ID.</summary>
-    public const ushort ByClient = ushort.MaxValue;
+    public const ushort ClientSuppliedNode = ushort.MaxValue;
 
     /// <summary>
     /// A reserved node ID for a plain write (such as an unconditional SET), which is identified by its version.
     /// </summary>
-    public const ushort ByVersion = ushort.MaxValue - 1;
+    public const ushort PlainWriteNode = ushort.MaxValue - 1;
 
     public static RequestId None => default;
 
@@ -28,10 +28,10 @@ public readonly record struct RequestId(ushort Node, ulong Number)
     /// Returns the ID under which an update records the plain write that it is based on. The number is a hash of the
     /// version, made odd because 0 means no ID.
     /// </summary>
-    public static RequestId OfWrite(Version version) => new(ByVersion, StableHash.Combine(version.Stamp, version.ActorValue) | 1);
+    public static RequestId OfWrite(Version version) => new(PlainWriteNode, StableHash.Combine(version.Stamp, version.ActorValue) | 1);
 
     /// <summary>Whether the number is the timestamp at which the request started.</summary>
-    public bool HasTime => Node < ByVersion;
+    public bool HasTime => Node < PlainWriteNode;
 
     public bool IsNone => Number == 0;
 }
@@ -142,7 +142,7 @@ public static class RowRequestIds
             return true;
         ReadOnlySpan<byte> entries = newer.RequestIds;
         return TryRead(ref entries, out RowRequestEntry first)
-            && first.Id.Node == RequestId.ByVersion
+            && first.Id.Node == RequestId.PlainWriteNode
             && !TryFind(olderEntries, first.Id, out _);
     }
 
@@ -153,11 +153,11 @@ public static class RowRequestIds
     /// </remarks>
     /// <param name="newer">A row that lacks the attempt's request ID.</param>
     /// <param name="recorded">The attempt's <see cref="RecordedReply"/>.</param>
-    public static bool RulesOut(in RowView newer, ReadOnlySpan<byte> recorded)
+    public static bool ProvesUncommitted(in RowView newer, ReadOnlySpan<byte> recorded)
     {
         ReadOnlySpan<byte> entries = newer.RequestIds;
         return TryRead(ref entries, out RowRequestEntry first)
-            && first.Id.Node == RequestId.ByVersion
+            && first.Id.Node == RequestId.PlainWriteNode
             && RecordedReply.StampOf(recorded) > RecordedReply.StampOf(first.Reply);
     }
 

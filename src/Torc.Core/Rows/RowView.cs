@@ -117,11 +117,11 @@ public ref struct RowView
     /// </summary>
     public readonly ItemAttributes Attributes =>
         !_encoded.IsEmpty && RowCodec.IsExtended(_encoded[0]) && (IsSingleVersion || ContentVersion == BaseVersion)
-        ? Head.Item : default;
+        ? Head.Attributes : default;
 
     /// <summary>Unix milliseconds; 0 when the row does not expire.</summary>
     public readonly long ExpiryMs => _encoded.IsEmpty || !RowCodec.HasExpiry(_encoded[0]) ? 0
-        : SimpleRow.Is(_encoded) ? SimpleRow.ExpiryMsOf(_encoded)
+        : SimpleRow.IsSimple(_encoded) ? SimpleRow.ExpiryMsOf(_encoded)
         : Head.ExpiryMs;
 
     /// <summary>
@@ -212,7 +212,7 @@ public ref struct RowView
     }
 
     /// <summary>Whether this is a counter with per-coordinator totals (<see cref="Totals"/>).</summary>
-    public readonly bool HasTotals => !IsShort && Kind == RowKind.String && HasCounterCell();
+    public readonly bool HasCounterTotals => !IsShort && Kind == RowKind.String && HasCounterCell();
 
     /// <summary>
     /// The version of the newest cell with concurrent values (<see cref="Siblings.SiblingSet"/>), or None.
@@ -246,7 +246,7 @@ public ref struct RowView
     /// the same digest, and only the absent row has digest 0. The cell hashes are summed, which allows incremental
     /// updates.
     /// </summary>
-    public readonly ulong Digest => IsAbsent ? 0 : SimpleRow.Is(_encoded) ? SimpleDigest() : GeneralDigest();
+    public readonly ulong Digest => IsAbsent ? 0 : SimpleRow.IsSimple(_encoded) ? SimpleDigest() : GeneralDigest();
 
     /// <summary>
     /// Decodes untrusted bytes. Returns false unless they are the canonical encoding of a row whose greatest version is
@@ -304,10 +304,10 @@ public ref struct RowView
     public readonly bool IsExpired(long wallMs) => HasExpiry && ExpiryMs <= wallMs;
 
     /// <summary>Whether the key has expired, or is a hash whose fields have all expired.</summary>
-    public readonly bool IsFullyExpired(long wallMs) => IsExpired(wallMs) || (HasFieldExpiries && !ElementReader.HasLive(Value, wallMs));
+    public readonly bool IsFullyExpired(long wallMs) => IsExpired(wallMs) || (HasFieldExpiries && !ElementReader.HasLiveField(Value, wallMs));
 
     /// <summary>Views bytes that <see cref="TryDecode"/> has accepted before, without checking them again.</summary>
-    public static RowView OfDecoded(Version max, ReadOnlySpan<byte> bytes) =>
+    public static RowView FromValidated(Version max, ReadOnlySpan<byte> bytes) =>
         ChunkManifest.IsManifest(bytes) && TryDecode(max, bytes, out RowView row) ? row : new RowView(max, bytes);
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
@@ -376,7 +376,7 @@ public ref struct RowView
         }
         bool hasRequestIdsAtMax = !requestIds.Version.IsNone && requestIds.Version == head.Max && head.Base == head.Max;
         bool fitsShort = RowCodec.IsShort(head, (int)count - (hasRequestIdsAtMax ? 1 : 0), value.Version == head.Max);
-        return from.Complete && reachesMax && !fitsShort;
+        return from.IsFullyRead && reachesMax && !fitsShort;
     }
 
     /// <summary>
@@ -468,7 +468,7 @@ public ref struct RowView
             return rest.TakeRest();
         }
         TryFindValueCell(out RowCell cell);
-        return HasTotals ? Totals.AddAll(this, cell.Value) : cell.Value;
+        return HasCounterTotals ? Totals.AddAll(this, cell.Value) : cell.Value;
     }
 
     /// <summary>

@@ -153,7 +153,7 @@ public static class RowWriter
     public static LargeEdit? Rewrite(ByteWriter to, Version version, in RowView row)
     {
         if (row.Large is LargeRow large)
-            return large.Renew(version, row.ExpiryMs);
+            return large.WithVersionAndExpiry(version, row.ExpiryMs);
         if (row.HasValue)
             WithExpiry(to, version, row, row.ExpiryMs);
         else

@@ -16,7 +16,7 @@ internal static class SimpleRow
     private const int Mask =
         RowCodec.GeneralForm | (RowCodec.BaseAtMax << RowCodec.BaseTagShift) | (2 << RowCodec.ExpiryTagShift);
 
-    public static bool Is(ReadOnlySpan<byte> row) =>
+    public static bool IsSimple(ReadOnlySpan<byte> row) =>
         !row.IsEmpty && (row[0] & Mask) == RowCodec.BaseAtMax << RowCodec.BaseTagShift
         && (row[0] & RowCodec.KindMask) != 0 && !RowCodec.IsExtended(row[0]);
 
@@ -37,7 +37,7 @@ internal static class SimpleRow
     public static bool TrySplit(ReadOnlySpan<byte> row, out ReadOnlySpan<byte> requestIds, out ReadOnlySpan<byte> value)
     {
         requestIds = value = default;
-        if (!Is(row))
+        if (!IsSimple(row))
             return false;
         value = row[1..];
         return (!RowCodec.HasExpiry(row[0]) || Varint.TryRead(ref value, out _))

@@ -27,15 +27,15 @@ public interface IProvisioner
 /// <summary>
 /// A request to a provisioner: either an order for new nodes, or the release of nodes that are not cluster members.
 /// </summary>
-/// <param name="Order">
+/// <param name="OrderId">
 /// The order's ID. It is unique across clusters, and stays the same when the order is retried.
 /// </param>
-/// <param name="Wanted">
+/// <param name="NodesToAdd">
 /// The number of nodes to start, each with an empty data directory and the members as its seeds. It is 0 for a release.
 /// </param>
-/// <param name="Released">The peer addresses of the nodes to terminate, along with their data.</param>
+/// <param name="AddressesToRemove">The peer addresses of the nodes to terminate, along with their data.</param>
 /// <param name="Members">Peer addresses of all members.</param>
-public sealed record ProvisionerCall(string Order, int Wanted, IReadOnlyList<string> Released, IReadOnlyList<string> Members)
+public sealed record ProvisionerCall(string OrderId, int NodesToAdd, IReadOnlyList<string> AddressesToRemove, IReadOnlyList<string> Members)
 {
     private volatile ProvisionerOutcome? _outcome;
     private volatile bool _isRevoked;
@@ -60,7 +60,7 @@ public sealed record ProvisionerCall(string Order, int Wanted, IReadOnlyList<str
     /// Revokes a release. An order keeps running, because it cannot harm a member, and stopping it would also stop the
     /// nodes that it has started.
     /// </summary>
-    public void Revoke() => _isRevoked = Wanted == 0;
+    public void Revoke() => _isRevoked = NodesToAdd == 0;
 }
 
 public sealed record ProvisionerOutcome(IReadOnlyList<string> Started, string? Failure);

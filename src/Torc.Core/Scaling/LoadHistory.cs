@@ -64,14 +64,14 @@ internal sealed class LoadHistory
     /// Whether a condition has held long enough to justify adding nodes. It must hold for longer if a node was recently
     /// down or catching up.
     /// </summary>
-    public bool HasLasted(Func<LoadSlice, bool> condition)
+    public bool IsSustained(Func<LoadSlice, bool> condition)
     {
         int needed = _slices.TakeLast(DisturbedSlices).All(static slice => slice.WasHealthy) ? RecentSlices : Math.Min(DisturbedSlices, SlicesMax);
         return _slices.Count >= needed && _slices.TakeLast(needed).All(condition);
     }
 
     /// <summary>Whether the history covers a whole cool-down period.</summary>
-    public bool IsFull => _slices.Count >= SlicesMax;
+    public bool CoversCoolDown => _slices.Count >= SlicesMax;
 
     private long SliceMicros => Math.Max(_coolDownMicros / SlicesInCoolDown, SliceMicrosMin);
 

@@ -4,7 +4,7 @@ namespace Torc.Core.Scaling;
 public sealed record NodeLoad
 {
     /// <summary>CPU time as a fraction of the node's CPU budget. It exceeds 1 while the node is over budget.</summary>
-    public double Processor { get; init; }
+    public double CpuUsage { get; init; }
 
     /// <summary>The rate of data commands from the clients that are connected to this node.</summary>
     public double RequestsPerSecond { get; init; }
@@ -43,7 +43,7 @@ public sealed record NodeLoad
     /// </summary>
     public static NodeLoad Mean(IReadOnlyList<NodeLoad> loads) => loads[^1] with
     {
-        Processor = loads.Average(static load => load.Processor),
+        CpuUsage = loads.Average(static load => load.CpuUsage),
         RequestsPerSecond = loads.Average(static load => load.RequestsPerSecond),
         P99Micros = loads.Select(static load => load.P99Micros).Order().ElementAt(loads.Count / 2),
     };

@@ -48,11 +48,11 @@ internal sealed class Provisioning(IProvisioner? provisioner)
     /// </summary>
     public ClusterMap Order(ClusterSnapshot snapshot, ScalingState state, int count)
     {
-        if (state.Wanted > state.Policy.NodesMax - snapshot.Map.Nodes.Count)
-            state = Closed(state);
-        if (state.Wanted == 0)
-            state = state with { FirstIdOfOrder = (ushort)snapshot.Map.NextNodeId() };
-        return AllowCall(snapshot, state with { Task = ScalingTask.Ordering, Wanted = Math.Max(count, state.Wanted) });
+        if (state.OrderedNodes > state.Policy.NodesMax - snapshot.Map.Nodes.Count)
+            state = WithOrderClosed(state);
+        if (state.OrderedNodes == 0)
+            state = state with { FirstNodeIdAfterOrder = (ushort)snapshot.Map.NextNodeId() };
+        return AllowCall(snapshot, state with { Task = ScalingTask.Ordering, OrderedNodes = Math.Max(count, state.OrderedNodes) });
     }
 
     public (ClusterMap? Next, string Reason) Continue(ClusterSnapshot snapshot, ScalingState state)
@@ -60,24 +60,24 @@ internal sealed class Provisioning(IProvisioner? provisioner)
         ClusterMap map = snapshot.Map;
         switch (state.Task)
         {
-            case ScalingTask.Ordering or ScalingTask.GivingBack or ScalingTask.Withdrawing:
+            case ScalingTask.Ordering or ScalingTask.Releasing or ScalingTask.ReleasingUnjoined:
                 return Call(snapshot, state);
-            case ScalingTask.Awaiting:
+            case ScalingTask.AwaitingNodes:
                 return Await(snapshot, state);
             case var _ when map.IsChanging:
                 return (null, "Waiting for the cluster change to finish; see 'torc progress'.");
         }
         ScalingState next = state.Addresses.IsEmpty
-            ? state.Idle()
-            : state with { Task = state.Task == ScalingTask.Joining ? ScalingTask.Awaiting : ScalingTask.GivingBack };
-        return (ScalingSteps.Set(map, next), "The cluster change has finished.");
+            ? state.WithoutTask()
+            : state with { Task = state.Task == ScalingTask.Joining ? ScalingTask.AwaitingNodes : ScalingTask.Releasing };
+        return (ScalingSteps.NextMapWith(map, next), "The cluster change has finished.");
     }
 
     private ClusterMap AllowCall(ClusterSnapshot snapshot, ScalingState state)
     {
-        if (_proposed?.Number != state.Calls + 1)
-            _proposed = (state.Calls + 1, snapshot.Now.MonotonicMicros);
-        return ScalingSteps.Set(snapshot.Map, state with { Calls = state.Calls + 1, Attempts = state.Attempts + 1 });
+        if (_proposed?.Number != state.AuthorizedCalls + 1)
+            _proposed = (state.AuthorizedCalls + 1, snapshot.Now.MonotonicMicros);
+        return ScalingSteps.NextMapWith(snapshot.Map, state with { AuthorizedCalls = state.AuthorizedCalls + 1, Attempts = state.Attempts + 1 });
     }
 
     private (ClusterMap? Next, string Reason) Call(ClusterSnapshot snapshot, ScalingState state)
@@ -87,27 +87,27 @@ internal sealed class Provisioning(IProvisioner? provisioner)
         bool isOrder = state.Task == ScalingTask.Ordering;
         string[] members = [.. map.Nodes.Select(static node => node.PeerAddress)], released = [.. state.Addresses.Except(members)];
         string named = string.Join(", ", released);
-        string status = isOrder ? $"Asking the provisioner for {Count(state.Wanted)}." : $"Releasing {named}.";
+        string status = isOrder ? $"Asking the provisioner for {NodeCountText(state.OrderedNodes)}." : $"Releasing {named}.";
         string gaveUp = isOrder
-            ? $"Gave up asking for {Count(state.Wanted)}."
+            ? $"Gave up asking for {NodeCountText(state.OrderedNodes)}."
             : $"Gave up releasing {named}: shut it down manually.";
         if (!isOrder && released.Length == 0)
-            return (ScalingSteps.Set(map, state.Idle()), "There are no nodes to release.");
-        if (state.Task == ScalingTask.Withdrawing && AddedByOperator(map, state) is [_, ..] addedByOperator)
+            return (ScalingSteps.NextMapWith(map, state.WithoutTask()), "There are no nodes to release.");
+        if (state.Task == ScalingTask.ReleasingUnjoined && AddedByOperator(map, state) is [_, ..] addedByOperator)
             return GiveUp(snapshot, state,
-                $"Leaving {named} running: it may be {Named(addedByOperator)}, which the operator added under another "
+                $"Leaving {named} running: it may be {NodeListText(addedByOperator)}, which the operator added under another "
                     + "address. If it is not, shut it down manually.");
         if (provisioner is null)
             return now - (_noProvisionerSinceMicros ??= now) < AwaitedMicrosMax
                 ? (null, $"{status} Waiting for a node that has a provisioner.")
                 : GiveUp(snapshot, state, $"{gaveUp} No node has a provisioner.");
-        if (_proposed is var (number, proposedMicros) && number == state.Calls)
+        if (_proposed is var (number, proposedMicros) && number == state.AuthorizedCalls)
         {
             (_proposed, _failedMicros) = (null, null);
             // After a longer delay, another controller may have taken over unnoticed, so a release must be authorized
             // by the voters again.
             if (isOrder || now - proposedMicros < ScalingController.TakeoverDelayMicros)
-                provisioner.Begin(_call = new ProvisionerCall($"{map.ClusterId:x16}-{state.Orders + 1}", isOrder ? state.Wanted : 0, released, members));
+                provisioner.Begin(_call = new ProvisionerCall($"{map.ClusterId:x16}-{state.ClosedOrders + 1}", isOrder ? state.OrderedNodes : 0, released, members));
         }
         if (_call is not null)
         {
@@ -115,14 +115,14 @@ internal sealed class Provisioning(IProvisioner? provisioner)
                 _call.Revoke();
             if (_call.Outcome is not { } outcome)
                 return (null, status + _failure);
-            if ((outcome.Failure ?? (isOrder ? FindFault(outcome.Started, state.Wanted, members) : null)) is not { } failure)
-                return (ScalingSteps.Set(map, isOrder
-                    ? Filled(state, outcome.Started)
-                    : state.Idle().WithNote(snapshot.Now.WallMs, $"Released {named}.")), status);
+            if ((outcome.Failure ?? (isOrder ? FindFault(outcome.Started, state.OrderedNodes, members) : null)) is not { } failure)
+                return (ScalingSteps.NextMapWith(map, isOrder
+                    ? WithOrderFilled(state, outcome.Started)
+                    : state.WithoutTask().WithNote(snapshot.Now.WallMs, $"Released {named}.")), status);
             _failure = $" The provisioner failed: {failure}";
             // With the same order ID, the provisioner would keep returning these existing members, so close the order.
             if (state.Attempts >= AttemptsMax && outcome.Started.Intersect(members).Any())
-                return GiveUp(snapshot, Closed(state), gaveUp);
+                return GiveUp(snapshot, WithOrderClosed(state), gaveUp);
             (_call, _failedMicros) = (null, now);
         }
         if (state.Attempts >= AttemptsMax)
@@ -131,24 +131,24 @@ internal sealed class Provisioning(IProvisioner? provisioner)
     }
 
     private static ushort[] AddedByOperator(ClusterMap map, ScalingState state) =>
-        [.. map.Nodes.Select(static node => node.Id).Where(id => id >= state.FirstIdOfOrder).Except(state.Added)];
+        [.. map.Nodes.Select(static node => node.Id).Where(id => id >= state.FirstNodeIdAfterOrder).Except(state.AddedNodes)];
 
     private static string? FindFault(IReadOnlyList<string> started, int wanted, string[] members) =>
         started.Count == 0 || started.Count > wanted
-            ? $"it returned {Count(started.Count)}, but was asked for {wanted}."
+            ? $"it returned {NodeCountText(started.Count)}, but was asked for {wanted}."
         : started.FirstOrDefault(members.Contains) is { } member ? $"it returned {member}, which is already a member."
         : null;
 
-    private static ScalingState Filled(ScalingState state, IReadOnlyList<string> started) =>
-        Closed(state).Idle() with { Task = ScalingTask.Awaiting, Addresses = [.. started.Distinct()] };
+    private static ScalingState WithOrderFilled(ScalingState state, IReadOnlyList<string> started) =>
+        WithOrderClosed(state).WithoutTask() with { Task = ScalingTask.AwaitingNodes, Addresses = [.. started.Distinct()] };
 
     /// <summary>Closes the current order, so that the next order gets a new ID.</summary>
-    private static ScalingState Closed(ScalingState state) => state with { Orders = state.Orders + 1, Wanted = 0 };
+    private static ScalingState WithOrderClosed(ScalingState state) => state with { ClosedOrders = state.ClosedOrders + 1, OrderedNodes = 0 };
 
     private (ClusterMap? Next, string Reason) GiveUp(ClusterSnapshot snapshot, ScalingState state, string reason)
     {
         GaveUpMicros = snapshot.Now.MonotonicMicros;
-        return (ScalingSteps.Set(snapshot.Map, state.Idle().WithNote(snapshot.Now.WallMs, reason + _failure)), reason + _failure);
+        return (ScalingSteps.NextMapWith(snapshot.Map, state.WithoutTask().WithNote(snapshot.Now.WallMs, reason + _failure)), reason + _failure);
     }
 
     /// <summary>
@@ -165,7 +165,7 @@ internal sealed class Provisioning(IProvisioner? provisioner)
         if (admitted.Length > 0) // The operator has already added them.
         {
             ScalingState rest = Joined(state, admitted);
-            ClusterMap next = ScalingSteps.Set(map, rest.Addresses.IsEmpty ? rest.Idle() : rest);
+            ClusterMap next = ScalingSteps.NextMapWith(map, rest.Addresses.IsEmpty ? rest.WithoutTask() : rest);
             return (next, "The operator has added the new nodes.");
         }
         if (map.IsChanging)
@@ -178,8 +178,8 @@ internal sealed class Provisioning(IProvisioner? provisioner)
         if (asking.Length == state.Addresses.Length || now - _askedSinceMicros >= StragglerMicros)
         {
             PlacementPlan plan = ChangePlanner.Plan(map, new ChangeRequest.Join(asking));
-            return plan.First is { } first
-                ? (ScalingSteps.Into(first,
+            return plan.FirstMap is { } first
+                ? (ScalingSteps.AttachState(first,
                     Joined(state, [.. first.Nodes.TakeLast(asking.Length)]) with { Task = ScalingTask.Joining }),
                     "Adding the new nodes.")
                 : Withdraw(snapshot, state, $"{addresses} cannot join: {plan.Refusal}");
@@ -198,13 +198,13 @@ internal sealed class Provisioning(IProvisioner? provisioner)
 
     private static ScalingState Joined(ScalingState state, NodeInfo[] nodes) => state with
     {
-        Added = state.Added.AddRange(nodes.Select(static node => node.Id)),
+        AddedNodes = state.AddedNodes.AddRange(nodes.Select(static node => node.Id)),
         Addresses = state.Addresses.RemoveAll(address => Array.Exists(nodes, node => node.PeerAddress == address)),
     };
 
     private (ClusterMap? Next, string Reason) Withdraw(ClusterSnapshot snapshot, ScalingState state, string reason)
     {
         GaveUpMicros = snapshot.Now.MonotonicMicros;
-        return (ScalingSteps.Set(snapshot.Map, state.WithNote(snapshot.Now.WallMs, reason) with { Task = ScalingTask.Withdrawing }), reason);
+        return (ScalingSteps.NextMapWith(snapshot.Map, state.WithNote(snapshot.Now.WallMs, reason) with { Task = ScalingTask.ReleasingUnjoined }), reason);
     }
 }

@@ -21,13 +21,13 @@ internal sealed class RebalanceMonitor
             .ToDictionary(static member => member.Id, member => _downSinceMicros.GetValueOrDefault(member.Id, now));
         ushort[] dead = [.. _downSinceMicros.Keys.Where(node => now - _downSinceMicros[node] >= DownMicrosMax).Order()];
         if (dead.Length > 0)
-            return $"{ScalingWords.Named(dead)} stayed down";
-        return _history.HasLasted(slice => IsOverloaded(slice, policy)) ? "the cluster is overloaded" : null;
+            return $"{ScalingWords.NodeListText(dead)} stayed down";
+        return _history.IsSustained(slice => IsOverloaded(slice, policy)) ? "the cluster is overloaded" : null;
     }
 
     private static bool IsOverloaded(LoadSlice slice, ScalingPolicy policy)
     {
-        Resource[] resources = [Resource.Processor(policy), Resource.Memory, Resource.Disk];
+        Resource[] resources = [Resource.Cpu(policy), Resource.Memory, Resource.Disk];
         return slice.P99Micros > policy.P99GoalMs * Instant.MicrosPerMs
             || Array.Exists(resources, resource => resource.Mean(slice) > resource.Limit);
     }

@@ -31,7 +31,7 @@ internal sealed class RebalanceRule
     /// <param name="hold">The decision of the other rules, which stands unless a rebalance is due.</param>
     public ScalingDecision Decide(ClusterMap map, ScalingPolicy policy, LoadHistory history, ScalingDecision.Hold hold)
     {
-        if (!history.IsFull || !history.Slices.All(static slice => slice.WasHealthy)
+        if (!history.CoversCoolDown || !history.Slices.All(static slice => slice.WasHealthy)
             || !history.Recent.All(slice => HasHeadroom(slice, policy))
             || map.Nodes.Count * map.PartitionCount > NodesTimesPartitionsMax)
             return hold;
@@ -47,7 +47,7 @@ internal sealed class RebalanceRule
         return full.Length == 0
             ? new ScalingDecision.Rebalance(why)
             : new ScalingDecision.Hold(
-                $"{why} A rebalance needs more free memory or disk space on {ScalingWords.Named(full)}.");
+                $"{why} A rebalance needs more free memory or disk space on {ScalingWords.NodeListText(full)}.");
     }
 
     /// <summary>Plans once for each map, because planning is expensive in a large cluster.</summary>
@@ -63,11 +63,11 @@ internal sealed class RebalanceRule
     /// </summary>
     private static bool HasHeadroom(LoadSlice slice, ScalingPolicy policy)
     {
-        Resource processor = Resource.Processor(policy);
+        Resource processor = Resource.Cpu(policy);
         return processor.Mean(slice) <= processor.Limit * ScalingRules.AfterDrainFraction
             && slice.P99Micros <= policy.P99GoalMs * Instant.MicrosPerMs * ScalingRules.NearGoalFraction;
     }
 
     private static bool HasRoom(NodeLoad load, double growth) => Array.TrueForAll(
-        [Resource.Memory, Resource.Disk], resource => resource.ShareOf(load) * (1 + growth) <= resource.Limit);
+        [Resource.Memory, Resource.Disk], resource => resource.UsageOf(load) * (1 + growth) <= resource.Limit);
 }

@@ -40,7 +40,7 @@ public sealed record ClusterSnapshot(
     {
         bool hasRequests = Members.Any(static member => member.Load is { RequestsPerSecond: > 0 });
         return Members.Where(static member => member.Load is not null).Select(member =>
-            KeyValuePair.Create(member.Id, hasRequests ? member.Load! : member.Load! with { Processor = 0 }));
+            KeyValuePair.Create(member.Id, hasRequests ? member.Load! : member.Load! with { CpuUsage = 0 }));
     }
 }
 
@@ -89,12 +89,12 @@ public sealed class ScalingController(ushort self, IProvisioner? provisioner)
         if (state is { Policy.Mode: ScalingMode.Off, Task: ScalingTask.None })
             return null;
         if (state.Controller != self)
-            return TakesOver(snapshot, state) ? ScalingSteps.Set(snapshot.Map, state with { Controller = self }) : null;
+            return TakesOver(snapshot, state) ? ScalingSteps.NextMapWith(snapshot.Map, state with { Controller = self }) : null;
         _vacantSinceMicros = null;
         if (reasonToCancel is not null)
         {
             Reason = $"Canceled the rebalance because {reasonToCancel}.";
-            return ScalingSteps.Into(ChangeSteps.Cancel(snapshot.Map), state.Idle().WithNote(snapshot.Now.WallMs, Reason));
+            return ScalingSteps.AttachState(ChangeSteps.Cancel(snapshot.Map), state.WithoutTask().WithNote(snapshot.Now.WallMs, Reason));
         }
         (ClusterMap? next, Reason) = state.Task == ScalingTask.None ? Decide(snapshot, state) : _provisioning.Continue(snapshot, state);
         return next;
@@ -103,7 +103,7 @@ public sealed class ScalingController(ushort self, IProvisioner? provisioner)
     private void RecordLoad(ClusterSnapshot snapshot, ScalingState state)
     {
         ClusterMap map = snapshot.Map;
-        if (map.IsChanging && !state.OwnsChange)
+        if (map.IsChanging && !state.IsChangingTopology)
             _operatorChangeMicros = snapshot.Now.MonotonicMicros;
         if (map.IsChanging || map.Nodes.Count != _members || state.Task != ScalingTask.None || state.Policy.Mode == ScalingMode.Off)
         {
@@ -159,9 +159,9 @@ public sealed class ScalingController(ushort self, IProvisioner? provisioner)
         {
             ScalingDecision.Add add => (_provisioning.Order(
                 snapshot,
-                add.StrainedPercent == 0
+                add.CpuPercentAtHighLatency == 0
                 ? state
-                : state with { StrainedPercent = add.StrainedPercent, StrainedNodes = map.Nodes.Count },
+                : state with { CpuPercentAtHighLatency = add.CpuPercentAtHighLatency, NodesAtHighLatency = map.Nodes.Count },
                 add.Count), reason),
             ScalingDecision.Drain drain => Drain(map, state, drain, reason),
             ScalingDecision.Rebalance => (Rebalance(map, state), reason),
@@ -196,32 +196,32 @@ public sealed class ScalingController(ushort self, IProvisioner? provisioner)
     private (ClusterMap? Next, string Reason) Drain(ClusterMap map, ScalingState state, ScalingDecision.Drain drain, string reason)
     {
         Placement.PlacementPlan plan = ChangePlanner.Plan(map, new ChangeRequest.Leave(drain.Nodes));
-        if (plan.First is { } first)
-            return (ScalingSteps.Into(first, state with
+        if (plan.FirstMap is { } first)
+            return (ScalingSteps.AttachState(first, state with
             {
                 Task = ScalingTask.Draining,
                 Addresses = [.. drain.Nodes.Select(node => map.NodeOf(node)!.PeerAddress)]
             }), reason);
-        _decision = new ScalingDecision.Hold($"{drain.Why} Cannot drain {Named(drain.Nodes)}: {plan.Refusal}");
+        _decision = new ScalingDecision.Hold($"{drain.Why} Cannot drain {NodeListText(drain.Nodes)}: {plan.Refusal}");
         return (null, _decision.Why);
     }
 
     private ClusterMap Rebalance(ClusterMap map, ScalingState state) =>
-        ScalingSteps.Into(_rebalance.PlanFor(map).First!, state with { Task = ScalingTask.Rebalancing });
+        ScalingSteps.AttachState(_rebalance.PlanFor(map).FirstMap!, state with { Task = ScalingTask.Rebalancing });
 
     private ClusterMap? MoveWeight(ClusterMap map, ScalingState state, ChangeRequest.MoveWeight move)
     {
-        if (ChangePlanner.Plan(map, move) is not { First: { } first, Moves.Count: > 0 })
+        if (ChangePlanner.Plan(map, move) is not { FirstMap: { } first, Moves.Count: > 0 })
         {
             // No partition would move, because of rack constraints or because there are too few partitions.
             (_decision, _mayMoveWeight) = (null, false);
             return null;
         }
         IEnumerable<OriginalWeight> before = ((ushort[])[move.From, move.To]).Select(node => new OriginalWeight(node, map.NodeOf(node)!.Weight));
-        return ScalingSteps.Into(first, state with
+        return ScalingSteps.AttachState(first, state with
         {
-            Task = ScalingTask.Weighing,
-            Weights = [.. state.Weights.Concat(before).DistinctBy(static weight => weight.Node)]
+            Task = ScalingTask.MovingWeight,
+            OriginalWeights = [.. state.OriginalWeights.Concat(before).DistinctBy(static weight => weight.Node)]
         });
     }
 }

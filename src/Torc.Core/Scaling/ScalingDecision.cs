@@ -17,17 +17,17 @@ internal abstract record ScalingDecision(string Why)
         public override string ActionText => "";
     }
 
-    /// <param name="StrainedPercent">
+    /// <param name="CpuPercentAtHighLatency">
     /// The mean CPU usage if the nodes are being added to meet the p99 latency goal, and otherwise 0.
     /// </param>
-    public sealed record Add(string Why, int Count, int StrainedPercent = 0) : ScalingDecision(Why)
+    public sealed record Add(string Why, int Count, int CpuPercentAtHighLatency = 0) : ScalingDecision(Why)
     {
-        public override string ActionText => $"add {ScalingWords.Count(Count)}";
+        public override string ActionText => $"add {ScalingWords.NodeCountText(Count)}";
     }
 
     public sealed record Drain(string Why, IReadOnlyList<ushort> Nodes) : ScalingDecision(Why)
     {
-        public override string ActionText => $"drain {ScalingWords.Named(Nodes)}";
+        public override string ActionText => $"drain {ScalingWords.NodeListText(Nodes)}";
     }
 
     public sealed record Rebalance(string Why) : ScalingDecision(Why)

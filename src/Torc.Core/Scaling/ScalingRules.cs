@@ -73,7 +73,7 @@ internal sealed class ScalingRules
     {
         (_map, _state, _policy, _history) = (map, state, state.Policy, history);
         _recent = LoadSlice.Mean(history.Recent);
-        _processor = Resource.Processor(_policy);
+        _processor = Resource.Cpu(_policy);
         _resources = [_processor, Resource.Memory, Resource.Disk];
     }
 
@@ -91,20 +91,20 @@ internal sealed class ScalingRules
 
     private long GoalMicros => _policy.P99GoalMs * Instant.MicrosPerMs;
 
-    private bool IsNearGoal => _history.HasLasted(slice => slice.P99Micros > GoalMicros * NearGoalFraction) || HasSlowNode;
+    private bool IsNearGoal => _history.IsSustained(slice => slice.P99Micros > GoalMicros * NearGoalFraction) || HasSlowNode;
 
     private bool HasSlowNode =>
-        _recent.Slowest.Key is var slowest && _history.HasLasted(slice => slice.Nodes.Any(node => node.Key == slowest && node.Value.P99Micros > GoalMicros));
+        _recent.Slowest.Key is var slowest && _history.IsSustained(slice => slice.Nodes.Any(node => node.Key == slowest && node.Value.P99Micros > GoalMicros));
 
     private string Latency => _recent.P99Micros > GoalMicros * NearGoalFraction
-        ? $"p99 is {Ms((long)Math.Round(_recent.P99Micros))}, and the goal is {_policy.P99GoalMs} ms"
-        : $"p99 is {Ms(_recent.Slowest.Value.P99Micros)} at node {_recent.Slowest.Key}, and the goal is "
+        ? $"p99 is {MillisecondsText((long)Math.Round(_recent.P99Micros))}, and the goal is {_policy.P99GoalMs} ms"
+        : $"p99 is {MillisecondsText(_recent.Slowest.Value.P99Micros)} at node {_recent.Slowest.Key}, and the goal is "
             + $"{_policy.P99GoalMs} ms";
 
     public ScalingDecision Decide()
     {
         if (Nodes < _policy.NodesMin)
-            return new ScalingDecision.Add($"The cluster has {Count(Nodes)}, and the lower bound is {_policy.NodesMin}.", _policy.NodesMin - Nodes);
+            return new ScalingDecision.Add($"The cluster has {NodeCountText(Nodes)}, and the lower bound is {_policy.NodesMin}.", _policy.NodesMin - Nodes);
         if (Nodes > _policy.NodesMax && Nodes > NodesMin)
         {
             ScalingDecision decision = DownToBound();
@@ -118,7 +118,7 @@ internal sealed class ScalingRules
         IReadOnlyList<LoadSlice> slices = _history.Recent;
         foreach (Resource resource in _resources)
         {
-            if (!_history.HasLasted(slice => resource.Mean(slice) > resource.Limit))
+            if (!_history.IsSustained(slice => resource.Mean(slice) > resource.Limit))
                 continue;
             int up = _recent.Nodes.Count;
             // Extrapolate the recent growth, because new nodes take time to start.
@@ -135,12 +135,12 @@ internal sealed class ScalingRules
             return null;
         foreach (Resource resource in _resources)
         {
-            bool isUrgent = resource.ShareOf(resource.Highest(_recent).Value) > resource.Limit || (resource == _processor && IsNearGoal);
-            if (!isUrgent && !_history.IsFull)
+            bool isUrgent = resource.UsageOf(resource.MostLoadedNode(_recent).Value) > resource.Limit || (resource == _processor && IsNearGoal);
+            if (!isUrgent && !_history.CoversCoolDown)
                 continue;
             IReadOnlyList<LoadSlice> slices = isUrgent ? _history.Recent : _history.Slices;
             LoadSlice mean = LoadSlice.Mean(slices);
-            ushort busy = resource.Highest(mean).Key;
+            ushort busy = resource.MostLoadedNode(mean).Key;
             if (mean.WasHealthy && slices.All(slice => IsFarAbove(resource, slice, busy)) && MoveFrom(resource, mean) is { } move)
                 return move;
         }
@@ -149,7 +149,7 @@ internal sealed class ScalingRules
 
     private static bool IsFarAbove(Resource resource, LoadSlice slice, ushort node) =>
         slice.Nodes.Any(other => other.Key == node
-            && resource.ShareOf(other.Value) >= Math.Max(resource.Limit * BusyFraction, resource.Mean(slice) * UnevenFactor));
+            && resource.UsageOf(other.Value) >= Math.Max(resource.Limit * BusyFraction, resource.Mean(slice) * UnevenFactor));
 
     /// <summary>
     /// Moves weight from the busiest node to an idle node until either would reach the mean, assuming that load is
@@ -157,39 +157,39 @@ internal sealed class ScalingRules
     /// </summary>
     private ScalingDecision.MoveWeight? MoveFrom(Resource resource, LoadSlice slice)
     {
-        (ushort busy, NodeLoad high) = resource.Highest(slice);
+        (ushort busy, NodeLoad high) = resource.MostLoadedNode(slice);
         double mean = resource.Mean(slice);
         int weight = WeightOf(busy);
         // A weight that the operator has set is pinned, and cannot be reduced.
         int spare = OriginalWeightOf(busy) == OriginalWeight.Pinned ? 0 : weight - (OriginalWeightOf(busy) + WeightFactorMax - 1) / WeightFactorMax;
-        int excess = Math.Min(Math.Min(spare, weight / StepDivisor), (int)(weight * (1 - mean / resource.ShareOf(high))));
-        foreach ((ushort idle, NodeLoad low) in slice.Nodes.OrderBy(node => resource.ShareOf(node.Value)))
+        int excess = Math.Min(Math.Min(spare, weight / StepDivisor), (int)(weight * (1 - mean / resource.UsageOf(high))));
+        foreach ((ushort idle, NodeLoad low) in slice.Nodes.OrderBy(node => resource.UsageOf(node.Value)))
         {
             // Limit the receiver's growth in every resource, so that it does not have to give the weight back later.
             double growth = _resources.Min(other =>
                 (other == resource ? mean : Math.Max(other.Limit * BusyFraction, other.Mean(slice)))
-                / Math.Max(other.ShareOf(low), double.Epsilon)) - 1;
+                / Math.Max(other.UsageOf(low), double.Epsilon)) - 1;
             int room = Math.Min(OriginalWeightOf(idle) * WeightFactorMax, NodeInfo.WeightMax) - WeightOf(idle);
             int amount = (int)Math.Min(Math.Min(excess, room), WeightOf(idle) * growth);
             if (amount > 0)
-                return new($"Node {busy} is {resource.Describe(resource.ShareOf(high))}, and node {idle} is at "
-                    + $"{Percent(resource.ShareOf(low))}.", new ChangeRequest.MoveWeight(busy, idle, amount));
+                return new($"Node {busy} is {resource.Describe(resource.UsageOf(high))}, and node {idle} is at "
+                    + $"{Percent(resource.UsageOf(low))}.", new ChangeRequest.MoveWeight(busy, idle, amount));
         }
         return null;
     }
 
     private int WeightOf(ushort node) => _map.NodeOf(node)!.Weight;
 
-    private int OriginalWeightOf(ushort node) => _state.Weights.FirstOrDefault(first => first.Node == node)?.Weight ?? WeightOf(node);
+    private int OriginalWeightOf(ushort node) => _state.OriginalWeights.FirstOrDefault(first => first.Node == node)?.Weight ?? WeightOf(node);
 
     private ScalingDecision? ForFullNode()
     {
         foreach (Resource resource in (Resource[])[Resource.Memory, Resource.Disk])
         {
-            (ushort node, NodeLoad load) = resource.Highest(_recent);
-            if (_recent.WasHealthy && _history.Recent.All(slice => resource.ShareOf(resource.Highest(slice).Value) > resource.Limit))
+            (ushort node, NodeLoad load) = resource.MostLoadedNode(_recent);
+            if (_recent.WasHealthy && _history.Recent.All(slice => resource.UsageOf(resource.MostLoadedNode(slice).Value) > resource.Limit))
                 return Adding(
-                    $"Node {node} is {resource.Describe(resource.ShareOf(load))}, the limit is {Percent(resource.Limit)}, "
+                    $"Node {node} is {resource.Describe(resource.UsageOf(load))}, the limit is {Percent(resource.Limit)}, "
                     + "and no weight can be moved.", 1);
         }
         return null;
@@ -203,18 +203,18 @@ internal sealed class ScalingRules
             : null;
     }
 
-    private ScalingDecision Adding(string why, int count, int strainedPercent = 0) => Nodes < _policy.NodesMax
-        ? new ScalingDecision.Add(why, Math.Min(count, _policy.NodesMax - Nodes), strainedPercent)
+    private ScalingDecision Adding(string why, int count, int cpuPercentAtHighLatency = 0) => Nodes < _policy.NodesMax
+        ? new ScalingDecision.Add(why, Math.Min(count, _policy.NodesMax - Nodes), cpuPercentAtHighLatency)
         : new ScalingDecision.Hold($"{why} More nodes are needed, but the upper bound is {_policy.NodesMax}.");
 
     private ScalingDecision ForIdle()
     {
-        (ushort busiest, NodeLoad high) = _processor.Highest(_recent);
+        (ushort busiest, NodeLoad high) = _processor.MostLoadedNode(_recent);
         string load = HasRequests(_recent)
             ? $"Nodes are {_processor.Describe(_processor.Mean(_recent))} on average"
             : "There are no requests";
-        load += high.Processor > _processor.Limit && IsFarAbove(_processor, _recent, busiest)
-            ? $", but node {busiest} is {_processor.Describe(high.Processor)}: "
+        load += high.CpuUsage > _processor.Limit && IsFarAbove(_processor, _recent, busiest)
+            ? $", but node {busiest} is {_processor.Describe(high.CpuUsage)}: "
                 + "check whether it has most of the clients or a hot key."
             : ".";
         if (HasSlowNode)
@@ -231,7 +231,7 @@ internal sealed class ScalingRules
             staying--;
         if (staying == Nodes)
             return new ScalingDecision.Hold($"{load} All {Nodes} are needed.");
-        if (Unhealthy.Count == 0 && (!_history.IsFull || !_history.Slices.All(static slice => slice.WasHealthy)))
+        if (Unhealthy.Count == 0 && (!_history.CoversCoolDown || !_history.Slices.All(static slice => slice.WasHealthy)))
             return new ScalingDecision.Hold(
                 $"{load} Fewer nodes would be enough if this lasts for the cool-down of {_policy.CoolDownSeconds} s "
                     + "with all nodes up.");
@@ -251,7 +251,7 @@ internal sealed class ScalingRules
     {
         double peak = windows.Max(_processor.Total);
         // Do not shrink to a size at which latency was too high, unless the load is now clearly lower than it was then.
-        if (nodes <= _state.StrainedNodes && peak * 100 >= _state.StrainedNodes * _state.StrainedPercent * AfterDrainFraction)
+        if (nodes <= _state.NodesAtHighLatency && peak * 100 >= _state.NodesAtHighLatency * _state.CpuPercentAtHighLatency * AfterDrainFraction)
             return false;
         double latency = Math.Max(mean.P99Micros / NearGoalFraction, mean.Slowest.Value.P99Micros) * mean.Nodes.Count / nodes;
         if (peak / nodes >= _processor.Limit * BusyFraction * AfterDrainFraction && latency > GoalMicros * AfterDrainLatencyFraction)
@@ -261,7 +261,7 @@ internal sealed class ScalingRules
 
     private static bool HasRoom(Resource resource, int nodes, LoadSlice slice) =>
         resource.Total(slice) / nodes < resource.Limit * AfterDrainFraction
-            && resource.ShareOf(resource.Highest(slice).Value) * slice.Nodes.Count / nodes < resource.Limit;
+            && resource.UsageOf(resource.MostLoadedNode(slice).Value) * slice.Nodes.Count / nodes < resource.Limit;
 
     /// <summary>
     /// Drains nodes toward the maximum cluster size, even at the cost of performance, but only while the data still
@@ -269,7 +269,7 @@ internal sealed class ScalingRules
     /// </summary>
     private ScalingDecision DownToBound()
     {
-        string why = $"The cluster has {Count(Nodes)}, and the upper bound is {_policy.NodesMax}.";
+        string why = $"The cluster has {NodeCountText(Nodes)}, and the upper bound is {_policy.NodesMax}.";
         int staying = Nodes;
         while (staying > Math.Max(_policy.NodesMax, NodesMin) && HasRoom(Resource.Memory, staying - 1, _recent) && HasRoom(Resource.Disk, staying - 1, _recent))
             staying--;
@@ -286,13 +286,13 @@ internal sealed class ScalingRules
     {
         if (Unhealthy.Count > 0)
             return new ScalingDecision.Hold(
-                $"{why} No node is drained while one is down or catching up: {Named(Unhealthy)}.");
+                $"{why} No node is drained while one is down or catching up: {NodeListText(Unhealthy)}.");
         List<NodeInfo> staying = [.. _map.Nodes];
         var leaving = new List<ushort>();
         foreach (NodeInfo node in _map.Nodes.Reverse())
         {
             if (leaving.Count == count
-                || (Provisioner is not null && !(_state.Added.Contains(node.Id)
+                || (Provisioner is not null && !(_state.AddedNodes.Contains(node.Id)
                 && Provisioner.CanRelease(node.PeerAddress, [.. staying.Where(other => other != node)]))))
                 continue;
             leaving.Add(node.Id);

@@ -10,13 +10,13 @@ public enum ScalingTask : byte
 {
     None = 0,
 
-    /// <summary>The provisioner is asked for <see cref="ScalingState.Wanted"/> nodes.</summary>
+    /// <summary>The provisioner is asked for <see cref="ScalingState.OrderedNodes"/> nodes.</summary>
     Ordering = 1,
 
     /// <summary>
     /// The provisioner has started nodes at <see cref="ScalingState.Addresses"/>, which have not asked to join yet.
     /// </summary>
-    Awaiting = 2,
+    AwaitingNodes = 2,
 
     /// <summary>
     /// Some of the started nodes are joining. The others remain in <see cref="ScalingState.Addresses"/>.
@@ -24,7 +24,7 @@ public enum ScalingTask : byte
     Joining = 3,
 
     /// <summary>Placement weight, and with it partitions, is moving from one node to another.</summary>
-    Weighing = 4,
+    MovingWeight = 4,
 
     /// <summary>The members at <see cref="ScalingState.Addresses"/> are leaving.</summary>
     Draining = 5,
@@ -32,13 +32,13 @@ public enum ScalingTask : byte
     /// <summary>
     /// The provisioner is asked to terminate the nodes at <see cref="ScalingState.Addresses"/>, which have left.
     /// </summary>
-    GivingBack = 6,
+    Releasing = 6,
 
     /// <summary>
-    /// Like <see cref="GivingBack"/>, but for nodes that never joined. Their addresses come only from the provisioner,
+    /// Like <see cref="Releasing"/>, but for nodes that never joined. Their addresses come only from the provisioner,
     /// so such a node could be a member that advertises a different address.
     /// </summary>
-    Withdrawing = 7,
+    ReleasingUnjoined = 7,
 
     /// <summary>A rebalance is moving partitions. This requires <see cref="ClusterLevel.Rebalancing"/>.</summary>
     Rebalancing = 8,
@@ -78,13 +78,13 @@ public sealed record ScalingState
     /// The number of closed orders for new nodes. The next order's ID is derived from it, so a retried order keeps its
     /// ID.
     /// </summary>
-    public uint Orders { get; init; }
+    public uint ClosedOrders { get; init; }
 
     /// <summary>
     /// The number of provisioner calls that the voters have authorized. Each call is made once, by the process that
     /// proposed it.
     /// </summary>
-    public uint Calls { get; init; }
+    public uint AuthorizedCalls { get; init; }
 
     /// <summary>The number of provisioner calls for the current task.</summary>
     public int Attempts { get; init; }
@@ -93,34 +93,34 @@ public sealed record ScalingState
     /// The number of nodes in the open order. It is kept when the autoscaler gives up, because the provisioner may have
     /// started the nodes anyway.
     /// </summary>
-    public int Wanted { get; init; }
+    public int OrderedNodes { get; init; }
 
     /// <summary>Members with this node ID or a higher one joined after the latest order was first placed.</summary>
-    public ushort FirstIdOfOrder { get; init; }
+    public ushort FirstNodeIdAfterOrder { get; init; }
 
     /// <summary>Peer addresses; see <see cref="ScalingTask"/>.</summary>
     public ImmutableArray<string> Addresses { get; init; } = [];
 
     /// <summary>The members that the autoscaler added, oldest first. It drains only these members.</summary>
-    public ImmutableArray<ushort> Added { get; init; } = [];
+    public ImmutableArray<ushort> AddedNodes { get; init; } = [];
 
-    public ImmutableArray<OriginalWeight> Weights { get; init; } = [];
+    public ImmutableArray<OriginalWeight> OriginalWeights { get; init; } = [];
 
     /// <summary>
     /// The mean CPU usage when nodes were last added to meet the p99 latency goal, or 0 if that has not happened.
-    /// <see cref="StrainedNodes"/> is the cluster size at that time. The cluster shrinks back to that size only under a
+    /// <see cref="NodesAtHighLatency"/> is the cluster size at that time. The cluster shrinks back to that size only under a
     /// lower load.
     /// </summary>
-    public int StrainedPercent { get; init; }
+    public int CpuPercentAtHighLatency { get; init; }
 
-    public int StrainedNodes { get; init; }
+    public int NodesAtHighLatency { get; init; }
 
     /// <summary>The recent history, oldest first.</summary>
     public ImmutableArray<ScalingNote> Notes { get; init; } = [];
 
     /// <summary>Whether the task is a topology change, so that a change in progress is not the operator's.</summary>
-    internal bool OwnsChange =>
-        Task is ScalingTask.Joining or ScalingTask.Weighing or ScalingTask.Draining or ScalingTask.Rebalancing;
+    internal bool IsChangingTopology =>
+        Task is ScalingTask.Joining or ScalingTask.MovingWeight or ScalingTask.Draining or ScalingTask.Rebalancing;
 
     /// <summary>
     /// Decodes the state in a map. Returns <see cref="Unused"/> if the state is missing or malformed.
@@ -130,5 +130,5 @@ public sealed record ScalingState
     public ScalingState WithNote(long wallMs, string text) =>
         this with { Notes = [.. Notes.TakeLast(NotesMax - 1), new ScalingNote(wallMs, text[..Math.Min(text.Length, NoteLengthMax)])] };
 
-    internal ScalingState Idle() => this with { Task = ScalingTask.None, Attempts = 0, Addresses = [] };
+    internal ScalingState WithoutTask() => this with { Task = ScalingTask.None, Attempts = 0, Addresses = [] };
 }

@@ -32,16 +32,16 @@ internal static class ScalingStateCodec
         to.WriteByte((byte)policy.ProcessorPercent);
         to.WriteUInt16(state.Controller);
         to.WriteByte((byte)state.Task);
-        to.WriteUInt32(state.Orders);
-        to.WriteUInt32(state.Calls);
+        to.WriteUInt32(state.ClosedOrders);
+        to.WriteUInt32(state.AuthorizedCalls);
         to.WriteByte((byte)state.Attempts);
-        to.WriteUInt16((ushort)state.Wanted);
-        to.WriteUInt16(state.FirstIdOfOrder);
-        to.WriteUInt16((ushort)state.StrainedPercent);
-        to.WriteUInt16((ushort)state.StrainedNodes);
+        to.WriteUInt16((ushort)state.OrderedNodes);
+        to.WriteUInt16(state.FirstNodeIdAfterOrder);
+        to.WriteUInt16((ushort)state.CpuPercentAtHighLatency);
+        to.WriteUInt16((ushort)state.NodesAtHighLatency);
         WriteList(to, state.Addresses, address => to.WriteBlob(Encoding.UTF8.GetBytes(address)));
-        WriteList(to, state.Added, to.WriteUInt16);
-        WriteList(to, state.Weights, weight =>
+        WriteList(to, state.AddedNodes, to.WriteUInt16);
+        WriteList(to, state.OriginalWeights, weight =>
         {
             to.WriteUInt16(weight.Node);
             to.WriteUInt32((uint)weight.Weight);
@@ -72,19 +72,19 @@ internal static class ScalingStateCodec
             },
             Controller = from.ReadUInt16(),
             Task = (ScalingTask)from.ReadByte(),
-            Orders = from.ReadUInt32(),
-            Calls = from.ReadUInt32(),
+            ClosedOrders = from.ReadUInt32(),
+            AuthorizedCalls = from.ReadUInt32(),
             Attempts = from.ReadByte(),
-            Wanted = from.ReadUInt16(),
-            FirstIdOfOrder = from.ReadUInt16(),
-            StrainedPercent = from.ReadUInt16(),
-            StrainedNodes = from.ReadUInt16(),
+            OrderedNodes = from.ReadUInt16(),
+            FirstNodeIdAfterOrder = from.ReadUInt16(),
+            CpuPercentAtHighLatency = from.ReadUInt16(),
+            NodesAtHighLatency = from.ReadUInt16(),
             Addresses = ReadList(ref from, static (ref ByteReader item) => Encoding.UTF8.GetString(item.ReadBlob())),
-            Added = ReadList(ref from, static (ref ByteReader item) => item.ReadUInt16()),
-            Weights = ReadList(ref from, static (ref ByteReader item) => new OriginalWeight(item.ReadUInt16(), (int)item.ReadUInt32())),
+            AddedNodes = ReadList(ref from, static (ref ByteReader item) => item.ReadUInt16()),
+            OriginalWeights = ReadList(ref from, static (ref ByteReader item) => new OriginalWeight(item.ReadUInt16(), (int)item.ReadUInt32())),
             Notes = ReadList(ref from, static (ref ByteReader item) => new ScalingNote(item.ReadInt64(), Encoding.UTF8.GetString(item.ReadBlob()))),
         };
-        return from.Complete && state.Policy.IsValid && Enum.IsDefined(state.Task) ? state : null;
+        return from.IsFullyRead && state.Policy.IsValid && Enum.IsDefined(state.Task) ? state : null;
     }
 
     private static void WriteList<T>(ByteWriter to, ImmutableArray<T> items, Action<T> write)

@@ -13,10 +13,10 @@ public static class ScalingSteps
     /// <summary>
     /// Returns the next map, which differs only in the autoscaling state. This is allowed during a topology change.
     /// </summary>
-    public static ClusterMap Set(ClusterMap map, ScalingState state) => Make(map, map.Epoch + 1, state);
+    public static ClusterMap NextMapWith(ClusterMap map, ScalingState state) => Make(map, map.Epoch + 1, state);
 
     /// <summary>Stores the state in a map that has not been proposed yet, without changing its epoch.</summary>
-    public static ClusterMap Into(ClusterMap next, ScalingState state) => Make(next, next.Epoch, state);
+    public static ClusterMap AttachState(ClusterMap next, ScalingState state) => Make(next, next.Epoch, state);
 
     /// <summary>
     /// Returns the next map with a new policy. Turning autoscaling off unpins the weights that the operator has set.
@@ -24,9 +24,9 @@ public static class ScalingSteps
     /// </summary>
     public static ClusterMap SetPolicy(ClusterMap map, ScalingPolicy policy, ScalingNote note)
     {
-        ScalingState state = ScalingState.Of(map).WithNote(note.WallMs, note.Text) with { Policy = policy, StrainedPercent = 0, StrainedNodes = 0 };
-        return Set(map, policy.Mode == ScalingMode.Off
-            ? state with { Weights = state.Weights.RemoveAll(static first => first.Weight == OriginalWeight.Pinned) }
+        ScalingState state = ScalingState.Of(map).WithNote(note.WallMs, note.Text) with { Policy = policy, CpuPercentAtHighLatency = 0, NodesAtHighLatency = 0 };
+        return NextMapWith(map, policy.Mode == ScalingMode.Off
+            ? state with { OriginalWeights = state.OriginalWeights.RemoveAll(static first => first.Weight == OriginalWeight.Pinned) }
             : state);
     }
 
@@ -45,19 +45,19 @@ public static class ScalingSteps
             ChangeRequest.Replace replace => [replace.New],
             _ => [],
         };
-        if (joining.Any(node => state.Task == ScalingTask.Withdrawing || (state.Task == ScalingTask.GivingBack && state.Addresses.Contains(node.PeerAddress))))
+        if (joining.Any(node => state.Task == ScalingTask.ReleasingUnjoined || (state.Task == ScalingTask.Releasing && state.Addresses.Contains(node.PeerAddress))))
             return PlacementPlan.Refused(
                 $"The autoscaler is shutting down {string.Join(", ", state.Addresses)} and deleting the data there. "
                     + "Try again when 'torc autoscale' reports that it has finished.");
         PlacementPlan plan = ChangePlanner.Plan(map, request);
-        if (plan.First is not { Scaling.IsEmpty: false } first || request is not ChangeRequest.Weight weight)
+        if (plan.FirstMap is not { Scaling.IsEmpty: false } first || request is not ChangeRequest.Weight weight)
             return plan;
-        state = state with { Weights = state.Weights.RemoveAll(known => known.Node == weight.Node) };
+        state = state with { OriginalWeights = state.OriginalWeights.RemoveAll(known => known.Node == weight.Node) };
         return plan with
         {
-            First = Into(first, state.Policy.Mode == ScalingMode.Off
+            FirstMap = AttachState(first, state.Policy.Mode == ScalingMode.Off
                 ? state
-                : state with { Weights = state.Weights.Add(new OriginalWeight(weight.Node, OriginalWeight.Pinned)) })
+                : state with { OriginalWeights = state.OriginalWeights.Add(new OriginalWeight(weight.Node, OriginalWeight.Pinned)) })
         };
     }
 
@@ -69,21 +69,21 @@ public static class ScalingSteps
     {
         ClusterMap next = ChangeSteps.Cancel(map);
         ScalingState state = ScalingState.Of(map);
-        if (!state.OwnsChange)
+        if (!state.IsChangingTopology)
             return next;
-        ScalingState stopped = state.Task == ScalingTask.Joining && !state.Addresses.IsEmpty ? state with { Task = ScalingTask.Withdrawing } : state.Idle();
+        ScalingState stopped = state.Task == ScalingTask.Joining && !state.Addresses.IsEmpty ? state with { Task = ScalingTask.ReleasingUnjoined } : state.WithoutTask();
         stopped = stopped.WithNote(wallMs, "Paused because the operator canceled the change.");
-        return Into(next, stopped with { Policy = state.Policy with { IsPaused = true } });
+        return AttachState(next, stopped with { Policy = state.Policy with { IsPaused = true } });
     }
 
     private static ClusterMap Make(ClusterMap map, ulong epoch, ScalingState state)
     {
-        ClusterMapDraft draft = ClusterMapDraft.After(map);
+        ClusterMapDraft draft = ClusterMapDraft.SuccessorOf(map);
         draft.Epoch = epoch;
         draft.Scaling = ScalingStateCodec.Write(state with
         {
-            Added = state.Added.RemoveAll(node => map.NodeOf(node) is null),
-            Weights = state.Weights.RemoveAll(first => map.NodeOf(first.Node) is null),
+            AddedNodes = state.AddedNodes.RemoveAll(node => map.NodeOf(node) is null),
+            OriginalWeights = state.OriginalWeights.RemoveAll(first => map.NodeOf(first.Node) is null),
         });
         return draft.ToMap();
     }

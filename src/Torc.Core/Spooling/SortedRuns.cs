@@ -76,7 +76,7 @@ internal sealed class SortedRuns(Stream file, TreeLayout layout)
     private int Compare(Cursor left, Cursor right)
     {
         int order = left.Key.Compare(right.Key);
-        if (order == 0 && layout.HasTies)
+        if (order == 0 && layout.BreaksTiesByName)
             order = NameOf(left.Element.Span).SequenceCompareTo(NameOf(right.Element.Span));
         return order != 0 ? order : left.Position.CompareTo(right.Position);
     }

@@ -46,7 +46,7 @@ public sealed class SpooledCollection(RowKind kind, Stream file)
     {
         int count = kind == RowKind.Stream
             ? new StreamHeader(batch.Span).Count
-            : new ElementReader(kind, batch.Span, 0).Left;
+            : new ElementReader(kind, batch.Span, 0).Remaining;
         if (count == 0)
             return true;
         if (count > int.MaxValue - Count)
@@ -59,7 +59,7 @@ public sealed class SpooledCollection(RowKind kind, Stream file)
                 return false;
             FirstId = Count == 0 ? stream.FirstId : FirstId;
             LastId = stream.LastId;
-            _lastBlock = _elementBytes + stream.LastBlock;
+            _lastBlock = _elementBytes + stream.LastBlockOffset;
             content = content[..^stream.Groups.Length];
         }
         _main.Add(NameOrder.AppliesTo(kind) ? NameOrder.Sort(kind, [content]) : [content]);
@@ -76,7 +76,7 @@ public sealed class SpooledCollection(RowKind kind, Stream file)
     public bool TryEnd()
     {
         using var header = new ByteWriter();
-        ElementWriter.Header(header, Count);
+        ElementWriter.WriteHeader(header, Count);
         Header = NameOrder.WithFlag(kind, header.Written);
         return Count > 0 && (kind == RowKind.List || !(kind == RowKind.SortedSet ? _byName : _main).HasDuplicates());
     }
@@ -86,9 +86,9 @@ public sealed class SpooledCollection(RowKind kind, Stream file)
     {
         var empty = new StreamHeader(rest);
         using var header = new ByteWriter();
-        (empty with { BlocksLength = _elementBytes, LastBlock = _lastBlock, Count = Count }).Write(header);
+        (empty with { BlocksLength = _elementBytes, LastBlockOffset = _lastBlock, Count = Count }).Write(header);
         Header = header.Written.ToArray();
-        _groups = rest[empty.Bytes..].ToArray();
+        _groups = rest[empty.EncodedLength..].ToArray();
     }
 
     /// <summary>
@@ -105,9 +105,9 @@ public sealed class SpooledCollection(RowKind kind, Stream file)
         var built = new Queue<byte[]>();
         var main = new TreeBuilder(TreeLayout.MainOf(kind), shape, (_, node) => built.Enqueue(node));
         var side = new TreeBuilder(TreeLayout.SideOf(kind), shape, (_, node) => built.Enqueue(node));
-        IEnumerable<ReadOnlyMemory<byte>> others =
+        IEnumerable<ReadOnlyMemory<byte>> sideElements =
             kind == RowKind.Stream ? [PagedStream.PackGroups(_groups.Span, shape)] : _byName.Merge();
-        foreach (byte[] node in Build(main, _main.Merge()).Concat(Build(side, others)))
+        foreach (byte[] node in Build(main, _main.Merge()).Concat(Build(side, sideElements)))
             yield return node;
         Roots = new TreeRoots(main.End(), side.End());
         foreach (byte[] node in built)

@@ -43,7 +43,7 @@ internal static class ChangeOrder
         foreach (int[] members in moving)
         {
             int best = members
-                .OrderByDescending(node => 2 * Deficit(node) >= replicaCount ? shared.With(node, members) : 0)
+                .OrderByDescending(node => 2 * Deficit(node) >= replicaCount ? shared.SharedWithSet(node, members) : 0)
                 .ThenByDescending(Deficit)
                 .First();
             PreferenceOrder.MakeFirst(members, best);

@@ -19,7 +19,7 @@ public static class ChangePlanner
             return PlacementPlan.Refused("A failover is in progress. Wait for it to finish (torc progress).");
         if (map.IsChanging)
             return PlacementPlan.Refused("Another cluster change is in progress. Wait for it to finish, or cancel it.");
-        ClusterMapDraft draft = ClusterMapDraft.After(map);
+        ClusterMapDraft draft = ClusterMapDraft.SuccessorOf(map);
         string? refusal = request switch
         {
             ChangeRequest.Join join => Join(map, draft, join.Nodes),
@@ -131,8 +131,8 @@ public static class ChangePlanner
             return LevelRefusal(draft, ClusterLevel.ReplicasByDataCenter, "A replication factor per data center");
         draft.WantedReplicas = factor;
         foreach (DataCenterReplicas listed in factor.ByDataCenter)
-            draft.Failovers = draft.Failovers.Close(listed.DataCenter); // the operator has failed back manually
-        return factor.FindUnknown(draft.Nodes);
+            draft.Failovers = draft.Failovers.StopAwaitingFailback(listed.DataCenter); // the operator has failed back manually
+        return factor.FindUnknownDataCenter(draft.Nodes);
     }
 
     private static string? ChangeKeyspaces(ClusterMapDraft draft, IReadOnlyList<KeyspaceSettings> settings)
@@ -160,7 +160,7 @@ public static class ChangePlanner
         List<int>[] sets = [.. present.Select(_ => new List<int>())];
         foreach (PlacementPart part in PlacementPart.Of(draft.Nodes, draft.WantedReplicas))
         {
-            int[][] current = part.Within(present);
+            int[][] current = part.Restrict(present);
             IEnumerable<int>[]? balanced = RingJoin.TryPlan(part, current, draft.Level);
             balanced ??= new IncrementalPlacement(part.Nodes, current, part.ReplicaCount).Run(scope);
             for (int partition = 0; partition < sets.Length; partition++)
@@ -199,10 +199,10 @@ public static class ChangePlanner
         foreach (PlacementPart part in PlacementPart.Of(draft.Nodes, draft.WantedReplicas))
         {
             var held = new int[part.Nodes.Length];
-            foreach (int node in part.Within(present).SelectMany(set => set))
+            foreach (int node in part.Restrict(present).SelectMany(set => set))
                 held[node]++;
             int[] shares = NodeShares.Of(part.Nodes, sets.Length, part.ReplicaCount, held);
-            warnings.AddRange(part.Warnings(part.Within(sets), shares, WeightTolerance,
+            warnings.AddRange(part.Warnings(part.Restrict(sets), shares, WeightTolerance,
                 "minimal data movement, racks and data centers take priority"));
         }
         return warnings;
@@ -248,7 +248,7 @@ public static class ChangePlanner
         // If a majority of the voters is leaving, they must not decide their own removal in this map, because they
         // might be the only nodes to learn of it and could no longer pass it on.
         bool leaversDecide = map.Voters.Count(voter => draft.Nodes.Any(node => node.Id == voter && node.IsDeparting)) > map.Voters.Count / 2;
-        ClusterMap first = changes.Count == 0 && !leaversDecide ? ChangeSteps.Finished(draft) : draft.ToMap();
+        ClusterMap first = changes.Count == 0 && !leaversDecide ? ChangeSteps.FinishDraft(draft) : draft.ToMap();
         return new PlacementPlan(null, first, changes, ordered.Sum(set => set.Length), warnings);
     }
 }

@@ -53,7 +53,7 @@ public static class ChangeSteps
     /// </summary>
     public static ClusterMap Complete(ClusterMap map, IReadOnlyList<int> partitions)
     {
-        ClusterMapDraft draft = ClusterMapDraft.After(map);
+        ClusterMapDraft draft = ClusterMapDraft.SuccessorOf(map);
         foreach (int partition in partitions)
         {
             Check.That(map.MoveOf(partition) is { Stage: MoveStage.Pending });
@@ -73,7 +73,7 @@ public static class ChangeSteps
     public static ClusterMap Finish(ClusterMap map)
     {
         Check.That(map.IsChanging);
-        return Finished(ClusterMapDraft.After(map));
+        return FinishDraft(ClusterMapDraft.SuccessorOf(map));
     }
 
     /// <summary>
@@ -89,7 +89,7 @@ public static class ChangeSteps
     public static ClusterMap Cancel(ClusterMap map)
     {
         Check.That(map.IsChanging && !map.IsFailingOver);
-        ClusterMapDraft draft = ClusterMapDraft.After(map);
+        ClusterMapDraft draft = ClusterMapDraft.SuccessorOf(map);
         for (int partition = 0; partition < draft.Moves.Length; partition++)
         {
             if (draft.Moves[partition] is { Stage: MoveStage.Pending })
@@ -112,7 +112,7 @@ public static class ChangeSteps
     /// </summary>
     public static ClusterMap RecoverVoters(ClusterMap map, IReadOnlyList<ushort> lost)
     {
-        ClusterMapDraft draft = ClusterMapDraft.After(map);
+        ClusterMapDraft draft = ClusterMapDraft.SuccessorOf(map);
         draft.Epoch = map.Epoch + RecoveryEpochs;
         draft.Voters =
             VoterChoice.Choose([.. map.Nodes.Where(node => !lost.Contains(node.Id))], map.Voters, map.Level);
@@ -125,7 +125,7 @@ public static class ChangeSteps
     /// </summary>
     public static ClusterMap Readmit(ClusterMap map, ushort node, ulong birth)
     {
-        ClusterMapDraft draft = ClusterMapDraft.After(map);
+        ClusterMapDraft draft = ClusterMapDraft.SuccessorOf(map);
         int index = Array.FindIndex(draft.Nodes, member => member.Id == node);
         draft.Nodes[index] = draft.Nodes[index] with { Birth = birth };
         return draft.ToMap();
@@ -137,9 +137,9 @@ public static class ChangeSteps
     /// <param name="map">The current map.</param>
     /// <param name="member">The member with its new addresses.</param>
     /// <param name="lost">The members whose addresses are no longer valid and must be cleared.</param>
-    public static ClusterMap Move(ClusterMap map, NodeInfo member, IReadOnlyCollection<ushort> lost)
+    public static ClusterMap UpdateAddresses(ClusterMap map, NodeInfo member, IReadOnlyCollection<ushort> lost)
     {
-        ClusterMapDraft draft = ClusterMapDraft.After(map);
+        ClusterMapDraft draft = ClusterMapDraft.SuccessorOf(map);
         draft.Nodes = [.. map.Nodes.Select(node => node.Id == member.Id ? node.WithAddressesOf(member) : lost.Contains(node.Id) ? node.WithoutAddresses() : node)];
         if (lost.Count > 0)
             // a cloned cluster must not dial the original's machines
@@ -152,7 +152,7 @@ public static class ChangeSteps
     /// </summary>
     public static ClusterMap SwapKeyspaces(ClusterMap map, byte one, byte other)
     {
-        ClusterMapDraft draft = ClusterMapDraft.After(map);
+        ClusterMapDraft draft = ClusterMapDraft.SuccessorOf(map);
         draft.StorageIds = map.StorageIds.Exchanged(one, other);
         return draft.ToMap();
     }
@@ -172,7 +172,7 @@ public static class ChangeSteps
     /// </summary>
     public static ClusterMap SetPolicy(ClusterMap map, byte keyspace, KeyspacePolicy policy)
     {
-        ClusterMapDraft draft = ClusterMapDraft.After(map);
+        ClusterMapDraft draft = ClusterMapDraft.SuccessorOf(map);
         draft.Keyspaces[keyspace] = draft.Keyspaces[keyspace].WithPolicy(policy) with { FenceEpoch = 0 };
         Array.Fill(draft.PartitionEpochs, draft.Epoch);
         return draft.ToMap();
@@ -181,7 +181,7 @@ public static class ChangeSteps
     /// <summary>Replaces the ACL users. This is safe during a topology change.</summary>
     public static ClusterMap SetUsers(ClusterMap map, ReadOnlyMemory<byte> users)
     {
-        ClusterMapDraft draft = ClusterMapDraft.After(map);
+        ClusterMapDraft draft = ClusterMapDraft.SuccessorOf(map);
         draft.Users = users;
         return draft.ToMap();
     }
@@ -189,7 +189,7 @@ public static class ChangeSteps
     /// <summary>Replaces the index definitions. This is safe during a topology change.</summary>
     public static ClusterMap SetIndexes(ClusterMap map, ReadOnlyMemory<byte> indexes)
     {
-        ClusterMapDraft draft = ClusterMapDraft.After(map);
+        ClusterMapDraft draft = ClusterMapDraft.SuccessorOf(map);
         draft.Indexes = indexes;
         return draft.ToMap();
     }
@@ -197,7 +197,7 @@ public static class ChangeSteps
     /// <summary>Replaces the voters.</summary>
     public static ClusterMap SetVoters(ClusterMap map, ushort[] voters)
     {
-        ClusterMapDraft draft = ClusterMapDraft.After(map);
+        ClusterMapDraft draft = ClusterMapDraft.SuccessorOf(map);
         draft.Voters = voters;
         return draft.ToMap();
     }
@@ -209,21 +209,21 @@ public static class ChangeSteps
     public static ClusterMap RaiseLevel(ClusterMap map, byte level)
     {
         Check.That(level > map.Level);
-        ClusterMapDraft draft = ClusterMapDraft.After(map);
+        ClusterMapDraft draft = ClusterMapDraft.SuccessorOf(map);
         draft.Level = level;
         return draft.ToMap();
     }
 
     private static ClusterMap WithFence(ClusterMap map, byte keyspace, ulong epoch)
     {
-        ClusterMapDraft draft = ClusterMapDraft.After(map);
+        ClusterMapDraft draft = ClusterMapDraft.SuccessorOf(map);
         draft.Keyspaces[keyspace] = draft.Keyspaces[keyspace] with { FenceEpoch = epoch };
         return draft.ToMap();
     }
 
     private static ClusterMap Restage(ClusterMap map, IReadOnlyList<int> partitions, MoveStage from, MoveStage to)
     {
-        ClusterMapDraft draft = ClusterMapDraft.After(map);
+        ClusterMapDraft draft = ClusterMapDraft.SuccessorOf(map);
         foreach (int partition in partitions)
         {
             ReplicaMove move = draft.Moves[partition]!;
@@ -237,7 +237,7 @@ public static class ChangeSteps
     private static IEnumerable<NodeInfo> Staying(NodeInfo[] nodes) =>
         nodes.Where(node => !node.IsDeparting).Select(node => node with { State = NodeState.Normal });
 
-    internal static ClusterMap Finished(ClusterMapDraft draft)
+    internal static ClusterMap FinishDraft(ClusterMapDraft draft)
     {
         Check.That(draft.Moves.All(move => move is null));
         NodeInfo[] leaving = [.. draft.Nodes.Where(node => node.IsDeparting)];

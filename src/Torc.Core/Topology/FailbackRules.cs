@@ -44,7 +44,7 @@ public static class FailbackRules
     {
         if (draft.Failovers.Find(dataCenter) is null)
             return NotLost(dataCenter);
-        draft.Failovers = draft.Failovers.Close(dataCenter);
+        draft.Failovers = draft.Failovers.StopAwaitingFailback(dataCenter);
         return null;
     }
 
@@ -52,7 +52,7 @@ public static class FailbackRules
     {
         // The operator may have raised a cluster-wide factor since the failover, to make up for the lost replicas.
         if (!factor.IsByDataCenter)
-            return factor.Total + Math.Clamp(failover.FormerTotal - factor.Total, 0, failover.Replicas);
+            return factor.Total + Math.Clamp(failover.FormerReplicationFactor - factor.Total, 0, failover.Replicas);
         return failover.Replicas == 0
             ? factor
             : ReplicationFactor.Of([.. factor.ByDataCenter, new(failover.DataCenter, failover.Replicas)], out _);

@@ -50,7 +50,7 @@ public sealed class FailoverPlanner(ClusterMap map, string dataCenter, IReadOnly
         PartitionChange[] changes =
         [
             .. from partition in Partitions
-               where first.IsPending(partition)
+               where first.IsMoving(partition)
                select new PartitionChange(
                    partition, [], [.. map.ReplicasOf(partition).ToArray().Except(SurvivorsOf(partition))]),
         ];
@@ -129,7 +129,7 @@ public sealed class FailoverPlanner(ClusterMap map, string dataCenter, IReadOnly
     /// </summary>
     private bool MayLoseWrites(int partition)
     {
-        ushort[] replicas = map.ReplicasOf(partition).ToArray(), pending = map.PendingOf(partition).ToArray();
+        ushort[] replicas = map.ReplicasOf(partition).ToArray(), pending = map.MoveTargetsOf(partition).ToArray();
         int inSync = replicas.Count(node => Survives(node) && alive[node].IsInSync(partition));
         return inSync <= Levels.LeftOutByQuorum(replicas.Length)
             || (pending.Length > 0 && pending.Count(Survives) <= Levels.LeftOutByQuorum(pending.Length));
@@ -138,7 +138,7 @@ public sealed class FailoverPlanner(ClusterMap map, string dataCenter, IReadOnly
     /// <summary>Replaces the moves of any change in progress, which cancels that change.</summary>
     private ClusterMap FirstMap()
     {
-        ClusterMapDraft draft = ClusterMapDraft.After(map);
+        ClusterMapDraft draft = ClusterMapDraft.SuccessorOf(map);
         if (!HasVoterMajority)
             draft.Epoch = map.Epoch + ChangeSteps.RecoveryEpochs;
         draft.Nodes = Array.ConvertAll(draft.Nodes, node => Survives(node.Id)
@@ -157,13 +157,13 @@ public sealed class FailoverPlanner(ClusterMap map, string dataCenter, IReadOnly
         string[] sites = [.. OtherLostDataCenters(), dataCenter];
         draft.WantedReplicas =
             ReplicationFactor.Of(map.WantedReplicas.ByDataCenter.Where(part => !sites.Contains(part.DataCenter)), out _)
-            ?? ReplicationFactor.Spread(Partitions.Max(partition => SurvivorsOf(partition).Length));
+            ?? ReplicationFactor.ClusterWide(Partitions.Max(partition => SurvivorsOf(partition).Length));
         ILookup<string, NodeInfo> lost =
             Lost.ToLookup(node => sites.Contains(node.DataCenter) ? node.DataCenter : dataCenter);
         foreach ((int index, string site) in sites.Index())
         {
             int evenShare = (map.WantedReplicas.Total - draft.WantedReplicas.Total + index) / sites.Length;
-            int dropped = map.WantedReplicas.IsByDataCenter ? map.WantedReplicas.In(site) : evenShare;
+            int dropped = map.WantedReplicas.IsByDataCenter ? map.WantedReplicas.ReplicasIn(site) : evenShare;
             draft.Failovers = draft.Failovers.Add(Record(site, dropped, lost[site]));
         }
         return draft.ToMap();
@@ -188,10 +188,10 @@ public sealed class FailoverPlanner(ClusterMap map, string dataCenter, IReadOnly
         ulong id = nodes.Aggregate(ClusterMapCodec.Digest(map), static (sum, node) => StableHash.Combine(sum, node.Id));
         id = Survivors.Aggregate(id, static (sum, node) => StableHash.Combine(sum, node.Id));
         int replicas = Math.Clamp(dropped + (earlier?.Replicas ?? 0), 0, ReplicaSet.ReplicasMax);
-        IEnumerable<int> totals = map.Failovers.AwaitingFailback.Select(static failover => failover.FormerTotal);
+        IEnumerable<int> totals = map.Failovers.AwaitingFailback.Select(static failover => failover.FormerReplicationFactor);
         return new Failover(Math.Max(id, 1), site, replicas, [.. nodes.Union(earlier?.Nodes ?? [])])
         {
-            FormerTotal = totals.Append(map.WantedReplicas.Total).Max(),
+            FormerReplicationFactor = totals.Append(map.WantedReplicas.Total).Max(),
         };
     }
 }

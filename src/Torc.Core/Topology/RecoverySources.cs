@@ -37,13 +37,13 @@ public static class RecoverySources
     /// </summary>
     public static ushort? FirstSource(ClusterMap map, int partition, ushort receiver)
     {
-        if (!map.IsNewcomer(partition, receiver) || !HasGoneReplica(map, partition) || !AppliesTo(map))
+        if (!map.IsIncomingReplica(partition, receiver) || !HasGoneReplica(map, partition) || !AppliesTo(map))
             return null;
         (int Partition, ushort Receiver, ushort[] Sources)[] transfers =
         [
-            .. from pending in Interleave(map, Enumerable.Range(0, map.PartitionCount).Where(map.IsPending))
-               from node in map.PendingOf(pending).ToArray()
-               where map.IsNewcomer(pending, node)
+            .. from pending in Interleave(map, Enumerable.Range(0, map.PartitionCount).Where(map.IsMoving))
+               from node in map.MoveTargetsOf(pending).ToArray()
+               where map.IsIncomingReplica(pending, node)
                select (pending, node, NearestSources(map, pending, node)),
         ];
 

@@ -18,7 +18,7 @@ public static class RetainedReplicaRule
     /// <summary>Whether the node stays in the set of a partition with a pending move, and has to catch up before the move ends.</summary>
     public static bool MustCatchUp(ClusterMap map, int partition, ushort node)
     {
-        ReadOnlySpan<ushort> current = map.ReplicasOf(partition), target = map.PendingOf(partition);
+        ReadOnlySpan<ushort> current = map.ReplicasOf(partition), target = map.MoveTargetsOf(partition);
         if (!current.Contains(node) || !target.Contains(node))
             return false;
         int dataCenter = map.DataCenterOf(node);

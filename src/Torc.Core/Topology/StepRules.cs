@@ -36,7 +36,7 @@ public static class StepRules
     /// </summary>
     public static bool MayComplete(ClusterMap map, int partition, IPlacementReports reports)
     {
-        ReadOnlySpan<ushort> current = map.ReplicasOf(partition), target = map.PendingOf(partition);
+        ReadOnlySpan<ushort> current = map.ReplicasOf(partition), target = map.MoveTargetsOf(partition);
         if (target.IsEmpty || !IsFenced(map, partition, current, reports) || !HasMajorities(map, partition, target, reports))
             return false;
         foreach (ushort node in target)

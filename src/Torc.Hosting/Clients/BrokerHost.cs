@@ -12,7 +12,7 @@ namespace Torc.Hosting.Clients;
 internal enum BrokerWorkKind { Requests, SubscriberClosed, KeyEvents, Frame, LinkUp, LinkDown, Tick }
 
 /// <summary>One input of the broker.</summary>
-internal readonly record struct BrokerWork(BrokerWorkKind Kind, ushort Node = 0, object? Subject = null);
+internal readonly record struct BrokerWork(BrokerWorkKind Kind, ushort Node = 0, object? Payload = null);
 
 /// <summary>
 /// Runs the node's pub/sub broker. The event loops that submit work run it one turn (a batch of inputs) at a time, and
@@ -52,12 +52,12 @@ internal sealed class BrokerHost(HostParts parts, EventLoop? defaultLoop) : Seri
     /// <summary>
     /// Queues a connection's requests. The caller must hold the connection's lock, to preserve their order.
     /// </summary>
-    internal void AddRequests(RequestBatch batch) => AddAndPump(new BrokerWork(BrokerWorkKind.Requests, Subject: batch), batch.Requests.Count);
+    internal void AddRequests(RequestBatch batch) => AddAndPump(new BrokerWork(BrokerWorkKind.Requests, Payload: batch), batch.Requests.Count);
 
-    internal void OnSubscriberClosed(Subscriber subscriber) => AddAndPump(new BrokerWork(BrokerWorkKind.SubscriberClosed, Subject: subscriber));
+    internal void OnSubscriberClosed(Subscriber subscriber) => AddAndPump(new BrokerWork(BrokerWorkKind.SubscriberClosed, Payload: subscriber));
 
     /// <summary>Queues encoded keyspace notifications. The caller must not modify the array afterward.</summary>
-    internal void OnKeyEvents(byte[] records) => AddAndPump(new BrokerWork(BrokerWorkKind.KeyEvents, Subject: records));
+    internal void OnKeyEvents(byte[] records) => AddAndPump(new BrokerWork(BrokerWorkKind.KeyEvents, Payload: records));
 
     internal void OnFrame(ReceivedFrame frame) => AddAndPump(new BrokerWork(BrokerWorkKind.Frame, frame.From, frame), frame.MessageCount);
 
@@ -130,16 +130,16 @@ internal sealed class BrokerHost(HostParts parts, EventLoop? defaultLoop) : Seri
         switch (work.Kind)
         {
             case BrokerWorkKind.Requests:
-                _batch = (RequestBatch)work.Subject!;
+                _batch = (RequestBatch)work.Payload!;
                 return false;
             case BrokerWorkKind.SubscriberClosed:
-                _broker.Leave((Subscriber)work.Subject!);
+                _broker.Leave((Subscriber)work.Payload!);
                 break;
             case BrokerWorkKind.KeyEvents:
-                _broker.OnKeyEvents((byte[])work.Subject!);
+                _broker.OnKeyEvents((byte[])work.Payload!);
                 break;
             case BrokerWorkKind.Frame:
-                _frame = (ReceivedFrame)work.Subject!;
+                _frame = (ReceivedFrame)work.Payload!;
                 return false;
             case BrokerWorkKind.LinkUp:
                 _broker.OnLinkUp(work.Node);
@@ -211,7 +211,7 @@ internal sealed class BrokerHost(HostParts parts, EventLoop? defaultLoop) : Seri
             if (parts.Links.Of(node) is { WaitingBytes: > PeerWaitingBytesMax })
                 continue;
             _peersWithGaps.Remove(node);
-            _broker.OnMissed(node);
+            _broker.OnMessagesDropped(node);
         }
     }
 

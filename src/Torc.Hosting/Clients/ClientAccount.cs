@@ -13,12 +13,12 @@ namespace Torc.Hosting.Clients;
 internal sealed class ClientAccount(ClientBudget budget, Session session, PipeSender sender, Action refresh)
 {
     /// <summary>A connection that uses less memory than this is not charged, and never waits.</summary>
-    internal const int FreeBytes = 64 << 10;
+    internal const int UnchargedBytesMax = 64 << 10;
 
     /// <summary>
     /// A connection that has sent this many commands without a read is not expected to read large values.
     /// </summary>
-    private const int ProbationCommands = 8;
+    private const int CommandsToAssumeSmallReplies = 8;
 
     /// <summary>
     /// A value in flight is in memory several times: as read from disk, as a row, and as a command or reply.
@@ -43,7 +43,7 @@ internal sealed class ClientAccount(ClientBudget budget, Session session, PipeSe
     private bool IsWithinAdmittedCommand => _partialBytes > 0 && _admittedCommand == session.CommandsAccepted + 1;
 
     private long ReplyBytesExpected => session.ReadReplyBytes
-        ?? (session.CommandsAccepted - session.Outstanding < ProbationCommands ? budget.LargeValueBytes : 0);
+        ?? (session.CommandsAccepted - session.Outstanding < CommandsToAssumeSmallReplies ? budget.LargeValueBytes : 0);
 
     private long PartialCommandBytes => Copies * (_partialBytes + session.InputBytesToCome);
 
@@ -69,9 +69,9 @@ internal sealed class ClientAccount(ClientBudget budget, Session session, PipeSe
             return true;
         if (_chargedBytes > 0)
             Update();
-        if (_chargedBytes + NextBytes < FreeBytes)
+        if (_chargedBytes + NextBytes < UnchargedBytesMax)
             return true;
-        if (!budget.TryAdmit(_charge, Math.Max(FreeBytes, NextBytes)))
+        if (!budget.TryAdmit(_charge, Math.Max(UnchargedBytesMax, NextBytes)))
             return false;
         _hasAdmission = true;
         return true;
@@ -81,13 +81,13 @@ internal sealed class ClientAccount(ClientBudget budget, Session session, PipeSe
     internal void Wait(Action wake)
     {
         _hasAdmission = true;
-        budget.Wait(_charge, Math.Max(FreeBytes, NextBytes), wake);
+        budget.Wait(_charge, Math.Max(UnchargedBytesMax, NextBytes), wake);
     }
 
     /// <summary>Records that the session has consumed input.</summary>
     internal void OnInput(long bytes)
     {
-        long partialBytes = session.Input.Held;
+        long partialBytes = session.PartialCommand.Held;
         long completedBytes = bytes + _partialBytes - partialBytes;
         bool usedAdmission = _hasAdmission;
         _hasAdmission = false;
@@ -95,7 +95,7 @@ internal sealed class ClientAccount(ClientBudget budget, Session session, PipeSe
             _admittedCommand = _commandsAccepted + 1;
         if (session.CommandsAccepted > _commandsAccepted)
         {
-            if (_partialBytes >= FreeBytes)
+            if (_partialBytes >= UnchargedBytesMax)
                 budget.LargeValueBytes = (int)_partialBytes;
             _unanswered.Enqueue((session.CommandsAccepted, completedBytes));
             _unansweredBytes += completedBytes;
@@ -111,10 +111,10 @@ internal sealed class ClientAccount(ClientBudget budget, Session session, PipeSe
         long answered = session.CommandsAccepted - session.Outstanding;
         while (_unanswered.TryPeek(out (long LastCommand, long Bytes) oldest) && oldest.LastCommand <= answered)
             _unansweredBytes -= _unanswered.Dequeue().Bytes;
-        long bytes = HeldBytes is >= FreeBytes and long held ? held : 0;
+        long bytes = HeldBytes is >= UnchargedBytesMax and long held ? held : 0;
         if (bytes == _chargedBytes && !usedAdmission)
             return;
-        if (session.ReadReplyBytes is >= FreeBytes and int replyBytes)
+        if (session.ReadReplyBytes is >= UnchargedBytesMax and int replyBytes)
             budget.LargeValueBytes = replyBytes;
         _chargedBytes = bytes;
         budget.Update(_charge, bytes, usedAdmission);

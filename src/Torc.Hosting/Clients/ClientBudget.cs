@@ -120,7 +120,7 @@ internal sealed class ClientBudget(MemoryBrake brake)
 
     private bool HasRoom(long bytes) =>
         _nowMicros - _lastAdmissionMicros >= StandstillMicrosMax
-        || (_recentBytes < _limitBytes / RecentDivisor && _totalBytes < BytesMax && !brake.IsOn(bytes));
+        || (_recentBytes < _limitBytes / RecentDivisor && _totalBytes < BytesMax && !brake.ShouldWait(bytes));
 
     private void AdmitWaiting()
     {

@@ -88,7 +88,7 @@ internal sealed class ClientConnection : IRequestSource
     {
         _connection = connection;
         _session = session;
-        _memcached = MemcachedPort.Has(connection) ? new MemcachedSession(session) : null;
+        _memcached = MemcachedPort.IsMemcached(connection) ? new MemcachedSession(session) : null;
         session.Broker.Client = this;
         _dispatch = new RequestDispatch(this, session, shards, broker);
         _limits = limits;
@@ -107,7 +107,7 @@ internal sealed class ClientConnection : IRequestSource
     /// Scratch state of <see cref="LoopDeliveries"/>, used by one thread at a time: the last batch of broker output
     /// that included this client, and the index of the client's last delivery in that batch.
     /// </summary>
-    internal (long Turn, int Last) Delivered { get; set; }
+    internal (long Turn, int Last) LastBrokerDelivery { get; set; }
 
     /// <summary>The event loop that serves the socket, or null if there is none.</summary>
     internal EventLoop? Loop { get; }
@@ -153,7 +153,7 @@ internal sealed class ClientConnection : IRequestSource
     }
 
     /// <summary>The client has stopped reading at least once, perhaps to write a whole pipeline first.</summary>
-    internal bool WritesFirst { get; private set; }
+    internal bool WritesBeforeReading { get; private set; }
 
     /// <summary>
     /// Samples the unread output. Call it once each time the output memory is divided among clients, because it
@@ -162,14 +162,14 @@ internal sealed class ClientConnection : IRequestSource
     internal OutputShares.Unread SampleOutput()
     {
         long bytes = WaitingBytes;
-        bool isUnchanged = bytes > 0 && bytes == _sampledOutputBytes && !_sender.IsBehind;
+        bool isUnchanged = bytes > 0 && bytes == _sampledOutputBytes && !_sender.HasBackpressure;
         _sampledOutputBytes = bytes;
         return new OutputShares.Unread(bytes, isUnchanged);
     }
 
     /// <summary>Sets how much output may gather before commands have to wait (<see cref="OutputShares"/>).</summary>
     internal void AllowOutput(long bytes) =>
-        _sender.BehindBytes = Math.Min(bytes, Math.Min(_limits.ReplyBytes, _account.OutputBytesMax));
+        _sender.BackpressureBytes = Math.Min(bytes, Math.Min(_limits.ReplyBytes, _account.OutputBytesMax));
 
     internal long WaitingBytes => _sender.WaitingBytes;
 
@@ -348,7 +348,7 @@ internal sealed class ClientConnection : IRequestSource
             foreach (ref readonly Delivery delivery in deliveries)
             {
                 // A delivery is either the reply to a request, whose bytes are in Head, or a pushed message.
-                if (delivery.Answered is { } request)
+                if (delivery.ReplyTo is { } request)
                     DeliverToSession(bytes, [SessionReply.Of(request, delivery.Head)], now);
                 else
                     _session.Broker.Push(delivery, bytes);
@@ -393,7 +393,7 @@ internal sealed class ClientConnection : IRequestSource
         else if (stalled > OverLimitSecondsMax * MicrosPerSecond && WaitingBytes > _limits.ReplyBytes)
             End("it stopped reading, and its pending replies exceeded client-output-buffer-limit");
         else if (stalled > WritesFirstMicros)
-            WritesFirst = true;
+            WritesBeforeReading = true;
         long discardingSince = Interlocked.Read(ref _discardingSinceMicros);
         if (discardingSince > 0 && (nowMicros - discardingSince > DiscardSecondsMax * MicrosPerSecond
             || nowMicros - Interlocked.Read(ref _activeMicros) > DiscardPauseSecondsMax * MicrosPerSecond))
@@ -459,7 +459,7 @@ internal sealed class ClientConnection : IRequestSource
         int dispatched = 0;
         lock (_gate)
         {
-            Instant now = EventLoop.RoundNow;
+            Instant now = EventLoop.CachedNow;
             Interlocked.Exchange(ref _activeMicros, now.MonotonicMicros);
             if (length > 0 && _session.UpdateThrottlePause(now) is > 0 and long pauseMicros)
                 return WhenPauseIsOver(pauseMicros);
@@ -468,7 +468,7 @@ internal sealed class ClientConnection : IRequestSource
             // others.
             if (backlog is not null && _pacer.TryDefer(backlog, length))
                 return WhenTurnComes(backlog, length);
-            if (length > 0 && !_sender.IsBehind && !_account.TryAdmit())
+            if (length > 0 && !_sender.HasBackpressure && !_account.TryAdmit())
                 return WhenAdmitted();
             long accepted = _session.CommandsAccepted;
             long acceptedMax = accepted + InputPacer.CommandsMax(backlog);
@@ -476,7 +476,7 @@ internal sealed class ClientConnection : IRequestSource
             // reading its replies.
             do
             {
-                if (_sender.IsBehind)
+                if (_sender.HasBackpressure)
                     break;
                 if (_memcached is null)
                     _session.Receive(ref bytes, now, acceptedMax);
@@ -490,11 +490,11 @@ internal sealed class ClientConnection : IRequestSource
             }
             while (!bytes.IsEmpty && TakesCommands && _session.CommandsAccepted < acceptedMax);
             _pacer.OnTaken(
-                backlog, length - bytes.Length, _session.CommandsAccepted - accepted, _session.IsShareUsedUp);
+                backlog, length - bytes.Length, _session.CommandsAccepted - accepted, _session.IsPipelineShareUsedUp);
             if (_session.IsSkippingOversizedCommand != (_discardingSinceMicros > 0))
                 Interlocked.Exchange(ref _discardingSinceMicros, _session.IsSkippingOversizedCommand ? now.MonotonicMicros : 0);
             _account.OnInput(length - bytes.Length);
-            full = !TakesCommands || _sender.IsBehind || _session.CommandsAccepted >= acceptedMax;
+            full = !TakesCommands || _sender.HasBackpressure || _session.CommandsAccepted >= acceptedMax;
             close = _session.CloseAfterOutput;
         }
         Interlocked.Add(ref _inputBytes, length - bytes.Length);
@@ -639,8 +639,8 @@ internal sealed class ClientConnection : IRequestSource
 
     private bool IsDrained => _waitsForAll
         // As in Redis, a blocking command is abandoned when the client closes its side.
-        ? (_session.Outstanding == 0 && !_session.IsStalled) || _session.IsOnlyWaiting
-        : ((_memcached?.TakesManyCommands ?? _session.TakesManyCommands) || _session.CloseAfterOutput) && !_sender.IsBehind;
+        ? (_session.Outstanding == 0 && !_session.HasExclusiveCommand) || _session.IsWaitingWithNoRepliesDue
+        : ((_memcached?.TakesManyCommands ?? _session.TakesManyCommands) || _session.CloseAfterOutput) && !_sender.HasBackpressure;
 
     /// <summary>Returns the waiting reader if it can now resume, or null. The caller must hold the lock.</summary>
     private TaskCompletionSource? TakeReaderIfDrained()

@@ -17,7 +17,7 @@ internal static class ClientListing
     {
         Session session = client.Session;
         long now = HostClock.MonotonicMicros;
-        (long arrived, long free) = session.Input;
+        (long arrived, long free) = session.PartialCommand;
         return new ClientDescription(
             client.Id, client.Address, session.LocalAddress, session.Name,
             (now - client.OpenedMicros) / MicrosPerSecond, (now - client.ActiveMicros) / MicrosPerSecond,

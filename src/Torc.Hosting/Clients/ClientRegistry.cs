@@ -142,7 +142,7 @@ internal sealed class ClientRegistry : IReplySink
         List<ClientConnection> writers = [];
         foreach ((_, ClientConnection client) in _clients)
         {
-            if (client is { WritesFirst: true, IsClosed: false })
+            if (client is { WritesBeforeReading: true, IsClosed: false })
                 writers.Add(client);
         }
         long[] shares = OutputShares.Divide([.. writers.Select(static one => one.SampleOutput())], sharedBytes);

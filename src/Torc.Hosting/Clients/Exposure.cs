@@ -14,7 +14,7 @@ namespace Torc.Hosting.Clients;
 internal sealed class Exposure(Func<SettingValues> settings)
 {
     /// <summary>The error message for a client that protected mode rejects, without the leading error code.</summary>
-    internal const string Denial =
+    internal const string ProtectedModeError =
         "Torc is running in protected mode: no password is set, so it accepts only clients on its own machine. "
         + "On that machine, set a password with 'torc cli config set requirepass PASSWORD' and 'torc cli config "
         + "rewrite', or allow all clients with 'torc cli config set protected-mode no'";

@@ -45,7 +45,7 @@ internal sealed class InnerConnection
     internal Task Ended { get; }
 
     /// <summary>The connection was closed because a reply exceeded its limits.</summary>
-    internal bool HasRefusedReply { get; private set; }
+    internal bool WasReplyTooLarge { get; private set; }
 
     /// <summary>See <see cref="ISqlHost.Call"/>.</summary>
     internal RespValue[] Call(ReadOnlySpan<byte> commands, int count, Func<bool> isCancelled)
@@ -99,7 +99,7 @@ internal sealed class InnerConnection
             replies[taken++] = reply!;
         _replies.Reader.AdvanceTo(bytes.Start);
         bool isRefused = outcome is not (ReplyOutcome.Reply or ReplyOutcome.NeedMore);
-        HasRefusedReply |= isRefused;
+        WasReplyTooLarge |= isRefused;
         if (isRefused)
             Client.End("a reply is too large for SQL");
         return taken < replies.Length && (read.IsCanceled || isRefused) ? throw ClosedError() : taken;

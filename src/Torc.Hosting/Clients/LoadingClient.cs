@@ -38,9 +38,9 @@ internal sealed class LoadingClient(IDuplexPipe connection, Func<bool> isReady, 
         {
             while (!_isBroken)
             {
-                if (isReady() && (memcached?.AtStart ?? _reader.AtStart) && !_replies.IsInTransaction)
+                if (isReady() && (memcached?.IsBetweenRequests ?? _reader.IsBetweenCommands) && !_replies.IsInTransaction)
                 {
-                    if (_replies.LacksState)
+                    if (_replies.MustReconnect)
                         break;
                     return true;
                 }

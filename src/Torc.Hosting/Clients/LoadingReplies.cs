@@ -24,7 +24,7 @@ internal sealed class LoadingReplies(bool isClusterClient)
     /// The client has asked for a database, consistency level or WATCH that it did not get, so the connection must be
     /// closed instead of served. Clients set a new connection up again.
     /// </summary>
-    public bool LacksState => _lacksWatch || _lacksDatabase || _lacksLevels;
+    public bool MustReconnect => _lacksWatch || _lacksDatabase || _lacksLevels;
 
     private static ReadOnlySpan<byte> Down => "-CLUSTERDOWN Torc is loading its data; try again soon\r\n"u8;
 

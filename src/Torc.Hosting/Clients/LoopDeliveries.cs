@@ -102,11 +102,11 @@ internal sealed class LoopDeliveries(HostParts parts)
         {
             int index = _entries.Count;
             _entries.Add((delivery, 0));
-            if (client.Delivered.Turn == turn)
-                CollectionsMarshal.AsSpan(_entries)[client.Delivered.Last].Next = index;
+            if (client.LastBrokerDelivery.Turn == turn)
+                CollectionsMarshal.AsSpan(_entries)[client.LastBrokerDelivery.Last].Next = index;
             else
                 _clients.Add((client, index));
-            client.Delivered = (turn, index);
+            client.LastBrokerDelivery = (turn, index);
         }
 
         internal void Send(SharedOutbox outbox)

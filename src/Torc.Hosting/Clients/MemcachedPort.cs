@@ -29,12 +29,12 @@ internal sealed class MemcachedPort
         return listener.OnConnected(connection, isClusterClient: false);
     }
 
-    internal static bool Has(ConnectionContext connection) => connection.Features.Get<MemcachedPort>() is not null;
+    internal static bool IsMemcached(ConnectionContext connection) => connection.Features.Get<MemcachedPort>() is not null;
 
     /// <summary>
     /// Converts an encoded RESP error, including its leading dash and CRLF, to the connection's protocol.
     /// </summary>
-    internal static byte[] TranslateError(ConnectionContext connection, byte[] error) => Has(connection) ? ToServerError(error) : error;
+    internal static byte[] TranslateError(ConnectionContext connection, byte[] error) => IsMemcached(connection) ? ToServerError(error) : error;
 
     /// <summary>
     /// Answers each request that expects a reply with the given RESP error, converted for memcached. Returns false if

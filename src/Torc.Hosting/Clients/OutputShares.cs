@@ -41,7 +41,7 @@ internal static class OutputShares
 
         // Idle clients share one half of the free memory, so that a large pool of them does not starve the busy ones.
         long ShareOf(long bytes) => Math.Max(
-            PipeSender.BehindBytesDefault,
+            PipeSender.BackpressureBytesDefault,
             freeBytes <= 0 ? 0 : bytes + (freeBytes / 2 / (bytes == 0 ? idle : clients.Length - idle)));
     }
 }

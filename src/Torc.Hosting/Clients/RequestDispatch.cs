@@ -18,7 +18,7 @@ internal sealed class RequestDispatch(ClientConnection client, Session session, 
     /// </summary>
     internal void Stage(EventLoop loop)
     {
-        _staged ??= [.. shards.Select(shard => shard.StagedBy(loop))];
+        _staged ??= [.. shards.Select(shard => shard.StagingQueueFor(loop))];
         QueueForBroker();
         for (int shard = 0; session.HasDispatched && shard < shards.Length; shard++)
         {
@@ -51,7 +51,7 @@ internal sealed class RequestDispatch(ClientConnection client, Session session, 
     private RequestBatch? TakeBatch(int shard)
     {
         // An exclusive command, such as a transaction, must finish even if the client disconnects.
-        RequestBatch batch = RequestBatch.Rent(client, mustRun: session.IsStalled);
+        RequestBatch batch = RequestBatch.Rent(client, mustRun: session.HasExclusiveCommand);
         session.TakeDispatched(shard, batch.Requests);
         if (batch.Requests.Count > 0)
             return batch;

@@ -22,8 +22,8 @@ internal sealed class RespListener(ClientRegistry clients, Func<int> clientsMax,
     private static readonly byte[] TooMany = "-ERR max number of clients reached\r\n"u8.ToArray();
     private static readonly byte[] Stopping =
         "-LOADING this node is shutting down; connect to another node, or try again after it has restarted\r\n"u8.ToArray();
-    private static readonly byte[] Denied = Encoding.UTF8.GetBytes(TlsPort.Clients.Refusal(Exposure.Denial));
-    private readonly ConcurrentDictionary<long, ConnectionContext> _early = new();
+    private static readonly byte[] Denied = Encoding.UTF8.GetBytes(TlsPort.Clients.Refusal(Exposure.ProtectedModeError));
+    private readonly ConcurrentDictionary<long, ConnectionContext> _loadingClients = new();
     private volatile ClientOpener? _open;
     private PauseBarrier? _barrier;
     private volatile bool _isStopping;
@@ -42,7 +42,7 @@ internal sealed class RespListener(ClientRegistry clients, Func<int> clientsMax,
     {
         _barrier = barrier;
         _open = open;
-        foreach ((_, ConnectionContext connection) in _early)
+        foreach ((_, ConnectionContext connection) in _loadingClients)
             connection.Transport.Input.CancelPendingRead();
     }
 
@@ -53,7 +53,7 @@ internal sealed class RespListener(ClientRegistry clients, Func<int> clientsMax,
     internal string? Problem => clients.Count >= ClientsMax
         ? $"no more clients are accepted: {clients.Count} are connected, which is the most that maxclients and the "
         + "open file limit allow"
-        : Limit.Problem.Length > 0 ? $"cannot accept client connections: {Limit.Problem}"
+        : Limit.AcceptError.Length > 0 ? $"cannot accept client connections: {Limit.AcceptError}"
         : null;
 
     /// <param name="connection">The new connection.</param>
@@ -61,7 +61,7 @@ internal sealed class RespListener(ClientRegistry clients, Func<int> clientsMax,
     internal async Task OnConnected(ConnectionContext connection, bool isClusterClient)
     {
         long id = clients.NextId();
-        if (_open is null && !await ServeEarly(connection, id, isClusterClient))
+        if (_open is null && !await ServeWhileLoading(connection, id, isClusterClient))
             return;
         // After the process was suspended, wait until it has caught up with the cluster, because the current ACL users
         // decide whether a new connection has to log in.
@@ -76,9 +76,9 @@ internal sealed class RespListener(ClientRegistry clients, Func<int> clientsMax,
             await LingeringClose.Close(connection.Transport, MemcachedPort.TranslateError(connection, Denied));
             return;
         }
-        if (HasNoRoom())
+        if (RejectIfFull())
         {
-            await LingeringClose.Close(connection.Transport, MemcachedPort.Has(connection) ? MemcachedPort.TooMany : TooMany);
+            await LingeringClose.Close(connection.Transport, MemcachedPort.IsMemcached(connection) ? MemcachedPort.TooMany : TooMany);
             return;
         }
         (string remote, string local) = AddressesOf(connection);
@@ -99,7 +99,7 @@ internal sealed class RespListener(ClientRegistry clients, Func<int> clientsMax,
     internal bool Denies(ConnectionContext connection) => CountIfRejected(exposure.Denies(connection));
 
     /// <summary>Returns whether a new client would exceed the connection limit, and counts the rejection.</summary>
-    internal bool HasNoRoom() => CountIfRejected(clients.Count >= ClientsMax);
+    internal bool RejectIfFull() => CountIfRejected(clients.Count >= ClientsMax);
 
     private bool CountIfRejected(bool isRejected)
     {
@@ -113,16 +113,16 @@ internal sealed class RespListener(ClientRegistry clients, Func<int> clientsMax,
     /// <summary>
     /// Serves a client during loading. Returns true once the node is ready, or false if the connection has ended.
     /// </summary>
-    private async Task<bool> ServeEarly(ConnectionContext connection, long id, bool isClusterClient)
+    private async Task<bool> ServeWhileLoading(ConnectionContext connection, long id, bool isClusterClient)
     {
-        _early[id] = connection;
+        _loadingClients[id] = connection;
         try
         {
-            return await new LoadingClient(connection.Transport, () => _open is not null, isClusterClient, MemcachedPort.Has(connection)).Run();
+            return await new LoadingClient(connection.Transport, () => _open is not null, isClusterClient, MemcachedPort.IsMemcached(connection)).Run();
         }
         finally
         {
-            _early.TryRemove(id, out _);
+            _loadingClients.TryRemove(id, out _);
         }
     }
 

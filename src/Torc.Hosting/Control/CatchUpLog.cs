@@ -28,7 +28,7 @@ internal sealed class CatchUpLog(ILogger log)
         _nextCheckMicros = nowMicros + CheckIntervalMicros;
         // If this process has just founded the cluster, its partitions lack nothing, but the shards may not have marked
         // them as in sync yet.
-        bool isNewCluster = node.Control.IsFoundingRun && map.Epoch == Planner.FirstEpoch;
+        bool isNewCluster = node.Control.HasRunSinceFormation && map.Epoch == Planner.FirstEpoch;
         if (isFirstCheck && (isNewCluster || map.ReplicasPerPartition == 1))
             return;
         int behind = 0;

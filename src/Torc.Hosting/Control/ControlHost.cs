@@ -19,7 +19,7 @@ internal enum ControlWorkKind
 }
 
 /// <summary>One input of the control plane.</summary>
-internal readonly record struct ControlWork(ControlWorkKind Kind, ushort Node = 0, object? Subject = null);
+internal readonly record struct ControlWork(ControlWorkKind Kind, ushort Node = 0, object? Payload = null);
 
 /// <summary>
 /// Drives the node's control plane. It handles one input at a time (a turn), performs the resulting I/O afterward, and
@@ -86,7 +86,7 @@ internal sealed class ControlHost(HostParts parts, ILogger log, Action<ClusterMa
     internal long Submit(OperatorRequest request)
     {
         long number = Interlocked.Increment(ref _requests);
-        Add(new ControlWork(ControlWorkKind.Request, Subject: new ClusterRequest(number, request)));
+        Add(new ControlWork(ControlWorkKind.Request, Payload: new ClusterRequest(number, request)));
         Pump();
         return number;
     }
@@ -97,14 +97,14 @@ internal sealed class ControlHost(HostParts parts, ILogger log, Action<ClusterMa
     /// </summary>
     internal void OnLogRolledBack(string detail)
     {
-        Add(new ControlWork(ControlWorkKind.LogRolledBack, Subject: detail));
+        Add(new ControlWork(ControlWorkKind.LogRolledBack, Payload: detail));
         Pump();
     }
 
     /// <summary>Reports that another process is running with a copy of this node's data directory.</summary>
     internal void OnReplaced(string detail)
     {
-        Add(new ControlWork(ControlWorkKind.Replaced, Subject: detail));
+        Add(new ControlWork(ControlWorkKind.Replaced, Payload: detail));
         Pump();
     }
 
@@ -175,22 +175,22 @@ internal sealed class ControlHost(HostParts parts, ILogger log, Action<ClusterMa
                 control.OnLinkDown(work.Node, now, outbox);
                 break;
             case ControlWorkKind.Frame:
-                RunFrame(control, (ReceivedFrame)work.Subject!, now, outbox);
+                RunFrame(control, (ReceivedFrame)work.Payload!, now, outbox);
                 break;
             case ControlWorkKind.MapPersisted:
-                control.OnMapPersisted((ClusterMap)work.Subject!, now, outbox);
+                control.OnMapPersisted((ClusterMap)work.Payload!, now, outbox);
                 break;
             case ControlWorkKind.VoteSaved:
-                control.OnVoteSaved((Vote)work.Subject!, now, outbox);
+                control.OnVoteSaved((Vote)work.Payload!, now, outbox);
                 break;
             case ControlWorkKind.Request:
-                control.Ask((ClusterRequest)work.Subject!, now, outbox);
+                control.Submit((ClusterRequest)work.Payload!, now, outbox);
                 break;
             case ControlWorkKind.LogRolledBack:
-                control.OnLogRolledBack((string)work.Subject!, now, outbox);
+                control.OnLogRolledBack((string)work.Payload!, now, outbox);
                 break;
             case ControlWorkKind.Replaced:
-                control.OnReplaced((string)work.Subject!, now, outbox);
+                control.OnReplaced((string)work.Payload!, now, outbox);
                 break;
             case ControlWorkKind.Stop:
                 control.BeginStopping(now, outbox);
@@ -242,12 +242,12 @@ internal sealed class ControlHost(HostParts parts, ILogger log, Action<ClusterMa
                 if (next is ClusterMap map)
                 {
                     saveMap(map);
-                    Add(new ControlWork(ControlWorkKind.MapPersisted, Subject: map));
+                    Add(new ControlWork(ControlWorkKind.MapPersisted, Payload: map));
                 }
                 else
                 {
                     saveVote(((Vote)next!).State);
-                    Add(new ControlWork(ControlWorkKind.VoteSaved, Subject: next));
+                    Add(new ControlWork(ControlWorkKind.VoteSaved, Payload: next));
                 }
                 Pump();
             }

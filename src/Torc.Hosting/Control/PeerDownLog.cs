@@ -60,7 +60,7 @@ internal sealed class PeerDownLog(ILogger log)
         if (before.UsesLinksOnDemand && before.PeerOf(node) is { LatencyMicros: 0 })
             return "the voters have lost contact with it, or a new connection to it failed";
         return _work.Kind == ControlWorkKind.LinkDown && _work.Node == node
-            ? $"the connection ended: {_work.Subject}"
+            ? $"the connection ended: {_work.Payload}"
             : $"no heartbeat for at least {_silenceMs} ms; it is paused, overloaded or unreachable";
     }
 }

@@ -32,7 +32,7 @@ internal sealed class CausalClock(Func<long> wallMs, Func<long> skewMsMax, Func<
     /// How often the clock has ignored a peer's time or has gone back, either of which breaks the order of cause and
     /// effect. The alternative is worse: one wrong clock would date the archives of all nodes in the future.
     /// </summary>
-    internal long Breaks => Volatile.Read(ref _breaks);
+    internal long OrderViolations => Volatile.Read(ref _breaks);
 
     /// <summary>How far the time may be ahead of the wall clock. Two clocks can be off in opposite ways.</summary>
     internal long LeadMsMax => (2 * skewMsMax()) + MarginMs;

@@ -52,5 +52,5 @@ internal sealed class PeerDialer(
 
     /// <summary>Opens a socket, and hands it to an event loop.</summary>
     private async Task<ConnectionContext> Connect(CancellationToken cancelled) =>
-        transport.Adopt(await HostDialer.Shared.ConnectForLoop(address.Host, address.Port, cancelled));
+        transport.Adopt(await HostDialer.Shared.ConnectSocket(address.Host, address.Port, cancelled));
 }

@@ -84,7 +84,7 @@ internal sealed class PeerLink : IDisposable
     internal string EndReason => _endReason;
 
     /// <summary>Whether the same process may have sent this greeting before the link opened.</summary>
-    internal bool MayHaveOvertaken(PeerGreeting greeting, long nowMicros) =>
+    internal bool MayBeNewerThan(PeerGreeting greeting, long nowMicros) =>
         greeting.Incarnation == Greeting.Incarnation && nowMicros - _openedMicros < RecentMicros;
 
     /// <summary>

@@ -169,13 +169,13 @@ internal sealed class PeerLinks(Action<ushort> onUp, Action<ushort> onDown)
 
     /// <summary>
     /// Closes the links whose peers have been silent for too long. Silence before the time that
-    /// <paramref name="excusedMicrosOf"/> returns for a peer is not counted.
+    /// <paramref name="silenceExpectedUntilMicros"/> returns for a peer is not counted.
     /// </summary>
-    internal void EndSilent(long nowMicros, long silenceMsMax, Func<ushort, long> excusedMicrosOf)
+    internal void EndSilent(long nowMicros, long silenceMsMax, Func<ushort, long> silenceExpectedUntilMicros)
     {
         foreach (PeerLink link in All())
         {
-            long sinceMicros = Math.Max(link.HeardMicros, excusedMicrosOf(link.Node));
+            long sinceMicros = Math.Max(link.HeardMicros, silenceExpectedUntilMicros(link.Node));
             if (nowMicros - sinceMicros > silenceMsMax * Instant.MicrosPerMs)
                 link.End("the peer was silent for too long");
         }

@@ -90,7 +90,7 @@ internal sealed class ColdReaders : IDisposable
                 long allocatedBytes = GC.GetAllocatedBytesForCurrentThread() - allocatedBefore;
                 // The objects of a large value all survive, so the pacer triggers small, frequent collections to keep
                 // each garbage collection pause short.
-                if (read.BuildsValue)
+                if (read.BuildsLargeValue)
                     _pacer.OnAllocated(allocatedBytes);
                 host.OnColdRead(read);
                 if (allocatedBytes >= ThrottleFromBytes)
@@ -105,7 +105,7 @@ internal sealed class ColdReaders : IDisposable
 
     private void WaitForMemory(long bytes)
     {
-        for (int waitedMs = 0; waitedMs < ThrottleMsMax && _brake.IsOn(bytes); waitedMs++)
+        for (int waitedMs = 0; waitedMs < ThrottleMsMax && _brake.ShouldWait(bytes); waitedMs++)
             Thread.Sleep(1);
     }
 

@@ -13,6 +13,6 @@ internal interface ITurnObserver
     /// </param>
     /// <param name="before">Where the log ended before the turn.</param>
     /// <param name="after">Where the log ends now.</param>
-    /// <param name="now">The cluster map that the turn reported, if any.</param>
-    void OnTurn(long timeMs, long before, long after, ClusterMap? now);
+    /// <param name="map">The cluster map that the turn reported, if any.</param>
+    void OnTurn(long timeMs, long before, long after, ClusterMap? map);
 }

@@ -40,7 +40,7 @@ internal sealed class MemoryBrake(Func<long> readResidentBytes)
     /// <param name="bytes">
     /// The size of the caller's allocation, which determines how soon resident memory is measured again.
     /// </param>
-    internal bool IsOn(long bytes)
+    internal bool ShouldWait(long bytes)
     {
         if (!_isOn && Interlocked.Add(ref _unmeasuredBytes, bytes) < MeasuredEveryBytes)
             return false;

@@ -39,7 +39,7 @@ internal sealed class MemoryGovernor(
     /// </summary>
     private const long FrugalBelowBytes = 2L << 30;
 
-    private const long CompactedAfterBytes = 32L << 20;
+    private const long AllocatedBytesBetweenCompactions = 32L << 20;
 
     /// <summary>While a command waits for room, the stores get this long to shrink before a compaction.</summary>
     private const int TicksBeforeCompaction = 6;
@@ -64,24 +64,24 @@ internal sealed class MemoryGovernor(
     /// </summary>
     internal void Tick()
     {
-        var limits = new MemoryLimits(settings.Now, ProcessLimits.MemoryBytes);
+        var limits = new MemoryLimits(settings.Current, ProcessLimits.MemoryBytes);
         long resident = ResidentMemory.ReadBytes();
         long now = HostClock.MonotonicMicros;
         brake.Tick(limits.ProcessBytes, resident, now);
-        _isMemoryShort |= limits.IsShort(resident, shards.Count, segmentBytes);
+        _isMemoryShort |= limits.IsMemoryLow(resident, shards.Count, segmentBytes);
         bool hasMaxMemory = limits.Settings.Get(CacheSettings.MaxMemory) > 0;
         IsEnforcing = hasMaxMemory || _isMemoryShort;
-        BytePool.IsFrugal = limits.ProcessBytes < FrugalBelowBytes;
+        BytePool.IsLowMemoryMode = limits.ProcessBytes < FrugalBelowBytes;
         long wanted = LimitTransactions(limits, resident, now);
         (long share, long storesBytes) = IsEnforcing ? ShareOf(limits, resident + wanted, now) : (0, long.MaxValue);
         for (int index = 0; index < shards.Count; index++)
         {
             // An implied limit is one that the user did not configure, and never makes a disk-backed store evict keys.
             // Set this first, or a concurrent shard tick could evict keys to meet the new share.
-            shards[index].Store.Cache.IsLimitImplied = !hasMaxMemory;
+            shards[index].Store.Cache.IsLimitAutomatic = !hasMaxMemory;
             // Limit the data loaded from disk to an equal share, or after a restart all shards would claim the spare
             // memory.
-            shards[index].Store.Cache.LimitLoading(storesBytes / shards.Count);
+            shards[index].Store.Cache.LimitPreloading(storesBytes / shards.Count);
             shards[index].Eviction.BytesMax = share;
         }
     }
@@ -127,7 +127,7 @@ internal sealed class MemoryGovernor(
         }
         long givenBytes = limits.Settings.Get(CacheSettings.MaxMemory);
         long dataBytes = CacheSettings.LimitOf(limits.Settings, MemoryScope.Data);
-        long storesBytesMax = givenBytes == 0 ? limits.ImpliedStoresBytes
+        long storesBytesMax = givenBytes == 0 ? limits.AutomaticStoresLimitBytes
             : limits.Settings.Get(SettingTable.ResidentBytesMax) is > 0 and long given ? given
             : long.MaxValue;
         if (dataBytes > 0)
@@ -139,7 +139,7 @@ internal sealed class MemoryGovernor(
         if (countsDataOnly)
             return (Math.Max(1, MemoryShares.FairShare(storesBytesMax, _usedBytes)), storesBytesMax);
         long share = _shares.Update(limitBytes, storesBytesMax, resident, _usedBytes, largeBytes);
-        if (_shares.IsTooLow && resident > limitBytes && HasAllocatedMuch())
+        if (_shares.IsLimitTooLow && resident > limitBytes && HasAllocatedMuch())
             _compactor.Request(now);
         if (givenBytes > 0 && dataBytes == 0)
             WarnOfOverhead(limitBytes, now);
@@ -153,7 +153,7 @@ internal sealed class MemoryGovernor(
     private bool HasAllocatedMuch()
     {
         long allocatedBytes = GC.GetTotalAllocatedBytes();
-        if (allocatedBytes - _allocatedBytes < CompactedAfterBytes)
+        if (allocatedBytes - _allocatedBytes < AllocatedBytesBetweenCompactions)
             return false;
         _allocatedBytes = allocatedBytes;
         return true;
@@ -164,16 +164,16 @@ internal sealed class MemoryGovernor(
 
     private void WarnOfOverhead(long limitBytes, long now)
     {
-        if (_shares.IsTooLow && now >= _nextWarningMicros)
+        if (_shares.IsLimitTooLow && now >= _nextWarningMicros)
         {
             _nextWarningMicros = now + WarningIntervalMicros;
             _warnedLimitBytes = limitBytes;
-            log.LimitTooLow(limitBytes >> 20, _shares.OtherBytes >> 20, (limitBytes / MemoryShares.MinShareDivisor) >> 20);
+            log.LimitTooLow(limitBytes >> 20, _shares.OverheadBytes >> 20, (limitBytes / MemoryShares.MinShareDivisor) >> 20);
         }
-        else if (_shares.OtherBytes > limitBytes / OverheadDivisor && _warnedLimitBytes != limitBytes)
+        else if (_shares.OverheadBytes > limitBytes / OverheadDivisor && _warnedLimitBytes != limitBytes)
         {
             _warnedLimitBytes = limitBytes;
-            log.LargeOverhead(limitBytes >> 20, _shares.OtherBytes >> 20);
+            log.LargeOverhead(limitBytes >> 20, _shares.OverheadBytes >> 20);
         }
     }
 

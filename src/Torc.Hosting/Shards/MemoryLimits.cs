@@ -30,19 +30,19 @@ internal readonly record struct MemoryLimits(SettingValues Settings, long Availa
     private const int SegmentsPerShardMin = 6;
 
     /// <summary>The limit that keeps the process within the available memory even if it is exceeded by 10%.</summary>
-    internal long ImpliedBytes => AvailableBytes / 11 * 10;
+    internal long AutomaticLimitBytes => AvailableBytes / 11 * 10;
 
     /// <summary>The limit on the resident memory of the process.</summary>
     internal long ProcessBytes => CacheSettings.LimitOf(Settings, MemoryScope.Process) is > 0 and long given
-        ? Math.Min(given, ImpliedBytes)
-        : ImpliedBytes;
+        ? Math.Min(given, AutomaticLimitBytes)
+        : AutomaticLimitBytes;
 
     /// <summary>
-    /// The most memory that all stores together may use under <see cref="ImpliedBytes"/>, even if little else is
+    /// The most memory that all stores together may use under <see cref="AutomaticLimitBytes"/>, even if little else is
     /// resident.
     /// </summary>
     /// <remarks>With disk storage, the key directories and large rows are in addition to the cached records.</remarks>
-    internal long ImpliedStoresBytes => HasFiles ? RecordBytes + (AvailableBytes / 4) : RecordBytes;
+    internal long AutomaticStoresLimitBytes => IsDiskBacked ? RecordBytes + (AvailableBytes / 4) : RecordBytes;
 
     /// <summary>The value of <c>resident-bytes-max</c> that applies without <c>maxmemory</c>.</summary>
     internal long RecordBytes =>
@@ -52,7 +52,7 @@ internal readonly record struct MemoryLimits(SettingValues Settings, long Availa
     /// The memory budget of all shards for rows whose updates are logged as differences (edits). Actual use can reach
     /// twice this amount.
     /// </summary>
-    internal long EditedBytes => ProcessBytes / EditedDivisor;
+    internal long EditedRowBytes => ProcessBytes / EditedDivisor;
 
     /// <summary>The limit on a reply that is assembled from several keys, which is in memory several times.</summary>
     internal long ReplyBytes => Math.Max(ProcessBytes / ReplyDivisor, ReplyBytesMin);
@@ -64,16 +64,16 @@ internal readonly record struct MemoryLimits(SettingValues Settings, long Availa
     internal long TransactionCeilingBytes => ProcessBytes / 100 * (100 + TransactionMarginPercent);
 
     /// <summary>Whether a lower share makes the stores free memory, instead of only refusing writes.</summary>
-    internal bool CanShrinkStores => HasFiles || Settings.Get(CacheSettings.Policy) != EvictionPolicy.None;
+    internal bool CanShrinkStores => IsDiskBacked || Settings.Get(CacheSettings.Policy) != EvictionPolicy.None;
 
-    private bool HasFiles => Settings.Get(SettingTable.Storage) == StorageChoice.Log;
+    private bool IsDiskBacked => Settings.Get(SettingTable.Storage) == StorageChoice.Log;
 
     /// <summary>
-    /// Whether <see cref="ImpliedBytes"/> has to be enforced. Until the available memory gets short, the stores manage
+    /// Whether <see cref="AutomaticLimitBytes"/> has to be enforced. Until the available memory gets short, the stores manage
     /// their memory in whole segments, which is cheaper.
     /// </summary>
-    internal bool IsShort(long residentBytes, int shards, long segmentBytes) =>
-        Math.Max(residentBytes, HasFiles ? shards * segmentBytes * SegmentsPerShardMin : 0) > AvailableBytes / 4 * 3;
+    internal bool IsMemoryLow(long residentBytes, int shards, long segmentBytes) =>
+        Math.Max(residentBytes, IsDiskBacked ? shards * segmentBytes * SegmentsPerShardMin : 0) > AvailableBytes / 4 * 3;
 
     /// <summary>
     /// How many shards recover at once, and the memory for each. A shard also holds the index of one segment, which can

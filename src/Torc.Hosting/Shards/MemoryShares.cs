@@ -44,13 +44,13 @@ internal sealed class MemoryShares
     private int _samples;
 
     /// <summary>The estimated overhead: resident memory that belongs to no store.</summary>
-    internal long OtherBytes { get; private set; }
+    internal long OverheadBytes { get; private set; }
 
     /// <summary>The combined memory budget of all stores.</summary>
     internal long StoresBytes { get; private set; }
 
     /// <summary>Whether the overhead leaves the stores less than their guaranteed minimum.</summary>
-    internal bool IsTooLow { get; private set; }
+    internal bool IsLimitTooLow { get; private set; }
 
     /// <summary>
     /// Takes a sample, and returns the limit for each store. All stores get the same limit, which includes the memory
@@ -70,13 +70,13 @@ internal sealed class MemoryShares
         // as the share of large rows grows.
         double responsiveness = residentBytes > limitBytes + (limitBytes / MarginDivisor) ? 1 : 1 - (largeBytes / (double)Math.Max(1, residentBytes - other));
         if (_samples == 0)
-            Array.Fill(_recentOverhead, OtherBytes = other);
+            Array.Fill(_recentOverhead, OverheadBytes = other);
         _samples = (_samples % WindowSamples) + 1;
         _recentOverhead[_samples - 1] = other;
         other = _recentOverhead.Min();
-        OtherBytes += (long)((other - OtherBytes) * (other < OtherBytes ? 1.0 / DecayDivisor : Math.Max(Math.Pow(responsiveness, 4), 1.0 / RiseDivisor)));
-        long left = limitBytes - (limitBytes / MarginDivisor) - OtherBytes;
-        IsTooLow = left < limitBytes / MinShareDivisor;
+        OverheadBytes += (long)((other - OverheadBytes) * (other < OverheadBytes ? 1.0 / DecayDivisor : Math.Max(Math.Pow(responsiveness, 4), 1.0 / RiseDivisor)));
+        long left = limitBytes - (limitBytes / MarginDivisor) - OverheadBytes;
+        IsLimitTooLow = left < limitBytes / MinShareDivisor;
         StoresBytes = Math.Min(Math.Max(left, limitBytes / MinShareDivisor), storesBytesMax);
         return Math.Max(1, FairShare(StoresBytes, usedBytes));
     }

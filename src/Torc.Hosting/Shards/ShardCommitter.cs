@@ -63,8 +63,8 @@ internal sealed class ShardCommitter
 
     private readonly ShardHost _host;
     private readonly HostParts _parts;
-    private readonly bool _writes;
-    private readonly bool _syncsFirst;
+    private readonly bool _hasLog;
+    private readonly bool _syncsBeforeReply;
     private readonly DurabilityGate _gate;
     private readonly Lock _releasing = new(), _syncing = new();
     private readonly WakeUp _work = WakeUp.Create();
@@ -74,7 +74,7 @@ internal sealed class ShardCommitter
     private long _lastSyncMicros;
     private long _flushedTo;
     private FlushGroup? _turnWrite;
-    private FlushGroup? _ownWrite;
+    private FlushGroup? _backgroundWrite;
     private long _meanSyncMicros;
     private int _gathered; // The number of turns held since the last background flush began.
     private int _lastGroup; // The number of turns in that flush.
@@ -84,12 +84,12 @@ internal sealed class ShardCommitter
     {
         _host = host;
         _parts = parts;
-        _writes = storage.Mode == StorageMode.Log;
-        _syncsFirst = storage.Durability == Durability.Always;
+        _hasLog = storage.Mode == StorageMode.Log;
+        _syncsBeforeReply = storage.Durability == Durability.Always;
         _gate = new DurabilityGate(DurabilityGate.ModeFor(storage), repliesMayOvertake: true, host.SendInOrder);
         AdvanceGate();
         _team = [this];
-        _threads = _syncsFirst ? [MakeThread(RunCommits, "commit")] : [MakeThread(RunWrites, "write"), MakeThread(RunSyncs, "sync")];
+        _threads = _syncsBeforeReply ? [MakeThread(RunCommits, "commit")] : [MakeThread(RunWrites, "write"), MakeThread(RunSyncs, "sync")];
     }
 
     /// <summary>Durations of flush groups.</summary>
@@ -111,10 +111,10 @@ internal sealed class ShardCommitter
     /// </summary>
     internal void Hold(Outbox outbox)
     {
-        long barrier = outbox.Barrier;
+        long barrier = outbox.RequiredLogOffset;
         HoldForWrite(outbox);
         // Another thread may have flushed up to the barrier, and checked the queue, before this outbox was added.
-        if (!_syncsFirst && IsFlushedTo(barrier))
+        if (!_syncsBeforeReply && IsFlushedTo(barrier))
             ReleaseHeld();
         else
             Signal();
@@ -124,7 +124,7 @@ internal sealed class ShardCommitter
     /// Whether the barrier is waiting only for a log write, and not for a sync. The thread that ran the turn then
     /// performs the write.
     /// </summary>
-    internal bool WaitsForWriteOnly(long barrier) => !_syncsFirst && !IsFlushedTo(barrier);
+    internal bool WaitsForWriteOnly(long barrier) => !_syncsBeforeReply && !IsFlushedTo(barrier);
 
     /// <summary>
     /// Holds an outbox without waking a background thread. The caller must arrange a call to <see cref="WriteTurns"/>,
@@ -145,8 +145,8 @@ internal sealed class ShardCommitter
         FlushGroup? group = null;
         lock (_host.Gate)
         {
-            if (_ownWrite is { IsDone: true } written)
-                EndOwnWrite(written);
+            if (_backgroundWrite is { IsDone: true } written)
+                EndBackgroundWrite(written);
             if (!_stopping)
                 group = _host.Store.BeginWrite();
             if (group is not null)
@@ -170,7 +170,7 @@ internal sealed class ShardCommitter
             lock (_host.Gate)
             {
                 End(group);
-                stalled = _host.HasStalled;
+                stalled = _host.IsWaitingForLogSpace;
                 appended = _host.Store.AppendedOffset;
             }
         }
@@ -189,7 +189,7 @@ internal sealed class ShardCommitter
     /// </summary>
     internal void OnMaintained(long appended)
     {
-        if (!_syncsFirst)
+        if (!_syncsBeforeReply)
             OnAppended(appended);
     }
 
@@ -198,12 +198,12 @@ internal sealed class ShardCommitter
     /// appends a committed batch's rows after the client has its reply, and syncing those alone would double the syncs.
     /// </summary>
     internal bool MayDeferSync(long appended) =>
-        _syncsFirst && appended - Interlocked.Read(ref _flushedTo) < DeferredBytesMax;
+        _syncsBeforeReply && appended - Interlocked.Read(ref _flushedTo) < DeferredBytesMax;
 
     /// <summary>Schedules a flush of newly appended records, at any durability setting.</summary>
     internal void OnAppended(long appended)
     {
-        if (_writes && appended > Interlocked.Read(ref _flushedTo))
+        if (_hasLog && appended > Interlocked.Read(ref _flushedTo))
             Signal();
     }
 
@@ -211,7 +211,7 @@ internal sealed class ShardCommitter
     /// Lets the first of these committers sync for all of them while the disk is fast. Their shards share an event
     /// loop, which then wakes once and sends one packet to each peer, instead of one for each shard.
     /// </summary>
-    internal static void FormTeam(ShardCommitter[] team)
+    internal static void ShareSyncThread(ShardCommitter[] team)
     {
         foreach (ShardCommitter member in team)
             member._team = team;
@@ -219,7 +219,7 @@ internal sealed class ShardCommitter
 
     internal void Start()
     {
-        if (!_writes)
+        if (!_hasLog)
             return;
         foreach (Thread thread in _threads)
             thread.Start();
@@ -263,7 +263,7 @@ internal sealed class ShardCommitter
     private void Signal()
     {
         ShardCommitter first = _team[0];
-        bool shares = _syncsFirst && !first._stopping
+        bool shares = _syncsBeforeReply && !first._stopping
             && Math.Max(_meanSyncMicros, first._meanSyncMicros) < SharedSyncMicrosMax;
         if (Interlocked.CompareExchange(ref _signaled, shares ? FirstThread : OwnThread, NotSignaled) == NotSignaled)
             (shares ? first : this)._work.Set();
@@ -376,27 +376,27 @@ internal sealed class ShardCommitter
         {
             ShardStore store = _host.Store;
             group = store.SyncsSeparately ? store.BeginWrite() : store.BeginFlush(HostClock.Now);
-            _ownWrite = group;
+            _backgroundWrite = group;
             AdvanceGate();
         }
         if (group is null)
             return false;
         _lastGroup = Interlocked.Exchange(ref _gathered, 0);
-        long micros = Run(group, _syncsFirst ? LatencyEvent.LogSync : LatencyEvent.LogWrite);
+        long micros = Run(group, _syncsBeforeReply ? LatencyEvent.LogSync : LatencyEvent.LogWrite);
         bool stalled, more;
         lock (_host.Gate)
         {
             // WriteTurns may already have completed this group and started the next.
-            if (_ownWrite is not null)
+            if (_backgroundWrite is not null)
             {
-                if (_syncsFirst)
+                if (_syncsBeforeReply)
                 {
                     _meanSyncMicros += (micros - _meanSyncMicros) >> MeanShift;
                     _host.ObserveSync(micros);
                 }
-                EndOwnWrite(group);
+                EndBackgroundWrite(group);
             }
-            stalled = _host.HasStalled;
+            stalled = _host.IsWaitingForLogSpace;
             more = _host.Store.AppendedOffset > Interlocked.Read(ref _flushedTo);
         }
         if (stalled)
@@ -432,9 +432,9 @@ internal sealed class ShardCommitter
         return micros;
     }
 
-    private void EndOwnWrite(FlushGroup group)
+    private void EndBackgroundWrite(FlushGroup group)
     {
-        _ownWrite = null;
+        _backgroundWrite = null;
         End(group);
     }
 

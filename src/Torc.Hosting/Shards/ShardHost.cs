@@ -103,10 +103,10 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
     internal List<ITurnObserver> Observers { get; } = [];
 
     /// <summary>Whether any work is waiting for space in the log. Requires <see cref="Gate"/>.</summary>
-    internal bool HasStalled => _shard.HasStalled;
+    internal bool IsWaitingForLogSpace => _shard.IsWaitingForLogSpace;
 
     /// <summary>Records the duration of a sync that replies waited for. Requires <see cref="Gate"/>.</summary>
-    internal void ObserveSync(long micros) => _shard.Syncs.Add(micros);
+    internal void ObserveSync(long micros) => _shard.SyncTime.Add(micros);
 
     internal int OperationsInProgress => _shard.OperationsInProgress;
 
@@ -130,7 +130,7 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
     /// <summary>Takes over a batch and those that follow it. The caller must pump the shard afterwards.</summary>
     internal void AddRequests(RequestBatch batch) => Add(ShardWork.Of(batch));
 
-    internal StagedRequests StagedBy(EventLoop loop) =>
+    internal StagedRequests StagingQueueFor(EventLoop loop) =>
         _staged.GetOrAdd(loop, static (_, shard) => new StagedRequests(shard), this);
 
     /// <summary>
@@ -183,7 +183,7 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
     /// <summary>
     /// Flushes the records that the shard appended while opening. Call it before the shard serves requests.
     /// </summary>
-    internal void FlushOpening()
+    internal void FlushStartupRecords()
     {
         RunTurn(new ConcurrentQueue<ShardWork>(), 0);
         Committer.FlushNow();
@@ -294,7 +294,7 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
                 if (Observers.Count > 0)
                     NotifyObservers(before, appended, outbox);
                 // Whether eviction has more to do, and whether maintenance should prefault memory pages for the log.
-                (isBehind, wantsPages) = (Store.Cache.IsBehind, Store.Cache.WantsPages);
+                (isBehind, wantsPages) = (Store.Cache.IsBehind, Store.Cache.NeedsPrefault);
             }
             Perform(outbox, appended);
             if (wantsPages || _maintenance.IsDue(appended))
@@ -309,7 +309,7 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
         return taken;
     }
 
-    protected override bool WasLong => Store.ScannedTotal - _scannedBefore >= ScannedPerTurnMax;
+    protected override bool WasLastTurnLong => Store.ScannedTotal - _scannedBefore >= ScannedPerTurnMax;
 
     /// <summary>Leaves the remaining work to the home loop's next round, after it has polled its sockets.</summary>
     protected override void HandOver()
@@ -375,7 +375,7 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
         return finished;
     }
 
-    private bool HasRoom(int commands, Outbox outbox) => commands < CommandsPerTurnMax && outbox.Bytes < BytesPerTurnMax && !WasLong;
+    private bool HasRoom(int commands, Outbox outbox) => commands < CommandsPerTurnMax && outbox.Bytes < BytesPerTurnMax && !WasLastTurnLong;
 
     /// <summary>Returns true when this batch is finished and no other follows it.</summary>
     private bool RunBatch(RequestBatch batch, ref int commands, Outbox outbox)
@@ -438,21 +438,21 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
         switch (work.Kind)
         {
             case ShardWorkKind.Requests:
-                _batch = (RequestBatch)work.Subject!;
+                _batch = (RequestBatch)work.Payload!;
                 _prefetched = 0;
                 return false;
             case ShardWorkKind.Frame:
-                _frame = (ReceivedFrame)work.Subject!;
+                _frame = (ReceivedFrame)work.Payload!;
                 return false;
             case ShardWorkKind.ColdRead:
-                _shard.OnColdRead((ColdRead)work.Subject!);
+                _shard.OnColdRead((ColdRead)work.Payload!);
                 return true;
             case ShardWorkKind.View:
-                _shard.OnViewChanged((ClusterView)work.Subject!);
+                _shard.OnViewChanged((ClusterView)work.Payload!);
                 return true;
             case ShardWorkKind.Tick:
                 Volatile.Write(ref _isTickQueued, 0);
-                _shard.TickOthers();
+                _shard.TickWithoutExpiry();
                 SweepExpired();
                 return true;
             case ShardWorkKind.Progress:
@@ -482,7 +482,7 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
             _parts.Clients.Deliver(outbox, outbox.ReadyReplies);
         for (int i = 0; i < outbox.ColdReads.Count; i++)
             _coldReaders.Read(this, outbox.ColdReads[i]);
-        if (Committer.WaitsForWriteOnly(outbox.Barrier))
+        if (Committer.WaitsForWriteOnly(outbox.RequiredLogOffset))
         {
             WriteLog(outbox);
             return;

@@ -60,7 +60,7 @@ internal sealed class ShardMaintenance
         lock (_host.Gate)
         {
             task = _host.Store.BeginMaintenance(HostClock.Now);
-            isQuiet = _host.Store.AppendedOffset - _seenOffset < BusyBytesMin && !_host.HasStalled;
+            isQuiet = _host.Store.AppendedOffset - _seenOffset < BusyBytesMin && !_host.IsWaitingForLogSpace;
             Volatile.Write(ref _seenOffset, _host.Store.AppendedOffset);
         }
         _isIdle = task is null && isQuiet;
@@ -72,7 +72,7 @@ internal sealed class ShardMaintenance
         lock (_host.Gate)
         {
             _host.Store.EndMaintenance(task, HostClock.Now);
-            stalled = _host.HasStalled;
+            stalled = _host.IsWaitingForLogSpace;
             appended = _host.Store.AppendedOffset;
         }
         _host.Committer.OnMaintained(appended);

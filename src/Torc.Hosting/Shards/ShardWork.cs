@@ -28,7 +28,7 @@ internal enum ShardWorkKind
 }
 
 /// <summary>One input of a shard.</summary>
-internal readonly record struct ShardWork(ShardWorkKind Kind, object? Subject)
+internal readonly record struct ShardWork(ShardWorkKind Kind, object? Payload)
 {
     internal static ShardWork Tick => new(ShardWorkKind.Tick, null);
 

@@ -49,7 +49,7 @@ internal abstract class SerialExecutor<TWork> : IThreadPoolWorkItem
     protected abstract int RunTurn(ConcurrentQueue<TWork> work, int available);
 
     /// <summary>Whether the last turn took so long that the thread should yield before the next turn.</summary>
-    protected virtual bool WasLong => false;
+    protected virtual bool WasLastTurnLong => false;
 
     protected void Drain()
     {
@@ -60,7 +60,7 @@ internal abstract class SerialExecutor<TWork> : IThreadPoolWorkItem
             _isRunning = false;
             if (Interlocked.Add(ref _pending, -finished) == 0)
                 return;
-            if (WasLong)
+            if (WasLastTurnLong)
                 break;
         }
         HandOver();

@@ -17,7 +17,7 @@ public sealed record DataDirectoryOptions(string FirstNodes, ushort ShardCount, 
 /// <summary>
 /// A node's data directory, locked by this process. It contains the node's identity, its consensus vote, disk space
 /// reserved for those two files, and one subdirectory for each shard's log.
-/// <see cref="Open"/> changes nothing but the lock file. <see cref="BeginStart"/> persists this run's incarnation
+/// <see cref="Open"/> changes nothing but the lock file. <see cref="RecordStart"/> persists this run's incarnation
 /// number, and must return before the node issues any timestamp.
 /// </summary>
 public sealed class DataDirectory : IDisposable
@@ -46,11 +46,11 @@ public sealed class DataDirectory : IDisposable
     internal NodeEncryption Encryption { get; private set; } = new(KeyRing.Empty);
 
     /// <summary>
-    /// Called before a log segment is removed (<see cref="IDisk.Retire"/>), for the shard disks that are opened after
+    /// Called before a log segment is removed (<see cref="IDisk.ReleaseForReuse"/>), for the shard disks that are opened after
     /// it is set. It receives the shard, the file's name on disk and its used bytes, and returns whether the file may
     /// be reused.
     /// </summary>
-    internal Func<int, string, int, bool>? Retiring { get; set; }
+    internal Func<int, string, int, bool>? BeforeSegmentRemoval { get; set; }
 
     internal long FreeBytes => _disk.FreeBytes;
 
@@ -89,7 +89,7 @@ public sealed class DataDirectory : IDisposable
     }
 
     /// <summary>
-    /// Sets the encryption keys, without changing any file. Call it before <see cref="BeginStart"/>. Throws
+    /// Sets the encryption keys, without changing any file. Call it before <see cref="RecordStart"/>. Throws
     /// <see cref="DataDirectoryException"/> if a file needs a key that is missing.
     /// </summary>
     internal void UseKeys(KeyRing keys)
@@ -119,12 +119,12 @@ public sealed class DataDirectory : IDisposable
     }
 
     /// <summary>Increments the start counter, and persists the new incarnation number.</summary>
-    public void BeginStart(SeededRandom random)
+    public void RecordStart(SeededRandom random)
     {
         Identity next = _found.WithNextStart((uint)random.Next()).WithEncryption(Encryption.IsInUse);
 
         // Write the vote file first, so that a directory with an identity always has a vote file too.
-        if (IsNew || (next.HasVote && !_found.HasVote && ReadVote(isAlone: false) is null))
+        if (IsNew || (next.HasVoteFile && !_found.HasVoteFile && ReadVote(isAlone: false) is null))
             SaveVote(VoteFile.None);
         Replace(next);
     }
@@ -139,7 +139,7 @@ public sealed class DataDirectory : IDisposable
     /// Whether this node is the only voter in its map. A missing vote file is then tolerated, because no other node
     /// relies on its promises.
     /// </param>
-    public AcceptorState? ReadVote(bool isAlone) => IsNew ? null : VoteFile.Read(_disk, Path, mayBeMissing: isAlone || !Identity.HasVote);
+    public AcceptorState? ReadVote(bool isAlone) => IsNew ? null : VoteFile.Read(_disk, Path, mayBeMissing: isAlone || !Identity.HasVoteFile);
 
     /// <summary>Makes a vote durable.</summary>
     public void SaveVote(AcceptorState vote)
@@ -149,10 +149,10 @@ public sealed class DataDirectory : IDisposable
     }
 
     /// <summary>Whether the space that lets maps and votes be saved on a full disk is fully reserved.</summary>
-    public bool HasReserve => _reserve.IsFullyReserved;
+    public bool HasReservedDiskSpace => _reserve.IsFullyReserved;
 
     /// <summary>Reserves space for maps and votes, as far as free space allows.</summary>
-    public void TakeReserve() => _reserve.TryFill();
+    public void ReserveDiskSpace() => _reserve.TryFill();
 
     /// <summary>
     /// Opens the disk for one shard's log, creating its folder if necessary. This object owns the disk.
@@ -161,7 +161,7 @@ public sealed class DataDirectory : IDisposable
     {
         Check.That(shard >= 0 && shard < Identity.ShardCount && !Identity.IsSwitchingShards);
         LocalDisk disk = LocalDisk.OpenDirectory(ShardPath(shard));
-        if (Retiring is { } retiring)
+        if (BeforeSegmentRemoval is { } retiring)
             disk.Retiring = (name, usedBytes) => retiring(shard, name, usedBytes);
         _shardDisks.Add(disk);
         return Encryption.Wrap(disk, ShardPath(shard));

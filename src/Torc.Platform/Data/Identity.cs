@@ -46,7 +46,7 @@ public sealed record Identity
     public uint Format { get; init; } = CurrentFormat;
 
     /// <summary>Whether the format guarantees that a VOTE file exists.</summary>
-    public bool HasVote => Format > FormatWithoutVote;
+    public bool HasVoteFile => Format > FormatWithoutVote;
 
     /// <summary>A random ID chosen when the directory is created. It lets the cluster detect a wiped node.</summary>
     public required uint Birth { get; init; }
@@ -140,7 +140,7 @@ public sealed record Identity
         };
         int checkedBytes = bytes.Length - reader.Remaining;
         uint checksum = reader.ReadUInt32();
-        bool isValid = reader.Complete && checksum == Crc32C.Compute(bytes[..checkedBytes]) && decoded.ShardCount > 0;
+        bool isValid = reader.IsFullyRead && checksum == Crc32C.Compute(bytes[..checkedBytes]) && decoded.ShardCount > 0;
         problem = isValid ? "" : "its checksum does not match: the file is damaged";
         identity = isValid ? decoded : null;
         return isValid;

@@ -15,10 +15,10 @@ internal static class LegacyDataPath
     /// <summary>Throws if the legacy path contains node data and the configured path does not.</summary>
     internal static void Check(SettingValues settings)
     {
-        WrittenValue data = settings.Written(SettingTable.Data);
-        if (data.LegacyText is not { Length: > 0 } earlier || settings.Get(SettingTable.Storage) != StorageChoice.Log)
+        ConfiguredValue data = settings.EntryOf(SettingTable.Data);
+        if (data.LegacyText is not { Length: > 0 } legacyText || settings.Get(SettingTable.Storage) != StorageChoice.Log)
             return;
-        string configured = Path.GetFullPath((string)data.Value), legacy = Path.GetFullPath(earlier);
+        string configured = Path.GetFullPath((string)data.Value), legacy = Path.GetFullPath(legacyText);
         if (configured != legacy && HoldsNode(legacy) && !HoldsNode(configured))
             throw new DataDirectoryException(
                 $"data ({data.Source}) is {configured}, which contains no node data. Torc's first version used the whole "

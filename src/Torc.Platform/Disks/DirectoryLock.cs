@@ -25,7 +25,7 @@ public sealed class DirectoryLock : IDisposable
         string path = Path.Combine(Path.GetFullPath(directory), FileName);
         if (PortableMode.IsOn)
             return TryOpenExclusively(path);
-        const int flags = Libc.ReadWrite | Libc.MakeFile | Libc.CloseOnExecute;
+        const int flags = Libc.ReadWrite | Libc.CreateIfMissing | Libc.CloseOnExecute;
         int descriptor = LibcDisk.Retry(() => Libc.Open(path, flags, Libc.DataFileMode));
         if (descriptor < 0)
             throw new DiskFailedException($"{path} cannot be opened: {Libc.Describe(Libc.LastError)}");

@@ -11,7 +11,7 @@ internal static partial class Libc
 {
     internal const int ReadOnly = 0;
     internal const int ReadWrite = 2;
-    internal const int MakeFile = 0x40; // O_CREAT
+    internal const int CreateIfMissing = 0x40; // O_CREAT
     internal const int MustBeNew = 0x80; // O_EXCL
     internal const int CloseOnExecute = 0x80000;
 

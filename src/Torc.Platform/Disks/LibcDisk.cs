@@ -39,27 +39,27 @@ internal sealed class LibcDisk(string path) : LocalDisk(path)
     private DiskOutcome Make(string name, long length, bool writesZeros, out IDiskFile? file)
     {
         file = null;
-        const int flags = Libc.ReadWrite | Libc.MakeFile | Libc.MustBeNew | Libc.CloseOnExecute;
+        const int flags = Libc.ReadWrite | Libc.CreateIfMissing | Libc.MustBeNew | Libc.CloseOnExecute;
         int descriptor = OpenAt(name, flags, Libc.DataFileMode);
         if (descriptor < 0)
             return Libc.IsFull(Libc.LastError) ? DiskOutcome.Full : throw Failure("create", name);
-        var made = new LibcFile(Path.Combine(FullPath, name), descriptor);
+        var created = new LibcFile(Path.Combine(FullPath, name), descriptor);
         DiskOutcome outcome;
         try
         {
-            outcome = made.Preallocate(length, writesZeros);
+            outcome = created.Preallocate(length, writesZeros);
         }
         catch (DiskFailedException)
         {
-            made.Dispose();
+            created.Dispose();
             throw;
         }
         if (outcome == DiskOutcome.Done)
         {
-            file = made;
+            file = created;
             return DiskOutcome.Done;
         }
-        made.Dispose();
+        created.Dispose();
         Delete(name);
         return outcome;
     }

@@ -10,7 +10,7 @@ public abstract class LocalDisk(string fullPath) : IDisk, IDisposable
 
     public abstract long FreeBytes { get; }
 
-    /// <summary>An optional callback that implements <see cref="Retire"/>.</summary>
+    /// <summary>An optional callback that implements <see cref="ReleaseForReuse"/>.</summary>
     internal Func<string, int, bool>? Retiring { get; set; }
 
     protected string FullPath => fullPath;
@@ -59,7 +59,7 @@ public abstract class LocalDisk(string fullPath) : IDisk, IDisposable
 
     public abstract void Delete(string name);
 
-    public bool Retire(string name, int usedBytes) => Retiring?.Invoke(name, usedBytes) ?? true;
+    public bool ReleaseForReuse(string name, int usedBytes) => Retiring?.Invoke(name, usedBytes) ?? true;
 
     public abstract void SyncDirectory();
 

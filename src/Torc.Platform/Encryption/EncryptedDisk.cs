@@ -70,10 +70,10 @@ internal sealed class EncryptedDisk : IDisk
     /// <summary>
     /// Erases the outdated spares. Call it after the store has opened, and before its maintenance starts.
     /// </summary>
-    internal void RenewSpares()
+    internal void EraseOutdatedSpares()
     {
         foreach (StoredName stored in Stored().Where(static stored => LogFiles.IsSpare(stored.Name)))
-            Renew(stored.Name);
+            EraseIfOutdated(stored.Name);
     }
 
     public IReadOnlyList<DiskFileInfo> List() =>
@@ -98,21 +98,21 @@ internal sealed class EncryptedDisk : IDisk
         return new EncryptedFile(_disk.Open(entry.Stored.OnDisk), stream, entry.IsUnwritten) { IsOutdated = isOutdated };
     }
 
-    public DiskOutcome Create(string name, long length, out IDiskFile? file) => Make(name, length, writesZeros: true, out file);
+    public DiskOutcome Create(string name, long length, out IDiskFile? file) => CreateFile(name, length, writesZeros: true, out file);
 
-    public DiskOutcome Allocate(string name, long length, out IDiskFile? file) => Make(name, length, writesZeros: false, out file);
+    public DiskOutcome Allocate(string name, long length, out IDiskFile? file) => CreateFile(name, length, writesZeros: false, out file);
 
     public void Rename(string from, string to)
     {
         if (LogFiles.IsSpare(from))
         {
-            Renew(from);
+            EraseIfOutdated(from);
             Move(from, StoredName.Generate(to, _keys.Current), isUnwritten: true);
         }
         else if (LogFiles.IsSpare(to))
         {
             Move(from, Find(from) with { Name = to }, isUnwritten: false);
-            Renew(to);
+            EraseIfOutdated(to);
         }
         else
         {
@@ -135,11 +135,11 @@ internal sealed class EncryptedDisk : IDisk
     }
 
     /// <summary>Called before a segment is removed. Returns whether its file may be reused.</summary>
-    public bool Retire(string name, int usedBytes) => _disk.Retire(Find(name).OnDisk, usedBytes);
+    public bool ReleaseForReuse(string name, int usedBytes) => _disk.ReleaseForReuse(Find(name).OnDisk, usedBytes);
 
     public void SyncDirectory() => _disk.SyncDirectory();
 
-    private DiskOutcome Make(string name, long length, bool writesZeros, out IDiskFile? file)
+    private DiskOutcome CreateFile(string name, long length, bool writesZeros, out IDiskFile? file)
     {
         bool holdsRecords = LogFiles.HoldsRecords(name);
         StoredName stored = StoredName.Generate(name, holdsRecords ? _keys.Current : null);
@@ -166,7 +166,7 @@ internal sealed class EncryptedDisk : IDisk
     /// Erases an outdated spare, which still contains its old records. The file keeps its old key ID until the zeros
     /// are durable, so that the next start erases it again after a crash.
     /// </summary>
-    private void Renew(string spare)
+    private void EraseIfOutdated(string spare)
     {
         StoredName stored = Find(spare);
         if (!IsOutdated(stored))

@@ -20,7 +20,7 @@ internal sealed class NodeEncryption(KeyRing keys)
     internal bool IsInUse { get; private set; } = keys.Current is not null;
 
     /// <summary>The encryption fields of INFO. Empty if no keys are configured.</summary>
-    internal IReadOnlyList<KeyValuePair<string, string>> Lines
+    internal IReadOnlyList<KeyValuePair<string, string>> InfoFields
     {
         get
         {
@@ -66,7 +66,7 @@ internal sealed class NodeEncryption(KeyRing keys)
     /// Erases the outdated segment files that are kept for reuse. Call it after the stores have opened, and before
     /// their maintenance starts.
     /// </summary>
-    internal void RenewSpares() => Parallel.ForEach(_disks, static disk => disk.RenewSpares());
+    internal void EraseOutdatedSpareSegments() => Parallel.ForEach(_disks, static disk => disk.EraseOutdatedSpares());
 
     /// <summary>
     /// Logs the encryption status on the first call, and again when no outdated files remain. Call it periodically,
@@ -91,7 +91,7 @@ internal sealed class NodeEncryption(KeyRing keys)
         if (keys.IsEmpty)
             return;
         List<(string KeyId, long Bytes)> outdated = Outdated();
-        to.Single("torc_encryption_outdated_files", MetricType.Gauge,
+        to.WriteMetric("torc_encryption_outdated_files", MetricType.Gauge,
             "Log files that are not yet encrypted with the current key.", outdated.Count);
         to.Family("torc_encryption_outdated_bytes", MetricType.Gauge,
             "Bytes in log files that are not yet encrypted with the current key, by key ID; none means unencrypted.");

@@ -43,7 +43,7 @@ public sealed class PrometheusWriter
     public PrometheusWriter Sample(double value, params ReadOnlySpan<(string Label, string Value)> labels) => Line("", value, labels, null);
 
     /// <summary>A family of one sample without labels.</summary>
-    public PrometheusWriter Single(string name, MetricType type, string help, double value) => Family(name, type, help).Sample(value);
+    public PrometheusWriter WriteMetric(string name, MetricType type, string help, double value) => Family(name, type, help).Sample(value);
 
     /// <summary>The buckets (cumulative), sum and count of one histogram of the family.</summary>
     public PrometheusWriter Histogram(LatencyHistogram histogram, params ReadOnlySpan<(string Label, string Value)> labels)

@@ -15,7 +15,7 @@ internal static class BuildInfo
     /// Whether the node runs without profile-guided optimization: the CPU cannot run the precompiled code, which
     /// contains the recorded profile, and dynamic PGO is off.
     /// </summary>
-    internal static bool LacksProfile =>
+    internal static bool RunsWithoutPgo =>
         X86Base.IsSupported && !Avx2.IsSupported && AppContext.GetData("System.Runtime.TieredPGO") is "false"
         && Environment.GetEnvironmentVariable("DOTNET_TieredPGO") != "1";
 }

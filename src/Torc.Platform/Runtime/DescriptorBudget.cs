@@ -39,9 +39,9 @@ internal sealed record DescriptorBudget(long Limit, int Files, int Peers, int Ht
 
     /// <summary>Returns the budget for this process's open file limit, which portable mode cannot read.</summary>
     /// <exception cref="SettingException">The limit is too low for a node.</exception>
-    internal static DescriptorBudget OfProcess() => Share(PortableMode.IsOn ? long.MaxValue : Libc.OpenFilesMax());
+    internal static DescriptorBudget OfProcess() => ForLimit(PortableMode.IsOn ? long.MaxValue : Libc.OpenFilesMax());
 
-    internal static DescriptorBudget Share(long limit)
+    internal static DescriptorBudget ForLimit(long limit)
     {
         if (limit < LimitMin)
             throw new SettingException(

@@ -23,7 +23,7 @@ internal sealed class IdleMemoryTrimmer
     /// </summary>
     private const long CompactedBytesMax = 96L << 20;
 
-    private const int BackgroundMs = 1_000;
+    private const int BackgroundGcWaitMs = 1_000;
 
     /// <summary>
     /// The seconds of quiet after a burst at which collections run. Several are needed, because the pools keep an array
@@ -72,7 +72,7 @@ internal sealed class IdleMemoryTrimmer
         if (GC.GetTotalMemory(forceFullCollection: false) > CompactedBytesMax)
         {
             GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: false);
-            await Task.Delay(BackgroundMs);
+            await Task.Delay(BackgroundGcWaitMs);
         }
         if (GC.GetTotalMemory(forceFullCollection: false) <= CompactedBytesMax)
             GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);

@@ -57,24 +57,24 @@ public static class BackupSettings
         "64gb", "Maximum rate at which a node writes to and reads from the backup destination. Backups run slower "
         + "while the node is serving clients.")
         with
-    { IsLive = true };
+    { IsRuntimeMutable = true };
 
     public static readonly Setting<int> ArchiveIntervalMs = Number(Group, "backup-archive-interval-ms", 5_000, 100,
         3_600_000, " ms", "Interval at which the continuous archive uploads new log data.")
         with
-    { IsLive = true };
+    { IsRuntimeMutable = true };
 
-    public static readonly Setting<long> HeldBytesMax = Size(Group, "backup-backlog-bytes-max", "16gb", "1mb", "64tb",
+    public static readonly Setting<long> RetainedBytesMax = Size(Group, "backup-backlog-bytes-max", "16gb", "1mb", "64tb",
         "Disk space for segments that compaction has removed but that have not been uploaded yet, limited to half of "
         + "the free space. Beyond it, the backup fails and the archive gets a gap.")
         with
-    { IsLive = true, OldName = "backup-held-bytes-max" };
+    { IsRuntimeMutable = true, OldName = "backup-held-bytes-max" };
 
     /// <summary>The settings that a command-line tool needs to access the backup destination.</summary>
-    public static IReadOnlyList<Setting> OfDestination { get; } =
+    public static IReadOnlyList<Setting> DestinationSettings { get; } =
         [Destination, Endpoint, Region, Addressing, CaFile, Credentials, AccessKey, SecretKey];
 
-    public static IReadOnlyList<Setting> All { get; } = [.. OfDestination, BytesPerSecondMax, ArchiveIntervalMs, HeldBytesMax];
+    public static IReadOnlyList<Setting> All { get; } = [.. DestinationSettings, BytesPerSecondMax, ArchiveIntervalMs, RetainedBytesMax];
 
     private static Setting<string> Secret(string name, string meaning) =>
         TextSetting(Group, name, "", "text", meaning, static text => !text.Any(char.IsControl)) with

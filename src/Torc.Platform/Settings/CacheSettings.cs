@@ -24,14 +24,14 @@ public static class CacheSettings
         + "with storage = memory, writes that do not fit are refused with OOM. With 0, only resident-bytes-max "
         + "applies.")
         with
-    { IsLive = true };
+    { IsRuntimeMutable = true };
 
     public static readonly Setting<MemoryScope> Scope = Choice(Group, "maxmemory-scope", MemoryScope.Process,
         "What counts toward maxmemory. process: all resident memory, including client buffers and about 100 MB for the "
         + "runtime. data: only keys and values, so the process needs that much memory in addition.",
         ("process", MemoryScope.Process), ("data", MemoryScope.Data))
         with
-    { IsLive = true };
+    { IsRuntimeMutable = true };
 
     public static readonly Setting<EvictionPolicy> Policy = new(
         "maxmemory-policy", EvictionPolicy.None.Name,
@@ -39,7 +39,7 @@ public static class CacheSettings
             + "suffix chooses the order: least recently used (lru), least frequently used (lfu), random, or soonest to "
             + "expire (ttl). With storage = log, eviction requires maxmemory. Use the same value on all nodes.",
         string.Join(" | ", EvictionPolicy.All.Select(static policy => policy.Name)), Group, TryParse, static policy => policy.Name)
-    { IsLive = true };
+    { IsRuntimeMutable = true };
 
     /// <summary>
     /// Returns <c>maxmemory</c> if it has this scope, and otherwise 0. Portable mode always limits the data, because it

@@ -6,27 +6,27 @@ namespace Torc.Platform.Settings;
 /// Which HTTP clients may run commands without a password or certificate: only local clients, or any. <c>Off</c>
 /// disables the feature even for authenticated clients.
 /// </summary>
-public enum GuestChoice { Local, Any, Off }
+public enum AnonymousAccessChoice { Local, Any, Off }
 
 public static class DashboardSettings
 {
-    public static readonly Setting<GuestChoice> Commands = Choice("Users", "dashboard-commands", GuestChoice.Local,
+    public static readonly Setting<AnonymousAccessChoice> Commands = Choice("Users", "dashboard-commands", AnonymousAccessChoice.Local,
         "Who can run commands from the dashboard when no password is required: browsers on this machine (local), or "
         + "anyone whom the client port would accept (any). off disables dashboard commands for everyone, even with a "
-        + "password.", ("local", GuestChoice.Local), ("any", GuestChoice.Any), ("off", GuestChoice.Off))
+        + "password.", ("local", AnonymousAccessChoice.Local), ("any", AnonymousAccessChoice.Any), ("off", AnonymousAccessChoice.Off))
         with
-    { IsLive = true };
+    { IsRuntimeMutable = true };
 
-    public static readonly Setting<GuestChoice> Data = Choice("Users", "dashboard-data", GuestChoice.Local,
+    public static readonly Setting<AnonymousAccessChoice> Data = Choice("Users", "dashboard-data", AnonymousAccessChoice.Local,
         "Like dashboard-commands, but for the dashboard's key browser, console and list of indexes, which can read "
         + "and write keys. A visitor must pass both settings.",
-        ("local", GuestChoice.Local), ("any", GuestChoice.Any), ("off", GuestChoice.Off))
+        ("local", AnonymousAccessChoice.Local), ("any", AnonymousAccessChoice.Any), ("off", AnonymousAccessChoice.Off))
         with
-    { IsLive = true };
+    { IsRuntimeMutable = true };
 
-    public static readonly Setting<GuestChoice> Watch = Choice("Users", "http-watch", GuestChoice.Local,
+    public static readonly Setting<AnonymousAccessChoice> Watch = Choice("Users", "http-watch", AnonymousAccessChoice.Local,
         "Like dashboard-commands, but for /v1/watch, which streams keys and values as server-sent events.",
-        ("local", GuestChoice.Local), ("any", GuestChoice.Any), ("off", GuestChoice.Off))
+        ("local", AnonymousAccessChoice.Local), ("any", AnonymousAccessChoice.Any), ("off", AnonymousAccessChoice.Off))
         with
-    { IsLive = true };
+    { IsRuntimeMutable = true };
 }

@@ -16,25 +16,25 @@ public static class DataTypeSettings
     private const string Group = "Data types";
     private const string OnAllNodes = " Use the same value on all nodes.";
 
-    public static readonly Setting<long> SparseBytesMax = Live(Size(Group, "hll-sparse-max-bytes", "3000", "0", "1mb",
+    public static readonly Setting<long> SparseBytesMax = RuntimeMutable(Size(Group, "hll-sparse-max-bytes", "3000", "0", "1mb",
         "Size above which a HyperLogLog changes from the sparse encoding to the dense one, which takes 12 KB."
         + OnAllNodes));
 
-    public static readonly Setting<int> StreamBlockEntriesMax = Live(Number(
+    public static readonly Setting<int> StreamBlockEntriesMax = RuntimeMutable(Number(
         Group, "stream-node-max-entries", 100, 0, 1_000_000, "; 0: no limit",
         "Maximum number of entries in a block of a stream. A block also ends at 4 KB. Trimming with ~ removes only "
         + "whole blocks." + OnAllNodes));
 
-    public static readonly Setting<int> IdempotencySeconds = Live(Number(
+    public static readonly Setting<int> IdempotencySeconds = RuntimeMutable(Number(
         Group, "stream-idmp-duration", 100, 1, IdempotencyHeader.DurationLimitSeconds, " seconds",
         "How long a stream keeps an idempotency ID. A stream adopts this value when it first uses idempotency, and "
         + "XCFGSET changes it later." + OnAllNodes));
 
-    public static readonly Setting<int> IdempotencyIdsMax = Live(Number(
+    public static readonly Setting<int> IdempotencyIdsMax = RuntimeMutable(Number(
         Group, "stream-idmp-maxsize", 100, 1, IdempotencyHeader.IdsLimit, "",
         "How many idempotency IDs a stream keeps for each producer. It applies like stream-idmp-duration."));
 
-    public static readonly Setting<RdbVersionCheck> VersionCheck = Live(Choice(
+    public static readonly Setting<RdbVersionCheck> VersionCheck = RuntimeMutable(Choice(
         Group, "rdb-version-check", RdbVersionCheck.Relaxed,
         "How RESTORE treats a payload from a version newer than Redis 8.8 or Valkey 9. relaxed: it is loaded if Torc "
         + "knows its type. strict: it is refused." + OnAllNodes,
@@ -43,6 +43,6 @@ public static class DataTypeSettings
     internal static IEnumerable<Setting> All =>
         [SparseBytesMax, StreamBlockEntriesMax, IdempotencySeconds, IdempotencyIdsMax, VersionCheck];
 
-    private static Setting<T> Live<T>(Setting<T> setting)
-        where T : notnull => setting with { IsLive = true };
+    private static Setting<T> RuntimeMutable<T>(Setting<T> setting)
+        where T : notnull => setting with { IsRuntimeMutable = true };
 }

@@ -15,7 +15,7 @@ public static class HealingSettings
         "How long a node must be down before the cluster replaces or removes it automatically. It also requires "
         + "self-heal-command or self-heal-stateful-set, to confirm that the node's machine is gone.")
         with
-    { IsLive = true };
+    { IsRuntimeMutable = true };
 
     public static readonly Setting<string> Command = TextSetting(Group, "self-heal-command", "", "a command for /bin/sh",
         "Command that checks the machine of a node that is down. It is called with the node's host and peer port, "

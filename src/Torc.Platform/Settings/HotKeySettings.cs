@@ -14,7 +14,7 @@ public static class HotKeySettings
             "Whether concurrent requests for a hot key are coalesced into one round trip to the replicas. With off, "
             + "hot keys are only detected and reported.",
         ("on", SwitchChoice.On), ("off", SwitchChoice.Off)) with
-    { IsLive = true, OldName = "hot-key-taming" };
+    { IsRuntimeMutable = true, OldName = "hot-key-taming" };
 
     internal static HotKeyOptions Options(SettingValues settings) => new() { Coalesces = settings.Get(Coalescing) == SwitchChoice.On };
 }

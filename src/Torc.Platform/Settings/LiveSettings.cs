@@ -2,7 +2,7 @@ namespace Torc.Platform.Settings;
 
 /// <summary>
 /// The settings currently in effect: the startup values plus later changes. They form an immutable snapshot that is
-/// swapped, so several settings can change atomically. Code that uses a changeable setting must read <see cref="Now"/>
+/// swapped, so several settings can change atomically. Code that uses a changeable setting must read <see cref="Current"/>
 /// each time, or subscribe to <see cref="Changed"/>.
 /// </summary>
 /// <param name="start">The settings at startup.</param>
@@ -14,15 +14,15 @@ internal sealed class LiveSettings(SettingValues start, Func<SettingValues> read
     internal const string ConfigSetSource = "CONFIG SET";
     private readonly Lock _gate = new();
     private SettingValues _loaded = start;
-    private volatile SettingValues _now = start;
+    private volatile SettingValues _current = start;
 
-    internal SettingValues Now => _now;
+    internal SettingValues Current => _current;
 
     /// <summary>
     /// Raised under the lock before each change, with the current and proposed values. A handler rejects the change by
     /// throwing <see cref="SettingException"/>.
     /// </summary>
-    internal event Action<SettingValues, SettingValues>? Checking;
+    internal event Action<SettingValues, SettingValues>? Validating;
 
     /// <summary>Raised under the lock after each change, with the old and new values.</summary>
     internal event Action<SettingValues, SettingValues>? Changed;
@@ -33,7 +33,7 @@ internal sealed class LiveSettings(SettingValues start, Func<SettingValues> read
     /// </summary>
     internal string? Configure(IEnumerable<KeyValuePair<string, string>> requested)
     {
-        var changes = new Dictionary<string, WrittenValue>(StringComparer.Ordinal);
+        var changes = new Dictionary<string, ConfiguredValue>(StringComparer.Ordinal);
         string last = "";
         lock (_gate)
         {
@@ -43,13 +43,13 @@ internal sealed class LiveSettings(SettingValues start, Func<SettingValues> read
                     return $"Unknown option or number of arguments for CONFIG SET - '{given}'";
                 last = given;
                 if (setting.Parse(text) is not { } value)
-                    return Failed(given, setting.Refusal);
-                if (!changes.TryAdd(setting.Name, new WrittenValue(value, ConfigSetSource)))
-                    return Failed(given, "duplicate parameter");
-                if (!setting.IsLive && !setting.IsSame(value, _now.Written(setting).Value))
-                    return Failed(given, $"can't set immutable config: {setting.HowToChange}");
+                    return ConfigSetError(given, setting.InvalidValueError);
+                if (!changes.TryAdd(setting.Name, new ConfiguredValue(value, ConfigSetSource)))
+                    return ConfigSetError(given, "duplicate parameter");
+                if (!setting.IsRuntimeMutable && !setting.IsSame(value, _current.EntryOf(setting).Value))
+                    return ConfigSetError(given, $"can't set immutable config: {setting.HowToChange}");
             }
-            return TryApply(changes, out string problem) ? null : Failed(last, problem);
+            return TryApply(changes, out string problem) ? null : ConfigSetError(last, problem);
         }
     }
 
@@ -77,16 +77,16 @@ internal sealed class LiveSettings(SettingValues start, Func<SettingValues> read
             if (_loaded.UsesFile && !read.UsesFile)
                 return [$"nothing was changed: {read.ConfigFile} no longer contains any settings. Restart the node if "
                     + "that is intended"];
-            var changes = new Dictionary<string, WrittenValue>(StringComparer.Ordinal);
+            var changes = new Dictionary<string, ConfiguredValue>(StringComparer.Ordinal);
             var warnings = new List<string>(read.Warnings);
             foreach (Setting setting in SettingTable.All)
             {
-                WrittenValue written = read.Written(setting);
-                if (setting.IsLive && !IsSame(setting, written, _loaded.Written(setting)))
+                ConfiguredValue written = read.EntryOf(setting);
+                if (setting.IsRuntimeMutable && !IsSame(setting, written, _loaded.EntryOf(setting)))
                     changes[setting.Name] = written;
-                if (!setting.IsLive && !IsSame(setting, written, _now.Written(setting)))
+                if (!setting.IsRuntimeMutable && !IsSame(setting, written, _current.EntryOf(setting)))
                     warnings.Add($"{setting.Name} ({written.Source}) is now {setting.Show(written.Value)}, but the node "
-                        + $"keeps using {setting.Show(_now.Written(setting).Value)}: {setting.HowToChange}");
+                        + $"keeps using {setting.Show(_current.EntryOf(setting).Value)}: {setting.HowToChange}");
             }
             if (!TryApply(changes, out string problem))
                 return [$"nothing was changed: {problem}"];
@@ -103,7 +103,7 @@ internal sealed class LiveSettings(SettingValues start, Func<SettingValues> read
     {
         lock (_gate)
         {
-            if (_now.ConfigFile.Length == 0)
+            if (_current.ConfigFile.Length == 0)
                 return "The server is running without a config file";
             try
             {
@@ -114,10 +114,10 @@ internal sealed class LiveSettings(SettingValues start, Func<SettingValues> read
                 return $"Rewriting config file: the file contains an error that would keep the node from starting: "
                     + $"{error.Message}";
             }
-            Setting[] changed = [.. SettingTable.All.Where(setting => _now.Written(setting).Source == ConfigSetSource)];
+            Setting[] changed = [.. SettingTable.All.Where(setting => _current.EntryOf(setting).Source == ConfigSetSource)];
             try
             {
-                SettingsFile.Save(_now.ConfigFile, changed.ToDictionary(static setting => setting.Name, setting => setting.Write(_now.Written(setting).Value)));
+                SettingsFile.Save(_current.ConfigFile, changed.ToDictionary(static setting => setting.Name, setting => setting.Write(_current.EntryOf(setting).Value)));
             }
             catch (SettingException error)
             {
@@ -132,19 +132,19 @@ internal sealed class LiveSettings(SettingValues start, Func<SettingValues> read
         }
     }
 
-    private bool TryApply(Dictionary<string, WrittenValue> changes, out string problem)
+    private bool TryApply(Dictionary<string, ConfiguredValue> changes, out string problem)
     {
         problem = "";
         try
         {
-            SettingValues before = _now, next = before.With(changes);
+            SettingValues before = _current, next = before.With(changes);
             if ((before.ClusterSecrets.Count == 0) != (next.ClusterSecrets.Count == 0))
                 throw new SettingException(
                     $"{SettingTable.ClusterSecret.Name}: nodes with a secret and nodes without one refuse each other. "
                     + "Stop all nodes of the cluster, then start them with the same secret");
-            Checking?.Invoke(before, next);
-            _now = next;
-            Changed?.Invoke(before, _now);
+            Validating?.Invoke(before, next);
+            _current = next;
+            Changed?.Invoke(before, _current);
             return true;
         }
         catch (SettingException error)
@@ -157,7 +157,7 @@ internal sealed class LiveSettings(SettingValues start, Func<SettingValues> read
     /// <summary>
     /// Compares the values, and also the raw text that Torc's first version would have used as the value.
     /// </summary>
-    private static bool IsSame(Setting setting, WrittenValue one, WrittenValue other) => setting.IsSame(one.Value, other.Value) && one.LegacyText == other.LegacyText;
+    private static bool IsSame(Setting setting, ConfiguredValue one, ConfiguredValue other) => setting.IsSame(one.Value, other.Value) && one.LegacyText == other.LegacyText;
 
-    internal static string Failed(string name, string why) => $"CONFIG SET failed (possibly related to argument '{name}') - {why}";
+    internal static string ConfigSetError(string name, string why) => $"CONFIG SET failed (possibly related to argument '{name}') - {why}";
 }

@@ -10,24 +10,24 @@ internal static class RedisSettings
     /// <summary>Redis's name for <see cref="SettingTable.LogLevel"/>.</summary>
     private const string LogLevel = "loglevel";
 
-    private const string EachWrite = "every write is in the log before it is acknowledged";
-    private const string ByLevel =
+    private const string LoggedWritesReason = "every write is in the log before it is acknowledged";
+    private const string ConsistencyReason =
         "the write consistency level decides how many replicas must have a write before it is acknowledged; see torc "
         + "database and TORC.CONSISTENCY";
-    private const string NoMaster = "every node accepts writes";
+    private const string NoMasterReason = "every node accepts writes";
 
     private static readonly (string Name, string Value, string Why)[] Table =
     [
-        ("save", "", EachWrite),
-        ("stop-writes-on-bgsave-error", "no", EachWrite),
+        ("save", "", LoggedWritesReason),
+        ("stop-writes-on-bgsave-error", "no", LoggedWritesReason),
         ("databases", "16", "the number of databases is fixed"),
         ("cluster-enabled", "yes", "every node serves cluster clients on its cluster-port"),
         ("maxmemory-samples", "5", "eviction examines every key in turn instead of sampling"),
         ("maxmemory-clients", "0", "clients are never evicted"),
-        ("min-replicas-to-write", "0", ByLevel),
-        ("min-slaves-to-write", "0", ByLevel),
-        ("replicaof", "", NoMaster),
-        ("slaveof", "", NoMaster),
+        ("min-replicas-to-write", "0", ConsistencyReason),
+        ("min-slaves-to-write", "0", ConsistencyReason),
+        ("replicaof", "", NoMasterReason),
+        ("slaveof", "", NoMasterReason),
         ("daemonize", "no", "a node always runs in the foreground"),
     ];
 

@@ -38,7 +38,7 @@ public static class ScalingSettings
         "CPU usage at which 'torc autoscale' considers this node fully loaded. It does not limit the node. Set it if "
         + "the node has less CPU than its event loops could use.")
         with
-    { IsLive = true, OldName = "processor-budget-percent" };
+    { IsRuntimeMutable = true, OldName = "processor-budget-percent" };
 
     public static IReadOnlyList<Setting> All { get; } = [Command, StatefulSet, Kubeconfig, Socket, ProcessorBudget];
 

@@ -17,54 +17,54 @@ public static class SearchSettings
         + "affected. 0 means half of maxmemory or, if that is not set, a quarter of the memory available to the "
         + "process.")
         with
-    { IsLive = true };
+    { IsRuntimeMutable = true };
 
     public static readonly Setting<int> IndexRowsPerSecondMax = Number(Group, "index-rows-per-second-max",
         Defaults.BuildRowsPerSecondMax, 100, 100_000_000, "",
         "Maximum rows per second that this node scans to build indexes after FT.CREATE, FT.ALTER or a restart.")
         with
-    { IsLive = true };
+    { IsRuntimeMutable = true };
 
     public static readonly Setting<int> Timeout = Number(Group, "search-timeout", Defaults.TimeoutMs, 0,
         IndexOptions.TimeoutMsMax, " ms",
         "Time after which a query without its own TIMEOUT fails, including any wait for an index to be built. 0 means "
         + "one hour.")
         with
-    { IsLive = true };
+    { IsRuntimeMutable = true };
 
     public static readonly Setting<int> DocumentsMax = Number(Group, "search-documents-max",
         (int)Math.Min(Defaults.Limits.DocumentsReadMax, int.MaxValue), 1, int.MaxValue, "",
         "Maximum number of documents that a query can read in one shard.")
         with
-    { IsLive = true };
+    { IsRuntimeMutable = true };
 
     public static readonly Setting<long> MemoryMax = Size(Group, "search-memory-max",
         $"{Defaults.Limits.MemoryBytesMax >> 20}mb", "64kb", "64gb",
         "Memory that a query can use in each shard and on the node that received it. The same limit applies to all "
         + "cursors of a node together.")
         with
-    { IsLive = true };
+    { IsRuntimeMutable = true };
 
     public static readonly Setting<int> ResultsMax = Number(Group, "search-results-max", Defaults.Limits.ResultsMax, 1,
         IndexOptions.ResultsLimitMax, "",
         "Maximum number of results that a query can return, including those that LIMIT skips.")
         with
-    { IsLive = true };
+    { IsRuntimeMutable = true };
 
     public static readonly Setting<int> GroupsMax = Number(Group, "search-groups-max", Defaults.Limits.GroupsMax, 1,
         100_000_000, "", "Maximum number of groups that a GROUPBY can create.")
         with
-    { IsLive = true };
+    { IsRuntimeMutable = true };
 
     public static readonly Setting<int> CursorsMax = Number(Group, "search-cursors-max", Defaults.CursorsMax, 0,
         100_000, "", "Maximum number of open FT.AGGREGATE cursors on this node.")
         with
-    { IsLive = true };
+    { IsRuntimeMutable = true };
 
     public static readonly Setting<int> CursorIdleMax = Number(Group, "search-cursor-max-idle",
         Defaults.CursorIdleMsMax, 1, int.MaxValue, " ms", "Idle time after which a cursor is freed.")
         with
-    { IsLive = true };
+    { IsRuntimeMutable = true };
 
     public static readonly Setting<SwitchChoice> FlushDropsIndexes = Choice(Group, "search-flush-drops-indexes",
         SwitchChoice.Off,
@@ -72,7 +72,7 @@ public static class SearchSettings
         + "that CREATE TABLE made. The setting of the node that receives the command applies.",
         ("yes", SwitchChoice.On), ("no", SwitchChoice.Off))
         with
-    { IsLive = true };
+    { IsRuntimeMutable = true };
 
     public static readonly Setting<SwitchChoice> StrictFields = Choice(Group, "search-strict-fields",
         SwitchChoice.Off,
@@ -81,7 +81,7 @@ public static class SearchSettings
         + "setting of the node that receives the query applies.",
         ("yes", SwitchChoice.On), ("no", SwitchChoice.Off))
         with
-    { IsLive = true };
+    { IsRuntimeMutable = true };
 
     public static IEnumerable<Setting> All =>
     [

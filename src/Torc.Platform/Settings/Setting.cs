@@ -38,7 +38,7 @@ public abstract record Setting(string Name, string Default, string Meaning, stri
     public string CompatibleName => OldName ?? Name;
 
     /// <summary>The error message of CONFIG SET for a value that does not parse.</summary>
-    public string Refusal
+    public string InvalidValueError
     {
         get => field ?? $"expected {Range}";
         init;
@@ -60,10 +60,10 @@ public abstract record Setting(string Name, string Default, string Meaning, stri
     /// <summary>
     /// Whether the setting can change while the node runs. Other settings take effect at the next start.
     /// </summary>
-    public bool IsLive { get; init; }
+    public bool IsRuntimeMutable { get; init; }
 
     /// <summary>
-    /// For a setting that is not <see cref="IsLive"/>, the text that tells the user how to make a new value take
+    /// For a setting that is not <see cref="IsRuntimeMutable"/>, the text that tells the user how to make a new value take
     /// effect.
     /// </summary>
     public string HowToChange { get; init; } = ReadAtStart;
@@ -72,7 +72,7 @@ public abstract record Setting(string Name, string Default, string Meaning, stri
     /// Whether the cluster or data directory stores this value at creation, after which the configured value is
     /// ignored.
     /// </summary>
-    public bool IsFixed => HowToChange != ReadAtStart;
+    public bool IsFixedAtCreation => HowToChange != ReadAtStart;
 
     /// <summary>Converts a setting's name to the name of its environment variable.</summary>
     internal static string VariableFor(string name) => EnvironmentPrefix + name.Replace('-', '_').ToUpperInvariant();

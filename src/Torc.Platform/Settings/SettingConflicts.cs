@@ -17,14 +17,14 @@ internal static class SettingConflicts
 
     private static IEnumerable<SettingConflict> InHealing(SettingValues values)
     {
-        (Setting<string> command, Setting<string> set) = (HealingSettings.Command, HealingSettings.StatefulSet);
-        bool hasCommand = values.Get(command).Length > 0, hasSet = values.Get(set).Length > 0;
-        if (hasCommand && hasSet)
-            yield return new(command, $"{set.Name} selects a check for self-healing too. Set only one of them", set);
-        if (values.Get(HealingSettings.AfterSeconds) > 0 && !hasCommand && !hasSet)
+        (Setting<string> command, Setting<string> statefulSet) = (HealingSettings.Command, HealingSettings.StatefulSet);
+        bool hasCommand = values.Get(command).Length > 0, hasStatefulSet = values.Get(statefulSet).Length > 0;
+        if (hasCommand && hasStatefulSet)
+            yield return new(command, $"{statefulSet.Name} selects a check for self-healing too. Set only one of them", statefulSet);
+        if (values.Get(HealingSettings.AfterSeconds) > 0 && !hasCommand && !hasStatefulSet)
             yield return new(HealingSettings.AfterSeconds,
                 "a node that is cut off is as silent as a dead one, so self-healing needs a check of its machine. "
-                + $"Set {command.Option} or {set.Option}", command, set);
+                + $"Set {command.Option} or {statefulSet.Option}", command, statefulSet);
     }
 
     private static IEnumerable<SettingConflict> InCluster(SettingValues values)
@@ -38,7 +38,7 @@ internal static class SettingConflicts
             yield return new(Seeds,
                 $"{values.PeerAddress} is this node's own peer address. List members of the cluster that it should "
                 + "join", Bind, Advertise, PeerPort, AdvertisePeerPort);
-        if (createsCluster && !values.IsReachable)
+        if (createsCluster && !values.AdvertisesSpecificHost)
             yield return new(Advertise,
                 $"with --bind {values.AdvertisedHost}, the other nodes need a host at which to reach this node. Set "
                 + "--advertise to this node's host in --first-nodes");

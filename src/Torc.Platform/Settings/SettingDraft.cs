@@ -7,14 +7,14 @@ namespace Torc.Platform.Settings;
 /// The value as Torc's first version would have read it, including quotes and comments. Null if that makes no
 /// difference.
 /// </param>
-public readonly record struct WrittenValue(object Value, string Source, string? LegacyText = null);
+public readonly record struct ConfiguredValue(object Value, string Source, string? LegacyText = null);
 
 /// <summary>Accumulates settings from all sources. A later source overrides an earlier one.</summary>
 internal sealed class SettingDraft
 {
     private bool _hasSuggestedConversion;
 
-    internal Dictionary<string, WrittenValue> Written { get; } = new(StringComparer.Ordinal);
+    internal Dictionary<string, ConfiguredValue> Written { get; } = new(StringComparer.Ordinal);
 
     /// <summary>Problems that are logged, but do not prevent startup.</summary>
     internal List<string> Warnings { get; } = [];
@@ -50,7 +50,7 @@ internal sealed class SettingDraft
         string resolved = setting.IsSecret ? ResolveSecret(setting, text, source) : ResolveText(setting, text, source);
         object value = setting.Parse(resolved) ?? throw new SettingException(
             $"{name} ({source}) is '{(setting.IsSecret ? "..." : WithoutLogin(resolved))}'. Expected {setting.Range}.");
-        Written[setting.Name] = new WrittenValue(value, source, setting.HadLegacyParsing && resolved != text.AsWritten ? text.AsWritten : null);
+        Written[setting.Name] = new ConfiguredValue(value, source, setting.HadLegacyParsing && resolved != text.AsWritten ? text.AsWritten : null);
     }
 
     private static string ResolveText(Setting setting, ValueText text, string source)

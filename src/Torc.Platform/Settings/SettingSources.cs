@@ -67,7 +67,7 @@ public static class SettingSources
             string name = SettingTable.Normalize(variable[Setting.EnvironmentPrefix.Length..]);
             if (SettingTable.Find(name) is { } setting)
                 draft.Add(name, ParseVariable(setting, text), $"environment variable {variable}");
-            else if (SettingSuggestion.Mistyped(name) is not null)
+            else if (SettingSuggestion.NearestBySpelling(name) is not null)
                 // Reports the unknown name as an error.
                 draft.Add(name, ValueText.Plain(text), $"environment variable {variable}");
             else if (!ToolVariables.Contains(variable) && SettingSuggestion.Of(name) is { } suggestion)

@@ -56,11 +56,11 @@ internal static class SettingSuggestion
         string plain = SettingTable.Normalize(name);
         if (plain.StartsWith(Prefix, StringComparison.Ordinal))
             plain = plain[Prefix.Length..];
-        return SettingTable.Find(plain) ?? OtherNames.GetValueOrDefault(plain) ?? Mistyped(plain) ?? ContainedIn(plain);
+        return SettingTable.Find(plain) ?? OtherNames.GetValueOrDefault(plain) ?? NearestBySpelling(plain) ?? ContainedIn(plain);
     }
 
     /// <summary>Returns the setting whose name has the smallest edit distance, or null if none is close.</summary>
-    internal static Setting? Mistyped(string name) =>
+    internal static Setting? NearestBySpelling(string name) =>
         NearestName.Of(name, SettingTable.All.SelectMany(static setting => setting.ReportedNames)) is { } nearest
             ? SettingTable.Find(nearest)
             : null;

@@ -15,7 +15,7 @@ public enum DurabilityChoice { Always, EverySecond, OperatingSystem }
 
 public enum SwitchChoice { On, Off }
 
-public enum ProcessorChoice { Batch, Normal }
+public enum CpuPolicyChoice { Batch, Normal }
 
 public enum StorageChoice { Log, Memory }
 
@@ -38,7 +38,7 @@ public static class SettingTable
     internal const int EventLoopsMax = 64;
     private const int PartitionsMax = 16384;
     private const int HourMs = 3_600_000;
-    private const string ChangedByKeyspace =
+    private const string UseKeyspaceCommand =
         "the cluster has stored its own value since it was created; change it with 'torc database', or for one "
         + "connection with TORC.CONSISTENCY";
 
@@ -64,7 +64,7 @@ public static class SettingTable
         + "start there. Turn it off for a tool that should treat the node as a standalone server.",
         ("on", SwitchChoice.On), ("off", SwitchChoice.Off))
         with
-    { IsLive = true };
+    { IsRuntimeMutable = true };
     public static readonly Setting<string> Bind = TextSetting(Network, "bind", "127.0.0.1",
         $"1 to {BindAddress.CountMax} IP addresses, separated by spaces",
         "Addresses on which all ports listen. 0.0.0.0 or * means all IPv4 interfaces, and ::* all IPv6 interfaces. An "
@@ -105,12 +105,12 @@ public static class SettingTable
         + "put it in a file or an environment variable, not on the command line. If it is empty, no secret is required "
         + "of peers.", static text => text.Length <= 512)
         with
-    { HadLegacyParsing = true, IsLive = true, IsSecret = true, Printer = MaskSecret };
+    { HadLegacyParsing = true, IsRuntimeMutable = true, IsSecret = true, Printer = MaskSecret };
     public static readonly Setting<string> PreviousClusterSecret = TextSetting(Cluster, "cluster-secret-previous", "", "text",
         "Second secret that is also accepted while you rotate cluster-secret one node at a time.", static text =>
         text.Length <= 512)
         with
-    { IsLive = true, IsSecret = true, Printer = MaskSecret };
+    { IsRuntimeMutable = true, IsSecret = true, Printer = MaskSecret };
     public static readonly Setting<string> DataCenter = TextSetting(Cluster, "data-center", "dc1",
         "1 to 64 letters, digits, '-', '_', '.'", "Data center of this node.", IsLabel)
         with
@@ -153,7 +153,7 @@ public static class SettingTable
         "Maximum clock difference from the peers. Beyond it, the node uses the peers' time and forwards client writes "
         + "to them.")
         with
-    { IsLive = true };
+    { IsRuntimeMutable = true };
 
     public static readonly Setting<ConsistencyChoice> ReadConsistency = Level("read-consistency",
         "Default consistency level for reads: how many replicas must answer. A connection can override it with "
@@ -168,21 +168,21 @@ public static class SettingTable
         + "and EXISTS can see part of a transaction. A connection can override it with TORC.CONSISTENCY.",
         ("strict", PipelineOrder.Strict), ("bulk", PipelineOrder.Bulk), ("key", PipelineOrder.Key))
         with
-    { HowToChange = ChangedByKeyspace };
+    { HowToChange = UseKeyspaceCommand };
     public static readonly Setting<int> ReadTimeoutMs = Number(Requests, "read-timeout-ms", 2_000, 10, HourMs, " ms",
         "Time after which a read that has not reached its consistency level fails with TIMEOUT. The larger of this and "
         + "write-timeout-ms applies to both.")
         with
-    { IsLive = true };
+    { IsRuntimeMutable = true };
     public static readonly Setting<int> WriteTimeoutMs = Number(Requests, "write-timeout-ms", 3_000, 10, HourMs, " ms",
         "Time after which a write that has not reached its consistency level fails with TIMEOUT, which means that its "
         + "outcome is unknown.")
         with
-    { IsLive = true };
+    { IsRuntimeMutable = true };
     public static readonly Setting<int> SpeculativeRetryMs = Number(Requests, "speculative-retry-ms", 50, 1, HourMs,
         " ms", "Time after which a read asks one more replica if the chosen replicas have not answered.")
         with
-    { IsLive = true };
+    { IsRuntimeMutable = true };
 
     public static readonly Setting<SwitchChoice> SloppyQuorum = Choice(Requests, "sloppy-quorum", SwitchChoice.On,
         "Whether a hint stored for a replica that is down counts toward the consistency level of a plain write below "
@@ -193,20 +193,20 @@ public static class SettingTable
     public static readonly Setting<long> HintBytesMax = Size(Requests, "hint-bytes-max", "1gb", "0", "1tb",
         "Maximum size of the hints that this node stores for one replica that is down. Further hints are refused.")
         with
-    { IsLive = true };
+    { IsRuntimeMutable = true };
     public static readonly Setting<int> HintLifetimeMinutes = Number(Requests, "hint-lifetime-minutes", 180, 0, 100_000,
         " minutes",
         "Downtime of a replica after which no new hints are stored for it. Existing hints are kept until they are "
         + "delivered.")
         with
-    { IsLive = true };
+    { IsRuntimeMutable = true };
 
     public static readonly Setting<long> RepairBytesPerSecondMax = Size(Requests, "repair-bytes-per-second-max", "64mb",
         "64kb", "64gb",
         "Maximum rate at which this node fetches rows from other nodes, for repairs and for partitions that move to "
         + "it.")
         with
-    { IsLive = true };
+    { IsRuntimeMutable = true };
 
     public static readonly Setting<int> TombstoneAgeMinutes = Number(StorageGroup, "tombstone-age-minutes", 60, 0,
         1_000_000, " minutes; 0: never",
@@ -214,7 +214,7 @@ public static class SettingTable
         + "has the tombstone, so all nodes must be up. A node that evicts keys collects tombstones earlier if they use "
         + "too much memory.")
         with
-    { IsLive = true };
+    { IsRuntimeMutable = true };
 
     public static readonly Setting<string> Data = TextSetting(StorageGroup, "data", "./torc-data", "a directory",
         "Data directory. Each node needs its own.", static text => text.Length > 0)
@@ -251,89 +251,89 @@ public static class SettingTable
         "Password of the default user on this node, unless ACL rules set that user's passwords. Empty means no "
         + "password.", static text => text.Length <= 512)
         with
-    { HadLegacyParsing = true, IsLive = true, IsSecret = true, Printer = MaskSecret };
+    { HadLegacyParsing = true, IsRuntimeMutable = true, IsSecret = true, Printer = MaskSecret };
     public static readonly Setting<string> PreviousRequirePass = TextSetting(ClientsGroup, "requirepass-previous", "", "text",
         "Second password that is also accepted while clients switch to a new requirepass.", static text =>
         text.Length <= 512)
         with
-    { IsLive = true, IsSecret = true, Printer = MaskSecret };
+    { IsRuntimeMutable = true, IsSecret = true, Printer = MaskSecret };
     public static readonly Setting<int> MaxClients = Number(ClientsGroup, "maxclients", 10_000, 1, 1_000_000, "",
         "Maximum number of client connections; further ones are refused with an error. It is lowered at startup if the "
         + "open file limit is too small.")
         with
-    { IsLive = true };
+    { IsRuntimeMutable = true };
     public static readonly Setting<int> Timeout = Number(ClientsGroup, "timeout", 0, 0, 31_536_000,
         " seconds; 0: never", "Idle time after which a client connection is closed.")
         with
-    { IsLive = true };
+    { IsRuntimeMutable = true };
     public static readonly Setting<OutputLimits> OutputBufferLimit = Limits(ClientsGroup, "client-output-buffer-limit",
         "256mb",
         "Maximum size of the pending replies of a client that has stopped reading; beyond it, the connection is "
         + "closed. A client that reads slowly is throttled instead. As in Redis, a subscriber is disconnected when 32 "
         + "MiB of messages are pending, or 8 MiB for a minute. To change that, use the class syntax of redis.conf.")
         with
-    { IsLive = true };
+    { IsRuntimeMutable = true };
     public static readonly Setting<int> OutputStallSeconds = Number(ClientsGroup, "client-output-stall-seconds", 60, 1,
         86_400, " seconds", "Time after which a client that reads none of its pending replies is disconnected.")
         with
-    { IsLive = true };
+    { IsRuntimeMutable = true };
     public static readonly Setting<int> PipelinedCommandsMax = Number(ClientsGroup, "pipelined-commands-max", 8_192, 0,
         int.MaxValue, "; 0: no limit",
         "Maximum number of commands in progress that the node's pipelining connections share. The node lowers it to "
         + "as little as an eighth while commands are slow. Further commands wait in their sockets.")
         with
-    { IsLive = true };
+    { IsRuntimeMutable = true };
     public static readonly Setting<int> TrackedKeysMax = Number(ClientsGroup, "tracking-table-max-keys", 1_000_000, 0,
         int.MaxValue, "; 0: no limit",
         "Maximum number of keys that the node tracks for CLIENT TRACKING. Beyond it, the node invalidates some keys "
         + "even though they have not changed.")
         with
-    { IsLive = true };
+    { IsRuntimeMutable = true };
     public static readonly Setting<long> QueryBufferLimit = Size(ClientsGroup, "client-query-buffer-limit", "64mb",
         "1mb", "4gb",
         "Maximum total size of one command's arguments; larger commands are refused. By default, it leaves room for "
         + "two arguments of the maximum size.")
         with
-    { IsLive = true };
+    { IsRuntimeMutable = true };
     public static readonly Setting<long> BulkLengthMax = SizeOrNone(ClientsGroup, "proto-max-bulk-len", "1kb", "512mb",
         "Maximum size of one argument; commands with a larger one are refused. 0 means 512 MiB. Only SET and its "
         + "variants accept more than half of --segment-bytes.")
         with
-    { IsLive = true };
+    { IsRuntimeMutable = true };
 
     public static readonly Setting<int> ScriptTimeMaxMs = Number(
         ScriptsGroup, "script-time-max-ms", 5_000, 1, HourMs, " ms",
         "CPU time that one run of a script or function may use before it is aborted. "
             + "Waiting for other nodes or for a busy machine does not count.")
         with
-    { IsLive = true };
+    { IsRuntimeMutable = true };
 
     public static readonly Setting<long> ScriptMemoryMax = Size(
         ScriptsGroup, "script-memory-max", "64mb", "1mb", "1gb",
         "Memory that one run of a script or function may hold before it is aborted.")
         with
-    { IsLive = true };
+    { IsRuntimeMutable = true };
 
     public static readonly Setting<int> BusyReplyThreshold = Number(
         ScriptsGroup, "busy-reply-threshold", 0, 0, int.MaxValue, " ms; 0: never",
         "When a script has run for this long, the node answers BUSY to other commands until the script ends, as Redis "
             + "does. With 0, only commands on the script's keys wait for it.")
         with
-    { IsLive = true, Aliases = ["lua-time-limit"] };
+    { IsRuntimeMutable = true, Aliases = ["lua-time-limit"] };
 
-    public static readonly Setting<ProcessorChoice> ProcessorPolicy = Choice(Operation, "cpu-scheduling-policy",
-        ProcessorChoice.Batch,
+    public static readonly Setting<CpuPolicyChoice> ProcessorPolicy = Choice(Operation, "cpu-scheduling-policy",
+        CpuPolicyChoice.Batch,
         "Linux scheduling policy. With batch (SCHED_BATCH), a new request does not preempt another program, so the "
         + "node handles more requests at once and needs less CPU time. normal gives lower latency when other programs "
         + "keep every CPU busy. If the process was started with a policy other than SCHED_OTHER, it keeps that policy.",
-        ("batch", ProcessorChoice.Batch), ("normal", ProcessorChoice.Normal))
+        ("batch", CpuPolicyChoice.Batch), ("normal", CpuPolicyChoice.Normal))
         with
     { OldName = "processor-policy" };
     public static readonly Setting<LineLevel> LogLevel = Choice(Operation, "log-level", LineLevel.Info,
         "Minimum severity of the messages that are logged to standard error.", ("debug", LineLevel.Debug),
         ("info", LineLevel.Info), ("warning", LineLevel.Warning), ("error", LineLevel.Error))
         with
-    { IsLive = true };
+    { IsRuntimeMutable = true };
 
     public static readonly Setting<KeyEventKinds> KeyEvents = EventFlags(Operation, "notify-keyspace-events",
         "Keyspace notifications to publish, in Redis's letters. K and E select the channels __keyspace@0__ and "
@@ -341,23 +341,23 @@ public static class SettingTable
         + "keys, A all of these, n new keys, m key misses, o overwritten keys and c changed types. Setting it on one "
         + "node applies it to all. Empty disables notifications.")
         with
-    { IsLive = true };
+    { IsRuntimeMutable = true };
     public static readonly Setting<int> SlowLogSlowerThan = Number(Operation, "slowlog-log-slower-than", 10_000, -1,
         int.MaxValue, " microseconds; -1: none",
         "Commands that take at least this long from arrival to reply are recorded for SLOWLOG GET, with passwords "
         + "removed.")
         with
-    { IsLive = true };
+    { IsRuntimeMutable = true };
     public static readonly Setting<int> SlowLogMaxLength = Number(Operation, "slowlog-max-len", 128, 0, 100_000, "",
         "Maximum number of entries in the slow log. The oldest entry is dropped first.")
         with
-    { IsLive = true };
+    { IsRuntimeMutable = true };
     public static readonly Setting<int> LatencyMonitorThreshold = Number(Operation, "latency-monitor-threshold", 0, 0,
         HourMs, " ms; 0: off",
         "Events that take at least this long are recorded for LATENCY LATEST and LATENCY HISTORY: commands, log "
         + "writes, log syncs and scans for expired keys.")
         with
-    { IsLive = true };
+    { IsRuntimeMutable = true };
 
     public static readonly Setting<DebugAccess> EnableDebugCommand = Choice(Operation, "enable-debug-command",
         DebugAccess.No,
@@ -422,7 +422,7 @@ public static class SettingTable
             ("two", ConsistencyChoice.Two), ("quorum", ConsistencyChoice.Quorum), ("all", ConsistencyChoice.All),
             ("local_one", ConsistencyChoice.LocalOne), ("local_quorum", ConsistencyChoice.LocalQuorum), ("each_quorum", ConsistencyChoice.EachQuorum)) with
         {
-            HowToChange = ChangedByKeyspace,
+            HowToChange = UseKeyspaceCommand,
         };
 
     private static string MaskSecret(string value) => value.Length == 0 ? "" : "(set)";

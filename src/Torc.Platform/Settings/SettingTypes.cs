@@ -19,7 +19,7 @@ internal static class SettingTypes
                 int.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out value) && value >= min && value <= max,
             static value => Text(value))
         {
-            Refusal = $"argument must be between {min} and {max}{unit}", // starts like Redis's message
+            InvalidValueError = $"argument must be between {min} and {max}{unit}", // starts like Redis's message
         };
 
     /// <summary>

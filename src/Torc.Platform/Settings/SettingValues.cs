@@ -7,9 +7,9 @@ namespace Torc.Platform.Settings;
 public sealed class SettingValues
 {
     private const string DefaultSource = "default";
-    private readonly Dictionary<string, WrittenValue> _values;
+    private readonly Dictionary<string, ConfiguredValue> _values;
 
-    private SettingValues(Dictionary<string, WrittenValue> values, string configFile, IReadOnlyList<string> warnings)
+    private SettingValues(Dictionary<string, ConfiguredValue> values, string configFile, IReadOnlyList<string> warnings)
     {
         _values = values;
         ConfigFile = configFile;
@@ -64,7 +64,7 @@ public sealed class SettingValues
     /// <summary>
     /// False if <see cref="AdvertisedHost"/> is a wildcard such as 0.0.0.0, which identifies no host.
     /// </summary>
-    public bool IsReachable => !IPAddress.TryParse(AdvertisedHost, out IPAddress? address)
+    public bool AdvertisesSpecificHost => !IPAddress.TryParse(AdvertisedHost, out IPAddress? address)
         || !(address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any));
 
     /// <summary>
@@ -83,7 +83,7 @@ public sealed class SettingValues
     internal int EventLoops => ThreadCounts.EventLoops(Get(SettingTable.EventLoops), Environment.ProcessorCount);
 
     /// <summary>The maximum size of one command argument.</summary>
-    public long BulkBytesMax => Get(SettingTable.BulkLengthMax) is > 0 and long given ? given : Torc.Protocols.Resp.RespLimits.RefusedBulkBytesMax;
+    public long BulkBytesMax => Get(SettingTable.BulkLengthMax) is > 0 and long given ? given : Torc.Protocols.Resp.RespLimits.BulkBytesHardMax;
 
     /// <summary>
     /// The maximum total size of a command's arguments. The default leaves room for two arguments of the maximum size.
@@ -96,7 +96,7 @@ public sealed class SettingValues
         where T : notnull
         => (T)_values[setting.Name].Value;
 
-    internal WrittenValue Written(Setting setting) => _values[setting.Name];
+    internal ConfiguredValue EntryOf(Setting setting) => _values[setting.Name];
 
     /// <summary>
     /// Whether the value comes from a source that overrides the configuration file, such as the command line.
@@ -122,15 +122,15 @@ public sealed class SettingValues
     /// </summary>
     private string[] Secrets(Setting<string> setting, Setting<string> previous)
     {
-        string?[] all = [Get(setting), Get(previous), Get(setting).Length == 0 ? null : Written(setting).LegacyText];
+        string?[] all = [Get(setting), Get(previous), Get(setting).Length == 0 ? null : EntryOf(setting).LegacyText];
         return [.. all.OfType<string>().Where(static secret => secret.Length > 0).Distinct()];
     }
 
     /// <summary>Returns a copy with some values changed, after the same conflict checks as at startup.</summary>
-    internal SettingValues With(IReadOnlyDictionary<string, WrittenValue> changes)
+    internal SettingValues With(IReadOnlyDictionary<string, ConfiguredValue> changes)
     {
-        var values = new Dictionary<string, WrittenValue>(_values, StringComparer.Ordinal);
-        foreach ((string name, WrittenValue value) in changes)
+        var values = new Dictionary<string, ConfiguredValue>(_values, StringComparer.Ordinal);
+        foreach ((string name, ConfiguredValue value) in changes)
             values[name] = value;
         var result = new SettingValues(values, ConfigFile, Warnings) { SystemClientLimit = SystemClientLimit };
         SettingException.ThrowIfAny([.. SettingConflicts.Find(result).Select(result.Describe)]);
@@ -143,9 +143,9 @@ public sealed class SettingValues
     /// </summary>
     internal SettingValues WithClientLimit(int clientLimit)
     {
-        var lowered = new WrittenValue(Math.Min(Get(SettingTable.MaxClients), clientLimit), SourceOf(SettingTable.MaxClients));
+        var lowered = new ConfiguredValue(Math.Min(Get(SettingTable.MaxClients), clientLimit), SourceOf(SettingTable.MaxClients));
         return new SettingValues(
-            new Dictionary<string, WrittenValue>(_values, StringComparer.Ordinal)
+            new Dictionary<string, ConfiguredValue>(_values, StringComparer.Ordinal)
             {
                 [SettingTable.MaxClients.Name] = lowered
             },
@@ -164,9 +164,9 @@ public sealed class SettingValues
     /// <exception cref="SettingException">Lists every mistake in the draft, and every conflict.</exception>
     internal static SettingValues From(SettingDraft draft, string configFile)
     {
-        var values = new Dictionary<string, WrittenValue>(draft.Written, StringComparer.Ordinal);
+        var values = new Dictionary<string, ConfiguredValue>(draft.Written, StringComparer.Ordinal);
         foreach (Setting setting in SettingTable.All)
-            values.TryAdd(setting.Name, new WrittenValue(setting.Parse(setting.Default)!, DefaultSource));
+            values.TryAdd(setting.Name, new ConfiguredValue(setting.Parse(setting.Default)!, DefaultSource));
         var result = new SettingValues(values, configFile, draft.Warnings);
 
         // An invalid value was replaced by its default, and a conflict with that default is not the user's mistake.

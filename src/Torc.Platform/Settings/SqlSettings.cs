@@ -16,24 +16,24 @@ public static class SqlSettings
     public static readonly Setting<int> TimeoutMs = Number(Group, "sql-timeout-ms", 60_000, 10, 86_400_000, " ms",
         "Time after which a statement is canceled. SET statement_timeout can only lower this limit.")
         with
-    { IsLive = true };
+    { IsRuntimeMutable = true };
 
     public static readonly Setting<int> RowsReadMax = Number(Group, "sql-rows-read-max", 1_000_000_000, 1, int.MaxValue,
         "", "Maximum number of rows that one statement can read.")
         with
-    { IsLive = true };
+    { IsRuntimeMutable = true };
 
     public static readonly Setting<long> MemoryMax = Size(Group, "sql-memory-max", "512mb", "8mb", "64gb",
         "Memory that all statements on a node share for sorting, joining and grouping. Each statement can use the same "
         + "amount again for the rows that it has read or will write.")
         with
-    { IsLive = true };
+    { IsRuntimeMutable = true };
 
     public static readonly Setting<int> ConnectionsMax = Number(Group, "sql-connections-max", 256, 1, 10_000, "",
         "Maximum number of connections that use SQL, on sql-port or through TORC.SQL. Each one uses a thread while its "
         + "statement runs.")
         with
-    { IsLive = true };
+    { IsRuntimeMutable = true };
 
     public static IReadOnlyList<Setting> Limits { get; } = [TimeoutMs, RowsReadMax, MemoryMax, ConnectionsMax];
 }

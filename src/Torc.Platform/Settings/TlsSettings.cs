@@ -21,7 +21,7 @@ public static class TlsSettings
         "TLS mode for all ports. With optional, ports also accept unencrypted connections, so that you can move a "
         + "running cluster and its clients to TLS.", Modes)
         with
-    { IsLive = true };
+    { IsRuntimeMutable = true };
     public static readonly Setting<TlsMode> Clients = ModeOfPort("tls-clients",
         "TLS mode for the client ports; same follows tls-mode. A change does not affect existing connections.");
     public static readonly Setting<TlsMode> Peers = ModeOfPort("tls-peers",
@@ -46,12 +46,12 @@ public static class TlsSettings
         "With CN, a client is logged in as the user named by its certificate's common name, if that user exists.",
         ("off", SwitchChoice.Off), ("CN", SwitchChoice.On))
         with
-    { IsLive = true };
+    { IsRuntimeMutable = true };
     public static readonly Setting<SwitchChoice> ProtectedMode = Choice(Group, "protected-mode", SwitchChoice.Off,
         "Whether to refuse clients on other machines while no password is required, unless they present a certificate.",
         ("no", SwitchChoice.Off), ("yes", SwitchChoice.On))
         with
-    { IsLive = true };
+    { IsRuntimeMutable = true };
 
     /// <summary>The settings from which the TLS policy is built.</summary>
     internal static IReadOnlyList<Setting> PolicySettings { get; } =
@@ -69,15 +69,15 @@ public static class TlsSettings
     internal static Setting<TlsMode> EffectiveSetting(SettingValues settings, Setting<TlsMode> port) => settings.Get(port) == TlsMode.Same ? Mode : port;
 
     private static Setting<TlsMode> ModeOfPort(string name, string description) =>
-        Choice(Group, name, TlsMode.Same, description, [("same", TlsMode.Same), .. Modes]) with { IsLive = true };
+        Choice(Group, name, TlsMode.Same, description, [("same", TlsMode.Same), .. Modes]) with { IsRuntimeMutable = true };
 
     private static Setting<string> PemFile(string name, string description) =>
-        TextSetting(Group, name, "", "a PEM file", description, static _ => true) with { IsLive = true, IsPath = true };
+        TextSetting(Group, name, "", "a PEM file", description, static _ => true) with { IsRuntimeMutable = true, IsPath = true };
 
     private static Setting<CertificateRequirement> Requirement(string name, string description) =>
         Choice(Group, name, CertificateRequirement.No, description, ("no", CertificateRequirement.No),
             ("optional", CertificateRequirement.Optional), ("yes", CertificateRequirement.Yes)) with
         {
-            IsLive = true
+            IsRuntimeMutable = true
         };
 }

@@ -24,26 +24,26 @@ public static class UserSettings
         "Recovery mode for lost passwords. The node knows only the default user, with all permissions and the password "
         + "requirepass, so that you can repair the cluster's users.", ("on", SwitchChoice.On),
         ("off", SwitchChoice.Off));
-    public static readonly Setting<ChannelsChoice> NewChannels = Choice(Group, "acl-pubsub-default",
+    public static readonly Setting<ChannelsChoice> DefaultChannels = Choice(Group, "acl-pubsub-default",
         ChannelsChoice.None, "Default channel permissions of users that are created through this node.",
         ("resetchannels", ChannelsChoice.None), ("allchannels", ChannelsChoice.All))
         with
-    { IsLive = true };
-    public static readonly Setting<int> DenialsMax = Number(Group, "acllog-max-len", 128, 0, 10_000, "",
+    { IsRuntimeMutable = true };
+    public static readonly Setting<int> AclLogLengthMax = Number(Group, "acllog-max-len", 128, 0, 10_000, "",
         "Maximum number of entries in ACL LOG. The oldest entry is dropped first.")
         with
-    { IsLive = true };
+    { IsRuntimeMutable = true };
     public static readonly Setting<HttpAuthChoice> HttpAuth = Choice(Group, "http-auth", HttpAuthChoice.Auto,
         "Whether metrics and status over HTTP require a login. auto requires one if ACL rules require it of Redis "
         + "clients, and yes also if only requirepass does. Health checks never require one.",
         ("auto", HttpAuthChoice.Auto), ("yes", HttpAuthChoice.Yes), ("no", HttpAuthChoice.No))
         with
-    { IsLive = true };
+    { IsRuntimeMutable = true };
     public static readonly Setting<string> AuditLog = TextSetting(Group, "audit-log", "", "a file",
         "File that receives a JSON line for each administrative command and each denial. You can rotate it at any "
         + "time. Empty disables the audit log.", static _ => true)
         with
     { IsPath = true };
 
-    public static IReadOnlyList<Setting> All { get; } = [File, Rescue, NewChannels, DenialsMax, HttpAuth, AuditLog];
+    public static IReadOnlyList<Setting> All { get; } = [File, Rescue, DefaultChannels, AclLogLengthMax, HttpAuth, AuditLog];
 }

@@ -16,7 +16,7 @@ public static class ValkeySettings
         + "notifications and statistics. It applies to the clients of this node, so use the same value on all nodes.",
         ("redis", CompatibilityChoice.Redis), ("valkey", CompatibilityChoice.Valkey))
         with
-    { IsLive = true };
+    { IsRuntimeMutable = true };
 
     public static readonly Setting<string> AvailabilityZone = TextSetting(Group, "availability-zone", "",
         "up to 64 letters, digits, '-', '_', '.'",
@@ -24,7 +24,7 @@ public static class ValkeySettings
         + "replicas are placed; data-center and rack do that.",
         static text => text.Length == 0 || SettingTable.IsLabel(text))
         with
-    { IsLive = true };
+    { IsRuntimeMutable = true };
 
     internal static IEnumerable<Setting> All => [Compatibility, AvailabilityZone];
 

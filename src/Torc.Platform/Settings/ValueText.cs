@@ -16,7 +16,7 @@ namespace Torc.Platform.Settings;
 internal readonly record struct ValueText(string Value, string AsWritten)
 {
     private const string TypographicQuotes = "“”„‟«»‘’‚‹›";
-    private static readonly UTF8Encoding Strict = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
+    private static readonly UTF8Encoding StrictUtf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
     /// <summary>Takes the text literally, without interpreting quotes, escapes or comments.</summary>
     internal static ValueText Plain(string text) => new(text, text);
@@ -129,7 +129,7 @@ internal readonly record struct ValueText(string Value, string AsWritten)
     {
         try
         {
-            text = Strict.GetString(bytes);
+            text = StrictUtf8.GetString(bytes);
             return true;
         }
         catch (DecoderFallbackException)

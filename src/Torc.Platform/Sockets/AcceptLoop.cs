@@ -29,7 +29,7 @@ internal sealed class AcceptLoop(Socket listening, ConnectionLimit limit, Func<S
             try
             {
                 Socket socket = await listening.AcceptAsync(cancellationToken);
-                limit.SetProblem("");
+                limit.SetAcceptError("");
                 if (!limit.TryEnter())
                     limit.Reject(socket);
                 else if (TryAdopt(socket) is { } connection)
@@ -45,7 +45,7 @@ internal sealed class AcceptLoop(Socket listening, ConnectionLimit limit, Func<S
             }
             catch (Exception error)
             {
-                limit.SetProblem(error.Message);
+                limit.SetAcceptError(error.Message);
                 await Task.Delay(PauseMs, CancellationToken.None);
             }
         }

@@ -12,17 +12,17 @@ internal sealed class ConnectionLimit(int connectionsMax, byte[] rejection)
 {
     private const int UnreadBytesMax = 4_096;
     private int _open;
-    private string _problem = "";
+    private string _acceptError = "";
 
     /// <summary>A limit that admits every connection.</summary>
     internal static ConnectionLimit Unlimited { get; } = new(int.MaxValue, []);
 
     internal int ConnectionsMax => connectionsMax;
 
-    internal int Open => Volatile.Read(ref _open);
+    internal int OpenCount => Volatile.Read(ref _open);
 
     /// <summary>The reason why accepting connections currently fails, or empty.</summary>
-    internal string Problem => Volatile.Read(ref _problem);
+    internal string AcceptError => Volatile.Read(ref _acceptError);
 
     /// <summary>Counts a new connection. Returns false if the limit has been reached.</summary>
     internal bool TryEnter()
@@ -37,10 +37,10 @@ internal sealed class ConnectionLimit(int connectionsMax, byte[] rejection)
     internal void Leave() => Interlocked.Decrement(ref _open);
 
     /// <summary>Records the error of the latest accept call, or an empty string if it succeeded.</summary>
-    internal void SetProblem(string problem)
+    internal void SetAcceptError(string problem)
     {
-        if (_problem != problem)
-            Volatile.Write(ref _problem, problem);
+        if (_acceptError != problem)
+            Volatile.Write(ref _acceptError, problem);
     }
 
     /// <summary>Sends the rejection message and closes the socket, without blocking.</summary>

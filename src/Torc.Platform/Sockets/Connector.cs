@@ -13,8 +13,8 @@ namespace Torc.Platform.Sockets;
 internal static class Connector
 {
     private const int PauseMsMax = 50;
-    private const int StreamType = 1;
-    private const int InProgress = 115;
+    private const int SockStream = 1;
+    private const int ErrnoInProgress = 115;
 
     internal static async Task<Socket> Connect(IPEndPoint endpoint, CancellationToken cancelled)
     {
@@ -46,7 +46,7 @@ internal static class Connector
         SocketAddress address = endpoint.Serialize();
         // The first two bytes of struct sockaddr hold the native address family.
         int family = MemoryMarshal.Read<ushort>(address.Buffer.Span);
-        int descriptor = Epoll.CreateSocket(family, StreamType | Epoll.NonBlocking | Epoll.CloseOnExecute, 0);
+        int descriptor = Epoll.CreateSocket(family, SockStream | Epoll.NonBlocking | Epoll.CloseOnExecute, 0);
         if (descriptor < 0)
             throw LastError();
         int result;
@@ -54,7 +54,7 @@ internal static class Connector
             result = Epoll.Connect(descriptor, bytes, address.Size);
         int error = Marshal.GetLastPInvokeError();
         var socket = new Socket(new SafeSocketHandle(descriptor, ownsHandle: true));
-        if (result == 0 || error == InProgress)
+        if (result == 0 || error == ErrnoInProgress)
             return socket;
         socket.Dispose();
         throw new SocketException((int)SocketError.NotConnected, Marshal.GetPInvokeErrorMessage(error));

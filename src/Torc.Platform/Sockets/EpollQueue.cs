@@ -18,11 +18,11 @@ internal sealed unsafe class EpollQueue : ISocketQueue
     private readonly DirectInput _input = new();
     private uint _generation;
 
-    internal EpollQueue(EventLoop loop, int wakeUp)
+    internal EpollQueue(EventLoop loop, int wakeUpDescriptor)
     {
         _loop = loop;
         _epoll = Checked(Epoll.Create(Epoll.CloseOnExecute), "epoll_create1");
-        Control(Epoll.Add, wakeUp, Epoll.Readable, WakeUpData);
+        Control(Epoll.Add, wakeUpDescriptor, Epoll.Readable, WakeUpData);
     }
 
     public void Wait()

@@ -61,7 +61,7 @@ internal sealed class EventLoop : IDisposable
     private readonly Func<Instant> _clock;
     private readonly Action<Exception> _fail;
     private readonly ConcurrentQueue<IRoundWork> _posted = new();
-    private readonly List<IRoundWork> _taken = [];
+    private readonly List<IRoundWork> _dequeuedPosts = [];
     private List<IRoundWork> _turns = [];
     private readonly List<IStagedWork> _staged = [];
     private List<IRoundWork> _logs = [];
@@ -93,7 +93,7 @@ internal sealed class EventLoop : IDisposable
     internal static EventLoop? Current => _current;
 
     /// <summary>On an event loop, the time at which its round began; on any other thread, the current time.</summary>
-    internal static Instant RoundNow => Current?.Now ?? HostClock.Now;
+    internal static Instant CachedNow => Current?.Now ?? HostClock.Now;
 
     /// <summary>The time at which the current round began.</summary>
     internal Instant Now { get; private set; }
@@ -104,7 +104,7 @@ internal sealed class EventLoop : IDisposable
     /// <summary>Connections with long pipelines whose input is throttled under overload.</summary>
     internal InputBacklog Backlog { get; } = new();
 
-    internal bool UsesRing => _queue is RingQueue;
+    internal bool UsesIoUring => _queue is RingQueue;
 
     /// <summary>Starts the loop's thread, and waits until it is running.</summary>
     internal void Start()
@@ -253,17 +253,17 @@ internal sealed class EventLoop : IDisposable
         // Work that is posted during this call can wait, because it wakes the loop again.
         for (int left = _posted.Count; left > 0 && _posted.TryDequeue(out IRoundWork? work); left--)
         {
-            int compared = Math.Min(_taken.Count, RepeatsComparedMax);
-            if (_taken.IndexOf(work, _taken.Count - compared) < 0)
-                _taken.Add(work);
+            int compared = Math.Min(_dequeuedPosts.Count, RepeatsComparedMax);
+            if (_dequeuedPosts.IndexOf(work, _dequeuedPosts.Count - compared) < 0)
+                _dequeuedPosts.Add(work);
         }
-        foreach (IRoundWork work in _taken)
+        foreach (IRoundWork work in _dequeuedPosts)
         {
             work.RunInRound();
             if (RunIfBatchFull())
                 Queue.Submit();
         }
-        _taken.Clear();
+        _dequeuedPosts.Clear();
     }
 
     /// <summary>

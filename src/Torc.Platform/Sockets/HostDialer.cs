@@ -26,7 +26,7 @@ internal sealed class HostDialer(Func<string, Task<IPAddress[]>> lookUp)
     internal static HostDialer Shared { get; } = new(Dns.GetHostAddressesAsync);
 
     /// <summary>Connects a socket that an event loop will own.</summary>
-    internal Task<Socket> ConnectForLoop(string host, int port, CancellationToken cancelled) =>
+    internal Task<Socket> ConnectSocket(string host, int port, CancellationToken cancelled) =>
         Connect(host, port, Connector.Connect, AddressTimeout, cancelled);
 
     /// <summary>Connects a stream for an HTTP client. Only the caller limits the wait for the last address.</summary>

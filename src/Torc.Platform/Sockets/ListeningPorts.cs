@@ -25,9 +25,9 @@ internal sealed class ListeningPorts : IDisposable
     internal string ClusterPortProblem { get; private set; } = "";
 
     /// <summary>The optional bind addresses that this machine does not have.</summary>
-    internal IReadOnlyList<BindAddress> Skipped => _skipped;
+    internal IReadOnlyList<BindAddress> SkippedAddresses => _skipped;
 
-    internal static ListeningPorts Take(SettingValues settings)
+    internal static ListeningPorts OpenAll(SettingValues settings)
     {
         var ports = new ListeningPorts(settings);
         try
@@ -56,12 +56,12 @@ internal sealed class ListeningPorts : IDisposable
     /// <summary>The sockets of a setting, as endpoints that the event loops serve. Empty if it is off.</summary>
     /// <param name="setting">A port, or the Unix socket.</param>
     /// <param name="limit">Shared by all ports for the same kind of connection.</param>
-    internal IEnumerable<LoopEndPoint> ForLoops(Setting setting, ConnectionLimit limit) =>
+    internal IEnumerable<LoopEndPoint> EventLoopEndPoints(Setting setting, ConnectionLimit limit) =>
         _sockets.GetValueOrDefault(setting.Name, []).Select(socket => socket.LocalEndPoint is IPEndPoint local
             ? new LoopEndPoint(local.Address, local.Port, socket, limit)
             : new LoopEndPoint(IPAddress.None, 0, socket, limit));
 
-    internal IEnumerable<HttpEndPoint> ForHttp() => _sockets[SettingTable.HttpPort.Name]
+    internal IEnumerable<HttpEndPoint> HttpEndPoints() => _sockets[SettingTable.HttpPort.Name]
         .Select(static socket => new HttpEndPoint((IPEndPoint)socket.LocalEndPoint!, socket));
 
     /// <summary>Whether a port is unused on all addresses. Other problems are left for the node to report.</summary>

@@ -96,7 +96,7 @@ internal sealed class LoopReader(LoopSocket socket) : PipeReader, IValueTaskSour
     }
 
     /// <summary>Makes all further reads fail with this exception, even if more data arrives. Thread-safe.</summary>
-    internal void FailNext(Exception error)
+    internal void FailFutureReads(Exception error)
     {
         lock (_gate)
             _error ??= error;

@@ -87,7 +87,7 @@ internal sealed class LoopSocket : IConnectionSocketFeature
     /// <summary>Shuts down both directions immediately, and discards unsent output. Thread-safe.</summary>
     internal void Abort(Exception error)
     {
-        Reader.FailNext(error);
+        Reader.FailFutureReads(error);
         Shutdown();
         _loop.Post(() => Reader.Fail(error));
         Writer.End();

@@ -29,18 +29,18 @@ internal sealed class LoopTransport : IConnectionListenerFactory, IConnectionLis
     private readonly EventLoop[] _loops;
     private int _next;
 
-    internal LoopTransport(int loops, Func<Instant> clock, int ringBuffers, Action<Exception> fail)
+    internal LoopTransport(int loops, Func<Instant> clock, int ioUringBuffers, Action<Exception> fail)
     {
         _loops = new EventLoop[loops];
         for (int i = 0; i < loops; i++)
         {
-            _loops[i] = new EventLoop(i, clock, ringBuffers, fail);
+            _loops[i] = new EventLoop(i, clock, ioUringBuffers, fail);
             _loops[i].Start();
         }
     }
 
     /// <summary>Whether the loops use io_uring instead of epoll.</summary>
-    internal bool UsesRing => _loops[0].UsesRing;
+    internal bool UsesIoUring => _loops[0].UsesIoUring;
 
     /// <summary>Returns the loop to which a shard is assigned.</summary>
     internal EventLoop LoopFor(int shard) => _loops[shard % _loops.Length];

@@ -15,12 +15,12 @@ namespace Torc.Platform.Sockets;
 /// <param name="waitingBytesMax">The maximum number of buffered bytes.</param>
 /// <param name="end">Closes the connection with the given reason.</param>
 /// <param name="caughtUp">
-/// Called when <see cref="IsBehind"/> becomes false. It can run on any thread, and while that thread holds its own
+/// Called when <see cref="HasBackpressure"/> becomes false. It can run on any thread, and while that thread holds its own
 /// locks.
 /// </param>
 internal sealed class PipeSender(PipeWriter pipe, long waitingBytesMax, Action<string> end, Action? caughtUp = null) : IRoundWork, IDisposable
 {
-    internal const long BehindBytesDefault = 1 << 20;
+    internal const long BackpressureBytesDefault = 1 << 20;
 
     /// <summary>If a round sends more than this to one connection, the flush starts before the round ends.</summary>
     private const int FlushAtBytes = 1 << 20;
@@ -44,8 +44,8 @@ internal sealed class PipeSender(PipeWriter pipe, long waitingBytesMax, Action<s
     private long _bytesInPipe;
     private long _flushingSinceMicros;
     private bool _flushing;
-    private volatile bool _isBehind;
-    private long _behindBytes = BehindBytesDefault;
+    private volatile bool _hasBackpressure;
+    private long _backpressureBytes = BackpressureBytesDefault;
     private bool _flushesInRound;
     private bool _ended;
 
@@ -66,20 +66,20 @@ internal sealed class PipeSender(PipeWriter pipe, long waitingBytesMax, Action<s
     internal long UnsentBytes => _waiting.Length + Volatile.Read(ref _bytesInPipe);
 
     /// <summary>
-    /// The backpressure signal, on which producers should pause. It is set when more than <see cref="BehindBytes"/> are
+    /// The backpressure signal, on which producers should pause. It is set when more than <see cref="BackpressureBytes"/> are
     /// buffered, and cleared when at most half of that remains.
     /// </summary>
-    internal bool IsBehind => _isBehind;
+    internal bool HasBackpressure => _hasBackpressure;
 
     /// <summary>Nothing more can be sent, for example because the other side has disconnected.</summary>
     internal bool HasEnded => Volatile.Read(ref _ended);
 
-    internal long BehindBytes
+    internal long BackpressureBytes
     {
-        get => Interlocked.Read(ref _behindBytes);
+        get => Interlocked.Read(ref _backpressureBytes);
         set
         {
-            if (Interlocked.Exchange(ref _behindBytes, value) != value)
+            if (Interlocked.Exchange(ref _backpressureBytes, value) != value)
                 CheckCaughtUp(value);
         }
     }
@@ -158,20 +158,20 @@ internal sealed class PipeSender(PipeWriter pipe, long waitingBytesMax, Action<s
     {
         lock (_gate)
             EndLocked(null);
-        CheckCaughtUp(_behindBytes / 2);
+        CheckCaughtUp(_backpressureBytes / 2);
     }
 
     private void Enqueue(ReadOnlySpan<byte> bytes)
     {
         _waiting.Write(bytes);
-        if (_waiting.Length > _behindBytes)
-            _isBehind = true;
+        if (_waiting.Length > _backpressureBytes)
+            _hasBackpressure = true;
     }
 
     private void BeginFlush()
     {
         _flushing = true;
-        _flushingSinceMicros = EventLoop.RoundNow.MonotonicMicros;
+        _flushingSinceMicros = EventLoop.CachedNow.MonotonicMicros;
     }
 
     private void Flush()
@@ -232,13 +232,13 @@ internal sealed class PipeSender(PipeWriter pipe, long waitingBytesMax, Action<s
         bool hasMore;
         lock (_gate)
             hasMore = TakeNextPart(result);
-        if (_isBehind)
-            CheckCaughtUp(_behindBytes / 2);
+        if (_hasBackpressure)
+            CheckCaughtUp(_backpressureBytes / 2);
         return hasMore;
     }
 
     /// <param name="thresholdBytes">
-    /// The number of buffered bytes at which the connection counts as caught up. After <see cref="BehindBytes"/>
+    /// The number of buffered bytes at which the connection counts as caught up. After <see cref="BackpressureBytes"/>
     /// changes, this is the full new limit instead of half, because the other side may not read until more of its input
     /// has been processed.
     /// </param>
@@ -246,9 +246,9 @@ internal sealed class PipeSender(PipeWriter pipe, long waitingBytesMax, Action<s
     {
         lock (_gate)
         {
-            if (!_isBehind || _waiting.Length > thresholdBytes)
+            if (!_hasBackpressure || _waiting.Length > thresholdBytes)
                 return;
-            _isBehind = false;
+            _hasBackpressure = false;
         }
         caughtUp?.Invoke();
     }

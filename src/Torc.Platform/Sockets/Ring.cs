@@ -139,7 +139,7 @@ internal sealed unsafe partial class Ring : IDisposable
     /// <summary>Queues a single receive into one of the provided buffers.</summary>
     internal void Receive(int socket, ulong data)
     {
-        byte* submission = Next(ReceiveOperation, socket, data);
+        byte* submission = NewSubmission(ReceiveOperation, socket, data);
         submission[1] = SelectsBuffer;
         *(ushort*)(submission + 2) = PollFirst; // usually no data has arrived yet
     }
@@ -147,17 +147,17 @@ internal sealed unsafe partial class Ring : IDisposable
     /// <summary>Queues a send of all the bytes. The memory must remain valid until the send completes.</summary>
     internal void Send(int socket, byte* bytes, int count, ulong data)
     {
-        byte* submission = Next(SendOperation, socket, data);
+        byte* submission = NewSubmission(SendOperation, socket, data);
         *(byte**)(submission + 16) = bytes;
         *(int*)(submission + 24) = count;
         *(int*)(submission + 28) = Epoll.NoSignal | WaitForAll;
     }
 
     /// <summary>Queues a one-shot poll for events such as <see cref="Epoll.Readable"/>.</summary>
-    internal void Poll(int file, uint events, ulong data) => *(uint*)(Next(PollAdd, file, data) + 28) = events;
+    internal void Poll(int file, uint events, ulong data) => *(uint*)(NewSubmission(PollAdd, file, data) + 28) = events;
 
     /// <summary>Submits the queued operations, and waits for the given number of completions.</summary>
-    internal void Enter(int completions)
+    internal void SubmitAndWait(int completions)
     {
         Volatile.Write(ref *_submittedTail, _tail);
         nint submitted = Call(EnterCall, _ring, (nint)_unsubmitted, completions, completions > 0 ? (nint)_waitFlags : 0, 0, 0);
@@ -171,10 +171,10 @@ internal sealed unsafe partial class Ring : IDisposable
     internal void Submit()
     {
         while (_unsubmitted > 0)
-            Enter(0);
+            SubmitAndWait(0);
     }
 
-    internal bool TryComplete(out Completion completion)
+    internal bool TryTakeCompletion(out Completion completion)
     {
         uint head = *_completedHead;
         if (head == Volatile.Read(ref *_completedTail))
@@ -211,7 +211,7 @@ internal sealed unsafe partial class Ring : IDisposable
     /// Appends a struct io_uring_sqe. Its byte offsets are: 0 opcode, 1 flags, 2 ioprio, 4 file descriptor, 16 address,
     /// 24 length, 28 flags of the operation, 32 user data.
     /// </summary>
-    private byte* Next(byte operation, int file, ulong data)
+    private byte* NewSubmission(byte operation, int file, ulong data)
     {
         if (_tail - Volatile.Read(ref *_submittedHead) > _submissionMask)
             Submit();

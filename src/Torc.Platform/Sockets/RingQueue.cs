@@ -37,18 +37,18 @@ internal sealed unsafe class RingQueue : ISocketQueue
 
     private readonly EventLoop _loop;
     private readonly Ring _ring;
-    private readonly int _wakeUp;
+    private readonly int _wakeUpDescriptor;
     private readonly DirectInput _direct = new();
     private readonly byte[][] _inputs;
     private readonly List<Output> _outputs = [];
     private readonly Stack<int> _freeOutputs = new();
     private readonly SocketSlots _waiting = new();
 
-    private RingQueue(EventLoop loop, Ring ring, int inputBuffers, int wakeUp)
+    private RingQueue(EventLoop loop, Ring ring, int inputBuffers, int wakeUpDescriptor)
     {
         _loop = loop;
         _ring = ring;
-        _wakeUp = wakeUp;
+        _wakeUpDescriptor = wakeUpDescriptor;
         _inputs = new byte[inputBuffers][];
         for (int i = 0; i < inputBuffers; i++)
             RenewInput(i);
@@ -56,14 +56,14 @@ internal sealed unsafe class RingQueue : ISocketQueue
     }
 
     /// <summary>Returns null if io_uring is unavailable. Call it on the loop's thread.</summary>
-    internal static RingQueue? TryOpen(EventLoop loop, int inputBuffers, int wakeUp) =>
-        Ring.TryOpen(inputBuffers) is { } ring ? new RingQueue(loop, ring, inputBuffers, wakeUp) : null;
+    internal static RingQueue? TryOpen(EventLoop loop, int inputBuffers, int wakeUpDescriptor) =>
+        Ring.TryOpen(inputBuffers) is { } ring ? new RingQueue(loop, ring, inputBuffers, wakeUpDescriptor) : null;
 
     public void Wait()
     {
-        _ring.Enter(1);
+        _ring.SubmitAndWait(1);
         _loop.BeginRound();
-        for (int i = 0; i < CompletionsPerRoundMax && _ring.TryComplete(out Completion completion); i++)
+        for (int i = 0; i < CompletionsPerRoundMax && _ring.TryTakeCompletion(out Completion completion); i++)
         {
             Dispatch(completion);
             if (_loop.RunIfBatchFull())
@@ -86,7 +86,7 @@ internal sealed unsafe class RingQueue : ISocketQueue
         bytes.CopyTo(output.Bytes);
         output.Socket = socket;
         output.Length = bytes.Length;
-        _ring.Send(socket.Descriptor, output.First, bytes.Length, DataOf(Kind.Output, index));
+        _ring.Send(socket.Descriptor, output.Address, bytes.Length, DataOf(Kind.Output, index));
         return true;
     }
 
@@ -148,7 +148,7 @@ internal sealed unsafe class RingQueue : ISocketQueue
             Receive(socket);
     }
 
-    private void AwaitWakeUp() => _ring.Poll(_wakeUp, Epoll.Readable, DataOf(Kind.WakeUp, 0));
+    private void AwaitWakeUp() => _ring.Poll(_wakeUpDescriptor, Epoll.Readable, DataOf(Kind.WakeUp, 0));
 
     private static ulong DataOf(Kind kind, int index) => (ulong)kind << 32 | (uint)index;
 
@@ -173,7 +173,7 @@ internal sealed unsafe class RingQueue : ISocketQueue
     {
         internal byte[] Bytes { get; } = GC.AllocateUninitializedArray<byte>(OutputBytesMax, pinned: true);
 
-        internal byte* First => (byte*)Marshal.UnsafeAddrOfPinnedArrayElement(Bytes, 0);
+        internal byte* Address => (byte*)Marshal.UnsafeAddrOfPinnedArrayElement(Bytes, 0);
 
         internal LoopSocket? Socket { get; set; }
 

@@ -19,10 +19,10 @@ internal static class ReplyText
     /// <param name="to">Receives the text.</param>
     /// <param name="reply">The server's reply.</param>
     /// <param name="style">Readable, raw or JSON.</param>
-    /// <param name="isReport">
+    /// <param name="isMultilineText">
     /// Whether the reply is multiline text such as that of INFO, which is printed without escaping.
     /// </param>
-    internal static void Write(ByteWriter to, RespValue reply, ReplyStyle style, bool isReport)
+    internal static void Write(ByteWriter to, RespValue reply, ReplyStyle style, bool isMultilineText)
     {
         switch (style)
         {
@@ -31,7 +31,7 @@ internal static class ReplyText
                     WriteJson(json, reply);
                 to.WriteByte((byte)'\n');
                 break;
-            case ReplyStyle.Readable when !(isReport && reply.Kind is RespKind.Bulk or RespKind.Verbatim):
+            case ReplyStyle.Readable when !(isMultilineText && reply.Kind is RespKind.Bulk or RespKind.Verbatim):
                 WriteReadable(to, reply, indent: 0);
                 break;
             default:

@@ -19,7 +19,7 @@ internal sealed record CertificatePair(string Certificate, string Key)
 /// <param name="authority">The CA certificate, with its private key.</param>
 internal sealed class CertificateAuthority(X509Certificate2 authority)
 {
-    internal const int Years = 10;
+    internal const int ValidityYears = 10;
     private const int SerialBytes = 16;
 
     /// <summary>Certificates are backdated by this much to allow for clock skew.</summary>
@@ -40,13 +40,13 @@ internal sealed class CertificateAuthority(X509Certificate2 authority)
         CertificateRequest request = Request($"Torc authority {RandomNumberGenerator.GetHexString(8, lowercase: true)}", key);
         request.CertificateExtensions.Add(X509BasicConstraintsExtension.CreateForCertificateAuthority(pathLengthConstraint: 0));
         request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign | X509KeyUsageFlags.CrlSign, critical: true));
-        return new CertificateAuthority(request.CreateSelfSigned(now - Backdating, now.AddYears(Years)));
+        return new CertificateAuthority(request.CreateSelfSigned(now - Backdating, now.AddYears(ValidityYears)));
     }
 
     /// <param name="hosts">Names and addresses by which clients reach the node; the first is its common name.</param>
     /// <param name="now">The time of issue.</param>
     /// <param name="lifetime">The validity period, which is cut short if the CA expires earlier.</param>
-    internal CertificatePair ForNode(IReadOnlyList<string> hosts, DateTimeOffset now, TimeSpan lifetime)
+    internal CertificatePair IssueForNode(IReadOnlyList<string> hosts, DateTimeOffset now, TimeSpan lifetime)
     {
         var names = new SubjectAlternativeNameBuilder();
         foreach (string host in hosts.Concat(Loopback).Distinct())
@@ -59,7 +59,7 @@ internal sealed class CertificateAuthority(X509Certificate2 authority)
         return Issue(hosts[0], now, lifetime, names.Build(), CertificateInfo.ServerAuth, CertificateInfo.ClientAuth);
     }
 
-    internal CertificatePair ForClient(string name, DateTimeOffset now, TimeSpan lifetime) => Issue(name, now, lifetime, null, CertificateInfo.ClientAuth);
+    internal CertificatePair IssueForClient(string name, DateTimeOffset now, TimeSpan lifetime) => Issue(name, now, lifetime, null, CertificateInfo.ClientAuth);
 
     private static ECDsa NewKey() => ECDsa.Create(ECCurve.NamedCurves.nistP256);
 

@@ -6,7 +6,7 @@ using Torc.Platform.Settings;
 namespace Torc.Platform.Tls;
 
 /// <summary>The paths of a certificate and its private key.</summary>
-internal sealed record PairPaths(string Certificate, string Key)
+internal sealed record CertificatePaths(string Certificate, string Key)
 {
     internal bool Exist => File.Exists(Certificate) || File.Exists(Key);
 }
@@ -17,11 +17,11 @@ internal sealed record PairPaths(string Certificate, string Key)
 /// </summary>
 internal sealed class CertificateDirectory(string path)
 {
-    internal PairPaths AuthorityPaths => Paths("ca");
+    internal CertificatePaths AuthorityPaths => Paths("ca");
 
-    internal PairPaths NodePaths(string host) => Paths("node-" + host.Replace("*", "any", StringComparison.Ordinal).Replace(':', '-'));
+    internal CertificatePaths NodePaths(string host) => Paths("node-" + host.Replace("*", "any", StringComparison.Ordinal).Replace(':', '-'));
 
-    internal PairPaths ClientPaths(string name) => Paths("client-" + name);
+    internal CertificatePaths ClientPaths(string name) => Paths("client-" + name);
 
     /// <summary>Loads the directory's CA, or creates and saves a new CA if there is none.</summary>
     /// <exception cref="SettingException">The existing CA cannot sign certificates.</exception>
@@ -48,7 +48,7 @@ internal sealed class CertificateDirectory(string path)
     }
 
     /// <summary>Writes each file atomically. The key file is never readable by anyone but its owner.</summary>
-    internal void Write(PairPaths paths, CertificatePair pair)
+    internal void Write(CertificatePaths paths, CertificatePair pair)
     {
         try
         {
@@ -62,5 +62,5 @@ internal sealed class CertificateDirectory(string path)
         }
     }
 
-    private PairPaths Paths(string name) => new(Path.Combine(path, name + ".crt"), Path.Combine(path, name + ".key"));
+    private CertificatePaths Paths(string name) => new(Path.Combine(path, name + ".crt"), Path.Combine(path, name + ".key"));
 }

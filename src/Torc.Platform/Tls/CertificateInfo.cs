@@ -12,7 +12,7 @@ internal static class CertificateInfo
 
     private const string CommonNameId = "2.5.4.3";
     private const int ShownNameLengthMax = 64;
-    private static readonly TimeSpan WarningMax = TimeSpan.FromDays(30);
+    private static readonly TimeSpan WarningPeriodMax = TimeSpan.FromDays(30);
 
     /// <summary>Returns the subject's common name, or null unless there is exactly one.</summary>
     internal static string? CommonName(X509Certificate2 certificate) =>
@@ -58,7 +58,7 @@ internal static class CertificateInfo
     internal static bool ExpiresSoon(X509Certificate2 certificate, DateTime utcNow)
     {
         TimeSpan third = (certificate.NotAfter - certificate.NotBefore) / 3;
-        return Expiry(certificate) - utcNow < (third < WarningMax ? third : WarningMax);
+        return Expiry(certificate) - utcNow < (third < WarningPeriodMax ? third : WarningPeriodMax);
     }
 
     /// <summary>Returns a chain validation policy that downloads nothing and does not check revocation.</summary>

@@ -28,7 +28,7 @@ internal sealed class NodeTls : IDisposable
         Clients = AddListener(TlsPort.Clients);
         Peers = AddListener(TlsPort.Peers);
         _http = AddListener(TlsPort.Http);
-        Outbound = new PeerTls(() => Policy, Peers.Open, log);
+        Outbound = new PeerTls(() => Policy, Peers.Connections, log);
         _ = Watch(fail);
     }
 
@@ -81,7 +81,7 @@ internal sealed class NodeTls : IDisposable
         return new TlsStatus(
             ModeName(TlsSettings.Clients), ModeName(TlsSettings.Peers), ModeName(TlsSettings.Http),
             CertificateInfo.Name(own, ofIssuer: true).Trim('\''), CertificateInfo.Expiry(own),
-            _listeners.Where(static listener => listener.Port.Mode == TlsSettings.Clients).Sum(static listener => listener.Open.Plain), Peers.Open.Plain);
+            _listeners.Where(static listener => listener.Port.ModeSetting == TlsSettings.Clients).Sum(static listener => listener.Connections.PlaintextCount), Peers.Connections.PlaintextCount);
 
         string ModeName(Setting<TlsMode> port) => port.Show(policy.ModeOf(port));
     }
@@ -96,17 +96,17 @@ internal sealed class NodeTls : IDisposable
         to.Sample(Seconds(own.IntermediateCertificates.Append(own.TargetCertificate).Min(CertificateInfo.Expiry)), ("certificate", "node"));
         if (policy.Authorities is { } authorities)
             to.Sample(Seconds(authorities.Min(CertificateInfo.Expiry)), ("certificate", "authority"));
-        to.Single("torc_tls_files_bad", MetricType.Gauge,
+        to.WriteMetric("torc_tls_files_bad", MetricType.Gauge,
             "1 while the TLS files are unusable and the previously loaded ones remain in use.", _reloader.HasBadFiles
             ? 1
             : 0);
         to.Family("torc_tls_connections", MetricType.Gauge, "Open connections, with and without TLS.");
         foreach (TlsListener listener in _listeners)
-            to.Sample(listener.Open.Tls, ("port", Label(listener)), ("transport", "tls")).Sample(listener.Open.Plain, ("port", Label(listener)), ("transport", "plain"));
+            to.Sample(listener.Connections.TlsCount, ("port", Label(listener)), ("transport", "tls")).Sample(listener.Connections.PlaintextCount, ("port", Label(listener)), ("transport", "plain"));
         to.Family("torc_tls_refused_total", MetricType.Counter,
             "Connections refused because TLS was required, the handshake failed, or the certificate was invalid.");
         foreach (TlsListener listener in _listeners)
-            to.Sample(listener.Refused, ("port", Label(listener)));
+            to.Sample(listener.RefusedCount, ("port", Label(listener)));
 
         static string Label(TlsListener listener) => listener.Port.Name.ToLowerInvariant();
 
@@ -123,7 +123,7 @@ internal sealed class NodeTls : IDisposable
             {
                 _reloader.Poll(DateTime.UtcNow);
                 if (Policy.ModeOf(TlsSettings.Peers) == TlsMode.Required)
-                    Peers.Open.EndPlain("the link is unencrypted, and TLS is now required");
+                    Peers.Connections.AbortPlaintext("the link is unencrypted, and TLS is now required");
             }
             while (await _pollTimer.WaitForNextTickAsync());
         }

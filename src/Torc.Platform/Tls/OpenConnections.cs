@@ -12,12 +12,12 @@ internal sealed class OpenConnections
     private readonly ConcurrentDictionary<ConnectionContext, bool> _plain = new();
     private int _tls;
 
-    internal int Plain => _plain.Count;
+    internal int PlaintextCount => _plain.Count;
 
-    internal int Tls => Volatile.Read(ref _tls);
+    internal int TlsCount => Volatile.Read(ref _tls);
 
     /// <summary>Serves a connection, and counts it from before its first reply until it ends.</summary>
-    internal async Task Count(ConnectionContext connection, bool isTls, Func<Task> serve)
+    internal async Task ServeAndCount(ConnectionContext connection, bool isTls, Func<Task> serve)
     {
         if (isTls)
             Interlocked.Increment(ref _tls);
@@ -36,7 +36,7 @@ internal sealed class OpenConnections
         }
     }
 
-    internal void EndPlain(string reason)
+    internal void AbortPlaintext(string reason)
     {
         foreach ((ConnectionContext connection, _) in _plain)
             connection.Abort(new ConnectionAbortedException(reason));

@@ -98,7 +98,7 @@ internal sealed class PeerTls(Func<TlsPolicy> currentPolicy, OpenConnections ope
     private async Task<string> Serve(ConnectionContext connection, bool isTls, Func<ConnectionContext, Task<string>> serve)
     {
         Task<string> serving = serve(connection);
-        await open.Count(connection, isTls, () => serving);
+        await open.ServeAndCount(connection, isTls, () => serving);
         return await serving;
     }
 

@@ -28,10 +28,10 @@ internal sealed class TlsListener(TlsPort port, Func<TlsPolicy> currentPolicy, I
 
     internal TlsPort Port => port;
 
-    internal OpenConnections Open { get; } = new();
+    internal OpenConnections Connections { get; } = new();
 
     /// <summary>The number of connections refused since the node started.</summary>
-    internal long Refused => Interlocked.Read(ref _refused);
+    internal long RefusedCount => Interlocked.Read(ref _refused);
 
     /// <summary>Wraps a connection handler in this middleware.</summary>
     internal Func<ConnectionContext, Task> Wrap(ConnectionDelegate serve) => connection => Serve(connection, serve);
@@ -43,7 +43,7 @@ internal sealed class TlsListener(TlsPort port, Func<TlsPolicy> currentPolicy, I
     internal async Task Serve(ConnectionContext connection, ConnectionDelegate serve)
     {
         TlsPolicy policy = currentPolicy();
-        TlsMode mode = policy.ModeOf(port.Mode);
+        TlsMode mode = policy.ModeOf(port.ModeSetting);
         int first = mode == TlsMode.Off ? 0 : await FirstByte(connection.Transport.Input);
         if (first < 0)
             return;
@@ -52,10 +52,10 @@ internal sealed class TlsListener(TlsPort port, Func<TlsPolicy> currentPolicy, I
         else if (mode == TlsMode.Required)
             await Refuse(connection,
                 "this port requires TLS; "
-                + $"{(port.IsForNodes ? $"is {port.Mode.Name} off on that node?" : "use --tls with torc commands")}",
-                sendsReason: !port.IsForNodes);
+                + $"{(port.IsPeerPort ? $"is {port.ModeSetting.Name} off on that node?" : "use --tls with torc commands")}",
+                sendsReason: !port.IsPeerPort);
         else
-            await Open.Count(connection, isTls: false, () => serve(connection));
+            await Connections.ServeAndCount(connection, isTls: false, () => serve(connection));
     }
 
     /// <summary>
@@ -98,9 +98,9 @@ internal sealed class TlsListener(TlsPort port, Func<TlsPolicy> currentPolicy, I
                 return;
             }
             connection.Features.Set(verdict.Identity);
-            if (port.IsForNodes)
+            if (port.IsPeerPort)
                 await pipe.Output.WriteAsync(Encoding.ASCII.GetBytes($"{TlsPort.Accepted}\n"));
-            await Open.Count(connection, isTls: true, () => serve(connection));
+            await Connections.ServeAndCount(connection, isTls: true, () => serve(connection));
         }
         finally
         {
@@ -157,7 +157,7 @@ internal sealed class TlsListener(TlsPort port, Func<TlsPolicy> currentPolicy, I
             return new Verdict($"the certificate {CertificateInfo.WhyRefused(certificate, chain, TlsPolicy.AuthoritiesName)}", null);
         // Client certificates come from the same CA, so only the key usage identifies a node.
         bool isNode = CertificateInfo.HasUsage(certificate, CertificateInfo.ServerAuth);
-        if (port.IsForNodes && !isNode)
+        if (port.IsPeerPort && !isNode)
             return new Verdict(
                 $"the certificate {CertificateInfo.Name(certificate)} is not a node certificate: its extended key "
                 + "usage lacks serverAuth", null);

@@ -5,13 +5,13 @@ namespace Torc.Platform.Tls;
 
 /// <summary>Describes how one kind of port (clients, peers or HTTP) uses TLS.</summary>
 /// <param name="Name">The port's name in messages and metrics.</param>
-/// <param name="Mode">The setting that decides whether the port uses TLS.</param>
+/// <param name="ModeSetting">The setting that decides whether the port uses TLS.</param>
 /// <param name="ClientAuth">
 /// The setting that decides whether clients must present a certificate. Null for the peer port, which always requires
 /// one.
 /// </param>
 /// <param name="Refusal">Formats the reason for a rejection as an error in the port's protocol.</param>
-internal sealed record TlsPort(string Name, Setting<TlsMode> Mode, Setting<CertificateRequirement>? ClientAuth, Func<string, string> Refusal)
+internal sealed record TlsPort(string Name, Setting<TlsMode> ModeSetting, Setting<CertificateRequirement>? ClientAuth, Func<string, string> Refusal)
 {
     /// <summary>
     /// In TLS 1.3, a client does not learn from the handshake whether its certificate was accepted. The peer port
@@ -29,7 +29,7 @@ internal sealed record TlsPort(string Name, Setting<TlsMode> Mode, Setting<Certi
         $"HTTP/1.1 403 Forbidden\r\nContent-Type: text/plain; charset=utf-8\r\n"
         + $"Content-Length: {Encoding.UTF8.GetByteCount(reason) + 1}\r\nConnection: close\r\n\r\n{reason}\n");
 
-    internal bool IsForNodes => ClientAuth is null;
+    internal bool IsPeerPort => ClientAuth is null;
 
     /// <summary>Replaces <see cref="Refusal"/> for a binary protocol.</summary>
     internal Func<string, byte[]>? BinaryRefusal { get; init; }

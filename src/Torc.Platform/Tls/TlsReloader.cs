@@ -27,8 +27,8 @@ internal sealed class TlsReloader
         _log = log;
         _current = initial;
         Apply(initial);
-        live.Checking += (before, next) => _validated = TlsSettings.PolicySettings.All(
-            setting => setting.IsSame(before.Written(setting).Value, next.Written(setting).Value))
+        live.Validating += (before, next) => _validated = TlsSettings.PolicySettings.All(
+            setting => setting.IsSame(before.EntryOf(setting).Value, next.EntryOf(setting).Value))
             ? null
             : TlsPolicy.Load(next);
         live.Changed += (_, _) =>

@@ -28,7 +28,7 @@ internal sealed class BinaryRequestReader(MemcachedRequest request)
 
     private enum Phase { Header, Key, Value, Closed }
 
-    public bool AtStart => _phase == Phase.Header && _filled == 0;
+    public bool IsBetweenRequests => _phase == Phase.Header && _filled == 0;
 
     private int KeyBytes => BinaryPrimitives.ReadUInt16BigEndian(_front.AsSpan(2));
 
@@ -150,8 +150,8 @@ internal sealed class BinaryRequestReader(MemcachedRequest request)
         if (request.Verb == MemcachedVerb.Count)
         {
             request.Delta = BinaryPrimitives.ReadUInt64BigEndian(Extras);
-            request.Initial = BinaryPrimitives.ReadUInt64BigEndian(Extras[sizeof(ulong)..]);
-            request.VivifyTtl = time == DoNotCreate ? null : time;
+            request.InitialValue = BinaryPrimitives.ReadUInt64BigEndian(Extras[sizeof(ulong)..]);
+            request.CreateOnMissTtl = time == DoNotCreate ? null : time;
             return;
         }
         request.Ttl = time;

@@ -32,7 +32,7 @@ public sealed class MemcachedReader : IDisposable
     public MemcachedRequest Request { get; } = new();
 
     /// <summary>Whether the reader is between two requests.</summary>
-    public bool AtStart => _binary?.AtStart ?? (_stage == Stage.Name && _line.Length == 0);
+    public bool IsBetweenRequests => _binary?.IsBetweenRequests ?? (_stage == Stage.Name && _line.Length == 0);
 
     /// <summary>
     /// Consumes bytes from the front of the input. Returns true if <see cref="Request"/> is the next request, and false
@@ -121,7 +121,7 @@ public sealed class MemcachedReader : IDisposable
         for (; _lineEndLeft > 0 && !input.IsEmpty; _lineEndLeft--, input = input[1..])
         {
             if (Request.Verb == MemcachedVerb.Store && input[0] != "\r\n"u8[^_lineEndLeft])
-                Request.Refuse(MemcachedErrors.Chunk);
+                Request.Refuse(MemcachedErrors.BadDataChunk);
         }
         if (_lineEndLeft == 0)
             _stage = Stage.Name;
@@ -133,10 +133,10 @@ public sealed class MemcachedReader : IDisposable
         if (!TryGatherWord(ref input, out ReadOnlySpan<byte> word))
             return false;
         _hasKeys = !word.IsEmpty; // A gat command with an expiry time is valid even without keys.
-        if (MemcachedWords.TryTime(word, out long ttl))
+        if (MemcachedWords.TryParseExpiry(word, out long ttl))
             Request.Ttl = ttl;
         else if (!word.IsEmpty)
-            Request.Error = MemcachedErrors.Time;
+            Request.Error = MemcachedErrors.InvalidExpiry;
         _stage = Request.Ttl is null ? Stage.SkippedKeys : Stage.Keys;
         _line.Clear();
         return false;
@@ -148,7 +148,7 @@ public sealed class MemcachedReader : IDisposable
             return false;
         bool isKey = !key.IsEmpty && Request.TrySetKey(key);
         if (!isKey)
-            (_stage, Request.Error) = (Stage.SkippedKeys, key.IsEmpty ? "" : MemcachedErrors.Format);
+            (_stage, Request.Error) = (Stage.SkippedKeys, key.IsEmpty ? "" : MemcachedErrors.BadFormat);
         _hasKeys |= !key.IsEmpty;
         Request.Verb = MemcachedVerb.Get;
         _line.Clear();
@@ -163,7 +163,7 @@ public sealed class MemcachedReader : IDisposable
         input = input[(end + 1)..];
         (_stage, Request.Verb) = (Stage.Name, MemcachedVerb.EndOfKeys);
         if (!_hasKeys)
-            Request.Error = MemcachedErrors.Unknown;
+            Request.Error = MemcachedErrors.UnknownCommand;
         return true;
     }
 

@@ -107,7 +107,7 @@ public sealed class MemcachedRequest
     public long? Ttl { get; internal set; }
 
     /// <summary>Meta flag N: if the item is missing, create it with this TTL.</summary>
-    public long? VivifyTtl { get; internal set; }
+    public long? CreateOnMissTtl { get; internal set; }
 
     /// <summary>
     /// Meta flag R: if the item's remaining TTL is below this, the client wants the right to refresh it.
@@ -125,16 +125,16 @@ public sealed class MemcachedRequest
     public ulong Delta { get; internal set; }
 
     /// <summary>Meta flag J: the initial value of a counter that is created.</summary>
-    public ulong Initial { get; internal set; }
+    public ulong InitialValue { get; internal set; }
 
     /// <summary>Meta flag I: mark the item as stale.</summary>
-    public bool Invalidates { get; internal set; }
+    public bool MarksStale { get; internal set; }
 
     /// <summary>Meta flag x: remove the value, but keep the item.</summary>
-    public bool Empties { get; internal set; }
+    public bool ClearsValue { get; internal set; }
 
     /// <summary>Meta flag u: do not count the request as an access to the item.</summary>
-    public bool IsPassive { get; internal set; }
+    public bool SkipsAccessUpdate { get; internal set; }
 
     public bool WantsValue { get; internal set; }
 
@@ -157,11 +157,11 @@ public sealed class MemcachedRequest
 
     internal void Clear()
     {
-        Value.ClearAndKeep(KeptBytesMax);
+        Value.ClearAndTrim(KeptBytesMax);
         ReplyFlags.Clear();
-        (_keyLength, Mode, Flags, Delta, Initial, Error) = (0, MemcachedMode.Set, 0, 1, 0, "");
-        Ttl = VivifyTtl = RecacheTtl = null;
+        (_keyLength, Mode, Flags, Delta, InitialValue, Error) = (0, MemcachedMode.Set, 0, 1, 0, "");
+        Ttl = CreateOnMissTtl = RecacheTtl = null;
         Cas = NewCas = null;
-        IsMeta = IsQuiet = Invalidates = Empties = IsPassive = WantsValue = WantsCas = WantsAccessInfo = false;
+        IsMeta = IsQuiet = MarksStale = ClearsValue = SkipsAccessUpdate = WantsValue = WantsCas = WantsAccessInfo = false;
     }
 }

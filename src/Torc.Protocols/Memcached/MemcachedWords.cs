@@ -35,21 +35,21 @@ public ref struct MemcachedWords(ReadOnlySpan<byte> line)
     }
 
     /// <summary>Parses a number. The last byte is checked because .NET ignores trailing NUL bytes.</summary>
-    public static bool TryUnsigned(ReadOnlySpan<byte> word, out ulong number) =>
+    public static bool TryParseUInt64(ReadOnlySpan<byte> word, out ulong number) =>
         ulong.TryParse(word, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out number) && word[^1] != 0;
 
     /// <summary>Parses an expiry time: a number of seconds, or a Unix time up to the year 2106.</summary>
-    public static bool TryTime(ReadOnlySpan<byte> word, out long time) =>
+    public static bool TryParseExpiry(ReadOnlySpan<byte> word, out long time) =>
         long.TryParse(word, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out time)
             && time is >= int.MinValue and <= uint.MaxValue && word[^1] != 0;
 
-    internal static bool TryFlags(ReadOnlySpan<byte> word, out uint flags)
+    internal static bool TryParseUInt32(ReadOnlySpan<byte> word, out uint value)
     {
-        bool isNumber = TryUnsigned(word, out ulong number);
-        flags = (uint)number;
+        bool isNumber = TryParseUInt64(word, out ulong number);
+        value = (uint)number;
         return isNumber && number <= uint.MaxValue;
     }
 
     /// <summary>Parses the length of a value. Returns -1 if the word is not a valid length.</summary>
-    internal static int LengthOf(ReadOnlySpan<byte> word) => TryUnsigned(word, out ulong number) && number <= int.MaxValue - 2 ? (int)number : -1;
+    internal static int ParseLength(ReadOnlySpan<byte> word) => TryParseUInt64(word, out ulong number) && number <= int.MaxValue - 2 ? (int)number : -1;
 }

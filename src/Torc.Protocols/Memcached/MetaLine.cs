@@ -35,9 +35,9 @@ internal static class MetaLine
         if (request.Verb == MemcachedVerb.Count)
             request.Mode = MemcachedMode.Increment;
         ReadOnlySpan<byte> key = words.Next();
-        int length = request.Verb == MemcachedVerb.Store ? MemcachedWords.LengthOf(words.Next()) : TextLine.NoValue;
-        string? error = key.IsEmpty ? (request.Verb == MemcachedVerb.Describe ? MemcachedErrors.Format : MemcachedErrors.Unknown)
-            : !request.TrySetKey(key) || (request.Verb == MemcachedVerb.Store && length == TextLine.NoValue) ? MemcachedErrors.Format
+        int length = request.Verb == MemcachedVerb.Store ? MemcachedWords.ParseLength(words.Next()) : TextLine.NoValue;
+        string? error = key.IsEmpty ? (request.Verb == MemcachedVerb.Describe ? MemcachedErrors.BadFormat : MemcachedErrors.UnknownCommand)
+            : !request.TrySetKey(key) || (request.Verb == MemcachedVerb.Store && length == TextLine.NoValue) ? MemcachedErrors.BadFormat
             : request.Verb == MemcachedVerb.Describe ? ReadDescribe(key, words, request)
             : ReadFlags(key, words, request);
         if (error is not null)
@@ -48,7 +48,7 @@ internal static class MetaLine
     private static string? ReadDescribe(ReadOnlySpan<byte> key, MemcachedWords words, MemcachedRequest request)
     {
         request.ReplyFlags.Write(key);
-        return words.Next() is not [(byte)'b'] || TryDecode(key, request) ? null : MemcachedErrors.Format;
+        return words.Next() is not [(byte)'b'] || TryDecode(key, request) ? null : MemcachedErrors.BadFormat;
     }
 
     /// <summary>Parses the flags. Returns an error line, or null on success.</summary>
@@ -60,10 +60,10 @@ internal static class MetaLine
         {
             ReadOnlySpan<byte> flag = flags.Next();
             string? error = flag[0] > sbyte.MaxValue || (seen & (UInt128.One << flag[0])) != 0 ? MemcachedErrors.RepeatedFlag
-                : flag[0] == 'b' ? (TryDecode(key, request) ? null : MemcachedErrors.EncodedKey)
+                : flag[0] == 'b' ? (TryDecode(key, request) ? null : MemcachedErrors.BadBase64Key)
                 : ReadFlag((char)flag[0], flag[1..], request);
             if (error is not null)
-                return request.Verb is MemcachedVerb.Get or MemcachedVerb.Store || error == MemcachedErrors.ArithmeticMode ? error : MemcachedErrors.AnyFlag;
+                return request.Verb is MemcachedVerb.Get or MemcachedVerb.Store || error == MemcachedErrors.BadArithmeticMode ? error : MemcachedErrors.InvalidOrRepeatedFlag;
             seen |= UInt128.One << flag[0];
             isEncoded |= flag[0] == 'b';
         }
@@ -71,7 +71,7 @@ internal static class MetaLine
         {
             ReadOnlySpan<byte> flag = words.Next();
             if (flag[0] == 'O' && flag.Length > OpaqueBytesMax)
-                return MemcachedErrors.Opaque;
+                return MemcachedErrors.OpaqueTooLong;
             AddReplyFlag(flag, key, isEncoded, request);
         }
         return null;
@@ -84,9 +84,9 @@ internal static class MetaLine
         request.WantsValue |= letter == 'v';
         request.WantsCas |= letter == 'c';
         request.WantsAccessInfo |= letter is 'h' or 'l';
-        request.IsPassive |= letter == 'u';
-        request.Invalidates |= letter == 'I';
-        request.Empties |= letter == 'x';
+        request.SkipsAccessUpdate |= letter == 'u';
+        request.MarksStale |= letter == 'I';
+        request.ClearsValue |= letter == 'x';
         return letter switch
         {
             'T' or 'N' or 'R' => ReadTime(letter, token, request),
@@ -98,12 +98,12 @@ internal static class MetaLine
 
     private static string? ReadTime(char letter, ReadOnlySpan<byte> token, MemcachedRequest request)
     {
-        if (!MemcachedWords.TryTime(token, out long time))
-            return MemcachedErrors.Token;
+        if (!MemcachedWords.TryParseExpiry(token, out long time))
+            return MemcachedErrors.BadToken;
         if (letter == 'T')
             request.Ttl = time;
         else if (letter == 'N')
-            request.VivifyTtl = time;
+            request.CreateOnMissTtl = time;
         else
             request.RecacheTtl = time;
         return null;
@@ -111,8 +111,8 @@ internal static class MetaLine
 
     private static string? ReadNumber(char letter, ReadOnlySpan<byte> token, MemcachedRequest request)
     {
-        if (!MemcachedWords.TryUnsigned(token, out ulong number) || (letter == 'F' && number > uint.MaxValue))
-            return letter == 'F' ? MemcachedErrors.Format : MemcachedErrors.Token;
+        if (!MemcachedWords.TryParseUInt64(token, out ulong number) || (letter == 'F' && number > uint.MaxValue))
+            return letter == 'F' ? MemcachedErrors.BadFormat : MemcachedErrors.BadToken;
         if (letter == 'C')
             request.Cas = number;
         else if (letter == 'E')
@@ -120,7 +120,7 @@ internal static class MetaLine
         else if (letter == 'D')
             request.Delta = number;
         else if (letter == 'J')
-            request.Initial = number;
+            request.InitialValue = number;
         else
             request.Flags = (uint)number;
         return null;
@@ -129,7 +129,7 @@ internal static class MetaLine
     private static string? ReadMode(ReadOnlySpan<byte> token, MemcachedRequest request)
     {
         if (token.Length != 1)
-            return MemcachedErrors.ModeLength;
+            return MemcachedErrors.BadModeLength;
         MemcachedMode? mode = (request.Verb, char.ToUpperInvariant((char)token[0])) switch
         {
             (MemcachedVerb.Store, 'S') or (MemcachedVerb.Get or MemcachedVerb.Delete, _) => MemcachedMode.Set,
@@ -142,7 +142,7 @@ internal static class MetaLine
             _ => null,
         };
         request.Mode = mode ?? request.Mode;
-        return mode is not null ? null : request.Verb == MemcachedVerb.Store ? MemcachedErrors.StoreMode : MemcachedErrors.ArithmeticMode;
+        return mode is not null ? null : request.Verb == MemcachedVerb.Store ? MemcachedErrors.BadStoreMode : MemcachedErrors.BadArithmeticMode;
     }
 
     private static void AddReplyFlag(ReadOnlySpan<byte> flag, ReadOnlySpan<byte> key, bool isEncoded, MemcachedRequest request)

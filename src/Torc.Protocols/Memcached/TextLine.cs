@@ -39,9 +39,9 @@ internal static class TextLine
             request.Verb = MemcachedVerb.Close;
         // A malicious web page can make a browser send an HTTP request with commands in its body.
         else if (words.Last.StartsWith("HTTP/"u8))
-            (request.Verb, request.Error) = (MemcachedVerb.Close, MemcachedErrors.Http);
+            (request.Verb, request.Error) = (MemcachedVerb.Close, MemcachedErrors.HttpNotSupported);
         else
-            request.Refuse(MemcachedErrors.Unknown);
+            request.Refuse(MemcachedErrors.UnknownCommand);
         return NoValue;
     }
 
@@ -62,7 +62,7 @@ internal static class TextLine
         int count = words.Count;
         if (count < minWords || count > maxWords + 1)
         {
-            request.Refuse(MemcachedErrors.Unknown);
+            request.Refuse(MemcachedErrors.UnknownCommand);
             return false;
         }
         (request.Verb, request.IsQuiet) = (verb, words.Last.SequenceEqual("noreply"u8));
@@ -79,17 +79,17 @@ internal static class TextLine
         int count = isCas ? 5 : 4;
         if (!TryBegin(MemcachedVerb.Store, words, count, count, request))
             return NoValue;
-        bool isValid = request.TrySetKey(words.Next()) & MemcachedWords.TryFlags(words.Next(), out uint flags)
-            & MemcachedWords.TryTime(words.Next(), out long ttl);
-        int length = MemcachedWords.LengthOf(words.Next());
+        bool isValid = request.TrySetKey(words.Next()) & MemcachedWords.TryParseUInt32(words.Next(), out uint flags)
+            & MemcachedWords.TryParseExpiry(words.Next(), out long ttl);
+        int length = MemcachedWords.ParseLength(words.Next());
         (request.Mode, request.Flags, request.Ttl) = (mode, flags, ttl);
         if (isCas)
         {
-            isValid &= MemcachedWords.TryUnsigned(words.Next(), out ulong cas);
+            isValid &= MemcachedWords.TryParseUInt64(words.Next(), out ulong cas);
             request.Cas = cas;
         }
         if (!isValid || length == NoValue)
-            request.Refuse(MemcachedErrors.Format);
+            request.Refuse(MemcachedErrors.BadFormat);
         return length;
     }
 
@@ -104,7 +104,7 @@ internal static class TextLine
         if (others > 1 || (others == 1 && !words.Next().SequenceEqual("0"u8)))
             request.Refuse(MemcachedErrors.DeleteFormat);
         else if (!isKey)
-            request.Refuse(MemcachedErrors.Format);
+            request.Refuse(MemcachedErrors.BadFormat);
     }
 
     /// <summary>Parses incr or decr, which share the verb Count.</summary>
@@ -113,9 +113,9 @@ internal static class TextLine
         if (!TryBegin(MemcachedVerb.Count, words, 2, 2, request))
             return;
         if (!request.TrySetKey(words.Next()))
-            request.Refuse(MemcachedErrors.Format);
-        else if (!MemcachedWords.TryUnsigned(words.Next(), out ulong delta))
-            request.Refuse(MemcachedErrors.Delta);
+            request.Refuse(MemcachedErrors.BadFormat);
+        else if (!MemcachedWords.TryParseUInt64(words.Next(), out ulong delta))
+            request.Refuse(MemcachedErrors.InvalidDelta);
         else
             (request.Mode, request.Delta, request.WantsValue) = (mode, delta, true);
     }
@@ -125,9 +125,9 @@ internal static class TextLine
         if (!TryBegin(MemcachedVerb.Touch, words, 2, 2, request))
             return;
         if (!request.TrySetKey(words.Next()))
-            request.Refuse(MemcachedErrors.Format);
-        else if (!MemcachedWords.TryTime(words.Next(), out long ttl))
-            request.Refuse(MemcachedErrors.Time);
+            request.Refuse(MemcachedErrors.BadFormat);
+        else if (!MemcachedWords.TryParseExpiry(words.Next(), out long ttl))
+            request.Refuse(MemcachedErrors.InvalidExpiry);
         else
             request.Ttl = ttl;
     }
@@ -136,8 +136,8 @@ internal static class TextLine
     {
         if (!TryBegin(MemcachedVerb.FlushAll, words, 0, 1, request) || words.Count == (request.IsQuiet ? 1 : 0))
             return;
-        if (!MemcachedWords.TryTime(words.Next(), out long delay))
-            request.Refuse(MemcachedErrors.Time);
+        if (!MemcachedWords.TryParseExpiry(words.Next(), out long delay))
+            request.Refuse(MemcachedErrors.InvalidExpiry);
         else if (delay > 0)
             request.Refuse(MemcachedErrors.DelayedFlush);
     }
@@ -146,17 +146,17 @@ internal static class TextLine
     {
         if (!TryBegin(MemcachedVerb.MemoryLimit, words, 1, 1, request))
             return;
-        if (!MemcachedWords.TryFlags(words.Next(), out uint megabytes))
-            request.Refuse(MemcachedErrors.Unknown);
+        if (!MemcachedWords.TryParseUInt32(words.Next(), out uint megabytes))
+            request.Refuse(MemcachedErrors.UnknownCommand);
         else if (megabytes < MemoryLimitMegabytesMin)
-            request.Refuse(MemcachedErrors.MemoryLimit);
+            request.Refuse(MemcachedErrors.MemoryLimitTooSmall);
         else
             request.MemoryLimitBytes = (long)megabytes << 20;
     }
 
     private static void ReadVerbosity(MemcachedWords words, MemcachedRequest request)
     {
-        if (TryBegin(MemcachedVerb.Verbosity, words, 1, 1, request) && !MemcachedWords.TryFlags(words.Next(), out _))
-            request.Refuse(MemcachedErrors.Format);
+        if (TryBegin(MemcachedVerb.Verbosity, words, 1, 1, request) && !MemcachedWords.TryParseUInt32(words.Next(), out _))
+            request.Refuse(MemcachedErrors.BadFormat);
     }
 }

@@ -31,7 +31,7 @@ public sealed class CommandBuffer : IDisposable
     private int[] _ends = [];
     private InlineBytes _inlineBytes;
     private InlineEnds _inlineEnds;
-    private bool _usesBytes, _usesEnds; // the command has outgrown the inline storage
+    private bool _usesBytesArray, _usesEndsArray; // the command has outgrown the inline storage
     private int _length;
     private GradualCopy? _move; // copies the start of the current argument into _bytes
     // Lets Clear avoid touching the arrays, which have left the CPU cache while the command waited for its quorum.
@@ -44,7 +44,7 @@ public sealed class CommandBuffer : IDisposable
     public int ArgumentBytes => _length;
 
     /// <summary>The size that counts toward <see cref="RespLimits.CommandBytesMax"/>.</summary>
-    public long HeldBytes => _length + (long)Count * ArgumentOverheadBytes;
+    public long BytesWithOverhead => _length + (long)Count * ArgumentOverheadBytes;
 
     /// <summary>Bytes of the arrays that this buffer owns, used or not.</summary>
     public long CapacityBytes => _bytes.Length + (long)_ends.Length * sizeof(int);
@@ -111,8 +111,8 @@ public sealed class CommandBuffer : IDisposable
     {
         Count = 0;
         _length = 0;
-        _usesBytes = false;
-        _usesEnds = false;
+        _usesBytesArray = false;
+        _usesEndsArray = false;
         if (_isLarge)
             ReleaseLargeArrays();
     }
@@ -180,7 +180,7 @@ public sealed class CommandBuffer : IDisposable
     internal void AppendBulkPart(ReadOnlySpan<byte> part, long remaining)
     {
         int needed = checked(_length + part.Length);
-        if (needed > _bytes.Length && _usesBytes && !PooledArray<byte>.IsPooled(_bytes.Length))
+        if (needed > _bytes.Length && _usesBytesArray && !PooledArray<byte>.IsPooled(_bytes.Length))
         {
             _move?.Advance(_bytes, part.Length, 0);
             byte[] larger = PooledArray<byte>.AllocateLarger(_bytes, needed, needed + remaining);
@@ -211,9 +211,9 @@ public sealed class CommandBuffer : IDisposable
     /// <summary>Drops the bytes that belong to no argument.</summary>
     internal void DropPending() => _length = PendingStart;
 
-    private Span<byte> Bytes => _usesBytes ? _bytes.AsSpan() : _inlineBytes;
+    private Span<byte> Bytes => _usesBytesArray ? _bytes.AsSpan() : _inlineBytes;
 
-    private Span<int> Ends => _usesEnds ? _ends.AsSpan() : _inlineEnds;
+    private Span<int> Ends => _usesEndsArray ? _ends.AsSpan() : _inlineEnds;
 
     private void AddEnd(int end)
     {
@@ -225,20 +225,20 @@ public sealed class CommandBuffer : IDisposable
     private void GrowBytes(int needed, long wanted)
     {
         if (needed > _bytes.Length)
-            PooledArray<byte>.Grow(ref _bytes, _usesBytes ? _length : 0, needed, wanted);
-        if (!_usesBytes && _length > 0)
+            PooledArray<byte>.Grow(ref _bytes, _usesBytesArray ? _length : 0, needed, wanted);
+        if (!_usesBytesArray && _length > 0)
             _inlineBytes[.._length].CopyTo(_bytes);
-        _usesBytes = true;
+        _usesBytesArray = true;
         _isLarge |= _bytes.Length > RetainedBytesMax;
     }
 
     private void GrowEnds(int needed, long wanted)
     {
         if (needed > _ends.Length)
-            PooledArray<int>.Grow(ref _ends, _usesEnds ? Count : 0, needed, wanted);
-        if (!_usesEnds)
+            PooledArray<int>.Grow(ref _ends, _usesEndsArray ? Count : 0, needed, wanted);
+        if (!_usesEndsArray)
             _inlineEnds[..Count].CopyTo(_ends);
-        _usesEnds = true;
+        _usesEndsArray = true;
         _isLarge |= _ends.Length > RetainedBytesMax / sizeof(int);
     }
 

@@ -11,7 +11,7 @@ public sealed record Dialect
 
     public static Dialect Valkey { get; } = new()
     {
-        JoinsQuotedText = true,
+        AllowsTextAfterQuote = true,
         AllowsBitCountWithoutEnd = true,
         CombinesFieldConditions = true,
         HasStrictTransactions = true,
@@ -36,11 +36,11 @@ public sealed record Dialect
         EmptyScriptCallMessage = "Please specify at least one argument for this call",
         ScriptArgumentMessage = "Command arguments must be strings or integers",
         LogLevelMessage = "Invalid log level.",
-        FunctionNameSubject = "Function",
+        FunctionNameErrorPrefix = "Function",
     };
 
     /// <summary>In an inline command, an argument may continue after a closing quote, as in a shell.</summary>
-    public bool JoinsQuotedText { get; private init; }
+    public bool AllowsTextAfterQuote { get; private init; }
 
     public bool AllowsBitCountWithoutEnd { get; private init; }
 
@@ -126,5 +126,5 @@ public sealed record Dialect
     public string LogLevelMessage { get; private init; } = "Invalid debug level.";
 
     /// <summary>The first word of the error for an invalid function name.</summary>
-    public string FunctionNameSubject { get; private init; } = "Library";
+    public string FunctionNameErrorPrefix { get; private init; } = "Library";
 }

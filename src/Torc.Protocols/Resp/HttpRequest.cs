@@ -18,7 +18,7 @@ internal static class HttpRequest
     /// Whether a command name is <c>POST</c> or <c>Host:</c>, which are never valid commands. Redis applies the same
     /// check to every command.
     /// </summary>
-    internal static bool IsAttack(ReadOnlySpan<byte> name) => name.Length switch
+    internal static bool IsCrossProtocolAttack(ReadOnlySpan<byte> name) => name.Length switch
     {
         4 => Ascii.EqualsIgnoreCase(name, "POST"u8),
         5 => Ascii.EqualsIgnoreCase(name, "HOST:"u8),

@@ -3,7 +3,7 @@ namespace Torc.Protocols.Resp;
 /// <summary>
 /// Splits an inline command as Redis's <c>sdssplitargs</c> does. White space separates arguments. Double quotes allow
 /// the escapes <c>\n \r \t \b \a \xHH</c>, and <c>\</c> before any other byte. Single quotes allow only <c>\'</c>. A
-/// closing quote must be followed by white space or the end of the line, unless <see cref="Dialect.JoinsQuotedText"/>
+/// closing quote must be followed by white space or the end of the line, unless <see cref="Dialect.AllowsTextAfterQuote"/>
 /// applies. Decoding never makes the text longer, so it is done in place. NUL has no special meaning.
 /// </summary>
 internal ref struct InlineArguments
@@ -18,13 +18,13 @@ internal ref struct InlineArguments
     /// Splits the pending bytes of <paramref name="command"/>, a line without its terminator, into arguments. Returns
     /// false if the quotes are unbalanced.
     /// </summary>
-    internal static bool TrySplit(CommandBuffer command, bool joinsQuotedText = false)
+    internal static bool TrySplit(CommandBuffer command, bool allowsTextAfterQuote = false)
     {
         var splitter = new InlineArguments(command.PendingBytes());
         while (splitter.SkipSpace())
         {
             int start = splitter._written;
-            if (!splitter.TryDecodeArgument(joinsQuotedText))
+            if (!splitter.TryDecodeArgument(allowsTextAfterQuote))
                 return false;
             command.EndArgumentAt(splitter._written - start);
         }
@@ -39,7 +39,7 @@ internal ref struct InlineArguments
         return _read < _line.Length;
     }
 
-    private bool TryDecodeArgument(bool joinsQuotedText)
+    private bool TryDecodeArgument(bool allowsTextAfterQuote)
     {
         while (_read < _line.Length)
         {
@@ -51,7 +51,7 @@ internal ref struct InlineArguments
                 case (byte)'"' or (byte)'\'':
                     if (!(value == '"' ? TryDecodeDoubleQuoted() : TryDecodeSingleQuoted()))
                         return false;
-                    if (!joinsQuotedText)
+                    if (!allowsTextAfterQuote)
                         return EndsArgument();
                     break;
                 default:

@@ -63,7 +63,7 @@ public sealed class RespCommandReader
     private RespError? _failure;
 
     /// <summary>True between commands: nothing of a next command has been read.</summary>
-    public bool AtStart => _stage == Stage.Start && _failure is null;
+    public bool IsBetweenCommands => _stage == Stage.Start && _failure is null;
 
     /// <summary>The error with which the current command will be refused when it ends, or null.</summary>
     public RespError? Refusal => _refusal;
@@ -85,7 +85,7 @@ public sealed class RespCommandReader
     /// </summary>
     public ParseOutcome Read(ref ReadOnlySpan<byte> input, CommandBuffer into, RespLimits limits, out RespError? error)
     {
-        if (!AtStart || !TryReadShortCommand(ref input, into, limits))
+        if (!IsBetweenCommands || !TryReadShortCommand(ref input, into, limits))
             return ReadInStages(ref input, into, limits, out error);
         error = null;
         return ParseOutcome.Command;
@@ -112,7 +112,7 @@ public sealed class RespCommandReader
             total += range.Length;
         }
         if (total > limits.BulkBytesMax || total + count * CommandBuffer.ArgumentOverheadBytes > limits.CommandBytesMax
-            || HttpRequest.IsAttack(bytes.Slice(ranges[0].Start, ranges[0].Length)))
+            || HttpRequest.IsCrossProtocolAttack(bytes.Slice(ranges[0].Start, ranges[0].Length)))
             return false;
         into.Fill(bytes, ranges, total);
         input = bytes[next..];
@@ -196,7 +196,7 @@ public sealed class RespCommandReader
             return Fail(RespErrors.TooBigInline);
         if (lineFeed < 0)
             return Progress.NeedMore;
-        if (!InlineArguments.TrySplit(into, limits.JoinsQuotedText))
+        if (!InlineArguments.TrySplit(into, limits.AllowsTextAfterQuote))
             return Fail(RespErrors.UnbalancedQuotes);
         if (into.Count == 0)
             return GoTo(Stage.Start);
@@ -214,7 +214,7 @@ public sealed class RespCommandReader
             case NumberLine.Outcome.BadLineEnd when _number.TryGet(out _):
                 return Fail(RespErrors.InvalidLineEnd);
         }
-        if (!_number.TryGet(out long count) || count > RespLimits.RefusedArgumentsMax)
+        if (!_number.TryGet(out long count) || count > RespLimits.ArgumentsHardMax)
             return Fail(RespErrors.InvalidMultibulkLength);
         if (count > limits.ArgumentsMax)
             _refusal = RespErrors.TooManyArguments(count, limits);
@@ -288,7 +288,7 @@ public sealed class RespCommandReader
             case NumberLine.Outcome.BadLineEnd when _number.TryGet(out _):
                 return Fail(RespErrors.InvalidLineEnd);
         }
-        if (!_number.TryGet(out long length) || length is < 0 or > RespLimits.RefusedBulkBytesMax)
+        if (!_number.TryGet(out long length) || length is < 0 or > RespLimits.BulkBytesHardMax)
             return Fail(RespErrors.InvalidBulkLength);
         if (length > limits.BulkBytesMax)
             Refuse(RespErrors.BulkTooLong(length, limits), into);
@@ -299,7 +299,7 @@ public sealed class RespCommandReader
     }
 
     private static bool FitsCommand(long length, CommandBuffer into, RespLimits limits) =>
-        into.HeldBytes + length + CommandBuffer.ArgumentOverheadBytes <= limits.CommandBytesMax;
+        into.BytesWithOverhead + length + CommandBuffer.ArgumentOverheadBytes <= limits.CommandBytesMax;
 
     private Progress ReadBulkBytes(ref ReadOnlySpan<byte> input, CommandBuffer into)
     {
@@ -336,7 +336,7 @@ public sealed class RespCommandReader
         if (_refusal is not null)
             return Progress.Refused;
         Check.That(command.Count > 0);
-        return HttpRequest.IsAttack(command[0]) ? Fail(RespErrors.CrossProtocol) : Progress.Command;
+        return HttpRequest.IsCrossProtocolAttack(command[0]) ? Fail(RespErrors.CrossProtocol) : Progress.Command;
     }
 
     private Progress GoTo(Stage stage)

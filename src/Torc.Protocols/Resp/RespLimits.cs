@@ -17,10 +17,10 @@ public sealed record RespLimits
     /// and refused, and the connection stays open. A count above this limit is a protocol error, which closes the
     /// connection.
     /// </summary>
-    public const int RefusedArgumentsMax = 16 * 1024 * 1024;
+    public const int ArgumentsHardMax = 16 * 1024 * 1024;
 
     /// <summary>The corresponding hard limit on the length of one argument. It is the same as in Redis.</summary>
-    public const int RefusedBulkBytesMax = 512 * 1024 * 1024;
+    public const int BulkBytesHardMax = 512 * 1024 * 1024;
 
     /// <summary>
     /// False while the connection still has to authenticate. Exceeding a limit then gives a NOAUTH error.
@@ -47,8 +47,8 @@ public sealed record RespLimits
     /// <summary>The maximum length of an inline command or of a length line, excluding the line terminator.</summary>
     public int InlineBytesMax { get; init; } = 64 * 1024;
 
-    /// <inheritdoc cref="Dialect.JoinsQuotedText"/>
-    public bool JoinsQuotedText { get; init; }
+    /// <inheritdoc cref="Dialect.AllowsTextAfterQuote"/>
+    public bool AllowsTextAfterQuote { get; init; }
 
     /// <summary>The limits of an authenticated connection with default values.</summary>
     public static RespLimits Default { get; } = new();

@@ -60,7 +60,7 @@ public static class RespWriter
     }
 
     /// <summary>Writes a bulk string of the given length, and returns its content for the caller to fill in.</summary>
-    public static Span<byte> BulkToFill(this ByteWriter to, int length)
+    public static Span<byte> ReserveBulk(this ByteWriter to, int length)
     {
         Header(to, (byte)'$', length);
         Span<byte> data = to.GetSpan(length + 2)[..length];

@@ -18,28 +18,28 @@ internal sealed class CodeWriter(FunctionExpression function, string chunk)
     public string Chunk => chunk;
 
     /// <summary>The next free register.</summary>
-    public int Free { get; private set; }
+    public int FirstFreeRegister { get; private set; }
 
     /// <summary>The number of registers, starting at 0, that hold local variables.</summary>
-    public int Locals { get; set; }
+    public int LocalCount { get; set; }
 
     /// <summary>The source line of the next instruction.</summary>
     public int Line { get; set; }
 
     /// <summary>The index of the next instruction.</summary>
-    public int Here => _code.Count;
+    public int NextInstruction => _code.Count;
 
     /// <summary>Allocates consecutive registers, and returns the first.</summary>
     public int Reserve(int count = 1)
     {
-        int first = Free;
-        Free += count;
-        _registers = Math.Max(_registers, Free + 1);
-        return Free <= RegistersMax ? first : throw new CompileError($"{chunk}:{Line}: function or expression too complex");
+        int first = FirstFreeRegister;
+        FirstFreeRegister += count;
+        _registers = Math.Max(_registers, FirstFreeRegister + 1);
+        return FirstFreeRegister <= RegistersMax ? first : throw new CompileError($"{chunk}:{Line}: function or expression too complex");
     }
 
     /// <summary>Frees <paramref name="first"/> and all higher registers.</summary>
-    public void Release(int first) => Free = first;
+    public void Release(int first) => FirstFreeRegister = first;
 
     public int Emit(Op op, int a = 0, int b = 0, int c = 0, int d = 0, bool flag = false)
     {
@@ -49,7 +49,7 @@ internal sealed class CodeWriter(FunctionExpression function, string chunk)
     }
 
     /// <summary>Sets a jump's target to the next instruction.</summary>
-    public void PatchJump(int jump) => PatchJump(jump, Here);
+    public void PatchJump(int jump) => PatchJump(jump, NextInstruction);
 
     /// <summary>Sets a jump's target, which is the instruction's operand D.</summary>
     public void PatchJump(int jump, int target) => _code[jump] = _code[jump] with { D = target };
@@ -66,7 +66,7 @@ internal sealed class CodeWriter(FunctionExpression function, string chunk)
         (string Kind, LuaString Name)? name = expression switch
         {
             LocalExpression local => ("local", local.Variable.Name),
-            UpvalueExpression shared => ("upvalue", shared.Name),
+            UpvalueExpression upvalue => ("upvalue", upvalue.Name),
             GlobalExpression global => ("global", global.Name),
             IndexExpression { Key: ConstantExpression { Value.Text: { } key } } => ("field", key),
             IndexExpression => ("field", LuaString.Constant("?")),
@@ -76,9 +76,9 @@ internal sealed class CodeWriter(FunctionExpression function, string chunk)
             NameOperand(operand, known.Kind, known.Name);
     }
 
-    public void NameOperand(int operand, string kind, LuaString name) => _names.Add(new OperandName(Here - 1, operand, kind, name.ToString()));
+    public void NameOperand(int operand, string kind, LuaString name) => _names.Add(new OperandName(NextInstruction - 1, operand, kind, name.ToString()));
 
-    public int Constant(in LuaValue value)
+    public int AddConstant(in LuaValue value)
     {
         (object?, double) key = (value.Object ?? this, value.IsNumber ? value.Number : 0);
         // Negative zero equals zero, so it needs a different key to get its own constant.
@@ -90,7 +90,7 @@ internal sealed class CodeWriter(FunctionExpression function, string chunk)
         return _constantIndexes[key] = _constants.Count - 1;
     }
 
-    public int Function(Prototype inner)
+    public int AddFunction(Prototype inner)
     {
         _functions.Add(inner);
         return _functions.Count - 1;
@@ -112,6 +112,6 @@ internal sealed class CodeWriter(FunctionExpression function, string chunk)
         IsVararg = function.Scope.IsVararg,
         // Includes a few spare registers.
         RegisterCount = _registers + 3,
-        Chunk = chunk,
+        ChunkName = chunk,
     };
 }

@@ -9,7 +9,7 @@ namespace Torc.Scripts.Compiling;
 /// </summary>
 internal sealed class ExpressionCompiler(CodeWriter code)
 {
-    private const int ListBatch = 50;
+    private const int ItemsPerSetList = 50;
 
     /// <summary>Puts the expression's first value into <paramref name="target"/>.</summary>
     public void ToRegister(Expression expression, int target)
@@ -18,14 +18,14 @@ internal sealed class ExpressionCompiler(CodeWriter code)
             throw new CompileError($"{code.Chunk}:{code.Line}: chunk has too many syntax levels");
         if (expression.Line > 0)
             code.Line = expression.Line;
-        int mark = code.Free;
+        int mark = code.FirstFreeRegister;
         switch (expression)
         {
             case ConstantExpression { Value.IsNil: true }:
                 code.Emit(Op.LoadNil, target, 1);
                 break;
             case ConstantExpression constant:
-                code.Emit(Op.LoadConstant, target, d: code.Constant(constant.Value));
+                code.Emit(Op.LoadConstant, target, d: code.AddConstant(constant.Value));
                 break;
             case LocalExpression { Variable.IsCaptured: true } local:
                 code.Emit(Op.GetCell, target, local.Variable.Register);
@@ -34,11 +34,11 @@ internal sealed class ExpressionCompiler(CodeWriter code)
                 if (local.Variable.Register != target)
                     code.Emit(Op.Move, target, local.Variable.Register);
                 break;
-            case UpvalueExpression shared:
-                code.Emit(Op.GetUpvalue, target, shared.Index);
+            case UpvalueExpression upvalue:
+                code.Emit(Op.GetUpvalue, target, upvalue.Index);
                 break;
             case GlobalExpression global:
-                code.Emit(Op.GetGlobal, target, d: code.Constant(global.Name));
+                code.Emit(Op.GetGlobal, target, d: code.AddConstant(global.Name));
                 break;
             case IndexExpression index:
                 int indexed = Operand(index.Target), key = Operand(index.Key);
@@ -47,7 +47,7 @@ internal sealed class ExpressionCompiler(CodeWriter code)
                 code.NameOperand(0, index.Target);
                 break;
             case FunctionExpression function:
-                code.Emit(Op.Closure, target, d: code.Function(StatementCompiler.Compile(function, code.Chunk)));
+                code.Emit(Op.Closure, target, d: code.AddFunction(StatementCompiler.Compile(function, code.Chunk)));
                 break;
             case VarargCountExpression:
                 code.Emit(Op.VarargCount, target);
@@ -84,7 +84,7 @@ internal sealed class ExpressionCompiler(CodeWriter code)
     /// </summary>
     public int Operand(Expression expression)
     {
-        if (expression is ConstantExpression constant && code.Constant(constant.Value) is < Instruction.ConstantBit and int index)
+        if (expression is ConstantExpression constant && code.AddConstant(constant.Value) is < Instruction.ConstantBit and int index)
             return index | Instruction.ConstantBit;
         if (expression is LocalExpression { Variable.IsCaptured: false } local)
             return local.Variable.Register;
@@ -99,7 +99,7 @@ internal sealed class ExpressionCompiler(CodeWriter code)
     /// </summary>
     public void CompileExactly(List<Expression> values, int count)
     {
-        int first = code.Free;
+        int first = code.FirstFreeRegister;
         for (int at = 0; at < values.Count; at++)
         {
             if (at == values.Count - 1 && IsMultiValue(values[at]) && at < count)
@@ -182,7 +182,7 @@ internal sealed class ExpressionCompiler(CodeWriter code)
     /// </summary>
     public void JumpIf(Expression expression, bool when, List<int> jumps)
     {
-        int mark = code.Free;
+        int mark = code.FirstFreeRegister;
         switch (expression)
         {
             case UnaryExpression { Operation: TokenKind.Not } not:
@@ -228,7 +228,7 @@ internal sealed class ExpressionCompiler(CodeWriter code)
         {
             case TokenKind.And or TokenKind.Or:
                 // Use a temporary if the target is a variable, because the right side may still read it.
-                int result = target < code.Locals ? code.Reserve() : target;
+                int result = target < code.LocalCount ? code.Reserve() : target;
                 ToRegister(binary.Left, result);
                 int decided = code.Emit(Op.Test, b: result, flag: binary.Operation == TokenKind.Or);
                 ToRegister(binary.Right, result);
@@ -239,10 +239,10 @@ internal sealed class ExpressionCompiler(CodeWriter code)
             case >= TokenKind.Equal and <= TokenKind.Greater:
                 var isTrue = new List<int>();
                 JumpIf(binary, true, isTrue);
-                code.Emit(Op.LoadConstant, target, d: code.Constant(false));
+                code.Emit(Op.LoadConstant, target, d: code.AddConstant(false));
                 int end = code.Emit(Op.Jump);
                 code.PatchJump(isTrue);
-                code.Emit(Op.LoadConstant, target, d: code.Constant(true));
+                code.Emit(Op.LoadConstant, target, d: code.AddConstant(true));
                 code.PatchJump(end);
                 break;
             case TokenKind.Concat:
@@ -265,7 +265,7 @@ internal sealed class ExpressionCompiler(CodeWriter code)
         for (; rest is BinaryExpression { Operation: TokenKind.Concat } more; rest = more.Right)
             operands.Add(more.Left);
         operands.Add(rest);
-        int first = code.Free;
+        int first = code.FirstFreeRegister;
         foreach (Expression operand in operands)
             ToRegister(operand, code.Reserve());
         code.Line = binary.Line;
@@ -283,7 +283,7 @@ internal sealed class ExpressionCompiler(CodeWriter code)
         for (int at = 0; at < table.Items.Count; at++)
         {
             (Expression? key, Expression value) = table.Items[at];
-            int mark = code.Free;
+            int mark = code.FirstFreeRegister;
             if (key is not null)
             {
                 int keyOperand = Operand(key), valueOperand = Operand(value);
@@ -296,7 +296,7 @@ internal sealed class ExpressionCompiler(CodeWriter code)
                 CompileMultiValue(value, -1);
             else
                 ToRegister(value, code.Reserve());
-            if (++pending < ListBatch && !isMultiValue)
+            if (++pending < ItemsPerSetList && !isMultiValue)
                 continue;
             code.Emit(Op.SetList, result, isMultiValue ? 0 : pending, d: start);
             start += pending;
@@ -312,7 +312,7 @@ internal sealed class ExpressionCompiler(CodeWriter code)
     /// <summary>
     /// Whether a value can be built in place, because the register is the topmost one and holds no variable.
     /// </summary>
-    private bool IsTopTemporary(int register) => register == code.Free - 1 && register >= code.Locals;
+    private bool IsTopTemporary(int register) => register == code.FirstFreeRegister - 1 && register >= code.LocalCount;
 
     /// <summary>
     /// Rounds a table size up as Lua 5.1's 8-bit floating-point encoding does. The size affects the iteration order of

@@ -78,7 +78,7 @@ internal sealed class ExpressionParser(Lexer lexer, Func<bool, int, FunctionExpr
         if (!lexer.TryTake(TokenKind.OpenParen))
             throw lexer.Error("unexpected symbol");
         Expression inner = Parse();
-        lexer.TakeMatch(TokenKind.CloseParen, TokenKind.OpenParen, line);
+        lexer.TakeClosing(TokenKind.CloseParen, TokenKind.OpenParen, line);
         return new UnaryExpression(TokenKind.OpenParen, inner) { Line = line };
     }
 
@@ -94,7 +94,7 @@ internal sealed class ExpressionParser(Lexer lexer, Func<bool, int, FunctionExpr
             case TokenKind.OpenParen:
                 lexer.Advance();
                 List<Expression> arguments = lexer.Current.Kind == TokenKind.CloseParen ? [] : ParseList();
-                lexer.TakeMatch(TokenKind.CloseParen, TokenKind.OpenParen, line);
+                lexer.TakeClosing(TokenKind.CloseParen, TokenKind.OpenParen, line);
                 return arguments;
             default:
                 throw lexer.Error("function arguments expected");
@@ -137,7 +137,7 @@ internal sealed class ExpressionParser(Lexer lexer, Func<bool, int, FunctionExpr
                 return parseFunctionBody(false, token.Line);
             case TokenKind.OpenBrace:
                 return ParseTable();
-            case TokenKind.Dots:
+            case TokenKind.Ellipsis:
                 if (!Scope.IsVararg)
                     throw lexer.Error("cannot use '...' outside a vararg function");
                 lexer.Advance();
@@ -181,7 +181,7 @@ internal sealed class ExpressionParser(Lexer lexer, Func<bool, int, FunctionExpr
             if (!lexer.TryTake(TokenKind.Comma) && !lexer.TryTake(TokenKind.Semicolon))
                 break;
         }
-        lexer.TakeMatch(TokenKind.CloseBrace, TokenKind.OpenBrace, line);
+        lexer.TakeClosing(TokenKind.CloseBrace, TokenKind.OpenBrace, line);
         return new TableExpression(items) { Line = line };
     }
 

@@ -64,7 +64,7 @@ internal sealed class Lexer
     }
 
     /// <summary>Consumes the closing token that matches <paramref name="opening"/>, or throws.</summary>
-    public void TakeMatch(TokenKind kind, TokenKind opening, int line)
+    public void TakeClosing(TokenKind kind, TokenKind opening, int line)
     {
         if (Current.Kind != kind && line != Current.Line)
             throw Error($"'{Token.WordOf(kind)}' expected (to close '{Token.WordOf(opening)}' at line {line})");
@@ -96,23 +96,23 @@ internal sealed class Lexer
 
     private CompileError Error(string message, int line, string near) => new($"{_chunk}:{line}: {message} near '{near}'");
 
-    private int Byte(int ahead = 0) => _at + ahead < _source.Length ? _source[_at + ahead] : -1;
+    private int PeekByte(int ahead = 0) => _at + ahead < _source.Length ? _source[_at + ahead] : -1;
 
     private Token Read()
     {
         SkipBlanks();
-        int start = _at, next = Byte();
+        int start = _at, next = PeekByte();
         if (next < 0)
-            return new Token(TokenKind.End, _line, _at, _at);
+            return new Token(TokenKind.EndOfInput, _line, _at, _at);
         if (char.IsAsciiLetter((char)next) || next == '_')
             return ReadName();
-        if (char.IsAsciiDigit((char)next) || (next == '.' && Byte(1) is >= '0' and <= '9'))
+        if (char.IsAsciiDigit((char)next) || (next == '.' && PeekByte(1) is >= '0' and <= '9'))
             return ReadNumber();
         if (next is '"' or '\'')
             return ReadQuoted();
         if (next == '[' && LongBracketLevel() is >= 0 and int level)
-            return new Token(TokenKind.Text, _line, start, start, ReadLong(level, "unfinished long string"), 0) with { End = _at };
-        (TokenKind kind, int length) = Symbol(next, Byte(1));
+            return new Token(TokenKind.Text, _line, start, start, ReadLongString(level, "unfinished long string"), 0) with { End = _at };
+        (TokenKind kind, int length) = Symbol(next, PeekByte(1));
         _at += length;
         return new Token(kind, _line, start, _at);
     }
@@ -123,7 +123,7 @@ internal sealed class Lexer
         ('~', '=') => (TokenKind.NotEqual, 2),
         ('<', '=') => (TokenKind.LessEqual, 2),
         ('>', '=') => (TokenKind.GreaterEqual, 2),
-        ('.', '.') => Byte(2) == '.' ? (TokenKind.Dots, 3) : (TokenKind.Concat, 2),
+        ('.', '.') => PeekByte(2) == '.' ? (TokenKind.Ellipsis, 3) : (TokenKind.Concat, 2),
         ('=', _) => (TokenKind.Assign, 1),
         // The characters before and after "<>" are in the same order as their token kinds.
         _ => "+-*/%^#<>(){}[];:,.".IndexOf((char)first) switch
@@ -140,12 +140,12 @@ internal sealed class Lexer
     {
         while (true)
         {
-            int next = Byte();
+            int next = PeekByte();
             if (next == '\n')
                 _line++;
             if (next is ' ' or (>= 9 and <= 13))
                 _at++;
-            else if (next == '-' && Byte(1) == '-')
+            else if (next == '-' && PeekByte(1) == '-')
                 SkipComment();
             else
                 return;
@@ -155,19 +155,19 @@ internal sealed class Lexer
     private void SkipComment()
     {
         _at += 2;
-        if (Byte() == '[' && LongBracketLevel() is >= 0 and int level)
+        if (PeekByte() == '[' && LongBracketLevel() is >= 0 and int level)
         {
-            ReadLong(level, "unfinished long comment");
+            ReadLongString(level, "unfinished long comment");
             return;
         }
-        while (Byte() is not ('\n' or < 0))
+        while (PeekByte() is not ('\n' or < 0))
             _at++;
     }
 
     private Token ReadName()
     {
         int start = _at;
-        while (Byte() is var next && next >= 0 && (char.IsAsciiLetterOrDigit((char)next) || next == '_'))
+        while (PeekByte() is var next && next >= 0 && (char.IsAsciiLetterOrDigit((char)next) || next == '_'))
             _at++;
         ReadOnlySpan<byte> name = _source.AsSpan(start, _at - start);
         TokenKind kind = Token.Reserved(name);
@@ -177,9 +177,9 @@ internal sealed class Lexer
     private Token ReadNumber()
     {
         int start = _at;
-        while (Byte() is var next && next >= 0 && (char.IsAsciiLetterOrDigit((char)next) || next is '.' or '_'))
+        while (PeekByte() is var next && next >= 0 && (char.IsAsciiLetterOrDigit((char)next) || next is '.' or '_'))
         {
-            bool isExponent = next is 'e' or 'E' && Byte(1) is '+' or '-';
+            bool isExponent = next is 'e' or 'E' && PeekByte(1) is '+' or '-';
             _at += isExponent && !_source.AsSpan(start, _at - start).StartsWith("0x"u8) ? 2 : 1;
         }
         if (!NumberText.TryParse(_source.AsSpan(start, _at - start), out double value))
@@ -194,17 +194,17 @@ internal sealed class Lexer
     private int LongBracketLevel()
     {
         int level = 0;
-        while (Byte(level + 1) == '=')
+        while (PeekByte(level + 1) == '=')
             level++;
-        return Byte(level + 1) == '[' ? level : -1;
+        return PeekByte(level + 1) == '[' ? level : -1;
     }
 
-    private LuaString ReadLong(int level, string unfinished)
+    private LuaString ReadLongString(int level, string unfinished)
     {
         _at += level + 2;
-        if (Byte() == '\r')
+        if (PeekByte() == '\r')
             _at++;
-        if (Byte() == '\n')
+        if (PeekByte() == '\n')
         {
             _line++;
             _at++;
@@ -212,7 +212,7 @@ internal sealed class Lexer
         byte[] close = [(byte)']', .. Enumerable.Repeat((byte)'=', level), (byte)']'];
         int length = _source.AsSpan(_at).IndexOf(close);
         if (length < 0)
-            throw Error(unfinished, new Token(TokenKind.End, _line + _source.AsSpan(_at).Count((byte)'\n'), _at, _at));
+            throw Error(unfinished, new Token(TokenKind.EndOfInput, _line + _source.AsSpan(_at).Count((byte)'\n'), _at, _at));
         ReadOnlySpan<byte> text = _source.AsSpan(_at, length);
         _line += text.Count((byte)'\n');
         _at += length + close.Length;
@@ -223,11 +223,11 @@ internal sealed class Lexer
     {
         int start = _at, quote = _source[_at++];
         var text = new List<byte>();
-        while (Byte() != quote)
+        while (PeekByte() != quote)
         {
-            int next = Byte();
+            int next = PeekByte();
             if (next is '\n' or < 0)
-                throw Error("unfinished string", _line, next < 0 ? Token.WordOf(TokenKind.End) : PartialLiteral(quote, text));
+                throw Error("unfinished string", _line, next < 0 ? Token.WordOf(TokenKind.EndOfInput) : PartialLiteral(quote, text));
             _at++;
             if (next == '\\')
                 ReadEscape(text, quote);
@@ -243,13 +243,13 @@ internal sealed class Lexer
 
     private void ReadEscape(List<byte> text, int quote)
     {
-        int next = Byte();
+        int next = PeekByte();
         if (next < 0)
             return;
         if (char.IsAsciiDigit((char)next))
         {
             int value = 0;
-            for (int digits = 0; digits < 3 && Byte() is >= '0' and <= '9'; digits++)
+            for (int digits = 0; digits < 3 && PeekByte() is >= '0' and <= '9'; digits++)
                 value = value * 10 + _source[_at++] - '0';
             text.Add(value <= 255 ? (byte)value : throw Error("escape sequence too large", _line, PartialLiteral(quote, text)));
             return;

@@ -22,7 +22,7 @@ internal sealed class Parser
         var parser = new Parser(new Lexer(source, chunk));
         parser._expressions.Scope = new FunctionScope(null, 0) { IsVararg = true };
         List<Statement> body = parser.ParseBlock();
-        parser._lexer.Expect(TokenKind.End);
+        parser._lexer.Expect(TokenKind.EndOfInput);
         return new FunctionExpression(parser.Scope, body, parser._lexer.Current.Line);
     }
 
@@ -40,7 +40,7 @@ internal sealed class Parser
         _lexer.Take(TokenKind.CloseParen);
         List<Statement> body = Scope.IsVararg ? ParseVarargBody(line) : ParseBlock();
         int endLine = _lexer.Current.Line;
-        _lexer.TakeMatch(TokenKind.EndBlock, TokenKind.Function, line);
+        _lexer.TakeClosing(TokenKind.EndKeyword, TokenKind.Function, line);
         var function = new FunctionExpression(Scope, body, endLine) { Line = line };
         _expressions.Scope = outer;
         _loops = outerLoops;
@@ -66,7 +66,7 @@ internal sealed class Parser
     {
         do
         {
-            if (_lexer.TryTake(TokenKind.Dots))
+            if (_lexer.TryTake(TokenKind.Ellipsis))
                 Scope.IsVararg = true;
             else if (_lexer.Current.Kind == TokenKind.Name)
                 DeclareParameter(_lexer.TakeName());
@@ -94,7 +94,7 @@ internal sealed class Parser
     {
         var statements = new List<Statement>();
         _expressions.Enter();
-        while (_lexer.Current.Kind is not (TokenKind.End or TokenKind.Else or TokenKind.ElseIf or TokenKind.EndBlock or TokenKind.Until))
+        while (_lexer.Current.Kind is not (TokenKind.EndOfInput or TokenKind.Else or TokenKind.ElseIf or TokenKind.EndKeyword or TokenKind.Until))
         {
             Statement statement = ParseStatement();
             statements.Add(statement);
@@ -121,7 +121,7 @@ internal sealed class Parser
             case TokenKind.Do:
                 _lexer.Advance();
                 List<Statement> body = ParseBlock();
-                _lexer.TakeMatch(TokenKind.EndBlock, TokenKind.Do, line);
+                _lexer.TakeClosing(TokenKind.EndKeyword, TokenKind.Do, line);
                 return new BlockStatement(body) { Line = line };
             case TokenKind.For:
                 return ParseFor(line);
@@ -147,7 +147,7 @@ internal sealed class Parser
         _loops++;
         List<Statement> body = ParseBlock();
         _loops--;
-        _lexer.TakeMatch(TokenKind.EndBlock, opening, line);
+        _lexer.TakeClosing(TokenKind.EndKeyword, opening, line);
         return body;
     }
 
@@ -162,7 +162,7 @@ internal sealed class Parser
             branches.Add((condition, ParseBlock()));
         } while (_lexer.Current.Kind == TokenKind.ElseIf);
         List<Statement>? otherwise = _lexer.TryTake(TokenKind.Else) ? ParseBlock() : null;
-        _lexer.TakeMatch(TokenKind.EndBlock, TokenKind.If, line);
+        _lexer.TakeClosing(TokenKind.EndKeyword, TokenKind.If, line);
         return new IfStatement(branches, otherwise) { Line = line };
     }
 
@@ -173,7 +173,7 @@ internal sealed class Parser
         _loops++;
         List<Statement> body = ParseStatements();
         _loops--;
-        _lexer.TakeMatch(TokenKind.Until, TokenKind.Repeat, line);
+        _lexer.TakeClosing(TokenKind.Until, TokenKind.Repeat, line);
         Expression condition = _expressions.Parse(); // the body's locals are still in scope
         Scope.CloseBlock(opened);
         return new RepeatStatement(body, condition) { Line = line };
@@ -247,7 +247,7 @@ internal sealed class Parser
     private ReturnStatement ParseReturn(int line)
     {
         _lexer.Advance();
-        bool isEmpty = _lexer.Current.Kind is TokenKind.End or TokenKind.Else or TokenKind.ElseIf or TokenKind.EndBlock
+        bool isEmpty = _lexer.Current.Kind is TokenKind.EndOfInput or TokenKind.Else or TokenKind.ElseIf or TokenKind.EndKeyword
             or TokenKind.Until or TokenKind.Semicolon;
         return new ReturnStatement(isEmpty ? [] : _expressions.ParseList()) { Line = line };
     }

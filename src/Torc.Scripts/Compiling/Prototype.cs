@@ -31,7 +31,7 @@ internal sealed class Prototype
     /// <summary>
     /// The chunk name for error messages. It is empty for built-in functions, whose lines are never reported.
     /// </summary>
-    public required string Chunk { get; init; }
+    public required string ChunkName { get; init; }
 
     /// <summary>The estimated memory of the code, its constants and its nested functions.</summary>
     public required long Bytes { get; init; }
@@ -40,7 +40,7 @@ internal sealed class Prototype
     /// The memory accounting pass that last counted this code, as for a <see cref="LuaObject"/>. Only code that a
     /// script compiled at run time is counted, and such code is never shared between interpreters.
     /// </summary>
-    public int MarkEpoch { get; set; } = Heap.Uncounted;
+    public int MarkEpoch { get; set; } = Heap.ExemptFromAccounting;
 
     /// <summary>Makes this code and its nested functions count toward the script's memory limit.</summary>
     public void EnableAccounting()

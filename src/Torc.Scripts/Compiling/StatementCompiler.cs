@@ -35,19 +35,19 @@ internal sealed class StatementCompiler
     /// <summary>Binds the variables to the most recently allocated registers.</summary>
     private void Declare(List<LocalVariable> variables)
     {
-        int first = _code.Free - variables.Count;
+        int first = _code.FirstFreeRegister - variables.Count;
         for (int at = 0; at < variables.Count; at++)
         {
             variables[at].Register = first + at;
             if (variables[at].IsCaptured)
                 _code.Emit(Op.NewCell, first + at);
         }
-        _code.Locals = _code.Free;
+        _code.LocalCount = _code.FirstFreeRegister;
     }
 
     private void Block(List<Statement> statements)
     {
-        int locals = _code.Locals;
+        int locals = _code.LocalCount;
         foreach (Statement statement in statements)
             Write(statement);
         EndScope(locals);
@@ -55,7 +55,7 @@ internal sealed class StatementCompiler
 
     private void EndScope(int locals)
     {
-        _code.Locals = locals;
+        _code.LocalCount = locals;
         _code.Release(locals);
     }
 
@@ -102,7 +102,7 @@ internal sealed class StatementCompiler
                 _breaks.Add(_code.Emit(Op.Jump));
                 break;
         }
-        _code.Release(_code.Locals);
+        _code.Release(_code.LocalCount);
     }
 
     private void WriteLocalFunction(LocalFunctionStatement statement)
@@ -117,7 +117,7 @@ internal sealed class StatementCompiler
             return;
         }
         _code.Emit(Op.SetCell, register, _expressions.Operand(statement.Function));
-        _code.Release(_code.Locals);
+        _code.Release(_code.LocalCount);
     }
 
     private void Assign(AssignStatement assignment)
@@ -132,7 +132,7 @@ internal sealed class StatementCompiler
         var targets = new List<(int Table, int Key)>();
         foreach (Expression target in assignment.Targets)
             targets.Add(target is IndexExpression index ? (ToTemporary(index.Target), ToTemporary(index.Key)) : default);
-        int first = _code.Free;
+        int first = _code.FirstFreeRegister;
         _expressions.CompileExactly(assignment.Values, assignment.Targets.Count);
         for (int at = assignment.Targets.Count - 1; at >= 0; at--)
             Store(assignment.Targets[at], targets[at].Table, targets[at].Key, first + at);
@@ -172,11 +172,11 @@ internal sealed class StatementCompiler
             case LocalExpression local:
                 _code.Emit(Op.Move, local.Variable.Register, operand);
                 break;
-            case UpvalueExpression shared:
-                _code.Emit(Op.SetUpvalue, shared.Index, operand);
+            case UpvalueExpression upvalue:
+                _code.Emit(Op.SetUpvalue, upvalue.Index, operand);
                 break;
             case GlobalExpression global:
-                _code.Emit(Op.SetGlobal, 0, operand, d: _code.Constant(global.Name));
+                _code.Emit(Op.SetGlobal, 0, operand, d: _code.AddConstant(global.Name));
                 break;
             case IndexExpression index:
                 _code.Emit(Op.SetIndex, table, key, operand);
@@ -187,7 +187,7 @@ internal sealed class StatementCompiler
 
     private void WriteWhile(WhileStatement loop)
     {
-        int start = _code.Here;
+        int start = _code.NextInstruction;
         var exits = new List<int>();
         _expressions.JumpIf(loop.Condition, false, exits);
         List<int> outer = OpenLoop();
@@ -199,7 +199,7 @@ internal sealed class StatementCompiler
 
     private void WriteRepeat(RepeatStatement loop)
     {
-        int start = _code.Here, locals = _code.Locals;
+        int start = _code.NextInstruction, locals = _code.LocalCount;
         List<int> outer = OpenLoop();
         foreach (Statement statement in loop.Body)
             Write(statement);
@@ -230,10 +230,10 @@ internal sealed class StatementCompiler
 
     private void WriteFor(NumericForStatement loop)
     {
-        int locals = _code.Locals, state = _code.Free;
+        int locals = _code.LocalCount, state = _code.FirstFreeRegister;
         foreach (Expression part in loop.Range)
             _expressions.ToRegister(part, _code.Reserve());
-        int prepare = _code.Emit(Op.ForPrepare, state), start = _code.Here;
+        int prepare = _code.Emit(Op.ForPrepare, state), start = _code.NextInstruction;
         _code.Reserve();
         Declare([loop.Variable]);
         List<int> outer = OpenLoop();
@@ -247,10 +247,10 @@ internal sealed class StatementCompiler
 
     private void WriteFor(GenericForStatement loop)
     {
-        int locals = _code.Locals, state = _code.Free;
+        int locals = _code.LocalCount, state = _code.FirstFreeRegister;
         // Three registers hold the iterator function, its state and the control variable.
         _expressions.CompileExactly(loop.Iterator, 3);
-        int enter = _code.Emit(Op.Jump), start = _code.Here;
+        int enter = _code.Emit(Op.Jump), start = _code.NextInstruction;
         _code.Reserve(3); // make sure that the frame has room for calling the iterator
         _code.Release(state + 3);
         _code.Reserve(loop.Variables.Count);
@@ -267,7 +267,7 @@ internal sealed class StatementCompiler
 
     private void WriteReturn(ReturnStatement result)
     {
-        int first = _code.Free;
+        int first = _code.FirstFreeRegister;
         if (result.Values is [CallExpression call])
         {
             _expressions.Call(call, -1, Op.TailCall);

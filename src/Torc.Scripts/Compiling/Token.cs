@@ -4,10 +4,10 @@ namespace Torc.Scripts.Compiling;
 
 internal enum TokenKind : byte
 {
-    End, Name, Text, Number,
-    And, Break, Do, Else, ElseIf, EndBlock, False, For, Function, If, In, Local, Nil, Not, Or, Repeat, Return, Then, True, Until, While,
+    EndOfInput, Name, Text, Number,
+    And, Break, Do, Else, ElseIf, EndKeyword, False, For, Function, If, In, Local, Nil, Not, Or, Repeat, Return, Then, True, Until, While,
     Plus, Minus, Star, Slash, Percent, Caret, Hash, Equal, NotEqual, LessEqual, GreaterEqual, Less, Greater, Assign,
-    OpenParen, CloseParen, OpenBrace, CloseBrace, OpenBracket, CloseBracket, Semicolon, Colon, Comma, Dot, Concat, Dots,
+    OpenParen, CloseParen, OpenBrace, CloseBrace, OpenBracket, CloseBracket, Semicolon, Colon, Comma, Dot, Concat, Ellipsis,
     Unknown,
 }
 

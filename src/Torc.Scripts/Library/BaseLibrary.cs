@@ -20,22 +20,22 @@ internal static class BaseLibrary
         .Add("error", Error)
         .Add("gcinfo", call => call.Return(call.Heap.Bytes / 1024))
         .Add("getmetatable", GetMetatable)
-        .Add("ipairs", call => Pairs(call, prelude.NextItem, 0))
-        .Add("load", call => call.Function(1) is null ? 0 : NativeFunction.Forward, upvalue: prelude.Load)
+        .Add("ipairs", call => Pairs(call, prelude.IpairsNext, 0))
+        .Add("load", call => call.Function(1) is null ? 0 : NativeFunction.ForwardToLua, upvalue: prelude.Load)
         .Add("loadstring", LoadString)
         .Add("next", (LuaValue)prelude.Next)
         .Add("pairs", call => Pairs(call, prelude.Next, default))
-        .Add("pcall", CheckAny, Special.Pcall)
-        .Add("rawequal", call => call.Return(LuaValue.RawEquals(call.Any(1), call.Any(2))))
-        .Add("rawget", call => call.Return(call.Table(1).Get(call.Any(2))))
+        .Add("pcall", CheckAny, Intrinsic.Pcall)
+        .Add("rawequal", call => call.Return(LuaValue.RawEquals(call.RequireArgument(1), call.RequireArgument(2))))
+        .Add("rawget", call => call.Return(call.Table(1).Get(call.RequireArgument(2))))
         .Add("rawset", RawSet)
         .Add("select", Select)
         .Add("setmetatable", SetMetatable)
         .Add("tonumber", ToNumber)
-        .Add("tostring", CheckAny, Special.ToText)
-        .Add("type", call => call.Return(LuaString.Constant(call.Any(1).TypeName)))
+        .Add("tostring", CheckAny, Intrinsic.Tostring)
+        .Add("type", call => call.Return(LuaString.Constant(call.RequireArgument(1).TypeName)))
         .Add("unpack", Unpack)
-        .Add("xpcall", call => call.Count >= 2 ? 0 : throw call.ArgumentError(2, "value expected"), Special.Xpcall)
+        .Add("xpcall", call => call.Count >= 2 ? 0 : throw call.ArgumentError(2, "value expected"), Intrinsic.Xpcall)
         .Add("_G", globals.Table)
         .Add("_VERSION", "Lua 5.1");
 
@@ -45,7 +45,7 @@ internal static class BaseLibrary
         return isFound ? call.Return(key, value) : call.Return(LuaValue.Nil);
     }
 
-    public static int NextItem(NativeCall call)
+    public static int IpairsNext(NativeCall call)
     {
         int index = call.Integer(2) + 1;
         LuaValue value = call.Table(1)[index];
@@ -59,8 +59,8 @@ internal static class BaseLibrary
     {
         LuaString source = call.Text(1);
         string chunk = ChunkName(call[2].IsNil ? source.ToString() : call.Text(2).ToString());
-        call.Heap.Charge(source.Length * (long)CompiledBytesPerByte);
-        call.ChargeSteps(source.Length / SourceBytesPerStep);
+        call.Heap.ChargeMemory(source.Length * (long)CompiledBytesPerByte);
+        call.ChargeCpuSteps(source.Length / SourceBytesPerStep);
         try
         {
             Prototype code = StatementCompiler.Compile(source.Array, chunk);
@@ -94,13 +94,13 @@ internal static class BaseLibrary
 
     private static int CheckAny(NativeCall call)
     {
-        call.Any(1);
+        call.RequireArgument(1);
         return 0;
     }
 
     private static int Assert(NativeCall call)
     {
-        if (!call.Any(1).IsTrue)
+        if (!call.RequireArgument(1).IsTrue)
             throw new LuaError(call.TextOrNull(2)?.ToString() ?? "assertion failed!", ErrorPosition.None);
         foreach (ref readonly LuaValue argument in call.Arguments)
             call.Push(argument);
@@ -124,13 +124,13 @@ internal static class BaseLibrary
         int level = call.Integer(2, 1);
         LuaValue value = call[1];
         if (level > 0 && call.TextOrNull(1) is { } text)
-            value = call.Heap.NewString(call.State.Where(level) + text);
+            value = call.Heap.NewString(call.State.LocationPrefix(level) + text);
         throw new LuaError(value);
     }
 
     private static int GetMetatable(NativeCall call)
     {
-        LuaTable? metatable = call.Any(1).Object is LuaString ? call.State.StringMetatable : call[1].Table?.Metatable;
+        LuaTable? metatable = call.RequireArgument(1).Object is LuaString ? call.State.StringMetatable : call[1].Table?.Metatable;
         if (metatable is null)
             return call.Return(LuaValue.Nil);
         LuaValue shown = metatable[MetaNames.Metatable];
@@ -158,7 +158,7 @@ internal static class BaseLibrary
     private static int RawSet(NativeCall call)
     {
         call.Table(1);
-        (LuaValue key, LuaValue value) = (call.Any(2), call.Any(3));
+        (LuaValue key, LuaValue value) = (call.RequireArgument(2), call.RequireArgument(3));
         LuaTable table = call.WritableTable(1);
         table.Set(key, value);
         return call.Return(table);
@@ -183,7 +183,7 @@ internal static class BaseLibrary
         int radix = call.Integer(2, 10);
         if (radix == 10)
             return call.Return(
-                NumberText.TryConvert(call.Any(1), call.Heap, out double number) ? number : LuaValue.Nil);
+                NumberText.TryConvert(call.RequireArgument(1), call.Heap, out double number) ? number : LuaValue.Nil);
         LuaString text = call.Text(1);
         if (radix is < 2 or > 36)
             throw call.ArgumentError(2, "base out of range");
@@ -221,7 +221,7 @@ internal static class BaseLibrary
             throw new LuaError("too many results to unpack");
         for (int at = first; at <= last && at >= first; at++)
             call.Push(table[at]);
-        call.ChargeSteps((last - first) / 4);
+        call.ChargeCpuSteps((last - first) / 4);
         return call.Return();
     }
 }

@@ -17,25 +17,25 @@ internal sealed class GlobalTables
 
     public GlobalTables(LuaState state, Prelude prelude)
     {
-        Scripts = CreateForScripts(state, prelude);
-        Loading = CreateForLoading(state);
+        ForScripts = CreateForScripts(state, prelude);
+        ForFunctionLoad = CreateForLoading(state);
     }
 
-    public LuaTable Scripts { get; }
+    public LuaTable ForScripts { get; }
 
-    public LuaTable Loading { get; }
+    public LuaTable ForFunctionLoad { get; }
 
     /// <summary>Resets the state that a script can change: the cjson settings and the random seed.</summary>
     public void Reset(int seed)
     {
-        _json.Set(JsonOptions.Default);
+        _json.CopyFrom(JsonOptions.Default);
         _random.Seed(seed);
     }
 
     public void SetArguments(LuaTable? keys, LuaTable? arguments)
     {
-        Scripts[Keys] = keys;
-        Scripts[Arguments] = arguments;
+        ForScripts[Keys] = keys;
+        ForScripts[Arguments] = arguments;
     }
 
     private LuaTable CreateForScripts(LuaState state, Prelude prelude)
@@ -59,7 +59,7 @@ internal sealed class GlobalTables
         // To be deterministic, os.clock assumes 10 ns per interpreter step instead of reading a clock.
         clock.Add("clock", call => call.Return(state.StepsTaken / 1e8));
         state.StringMetatable = new LibraryTable(state).Add("__index", text.Table).Table;
-        LibraryTable.Protect(state.StringMetatable);
+        LibraryTable.MakeReadOnly(state.StringMetatable);
         Guard(state, globals.Table);
         return globals.Table;
 
@@ -78,7 +78,7 @@ internal sealed class GlobalTables
         {
             var register = new RegisterFunction($"{name}.register_function");
             var api = new LibraryTable(state).Add("register_function", register.Run);
-            RedisLibrary.AddLog(api);
+            RedisLibrary.AddLogAndVersion(api);
             Guard(state, api.Table);
             globals.Add(name, api.Table);
         }
@@ -90,7 +90,7 @@ internal sealed class GlobalTables
     private static void Guard(LuaState state, LuaTable table)
     {
         table.Metatable = new LibraryTable(state).Add("__index", FailMissing).Table;
-        LibraryTable.Protect(table);
+        LibraryTable.MakeReadOnly(table);
     }
 
     private static int FailMissing(NativeCall call) =>

@@ -9,5 +9,5 @@ internal static class JsonArrayMark
 
     public static LuaTable Create(Heap heap) => new(heap) { [Field] = true, IsReadOnly = true };
 
-    public static bool IsOn(LuaTable table) => table.Metatable is { } metatable && metatable[Field].IsTrue;
+    public static bool IsSetOn(LuaTable table) => table.Metatable is { } metatable && metatable[Field].IsTrue;
 }

@@ -122,7 +122,7 @@ internal ref struct JsonDecoder(ReadOnlySpan<byte> text, JsonOptions options, He
         }
         else if (TakeWord("null"u8))
         {
-            _token = new JsonToken(JsonKind.Null, start, LuaOpaque.Null);
+            _token = new JsonToken(JsonKind.Null, start, LuaUserdata.Null);
         }
         else if (options.DecodeInvalidNumbers == JsonOptions.On && IsInvalidNumber())
         {
@@ -160,7 +160,7 @@ internal ref struct JsonDecoder(ReadOnlySpan<byte> text, JsonOptions options, He
 
     private void ReadNumber(bool isAllowed)
     {
-        int length = isAllowed ? NumberText.LengthOf(_text[_at..]) : 0;
+        int length = isAllowed ? NumberText.NumberPrefixLength(_text[_at..]) : 0;
         if (length == 0 || !NumberText.TryParse(_text.Slice(_at, length), out double value))
         {
             _token = new JsonToken(JsonKind.Error, _at, Error: "invalid number");

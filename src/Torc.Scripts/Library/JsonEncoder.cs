@@ -23,7 +23,7 @@ internal sealed class JsonEncoder(NativeCall call, JsonOptions options) : IDispo
     {
         switch (value.Object)
         {
-            case null or LuaOpaque:
+            case null or LuaUserdata:
                 _to.Write("null"u8);
                 break;
             case LuaString text:
@@ -51,14 +51,14 @@ internal sealed class JsonEncoder(NativeCall call, JsonOptions options) : IDispo
             throw new LuaError($"Cannot serialise, excessive nesting ({depth})");
         if (_tables.TryFind(table, depth - 1, out Range bytes))
         {
-            _to.Repeat(bytes);
+            _to.AppendCopyOf(bytes);
             return;
         }
         if (_tables.IsOverBudget)
             throw new LuaError($"Cannot serialise, excessive nesting ({options.EncodeDepthMax + 1L})");
         var opened = _tables.Open(table, depth - 1, _to.Length);
-        call.ChargeSteps(1 + table.ArrayPart.Length / 4 + table.HashPart.Length / 2);
-        bool isMarked = JsonArrayMark.IsOn(table);
+        call.ChargeCpuSteps(1 + table.ArrayPart.Length / 4 + table.HashPart.Length / 2);
+        bool isMarked = JsonArrayMark.IsSetOn(table);
         int length = isMarked ? table.Length() : ArrayLength(table);
         if (isMarked || length > 0)
             WriteArray(table, length, depth);
@@ -78,8 +78,8 @@ internal sealed class JsonEncoder(NativeCall call, JsonOptions options) : IDispo
             // As in Redis, keys that do not fit in 32 bits are ignored.
             last = Math.Max(last, LuaArithmetic.ToInt32(key.Number));
         }
-        bool isSparse = options.SparseRatio > 0 && last > count * (double)options.SparseRatio && last > options.SparseSafe;
-        if (isSparse && options.ConvertSparse == JsonOptions.Off)
+        bool isSparse = options.SparseRatio > 0 && last > count * (double)options.SparseRatio && last > options.NeverSparseUpTo;
+        if (isSparse && options.SparseAsObject == JsonOptions.Off)
             throw Error("table", "excessively sparse array");
         return isSparse ? -1 : last;
     }
@@ -139,7 +139,7 @@ internal sealed class JsonEncoder(NativeCall call, JsonOptions options) : IDispo
         }
         else
         {
-            _to.Write(Encoding.ASCII.GetBytes(NumberText.General(value, options.Precision, keepsZeros: false)));
+            _to.Write(Encoding.ASCII.GetBytes(NumberText.FormatGeneral(value, options.Precision, keepsZeros: false)));
         }
     }
 

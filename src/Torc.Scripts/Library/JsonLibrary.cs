@@ -12,11 +12,11 @@ internal static class JsonLibrary
         .Add("encode_sparse_array", call =>
         {
             CheckCount(call, 3);
-            (int convert, int ratio, int safe) = (options.ConvertSparse, options.SparseRatio, options.SparseSafe);
+            (int convert, int ratio, int safe) = (options.SparseAsObject, options.SparseRatio, options.NeverSparseUpTo);
             EnumSetting(call, 1, ref convert, ["off", "on"]);
             IntegerSetting(call, 2, ref ratio, 0, int.MaxValue);
             IntegerSetting(call, 3, ref safe, 0, int.MaxValue);
-            (options.ConvertSparse, options.SparseRatio, options.SparseSafe) = (convert, ratio, safe);
+            (options.SparseAsObject, options.SparseRatio, options.NeverSparseUpTo) = (convert, ratio, safe);
             return call.Return();
         })
         .AddSetting("encode_max_depth", call => options.EncodeDepthMax = IntegerSetting(call, options.EncodeDepthMax, int.MaxValue))
@@ -33,7 +33,7 @@ internal static class JsonLibrary
             Add(another, new JsonOptions());
             return call.Return(another.Table);
         })
-        .Add("null", LuaOpaque.Null)
+        .Add("null", LuaUserdata.Null)
         .Add("_NAME", "cjson")
         .Add("_VERSION", "2.1.0");
 
@@ -64,7 +64,7 @@ internal static class JsonLibrary
             throw new LuaError("JSON parser does not support UTF-16 or UTF-32");
         var decoder = new JsonDecoder(text.Bytes, options, call.Heap);
         LuaValue value = decoder.ReadDocument();
-        call.ChargeSteps(text.Length / 8);
+        call.ChargeCpuSteps(text.Length / 8);
         return call.Return(value);
     }
 

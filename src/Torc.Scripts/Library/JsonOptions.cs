@@ -24,7 +24,7 @@ internal sealed class JsonOptions
     public int KeepBuffer { get; set; } = On;
 
     /// <summary>Whether a table that is too sparse for an array becomes an object instead of an error.</summary>
-    public int ConvertSparse { get; set; } = Off;
+    public int SparseAsObject { get; set; } = Off;
 
     /// <summary>
     /// An array is too sparse if its highest index exceeds its number of items times this ratio. 0 disables the check.
@@ -32,12 +32,12 @@ internal sealed class JsonOptions
     public int SparseRatio { get; set; } = 2;
 
     /// <summary>Up to this index an array is never too sparse.</summary>
-    public int SparseSafe { get; set; } = 10;
+    public int NeverSparseUpTo { get; set; } = 10;
 
     public static JsonOptions Default { get; } = new();
 
     /// <summary>Copies all settings from another instance.</summary>
-    public void Set(JsonOptions other)
+    public void CopyFrom(JsonOptions other)
     {
         EncodeDepthMax = other.EncodeDepthMax;
         DecodeDepthMax = other.DecodeDepthMax;
@@ -46,8 +46,8 @@ internal sealed class JsonOptions
         DecodeInvalidNumbers = other.DecodeInvalidNumbers;
         MarkArrays = other.MarkArrays;
         KeepBuffer = other.KeepBuffer;
-        ConvertSparse = other.ConvertSparse;
+        SparseAsObject = other.SparseAsObject;
         SparseRatio = other.SparseRatio;
-        SparseSafe = other.SparseSafe;
+        NeverSparseUpTo = other.NeverSparseUpTo;
     }
 }

@@ -13,9 +13,9 @@ internal sealed class LibraryTable(LuaState state, LuaTable table)
 
     public LuaTable Table => table;
 
-    public LibraryTable Add(string name, NativeBody body, Special special = Special.None, LuaValue upvalue = default)
+    public LibraryTable Add(string name, NativeBody body, Intrinsic intrinsic = Intrinsic.None, LuaValue upvalue = default)
     {
-        table[LuaString.Constant(name)] = new NativeFunction(state.Heap, body, special) { Upvalue = upvalue };
+        table[LuaString.Constant(name)] = new NativeFunction(state.Heap, body, intrinsic) { Upvalue = upvalue };
         return this;
     }
 
@@ -30,18 +30,18 @@ internal sealed class LibraryTable(LuaState state, LuaTable table)
     /// <summary>
     /// Recursively makes a table read-only, and excludes it and its contents from the script's memory limit.
     /// </summary>
-    public static void Protect(LuaTable table)
+    public static void MakeReadOnly(LuaTable table)
     {
         table.IsReadOnly = true;
-        table.MarkEpoch = Heap.Uncounted;
+        table.MarkEpoch = Heap.ExemptFromAccounting;
         foreach (ref readonly TableNode node in table.HashPart)
         {
             if (node.Value.Object is LuaTable { IsReadOnly: false } inner)
-                Protect(inner);
+                MakeReadOnly(inner);
             else if (node.Value.Object is LuaObject other)
-                other.MarkEpoch = Heap.Uncounted;
+                other.MarkEpoch = Heap.ExemptFromAccounting;
         }
         if (table.Metatable is { IsReadOnly: false } metatable)
-            Protect(metatable);
+            MakeReadOnly(metatable);
     }
 }

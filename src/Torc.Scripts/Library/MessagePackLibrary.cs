@@ -42,10 +42,10 @@ internal static class MessagePackLibrary
         var values = new List<LuaValue>();
         while (!reader.IsAtEnd && (limit == 0 || values.Count < limit))
         {
-            call.Heap.Charge(NativeCall.ListedResultBytes);
+            call.Heap.ChargeMemory(NativeCall.ListedResultBytes);
             values.Add(reader.Read());
         }
-        call.ChargeSteps(text.Length / 8);
+        call.ChargeCpuSteps(text.Length / 8);
         if (limit > 0 || offset > 0)
             call.Push(reader.IsAtEnd ? -1 : reader.Offset);
         foreach (LuaValue value in values)

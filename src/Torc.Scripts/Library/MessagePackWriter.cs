@@ -40,7 +40,7 @@ internal ref struct MessagePackWriter(NativeCall call, TextBuilder to)
     {
         if (_tables.TryFind(table, depth, out Range bytes))
         {
-            to.Repeat(bytes);
+            to.AppendCopyOf(bytes);
             return;
         }
         var opened = _tables.Open(table, depth, to.Length);
@@ -54,7 +54,7 @@ internal ref struct MessagePackWriter(NativeCall call, TextBuilder to)
     private void WriteTable(LuaTable table, int depth)
     {
         (int count, bool isArray) = Measure(table);
-        call.ChargeSteps(1 + count);
+        call.ChargeCpuSteps(1 + count);
         if (isArray)
         {
             WriteHeader(count, 0x90, 16, 0xDB);

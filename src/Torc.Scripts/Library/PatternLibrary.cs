@@ -7,7 +7,7 @@ namespace Torc.Scripts.Library;
 /// <summary>The pattern-matching functions of Lua's <c>string</c> library.</summary>
 internal static class PatternLibrary
 {
-    private const int MatcherStepsPerStep = 2;
+    private const int MatcherStepsPerCpuStep = 2;
     private const int PlainPrefixBytes = 256;
 
     private static readonly SearchValues<byte> Specials = SearchValues.Create("^$*+?.([%-"u8);
@@ -55,7 +55,7 @@ internal static class PatternLibrary
         }
         finally
         {
-            call.ChargeSteps((matcher.Steps - stepsBefore + 1) / MatcherStepsPerStep);
+            call.ChargeCpuSteps((matcher.Steps - stepsBefore + 1) / MatcherStepsPerCpuStep);
         }
     }
 
@@ -77,7 +77,7 @@ internal static class PatternLibrary
             int equal = text[at..].CommonPrefixLength(wanted);
             if (equal == wanted.Length)
                 return at;
-            call.ChargeSteps(equal / PatternMatcher.ComparedBytesPerStep);
+            call.ChargeCpuSteps(equal / PatternMatcher.ComparedBytesPerStep);
             steps += equal / PatternMatcher.ComparedBytesPerStep;
             if (steps > PatternMatcher.StepsMaxFor(text.Length))
                 throw new LuaError("pattern too complex");
@@ -101,7 +101,7 @@ internal static class PatternLibrary
         if (isFind && (call[4].IsTrue || !pattern.ContainsAny(Specials)))
         {
             int found = FindPlain(call, text[start..], pattern);
-            call.ChargeSteps((found < 0 ? text.Length - start : found + pattern.Length) / 64);
+            call.ChargeCpuSteps((found < 0 ? text.Length - start : found + pattern.Length) / 64);
             return found < 0 ? call.Return(LuaValue.Nil) : call.Return(start + found + 1, start + found + pattern.Length);
         }
         var matcher = new PatternMatcher(text, pattern);
@@ -139,7 +139,7 @@ internal static class PatternLibrary
         LuaValue replacement = call[3];
         int limit = call.Integer(4, text.Length + 1);
         if (replacement.Object is LuaFunction or LuaTable)
-            return NativeFunction.Forward;
+            return NativeFunction.ForwardToLua;
         if (call.TextOrNull(3) is not { } template)
             throw call.ArgumentError(3, "string/function/table expected");
         using var result = new TextBuilder(call.Heap);

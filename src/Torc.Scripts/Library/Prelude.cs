@@ -137,12 +137,12 @@ internal sealed class Prelude
     public Prelude(LuaState state)
     {
         Next = new NativeFunction(state.Heap, BaseLibrary.Next);
-        NextItem = new NativeFunction(state.Heap, BaseLibrary.NextItem);
+        IpairsNext = new NativeFunction(state.Heap, BaseLibrary.IpairsNext);
     }
 
     public NativeFunction Next { get; }
 
-    public NativeFunction NextItem { get; }
+    public NativeFunction IpairsNext { get; }
 
     public LuaValue Replace => _functions[0];
 
@@ -169,9 +169,9 @@ internal sealed class Prelude
             Native(Fail), Native(call => call.Return(PatternLibrary.IsAnchored(call.Text(1).Bytes))), Native(BaseLibrary.LoadString),
             Native(call => call.Return(call.Integer(1))),
         ];
-        thread.Ensure(arguments.Length);
+        thread.EnsureStack(arguments.Length);
         arguments.CopyTo(thread.Stack.AsSpan());
-        state.Steps = int.MaxValue;
+        state.StepsLeft = int.MaxValue;
         state.Signal = Signal.None;
         calls.Call(0, arguments.Length - 1, new Destination(0, _functions.Length));
         interpreter.Run();
@@ -185,8 +185,8 @@ internal sealed class Prelude
     {
         LuaState state = call.State;
         int level = 1;
-        while (state.Thread.Depth > level && state.Thread.Frames[state.Thread.Depth - level].Closure?.Prototype.Chunk.Length == 0)
+        while (state.Thread.Depth > level && state.Thread.Frames[state.Thread.Depth - level].Closure?.Prototype.ChunkName.Length == 0)
             level++;
-        throw new LuaError(state.Where(level) + call.Text(1), ErrorPosition.None);
+        throw new LuaError(state.LocationPrefix(level) + call.Text(1), ErrorPosition.None);
     }
 }

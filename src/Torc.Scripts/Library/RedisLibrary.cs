@@ -15,13 +15,13 @@ internal static class RedisLibrary
 
     public static void Add(LibraryTable table)
     {
-        AddLog(table);
+        AddLogAndVersion(table);
         table
-            .Add("call", call => WriteCommand(call, returnsErrors: false), Special.Call)
-            .Add("pcall", call => WriteCommand(call, returnsErrors: true), Special.ProtectedCall)
-            .Add("acl_check_cmd", call => WriteCommand(call, returnsErrors: false), Special.Permission)
+            .Add("call", call => WriteCommand(call, returnsErrors: false), Intrinsic.RedisCall)
+            .Add("pcall", call => WriteCommand(call, returnsErrors: true), Intrinsic.RedisPcall)
+            .Add("acl_check_cmd", call => WriteCommand(call, returnsErrors: false), Intrinsic.AclCheck)
             .Add("sha1hex", HashText)
-            .Add("error_reply", call => call.Return(HasSingleString(call) ? ReplyReader.Message(WithoutDash(call.Text(1).Bytes), call.Heap) : WrongArguments(call)))
+            .Add("error_reply", call => call.Return(HasSingleString(call) ? ReplyReader.ErrorTableOf(WithoutDash(call.Text(1).Bytes), call.Heap) : WrongArguments(call)))
             .Add("status_reply", call => call.Return(HasSingleString(call) ? ReplyReader.Wrap(call.Heap, ReplyNames.Ok, call[1]) : WrongArguments(call)))
             .Add("setresp", SetProtocol)
             .Add("set_repl", SetReplication)
@@ -32,7 +32,7 @@ internal static class RedisLibrary
     }
 
     /// <summary>Adds logging and the version constants, which are also available during FUNCTION LOAD.</summary>
-    public static void AddLog(LibraryTable table)
+    public static void AddLogAndVersion(LibraryTable table)
     {
         table.Add("log", Log).Add("REDIS_VERSION", Version).Add("REDIS_VERSION_NUM", VersionNumber);
         for (int level = 0; level < LogLevels.Length; level++)
@@ -58,7 +58,7 @@ internal static class RedisLibrary
         {
             if (argument.Object is LuaString text)
             {
-                call.Heap.Charge(text.Length);
+                call.Heap.ChargeMemory(text.Length);
                 command.Add(text.Bytes);
             }
             else if (argument.IsNumber)
@@ -82,7 +82,7 @@ internal static class RedisLibrary
         if (call.Count != 1)
             throw Error("wrong number of arguments", call.Heap);
         ReadOnlySpan<byte> text = call.TextOrNull(1) is { } hashed ? hashed.Bytes : default;
-        call.ChargeSteps(text.Length / 16);
+        call.ChargeCpuSteps(text.Length / 16);
         return call.Return(call.Heap.NewString(ScriptHash.Compute(text)));
     }
 

@@ -9,12 +9,12 @@ internal sealed class RegisterFunction(string ownName)
 {
     public int Run(NativeCall call)
     {
-        LoadedLibrary library = call.State.Loading
+        LoadedLibrary library = call.State.LoadingLibrary
             ?? throw Error(call, $"{ownName} can only be called on FUNCTION LOAD command");
         if (call.Count is not (1 or 2))
             throw Error(call, $"wrong number of arguments to {ownName}");
         (ScriptFunction function, LuaFunction callback) = call.Count == 1 ? ReadNamed(call) : ReadPositional(call);
-        if (FunctionLibrary.CheckName(function.Name, call.State.Dialect.FunctionNameSubject) is { } problem)
+        if (FunctionLibrary.CheckName(function.Name, call.State.Dialect.FunctionNameErrorPrefix) is { } problem)
             throw Error(call, problem);
         if (!library.Functions.TryAdd(function.Name, (function, callback)))
             throw Error(call, "Function already exists in the library");

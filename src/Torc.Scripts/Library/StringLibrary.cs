@@ -41,8 +41,8 @@ internal static class StringLibrary
     private static byte[] Copy(NativeCall call)
     {
         LuaString text = call.Text(1);
-        call.Heap.Charge(text.Length + LuaString.OverheadBytes);
-        call.ChargeSteps(text.Length / BytesPerStep);
+        call.Heap.ChargeMemory(text.Length + LuaString.OverheadBytes);
+        call.ChargeCpuSteps(text.Length / BytesPerStep);
         return text.Bytes.ToArray();
     }
 
@@ -50,7 +50,7 @@ internal static class StringLibrary
     {
         byte[] bytes = Copy(call);
         bytes.AsSpan().Reverse();
-        return call.Return(Heap.Adopt(bytes));
+        return call.Return(Heap.WrapAsString(bytes));
     }
 
     /// <summary>
@@ -64,7 +64,7 @@ internal static class StringLibrary
             if (letter >= first && letter <= last)
                 letter ^= 0x20;
         }
-        return call.Return(Heap.Adopt(bytes));
+        return call.Return(Heap.WrapAsString(bytes));
     }
 
     private static int Bytes(NativeCall call)
@@ -72,10 +72,10 @@ internal static class StringLibrary
         LuaString text = call.Text(1);
         int first = call.Integer(2, 1), start = Math.Max(ToPosition(first, text.Length), 1);
         int end = Math.Min(ToPosition(call.Integer(3, start), text.Length), text.Length);
-        call.CheckRoom(end - start, "string slice too long");
+        call.CheckStackRoom(end - start, "string slice too long");
         for (int at = start; at <= end; at++)
             call.Push(text.Bytes[at - 1]);
-        call.ChargeSteps(Math.Max(end - start, 0) / ResultsPerStep);
+        call.ChargeCpuSteps(Math.Max(end - start, 0) / ResultsPerStep);
         return call.Return();
     }
 
@@ -96,14 +96,14 @@ internal static class StringLibrary
         long length = text.Length * (long)Math.Max(call.Integer(2), 0);
         if (length == 0)
             return call.Return(LuaString.Empty);
-        call.Heap.Charge(length + LuaString.OverheadBytes);
+        call.Heap.ChargeMemory(length + LuaString.OverheadBytes);
         if (length > Array.MaxLength)
             throw new LuaError(LuaError.OutOfMemoryText);
-        call.ChargeSteps(length / BytesPerStep);
+        call.ChargeCpuSteps(length / BytesPerStep);
         byte[] repeated = GC.AllocateUninitializedArray<byte>((int)length);
         text.Bytes.CopyTo(repeated);
         for (int done = text.Length; done < repeated.Length; done *= 2)
             repeated.AsSpan(0, Math.Min(done, repeated.Length - done)).CopyTo(repeated.AsSpan(done));
-        return call.Return(Heap.Adopt(repeated));
+        return call.Return(Heap.WrapAsString(repeated));
     }
 }

@@ -53,7 +53,7 @@ internal ref struct StructFormat(NativeCall call, ReadOnlySpan<byte> format)
     }
 
     /// <summary>Applies a control option, which sets the byte order or alignment of the following options.</summary>
-    public void Apply()
+    public void ApplyControlOption()
     {
         if (Option is '>' or '<')
             IsBigEndian = Option == '>';

@@ -37,7 +37,7 @@ internal static class StructLibrary
                     to.WriteZeros(format.Option == 's' ? 1 : 0);
                     break;
                 default:
-                    format.Apply();
+                    format.ApplyControlOption();
                     break;
             }
         }
@@ -84,7 +84,7 @@ internal static class StructLibrary
                 throw call.ArgumentError(1, "option 'c0' has no fixed size");
             total += format.Padding(total) + format.Size;
             if (!char.IsAsciiLetterOrDigit(format.Option))
-                format.Apply();
+                format.ApplyControlOption();
         }
         return call.Return(total);
     }
@@ -100,7 +100,7 @@ internal static class StructLibrary
         var values = new List<LuaValue>();
         while (format.Next())
         {
-            call.Heap.Charge(NativeCall.ListedResultBytes);
+            call.Heap.ChargeMemory(NativeCall.ListedResultBytes);
             at += format.Padding(at);
             ReadOnlySpan<byte> bytes = Take(call, data, at, format.Size);
             at += format.Size;
@@ -129,7 +129,7 @@ internal static class StructLibrary
                     at += end + 1;
                     break;
                 default:
-                    format.Apply();
+                    format.ApplyControlOption();
                     break;
             }
         }

@@ -13,8 +13,8 @@ internal static class TableLibrary
 
     public static void Add(LibraryTable table, Prelude prelude) => table
         .Add("concat", Concat)
-        .Add("foreach", call => call.Table(1) is not null && call.Function(2) is not null ? NativeFunction.Forward : 0, upvalue: prelude.ForEach)
-        .Add("foreachi", call => call.Table(1) is not null && call.Function(2) is not null ? NativeFunction.Forward : 0, upvalue: prelude.ForEachItem)
+        .Add("foreach", call => call.Table(1) is not null && call.Function(2) is not null ? NativeFunction.ForwardToLua : 0, upvalue: prelude.ForEach)
+        .Add("foreachi", call => call.Table(1) is not null && call.Function(2) is not null ? NativeFunction.ForwardToLua : 0, upvalue: prelude.ForEachItem)
         .Add("getn", call => call.Return(call.Table(1).Length()))
         .Add("insert", Insert, upvalue: prelude.Insert)
         .Add("maxn", FindLargestKey)
@@ -31,7 +31,7 @@ internal static class TableLibrary
         for (int at = first; at <= last; at++)
         {
             if (at % ItemsPerStep == 0)
-                call.ChargeSteps(1);
+                call.ChargeCpuSteps(1);
             LuaValue value = table[at];
             if (value.IsNumber)
                 to.Advance(NumberText.Format(value.Number, to.GetSpan(40)));
@@ -43,7 +43,7 @@ internal static class TableLibrary
                 break; // also avoids an overflow if last is int.MaxValue
             to.Write(separator.Bytes);
         }
-        call.ChargeSteps(to.Length / 64);
+        call.ChargeCpuSteps(to.Length / 64);
         return call.Return(call.Heap.NewString(to.Written));
     }
 
@@ -58,8 +58,8 @@ internal static class TableLibrary
         end = Math.Max(end, position);
         call.WritableTable(1);
         if (HasHole(table, position, end))
-            return NativeFunction.Forward;
-        call.ChargeSteps((end - position) / ItemsPerStep);
+            return NativeFunction.ForwardToLua;
+        call.ChargeCpuSteps((end - position) / ItemsPerStep);
         for (int at = end; at > position; at--)
             table[at] = table[at - 1];
         table[position] = call[call.Count];
@@ -74,9 +74,9 @@ internal static class TableLibrary
             return 0;
         call.WritableTable(1);
         if (HasHole(table, position, end))
-            return NativeFunction.Forward;
+            return NativeFunction.ForwardToLua;
         LuaValue removed = table[position];
-        call.ChargeSteps((end - position) / ItemsPerStep);
+        call.ChargeCpuSteps((end - position) / ItemsPerStep);
         for (int at = position; at < end; at++)
             table[at] = table[at + 1];
         table[end] = default;
@@ -108,7 +108,7 @@ internal static class TableLibrary
             if (node.Key.IsNumber && !node.Value.IsNil)
                 largest = Math.Max(largest, node.Key.Number);
         }
-        call.ChargeSteps((table.ArrayPart.Length + table.HashPart.Length) / ItemsPerStep);
+        call.ChargeCpuSteps((table.ArrayPart.Length + table.HashPart.Length) / ItemsPerStep);
         return call.Return(largest);
     }
 
@@ -124,9 +124,9 @@ internal static class TableLibrary
         call.WritableTable(1);
         int count = table.Length();
         if (!call[2].IsNil || count < 2 || count > table.ArrayPart.Length)
-            return NativeFunction.Forward;
+            return NativeFunction.ForwardToLua;
         ReadOnlySpan<LuaValue> items = table.ArrayPart[..count];
-        call.ChargeSteps(count / ItemsPerStep);
+        call.ChargeCpuSteps(count / ItemsPerStep);
         bool areNumbers = items[0].IsNumber;
         foreach (ref readonly LuaValue item in items)
         {
@@ -134,9 +134,9 @@ internal static class TableLibrary
                 ? item.IsNumber && !double.IsNaN(item.Number)
                 : item.Text is { Length: <= SortedTextBytesMax };
             if (!isSortable)
-                return NativeFunction.Forward;
+                return NativeFunction.ForwardToLua;
         }
-        call.ChargeSteps((long)count * System.Numerics.BitOperations.Log2((uint)count) / ItemsPerStep);
+        call.ChargeCpuSteps((long)count * System.Numerics.BitOperations.Log2((uint)count) / ItemsPerStep);
         LuaValue[] sorted = items.ToArray();
         if (areNumbers)
             sorted.AsSpan().Sort(static (left, right) => left.Number.CompareTo(right.Number));

@@ -40,7 +40,7 @@ internal sealed class TextBuilder(Heap heap, int capacity = 256) : IDisposable
     public void Advance(int length) => _bytes.Advance(length);
 
     /// <summary>Appends a copy of a range that was written earlier.</summary>
-    public void Repeat(Range part)
+    public void AppendCopyOf(Range part)
     {
         Span<byte> room = GetSpan(Written[part].Length);
         Written[part].CopyTo(room);
@@ -60,7 +60,7 @@ internal sealed class TextBuilder(Heap heap, int capacity = 256) : IDisposable
         if (_bytes.Length + (long)length <= _charged)
             return;
         int more = length + ChargeAheadBytes;
-        heap.Charge(more);
+        heap.ChargeMemory(more);
         _charged = checked(_bytes.Length + more);
     }
 }

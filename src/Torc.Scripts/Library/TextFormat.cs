@@ -145,7 +145,7 @@ internal static class TextFormat
         {
             'e' => NumberText.Scientific(magnitude, precision),
             'f' => NumberText.Fixed(magnitude, precision),
-            _ => NumberText.General(magnitude, precision, conversion.Has(Flags.Alternate)),
+            _ => NumberText.FormatGeneral(magnitude, precision, conversion.Has(Flags.Alternate)),
         };
         if (char.IsAsciiLetterUpper(conversion.Kind))
             text = text.ToUpperInvariant();

@@ -53,7 +53,7 @@ public static class MappedRows
         to.WriteUInt64(BitConverter.DoubleToUInt64Bits(score));
     }
 
-    internal static LuaString TextOf(MappedKind kind) => Texts[(int)kind];
+    internal static LuaString LuaNameOf(MappedKind kind) => Texts[(int)kind];
 
     /// <summary>Decodes the count and items that follow a row's key into a Lua value.</summary>
     internal static LuaValue ReadValue(ref ByteReader from, MappedKind kind, Heap heap)
@@ -64,10 +64,10 @@ public static class MappedRows
         if (kind == MappedKind.Json)
         {
             ReadOnlySpan<byte> text = from.ReadBlob();
-            heap.ChargeSteps(text.Length / 2);
+            heap.ChargeCpuSteps(text.Length / 2);
             return new JsonDecoder(text, JsonOptions.Default, heap).ReadDocument();
         }
-        heap.ChargeSteps(count * 8L);
+        heap.ChargeCpuSteps(count * 8L);
         bool hasPairs = kind is MappedKind.Hash or MappedKind.SortedSet;
         LuaTable table = hasPairs ? new LuaTable(heap, 0, count / 2) : new LuaTable(heap, count);
         for (int at = 1; at <= count; at += hasPairs ? 2 : 1)

@@ -18,13 +18,13 @@ internal sealed class ValueReader
     /// <summary>Reads a value. A table is empty until <see cref="Continue"/> has filled it.</summary>
     public LuaValue Begin(ref ByteReader from, Heap heap)
     {
-        heap.ChargeSteps(ValueWriter.StepsPerValue);
+        heap.ChargeCpuSteps(ValueWriter.StepsPerValue);
         byte kind = from.ReadByte();
         if (kind < ValueWriter.Table)
         {
             return kind switch
             {
-                ValueWriter.Null => LuaOpaque.Null,
+                ValueWriter.Null => LuaUserdata.Null,
                 ValueWriter.Number => BitConverter.UInt64BitsToDouble(from.ReadUInt64()),
                 ValueWriter.Text => heap.NewString(from.ReadBlob()),
                 _ => new LuaValue(kind == ValueWriter.True),
@@ -51,7 +51,7 @@ internal sealed class ValueReader
                 innermost.Table.Set(innermost.Key = Begin(ref from, heap), true);
             else
                 innermost.Table.Set(innermost.Key, Begin(ref from, heap));
-            if (heap.Steps <= 0)
+            if (heap.StepsLeft <= 0)
                 return;
         }
     }

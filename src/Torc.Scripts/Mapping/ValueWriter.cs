@@ -33,7 +33,7 @@ internal sealed class ValueWriter(ByteWriter to, RespProtocol? replyProtocol, lo
     public void Begin(in LuaValue value, Heap heap)
     {
         Validate(value, _open.Count);
-        heap.ChargeSteps(StepsPerValue + ((value.Text?.Length ?? 0) / BytesPerStep));
+        heap.ChargeCpuSteps(StepsPerValue + ((value.Text?.Length ?? 0) / BytesPerStep));
         if (value.Table is { } table)
             Open(table, heap);
         else if (replyProtocol is { } protocol)
@@ -54,7 +54,7 @@ internal sealed class ValueWriter(ByteWriter to, RespProtocol? replyProtocol, lo
                 Begin(innermost.Current, heap);
             else
                 _open.Pop().Dispose();
-            if (heap.Steps <= 0)
+            if (heap.StepsLeft <= 0)
                 return;
         }
     }
@@ -76,7 +76,7 @@ internal sealed class ValueWriter(ByteWriter to, RespProtocol? replyProtocol, lo
 
     private void Open(LuaTable table, Heap heap)
     {
-        heap.ChargeSteps(table.ArrayPart.Length + table.HashPart.Length);
+        heap.ChargeCpuSteps(table.ArrayPart.Length + table.HashPart.Length);
         int count = CountPairs(table, out bool isArray);
         if (replyProtocol is not { } protocol)
         {
@@ -96,7 +96,7 @@ internal sealed class ValueWriter(ByteWriter to, RespProtocol? replyProtocol, lo
 
     private void Encode(in LuaValue value)
     {
-        to.WriteByte(value.Object switch { LuaString => Text, LuaOpaque => Null, _ => value.IsNumber ? Number : value.IsTrue ? True : False });
+        to.WriteByte(value.Object switch { LuaString => Text, LuaUserdata => Null, _ => value.IsNumber ? Number : value.IsTrue ? True : False });
         if (value.IsNumber)
             to.WriteUInt64(BitConverter.DoubleToUInt64Bits(value.Number));
         if (value.Text is { } text)
@@ -125,7 +125,7 @@ internal sealed class ValueWriter(ByteWriter to, RespProtocol? replyProtocol, lo
     {
         if (to.Length + (long)(value.Text?.Length ?? 0) > bytesMax)
             throw new LuaError(LuaError.OutOfMemoryText);
-        if (value.Object is LuaObject and not (LuaString or LuaTable or LuaOpaque))
+        if (value.Object is LuaObject and not (LuaString or LuaTable or LuaUserdata))
             throw new LuaError($"a {value.TypeName} cannot be emitted or returned", ErrorPosition.None);
         if (depth == DepthMax)
             throw new LuaError($"a table that is emitted or returned is nested deeper than {DepthMax}, or "

@@ -20,5 +20,5 @@ internal static class ReplyNames
     /// <summary>
     /// Redis sets this field on a command's error, to show that the error statistics have already counted it.
     /// </summary>
-    public static readonly LuaString IsCounted = LuaString.Constant("ignore_error_stats_update");
+    public static readonly LuaString IgnoreErrorStats = LuaString.Constant("ignore_error_stats_update");
 }

@@ -27,7 +27,7 @@ internal ref struct ReplyReader(ReadOnlySpan<byte> reply, Heap heap)
             case (byte)'+':
                 return Wrap(ReplyNames.Ok, heap.NewString(line));
             case (byte)'-':
-                return ErrorTable(line, heap);
+                return CommandErrorTable(line, heap);
             case (byte)'*':
                 return Integer(line) is >= 0 and long count ? ReadArray((int)count) : false;
             case (byte)'%':
@@ -54,15 +54,15 @@ internal ref struct ReplyReader(ReadOnlySpan<byte> reply, Heap heap)
     /// <summary>
     /// Creates the table that represents an error. Its <c>err</c> field has the error code and the message.
     /// </summary>
-    public static LuaTable ErrorTable(ReadOnlySpan<byte> text, Heap heap)
+    public static LuaTable CommandErrorTable(ReadOnlySpan<byte> text, Heap heap)
     {
-        LuaTable error = Message(text, heap);
-        error[ReplyNames.IsCounted] = true;
+        LuaTable error = ErrorTableOf(text, heap);
+        error[ReplyNames.IgnoreErrorStats] = true;
         return error;
     }
 
-    /// <inheritdoc cref="ErrorTable"/>
-    public static LuaTable Message(ReadOnlySpan<byte> text, Heap heap)
+    /// <inheritdoc cref="CommandErrorTable"/>
+    public static LuaTable ErrorTableOf(ReadOnlySpan<byte> text, Heap heap)
     {
         int codeEnd = text.IndexOf((byte)' ');
         ReadOnlySpan<byte> code = codeEnd < 0 ? "ERR"u8 : text[..codeEnd], message = text[(codeEnd + 1)..].Trim("\r\n"u8);

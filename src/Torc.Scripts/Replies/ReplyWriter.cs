@@ -16,7 +16,7 @@ internal sealed class ReplyWriter(ByteWriter to, Heap heap)
     private const int ChargeIntervalBytes = 1 << 16;
 
     private long _charged;
-    private WrittenTables _tables;
+    private WrittenTables _writtenTables;
 
     /// <summary>The number of tables and table slots that were traversed for the last reply.</summary>
     public long SlotsWalked { get; private set; }
@@ -33,15 +33,15 @@ internal sealed class ReplyWriter(ByteWriter to, Heap heap)
     public void Write(in LuaValue value)
     {
         _charged = 0;
-        _tables = new WrittenTables(DepthMax);
+        _writtenTables = new WrittenTables(DepthMax);
         try
         {
             Write(value, 0);
         }
         finally
         {
-            SlotsWalked = _tables.Slots;
-            _tables = default;
+            SlotsWalked = _writtenTables.SlotsTraversed;
+            _writtenTables = default;
         }
     }
 
@@ -49,7 +49,7 @@ internal sealed class ReplyWriter(ByteWriter to, Heap heap)
     {
         if (to.Length - _charged > ChargeIntervalBytes)
         {
-            heap.Charge(to.Length - _charged);
+            heap.ChargeMemory(to.Length - _charged);
             _charged = to.Length;
         }
         if (value.Object is LuaString text)
@@ -77,22 +77,22 @@ internal sealed class ReplyWriter(ByteWriter to, Heap heap)
     /// <summary>Writes a table, or copies its earlier output if the same table was already written.</summary>
     private void WriteOrRepeat(LuaTable table, int depth)
     {
-        if (_tables.TryFind(table, depth, out Range bytes))
+        if (_writtenTables.TryFind(table, depth, out Range bytes))
         {
             Repeat(bytes);
             return;
         }
-        if (_tables.IsOverBudget)
+        if (_writtenTables.IsOverBudget)
             throw new LuaError("reached lua stack limit");
-        var opened = _tables.Open(table, depth, to.Length);
+        var opened = _writtenTables.Open(table, depth, to.Length);
         WriteTable(table, depth);
-        _tables.Close(table, depth, opened, to.Length);
+        _writtenTables.Close(table, depth, opened, to.Length);
     }
 
     private void Repeat(Range part)
     {
         int length = to.Written[part].Length;
-        heap.Charge(length);
+        heap.ChargeMemory(length);
         _charged += length;
         Span<byte> room = to.GetSpan(length);
         to.Written[part].CopyTo(room);

@@ -26,7 +26,7 @@ internal sealed class Calls(LuaState state, Operators operators)
             case LuaClosure closure:
                 Enter(closure, function + 1, count, destination);
                 break;
-            case NativeFunction { Special: Special.None } native:
+            case NativeFunction { Intrinsic: Intrinsic.None } native:
                 int results = _native.Run(native.Body, function + 1, count);
                 if (results < 0)
                 {
@@ -50,7 +50,7 @@ internal sealed class Calls(LuaState state, Operators operators)
     public void TailCall(int function, int count)
     {
         LuaThread thread = state.Thread;
-        ref Frame frame = ref thread.Current;
+        ref Frame frame = ref thread.CurrentFrame;
         Destination destination = frame.Destination;
         if (thread.Stack[function].Object is not LuaClosure closure)
         {
@@ -67,7 +67,7 @@ internal sealed class Calls(LuaState state, Operators operators)
     public void Return(int first, int count)
     {
         LuaThread thread = state.Thread;
-        Destination destination = thread.Current.Destination;
+        Destination destination = thread.CurrentFrame.Destination;
         thread.Pop();
         Deliver(thread.Stack.AsSpan(first, count), destination);
     }
@@ -78,33 +78,33 @@ internal sealed class Calls(LuaState state, Operators operators)
     public void Deliver(ReadOnlySpan<LuaValue> values, in Destination destination)
     {
         LuaThread thread = state.Thread;
-        if (destination is { Wanted: 1, Delivery: Delivery.Values } && thread.Depth > 0 && thread.Current.Kind == FrameKind.Lua)
+        if (destination is { ResultCount: 1, Delivery: Delivery.Values } && thread.Depth > 0 && thread.CurrentFrame.Kind == FrameKind.Lua)
         {
-            thread.Stack[destination.At] = values.IsEmpty ? default : values[0];
+            thread.Stack[destination.StackIndex] = values.IsEmpty ? default : values[0];
             return;
         }
-        int wanted = destination.Wanted < 0 ? values.Length : destination.Wanted, given = Math.Min(wanted, values.Length);
-        thread.Ensure(destination.At + wanted + 1);
-        values[..given].CopyTo(thread.Stack.AsSpan(destination.At));
-        thread.Stack.AsSpan(destination.At + given, wanted - given).Clear();
-        if (destination.Wanted < 0)
-            thread.Top = destination.At + wanted;
+        int wanted = destination.ResultCount < 0 ? values.Length : destination.ResultCount, given = Math.Min(wanted, values.Length);
+        thread.EnsureStack(destination.StackIndex + wanted + 1);
+        values[..given].CopyTo(thread.Stack.AsSpan(destination.StackIndex));
+        thread.Stack.AsSpan(destination.StackIndex + given, wanted - given).Clear();
+        if (destination.ResultCount < 0)
+            thread.Top = destination.StackIndex + wanted;
         if (thread.Depth == 0)
-            EndThread(thread, destination.At, wanted);
-        else if (thread.Current.Kind != FrameKind.Lua)
-            EndProtected(thread.Current.Kind != FrameKind.Handling, destination.At, wanted);
+            EndThread(thread, destination.StackIndex, wanted);
+        else if (thread.CurrentFrame.Kind != FrameKind.Lua)
+            EndProtected(thread.CurrentFrame.Kind != FrameKind.XpcallHandler, destination.StackIndex, wanted);
         else if (destination.Delivery != Delivery.Values)
-            operators.Continue(destination);
+            operators.FinishAfterMetamethod(destination);
     }
 
     /// <summary>Unwinds to the nearest pcall. If there is none, the script fails.</summary>
     public void Raise(LuaError error)
     {
-        state.Steps -= StepsPerError;
+        state.StepsLeft -= StepsPerError;
         LuaValue value = error.Value;
         // A constant message is copied into the script's heap, with the source location in front if needed.
-        if (value.Text is { MarkEpoch: Heap.Uncounted } text && text != LuaError.OutOfMemoryText)
-            value = state.Heap.NewString((state.NeedsLinePrefix(error) ? state.Where() : "") + text);
+        if (value.Text is { MarkEpoch: Heap.ExemptFromAccounting } text && text != LuaError.OutOfMemoryText)
+            value = state.Heap.NewString((state.NeedsLinePrefix(error) ? state.LocationPrefix() : "") + text);
         string? location = null;
         while (true)
         {
@@ -132,7 +132,7 @@ internal sealed class Calls(LuaState state, Operators operators)
             if (thread.IsWrapped)
             {
                 if (value.Text is { } message && message != LuaError.OutOfMemoryText)
-                    value = state.Heap.NewString(state.Where() + message);
+                    value = state.Heap.NewString(state.LocationPrefix() + message);
                 continue;
             }
             Deliver([false, value], thread.ResumerDestination);
@@ -146,7 +146,7 @@ internal sealed class Calls(LuaState state, Operators operators)
         Prototype prototype = closure.Prototype;
         int parameters = prototype.ParameterCount, varargs = prototype.IsVararg ? Math.Max(0, count - parameters) : 0;
         int start = varargs == 0 ? first : first + count;
-        thread.Ensure(start + prototype.RegisterCount + 4);
+        thread.EnsureStack(start + prototype.RegisterCount + 4);
         if (varargs > 0)
             // The variable arguments stay below the frame's base.
             thread.Stack.AsSpan(first, parameters).CopyTo(thread.Stack.AsSpan(start));
@@ -156,7 +156,7 @@ internal sealed class Calls(LuaState state, Operators operators)
         frame.Closure = closure;
         frame.Destination = destination;
         frame.Base = start;
-        frame.Next = 0;
+        frame.NextInstruction = 0;
         frame.VarargCount = varargs;
         frame.Kind = FrameKind.Lua;
     }
@@ -167,7 +167,7 @@ internal sealed class Calls(LuaState state, Operators operators)
         LuaValue callee = thread.Stack[function], handler = operators.Metamethod(callee, MetaNames.Call);
         if (handler.Object is not LuaFunction)
             throw state.TypeError("call", callee, 0);
-        thread.Ensure(function + count + 2);
+        thread.EnsureStack(function + count + 2);
         thread.Stack.AsSpan(function, count + 1).CopyTo(thread.Stack.AsSpan(function + 1));
         thread.Stack[function] = handler;
         Call(function, count + 1, destination);
@@ -178,22 +178,22 @@ internal sealed class Calls(LuaState state, Operators operators)
         LuaThread thread = state.Thread;
         if (!RuntimeHelpers.TryEnsureSufficientExecutionStack()) // e.g. if __tostring is tostring itself
             throw new LuaError("C stack overflow");
-        switch (native.Special)
+        switch (native.Intrinsic)
         {
-            case Special.Call or Special.ProtectedCall or Special.Permission:
+            case Intrinsic.RedisCall or Intrinsic.RedisPcall or Intrinsic.AclCheck:
                 if (_native.Run(native.Body, function + 1, count) is > 0 and int errorResults)
                 {
                     Deliver(thread.Stack.AsSpan(_native.ResultsAt, errorResults), destination);
                     break;
                 }
-                state.Awaited = destination;
-                state.ReturnsErrors = native.Special == Special.ProtectedCall;
-                state.Signal = native.Special == Special.Permission ? Signal.Permission : Signal.Call;
+                state.ReplyDestination = destination;
+                state.ReturnsErrors = native.Intrinsic == Intrinsic.RedisPcall;
+                state.Signal = native.Intrinsic == Intrinsic.AclCheck ? Signal.CheckPermission : Signal.RunCommand;
                 break;
-            case Special.Pcall or Special.Xpcall:
+            case Intrinsic.Pcall or Intrinsic.Xpcall:
                 CallProtected(native, function, count, destination);
                 break;
-            case Special.ToText:
+            case Intrinsic.Tostring:
                 _native.Run(native.Body, function + 1, count);
                 LuaValue handler = operators.Metamethod(thread.Stack[function + 1], MetaNames.ToText);
                 if (handler.IsNil)
@@ -204,7 +204,7 @@ internal sealed class Calls(LuaState state, Operators operators)
                 thread.Stack[function] = handler;
                 Call(function, 1, destination);
                 break;
-            case Special.Yield:
+            case Intrinsic.Yield:
                 Yield(function + 1, count, destination);
                 break;
             default:
@@ -217,7 +217,7 @@ internal sealed class Calls(LuaState state, Operators operators)
     {
         _native.Run(native.Body, function + 1, count); // checks the arguments
         LuaThread thread = state.Thread;
-        bool hasHandler = native.Special == Special.Xpcall;
+        bool hasHandler = native.Intrinsic == Intrinsic.Xpcall;
         if (hasHandler)
         {
             LuaValue handler = thread.Stack[function + 2];
@@ -226,11 +226,11 @@ internal sealed class Calls(LuaState state, Operators operators)
             function++;
             count = 1;
         }
-        ref Frame frame = ref thread.PushBoundary();
-        frame.Kind = hasHandler ? FrameKind.Handled : FrameKind.Protected;
+        ref Frame frame = ref thread.PushPcallFrame();
+        frame.Kind = hasHandler ? FrameKind.Xpcall : FrameKind.Pcall;
         frame.Destination = destination;
         frame.Base = function;
-        frame.Next = frame.VarargCount = 0;
+        frame.NextInstruction = frame.VarargCount = 0;
         Call(function + 1, count - 1, new Destination(function + 1, -1));
     }
 
@@ -248,11 +248,11 @@ internal sealed class Calls(LuaState state, Operators operators)
     private void Catch(LuaValue error)
     {
         LuaThread thread = state.Thread;
-        ref Frame frame = ref thread.Current;
+        ref Frame frame = ref thread.CurrentFrame;
         int at = frame.Base + 1;
-        if (frame.Kind == FrameKind.Handled)
+        if (frame.Kind == FrameKind.Xpcall)
         {
-            frame.Kind = FrameKind.Handling;
+            frame.Kind = FrameKind.XpcallHandler;
             thread.Stack[at] = thread.Stack[frame.Base];
             thread.Stack[at + 1] = error;
             Call(at, 1, new Destination(at, 1));
@@ -260,7 +260,7 @@ internal sealed class Calls(LuaState state, Operators operators)
         }
         // Redis's pcall returns an error reply as a string, for compatibility with versions in which errors were not
         // tables.
-        if (frame.Kind == FrameKind.Protected && error.Table?[MetaNames.Err] is { Text: not null } message)
+        if (frame.Kind == FrameKind.Pcall && error.Table?[MetaNames.Err] is { Text: not null } message)
             error = message;
         thread.Stack[at] = error;
         EndProtected(isSuccess: false, at, 1);
@@ -269,7 +269,7 @@ internal sealed class Calls(LuaState state, Operators operators)
     private void Resume(NativeFunction native, int function, int count, in Destination destination)
     {
         LuaThread resumer = state.Thread;
-        bool isWrapped = native.Special == Special.WrappedResume;
+        bool isWrapped = native.Intrinsic == Intrinsic.WrappedResume;
         int arguments = isWrapped ? function + 1 : function + 2;
         count = isWrapped ? count : count - 1;
         LuaThread thread = isWrapped ? (LuaThread)native.Upvalue.Object! : _native.Thread(function + 1, count + 1);
@@ -293,11 +293,11 @@ internal sealed class Calls(LuaState state, Operators operators)
         state.Thread = thread;
         if (thread.IsStarted)
         {
-            Deliver(values, thread.Awaited);
+            Deliver(values, thread.YieldDestination);
             return;
         }
         thread.IsStarted = true;
-        thread.Ensure(count + 1);
+        thread.EnsureStack(count + 1);
         values.CopyTo(thread.Stack.AsSpan(1));
         Call(0, count, new Destination(0, -1));
     }
@@ -308,7 +308,7 @@ internal sealed class Calls(LuaState state, Operators operators)
         if (thread.Resumer is null)
             throw new LuaError("attempt to yield across metamethod/C-call boundary", ErrorPosition.None);
         thread.Status = ThreadStatus.Suspended;
-        thread.Awaited = destination;
+        thread.YieldDestination = destination;
         SwitchBack(thread);
         DeliverToResumer(thread, thread.Stack.AsSpan(first, count));
     }

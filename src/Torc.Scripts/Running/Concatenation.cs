@@ -56,10 +56,10 @@ internal sealed class Concatenation(LuaState state, Operators operators)
 
     private LuaString Join(ReadOnlySpan<LuaValue> parts, long length)
     {
-        state.Heap.Charge(length + LuaString.OverheadBytes);
+        state.Heap.ChargeMemory(length + LuaString.OverheadBytes);
         if (length > Array.MaxLength)
             throw new LuaError("string length overflow");
-        state.Steps -= (int)(length / BytesPerStep);
+        state.StepsLeft -= (int)(length / BytesPerStep);
         byte[] joined = GC.AllocateUninitializedArray<byte>((int)length);
         int at = 0;
         foreach (ref readonly LuaValue part in parts)
@@ -68,6 +68,6 @@ internal sealed class Concatenation(LuaState state, Operators operators)
             bytes.CopyTo(joined.AsSpan(at));
             at += bytes.Length;
         }
-        return Heap.Adopt(joined);
+        return Heap.WrapAsString(joined);
     }
 }

@@ -33,7 +33,7 @@ internal static class Fast
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public static Cell CellOf(in LuaValue register) => (Cell)register.Object!;
+    public static UpvalueCell CellOf(in LuaValue register) => (UpvalueCell)register.Object!;
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static bool Jump(bool isTaken, int to, ref int next)
@@ -55,7 +55,7 @@ internal static class Fast
     }
 
     public static bool SetIndex(object? target, in LuaValue key, in LuaValue value) =>
-        target is LuaTable { IsReadOnly: false } table && table.TryPut(key, value);
+        target is LuaTable { IsReadOnly: false } table && table.TryOverwrite(key, value);
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static bool Arithmetic(Op op, in LuaValue left, in LuaValue right, ref LuaValue result)

@@ -1,9 +1,9 @@
 namespace Torc.Scripts.Running;
 
 /// <summary>Where the results of a call go.</summary>
-/// <param name="At">The index of the first result on the caller's stack.</param>
-/// <param name="Wanted">The number of results wanted, or -1 for all.</param>
-internal readonly record struct Destination(int At, int Wanted, Delivery Delivery = Delivery.Values);
+/// <param name="StackIndex">The index of the first result on the caller's stack.</param>
+/// <param name="ResultCount">The number of results wanted, or -1 for all.</param>
+internal readonly record struct Destination(int StackIndex, int ResultCount, Delivery Delivery = Delivery.Values);
 
 /// <summary>How the calling instruction uses a result.</summary>
 internal enum Delivery : byte
@@ -25,13 +25,13 @@ internal enum FrameKind : byte
     Lua,
 
     /// <summary>A <c>pcall</c>, which catches errors.</summary>
-    Protected,
+    Pcall,
 
     /// <summary>An <c>xpcall</c>, whose error handler is stored at the frame's base.</summary>
-    Handled,
+    Xpcall,
 
     /// <summary>An <c>xpcall</c> while its handler runs.</summary>
-    Handling,
+    XpcallHandler,
 }
 
 /// <summary>A frame on the Lua call stack.</summary>
@@ -40,7 +40,7 @@ internal struct Frame
     public LuaClosure? Closure;
     public Destination Destination;
     public int Base;
-    public int Next;
+    public int NextInstruction;
     public int VarargCount; // the variable arguments are stored just below Base
     public FrameKind Kind;
 }

@@ -46,7 +46,7 @@ internal sealed class Interpreter(LuaState state, Calls calls, SlowPath slow)
     {
         while (state.Signal == Signal.None)
         {
-            ref Frame frame = ref state.Thread.Current;
+            ref Frame frame = ref state.Thread.CurrentFrame;
             Prototype prototype = frame.Closure!.Prototype;
             Span<LuaValue> registers = state.Thread.Stack.AsSpan(frame.Base, prototype.RegisterCount);
             if (!RunFast(ref frame, prototype, registers))
@@ -54,7 +54,7 @@ internal sealed class Interpreter(LuaState state, Calls calls, SlowPath slow)
                 state.Signal = Signal.Pause;
                 return;
             }
-            slow.Execute(prototype.Code[frame.Next - 1], prototype, registers);
+            slow.Execute(prototype.Code[frame.NextInstruction - 1], prototype, registers);
         }
     }
 
@@ -67,8 +67,8 @@ internal sealed class Interpreter(LuaState state, Calls calls, SlowPath slow)
     {
         ReadOnlySpan<Instruction> code = prototype.Code;
         LuaValue[] k = prototype.Constants;
-        Cell[] cells = frame.Closure!.Cells;
-        int next = frame.Next, steps = state.Steps;
+        UpvalueCell[] cells = frame.Closure!.Cells;
+        int next = frame.NextInstruction, steps = state.StepsLeft;
         bool isHandled = true;
         while (isHandled && --steps >= 0)
         {
@@ -96,8 +96,8 @@ internal sealed class Interpreter(LuaState state, Calls calls, SlowPath slow)
                 _ => false,
             };
         }
-        frame.Next = next;
-        state.Steps = isHandled ? steps + 1 : steps; // undo the last decrement if it ran no instruction
+        frame.NextInstruction = next;
+        state.StepsLeft = isHandled ? steps + 1 : steps; // undo the last decrement if it ran no instruction
         return !isHandled;
     }
 }

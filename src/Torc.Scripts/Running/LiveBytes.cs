@@ -27,7 +27,7 @@ internal sealed class LiveBytes
             live.Add(node.Value); // KEYS and ARGV
         while (live._toVisit.TryPop(out LuaObject? next))
             live.Visit(next);
-        state.Steps -= live._values / ValuesPerStep;
+        state.StepsLeft -= live._values / ValuesPerStep;
         return live._bytes;
     }
 
@@ -39,7 +39,7 @@ internal sealed class LiveBytes
 
     private void Add(LuaObject found)
     {
-        if (found.MarkEpoch == Heap.Uncounted || found.MarkEpoch == _markEpoch)
+        if (found.MarkEpoch == Heap.ExemptFromAccounting || found.MarkEpoch == _markEpoch)
             return;
         found.MarkEpoch = _markEpoch;
         _values++;
@@ -68,20 +68,20 @@ internal sealed class LiveBytes
                 break;
             case LuaThread thread:
                 _bytes += thread.Bytes;
-                _values += thread.Live.Length;
-                foreach (ref readonly LuaValue value in thread.Live)
+                _values += thread.LiveStack.Length;
+                foreach (ref readonly LuaValue value in thread.LiveStack)
                     AddRegister(value);
                 for (int at = 0; at < thread.Depth; at++)
                     Add((LuaValue)thread.Frames[at].Closure);
                 break;
             case LuaClosure closure:
                 _bytes += 64 + closure.Cells.Length * 8;
-                if (closure.Prototype.MarkEpoch != Heap.Uncounted && closure.Prototype.MarkEpoch != _markEpoch)
+                if (closure.Prototype.MarkEpoch != Heap.ExemptFromAccounting && closure.Prototype.MarkEpoch != _markEpoch)
                 {
                     closure.Prototype.MarkEpoch = _markEpoch;
                     _bytes += closure.Prototype.Bytes;
                 }
-                foreach (Cell cell in closure.Cells)
+                foreach (UpvalueCell cell in closure.Cells)
                     AddCell(cell);
                 break;
             case NativeFunction native:
@@ -93,18 +93,18 @@ internal sealed class LiveBytes
 
     private void AddRegister(in LuaValue value)
     {
-        if (value.Object is Cell cell)
+        if (value.Object is UpvalueCell cell)
             AddCell(cell);
         else
             Add(value);
     }
 
-    private void AddCell(Cell? cell)
+    private void AddCell(UpvalueCell? cell)
     {
         if (cell is null || cell.MarkEpoch == _markEpoch)
             return;
         cell.MarkEpoch = _markEpoch;
-        _bytes += Cell.Bytes;
+        _bytes += UpvalueCell.Bytes;
         Add(cell.Value);
     }
 }

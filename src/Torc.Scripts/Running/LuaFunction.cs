@@ -14,21 +14,21 @@ internal sealed class LuaClosure : LuaFunction
     public LuaClosure(Heap heap, Prototype prototype)
     {
         // The estimated size of the object and its references.
-        heap.Charge(64 + prototype.Captures.Length * 8);
+        heap.ChargeMemory(64 + prototype.Captures.Length * 8);
         Identity = heap.NextIdentity();
         Prototype = prototype;
-        Cells = prototype.Captures.Length == 0 ? [] : new Cell[prototype.Captures.Length];
+        Cells = prototype.Captures.Length == 0 ? [] : new UpvalueCell[prototype.Captures.Length];
     }
 
     public Prototype Prototype { get; }
 
-    public Cell[] Cells { get; }
+    public UpvalueCell[] Cells { get; }
 }
 
 /// <summary>
 /// The heap box of a local variable that a closure has captured, and that may therefore outlive its block.
 /// </summary>
-internal sealed class Cell(LuaValue value)
+internal sealed class UpvalueCell(LuaValue value)
 {
     public const int Bytes = 40;
 
@@ -40,7 +40,7 @@ internal sealed class Cell(LuaValue value)
 
 /// <summary>
 /// The body of a native function. It reads its arguments from the call, pushes its results, and returns their number.
-/// It may instead return <see cref="NativeFunction.Forward"/> to pass the same arguments to the function's Lua
+/// It may instead return <see cref="NativeFunction.ForwardToLua"/> to pass the same arguments to the function's Lua
 /// implementation.
 /// </summary>
 internal delegate int NativeBody(NativeCall call);
@@ -48,19 +48,19 @@ internal delegate int NativeBody(NativeCall call);
 /// <summary>A function of the library, written in C#. It never calls back into Lua.</summary>
 internal sealed class NativeFunction : LuaFunction
 {
-    public const int Forward = -1;
+    public const int ForwardToLua = -1;
 
-    public NativeFunction(Heap heap, NativeBody body, Special special = Special.None)
+    public NativeFunction(Heap heap, NativeBody body, Intrinsic intrinsic = Intrinsic.None)
     {
         Identity = heap.NextIdentity();
         Body = body;
-        Special = special;
+        Intrinsic = intrinsic;
     }
 
     public NativeBody Body { get; }
 
     /// <summary>The control operation that the interpreter performs for this function, if any.</summary>
-    public Special Special { get; }
+    public Intrinsic Intrinsic { get; }
 
     /// <summary>
     /// A value that is bound to the function and kept alive by it, such as a wrapped coroutine or the Lua
@@ -73,16 +73,16 @@ internal sealed class NativeFunction : LuaFunction
 /// The built-in functions that affect control flow, and so are handled by the interpreter. AclCheck is
 /// redis.acl_check_cmd, and WrappedResume is a function returned by coroutine.wrap.
 /// </summary>
-internal enum Special : byte
+internal enum Intrinsic : byte
 {
     None,
-    Call,
-    ProtectedCall,
-    Permission,
+    RedisCall,
+    RedisPcall,
+    AclCheck,
     Pcall,
     Xpcall,
     Error,
-    ToText,
+    Tostring,
     Resume,
     WrappedResume,
     Yield,

@@ -10,10 +10,10 @@ internal enum Signal : byte
     None,
 
     /// <summary>The script waits for the answer to a command.</summary>
-    Call,
+    RunCommand,
 
     /// <summary>The script asks whether its user may run a command.</summary>
-    Permission,
+    CheckPermission,
 
     /// <summary>The script has used up the steps of its time slice.</summary>
     Pause,
@@ -30,9 +30,9 @@ internal sealed class LuaState
 {
     public LuaState()
     {
-        Main = Thread = new LuaThread(Heap) { Status = ThreadStatus.Running, IsStarted = true };
+        MainThread = Thread = new LuaThread(Heap) { Status = ThreadStatus.Running, IsStarted = true };
         Globals = new LuaTable(Heap);
-        Heap.CountLive = () => LiveBytes.Count(this);
+        Heap.MeasureLiveBytes = () => LiveBytes.Count(this);
     }
 
     public Heap Heap { get; } = new();
@@ -40,18 +40,18 @@ internal sealed class LuaState
     /// <summary>The running coroutine.</summary>
     public LuaThread Thread { get; set; }
 
-    public LuaThread Main { get; }
+    public LuaThread MainThread { get; }
 
     public LuaTable Globals { get; set; }
 
     /// <summary>The metatable of all strings, which provides methods such as <c>s:upper()</c>.</summary>
     public LuaTable? StringMetatable { get; set; }
 
-    /// <inheritdoc cref="Heap.Steps"/>
-    public int Steps
+    /// <inheritdoc cref="Heap.StepsLeft"/>
+    public int StepsLeft
     {
-        get => Heap.Steps;
-        set => Heap.Steps = value;
+        get => Heap.StepsLeft;
+        set => Heap.StepsLeft = value;
     }
 
     public Signal Signal { get; set; }
@@ -72,7 +72,7 @@ internal sealed class LuaState
     public bool ReturnsErrors { get; set; }
 
     /// <summary>Where to store the reply to the pending command.</summary>
-    public Destination Awaited { get; set; }
+    public Destination ReplyDestination { get; set; }
 
     /// <summary>What the script returned, or the error that ended it.</summary>
     public LuaValue Result { get; set; }
@@ -83,7 +83,7 @@ internal sealed class LuaState
     public string? ErrorLocation { get; set; }
 
     /// <summary>The library that is being loaded.</summary>
-    public LoadedLibrary? Loading { get; set; }
+    public LoadedLibrary? LoadingLibrary { get; set; }
 
     /// <summary>The total number of steps of this run, as of the last time that the interpreter stopped.</summary>
     public long StepsTaken { get; set; }
@@ -94,8 +94,8 @@ internal sealed class LuaState
     /// <summary>Clears the state of the previous script.</summary>
     public void Reset(long memoryBytesMax)
     {
-        Main.Clear();
-        Thread = Main;
+        MainThread.Clear();
+        Thread = MainThread;
         Heap.Reset(memoryBytesMax);
         Signal = Signal.None;
         Protocol = RespProtocol.Resp2;
@@ -108,19 +108,19 @@ internal sealed class LuaState
     /// Returns the prefix <c>chunk:line: </c> for the function at a call stack level, or an empty string if that
     /// function is built in.
     /// </summary>
-    public string Where(int level = 1)
+    public string LocationPrefix(int level = 1)
     {
         int at = Thread.Depth - level;
-        if (at < 0 || Thread.Frames[at].Closure?.Prototype is not { Chunk.Length: > 0 } prototype)
+        if (at < 0 || Thread.Frames[at].Closure?.Prototype is not { ChunkName.Length: > 0 } prototype)
             return "";
-        return $"{prototype.Chunk}:{LineOf(Thread.Frames[at], prototype)}: ";
+        return $"{prototype.ChunkName}:{LineOf(Thread.Frames[at], prototype)}: ";
     }
 
     public bool NeedsLinePrefix(LuaError error)
     {
-        if (error.Position != ErrorPosition.LineOfScript || Thread.Depth == 0 || Thread.Current.Closure?.Prototype is not { } prototype)
+        if (error.Position != ErrorPosition.LineUnlessInLibrary || Thread.Depth == 0 || Thread.CurrentFrame.Closure?.Prototype is not { } prototype)
             return error.Position != ErrorPosition.None;
-        return prototype.Code[Math.Max(Thread.Current.Next - 1, 0)].Op is not (Op.Call or Op.TailCall or Op.ForIn);
+        return prototype.Code[Math.Max(Thread.CurrentFrame.NextInstruction - 1, 0)].Op is not (Op.Call or Op.TailCall or Op.ForIn);
     }
 
     /// <summary>
@@ -130,27 +130,27 @@ internal sealed class LuaState
     {
         for (int at = Thread.Depth - 1; at >= 0; at--)
         {
-            if (Thread.Frames[at].Closure?.Prototype is { Chunk.Length: > 0 } prototype)
-                return $"@{prototype.Chunk}:{LineOf(Thread.Frames[at], prototype)}";
+            if (Thread.Frames[at].Closure?.Prototype is { ChunkName.Length: > 0 } prototype)
+                return $"@{prototype.ChunkName}:{LineOf(Thread.Frames[at], prototype)}";
         }
         return null;
     }
 
     /// <summary>Returns the source name of an operand of the current instruction, such as <c>global 'x'</c>.</summary>
-    public OperandName? NameOf(int operand)
+    public OperandName? OperandNameOf(int operand)
     {
-        if (Thread.Depth == 0 || Thread.Current.Closure?.Prototype is not { } prototype)
+        if (Thread.Depth == 0 || Thread.CurrentFrame.Closure?.Prototype is not { } prototype)
             return null;
-        return prototype.NameOf(Thread.Current.Next - 1, operand);
+        return prototype.NameOf(Thread.CurrentFrame.NextInstruction - 1, operand);
     }
 
     public LuaError TypeError(string operation, in LuaValue value, int operand)
     {
         string type = value.TypeName;
-        return new LuaError(NameOf(operand) is { } name
+        return new LuaError(OperandNameOf(operand) is { } name
             ? $"attempt to {operation} {name.Kind} '{name.Name}' (a {type} value)"
             : $"attempt to {operation} a {type} value");
     }
 
-    private static int LineOf(in Frame frame, Prototype prototype) => prototype.Lines[Math.Clamp(frame.Next - 1, 0, prototype.Lines.Length - 1)];
+    private static int LineOf(in Frame frame, Prototype prototype) => prototype.Lines[Math.Clamp(frame.NextInstruction - 1, 0, prototype.Lines.Length - 1)];
 }

@@ -19,7 +19,7 @@ internal sealed class LuaThread : LuaObject
     {
         _heap = heap;
         Identity = heap.NextIdentity();
-        heap.Charge(Bytes);
+        heap.ChargeMemory(Bytes);
         Stack = new LuaValue[capacity];
     }
 
@@ -60,18 +60,18 @@ internal sealed class LuaThread : LuaObject
     public bool IsWrapped { get; set; }
 
     /// <summary>Where to store the values that the next resume passes in.</summary>
-    public Destination Awaited { get; set; }
+    public Destination YieldDestination { get; set; }
 
     /// <summary>The estimated memory: the object, 16 bytes per stack slot, and 48 per frame.</summary>
     public long Bytes => 160 + (Stack?.Length ?? 64) * 16L + (Frames?.Length ?? 8) * 48L;
 
     /// <summary>The part of the stack that may contain live values.</summary>
-    public ReadOnlySpan<LuaValue> Live => Stack.AsSpan(0, Depth == 0 ? Math.Min(_used, Stack.Length) : Math.Min(Stack.Length, Math.Max(Top, End)));
+    public ReadOnlySpan<LuaValue> LiveStack => Stack.AsSpan(0, Depth == 0 ? Math.Min(_used, Stack.Length) : Math.Min(Stack.Length, Math.Max(Top, FrameEnd)));
 
     /// <summary>The first free stack index after the current function's registers.</summary>
-    public int End => Depth == 0 ? 0 : Current.Closure is { } closure ? Current.Base + closure.Prototype.RegisterCount : Current.Base + 2;
+    public int FrameEnd => Depth == 0 ? 0 : CurrentFrame.Closure is { } closure ? CurrentFrame.Base + closure.Prototype.RegisterCount : CurrentFrame.Base + 2;
 
-    public ref Frame Current => ref Frames[Depth - 1];
+    public ref Frame CurrentFrame => ref Frames[Depth - 1];
 
     /// <summary>Pushes an uninitialized frame. The caller must set all its fields.</summary>
     public ref Frame Push()
@@ -80,7 +80,7 @@ internal sealed class LuaThread : LuaObject
             throw new LuaError("stack overflow");
         if (Depth == Frames.Length)
         {
-            _heap.Charge(Frames.Length * 48L);
+            _heap.ChargeMemory(Frames.Length * 48L);
             Frame[] larger = new Frame[Frames.Length * 2];
             Frames.CopyTo(larger, 0);
             Frames = larger;
@@ -89,7 +89,7 @@ internal sealed class LuaThread : LuaObject
     }
 
     /// <summary>Pushes the frame of a pcall or xpcall, which catches errors.</summary>
-    public ref Frame PushBoundary()
+    public ref Frame PushPcallFrame()
     {
         if (Nesting == NestingMax)
             throw new LuaError("C stack overflow");
@@ -113,7 +113,7 @@ internal sealed class LuaThread : LuaObject
     }
 
     /// <summary>Grows the stack to at least <paramref name="end"/> slots.</summary>
-    public void Ensure(int end)
+    public void EnsureStack(int end)
     {
         _used = Math.Max(_used, end);
         if (end <= Stack.Length)
@@ -121,7 +121,7 @@ internal sealed class LuaThread : LuaObject
         if (end > StackMax)
             throw new LuaError("stack overflow");
         int size = Math.Max(end, Stack.Length * 2);
-        _heap.Charge(size * 16L);
+        _heap.ChargeMemory(size * 16L);
         LuaValue[] larger = new LuaValue[size];
         Stack.CopyTo(larger, 0);
         Stack = larger;

@@ -42,7 +42,7 @@ internal sealed class NativeCall(LuaState state)
         _first = first;
         Count = count;
         _results = 0;
-        state.Thread.Ensure(first + count + 4);
+        state.Thread.EnsureStack(first + count + 4);
         return body(this);
     }
 
@@ -51,7 +51,7 @@ internal sealed class NativeCall(LuaState state)
     {
         LuaValue pushed = value; // copy it, because the stack may be reallocated
         int at = ResultsAt + _results++;
-        state.Thread.Ensure(at + 1);
+        state.Thread.EnsureStack(at + 1);
         state.Thread.Stack[at] = pushed;
     }
 
@@ -71,14 +71,14 @@ internal sealed class NativeCall(LuaState state)
     }
 
     /// <summary>Throws if the arguments and results would exceed Lua 5.1's stack limit for a C function.</summary>
-    public void CheckRoom(int results, string message)
+    public void CheckStackRoom(int results, string message)
     {
         if (results + Count > ValuesMax)
             throw new LuaError($"stack overflow ({message})");
     }
 
     /// <summary>Charges the script extra steps for expensive work.</summary>
-    public void ChargeSteps(long steps) => state.Heap.ChargeSteps(steps);
+    public void ChargeCpuSteps(long steps) => state.Heap.ChargeCpuSteps(steps);
 
     public LuaTable Table(int argument) => this[argument].Table ?? throw TypeError(argument, "table");
 
@@ -98,7 +98,7 @@ internal sealed class NativeCall(LuaState state)
         if (value.Object is not LuaString text)
             return value.IsNumber ? NumberText.ToText(value.Number, Heap) : null;
         if (text.Length >= BytesPerStep)
-            ChargeSteps(text.Length / BytesPerStep); // charge for reading the string
+            ChargeCpuSteps(text.Length / BytesPerStep); // charge for reading the string
         return text;
     }
 
@@ -119,7 +119,7 @@ internal sealed class NativeCall(LuaState state)
         return count > 0 && value.Object is LuaThread thread ? thread : throw ArgumentError(1, "coroutine expected");
     }
 
-    public LuaValue Any(int argument) => argument <= Count ? this[argument] : throw ArgumentError(argument, "value expected");
+    public LuaValue RequireArgument(int argument) => argument <= Count ? this[argument] : throw ArgumentError(argument, "value expected");
 
     public LuaString ToText(in LuaValue value) => Describe(value, Heap);
 
@@ -128,7 +128,7 @@ internal sealed class NativeCall(LuaState state)
     {
         LuaString text => text,
         null => NilText,
-        LuaOpaque => NullText,
+        LuaUserdata => NullText,
         // Lua prints an address, so derive a plausible and deterministic one from the object's ID.
         LuaObject other => heap.NewString($"{value.TypeName}: 0x{0x7f00_0000_0000 + other.Identity * 64UL:x}"),
         _ => value.IsNumber ? NumberText.ToText(value.Number, heap) : value.IsTrue ? TrueText : FalseText,
@@ -139,7 +139,7 @@ internal sealed class NativeCall(LuaState state)
 
     public LuaError ArgumentError(int argument, string message)
     {
-        OperandName? name = state.NameOf(0);
+        OperandName? name = state.OperandNameOf(0);
         if (name is not { Kind: "method" } method)
             return new LuaError($"bad argument #{argument} to '{name?.Name ?? "?"}' ({message})");
         return argument == 1

@@ -22,10 +22,10 @@ internal sealed class Operators
     public Calls Calls { get; }
 
     /// <summary>Calls the top-level function of a script run.</summary>
-    public void Begin(LuaFunction function, ReadOnlySpan<LuaValue> arguments)
+    public void CallMain(LuaFunction function, ReadOnlySpan<LuaValue> arguments)
     {
         LuaThread thread = _state.Thread;
-        thread.Ensure(arguments.Length + 1);
+        thread.EnsureStack(arguments.Length + 1);
         thread.Stack[0] = function;
         arguments.CopyTo(thread.Stack.AsSpan(1));
         Calls.Call(0, arguments.Length, new Destination(0, 1));
@@ -92,7 +92,7 @@ internal sealed class Operators
             }
             if (handler.Object is LuaFunction)
             {
-                int at = Prepare(handler, target, key);
+                int at = PushHandlerCall(handler, target, key);
                 _state.Thread.Stack[at + 3] = value;
                 Calls.Call(at, 3, new Destination(at, 0));
                 return;
@@ -164,27 +164,27 @@ internal sealed class Operators
     /// <summary>Concatenates registers B through C into register A.</summary>
     public void Concat(in Instruction instruction)
     {
-        int start = _state.Thread.Current.Base;
+        int start = _state.Thread.CurrentFrame.Base;
         _concatenation.Run(start + instruction.B, start + instruction.C, start + instruction.A);
     }
 
     /// <summary>Completes the current instruction after its metamethod has returned.</summary>
-    public void Continue(in Destination destination)
+    public void FinishAfterMetamethod(in Destination destination)
     {
-        ref Frame frame = ref _state.Thread.Current;
-        Instruction instruction = frame.Closure!.Prototype.Code[frame.Next - 1];
+        ref Frame frame = ref _state.Thread.CurrentFrame;
+        Instruction instruction = frame.Closure!.Prototype.Code[frame.NextInstruction - 1];
         if (destination.Delivery == Delivery.Concatenation)
-            _concatenation.Run(frame.Base + instruction.B, destination.At, frame.Base + instruction.A);
+            _concatenation.Run(frame.Base + instruction.B, destination.StackIndex, frame.Base + instruction.A);
         else
-            Branch(instruction, _state.Thread.Stack[destination.At].IsTrue == (destination.Delivery == Delivery.Condition));
+            Branch(instruction, _state.Thread.Stack[destination.StackIndex].IsTrue == (destination.Delivery == Delivery.Condition));
     }
 
     public void CallHandler(in LuaValue handler, in LuaValue first, in LuaValue second, in Destination destination) =>
-        Calls.Call(Prepare(handler, first, second), 2, destination);
+        Calls.Call(PushHandlerCall(handler, first, second), 2, destination);
 
     private void CompareTexts(in Instruction instruction, LuaString left, LuaString right)
     {
-        _state.Heap.ChargeSteps(Math.Min(left.Length, right.Length) / BytesPerStep);
+        _state.Heap.ChargeCpuSteps(Math.Min(left.Length, right.Length) / BytesPerStep);
         int order = left.Bytes.SequenceCompareTo(right.Bytes);
         Branch(instruction, order < 0 || (order == 0 && instruction.Op == Op.LessEqual));
     }
@@ -193,7 +193,7 @@ internal sealed class Operators
     private void Branch(in Instruction instruction, bool answer)
     {
         if (answer == instruction.Flag)
-            _state.Thread.Current.Next = instruction.D;
+            _state.Thread.CurrentFrame.NextInstruction = instruction.D;
     }
 
     private void CompareByHandler(in Instruction instruction, in LuaValue left, in LuaValue right)
@@ -221,7 +221,7 @@ internal sealed class Operators
         ? new LuaError($"attempt to compare two {left.TypeName} values")
         : new LuaError($"attempt to compare {left.TypeName} with {right.TypeName}");
 
-    private Destination Condition(Delivery delivery) => new(_state.Thread.End, 1, delivery);
+    private Destination Condition(Delivery delivery) => new(_state.Thread.FrameEnd, 1, delivery);
 
     /// <summary>
     /// Returns the metamethod if both operands have the same one, as Lua 5.1 requires for comparisons, and otherwise
@@ -234,13 +234,13 @@ internal sealed class Operators
         return ReferenceEquals(left, right) || LuaValue.RawEquals(handler, right[name]) ? handler : default;
     }
 
-    private int Prepare(in LuaValue handler, in LuaValue first, in LuaValue second)
+    private int PushHandlerCall(in LuaValue handler, in LuaValue first, in LuaValue second)
     {
         LuaThread thread = _state.Thread;
-        int at = thread.End;
+        int at = thread.FrameEnd;
         // Copy the values, because the stack may be reallocated.
         (LuaValue function, LuaValue firstCopy, LuaValue secondCopy) = (handler, first, second);
-        thread.Ensure(at + 5);
+        thread.EnsureStack(at + 5);
         thread.Stack[at] = function;
         thread.Stack[at + 1] = firstCopy;
         thread.Stack[at + 2] = secondCopy;

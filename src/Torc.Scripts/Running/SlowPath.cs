@@ -17,14 +17,14 @@ internal sealed class SlowPath(LuaState state, Calls calls, Operators operators)
     public NativeFunction? Next { get; set; }
 
     /// <inheritdoc cref="Next"/>
-    public NativeFunction? NextItem { get; set; }
+    public NativeFunction? IpairsNext { get; set; }
 
     public void Execute(in Instruction i, Prototype prototype, Span<LuaValue> r)
     {
         LuaThread thread = state.Thread;
-        int start = thread.Current.Base, a = start + i.A;
+        int start = thread.CurrentFrame.Base, a = start + i.A;
         LuaValue[] k = prototype.Constants;
-        state.Heap.BytesAtCall = state.Heap.Bytes;
+        state.Heap.BytesBeforeCall = state.Heap.Bytes;
         switch (i.Op)
         {
             case Op.Call:
@@ -81,8 +81,8 @@ internal sealed class SlowPath(LuaState state, Calls calls, Operators operators)
         switch (i.Op)
         {
             case Op.NewCell:
-                state.Heap.Charge(Cell.Bytes);
-                r[i.A] = new LuaValue(new Cell(r[i.A]));
+                state.Heap.ChargeMemory(UpvalueCell.Bytes);
+                r[i.A] = new LuaValue(new UpvalueCell(r[i.A]));
                 break;
             case Op.NewTable:
                 r[i.A] = new LuaTable(state.Heap, i.B, i.C);
@@ -97,11 +97,11 @@ internal sealed class SlowPath(LuaState state, Calls calls, Operators operators)
                 CopyVarargs(i);
                 break;
             case Op.VarargCount:
-                r[i.A] = state.Thread.Current.VarargCount;
+                r[i.A] = state.Thread.CurrentFrame.VarargCount;
                 break;
             case Op.ForPrepare:
                 PrepareLoop(r.Slice(i.A, 3));
-                state.Thread.Current.Next = i.D;
+                state.Thread.CurrentFrame.NextInstruction = i.D;
                 break;
             default:
                 throw new InvalidOperationException($"no such instruction: {i.Op}");
@@ -111,17 +111,17 @@ internal sealed class SlowPath(LuaState state, Calls calls, Operators operators)
     private void SetList(in Instruction i, LuaTable table)
     {
         LuaThread thread = state.Thread;
-        int first = thread.Current.Base + i.A + 1, count = i.B == 0 ? thread.TakeTop() - first : i.B;
+        int first = thread.CurrentFrame.Base + i.A + 1, count = i.B == 0 ? thread.TakeTop() - first : i.B;
         table.ResizeArray(i.D + count - 1);
         for (int at = 0; at < count; at++)
             table[i.D + at] = thread.Stack[first + at];
-        state.Steps -= count;
+        state.StepsLeft -= count;
     }
 
     private LuaClosure NewClosure(Prototype prototype, Span<LuaValue> r)
     {
         var closure = new LuaClosure(state.Heap, prototype);
-        Cell[] outer = state.Thread.Current.Closure!.Cells;
+        UpvalueCell[] outer = state.Thread.CurrentFrame.Closure!.Cells;
         for (int at = 0; at < closure.Cells.Length; at++)
         {
             CaptureSource source = prototype.Captures[at];
@@ -133,9 +133,9 @@ internal sealed class SlowPath(LuaState state, Calls calls, Operators operators)
     private void CopyVarargs(in Instruction i)
     {
         LuaThread thread = state.Thread;
-        ref Frame frame = ref thread.Current;
+        ref Frame frame = ref thread.CurrentFrame;
         int start = frame.Base, count = frame.VarargCount;
-        thread.Ensure(start + i.A + count + 1);
+        thread.EnsureStack(start + i.A + count + 1);
         calls.Deliver(thread.Stack.AsSpan(start - count, count), new Destination(start + i.A, i.B - 1));
     }
 
@@ -164,7 +164,7 @@ internal sealed class SlowPath(LuaState state, Calls calls, Operators operators)
                 table.Next(loop[2], out loop[3], out loop[4]);
                 return;
             }
-            if (ReferenceEquals(iterator, NextItem) && loop[2].IsNumber)
+            if (ReferenceEquals(iterator, IpairsNext) && loop[2].IsNumber)
             {
                 loop[5..].Clear();
                 int index = (int)loop[2].Number + 1;

@@ -10,7 +10,7 @@ namespace Torc.Scripts.Values;
 internal sealed class Heap
 {
     /// <summary>The <see cref="LuaObject.MarkEpoch"/> of shared objects, which count toward no script's memory.</summary>
-    public const int Uncounted = -1;
+    public const int ExemptFromAccounting = -1;
 
     private const long RecountBytesMin = 1 << 20;
     private const int BytesPerStep = 64;
@@ -20,7 +20,7 @@ internal sealed class Heap
     private uint _identities;
 
     /// <summary>Traverses the reachable objects, and returns their total size.</summary>
-    public Func<long>? CountLive { get; set; }
+    public Func<long>? MeasureLiveBytes { get; set; }
 
     /// <summary>The live bytes at the last accounting pass, plus the bytes allocated since.</summary>
     public long Bytes { get; private set; }
@@ -29,32 +29,32 @@ internal sealed class Heap
     /// The value of <see cref="Bytes"/> when the current library function began. Objects that it has built since are
     /// not reachable yet, but must still be counted.
     /// </summary>
-    public long BytesAtCall { get; set; }
+    public long BytesBeforeCall { get; set; }
 
     /// <summary>
     /// The steps left in the script's time slice. An instruction costs one step, and expensive operations cost more.
     /// </summary>
-    public int Steps { get; set; }
+    public int StepsLeft { get; set; }
 
     public uint NextIdentity() => ++_identities;
 
     public void Reset(long limit)
     {
         _limit = limit;
-        Bytes = BytesAtCall = 0;
+        Bytes = BytesBeforeCall = 0;
         _nextRecountBytes = Math.Min(RecountBytesMin, limit);
     }
 
     /// <summary>
     /// Charges steps for expensive work. Steps beyond the current slice still count toward the run's limit.
     /// </summary>
-    public void ChargeSteps(long steps) => Steps = (int)Math.Max(Steps - steps, int.MinValue / 2);
+    public void ChargeCpuSteps(long steps) => StepsLeft = (int)Math.Max(StepsLeft - steps, int.MinValue / 2);
 
     /// <summary>Accounts for memory that is about to be allocated, and throws if it would exceed the limit.</summary>
-    public void Charge(long bytes)
+    public void ChargeMemory(long bytes)
     {
         if (bytes >= BytesPerStep)
-            ChargeSteps(bytes / BytesPerStep);
+            ChargeCpuSteps(bytes / BytesPerStep);
         Bytes += bytes;
         if (Bytes > _nextRecountBytes)
             Recount(bytes);
@@ -62,13 +62,13 @@ internal sealed class Heap
 
     public LuaString NewString(ReadOnlySpan<byte> text)
     {
-        Charge(text.Length + LuaString.OverheadBytes);
+        ChargeMemory(text.Length + LuaString.OverheadBytes);
         return text.Length == 0 ? LuaString.Empty : new LuaString(text.ToArray());
     }
 
     public LuaString NewString(string text)
     {
-        Charge(text.Length + LuaString.OverheadBytes);
+        ChargeMemory(text.Length + LuaString.OverheadBytes);
         return new LuaString(Encoding.Latin1.GetBytes(text));
     }
 
@@ -76,18 +76,18 @@ internal sealed class Heap
     /// Wraps an array in a string without copying it. The caller must have charged for the array, and must not modify
     /// it.
     /// </summary>
-    public static LuaString Adopt(byte[] bytes) => new(bytes);
+    public static LuaString WrapAsString(byte[] bytes) => new(bytes);
 
     private void Recount(long wanted)
     {
-        long pending = Math.Max(Bytes - BytesAtCall, wanted);
-        long reachable = CountLive?.Invoke() ?? 0;
+        long pending = Math.Max(Bytes - BytesBeforeCall, wanted);
+        long reachable = MeasureLiveBytes?.Invoke() ?? 0;
         Bytes = reachable + pending;
-        BytesAtCall = reachable;
+        BytesBeforeCall = reachable;
         _nextRecountBytes = Math.Min(Math.Max(Bytes * 2, RecountBytesMin), _limit);
         if (Bytes <= _limit)
             return;
-        Bytes = BytesAtCall = reachable; // the failed call's objects become garbage
+        Bytes = BytesBeforeCall = reachable; // the failed call's objects become garbage
         throw new LuaError(LuaError.OutOfMemoryText);
     }
 }

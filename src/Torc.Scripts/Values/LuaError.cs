@@ -29,5 +29,5 @@ internal enum ErrorPosition : byte
     /// <summary>
     /// Adds the line only if a script instruction caused the error directly, and not through a library function.
     /// </summary>
-    LineOfScript,
+    LineUnlessInLibrary,
 }

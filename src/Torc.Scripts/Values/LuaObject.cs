@@ -11,14 +11,14 @@ internal abstract class LuaObject
     /// <summary>The name that Lua's <c>type</c> function returns.</summary>
     public abstract string TypeName { get; }
 
-    /// <summary>The memory accounting pass that last counted this object, or <see cref="Heap.Uncounted"/>.</summary>
+    /// <summary>The memory accounting pass that last counted this object, or <see cref="Heap.ExemptFromAccounting"/>.</summary>
     public int MarkEpoch { get; set; }
 }
 
 /// <summary>An opaque userdata value. The only instance is <c>cjson.null</c>.</summary>
-internal sealed class LuaOpaque : LuaObject
+internal sealed class LuaUserdata : LuaObject
 {
-    public static readonly LuaOpaque Null = new() { MarkEpoch = Heap.Uncounted };
+    public static readonly LuaUserdata Null = new() { MarkEpoch = Heap.ExemptFromAccounting };
 
     public override string TypeName => "userdata";
 }

@@ -50,7 +50,7 @@ internal sealed class LuaString(byte[] text) : LuaObject
     /// <inheritdoc cref="Constant(string)"/>
     public static LuaString Constant(ReadOnlySpan<byte> text)
     {
-        var constant = new LuaString(text.ToArray()) { MarkEpoch = Heap.Uncounted };
+        var constant = new LuaString(text.ToArray()) { MarkEpoch = Heap.ExemptFromAccounting };
         _ = constant.Hash; // compute the hash now, before threads share the string
         return constant;
     }

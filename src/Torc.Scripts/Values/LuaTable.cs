@@ -20,7 +20,7 @@ internal sealed class LuaTable : LuaObject
     {
         _heap = heap;
         Identity = heap.NextIdentity();
-        heap.Charge(96);
+        heap.ChargeMemory(96);
         if (arraySize > 0)
             ResizeArray(arraySize);
         if (hashSize > 0)
@@ -39,7 +39,7 @@ internal sealed class LuaTable : LuaObject
     /// Whether the table has been serialized before. <see cref="WrittenTables"/> takes this as a hint that it may have
     /// several references.
     /// </summary>
-    public bool WasWritten { get; set; }
+    public bool WasSerialized { get; set; }
 
     public LuaTable? Metatable { get; set; }
 
@@ -77,7 +77,7 @@ internal sealed class LuaTable : LuaObject
     /// The fast path of an assignment. Returns false, without changing anything, if the key has no slot yet or a
     /// metamethod may apply.
     /// </summary>
-    public bool TryPut(in LuaValue key, in LuaValue value)
+    public bool TryOverwrite(in LuaValue key, in LuaValue value)
     {
         ref LuaValue slot = ref FindSlot(key);
         if (Unsafe.IsNullRef(ref slot) || (slot.IsNil && Metatable is not null))
@@ -95,9 +95,9 @@ internal sealed class LuaTable : LuaObject
             return;
         }
         if (key.IsNil)
-            throw new LuaError("table index is nil", ErrorPosition.LineOfScript);
+            throw new LuaError("table index is nil", ErrorPosition.LineUnlessInLibrary);
         if (key.IsNumber && double.IsNaN(key.Number))
-            throw new LuaError("table index is NaN", ErrorPosition.LineOfScript);
+            throw new LuaError("table index is NaN", ErrorPosition.LineUnlessInLibrary);
         if (!_nodes.TryAdd(key, value))
         {
             Rehash(key);
@@ -135,7 +135,7 @@ internal sealed class LuaTable : LuaObject
         {
             if (_array[at].IsNil)
             {
-                _heap.Steps--;
+                _heap.StepsLeft--;
                 continue;
             }
             nextKey = (double)(at + 1);
@@ -186,7 +186,7 @@ internal sealed class LuaTable : LuaObject
         int at = 1;
         while (!this[at].IsNil)
             at++;
-        _heap.ChargeSteps(at / SlotsPerStep);
+        _heap.ChargeCpuSteps(at / SlotsPerStep);
         return at - 1;
     }
 
@@ -195,7 +195,7 @@ internal sealed class LuaTable : LuaObject
     /// </summary>
     private void Rehash(in LuaValue extra)
     {
-        _heap.ChargeSteps(_array.Length / SlotsPerStep);
+        _heap.ChargeCpuSteps(_array.Length / SlotsPerStep);
         var integerKeys = new IntegerKeys();
         for (int at = 0; at < _array.Length; at++)
         {
@@ -219,7 +219,7 @@ internal sealed class LuaTable : LuaObject
     {
         LuaValue[] oldArray = _array;
         TableNodes oldNodes = _nodes;
-        _heap.Charge(Math.Max(0, arraySize - oldArray.Length) * 16L);
+        _heap.ChargeMemory(Math.Max(0, arraySize - oldArray.Length) * 16L);
         var nodes = new TableNodes(_heap, hashSize, oldNodes.HasLongChain || oldNodes.UsesFullHash);
         if (arraySize != oldArray.Length)
         {

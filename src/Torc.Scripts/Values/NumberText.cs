@@ -31,7 +31,7 @@ internal static class NumberText
             ((long)value).TryFormat(to, out int length, default, CultureInfo.InvariantCulture);
             return length;
         }
-        return Encoding.ASCII.GetBytes(General(value, ShownDigits, keepsZeros: false), to);
+        return Encoding.ASCII.GetBytes(FormatGeneral(value, ShownDigits, keepsZeros: false), to);
     }
 
     /// <summary>Converts a number or a numeric string to a number.</summary>
@@ -41,7 +41,7 @@ internal static class NumberText
         number = value.Number;
         if (value.Object is not LuaString text)
             return value.IsNumber;
-        heap.ChargeSteps(text.Length / bytesPerStep);
+        heap.ChargeCpuSteps(text.Length / bytesPerStep);
         return TryParse(text.Bytes, out number);
     }
 
@@ -77,7 +77,7 @@ internal static class NumberText
     /// <summary>
     /// Returns the length of the prefix that C's <c>strtod</c> would parse as a number, or 0 if there is none.
     /// </summary>
-    public static int LengthOf(ReadOnlySpan<byte> text)
+    public static int NumberPrefixLength(ReadOnlySpan<byte> text)
     {
         int sign = text.Length > 0 && text[0] is (byte)'-' or (byte)'+' ? 1 : 0;
         ReadOnlySpan<byte> rest = text[sign..];
@@ -108,10 +108,10 @@ internal static class NumberText
     /// <summary>
     /// Formats a number like <c>%g</c>. <paramref name="keepsZeros"/> corresponds to the <c>#</c> flag.
     /// </summary>
-    public static string General(double value, int precision, bool keepsZeros)
+    public static string FormatGeneral(double value, int precision, bool keepsZeros)
     {
         if (!double.IsFinite(value))
-            return Special(value);
+            return FormatNonFinite(value);
         precision = Math.Max(precision, 1);
         string exact = value.ToString($"E{precision - 1}", CultureInfo.InvariantCulture);
         int mark = exact.IndexOf('E', StringComparison.Ordinal),
@@ -127,13 +127,13 @@ internal static class NumberText
 
     /// <summary>Formats a number like <c>%f</c>.</summary>
     public static string Fixed(double value, int precision) =>
-        double.IsFinite(value) ? value.ToString($"F{precision}", CultureInfo.InvariantCulture) : Special(value);
+        double.IsFinite(value) ? value.ToString($"F{precision}", CultureInfo.InvariantCulture) : FormatNonFinite(value);
 
     /// <summary>Formats a number like <c>%e</c>.</summary>
     public static string Scientific(double value, int precision)
     {
         if (!double.IsFinite(value))
-            return Special(value);
+            return FormatNonFinite(value);
         string exact = value.ToString($"E{precision}", CultureInfo.InvariantCulture);
         int mark = exact.IndexOf('E', StringComparison.Ordinal);
         return exact[..mark] + ExponentText(int.Parse(exact.AsSpan(mark + 1), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture));
@@ -147,7 +147,7 @@ internal static class NumberText
         return count;
     }
 
-    private static string Special(double value) => double.IsNaN(value) ? (double.IsNegative(value) ? "-nan" : "nan") : value > 0 ? "inf" : "-inf";
+    private static string FormatNonFinite(double value) => double.IsNaN(value) ? (double.IsNegative(value) ? "-nan" : "nan") : value > 0 ? "inf" : "-inf";
 
     private static string TrimZeros(string text) => text.Contains('.', StringComparison.Ordinal) ? text.TrimEnd('0').TrimEnd('.') : text;
 

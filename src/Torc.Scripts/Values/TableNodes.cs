@@ -34,9 +34,9 @@ internal struct TableNodes
         if (size <= 0)
             return;
         if (size > 1 << 26)
-            throw new LuaError("table overflow", ErrorPosition.LineOfScript);
+            throw new LuaError("table overflow", ErrorPosition.LineUnlessInLibrary);
         int rounded = (int)BitOperations.RoundUpToPowerOf2((uint)size);
-        heap.Charge(rounded * (long)NodeBytes);
+        heap.ChargeMemory(rounded * (long)NodeBytes);
         _nodes = new TableNode[rounded];
         _free = rounded;
     }
@@ -92,7 +92,7 @@ internal struct TableNodes
     public readonly int IndexOf(in LuaValue key)
     {
         int at = _nodes is null ? -1 : FindIndex(key);
-        return at >= 0 ? at : throw new LuaError("invalid key to 'next'", ErrorPosition.LineOfScript);
+        return at >= 0 ? at : throw new LuaError("invalid key to 'next'", ErrorPosition.LineUnlessInLibrary);
     }
 
     public readonly bool Next(Heap heap, int from, out LuaValue key, out LuaValue value)
@@ -102,7 +102,7 @@ internal struct TableNodes
             ref TableNode node = ref _nodes![at];
             if (node.Value.IsNil)
             {
-                heap.Steps--;
+                heap.StepsLeft--;
                 continue;
             }
             key = node.Key;

@@ -20,7 +20,7 @@ internal struct WrittenTables(int depthMax)
     private int _deepest;
 
     /// <summary>The work so far: the number of tables and table slots that were traversed.</summary>
-    public long Slots { get; private set; }
+    public long SlotsTraversed { get; private set; }
 
     /// <summary>
     /// Whether too much work has gone into repeated tables that cannot be copied, because they are cyclic or reach the
@@ -31,7 +31,7 @@ internal struct WrittenTables(int depthMax)
     public bool TryFind(LuaTable table, int depth, out Range bytes)
     {
         bytes = default;
-        if (_known is null || !table.WasWritten)
+        if (_known is null || !table.WasSerialized)
             return false;
         var found = _known.GetValueOrDefault((table, AnyDepth));
         if (found is null || depth + found.Value.Height >= depthMax)
@@ -49,11 +49,11 @@ internal struct WrittenTables(int depthMax)
     public (int Start, int OuterDeepest) Open(LuaTable table, int depth, int start)
     {
         int slots = 1 + table.ArrayPart.Length + table.HashPart.Length, outerDeepest = _deepest;
-        bool isKept = table.WasWritten && Slots > UntrackedSlots;
+        bool isKept = table.WasSerialized && SlotsTraversed > UntrackedSlots;
         if (isKept && !(_known ??= []).TryAdd((table, AnyDepth), null))
             _revisitedSlots += slots;
-        table.WasWritten = true;
-        Slots += slots;
+        table.WasSerialized = true;
+        SlotsTraversed += slots;
         _deepest = depth;
         return (isKept ? start : NotKept, outerDeepest);
     }

@@ -24,7 +24,7 @@ internal sealed class AggregateCollector : Collector
     private readonly ByteWriter _encoded = new();
 
     private RowStore? _store;
-    private ColumnGroups? _columns;
+    private ColumnGroups? _columnarGrouping;
     private ulong _seed;
     private long _workReported;
 
@@ -32,32 +32,32 @@ internal sealed class AggregateCollector : Collector
     {
         _pipeline = query.Pipeline;
         _budget = new Budget(query.Limits);
-        _loader = new RowLoader(_pipeline.Width, query.Dialect, _budget);
+        _loader = new RowLoader(_pipeline.SlotCount, query.Dialect, _budget);
         _partial = new AggregatePartial(query);
-        _row = new Value[_pipeline.Width];
+        _row = new Value[_pipeline.SlotCount];
     }
 
     public override Partial Result => _partial;
 
-    public override int Take(ReadOnlySpan<int> ids, Matches matches)
+    public override int Collect(ReadOnlySpan<int> ids, Matches matches)
     {
         if (_store is null)
         {
             _seed = StableHash.Hash64(matches.Key(ids[0]), (ulong)matches.NowMs);
             _store = _pipeline.Stages[0].NewStore!(_budget, new SeededRandom(_seed));
-            _columns = ColumnGroups.Of(_pipeline, _store);
+            _columnarGrouping = ColumnGroups.TryCreate(_pipeline, _store);
         }
-        if (_loader.ResetIfCodesChanged(matches))
-            _columns?.ForgetCodes();
-        if (_columns is not null)
+        if (_loader.ResetIfTagCodesChanged(matches))
+            _columnarGrouping?.ClearTagCodes();
+        if (_columnarGrouping is not null)
         {
-            _columns.Add(ids, matches, _loader, _row);
-            _budget.Count(ids.Length * _columns.QuarterWork / 4);
+            _columnarGrouping.Add(ids, matches, _loader, _row);
+            _budget.AddWork(ids.Length * _columnarGrouping.WorkPerFourDocuments / 4);
             ReportWork(matches);
             return ids.Length;
         }
         int taken = 0;
-        while (taken < ids.Length && (taken == 0 || !matches.IsSpent) && TryTake(ids[taken], matches, _store))
+        while (taken < ids.Length && (taken == 0 || !matches.IsBudgetSpent) && TryTake(ids[taken], matches, _store))
         {
             taken++;
             ReportWork(matches);
@@ -71,10 +71,10 @@ internal sealed class AggregateCollector : Collector
             return true;
         for (int before = _encoded.Length; _store.EncodeNext(_encoded); before = _encoded.Length)
         {
-            _budget.Count(2);
-            _budget.CountBytes(_encoded.Length - before);
+            _budget.AddWork(2);
+            _budget.AddWorkForBytes(_encoded.Length - before);
             ReportWork(matches);
-            if (matches.IsSpent)
+            if (matches.IsBudgetSpent)
                 return false;
         }
         _partial.Add(_encoded.WrittenMemory, _seed);
@@ -87,11 +87,11 @@ internal sealed class AggregateCollector : Collector
     private bool TryTake(int id, Matches matches, RowStore store)
     {
         _budget.BeginRow();
-        _budget.Count(_pipeline.Early.Length);
-        DocumentRead read = _loader.Load(_pipeline.Early, id, matches, _row);
-        if (read != DocumentRead.Found || !_pipeline.Stages[0].Passes(_row, _budget) || (store is TopRows top && top.TrySkip(_row, _pipeline.EarlyKeys)))
+        _budget.AddWork(_pipeline.EagerSources.Length);
+        DocumentRead read = _loader.Load(_pipeline.EagerSources, id, matches, _row);
+        if (read != DocumentRead.Found || !_pipeline.Stages[0].TryApply(_row, _budget) || (store is TopRows top && top.TrySkip(_row, _pipeline.EagerSortKeyCount)))
             return read != DocumentRead.Pending;
-        read = _loader.Load(_pipeline.Late, id, matches, _row);
+        read = _loader.Load(_pipeline.DeferredSources, id, matches, _row);
         if (read == DocumentRead.Found)
             store.Add(_row);
         return read != DocumentRead.Pending;
@@ -101,7 +101,7 @@ internal sealed class AggregateCollector : Collector
     {
         if (_budget.Error is { } error)
             throw new SearchException(error);
-        matches.Spend((int)Math.Min(_budget.WorkDone - _workReported, 1 << 28));
+        matches.ChargeWork((int)Math.Min(_budget.WorkDone - _workReported, 1 << 28));
         _workReported = _budget.WorkDone;
     }
 }

@@ -33,7 +33,7 @@ public sealed class AggregateMerge
         _partials = new Queue<ReadOnlyMemory<byte>>(partials);
         _budget = new Budget(limits);
         _random = new SeededRandom(seed);
-        _row = new Value[pipeline.Width];
+        _row = new Value[pipeline.SlotCount];
         _from = pipeline.Stages[0].NewStore!(_budget, _random);
     }
 
@@ -66,7 +66,7 @@ public sealed class AggregateMerge
             return;
         var reader = new ByteReader(_unread.Span);
         _from.MergeNext(ref reader, isFirst);
-        _budget.CountBytes(_unread.Length - reader.Remaining);
+        _budget.AddWorkForBytes(_unread.Length - reader.Remaining);
         if (reader.Failed || reader.Remaining == _unread.Length)
             _budget.Fail("another node sent an invalid partial aggregate: run the command again");
         _unread = _unread[^reader.Remaining..];
@@ -80,13 +80,13 @@ public sealed class AggregateMerge
         {
             if (_to is null)
             {
-                Result = new AggregateResult(_pipeline.Names, _results, ((TopRows)_from).Seen - _filtered, _resultBytes);
+                Result = new AggregateResult(_pipeline.ColumnNames, _results, ((TopRows)_from).RowsSeen - _filtered, _resultBytes);
                 return;
             }
             _from = _to;
             BeginStage();
         }
-        else if (!_pipeline.Stages[_stage].Passes(_row, _budget))
+        else if (!_pipeline.Stages[_stage].TryApply(_row, _budget))
         {
             _filtered += _to is null ? 1 : 0;
         }
@@ -102,13 +102,13 @@ public sealed class AggregateMerge
 
     private void AddResultRow()
     {
-        var result = new Value[_pipeline.Outputs.Length];
+        var result = new Value[_pipeline.OutputSlots.Length];
         for (int at = 0; at < result.Length; at++)
-            result[at] = _row[_pipeline.Outputs[at]];
+            result[at] = _row[_pipeline.OutputSlots[at]];
         long bytes = RowBytes + Values.BytesOf(result);
         _results.Enqueue(result);
         _resultBytes += bytes;
         _budget.AddMemory(bytes);
-        _budget.Count(8 + result.Length);
+        _budget.AddWork(8 + result.Length);
     }
 }

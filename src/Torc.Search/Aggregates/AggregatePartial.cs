@@ -51,7 +51,7 @@ public sealed class AggregatePartial : Partial
         var partial = new AggregatePartial(query) { _seed = reader.ReadUInt64() };
         while (!reader.Failed && reader.Remaining > 0)
             partial._shardResults.Add(reader.ReadBlob().ToArray());
-        return reader.Complete ? partial : null;
+        return reader.IsFullyRead ? partial : null;
     }
 
     internal void Add(ReadOnlyMemory<byte> shardResult, ulong seed)

@@ -53,7 +53,7 @@ public sealed class AggregateQuery : IndexQuery
 
     private static AggregateQuery Parse(IndexDefinition definition, CommandBuffer command, SearchLimits limits)
     {
-        var arguments = new ArgumentReader(command, Profile.QueryAt(command));
+        var arguments = new ArgumentReader(command, Profile.QueryArgumentIndex(command));
         ReadOnlySpan<byte> text = arguments.Bytes("a query");
         var clauses = new Clauses(arguments);
         // The newer query syntax applies only once all nodes support cluster feature level 7.

@@ -28,13 +28,13 @@ internal sealed class Budget(AggregateLimits limits)
     public void BeginRow() => _rowEnd = ++WorkDone + RowWorkMax;
 
     /// <summary>Counts work that is already bounded, and so is exempt from the limit per row.</summary>
-    public void Count(long work)
+    public void AddWork(long work)
     {
         WorkDone += work;
         _rowEnd += work;
     }
 
-    public void CountBytes(long bytes) => Count(bytes / BytesPerUnit);
+    public void AddWorkForBytes(long bytes) => AddWork(bytes / BytesPerUnit);
 
     /// <summary>
     /// Charges work that depends on a row's contents. Call it first, and skip the work if it returns false.

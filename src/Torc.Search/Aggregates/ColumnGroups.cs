@@ -29,14 +29,14 @@ internal sealed class ColumnGroups
         (_groups, _properties, _columns) = (groups, properties, columns);
 
     /// <summary>The cost of four documents, in <see cref="Budget"/> work units.</summary>
-    public int QuarterWork => 1 + _columns.Length + (IsByCode ? 1 : 16 * _properties.Length);
+    public int WorkPerFourDocuments => 1 + _columns.Length + (IsByCode ? 1 : 16 * _properties.Length);
 
     private bool IsByCode => _properties is [{ Field.Type: FieldType.Tag }];
 
     /// <summary>Creates the fast path, or returns null if the pipeline must be run row by row.</summary>
-    public static ColumnGroups? Of(Pipeline pipeline, RowStore store)
+    public static ColumnGroups? TryCreate(Pipeline pipeline, RowStore store)
     {
-        if (store is not Groups groups || pipeline.Stages[0].Steps.Length > 0 || Array.Exists(pipeline.Early, source => source.NeedsDocument))
+        if (store is not Groups groups || pipeline.Stages[0].Steps.Length > 0 || Array.Exists(pipeline.EagerSources, source => source.NeedsDocument))
             return null;
         var columns = new List<(ColumnReducer, Field?)>();
         foreach (Reducer reducer in groups.Reducers)
@@ -45,12 +45,12 @@ internal sealed class ColumnGroups
                 return null;
             columns.Add((column, column.Slot < 0 ? null : SourceOf(column.Slot).Field));
         }
-        return new ColumnGroups(groups, [.. groups.Inputs.ToArray().Select(SourceOf)], [.. columns]);
+        return new ColumnGroups(groups, [.. groups.GroupBySlots.ToArray().Select(SourceOf)], [.. columns]);
 
-        Source SourceOf(int slot) => pipeline.Early.First(source => source.Slot == slot);
+        Source SourceOf(int slot) => pipeline.EagerSources.First(source => source.Slot == slot);
     }
 
-    public void ForgetCodes() => _byCode = [];
+    public void ClearTagCodes() => _byCode = [];
 
     public void Add(ReadOnlySpan<int> ids, Matches matches, RowLoader loader, Value[] row)
     {
@@ -75,7 +75,7 @@ internal sealed class ColumnGroups
         Field? tag = IsByCode ? _properties[0].Field : null;
         for (int at = 0; at < ids.Length; at++)
         {
-            int code = tag is null ? -1 : matches.Code(ids[at], tag);
+            int code = tag is null ? -1 : matches.TagCode(ids[at], tag);
             if ((uint)code < (uint)_byCode.Length && (groups[at] = _byCode[code] - 1) >= 0)
                 continue;
             loader.Load(_properties, ids[at], matches, row);

@@ -19,11 +19,11 @@ public sealed class DocumentFilter
     private DocumentFilter(Expression expression, List<string> names)
     {
         _expression = expression;
-        Names = names;
+        FieldNames = names;
     }
 
     /// <summary>The fields that the expression reads, without <c>@</c>. <c>__key</c> stands for the key.</summary>
-    public IReadOnlyList<string> Names { get; }
+    public IReadOnlyList<string> FieldNames { get; }
 
     /// <summary>
     /// Parses a filter. On failure, <paramref name="error"/> is the error reply for the client, including the error
@@ -33,11 +33,11 @@ public sealed class DocumentFilter
     {
         var scope = new Scope();
         byte[] bytes = text.ToArray();
-        return SearchException.Try(() => new DocumentFilter(ExpressionParser.Parse(bytes, scope, out _), scope.Names), out filter, out error);
+        return SearchException.Try(() => new DocumentFilter(ExpressionParser.Parse(bytes, scope, out _), scope.FieldNames), out filter, out error);
     }
 
     /// <summary>
-    /// Evaluates the filter. <paramref name="values"/> has one value for each of <see cref="Names"/>.
+    /// Evaluates the filter. <paramref name="values"/> has one value for each of <see cref="FieldNames"/>.
     /// </summary>
     public bool Accepts(ReadOnlySpan<Value> values)
     {
@@ -47,15 +47,15 @@ public sealed class DocumentFilter
 
     private sealed class Scope : IExpressionScope
     {
-        public List<string> Names { get; } = [];
+        public List<string> FieldNames { get; } = [];
 
         public bool AllowsMissing => true;
 
         public int SlotOf(string name)
         {
-            if (!Names.Contains(name))
-                Names.Add(name);
-            return Names.IndexOf(name);
+            if (!FieldNames.Contains(name))
+                FieldNames.Add(name);
+            return FieldNames.IndexOf(name);
         }
 
         public byte[]? Parameter(string name) => null;

@@ -45,7 +45,7 @@ internal sealed class Groups : RowStore
         _key = new Value[inputs.Length];
     }
 
-    public ReadOnlySpan<int> Inputs => _inputs;
+    public ReadOnlySpan<int> GroupBySlots => _inputs;
 
     public ReadOnlySpan<Reducer> Reducers => _reducers;
 
@@ -119,7 +119,7 @@ internal sealed class Groups : RowStore
             outputs[at] = _table[_emitted][at] is { IsMissing: false } value ? value : Value.Null;
         for (int at = 0; at < _reducers.Length; at++)
             outputs[_inputs.Length + at] = _reducers[at].Result(_emitted);
-        _budget.Count(outputs.Length);
+        _budget.AddWork(outputs.Length);
         _emitted++;
         return true;
     }
@@ -150,7 +150,7 @@ internal sealed class Groups : RowStore
     {
         if (_key.Length == 0 && _table.Count > 0)
             return 0;
-        int group = _table.NumberOf(_key, out bool isNew);
+        int group = _table.FindOrAdd(_key, out bool isNew);
         if (!isNew)
             return group;
         foreach (Reducer reducer in _reducers)

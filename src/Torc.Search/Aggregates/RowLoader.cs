@@ -28,11 +28,11 @@ internal sealed class RowLoader(int width, int dialect, Budget budget)
     /// <summary>
     /// Call this before each batch. If the index has reassigned its tag codes, clears the cache and returns true.
     /// </summary>
-    public bool ResetIfCodesChanged(Matches matches)
+    public bool ResetIfTagCodesChanged(Matches matches)
     {
-        if (_codesEpoch == matches.CodesEpoch)
+        if (_codesEpoch == matches.TagCodesVersion)
             return false;
-        _codesEpoch = matches.CodesEpoch;
+        _codesEpoch = matches.TagCodesVersion;
         Array.Clear(_tags);
         return true;
     }
@@ -53,7 +53,7 @@ internal sealed class RowLoader(int width, int dialect, Budget budget)
             row[source.Slot] = source.NeedsDocument ? FromDocument(source, document) : FromIndex(source, id, matches);
         }
         if (isRead)
-            budget.Count(_pathWork.Spent);
+            budget.AddWork(_pathWork.Spent);
         return DocumentRead.Found;
     }
 
@@ -63,8 +63,8 @@ internal sealed class RowLoader(int width, int dialect, Budget budget)
         SourceKind.Text or SourceKind.LowerText => TextOf(source, id, matches),
         SourceKind.Key => Value.Of(matches.Key(id).ToArray()),
         SourceKind.Score => Value.Of(matches.Score(id)),
-        SourceKind.Distance => Value.Of(matches.Distance(id, source.Distance)),
-        SourceKind.StampHigh => Value.Of((uint)(matches.Version(id).High >> 32)),
+        SourceKind.Distance => Value.Of(matches.Distance(id, source.DistanceIndex)),
+        SourceKind.TimestampHigh => Value.Of((uint)(matches.Version(id).High >> 32)),
         _ => Value.Of((uint)matches.Version(id).High),
     };
 
@@ -81,12 +81,12 @@ internal sealed class RowLoader(int width, int dialect, Budget budget)
     private Value TextOf(Source source, int id, Matches matches)
     {
         Field field = source.Field!;
-        int code = field.Type == FieldType.Tag ? matches.Code(id, field) : -1;
+        int code = field.Type == FieldType.Tag ? matches.TagCode(id, field) : -1;
         if ((uint)code >= TagsMax)
         {
             ReadOnlySpan<byte> text = matches.Text(id, field);
-            budget.CountBytes(text.Length + 32);
-            return text.IsEmpty && matches.Count(id, field) == 0 ? Value.Missing : Value.Of(Copy(source, text));
+            budget.AddWorkForBytes(text.Length + 32);
+            return text.IsEmpty && matches.ValueCount(id, field) == 0 ? Value.Missing : Value.Of(Copy(source, text));
         }
         ref byte[]?[]? tags = ref _tags[source.Slot];
         if (tags is null || code >= tags.Length)
@@ -98,7 +98,7 @@ internal sealed class RowLoader(int width, int dialect, Budget budget)
 
     private Value FromDocument(Source source, Document document)
     {
-        budget.CountBytes(document.Bytes.Length + 64);
+        budget.AddWorkForBytes(document.Bytes.Length + 64);
         if (source.Kind == SourceKind.AllFields)
         {
             var pairs = new List<Value>();
@@ -119,7 +119,7 @@ internal sealed class RowLoader(int width, int dialect, Budget budget)
                 : RespDouble.TryParse(first, out double number) ? Value.Of(number) : Value.Of(first.ToArray());
         text.Clear();
         // Query dialect 2 yields only the path's first match, with a string unquoted.
-        return document.TryWrite(source.Path!, source.Kind == SourceKind.Formatted ? dialect : 2, _pathWork, text)
+        return document.TryWriteValueAt(source.Path!, source.Kind == SourceKind.FormattedPath ? dialect : 2, _pathWork, text)
             ? Value.Of(text.Written.ToArray())
             : Value.Missing;
     }

@@ -20,7 +20,7 @@ internal sealed class TopRows(RowOrder order, int[] slots, long offset, long cou
     private long _nextOutput = offset;
 
     /// <summary>The number of input rows, including discarded ones.</summary>
-    public long Seen { get; private set; }
+    public long RowsSeen { get; private set; }
 
     /// <summary>
     /// If the row's first <paramref name="keys"/> sort keys show that it is beyond the limit, counts it as seen and
@@ -30,7 +30,7 @@ internal sealed class TopRows(RowOrder order, int[] slots, long offset, long cou
     {
         if (_rows.Count < _capacity || (_capacity > 0 && order.CompareIncoming(row, _rows[0], keys) <= 0))
             return false;
-        Seen++;
+        RowsSeen++;
         return true;
     }
 
@@ -38,7 +38,7 @@ internal sealed class TopRows(RowOrder order, int[] slots, long offset, long cou
     {
         if (TrySkip(row, order.Keys.Length))
             return;
-        Seen++;
+        RowsSeen++;
         var kept = new Value[slots.Length];
         for (int at = 0; at < slots.Length; at++)
             kept[at] = row[slots[at]];
@@ -51,7 +51,7 @@ internal sealed class TopRows(RowOrder order, int[] slots, long offset, long cou
             return false;
         if (_encoded++ < 0)
         {
-            to.WriteInt64(Seen);
+            to.WriteInt64(RowsSeen);
             return true;
         }
         foreach (Value value in _rows[_encoded - 1])
@@ -63,7 +63,7 @@ internal sealed class TopRows(RowOrder order, int[] slots, long offset, long cou
     {
         if (isFirst)
         {
-            Seen += from.ReadInt64();
+            RowsSeen += from.ReadInt64();
             return;
         }
         var kept = new Value[slots.Length];
@@ -141,7 +141,7 @@ internal sealed class TopRows(RowOrder order, int[] slots, long offset, long cou
 
     private bool IsBefore(Value[] left, Value[] right)
     {
-        budget.Count(4 + (left.Length > 0 ? left[0].Text.Length / 256 : 0));
+        budget.AddWork(4 + (left.Length > 0 ? left[0].Text.Length / 256 : 0));
         return order.CompareStored(left, right) < 0;
     }
 }

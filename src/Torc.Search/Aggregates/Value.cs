@@ -91,7 +91,7 @@ public readonly struct Value
     }
 
     /// <summary>Like <see cref="TryNumber"/>, but an empty string is 0, as in the expressions of RediSearch.</summary>
-    public bool TryOperand(out double number)
+    public bool TryCoerceToNumber(out double number)
     {
         number = 0;
         return (IsText && Text.IsEmpty) || TryNumber(out number);

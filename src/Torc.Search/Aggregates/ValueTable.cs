@@ -20,7 +20,7 @@ internal sealed class ValueTable(int width, Budget budget)
 
     public ReadOnlySpan<Value> this[int number] => _values.AsSpan(number * width, width);
 
-    public int NumberOf(ReadOnlySpan<Value> tuple, out bool isNew)
+    public int FindOrAdd(ReadOnlySpan<Value> tuple, out bool isNew)
     {
         ulong fullHash = 0;
         foreach (ref readonly Value value in tuple)
@@ -53,7 +53,7 @@ internal sealed class ValueTable(int width, Budget budget)
         _hashes[Count] = hash;
         _buckets[bucket] = ++Count;
         budget.AddMemory(EntryBytes + Values.BytesOf(tuple));
-        budget.Count(10);
+        budget.AddWork(10);
         if (Count == _hashes.Length)
             Grow();
         return Count - 1;
@@ -72,6 +72,6 @@ internal sealed class ValueTable(int width, Budget budget)
                 bucket = (bucket + 1) & mask;
             _buckets[bucket] = number + 1;
         }
-        budget.Count(Count);
+        budget.AddWork(Count);
     }
 }

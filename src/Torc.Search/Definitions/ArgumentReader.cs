@@ -13,18 +13,18 @@ internal sealed class ArgumentReader(CommandBuffer command, int first)
     private const int TextBytesMax = 4096;
 
     /// <summary>The index of the next argument.</summary>
-    public int At { get; private set; } = first;
+    public int Position { get; private set; } = first;
 
-    public bool AtEnd => At >= command.Count;
+    public bool AtEnd => Position >= command.Count;
 
-    public ReadOnlySpan<byte> Peek => AtEnd ? default : command[At];
+    public ReadOnlySpan<byte> Peek => AtEnd ? default : command[Position];
 
     /// <summary>Consumes the next argument if it equals the word, ignoring case.</summary>
     public bool Take(string word)
     {
-        if (AtEnd || !Ascii.EqualsIgnoreCase(command[At], word))
+        if (AtEnd || !Ascii.EqualsIgnoreCase(command[Position], word))
             return false;
-        At++;
+        Position++;
         return true;
     }
 
@@ -34,7 +34,7 @@ internal sealed class ArgumentReader(CommandBuffer command, int first)
             throw Expected(word);
     }
 
-    public ReadOnlySpan<byte> Bytes(string description) => AtEnd ? throw Expected(description) : command[At++];
+    public ReadOnlySpan<byte> Bytes(string description) => AtEnd ? throw Expected(description) : command[Position++];
 
     /// <summary>Reads a name or another short string.</summary>
     public string Text(string description) =>
@@ -44,7 +44,7 @@ internal sealed class ArgumentReader(CommandBuffer command, int first)
     {
         if (!long.TryParse(Peek, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long value) || value < min || value > max)
             throw Expected($"{description}, an integer from {min} to {max}");
-        At++;
+        Position++;
         return value;
     }
 
@@ -52,7 +52,7 @@ internal sealed class ArgumentReader(CommandBuffer command, int first)
     {
         if (!RespDouble.TryParse(Peek, out double value) || double.IsNaN(value))
             throw Expected($"{description}, a number");
-        At++;
+        Position++;
         return value;
     }
 
@@ -60,10 +60,10 @@ internal sealed class ArgumentReader(CommandBuffer command, int first)
         RespDouble.TryParse(Peek, out double value) && value >= min && value <= max ? Number(description) : throw Expected($"{description}, a number from {min} to {max}");
 
     /// <summary>Reads a count, and checks that at least that many arguments follow.</summary>
-    public int Count(string description) => (int)Integer($"the count of {description}", 0, Math.Max(0, command.Count - At - 1));
+    public int ReadCount(string description) => (int)Integer($"the count of {description}", 0, Math.Max(0, command.Count - Position - 1));
 
     /// <summary>Reads an enum member by its name, ignoring case.</summary>
-    public T Choice<T>(string description)
+    public T ReadEnum<T>(string description)
         where T : struct, Enum
     {
         foreach (T value in Enum.GetValues<T>())
@@ -74,8 +74,8 @@ internal sealed class ArgumentReader(CommandBuffer command, int first)
         throw Expected($"{description}: {string.Join(", ", Enum.GetNames<T>()).ToUpperInvariant()}");
     }
 
-    public SearchException Unknown() => new($"ERR Unknown argument `{SearchException.Quote(Peek)}` at position {At}");
+    public SearchException UnknownArgumentError() => new($"ERR Unknown argument `{SearchException.Quote(Peek)}` at position {Position}");
 
     public SearchException Expected(string description) =>
-        new($"ERR Bad arguments at position {At}: expected {description}, found {(AtEnd ? "the end" : $"`{SearchException.Quote(Peek)}`")}");
+        new($"ERR Bad arguments at position {Position}: expected {description}, found {(AtEnd ? "the end" : $"`{SearchException.Quote(Peek)}`")}");
 }

@@ -19,7 +19,7 @@ public sealed record Field(int Number, string Name, FieldPath Path, FieldType Ty
     public bool IsSortable { get; init; }
 
     /// <summary>The UNF option, which makes sorting case-sensitive.</summary>
-    public bool IsUnnormalized { get; init; }
+    public bool SortsCaseSensitively { get; init; }
 
     public bool IsIndexed { get; init; } = true;
 
@@ -49,16 +49,16 @@ public sealed record Field(int Number, string Name, FieldPath Path, FieldType Ty
     /// The column definition that follows the column's name in CREATE TABLE, or null if the field was not created
     /// through SQL.
     /// </summary>
-    public string? Declaration { get; init; }
+    public string? SqlDeclaration { get; init; }
 
     /// <summary>
     /// Whether this is a SQL column that is neither indexed nor stored in the index, so that the index accepts any
     /// value for it.
     /// </summary>
-    public bool IsOnlyDeclared => Declaration is not null && !IsIndexed && !IsStored;
+    public bool IsIgnoredByIndex => SqlDeclaration is not null && !IsIndexed && !IsStoredInIndex;
 
     /// <summary>
     /// Whether the index stores the field's values, so that sorts and aggregations need not read the document.
     /// </summary>
-    public bool IsStored => Type is FieldType.Tag or FieldType.Numeric or FieldType.Geo || (Type == FieldType.Text && IsSortable);
+    public bool IsStoredInIndex => Type is FieldType.Tag or FieldType.Numeric or FieldType.Geo || (Type == FieldType.Text && IsSortable);
 }

@@ -11,7 +11,7 @@ internal static class FieldReader
     {
         string path = arguments.Text("a field");
         string name = arguments.Take("AS") ? arguments.Text("the field's name") : path;
-        var field = new Field(number, name, FieldPath.Parse(path, isJson), arguments.Choice<FieldType>($"the type of `{name}`"));
+        var field = new Field(number, name, FieldPath.Parse(path, isJson), arguments.ReadEnum<FieldType>($"the type of `{name}`"));
         if (field.Type == FieldType.Vector)
             field = field with { Vector = VectorOptions.Read(arguments) };
         if (field.Type == FieldType.Tag && !isJson)
@@ -27,11 +27,11 @@ internal static class FieldReader
         if (field.Type != FieldType.Vector && arguments.Take("SORTABLE"))
             return field with { IsSortable = true };
         if (field.IsSortable && arguments.Take("UNF"))
-            return field with { IsUnnormalized = true };
+            return field with { SortsCaseSensitively = true };
         if (arguments.Take("NOINDEX"))
             return field with { IsIndexed = false };
         if (arguments.Take("SQLTYPE"))
-            return field with { Declaration = arguments.Text("the declaration of a column") };
+            return field with { SqlDeclaration = arguments.Text("the declaration of a column") };
         if (arguments.Take("INDEXMISSING"))
             return field with { IndexesMissing = true };
         if ((isText || isTag) && arguments.Take("INDEXEMPTY"))

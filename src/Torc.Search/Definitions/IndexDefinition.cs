@@ -60,22 +60,22 @@ public sealed class IndexDefinition
         Filter = FilterText is null ? null : new IndexFilter(FilterText, this);
         FieldPath?[] paths = [.. _fields.Select(field => field.Path), LanguagePath, ScorePath, .. Filter?.Paths ?? []];
         _namesRead = new WordSet(paths.OfType<FieldPath>().Select(path => path.Name));
-        if (paths.Append(PayloadPath).FirstOrDefault(static path => path is { NeedsLevel7: true }) is { } newer)
-            Level7Option = $"the path '{newer.Text.ReplaceLineEndings(" ")}'";
+        if (paths.Append(PayloadPath).FirstOrDefault(static path => path is { NeedsClusterLevel7: true }) is { } newer)
+            OptionNeedingClusterLevel7 = $"the path '{newer.Text.ReplaceLineEndings(" ")}'";
     }
 
     public string Name { get; }
 
-    public DocumentKind On { get; private set; }
+    public DocumentKind KeyType { get; private set; }
 
-    public bool IsJson => On != DocumentKind.Hash;
+    public bool IsJson => KeyType != DocumentKind.Hash;
 
     public IReadOnlyList<byte[]> Prefixes => _prefixes;
 
     public IReadOnlyList<Field> Fields => _fields;
 
     /// <summary>The names of the hash fields that indexing reads.</summary>
-    public IReadOnlyList<byte[]> NamesRead => _namesRead.Words;
+    public IReadOnlyList<byte[]> HashFieldsRead => _namesRead.Words;
 
     public bool SkipsInitialScan { get; private set; }
 
@@ -87,7 +87,7 @@ public sealed class IndexDefinition
     /// <summary>
     /// An option that older nodes (below cluster feature level 7) cannot parse, or null if the definition has none.
     /// </summary>
-    public string? Level7Option { get; private set; }
+    public string? OptionNeedingClusterLevel7 { get; private set; }
 
     internal bool SplitsIdeographs => Language == Language.Chinese;
 
@@ -126,7 +126,7 @@ public sealed class IndexDefinition
         for (uint left = reader.ReadUInt32(); left > 0 && !reader.Failed; left--)
             arguments.Add(reader.ReadBlob().ToArray());
         var synonyms = Synonyms.Decode(ref reader);
-        return reader.Complete
+        return reader.IsFullyRead
             && SearchException.Try(() => new IndexDefinition([.. arguments], synonyms), out IndexDefinition
             ? decoded, out _) ? decoded
             : null;
@@ -176,7 +176,7 @@ public sealed class IndexDefinition
     }
 
     /// <summary>Whether indexing reads the given hash field.</summary>
-    public bool Reads(ReadOnlySpan<byte> hashField) => _namesRead.Contains(hashField);
+    public bool ReadsHashField(ReadOnlySpan<byte> hashField) => _namesRead.Contains(hashField);
 
     /// <summary>Finds a field by its name or, failing that, by its path.</summary>
     public Field? Find(string name) => _byName.GetValueOrDefault(name);
@@ -188,7 +188,7 @@ public sealed class IndexDefinition
         _arguments.Length >= earlier._arguments.Length && earlier._arguments.Index().All(old => old.Item.AsSpan().SequenceEqual(_arguments[old.Index]));
 
     private static byte[][] Rest(CommandBuffer command, int first) =>
-        command.HeldBytes > EncodedBytesMax
+        command.BytesWithOverhead > EncodedBytesMax
             ? throw new SearchException($"ERR The definition of an index is limited to {EncodedBytesMax} bytes")
             : [.. Enumerable.Range(first, Math.Max(0, command.Count - first)).Select(index => command[index].ToArray())];
 
@@ -199,7 +199,7 @@ public sealed class IndexDefinition
         reader.Take("SKIPINITIALSCAN");
         reader.Expect("SCHEMA");
         reader.Expect("ADD");
-        byte[][] added = Rest(command, reader.At);
+        byte[][] added = Rest(command, reader.Position);
         int count = _fields.Count;
         do
             FieldReader.Read(reader, count++, IsJson);
@@ -223,7 +223,7 @@ public sealed class IndexDefinition
         var reader = new ArgumentReader(command, 2);
         byte[] group = reader.Bytes("the name of a group").ToArray();
         reader.Take("SKIPINITIALSCAN");
-        return reader.AtEnd ? throw reader.Expected("a term") : new IndexDefinition(_arguments, Synonyms.With(group, Rest(command, reader.At)));
+        return reader.AtEnd ? throw reader.Expected("a term") : new IndexDefinition(_arguments, Synonyms.With(group, Rest(command, reader.Position)));
     }
 
     private void ReadOptions(ArgumentReader reader)
@@ -232,9 +232,9 @@ public sealed class IndexDefinition
         while (!reader.Take("SCHEMA"))
         {
             if (reader.Take("ON"))
-                On = reader.Choice<DocumentKind>("the kind of key");
+                KeyType = reader.ReadEnum<DocumentKind>("the kind of key");
             else if (reader.Take("PREFIX"))
-                _prefixes.AddRange(Enumerable.Range(0, reader.Count("prefixes")).Select(_ => reader.Bytes("a prefix").ToArray()));
+                _prefixes.AddRange(Enumerable.Range(0, reader.ReadCount("prefixes")).Select(_ => reader.Bytes("a prefix").ToArray()));
             else if (reader.Take("FILTER"))
                 FilterText = reader.Text("an expression");
             else if (reader.Take("LANGUAGE"))
@@ -250,7 +250,7 @@ public sealed class IndexDefinition
             else if (reader.Take("PAYLOAD_FIELD"))
                 payload = reader.Text("a field");
             else if (reader.Take("STOPWORDS"))
-                StopWords = new WordSet(Enumerable.Range(0, reader.Count("stop words")).Select(_ => Letters.Lower(reader.Bytes("a word"))));
+                StopWords = new WordSet(Enumerable.Range(0, reader.ReadCount("stop words")).Select(_ => Letters.Lower(reader.Bytes("a word"))));
             else if (reader.Take("SKIPINITIALSCAN"))
                 SkipsInitialScan = true;
             else
@@ -266,7 +266,7 @@ public sealed class IndexDefinition
         Language = LanguageNames.Read(reader);
         // Older nodes know only the languages up to Turkish in the enum.
         if (Language > Language.Turkish)
-            Level7Option = $"LANGUAGE {Language.ToString().ToLowerInvariant()}";
+            OptionNeedingClusterLevel7 = $"LANGUAGE {Language.ToString().ToLowerInvariant()}";
     }
 
     /// <summary>In Redis, INDEXALL speeds up <c>*</c> with a list of all documents. Torc always has one.</summary>
@@ -274,7 +274,7 @@ public sealed class IndexDefinition
     {
         if (!reader.Take("ENABLE") && !reader.Take("DISABLE"))
             throw reader.Expected("ENABLE or DISABLE");
-        Level7Option = "INDEXALL";
+        OptionNeedingClusterLevel7 = "INDEXALL";
     }
 
     /// <summary>
@@ -299,6 +299,6 @@ public sealed class IndexDefinition
             throw new SearchException($"ERR Duplicate field in schema - {field.Name}");
         _fields.Add(field);
         if (field.Vector is { Algorithm: VectorAlgorithm.SvsVamana } vector)
-            Level7Option = vector.AlgorithmName;
+            OptionNeedingClusterLevel7 = vector.AlgorithmName;
     }
 }

@@ -22,8 +22,8 @@ internal sealed class IndexFilter
         _filter = DocumentFilter.TryParse(Encoding.UTF8.GetBytes(text), out DocumentFilter? filter, out string? error)
             ? filter
             : throw new SearchException(error);
-        Paths = [.. _filter.Names.Select(name => name == KeyName ? null : definition.Find(name)?.Path ?? FieldPath.Parse(name, definition.IsJson))];
-        _isNumber = [.. _filter.Names.Select(name => definition.Find(name)?.Type == FieldType.Numeric)];
+        Paths = [.. _filter.FieldNames.Select(name => name == KeyName ? null : definition.Find(name)?.Path ?? FieldPath.Parse(name, definition.IsJson))];
+        _isNumber = [.. _filter.FieldNames.Select(name => definition.Find(name)?.Type == FieldType.Numeric)];
     }
 
     /// <summary>The path of each field that the expression uses. The entry for <c>__key</c> is null.</summary>
@@ -40,7 +40,7 @@ internal sealed class IndexFilter
             scratch.Clear();
             if (Paths[index] is not { } path)
                 values[index] = Value.Of(key.ToArray());
-            else if (document.TryWrite(path, 2, work, scratch))
+            else if (document.TryWriteValueAt(path, 2, work, scratch))
                 values[index] = _isNumber[index] && RespDouble.TryParse(scratch.Written, out double number)
                     ? Value.Of(number)
                     : Value.Of(scratch.Written.ToArray());

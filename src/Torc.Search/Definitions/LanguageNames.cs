@@ -11,5 +11,5 @@ internal static class LanguageNames
     public static Language Read(ArgumentReader arguments) => Array.Find(WithoutStemmer, arguments.Take) is { } name
         ? throw new SearchException($"ERR LANGUAGE {name} is not supported because Torc has no stemmer for it: "
             + "omit LANGUAGE, and declare the TEXT fields NOSTEM to match whole words")
-        : arguments.Choice<Language>("a language");
+        : arguments.ReadEnum<Language>("a language");
 }

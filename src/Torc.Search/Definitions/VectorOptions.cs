@@ -28,17 +28,17 @@ public enum VectorMetric
     Cosine,
 }
 
-/// <param name="Links">
+/// <param name="NeighborsMax">
 /// HNSW's M: the maximum number of neighbors of a node on an upper level. Level 0 allows twice as many.
 /// </param>
-/// <param name="BuildBreadth">HNSW's EF_CONSTRUCTION.</param>
-/// <param name="SearchBreadth">HNSW's EF_RUNTIME.</param>
+/// <param name="EfConstruction">HNSW's EF_CONSTRUCTION.</param>
+/// <param name="EfRuntime">HNSW's EF_RUNTIME.</param>
 public sealed record VectorOptions(
-    VectorAlgorithm Algorithm, VectorElement Element, int Dimensions, VectorMetric Metric, int Links, int BuildBreadth, int SearchBreadth)
+    VectorAlgorithm Algorithm, VectorElement Element, int Dimensions, VectorMetric Metric, int NeighborsMax, int EfConstruction, int EfRuntime)
 {
     public const int DimensionsMax = 32_768;
-    public const int LinksMax = 128;
-    public const int BreadthMax = 16_384;
+    public const int NeighborsLimit = 128;
+    public const int EfMax = 16_384;
 
     /// <summary>The size in bytes of a vector as clients send it, in a hash field or a query parameter.</summary>
     public int Bytes => Dimensions * Element switch
@@ -56,22 +56,22 @@ public sealed record VectorOptions(
         // The numbers are the defaults of M, EF_CONSTRUCTION and EF_RUNTIME.
         var options = new VectorOptions(ReadAlgorithm(arguments), default, 0, default, 16, 200, 10);
         bool hasType = false, hasMetric = false;
-        int end = arguments.Count("the vector's attributes") + arguments.At;
-        while (arguments.At < end)
+        int end = arguments.ReadCount("the vector's attributes") + arguments.Position;
+        while (arguments.Position < end)
         {
             if (arguments.Take("TYPE"))
-                (options, hasType) = (options with { Element = arguments.Choice<VectorElement>("TYPE") }, true);
+                (options, hasType) = (options with { Element = arguments.ReadEnum<VectorElement>("TYPE") }, true);
             else if (arguments.Take("DISTANCE_METRIC"))
-                (options, hasMetric) = (options with { Metric = arguments.Choice<VectorMetric>("DISTANCE_METRIC") }, true);
+                (options, hasMetric) = (options with { Metric = arguments.ReadEnum<VectorMetric>("DISTANCE_METRIC") }, true);
             else if (arguments.Take("DIM"))
                 options = options with { Dimensions = (int)arguments.Integer("DIM", 1, DimensionsMax) };
             else if (arguments.Take("INITIAL_CAP") || arguments.Take("BLOCK_SIZE") || arguments.Take("EPSILON"))
                 // Ignored, because storage grows on demand and range queries are exact.
                 arguments.Number("its value", 0, long.MaxValue);
             else
-                options = options.WithGraphOption(arguments) ?? throw arguments.Unknown();
+                options = options.WithGraphOption(arguments) ?? throw arguments.UnknownArgumentError();
         }
-        if (arguments.At != end || !hasType || !hasMetric || options.Dimensions == 0)
+        if (arguments.Position != end || !hasType || !hasMetric || options.Dimensions == 0)
             throw new SearchException(
                 "ERR A VECTOR field requires an argument count followed by TYPE, DIM and DISTANCE_METRIC");
         return options;
@@ -100,11 +100,11 @@ public sealed record VectorOptions(
     private VectorOptions? WithHnswOption(ArgumentReader arguments)
     {
         if (arguments.Take("M"))
-            return this with { Links = (int)arguments.Integer("M", 2, LinksMax) };
+            return this with { NeighborsMax = (int)arguments.Integer("M", 2, NeighborsLimit) };
         if (arguments.Take("EF_CONSTRUCTION"))
-            return this with { BuildBreadth = (int)arguments.Integer("EF_CONSTRUCTION", 1, BreadthMax) };
+            return this with { EfConstruction = (int)arguments.Integer("EF_CONSTRUCTION", 1, EfMax) };
         if (arguments.Take("EF_RUNTIME"))
-            return this with { SearchBreadth = (int)arguments.Integer("EF_RUNTIME", 1, BreadthMax) };
+            return this with { EfRuntime = (int)arguments.Integer("EF_RUNTIME", 1, EfMax) };
         return null;
     }
 
@@ -112,15 +112,15 @@ public sealed record VectorOptions(
     private VectorOptions? WithVamanaOption(ArgumentReader arguments)
     {
         if (arguments.Take("GRAPH_MAX_DEGREE"))
-            return this with { Links = ((int)arguments.Integer("GRAPH_MAX_DEGREE", 4, 2 * LinksMax) + 1) / 2 };
+            return this with { NeighborsMax = ((int)arguments.Integer("GRAPH_MAX_DEGREE", 4, 2 * NeighborsLimit) + 1) / 2 };
         if (arguments.Take("CONSTRUCTION_WINDOW_SIZE"))
-            return this with { BuildBreadth = (int)arguments.Integer("CONSTRUCTION_WINDOW_SIZE", 1, BreadthMax) };
+            return this with { EfConstruction = (int)arguments.Integer("CONSTRUCTION_WINDOW_SIZE", 1, EfMax) };
         if (arguments.Take("SEARCH_WINDOW_SIZE"))
-            return this with { SearchBreadth = (int)arguments.Integer("SEARCH_WINDOW_SIZE", 1, BreadthMax) };
+            return this with { EfRuntime = (int)arguments.Integer("SEARCH_WINDOW_SIZE", 1, EfMax) };
 
         // The remaining options trade accuracy for memory in Redis. Torc keeps the vectors uncompressed.
         if (arguments.Take("COMPRESSION"))
-            arguments.Choice<Compression>("COMPRESSION");
+            arguments.ReadEnum<Compression>("COMPRESSION");
         else if (arguments.Take("TRAINING_THRESHOLD") || arguments.Take("REDUCE"))
             arguments.Integer("its value", 1, int.MaxValue);
         else

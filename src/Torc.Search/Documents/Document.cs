@@ -70,7 +70,7 @@ public readonly ref struct Document
     /// JSON, dialects 1 and 2 return the first match, with strings unquoted and Booleans as 1 or 0. Dialect 3 and later
     /// return an array of all matches.
     /// </summary>
-    public bool TryWrite(FieldPath path, int dialect, PathBudget work, ByteWriter to)
+    public bool TryWriteValueAt(FieldPath path, int dialect, PathBudget work, ByteWriter to)
     {
         if (!IsJson)
         {

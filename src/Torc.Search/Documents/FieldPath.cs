@@ -40,7 +40,7 @@ public sealed class FieldPath
     public string? FilterError => _path?.FilterError;
 
     /// <summary>Whether the path has syntax that older nodes (below cluster feature level 7) cannot parse.</summary>
-    public bool NeedsLevel7 => _path is { NeedsLevel7: true };
+    public bool NeedsClusterLevel7 => _path is { NeedsClusterLevel7: true };
 
     /// <exception cref="SearchException">The text is not a valid JSONPath.</exception>
     public static FieldPath Parse(string text, bool isJson)
@@ -52,9 +52,9 @@ public sealed class FieldPath
         try
         {
             FieldPath? fallback = text is ['$', char first, ..] && PathScanner.IsNameCharacter(first)
-                ? new FieldPath(text, DocumentPath.ParseSyntax(Encoding.UTF8.GetBytes("$." + text[1..])))
+                ? new FieldPath(text, DocumentPath.ParseLeniently(Encoding.UTF8.GetBytes("$." + text[1..])))
                 : null;
-            return new FieldPath(text, DocumentPath.ParseSyntax(Encoding.UTF8.GetBytes(text))) { Fallback = fallback };
+            return new FieldPath(text, DocumentPath.ParseLeniently(Encoding.UTF8.GetBytes(text))) { Fallback = fallback };
         }
         catch (JsonRefusalException refusal)
         {
@@ -104,7 +104,7 @@ public sealed class FieldPath
     /// </summary>
     private static Step[]? PlainSteps(DocumentPath path)
     {
-        Step?[] steps = Array.ConvertAll(path.Steps, static step => step.Descends ? (Step?)null : step.Selectors switch
+        Step?[] steps = Array.ConvertAll(path.Steps, static step => step.IsRecursive ? (Step?)null : step.Selectors switch
         {
             [Selector.Member member] => new Step(JsonText.Unquote(member.Name).ToArray(), -1),
             [Selector.Element { Index: >= 0 } element] => new Step(null, element.Index),

@@ -38,7 +38,7 @@ internal sealed class DocumentTable(ulong seed)
     public NameTable Keys { get; } = new(seed);
 
     /// <summary>The IDs in use, including those of dropped partitions that have not been freed yet.</summary>
-    public Bits Used { get; } = new();
+    public BitSet UsedIds { get; } = new();
 
     public PartitionSet Partitions { get; } = new();
 
@@ -50,9 +50,9 @@ internal sealed class DocumentTable(ulong seed)
     public long LastInsert { get; private set; }
 
     /// <summary>Whether documents of dropped partitions are still waiting to be freed.</summary>
-    public bool HasDropped => Count < Used.Count;
+    public bool HasDroppedPartitions => Count < UsedIds.Count;
 
-    public long Bytes => (long)Used.Count * BytesPerDocument + Keys.Bytes;
+    public long Bytes => (long)UsedIds.Count * BytesPerDocument + Keys.Bytes;
 
     public DocumentVersion Version(int id) => _entries[id].Version;
 
@@ -62,9 +62,9 @@ internal sealed class DocumentTable(ulong seed)
     public int Partition(int id) => _partitions[id];
 
     /// <summary>The low 32 bits of the index's update counter at the document's last update.</summary>
-    public ref uint LastUpdate(int id) => ref _entries.At(id).LastUpdate;
+    public ref uint LastUpdate(int id) => ref _entries.RefAt(id).LastUpdate;
 
-    public bool IsDropped(int id) => HasDropped && _entries[id].InsertSequence <= _byPartition[_partitions[id]].Floor;
+    public bool IsDropped(int id) => HasDroppedPartitions && _entries[id].InsertSequence <= _byPartition[_partitions[id]].Floor;
 
     public void Prefetch(int id)
     {
@@ -81,20 +81,20 @@ internal sealed class DocumentTable(ulong seed)
             Array.Resize(ref _byPartition, (partition | 63) + 1);
         Partitions.Add(partition);
         _byPartition[partition].Count++;
-        _partitions.At(id) = (ushort)partition;
-        _entries.At(id).InsertSequence = _pageLastInsert.At(id >> Paging.Shift) = ++LastInsert;
-        Used.Add(id);
+        _partitions.RefAt(id) = (ushort)partition;
+        _entries.RefAt(id).InsertSequence = _pageLastInsert.RefAt(id >> Paging.Shift) = ++LastInsert;
+        UsedIds.Add(id);
         Count++;
         return id;
     }
 
     public void SetVersion(int id, ReadOnlySpan<byte> key, DocumentVersion version, long expiresAtMs)
     {
-        ref Entry entry = ref _entries.At(id);
+        ref Entry entry = ref _entries.RefAt(id);
         entry.Version = version;
         entry.Digest = StableHash.Combine(StableHash.Hash64(key, version.High), version.Low);
         if (expiresAtMs != 0 || _expiries.Page(id) is not null)
-            _expiries.At(id) = expiresAtMs;
+            _expiries.RefAt(id) = expiresAtMs;
     }
 
     public void Remove(int id)
@@ -105,7 +105,7 @@ internal sealed class DocumentTable(ulong seed)
             if (--_byPartition[_partitions[id]].Count == 0)
                 Partitions.Remove(_partitions[id]);
         }
-        Used.Remove(id);
+        UsedIds.Remove(id);
         Keys.Remove(id);
     }
 
@@ -130,7 +130,7 @@ internal sealed class DocumentTable(ulong seed)
     public int KeepVisible(Window window, PartitionSet? partitions, long nowMs, long lastInsert)
     {
         long[]? expiries = _expiries.Page(window.Start);
-        bool checksSequence = HasDropped || _pageLastInsert[window.Start >> Paging.Shift] > lastInsert;
+        bool checksSequence = HasDroppedPartitions || _pageLastInsert[window.Start >> Paging.Shift] > lastInsert;
         if (partitions is null && expiries is null && !checksSequence)
             return 0;
         int seen = 0;

@@ -9,20 +9,20 @@ namespace Torc.Search.Indexing;
 internal sealed class GeoField : FieldIndex
 {
     public GeoField(Field field, ulong seed)
-        : base(field) => Texts = new StoredTexts(seed);
+        : base(field) => OriginalTexts = new StoredTexts(seed);
 
     public DoubleColumn Longitudes { get; } = new();
 
     public DoubleColumn Latitudes { get; } = new();
 
-    public override long Bytes => Present.Count * 16L + Longitudes.Bytes + Latitudes.Bytes + Texts!.Bytes;
+    public override long Bytes => DocumentsWithValue.Count * 16L + Longitudes.Bytes + Latitudes.Bytes + OriginalTexts!.Bytes;
 
-    public override string Expected => "a longitude and a latitude, separated by a comma";
+    public override string ExpectedFormat => "a longitude and a latitude, separated by a comma";
 
     public override bool TrySet(int id, ReadOnlySpan<byte> values, IndexingContext context)
     {
         context.Numbers.Clear();
-        context.MoreNumbers.Clear();
+        context.Latitudes.Clear();
         for (var reader = new ByteReader(values); reader.Remaining > 0;)
         {
             ReadOnlySpan<byte> point = reader.ReadBlob().Trim(" \""u8);
@@ -31,11 +31,11 @@ internal sealed class GeoField : FieldIndex
                 || !NumericField.TryParse(point[separator..].TrimStart(", "u8), out double latitude) || Math.Abs(latitude) > 90)
                 return false;
             context.Numbers.Add(longitude);
-            context.MoreNumbers.Add(latitude);
+            context.Latitudes.Add(latitude);
         }
         Longitudes.Set(id, CollectionsMarshal.AsSpan(context.Numbers));
-        Latitudes.Set(id, CollectionsMarshal.AsSpan(context.MoreNumbers));
-        Texts!.Set(id, values, context.Terms);
+        Latitudes.Set(id, CollectionsMarshal.AsSpan(context.Latitudes));
+        OriginalTexts!.Set(id, values, context.Terms);
         return true;
     }
 }

@@ -31,11 +31,11 @@ public sealed class IndexPart(IndexDefinition definition, ulong seed)
     /// </summary>
     public long Bytes => Contents.Bytes;
 
-    /// <summary>Whether <see cref="Upkeep"/> has work.</summary>
-    public bool NeedsUpkeep => Contents.Documents.HasDropped || GraphWithWork() is not null;
+    /// <summary>Whether <see cref="RunMaintenance"/> has work.</summary>
+    public bool NeedsMaintenance => Contents.Documents.HasDroppedPartitions || GraphWithWork() is not null;
 
     /// <summary>The total JSONPath work, in steps, of all calls to <see cref="Put"/>.</summary>
-    public long PathSteps { get; private set; }
+    public long JsonPathSteps { get; private set; }
 
     internal PartContents Contents { get; private set; } = new(definition, seed);
 
@@ -53,11 +53,11 @@ public sealed class IndexPart(IndexDefinition definition, ulong seed)
     {
         if (document.Bytes.Length > DocumentBytesMax || key.Length > DocumentBytesMax)
             return Fail(key, $"the document has more than {DocumentBytesMax} bytes");
-        if (Definition.On == DocumentKind.String && !LooseJson.IsDocument(document.Bytes))
+        if (Definition.KeyType == DocumentKind.String && !LooseJson.IsDocument(document.Bytes))
             return Fail(key, "the string is not a JSON object or array");
         try
         {
-            _context.Work.Begin(document);
+            _context.JsonPathBudget.Begin(document);
             return IndexDocument(partition, key, version, expiresAtMs, document);
         }
         catch (SearchException overLimit)
@@ -66,7 +66,7 @@ public sealed class IndexPart(IndexDefinition definition, ulong seed)
         }
         finally
         {
-            PathSteps += _context.Work.Spent;
+            JsonPathSteps += _context.JsonPathBudget.Spent;
         }
     }
 
@@ -100,7 +100,7 @@ public sealed class IndexPart(IndexDefinition definition, ulong seed)
     }
 
     /// <summary>
-    /// Hides a partition's documents from queries immediately. <see cref="Upkeep"/> frees them later.
+    /// Hides a partition's documents from queries immediately. <see cref="RunMaintenance"/> frees them later.
     /// </summary>
     public void RemovePartition(int partition)
     {
@@ -135,17 +135,17 @@ public sealed class IndexPart(IndexDefinition definition, ulong seed)
     /// <param name="work">
     /// The budget, in units of about 10 ns. Linking a vector is never interrupted, so it may exceed the budget.
     /// </param>
-    public void Upkeep(int work)
+    public void RunMaintenance(int work)
     {
         Check.That(work > 0);
         DocumentTable documents = Contents.Documents;
-        for (; work > 0 && documents.HasDropped; work--)
+        for (; work > 0 && documents.HasDroppedPartitions; work--)
         {
-            int id = documents.Used.Next(_sweepCursor);
-            _sweepCursor = id == Paging.End ? 0 : id + 1;
-            if (id == Paging.End || !documents.IsDropped(id))
+            int id = documents.UsedIds.Next(_sweepCursor);
+            _sweepCursor = id == Paging.EndOfIds ? 0 : id + 1;
+            if (id == Paging.EndOfIds || !documents.IsDropped(id))
                 continue;
-            work -= WorkPerRemoval * Contents.Fields.Count + 10 * Math.Min(Contents.Length(id), TermField.TermsMax);
+            work -= WorkPerRemoval * Contents.Fields.Count + 10 * Math.Min(Contents.WeightedLength(id), TermField.TermsMax);
             Contents.Remove(id, _context);
         }
         while (work > 0 && GraphWithWork() is { } graph)
@@ -154,7 +154,7 @@ public sealed class IndexPart(IndexDefinition definition, ulong seed)
 
     private bool IndexDocument(int partition, ReadOnlySpan<byte> key, DocumentVersion version, long expiresAtMs, Document document)
     {
-        if (Definition.Filter?.Accepts(key, document, _context.Work, _context.Scratch) == false)
+        if (Definition.Filter?.Accepts(key, document, _context.JsonPathBudget, _context.Scratch) == false)
         {
             Remove(key);
             return false;
@@ -163,11 +163,11 @@ public sealed class IndexPart(IndexDefinition definition, ulong seed)
         int id = Contents.Documents.FindOrAdd(key, partition);
         // A new key of a SQL table also goes into the ordered indexes of the primary key.
         if (Contents.Documents.LastInsert != lastInsert)
-            Contents.KeyOrders?.Add(id);
+            Contents.PrimaryKeyIndexes?.Add(id);
         Contents.Prefetch(id);
         Contents.Documents.SetVersion(id, key, version, expiresAtMs);
         return Contents.Set(id, document, _context) is not { } failedField
-            || Fail(key, $"the field `{failedField.Field.Name}` must be {failedField.Expected}");
+            || Fail(key, $"the field `{failedField.Field.Name}` must be {failedField.ExpectedFormat}");
     }
 
     private NeighborGraph? GraphWithWork()
@@ -188,7 +188,7 @@ public sealed class IndexPart(IndexDefinition definition, ulong seed)
     /// </summary>
     private void ClearIfEmptied()
     {
-        if (Count == 0 && Contents.Documents.Keys.End > Paging.Size)
+        if (Count == 0 && Contents.Documents.Keys.IdLimit > Paging.Size)
             Clear();
     }
 

@@ -22,7 +22,7 @@ internal sealed class IndexingContext
     public ByteWriter Scratch { get; } = new();
 
     /// <summary>The JSONPath budget. Call <see cref="PathBudget.Begin"/> for each document.</summary>
-    public PathBudget Work { get; } = new();
+    public PathBudget JsonPathBudget { get; } = new();
 
     public List<int> Terms { get; } = [];
 
@@ -32,7 +32,7 @@ internal sealed class IndexingContext
 
     public List<double> Numbers { get; } = [];
 
-    public List<double> MoreNumbers { get; } = [];
+    public List<double> Latitudes { get; } = [];
 
     public Stemmer Stemmer { get; } = new();
 
@@ -46,10 +46,10 @@ internal sealed class IndexingContext
     /// </summary>
     public bool TryRead(Document document, Field field, out ReadOnlySpan<byte> values)
     {
-        _values.ClearAndKeep(RetainedBytesMax);
+        _values.ClearAndTrim(RetainedBytesMax);
         bool isRead = true;
         values = default;
-        if (field.IsOnlyDeclared)
+        if (field.IsIgnoredByIndex)
             return true;
         if (document.IsJson)
             isRead = TryReadJson(document.Bytes, field);
@@ -61,8 +61,8 @@ internal sealed class IndexingContext
 
     private bool TryReadJson(ReadOnlySpan<byte> json, Field field)
     {
-        _selected.ClearAndKeep(RetainedBytesMax);
-        if (!field.Path.TrySelect(json, Work, _selected))
+        _selected.ClearAndTrim(RetainedBytesMax);
+        if (!field.Path.TrySelect(json, JsonPathBudget, _selected))
             return false;
         for (var selected = new ByteReader(_selected.Written); selected.Remaining > 0;)
         {

@@ -5,14 +5,14 @@ namespace Torc.Search.Indexing;
 
 /// <summary>
 /// The ordered indexes of a SQL table's primary key, which is the part of each key after the prefix. They keep the
-/// minimum and maximum (<see cref="Extremes"/>) of each block of documents, for ORDER BY with LIMIT.
+/// minimum and maximum (<see cref="ValueBounds"/>) of each block of documents, for ORDER BY with LIMIT.
 /// </summary>
 internal sealed class KeyOrders
 {
     public KeyOrders(NameTable keys, int prefixLength)
     {
         PrefixLength = prefixLength;
-        AsText = new OrderedIndex(id => Extremes.Of(OrderedIndex.CodeOf(Suffix(keys[id]))));
+        AsText = new OrderedIndex(id => ValueBounds.Of(OrderedIndex.SortKeyOf(Suffix(keys[id]))));
         AsInteger = new OrderedIndex(id => IntegerOf(Suffix(keys[id])));
     }
 
@@ -35,8 +35,8 @@ internal sealed class KeyOrders
         AsInteger.Update(id);
     }
 
-    private static Extremes IntegerOf(ReadOnlySpan<byte> text) =>
-        TryParse(text, out long integer) ? Extremes.Of(integer) : Extremes.Of(ValueFlags.Missing);
+    private static ValueBounds IntegerOf(ReadOnlySpan<byte> text) =>
+        TryParse(text, out long integer) ? ValueBounds.Of(integer) : ValueBounds.Of(ValueFlags.Missing);
 
     private ReadOnlySpan<byte> Suffix(ReadOnlySpan<byte> key) => key[Math.Min(PrefixLength, key.Length)..];
 }

@@ -42,12 +42,12 @@ public sealed class KeyPrefetcher
         {
             contents.Documents.Keys.PrefetchText(id);
             for (int field = 0; field < contents.Fields.Count; field++)
-                (contents.Fields[field] as TagField)?.PrefetchSet(id);
+                (contents.Fields[field] as TagField)?.PrefetchPostingHeader(id);
         }
         foreach ((PartContents contents, _, int id) in keys[..known])
         {
             for (int field = 0; field < contents.Fields.Count; field++)
-                (contents.Fields[field] as TagField)?.PrefetchMembers(id);
+                (contents.Fields[field] as TagField)?.PrefetchPostings(id);
         }
         keys.Clear();
         _count = 0;

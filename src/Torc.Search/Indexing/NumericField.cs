@@ -22,12 +22,12 @@ internal sealed class NumericField(Field field) : FieldIndex(field)
 
     public DoubleColumn Numbers { get; } = new();
 
-    public override long Bytes => Present.Count * 8L + Numbers.Bytes;
+    public override long Bytes => DocumentsWithValue.Count * 8L + Numbers.Bytes;
 
-    public override string Expected => "a number";
+    public override string ExpectedFormat => "a number";
 
     public override OrderedIndex Order => _order ??= new OrderedIndex(
-        id => Numbers.At(id, 0) is var number && !double.IsNaN(number) ? Extremes.Of(number) : WithoutValue(id));
+        id => Numbers.At(id, 0) is var number && !double.IsNaN(number) ? ValueBounds.Of(number) : BoundsWithoutValue(id));
 
     public static bool TryParse(ReadOnlySpan<byte> text, out double value)
     {
@@ -59,7 +59,7 @@ internal sealed class NumericField(Field field) : FieldIndex(field)
         Numbers.Set(id, CollectionsMarshal.AsSpan(context.Numbers));
         byte scale = values.IsEmpty ? (byte)0 : ScaleOf(new ByteReader(values).ReadBlob());
         if (scale != _scales[id])
-            _scales.At(id) = scale;
+            _scales.RefAt(id) = scale;
         return true;
     }
 

@@ -22,8 +22,8 @@ internal sealed class PartContents
     {
         (Definition, Documents, _seed) = (definition, new DocumentTable(seed), seed);
         Extend(definition);
-        if (definition is { Prefixes: [var prefix], Fields: [{ Declaration: not null }, ..] })
-            KeyOrders = new KeyOrders(Documents.Keys, prefix.Length);
+        if (definition is { Prefixes: [var prefix], Fields: [{ SqlDeclaration: not null }, ..] })
+            PrimaryKeyIndexes = new KeyOrders(Documents.Keys, prefix.Length);
     }
 
     public IndexDefinition Definition { get; private set; }
@@ -33,14 +33,14 @@ internal sealed class PartContents
     public IReadOnlyList<FieldIndex> Fields => _fields;
 
     /// <summary>The ordered indexes of the primary key. Null unless CREATE TABLE made the index.</summary>
-    public KeyOrders? KeyOrders { get; }
+    public KeyOrders? PrimaryKeyIndexes { get; }
 
     /// <summary>A counter that is incremented whenever a document is updated or removed.</summary>
-    public long Changes { get; private set; }
+    public long ChangeCount { get; private set; }
 
     public bool IsClosed { get; set; }
 
-    /// <summary>The sum of all <see cref="Length"/>s.</summary>
+    /// <summary>The sum of all <see cref="WeightedLength"/>s.</summary>
     public long TotalLength { get; private set; }
 
     public long Bytes
@@ -55,17 +55,17 @@ internal sealed class PartContents
     }
 
     /// <summary>The document's length for scoring: its word count, weighted by field.</summary>
-    public int Length(int id) => _lengths[id];
+    public int WeightedLength(int id) => _lengths[id];
 
     public double Score(int id) => Definition.ScorePath is null ? Definition.Score : _scores[id];
 
     public Language LanguageOf(int id) => Definition.LanguagePath is null ? Definition.Language : _languages[id];
 
     /// <summary>
-    /// Whether the document was updated after <see cref="Changes"/> had the value <paramref name="since"/>. Documents
+    /// Whether the document was updated after <see cref="ChangeCount"/> had the value <paramref name="since"/>. Documents
     /// store only 32 bits of the counter, so a false positive is possible once in four billion updates.
     /// </summary>
-    public bool HasChanged(int id, long since) => Changes != since && Documents.LastUpdate(id) - (uint)since - 1 < Changes - since;
+    public bool HasChanged(int id, long since) => ChangeCount != since && Documents.LastUpdate(id) - (uint)since - 1 < ChangeCount - since;
 
     public void Extend(IndexDefinition definition)
     {
@@ -84,7 +84,7 @@ internal sealed class PartContents
     {
         foreach (FieldIndex index in _fields)
         {
-            index.Present.Prefetch(id);
+            index.DocumentsWithValue.Prefetch(id);
             index.Prefetch(id);
             index.Order?.Tree.Prefetch(id);
         }
@@ -96,7 +96,7 @@ internal sealed class PartContents
     /// </summary>
     public FieldIndex? Set(int id, Document document, IndexingContext context)
     {
-        Documents.LastUpdate(id) = (uint)++Changes;
+        Documents.LastUpdate(id) = (uint)++ChangeCount;
         ReadLanguageAndScore(id, document, context);
         double length = 0;
         foreach (FieldIndex index in _fields)
@@ -105,14 +105,14 @@ internal sealed class PartContents
             {
                 // An invalid value rejects the document, unless the field is a SQL column, which SQL reads from the row
                 // instead.
-                if (index.Field.Declaration is null)
+                if (index.Field.SqlDeclaration is null)
                     return index;
                 index.Unindexed.Add(id);
                 Unset(id, index, context);
             }
             index.Order?.Update(id);
             if (index is TextField text)
-                length += text.Lists[id].Length * index.Field.Weight;
+                length += text.TermsByDocument[id].Length * index.Field.Weight;
         }
         SetLength(id, (int)Math.Min(Math.Ceiling(length), int.MaxValue));
         return null;
@@ -120,7 +120,7 @@ internal sealed class PartContents
 
     public void Remove(int id, IndexingContext context)
     {
-        Changes++;
+        ChangeCount++;
         foreach (FieldIndex index in _fields)
         {
             index.Unindexed.Remove(id);
@@ -140,13 +140,13 @@ internal sealed class PartContents
             Unset(id, index, context);
             return true;
         }
-        index.Present.Add(id);
+        index.DocumentsWithValue.Add(id);
         return index.TrySet(id, values, context);
     }
 
     private static void Unset(int id, FieldIndex index, IndexingContext context)
     {
-        if (index.Present.Remove(id))
+        if (index.DocumentsWithValue.Remove(id))
             index.TrySet(id, default, context);
     }
 
@@ -156,7 +156,7 @@ internal sealed class PartContents
         if (length == old)
             return;
         TotalLength += length - old;
-        _lengths.At(id) = length;
+        _lengths.RefAt(id) = length;
     }
 
     /// <summary>Reads both fields as in query dialect 2, which yields a path's first match.</summary>
@@ -166,18 +166,18 @@ internal sealed class PartContents
         if (Definition.LanguagePath is not null)
         {
             context.Scratch.Clear();
-            document.TryWrite(Definition.LanguagePath, 2, context.Work, context.Scratch);
+            document.TryWriteValueAt(Definition.LanguagePath, 2, context.JsonPathBudget, context.Scratch);
             ReadOnlySpan<byte> name = context.Scratch.Written;
             if (name.Length < 16 && !name.ContainsAnyExceptInRange((byte)'A', (byte)'z')
                 && Enum.TryParse(Encoding.UTF8.GetString(name), true, out Language named))
                 context.Language = named;
-            _languages.At(id) = context.Language;
+            _languages.RefAt(id) = context.Language;
         }
         if (Definition.ScorePath is not null)
         {
             context.Scratch.Clear();
-            document.TryWrite(Definition.ScorePath, 2, context.Work, context.Scratch);
-            _scores.At(id) = (float)(NumericField.TryParse(context.Scratch.Written, out double score) ? Math.Clamp(score, 0, 1e30) : Definition.Score);
+            document.TryWriteValueAt(Definition.ScorePath, 2, context.JsonPathBudget, context.Scratch);
+            _scores.RefAt(id) = (float)(NumericField.TryParse(context.Scratch.Written, out double score) ? Math.Clamp(score, 0, 1e30) : Definition.Score);
         }
     }
 }

@@ -11,25 +11,25 @@ internal sealed class StoredTexts(ulong seed)
 {
     private readonly Column<int> _refCounts = new();
 
-    public NameTable Names { get; } = new(seed);
+    public NameTable Values { get; } = new(seed);
 
-    public NumberLists Lists { get; } = new();
+    public NumberLists IdsByDocument { get; } = new();
 
-    public long Bytes => Names.Bytes + Lists.Bytes + Names.Count * 4L;
+    public long Bytes => Values.Bytes + IdsByDocument.Bytes + Values.Count * 4L;
 
     public void Set(int id, ReadOnlySpan<byte> values, List<int> scratch)
     {
         scratch.Clear();
         for (var reader = new ByteReader(values); reader.Remaining > 0;)
         {
-            scratch.Add(Names.FindOrAdd(reader.ReadBlob(), out _));
-            _refCounts.At(scratch[^1])++;
+            scratch.Add(Values.FindOrAdd(reader.ReadBlob(), out _));
+            _refCounts.RefAt(scratch[^1])++;
         }
-        foreach (int old in Lists[id])
+        foreach (int old in IdsByDocument[id])
         {
-            if (--_refCounts.At(old) == 0)
-                Names.Remove(old);
+            if (--_refCounts.RefAt(old) == 0)
+                Values.Remove(old);
         }
-        Lists.Set(id, CollectionsMarshal.AsSpan(scratch));
+        IdsByDocument.Set(id, CollectionsMarshal.AsSpan(scratch));
     }
 }

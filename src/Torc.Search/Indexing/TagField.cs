@@ -14,13 +14,13 @@ internal sealed class TagField : TermField
     public TagField(Field field, ulong seed)
         : base(field, seed)
     {
-        Texts = new StoredTexts(seed);
-        Order = field.Declaration is null ? null : new OrderedIndex(ExtremesOf);
+        OriginalTexts = new StoredTexts(seed);
+        Order = field.SqlDeclaration is null ? null : new OrderedIndex(ExtremesOf);
     }
 
     public override OrderedIndex? Order { get; }
 
-    public override string Expected => $"a string with at most {TermsMax} tags";
+    public override string ExpectedFormat => $"a string with at most {TermsMax} tags";
 
     private static ReadOnlySpan<byte> Spaces => " \t\r\n"u8;
 
@@ -28,7 +28,7 @@ internal sealed class TagField : TermField
     {
         context.Terms.Clear();
         bool isPlain = true;
-        if (Lists.Only(id) is int old and >= 0)
+        if (TermsByDocument.SingleOrNegative(id) is int old and >= 0)
             Postings.Prefetch(old);
         for (var reader = new ByteReader(values); reader.Remaining > 0;)
         {
@@ -43,8 +43,8 @@ internal sealed class TagField : TermField
                 Add(value[tag], context);
         }
         bool fits = context.Terms.Count <= TermsMax;
-        Replace(id, context);
-        Texts!.Set(id, isPlain || !fits ? default : values, context.Terms);
+        ReplaceTerms(id, context);
+        OriginalTexts!.Set(id, isPlain || !fits ? default : values, context.Terms);
         return fits;
     }
 
@@ -52,12 +52,12 @@ internal sealed class TagField : TermField
     /// Returns a document's ordered-index entry. A document with several values counts as unindexed, because SQL reads
     /// them as the text of their JSON array, which only the stored row has.
     /// </summary>
-    private Extremes ExtremesOf(int id) => Texts!.Lists[id] switch
+    private ValueBounds ExtremesOf(int id) => OriginalTexts!.IdsByDocument[id] switch
     {
-        [int text] => Extremes.Of(OrderedIndex.CodeOf(Texts.Names[text])),
-        [] when Lists[id] is [int term] => Extremes.Of(OrderedIndex.CodeOf(Terms[term])),
-        [] when Lists[id].IsEmpty => WithoutValue(id),
-        _ => Extremes.Of(ValueFlags.Unindexed),
+        [int text] => ValueBounds.Of(OrderedIndex.SortKeyOf(OriginalTexts.Values[text])),
+        [] when TermsByDocument[id] is [int term] => ValueBounds.Of(OrderedIndex.SortKeyOf(Terms[term])),
+        [] when TermsByDocument[id].IsEmpty => BoundsWithoutValue(id),
+        _ => ValueBounds.Of(ValueFlags.Unindexed),
     };
 
     /// <summary>

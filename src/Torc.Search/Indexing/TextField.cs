@@ -31,23 +31,23 @@ internal sealed class TextField : TermField
         _stopWords = definition.StopWords;
         _splitsIdeographs = definition.SplitsIdeographs;
         _roots = new NameTable(seed);
-        Texts = field.IsSortable ? new StoredTexts(seed) : null;
+        OriginalTexts = field.IsSortable ? new StoredTexts(seed) : null;
     }
 
     public override long Bytes => base.Bytes + _roots.Bytes + _termsOfRoot.Bytes + _rootsOfTerm.Bytes + Terms.Count * 4L;
 
-    public override string Expected => $"a string of at most {TermsMax} words";
+    public override string ExpectedFormat => $"a string of at most {TermsMax} words";
 
     /// <summary>Increases whenever a term or a root is added or removed.</summary>
-    public long Epoch => Terms.Epoch + _rootsMade;
+    public long DictionaryVersion => Terms.ChangeCount + _rootsMade;
 
     /// <summary>
     /// Appends the words that have this root. A word that equals its own stem is not listed under that stem.
     /// </summary>
-    public void AddTermsOf(byte kind, ReadOnlySpan<byte> root, List<int> to)
+    public void AddTermsWithRoot(byte kind, ReadOnlySpan<byte> root, List<int> to)
     {
         int found = _roots.Find([kind, .. root]);
-        for (ReadOnlySpan<int> terms = found < 0 ? default : _termsOfRoot.From(found, 0); !terms.IsEmpty; terms = _termsOfRoot.From(found, terms[^1] + 1))
+        for (ReadOnlySpan<int> terms = found < 0 ? default : _termsOfRoot.BlockFrom(found, 0); !terms.IsEmpty; terms = _termsOfRoot.BlockFrom(found, terms[^1] + 1))
             to.AddRange(terms);
     }
 
@@ -58,7 +58,7 @@ internal sealed class TextField : TermField
         {
             ReadOnlySpan<byte> value = reader.ReadBlob();
             if (context.Terms.Count > 0)
-                context.Terms.Add(Gap);
+                context.Terms.Add(ValueSeparator);
             if (value.IsEmpty && Field.IndexesEmpty)
                 Add(value, context);
             var words = new WordReader(value, context.Scratch, _splitsIdeographs);
@@ -69,8 +69,8 @@ internal sealed class TextField : TermField
             }
         }
         bool fits = context.Terms.Count <= TermsMax;
-        Replace(id, context);
-        Texts?.Set(id, fits ? values : default, context.Terms);
+        ReplaceTerms(id, context);
+        OriginalTexts?.Set(id, fits ? values : default, context.Terms);
         return fits;
     }
 
@@ -83,7 +83,7 @@ internal sealed class TextField : TermField
                 _roots.Remove(root);
         }
         _rootsOfTerm.Set(term, default);
-        _kinds.At(term) = 0;
+        _kinds.RefAt(term) = 0;
     }
 
     private void Add(ReadOnlySpan<byte> word, IndexingContext context)
@@ -98,7 +98,7 @@ internal sealed class TextField : TermField
 
     private bool IsNew(int term, byte kind)
     {
-        ref uint kinds = ref _kinds.At(term);
+        ref uint kinds = ref _kinds.RefAt(term);
         bool isNew = (kinds & (1u << kind)) == 0;
         kinds |= 1u << kind;
         return isNew;

@@ -18,20 +18,20 @@ internal sealed class VectorField : FieldIndex
 
     public NeighborGraph? Graph { get; }
 
-    public override long Bytes => Present.Count * 8L + Vectors.Bytes + (Graph?.Bytes ?? 0);
+    public override long Bytes => DocumentsWithValue.Count * 8L + Vectors.Bytes + (Graph?.Bytes ?? 0);
 
-    public override string Expected => $"{Vectors.Options.Dimensions} finite numbers of type {Vectors.Options.Element.ToString().ToUpperInvariant()}";
+    public override string ExpectedFormat => $"{Vectors.Options.Dimensions} finite numbers of type {Vectors.Options.Element.ToString().ToUpperInvariant()}";
 
     public override bool TrySet(int id, ReadOnlySpan<byte> values, IndexingContext context)
     {
         context.Scratch.Clear();
         for (var reader = new ByteReader(values); reader.Remaining > 0;)
         {
-            if (!VectorCodec.TryPrepare(reader.ReadBlob(), Vectors.Options, context.Scratch))
+            if (!VectorCodec.TryConvert(reader.ReadBlob(), Vectors.Options, context.Scratch))
                 return false;
         }
         if (Vectors.Set(id, context.Scratch.Written))
-            Graph?.Changed(id);
+            Graph?.MarkChanged(id);
         return true;
     }
 }

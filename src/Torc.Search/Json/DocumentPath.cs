@@ -20,7 +20,7 @@ public sealed class DocumentPath
         Text = !IsLegacy ? original : original == "." ? "$" : original.StartsWith('.') ? "$" + original : "$." + original;
         Steps = PathParser.Parse(Text, Text.Length - original.Length, out string? filterError, out bool needsLevel7);
         FilterError = filterError;
-        NeedsLevel7 = needsLevel7;
+        NeedsClusterLevel7 = needsLevel7;
     }
 
     /// <summary>The default for a command that is given no path.</summary>
@@ -46,12 +46,12 @@ public sealed class DocumentPath
     /// Whether older nodes (below cluster feature level 7) cannot parse the path, because it has a function, a filter
     /// in a list of selectors, or white space other than spaces.
     /// </summary>
-    public bool NeedsLevel7 { get; }
+    public bool NeedsClusterLevel7 { get; }
 
     /// <exception cref="JsonRefusalException">The text is not a valid path.</exception>
     public static DocumentPath Parse(ReadOnlySpan<byte> text)
     {
-        DocumentPath path = ParseSyntax(text);
+        DocumentPath path = ParseLeniently(text);
         return path.FilterError is null ? path : throw new JsonRefusalException(path.FilterError);
     }
 
@@ -60,7 +60,7 @@ public sealed class DocumentPath
     /// releases stored such paths in index definitions, and those must still load.
     /// </summary>
     /// <exception cref="JsonRefusalException">The text is malformed.</exception>
-    public static DocumentPath ParseSyntax(ReadOnlySpan<byte> text) => text switch
+    public static DocumentPath ParseLeniently(ReadOnlySpan<byte> text) => text switch
     {
         [(byte)'$'] => Root,
         [(byte)'.'] => LegacyRoot,

@@ -16,15 +16,15 @@ internal sealed class FilterCache(JsonLimits limits)
     public Dictionary<PathFilter, bool> Conditions => field ??= [];
 
     /// <summary>Compiles a quoted pattern, unless it is the one that the filter used last.</summary>
-    public TextPattern PatternOf(PathFilter filter, ReadOnlySpan<byte> source, PatternUse use)
+    public TextPattern PatternOf(PathFilter filter, ReadOnlySpan<byte> source, RegexMode mode)
     {
-        limits.SpendOn(source);
+        limits.SpendStepsOn(source);
         if (_patterns.TryGetValue(filter, out (byte[] Source, TextPattern Pattern) last)
             && source.SequenceEqual(last.Source))
         {
             return last.Pattern;
         }
-        var pattern = new TextPattern(Encoding.UTF8.GetString(JsonText.Unquote(source)), use, limits);
+        var pattern = new TextPattern(Encoding.UTF8.GetString(JsonText.Unquote(source)), mode, limits);
         _patterns[filter] = (source.ToArray(), pattern);
         return pattern;
     }

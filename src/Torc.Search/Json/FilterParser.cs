@@ -78,15 +78,15 @@ internal sealed class FilterParser(PathScanner scanner, Func<PathStep[]> readSte
             return scanner.Take(")") ? inner : throw scanner.Expected("a comparison, '&&', '||' or ')'");
         }
         if (scanner.TakeFunction("match"))
-            return ReadPatternFunction(PatternUse.Match);
-        return scanner.TakeFunction("search") ? ReadPatternFunction(PatternUse.Search) : ReadTest();
+            return ReadPatternFunction(RegexMode.Match);
+        return scanner.TakeFunction("search") ? ReadPatternFunction(RegexMode.Search) : ReadTest();
     }
 
     private PathFilter ReadTest()
     {
         FilterTerm left = ReadTerm();
         if (scanner.Take("=~"))
-            return ReadPattern(left, PatternUse.Operator);
+            return ReadPattern(left, RegexMode.Operator);
         if (scanner.Take("!="))
             return new PathFilter.Not(ReadComparison(left, Relation.Equal));
         foreach ((string sign, Relation relation) in Relations)
@@ -107,28 +107,28 @@ internal sealed class FilterParser(PathScanner scanner, Func<PathStep[]> readSte
         return CacheIfConstant(new PathFilter.Comparison(left, relation, right), left, right);
     }
 
-    private PathFilter ReadPatternFunction(PatternUse use)
+    private PathFilter ReadPatternFunction(RegexMode mode)
     {
         FilterTerm text = ReadSingleValue();
-        PathFilter filter = scanner.Take(",") ? ReadPattern(text, use) : throw scanner.Expected("',' and a pattern");
+        PathFilter filter = scanner.Take(",") ? ReadPattern(text, mode) : throw scanner.Expected("',' and a pattern");
         return scanner.Take(")") ? filter : throw scanner.Expected("')'");
     }
 
-    private PathFilter ReadPattern(FilterTerm text, PatternUse use)
+    private PathFilter ReadPattern(FilterTerm text, RegexMode mode)
     {
-        FilterTerm pattern = use == PatternUse.Operator ? ReadTerm(isPattern: true) : ReadSingleValue();
+        FilterTerm pattern = mode == RegexMode.Operator ? ReadTerm(isPattern: true) : ReadSingleValue();
         if (pattern is FilterTerm.Literal literal && JsonText.TypeOf(literal.Text) == JsonType.String)
         {
             try
             {
-                PatternParser.Parse(Encoding.UTF8.GetString(JsonText.Unquote(literal.Text)), use);
+                PatternParser.Parse(Encoding.UTF8.GetString(JsonText.Unquote(literal.Text)), mode);
             }
             catch (JsonRefusalException refusal)
             {
                 return Refuse(refusal);
             }
         }
-        return CacheIfConstant(new PathFilter.Matches(text, pattern, use), text, pattern);
+        return CacheIfConstant(new PathFilter.Matches(text, pattern, mode), text, pattern);
     }
 
     private PathFilter.Refused Refuse(JsonRefusalException refusal)

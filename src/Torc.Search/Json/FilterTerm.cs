@@ -17,7 +17,7 @@ internal abstract class FilterTerm
     public bool IsFunction => !IsPath && this is not Literal;
 
     /// <summary>The term has at most one value in any document.</summary>
-    public bool IsSingular => Array.TrueForAll(Steps ?? [], static step => step.IsStatic);
+    public bool IsSingular => Array.TrueForAll(Steps ?? [], static step => step.SelectsAtMostOne);
 
     /// <param name="current">The value of <c>@</c>.</param>
     public abstract TermValues Evaluate(JsonTree tree, int current);
@@ -47,7 +47,7 @@ internal abstract class FilterTerm
             return steps switch
             {
                 [] => new TermValues(from),
-                [{ Descends: false, Selectors: [Selector.Member member] }] => new(tree.Member(from, member.Name)),
+                [{ IsRecursive: false, Selectors: [Selector.Member member] }] => new(tree.Member(from, member.Name)),
                 _ => new TermValues(PathStep.Follow(steps, tree, from)),
             };
         }
@@ -69,7 +69,7 @@ internal abstract class FilterTerm
                 return Number(tree.CountChildren(values.Node(0)));
             if (JsonText.TypeOf(text) != JsonType.String)
                 return default;
-            tree.Limits.Spend(1 + (text.Length / 8));
+            tree.Limits.SpendSteps(1 + (text.Length / 8));
             int characters = 0;
             foreach (byte unit in JsonText.Unquote(text))
                 characters += (unit & 0xC0) == 0x80 ? 0 : 1; // Continuation bytes of UTF-8 do not count.

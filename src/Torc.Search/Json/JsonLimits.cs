@@ -43,13 +43,13 @@ public sealed class JsonLimits(int stepsMax = JsonLimits.StepsMax)
     /// <summary>
     /// Raises the budget with the number of values, so that a document of any size can be traversed a few times.
     /// </summary>
-    public void AllowFor(int values)
+    public void RaiseForValueCount(int values)
     {
         _steps += (long)Math.Max(values - _values, 0) * StepsPerValue;
         _values = Math.Max(values, _values);
     }
 
-    public void Spend(int steps = 1)
+    public void SpendSteps(int steps = 1)
     {
         _steps -= steps;
         if (_steps < 0)
@@ -58,5 +58,5 @@ public sealed class JsonLimits(int stepsMax = JsonLimits.StepsMax)
                 + "for each value of the document: use a narrower path");
     }
 
-    public void SpendOn(ReadOnlySpan<byte> text) => Spend(1 + (text.Length / BytesPerStep));
+    public void SpendStepsOn(ReadOnlySpan<byte> text) => SpendSteps(1 + (text.Length / BytesPerStep));
 }

@@ -111,7 +111,7 @@ public static class JsonText
     }
 
     /// <summary>Appends a comma, unless an array or an object has just been opened.</summary>
-    public static void Separate(ByteWriter to)
+    public static void WriteCommaIfNeeded(ByteWriter to)
     {
         if (to.Written[^1] is not ((byte)'[' or (byte)'{'))
             to.WriteByte((byte)',');
@@ -127,7 +127,7 @@ public static class JsonText
         {
             JsonTokenType token = reader.TokenType;
             if (reader.CurrentDepth > 0 && !isAfterName && token is not (JsonTokenType.EndArray or JsonTokenType.EndObject))
-                Separate(to);
+                WriteCommaIfNeeded(to);
             int tokenAt = to.Length;
             CopyToken(ref reader, to);
             isAfterName = token == JsonTokenType.PropertyName;
@@ -210,8 +210,8 @@ public static class JsonText
         to.WriteByte(text[0]);
         foreach (int child in members?.Values ?? (IEnumerable<int>)tree.ListChildren(value))
         {
-            Separate(to);
-            to.Write(tree.Label(child));
+            WriteCommaIfNeeded(to);
+            to.Write(tree.NameWithColon(child));
             WriteWithoutRepeats(tree, child, to);
         }
         to.WriteByte(text[^1]);

@@ -22,7 +22,7 @@ public sealed class JsonTree : IDisposable
         _text[compact.Length] = (byte)','; // A sentinel that terminates a top-level number or literal.
         Limits = limits;
         Read(0, 0, 0);
-        limits.AllowFor(Count);
+        limits.RaiseForValueCount(Count);
     }
 
     public JsonLimits Limits { get; }
@@ -41,15 +41,15 @@ public sealed class JsonTree : IDisposable
     /// <summary>Returns the contents of a string value, without quotes or escapes.</summary>
     public ReadOnlySpan<byte> StringOf(int value)
     {
-        Limits.SpendOn(Text(value));
+        Limits.SpendStepsOn(Text(value));
         return JsonText.Unquote(Text(value));
     }
 
     /// <summary>The quoted name and the colon in front of a member; empty for other values.</summary>
-    public ReadOnlySpan<byte> Label(int value) => _text.AsSpan(_entries[value].Label.._entries[value].Start);
+    public ReadOnlySpan<byte> NameWithColon(int value) => _text.AsSpan(_entries[value].NameWithColon.._entries[value].Start);
 
     /// <summary>Returns the name of an object member, including its quotes.</summary>
-    public ReadOnlySpan<byte> Name(int member) => Label(member)[..^1];
+    public ReadOnlySpan<byte> Name(int member) => NameWithColon(member)[..^1];
 
     /// <summary>Returns the number of the first value after this value and all its descendants.</summary>
     public int SubtreeEnd(int value) => _entries[value].SubtreeEnd;
@@ -99,7 +99,7 @@ public sealed class JsonTree : IDisposable
 
     public string KeyOf(int member)
     {
-        Limits.SpendOn(Name(member));
+        Limits.SpendStepsOn(Name(member));
         return Encoding.Latin1.GetString(Name(member));
     }
 
@@ -134,7 +134,7 @@ public sealed class JsonTree : IDisposable
     {
         if (left.Length != right.Length)
             return false;
-        Limits.SpendOn(left);
+        Limits.SpendStepsOn(left);
         return left.SequenceEqual(right);
     }
 
@@ -186,7 +186,7 @@ public sealed class JsonTree : IDisposable
         _entries = larger;
     }
 
-    private readonly record struct Entry(int Label, int Start, int End, int SubtreeEnd);
+    private readonly record struct Entry(int NameWithColon, int Start, int End, int SubtreeEnd);
 
     /// <summary>Enumerates children, and charges one step of the command's work budget for each.</summary>
     public struct ChildEnumerator(JsonTree tree, int parent)
@@ -201,7 +201,7 @@ public sealed class JsonTree : IDisposable
         {
             if (_next == tree.SubtreeEnd(parent))
                 return false;
-            tree.Limits.Spend();
+            tree.Limits.SpendSteps();
             (Current, _next) = (_next, tree.SubtreeEnd(_next));
             return true;
         }

@@ -35,7 +35,7 @@ public abstract class PathFilter
     {
         public override bool Accepts(JsonTree tree, int value)
         {
-            tree.Limits.Spend();
+            tree.Limits.SpendSteps();
             return term.Evaluate(tree, value).Count > 0;
         }
     }
@@ -49,7 +49,7 @@ public abstract class PathFilter
     {
         public override bool Accepts(JsonTree tree, int value)
         {
-            tree.Limits.Spend(2);
+            tree.Limits.SpendSteps(2);
             TermValues lefts = left.Evaluate(tree, value);
             TermValues rights = right.Evaluate(tree, value);
             if (lefts.Count == 0 && rights.Count == 0)
@@ -70,7 +70,7 @@ public abstract class PathFilter
             ReadOnlySpan<byte> one = lefts.Text(tree, first);
             ReadOnlySpan<byte> other = rights.Text(tree, second);
             JsonType type = JsonText.TypeOf(one);
-            tree.Limits.Spend();
+            tree.Limits.SpendSteps();
             if (type != JsonText.TypeOf(other))
                 return false;
             // Arrays and objects can only be compared for equality.
@@ -78,7 +78,7 @@ public abstract class PathFilter
                 return relation == Relation.Equal && tree.IsEqual(lefts.Node(first), tree, rights.Node(second));
             if (type == JsonType.String && relation == Relation.Equal && one.Length != other.Length)
                 return false;
-            tree.Limits.SpendOn(one.Length > other.Length ? one : other);
+            tree.Limits.SpendStepsOn(one.Length > other.Length ? one : other);
             int order = type switch
             {
                 JsonType.Number => JsonNumber.Compare(JsonNumber.Of(one), JsonNumber.Of(other)),
@@ -100,16 +100,16 @@ public abstract class PathFilter
     /// Any of the strings matches any of the patterns. An invalid pattern is an error instead of a mismatch, because
     /// its negation would otherwise select, and perhaps delete, every value.
     /// </summary>
-    internal sealed class Matches(FilterTerm text, FilterTerm pattern, PatternUse use) : PathFilter
+    internal sealed class Matches(FilterTerm text, FilterTerm pattern, RegexMode mode) : PathFilter
     {
         public override bool Accepts(JsonTree tree, int value)
         {
             TermValues texts = text.Evaluate(tree, value);
             TermValues patterns = pattern.Evaluate(tree, value);
-            tree.Limits.Spend(2);
+            tree.Limits.SpendSteps(2);
             for (int index = 0; index < patterns.Count; index++)
             {
-                tree.Limits.Spend();
+                tree.Limits.SpendSteps();
                 if (MatchesAny(tree, texts, patterns.Text(tree, index)))
                     return true;
             }
@@ -123,11 +123,11 @@ public abstract class PathFilter
                 ReadOnlySpan<byte> quoted = texts.Text(tree, index);
                 if (JsonText.TypeOf(quoted) != JsonType.String)
                 {
-                    tree.Limits.Spend();
+                    tree.Limits.SpendSteps();
                     continue;
                 }
-                tree.Limits.SpendOn(quoted);
-                if (tree.FilterCache.PatternOf(this, source, use).IsMatch(JsonText.Unquote(quoted), tree.Limits))
+                tree.Limits.SpendStepsOn(quoted);
+                if (tree.FilterCache.PatternOf(this, source, mode).IsMatch(JsonText.Unquote(quoted), tree.Limits))
                     return true;
             }
             return false;
@@ -139,7 +139,7 @@ public abstract class PathFilter
     {
         public override bool Accepts(JsonTree tree, int value)
         {
-            tree.Limits.Spend();
+            tree.Limits.SpendSteps();
             if (!tree.FilterCache.Conditions.TryGetValue(this, out bool holds))
             {
                 holds = inner.Accepts(tree, value);

@@ -21,17 +21,17 @@ internal sealed class PathParser
     }
 
     /// <param name="text">Begins with <c>$</c>.</param>
-    /// <param name="added">The length of the prefix that was added to turn a legacy path into a JSONPath.</param>
+    /// <param name="addedPrefixLength">The length of the prefix that was added to turn a legacy path into a JSONPath.</param>
     /// <param name="filterError">The error for a filter that is well-formed but cannot be evaluated, or null.</param>
     /// <param name="needsLevel7">
     /// Whether the path has syntax that older nodes (below cluster feature level 7) cannot parse.
     /// </param>
-    public static PathStep[] Parse(string text, int added, out string? filterError, out bool needsLevel7)
+    public static PathStep[] Parse(string text, int addedPrefixLength, out string? filterError, out bool needsLevel7)
     {
-        var parser = new PathParser(new PathScanner(text, added));
+        var parser = new PathParser(new PathScanner(text, addedPrefixLength));
         PathStep[] steps = parser.ReadSteps();
         filterError = parser._filters.FilterError;
-        needsLevel7 = parser._scanner.NeedsLevel7;
+        needsLevel7 = parser._scanner.NeedsClusterLevel7;
         return parser._scanner.IsAtEnd ? steps : throw parser._scanner.Expected("'.' or '['");
     }
 
@@ -74,7 +74,7 @@ internal sealed class PathParser
         do
             selectors.Add(_scanner.Take("?") ? _filters.ReadSelector() : ReadPlainSelector());
         while (_scanner.Take(","));
-        _scanner.NeedsLevel7 |= selectors.Count > 1
+        _scanner.NeedsClusterLevel7 |= selectors.Count > 1
             && selectors.Exists(static selector => selector is Selector.Children && !ReferenceEquals(selector, All));
         return _scanner.Take("]") ? [.. selectors] : throw _scanner.Expected("']'");
     }

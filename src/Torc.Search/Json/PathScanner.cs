@@ -18,7 +18,7 @@ internal sealed class PathScanner(string text, int added)
     public int Position { get; set; } = 1;
 
     /// <summary>Whether the path has syntax that older nodes (below cluster feature level 7) cannot parse.</summary>
-    public bool NeedsLevel7 { get; set; }
+    public bool NeedsClusterLevel7 { get; set; }
 
     public bool IsAtEnd => Position == text.Length;
 
@@ -33,7 +33,7 @@ internal sealed class PathScanner(string text, int added)
     public void SkipWhiteSpace()
     {
         for (; WhiteSpace.Contains(Next); Position++)
-            NeedsLevel7 |= Next != ' ';
+            NeedsClusterLevel7 |= Next != ' ';
     }
 
     /// <summary>Skips white space, and then the token if it is next.</summary>
@@ -47,7 +47,7 @@ internal sealed class PathScanner(string text, int added)
     public bool TakeFunction(string name)
     {
         bool found = Take(name + "(");
-        NeedsLevel7 |= found;
+        NeedsClusterLevel7 |= found;
         return found;
     }
 

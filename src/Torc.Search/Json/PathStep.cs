@@ -4,10 +4,10 @@ namespace Torc.Search.Json;
 /// One segment of a JSONPath, whose selectors choose among the children of a value. After <c>..</c>, they also apply to
 /// all descendants of the value.
 /// </summary>
-public sealed record PathStep(Selector[] Selectors, bool Descends = false)
+public sealed record PathStep(Selector[] Selectors, bool IsRecursive = false)
 {
     /// <summary>Whether the step selects at most one child.</summary>
-    public bool IsStatic => this is { Descends: false, Selectors: [Selector.Member or Selector.Element] };
+    public bool SelectsAtMostOne => this is { IsRecursive: false, Selectors: [Selector.Member or Selector.Element] };
 
     public static List<int> Follow(ReadOnlySpan<PathStep> steps, JsonTree tree, int from)
     {
@@ -15,7 +15,7 @@ public sealed record PathStep(Selector[] Selectors, bool Descends = false)
         foreach (PathStep step in steps)
         {
             List<int> found = [];
-            tree.Limits.Spend(4);
+            tree.Limits.SpendSteps(4);
             foreach (int value in values)
                 step.Select(tree, value, found);
             values = found;
@@ -25,10 +25,10 @@ public sealed record PathStep(Selector[] Selectors, bool Descends = false)
 
     private void Select(JsonTree tree, int value, List<int> found)
     {
-        for (int end = Descends ? tree.SubtreeEnd(value) : value + 1; value < end; value++)
+        for (int end = IsRecursive ? tree.SubtreeEnd(value) : value + 1; value < end; value++)
         {
-            tree.Limits.Spend(Selectors.Length);
-            if (Descends && tree.TypeOf(value) < JsonType.Array)
+            tree.Limits.SpendSteps(Selectors.Length);
+            if (IsRecursive && tree.TypeOf(value) < JsonType.Array)
                 continue; // A filter has already tested this scalar as a child.
             foreach (Selector selector in Selectors)
                 selector.Select(tree, value, found);

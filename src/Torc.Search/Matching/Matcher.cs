@@ -9,10 +9,10 @@ namespace Torc.Search.Matching;
 internal abstract class Matcher
 {
     /// <summary>The estimated number of matches, used to evaluate the most selective clause first.</summary>
-    public virtual long Estimate => int.MaxValue;
+    public virtual long EstimatedMatches => int.MaxValue;
 
     /// <summary>Whether testing a document is expensive, so that windows must be small.</summary>
-    public virtual bool IsHeavy => false;
+    public virtual bool IsExpensive => false;
 
     /// <summary>
     /// Does the one-time setup. Returns false if the step's work budget ran out, and must then be called again.
@@ -38,9 +38,9 @@ internal sealed class AllMatcher : Matcher
 
 internal sealed class NothingMatcher : Matcher
 {
-    public override long Estimate => 0;
+    public override long EstimatedMatches => 0;
 
-    public override int Next(int from) => Paging.End;
+    public override int Next(int from) => Paging.EndOfIds;
 
     public override void Filter(Window window) => window.Words.Clear();
 }
@@ -64,15 +64,15 @@ internal sealed class AndMatcher(Matcher[] children, Proximity? proximity) : Par
 {
     private Matcher[]? _ordered;
 
-    public override long Estimate => Ordered[0].Estimate;
+    public override long EstimatedMatches => Ordered[0].EstimatedMatches;
 
-    public override bool IsHeavy => proximity is not null;
+    public override bool IsExpensive => proximity is not null;
 
-    private Matcher[] Ordered => _ordered ??= [.. Children.OrderBy(child => child.Estimate)];
+    private Matcher[] Ordered => _ordered ??= [.. Children.OrderBy(child => child.EstimatedMatches)];
 
     public override int Next(int from)
     {
-        for (int index = 0; index < Ordered.Length && from != Paging.End; index++)
+        for (int index = 0; index < Ordered.Length && from != Paging.EndOfIds; index++)
             from = Ordered[index].Next(from);
         return from;
     }
@@ -100,13 +100,13 @@ internal sealed class OrMatcher(Matcher[] children, QueryBudget budget, bool tra
 
     public bool TracksBranches => _matched is not null;
 
-    public override bool IsHeavy => TracksBranches;
+    public override bool IsExpensive => TracksBranches;
 
-    public override long Estimate => _estimate ??= Math.Min(Children.Sum(child => child.Estimate), int.MaxValue);
+    public override long EstimatedMatches => _estimate ??= Math.Min(Children.Sum(child => child.EstimatedMatches), int.MaxValue);
 
     public override int Next(int from)
     {
-        int least = Paging.End;
+        int least = Paging.EndOfIds;
         for (int index = 0; index < Children.Length && least > from; index++)
             least = Math.Min(least, Children[index].Next(from));
         return least;
@@ -114,15 +114,15 @@ internal sealed class OrMatcher(Matcher[] children, QueryBudget budget, bool tra
 
     public override void Filter(Window window)
     {
-        Window unmatched = window.CopyTo(stackalloc ulong[Paging.Words]);
-        Span<ulong> buffer = stackalloc ulong[Paging.Words];
+        Window unmatched = window.CopyTo(stackalloc ulong[Paging.WordsPerPage]);
+        Span<ulong> buffer = stackalloc ulong[Paging.WordsPerPage];
         for (int index = 0; index < Children.Length && (TracksBranches || !unmatched.IsEmpty); index++)
         {
             Window matched = (TracksBranches ? window : unmatched).CopyTo(buffer);
             Children[index].Filter(matched);
             _matched?[index] = matched.Words[0];
             unmatched.Remove(matched);
-            budget.Work -= 2;
+            budget.WorkLeft -= 2;
         }
         window.Remove(unmatched);
     }
@@ -137,7 +137,7 @@ internal sealed class NotMatcher(Matcher child) : ParentMatcher([child])
 {
     public override void Filter(Window window)
     {
-        Window matched = window.CopyTo(stackalloc ulong[Paging.Words]);
+        Window matched = window.CopyTo(stackalloc ulong[Paging.WordsPerPage]);
         Children[0].Filter(matched);
         window.Remove(matched);
     }

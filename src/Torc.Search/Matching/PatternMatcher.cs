@@ -14,18 +14,18 @@ internal sealed class PatternMatcher(TermField[] fields, TermPattern pattern, Pa
     /// <summary>The minimum memory use of a non-empty bit set.</summary>
     private const int PageBytes = Paging.Size * 8;
 
-    private readonly Bits _documents = new();
-    private readonly Bits?[] _terms = new Bits?[fields.Length];
-    private readonly long _changes = contents.Changes;
+    private readonly BitSet _documents = new();
+    private readonly BitSet?[] _terms = new BitSet?[fields.Length];
+    private readonly long _changes = contents.ChangeCount;
     private int _fieldIndex;
     private int _term;
     private int _from;
     private long _postings;
     private long _chargedBytes;
 
-    public override long Estimate => _postings;
+    public override long EstimatedMatches => _postings;
 
-    public override bool IsHeavy => true;
+    public override bool IsExpensive => true;
 
     public bool MayMatch(int id) => _documents.Contains(id);
 
@@ -34,7 +34,7 @@ internal sealed class PatternMatcher(TermField[] fields, TermPattern pattern, Pa
         while (_fieldIndex < Fields.Length && !Budget.IsSpent)
         {
             TermField field = Fields[_fieldIndex];
-            if (_term >= field.Terms.End)
+            if (_term >= field.Terms.IdLimit)
                 (_fieldIndex, _term, _from) = (_fieldIndex + 1, 0, 0);
             else if (!MatchesTerm(field, _term) || !MarkMore(field))
                 (_term, _from) = (_term + 1, 0);
@@ -47,24 +47,24 @@ internal sealed class PatternMatcher(TermField[] fields, TermPattern pattern, Pa
 
     public override int Next(int from)
     {
-        Budget.Work -= 4;
+        Budget.WorkLeft -= 4;
         return _documents.Next(from);
     }
 
     /// <summary>Removes the documents that do not match from the window, a bitmap of candidate IDs.</summary>
     public override void Filter(Window window)
     {
-        if (contents.Changes == _changes)
+        if (contents.ChangeCount == _changes)
         {
             _documents.Filter(window);
             return;
         }
         foreach (int id in window)
         {
-            if (contents.HasChanged(id, _changes) ? !Budget.ShouldDefer(id) && !HasMatchingTerm(id) : !_documents.Contains(id))
+            if (contents.HasChanged(id, _changes) ? !Budget.ShouldDeferToNextStep(id) && !HasMatchingTerm(id) : !_documents.Contains(id))
                 window.Remove(id);
         }
-        Budget.Work -= 16 * window.Words.Length;
+        Budget.WorkLeft -= 16 * window.Words.Length;
     }
 
     public override float Similarity(int fieldIndex, int term, int id) =>
@@ -73,21 +73,21 @@ internal sealed class PatternMatcher(TermField[] fields, TermPattern pattern, Pa
     private bool MatchesTerm(TermField field, int term)
     {
         ReadOnlySpan<byte> text = field.Terms[term];
-        Budget.Work -= pattern.Work(text.Length);
+        Budget.WorkLeft -= pattern.MatchCost(text.Length);
         return field.Terms.Has(term) && pattern.Matches(text);
     }
 
     /// <summary>Marks the next block of the current term's documents. Returns false if none are left.</summary>
     private bool MarkMore(TermField field)
     {
-        ReadOnlySpan<int> ids = field.Postings.From(_term, _from);
+        ReadOnlySpan<int> ids = field.Postings.BlockFrom(_term, _from);
         if (ids.IsEmpty)
             return false;
-        (_terms[_fieldIndex] ??= new Bits()).Add(_term);
+        (_terms[_fieldIndex] ??= new BitSet()).Add(_term);
         foreach (int id in ids)
             _documents.Add(id);
         (_from, _postings) = (ids[^1] + 1, _postings + ids.Length);
-        Budget.Work -= 4 + ids.Length / 2;
+        Budget.WorkLeft -= 4 + ids.Length / 2;
         return true;
     }
 }

@@ -13,7 +13,7 @@ internal sealed class Plan
     private readonly PartContents _contents;
     private readonly QueryBudget _budget;
     private readonly List<TermsMatcher> _scored = [];
-    private bool _isHeavy;
+    private bool _isExpensive;
     private int _scanCost;
 
     public Plan(Query query, PartContents contents, QueryBudget budget)
@@ -24,14 +24,14 @@ internal sealed class Plan
 
     public Matcher Root { get; }
 
-    /// <summary>The matchers that contribute to the score, in the order of <see cref="Query.Scored"/>.</summary>
+    /// <summary>The matchers that contribute to the score, in the order of <see cref="Query.ScoredClauses"/>.</summary>
     public IReadOnlyList<TermsMatcher> Scored => _scored;
 
     /// <summary>
     /// The maximum size, in 64-bit words, of the bitmap of documents that are tested together. Expensive plans get a
     /// small window, which bounds the work between two pauses.
     /// </summary>
-    public int WindowWords => _isHeavy || _scanCost > LightScanCostMax ? 1 : Paging.Words;
+    public int WindowWords => _isExpensive || _scanCost > LightScanCostMax ? 1 : Paging.WordsPerPage;
 
     /// <param name="isPositional">An enclosing intersection checks the positions of the clause's words.</param>
     private Matcher Build(Clause clause, bool isScored, bool isPositional)
@@ -48,14 +48,14 @@ internal sealed class Plan
             RangeClause range => RangeMatcher.Of(range, ((NumericField)_contents.Fields[range.Field.Number]).Numbers, _budget),
             CircleClause circle => new CircleMatcher((GeoField)_contents.Fields[circle.Field.Number], circle, _budget),
             VectorRangeClause range => new VectorRangeMatcher(((VectorField)_contents.Fields[range.Target.Field.Number]).Vectors, range, _budget),
-            MissingClause missing => new NotMatcher(new MemberMatcher(_contents.Fields[missing.Field.Number].Present)),
-            UnindexedClause unindexed => new MemberMatcher(_contents.Fields[unindexed.Field.Number].Unindexed),
+            MissingClause missing => new NotMatcher(new IdSetMatcher(_contents.Fields[missing.Field.Number].DocumentsWithValue)),
+            UnindexedClause unindexed => new IdSetMatcher(_contents.Fields[unindexed.Field.Number].Unindexed),
             KeysClause keys => new KeysMatcher(_contents.Documents.Keys, keys.Keys, _budget),
             _ => new NothingMatcher(),
         };
         if (isScored && matcher is TermsMatcher { Fields: [TextField, ..] } words)
             _scored.Add(words);
-        _isHeavy |= matcher.IsHeavy;
+        _isExpensive |= matcher.IsExpensive;
         // A geo radius counts as 16 times the cost of a numeric range.
         _scanCost += matcher is RangeMatcher ? 1 : matcher is CircleMatcher ? 16 : 0;
         return matcher;
@@ -64,13 +64,13 @@ internal sealed class Plan
     private AndMatcher BuildAnd(AndClause and, bool isScored, bool isPositional)
     {
         Matcher[] children = [.. and.Children.Select(child => Build(child, isScored, isPositional || and.IsPositional))];
-        return new AndMatcher(children, and.IsPositional ? Proximity.Of(children, and, _contents, _budget) : null);
+        return new AndMatcher(children, and.IsPositional ? Proximity.TryCreate(children, and, _contents, _budget) : null);
     }
 
     private OrMatcher BuildOr(OrClause or, bool isScored, bool isPositional)
     {
         Matcher[] children = [.. or.Children.Select(child => Build(child, isScored, isPositional))];
-        return new OrMatcher(children, _budget, isPositional && Proximity.NeedsBranches(children));
+        return new OrMatcher(children, _budget, isPositional && Proximity.NeedsBranchTracking(children));
     }
 
     private TermField[] FieldsOf(TermsClause clause)

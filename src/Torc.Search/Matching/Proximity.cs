@@ -27,13 +27,13 @@ internal sealed class Proximity
 
     private readonly List<TermsMatcher> _words = [];
 
-    /// <summary>For each child that has words, the position that <see cref="Start"/> describes.</summary>
+    /// <summary>For each child that has words, the position that <see cref="SpanStart"/> describes.</summary>
     private readonly long[] _positions;
 
     /// <summary>Whether the words to look for depend on which branches of a union match the document.</summary>
     private readonly bool _dependsOnDocument;
 
-    private int _count;
+    private int _childCount;
 
     private Proximity(Matcher[] children, AndClause clause, PartContents contents, QueryBudget budget)
     {
@@ -46,13 +46,13 @@ internal sealed class Proximity
     }
 
     /// <summary>Null if fewer than two children have words.</summary>
-    public static Proximity? Of(Matcher[] children, AndClause clause, PartContents contents, QueryBudget budget) =>
+    public static Proximity? TryCreate(Matcher[] children, AndClause clause, PartContents contents, QueryBudget budget) =>
         children.Where(HasWords).ToArray() is { Length: > 1 } withWords
             ? new Proximity(withWords, clause, contents, budget)
             : null;
 
     /// <summary>Whether a union mixes words with other clauses, so that it matters which branches match.</summary>
-    public static bool NeedsBranches(Matcher[] branches) => branches.Any(HasWords) && !branches.All(IsWord);
+    public static bool NeedsBranchTracking(Matcher[] branches) => branches.Any(HasWords) && !branches.All(IsWord);
 
     /// <summary>
     /// Removes the documents whose words are too far apart or out of order from the window, a bitmap of candidate IDs.
@@ -62,11 +62,11 @@ internal sealed class Proximity
     {
         foreach (int id in window)
         {
-            if (_budget.ShouldDefer(id))
+            if (_budget.ShouldDeferToNextStep(id))
                 return;
-            if (_dependsOnDocument || _count == 0)
+            if (_dependsOnDocument || _childCount == 0)
                 ChooseWords(id);
-            if (_count > 1 && !IsSatisfied(id))
+            if (_childCount > 1 && !IsSatisfied(id))
                 window.Remove(id);
         }
     }
@@ -84,21 +84,21 @@ internal sealed class Proximity
     {
         for (int index = 0; index < _wordsByField.Count; index++)
             _wordsByField.GetValueAtIndex(index).Clear();
-        _count = 0;
+        _childCount = 0;
         foreach (Matcher child in _children)
         {
             _words.Clear();
             if (!CollectWords(child, id))
                 continue;
             foreach (TermsMatcher word in _words)
-                AddWord(word, 1UL << _count);
-            _count++;
+                AddWord(word, 1UL << _childCount);
+            _childCount++;
         }
     }
 
     private void AddWord(TermsMatcher word, ulong child)
     {
-        _budget.Work -= 2 * word.Fields.Length;
+        _budget.WorkLeft -= 2 * word.Fields.Length;
         for (int fieldIndex = 0; fieldIndex < word.Fields.Length; fieldIndex++)
         {
             if (!_wordsByField.TryGetValue(word.Fields[fieldIndex].Field.Number, out List<QueryWord>? words))
@@ -111,7 +111,7 @@ internal sealed class Proximity
     private bool CollectWords(Matcher matcher, int id)
     {
         int before = _words.Count;
-        _budget.Work--;
+        _budget.WorkLeft--;
         if (IsWord(matcher))
             _words.Add((TermsMatcher)matcher);
         foreach (Matcher child in matcher is AndMatcher group ? group.Children : [])
@@ -134,19 +134,19 @@ internal sealed class Proximity
         for (int index = 0; index < _wordsByField.Count; index++)
         {
             (int number, List<QueryWord> words) = (_wordsByField.GetKeyAtIndex(index), _wordsByField.GetValueAtIndex(index));
-            ReadOnlySpan<int> terms = ((TextField)_contents.Fields[number]).Lists[id];
-            _budget.Work -= (1 + terms.Length / 2) * (long)Math.Max(words.Count, 1);
+            ReadOnlySpan<int> terms = ((TextField)_contents.Fields[number]).TermsByDocument[id];
+            _budget.WorkLeft -= (1 + terms.Length / 2) * (long)Math.Max(words.Count, 1);
             if (index > 0)
                 position += PositionsBetween(_wordsByField.GetKeyAtIndex(index - 1), number, id);
             foreach (QueryWord word in words)
                 word.Matcher.Refresh();
             foreach (int term in terms)
             {
-                position += term == TermField.Gap ? PositionsBetweenValues : 1;
-                ulong children = term == TermField.Gap ? 0 : ChildrenWith(term, words, id);
+                position += term == TermField.ValueSeparator ? PositionsBetweenValues : 1;
+                ulong children = term == TermField.ValueSeparator ? 0 : ChildrenWith(term, words, id);
                 if (children == 0)
                     continue;
-                if (Start(children, position, previous) is long start and >= 0 && position - start + 1 - _count <= slop)
+                if (SpanStart(children, position, previous) is long start and >= 0 && position - start + 1 - _childCount <= slop)
                     return true;
                 previous = position;
             }
@@ -162,9 +162,9 @@ internal sealed class Proximity
         long positions = 0;
         for (int number = firstField + 1; number < secondField; number++)
         {
-            ReadOnlySpan<int> terms = _contents.Fields[number] is TextField text ? text.Lists[id] : default;
-            _budget.Work -= 1 + terms.Length / 32;
-            positions += terms.Length + terms.Count(TermField.Gap) * (PositionsBetweenValues - 1L);
+            ReadOnlySpan<int> terms = _contents.Fields[number] is TextField text ? text.TermsByDocument[id] : default;
+            _budget.WorkLeft -= 1 + terms.Length / 32;
+            positions += terms.Length + terms.Count(TermField.ValueSeparator) * (PositionsBetweenValues - 1L);
         }
         return positions;
     }
@@ -183,7 +183,7 @@ internal sealed class Proximity
     /// that child; otherwise it is the child's own last position.
     /// </summary>
     /// <param name="previous">The last position of any child. One word alone cannot be close to itself.</param>
-    private long Start(ulong children, long position, long previous)
+    private long SpanStart(ulong children, long position, long previous)
     {
         for (ulong rest = children; rest != 0;)
         {
@@ -192,9 +192,9 @@ internal sealed class Proximity
             rest &= ~(1UL << index);
         }
         if (_clause.IsInOrder)
-            return _positions[_count - 1];
+            return _positions[_childCount - 1];
         long start = previous;
-        foreach (long last in _positions.AsSpan(0, _count))
+        foreach (long last in _positions.AsSpan(0, _childCount))
             start = Math.Min(start, last);
         return start;
     }

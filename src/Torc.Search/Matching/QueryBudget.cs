@@ -19,27 +19,27 @@ internal sealed class QueryBudget(long bytesMax)
     private int _first;
 
     /// <summary>The work remaining in this step, in units of about 10 ns.</summary>
-    public long Work { get; set; }
+    public long WorkLeft { get; set; }
 
-    public bool IsSpent => Work <= 0;
+    public bool IsSpent => WorkLeft <= 0;
 
-    public bool IsOverdrawn => Work < -_overdraft;
+    public bool IsOverdrawn => WorkLeft < -_overdraft;
 
     /// <summary>The first deferred document ID. The window's bits from this ID on are meaningless.</summary>
     public int FirstDeferred { get; private set; }
 
-    public void BeginStep(int work) => (Work, _overdraft) = (work, (long)work * OverdraftFactor);
+    public void BeginStep(int work) => (WorkLeft, _overdraft) = (work, (long)work * OverdraftFactor);
 
     /// <param name="first">
     /// The window's first document, which is never deferred, so that the query always makes progress.
     /// </param>
-    public void BeginWindow(int first) => (_first, FirstDeferred) = (first, Paging.End);
+    public void BeginWindow(int first) => (_first, FirstDeferred) = (first, Paging.EndOfIds);
 
     /// <summary>
     /// Call this before expensive work on a document. Returns true if the caller should skip this document and all
     /// later ones, which a later step tests again.
     /// </summary>
-    public bool ShouldDefer(int id)
+    public bool ShouldDeferToNextStep(int id)
     {
         if (id > _first && IsOverdrawn)
             FirstDeferred = Math.Min(FirstDeferred, id);

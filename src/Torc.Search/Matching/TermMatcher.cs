@@ -24,7 +24,7 @@ internal sealed class TermMatcher(TermField[] fields, TermClause clause, Languag
     private int _next = -1;
     private int _cachedFrom;
 
-    public override long Estimate
+    public override long EstimatedMatches
     {
         get
         {
@@ -39,7 +39,7 @@ internal sealed class TermMatcher(TermField[] fields, TermClause clause, Languag
         }
     }
 
-    public override bool IsHeavy => HasLanguages;
+    public override bool IsExpensive => HasLanguages;
 
     /// <summary>
     /// Whether documents have individual languages, so that a stem matches only those in the query's language.
@@ -56,12 +56,12 @@ internal sealed class TermMatcher(TermField[] fields, TermClause clause, Languag
 
     public override void Refresh()
     {
-        if (_changes == contents.Changes)
+        if (_changes == contents.ChangeCount)
             return;
-        (_changes, _next) = (contents.Changes, -1);
+        (_changes, _next) = (contents.ChangeCount, -1);
         for (int fieldIndex = 0; fieldIndex < _resolved.Length; fieldIndex++)
         {
-            long epoch = Fields[fieldIndex] is TextField text ? text.Epoch : Fields[fieldIndex].Terms.Epoch;
+            long epoch = Fields[fieldIndex] is TextField text ? text.DictionaryVersion : Fields[fieldIndex].Terms.ChangeCount;
             if (_resolved[fieldIndex].Terms is null || _resolved[fieldIndex].Epoch != epoch)
                 _resolved[fieldIndex] = LookUp(Fields[fieldIndex], epoch);
         }
@@ -70,15 +70,15 @@ internal sealed class TermMatcher(TermField[] fields, TermClause clause, Languag
     public override int Next(int from)
     {
         Refresh();
-        Budget.Work--;
+        Budget.WorkLeft--;
         if (from >= _cachedFrom && from <= _next)
             return _next;
-        (_cachedFrom, _next) = (from, Paging.End);
+        (_cachedFrom, _next) = (from, Paging.EndOfIds);
         for (int fieldIndex = 0; fieldIndex < _resolved.Length; fieldIndex++)
         {
             foreach (int term in _resolved[fieldIndex].Terms)
                 _next = Math.Min(_next, Fields[fieldIndex].Postings.Next(term, from));
-            Budget.Work -= 3 * _resolved[fieldIndex].Terms.Length;
+            Budget.WorkLeft -= 3 * _resolved[fieldIndex].Terms.Length;
         }
         return _next;
     }
@@ -95,14 +95,14 @@ internal sealed class TermMatcher(TermField[] fields, TermClause clause, Languag
         for (int fieldIndex = 0; fieldIndex < _resolved.Length; fieldIndex++)
         {
             foreach (int term in _resolved[fieldIndex].Terms)
-                Budget.Work -= Fields[fieldIndex].Postings.AddTo(term, matching);
+                Budget.WorkLeft -= Fields[fieldIndex].Postings.AddTo(term, matching);
         }
         window.IntersectWith(matching);
         if (!HasLanguages)
             return;
         foreach (int id in window)
         {
-            if (!Budget.ShouldDefer(id) && !HasMatchingTerm(id))
+            if (!Budget.ShouldDeferToNextStep(id) && !HasMatchingTerm(id))
                 window.Remove(id);
         }
     }
@@ -118,11 +118,11 @@ internal sealed class TermMatcher(TermField[] fields, TermClause clause, Languag
 
     protected override float Occurrences(int fieldIndex, int id)
     {
-        ReadOnlySpan<int> terms = Fields[fieldIndex].Lists[id];
+        ReadOnlySpan<int> terms = Fields[fieldIndex].TermsByDocument[id];
         float sum = 0;
         foreach (int term in _resolved[fieldIndex].Terms)
         {
-            Budget.Work -= 2 + terms.Length / 32;
+            Budget.WorkLeft -= 2 + terms.Length / 32;
             if (terms.Count(term) is int count and > 0)
                 sum += count * Similarity(fieldIndex, term, id);
         }
@@ -132,19 +132,19 @@ internal sealed class TermMatcher(TermField[] fields, TermClause clause, Languag
     private ResolvedTerms LookUp(TermField field, long epoch)
     {
         int exactTerm = field.Terms.Find(clause.Term);
-        Budget.Work -= 10 * (1 + clause.Synonyms.Length);
+        Budget.WorkLeft -= 10 * (1 + clause.Synonyms.Length);
         if (field is not TextField text || clause is { Stem: null, PhoneticCode: null, Synonyms: [] })
             return new ResolvedTerms(epoch, exactTerm, exactTerm < 0 ? [] : [exactTerm], 1);
         List<int> terms = [exactTerm, .. clause.Synonyms.Select(synonym => field.Terms.Find(synonym))], stemTerms = [];
         if (clause.PhoneticCode is not null && field.Field.IsPhonetic)
-            text.AddTermsOf(TextField.PhoneticKind, clause.PhoneticCode, terms);
+            text.AddTermsWithRoot(TextField.PhoneticKind, clause.PhoneticCode, terms);
         if (clause.Stem is not null && field.Field.IsStemmed)
         {
             terms.Add(field.Terms.Find(clause.Stem));
-            text.AddTermsOf((byte)(HasLanguages ? language : contents.Definition.Language), clause.Stem, HasLanguages ? stemTerms : terms);
+            text.AddTermsWithRoot((byte)(HasLanguages ? language : contents.Definition.Language), clause.Stem, HasLanguages ? stemTerms : terms);
         }
         int[] anyLanguageTerms = [.. terms.Where(term => term >= 0).Distinct()];
-        Budget.Work -= 40 + 4 * terms.Count;
+        Budget.WorkLeft -= 40 + 4 * terms.Count;
         return new ResolvedTerms(epoch, exactTerm, [.. anyLanguageTerms.Union(stemTerms)], anyLanguageTerms.Length);
     }
 

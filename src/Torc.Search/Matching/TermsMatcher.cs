@@ -40,11 +40,11 @@ internal abstract class TermsMatcher(TermField[] fields, QueryBudget budget) : M
 
     protected virtual float Occurrences(int fieldIndex, int id)
     {
-        ReadOnlySpan<int> terms = Fields[fieldIndex].Lists[id];
-        Budget.Work -= 2 + terms.Length / 2;
+        ReadOnlySpan<int> terms = Fields[fieldIndex].TermsByDocument[id];
+        Budget.WorkLeft -= 2 + terms.Length / 2;
         float sum = 0;
         foreach (int term in terms)
-            sum += term == TermField.Gap ? 0 : Similarity(fieldIndex, term, id);
+            sum += term == TermField.ValueSeparator ? 0 : Similarity(fieldIndex, term, id);
         return sum;
     }
 

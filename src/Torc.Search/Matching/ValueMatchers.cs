@@ -12,7 +12,7 @@ namespace Torc.Search.Matching;
 /// </summary>
 internal sealed class RangeMatcher(DoubleColumn numbers, double min, double max, QueryBudget budget) : Matcher
 {
-    public override long Estimate => int.MaxValue / 4;
+    public override long EstimatedMatches => int.MaxValue / 4;
 
     public static Matcher Of(RangeClause range, DoubleColumn numbers, QueryBudget budget)
     {
@@ -23,7 +23,7 @@ internal sealed class RangeMatcher(DoubleColumn numbers, double min, double max,
 
     public override int Next(int from) => numbers.Next(from, min, max);
 
-    public override void Filter(Window window) => budget.Work -= numbers.Filter(window, min, max);
+    public override void Filter(Window window) => budget.WorkLeft -= numbers.Filter(window, min, max);
 }
 
 /// <summary>
@@ -33,20 +33,20 @@ internal sealed class CircleMatcher(GeoField points, CircleClause circle, QueryB
 {
     private readonly double _degrees = double.RadiansToDegrees(circle.RadiusMeters / Earth.RadiusMeters) + 1e-9;
 
-    public override long Estimate => int.MaxValue / 2;
+    public override long EstimatedMatches => int.MaxValue / 2;
 
     public override int Next(int from) => points.Latitudes.Next(from, circle.Latitude - _degrees, circle.Latitude + _degrees);
 
     public override void Filter(Window window)
     {
-        budget.Work -= points.Latitudes.Filter(window, circle.Latitude - _degrees, circle.Latitude + _degrees);
+        budget.WorkLeft -= points.Latitudes.Filter(window, circle.Latitude - _degrees, circle.Latitude + _degrees);
         foreach (int id in window)
         {
-            if (budget.ShouldDefer(id))
+            if (budget.ShouldDeferToNextStep(id))
                 return;
             bool isInside = false;
-            for (int index = points.Latitudes.Count(id) - 1; index >= 0 && !isInside; index--, budget.Work -= 8)
-                isInside = Earth.Meters(
+            for (int index = points.Latitudes.Count(id) - 1; index >= 0 && !isInside; index--, budget.WorkLeft -= 8)
+                isInside = Earth.DistanceMeters(
                     circle.Longitude, circle.Latitude, points.Longitudes.At(id, index), points.Latitudes.At(id, index))
                     <= circle.RadiusMeters;
             if (!isInside)
@@ -57,26 +57,26 @@ internal sealed class CircleMatcher(GeoField points, CircleClause circle, QueryB
 
 internal sealed class VectorRangeMatcher(VectorStore vectors, VectorRangeClause range, QueryBudget budget) : Matcher
 {
-    public override long Estimate => int.MaxValue + 1L;
+    public override long EstimatedMatches => int.MaxValue + 1L;
 
-    public override bool IsHeavy => true;
+    public override bool IsExpensive => true;
 
     public override void Filter(Window window)
     {
         foreach (int id in window)
         {
-            if (budget.ShouldDefer(id))
+            if (budget.ShouldDeferToNextStep(id))
                 return;
-            budget.Work -= vectors.Work * (long)(vectors[id].Length / vectors.VectorBytes);
+            budget.WorkLeft -= vectors.WorkPerDistance * (long)(vectors[id].Length / vectors.VectorBytes);
             if (!(vectors.Distance(range.Target.Vector, id) <= range.Radius))
                 window.Remove(id);
         }
     }
 }
 
-internal sealed class MemberMatcher(Bits members) : Matcher
+internal sealed class IdSetMatcher(BitSet members) : Matcher
 {
-    public override long Estimate => members.Count;
+    public override long EstimatedMatches => members.Count;
 
     public override int Next(int from) => members.Next(from);
 
@@ -89,14 +89,14 @@ internal sealed class MemberMatcher(Bits members) : Matcher
 /// </summary>
 internal sealed class KeysMatcher(NameTable names, byte[][] keys, QueryBudget budget) : Matcher
 {
-    private readonly Bits _found = new();
+    private readonly BitSet _found = new();
     private int _prepared;
 
-    public override long Estimate => _found.Count;
+    public override long EstimatedMatches => _found.Count;
 
     public override bool Prepare()
     {
-        for (; _prepared < keys.Length && !budget.IsSpent; _prepared++, budget.Work -= 20)
+        for (; _prepared < keys.Length && !budget.IsSpent; _prepared++, budget.WorkLeft -= 20)
         {
             if (names.Find(keys[_prepared]) is int id and >= 0)
                 _found.Add(id);

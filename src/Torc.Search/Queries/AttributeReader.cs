@@ -53,5 +53,5 @@ internal sealed class AttributeReader(QueryScanner scanner)
         };
     }
 
-    public SearchException Unknown(string known) => scanner.Expected(known, _start);
+    public SearchException UnknownAttributeError(string expectedNames) => scanner.Expected(expectedNames, _start);
 }

@@ -68,10 +68,10 @@ internal sealed record KeysClause(byte[][] Keys) : Clause;
 internal sealed record VectorRangeClause(VectorTarget Target, double Radius) : Clause;
 
 /// <summary>A query vector, converted to the internal format of its field.</summary>
-/// <param name="Name">The name under which results report their distance to the vector, or null to omit it.</param>
-internal sealed record VectorTarget(Field Field, byte[] Vector, string? Name);
+/// <param name="DistanceName">The name under which results report their distance to the vector, or null to omit it.</param>
+internal sealed record VectorTarget(Field Field, byte[] Vector, string? DistanceName);
 
 /// <summary>A KNN search, which selects the matching documents that are nearest to a vector.</summary>
 /// <param name="IsExact">Whether to compare all vectors instead of searching the HNSW graph.</param>
-/// <param name="Breadth">HNSW's EF_RUNTIME: the size of the candidate list during the search.</param>
-internal sealed record Nearest(VectorTarget Target, int Count, int Breadth, bool IsExact);
+/// <param name="EfRuntime">HNSW's EF_RUNTIME: the size of the candidate list during the search.</param>
+internal sealed record KnnClause(VectorTarget Target, int Count, int EfRuntime, bool IsExact);

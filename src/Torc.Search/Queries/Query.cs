@@ -8,10 +8,10 @@ namespace Torc.Search.Queries;
 /// </summary>
 public sealed class Query
 {
-    internal Query(IndexDefinition definition, QueryOptions options, Clause root, Nearest? nearest = null, VectorTarget[]? targets = null)
+    internal Query(IndexDefinition definition, QueryOptions options, Clause root, KnnClause? nearest = null, VectorTarget[]? targets = null)
     {
-        (Definition, Options, Root, Nearest, Targets) = (definition, options, root, nearest, targets ?? []);
-        DistanceNames = [.. Targets.Select(target => target.Name!)];
+        (Definition, Options, Root, Knn, VectorTargets) = (definition, options, root, nearest, targets ?? []);
+        DistanceNames = [.. VectorTargets.Select(target => target.DistanceName!)];
         CollectScored(root, 1);
     }
 
@@ -25,18 +25,18 @@ public sealed class Query
     /// <summary>
     /// The K of a KNN query. Each shard returns its K nearest documents, and the merge keeps the K nearest overall.
     /// </summary>
-    public int? NearestCount => Nearest?.Count;
+    public int? NearestCount => Knn?.Count;
 
     internal Clause Root { get; }
 
-    internal Nearest? Nearest { get; }
+    internal KnnClause? Knn { get; }
 
-    internal VectorTarget[] Targets { get; }
+    internal VectorTarget[] VectorTargets { get; }
 
     /// <summary>
     /// The text clauses that contribute to the score, each with the product of its own and its ancestors' weights.
     /// </summary>
-    internal List<(TermsClause Clause, double Weight)> Scored { get; } = [];
+    internal List<(TermsClause Clause, double Weight)> ScoredClauses { get; } = [];
 
     internal Language Language => Options.Language ?? Definition.Language;
 
@@ -58,7 +58,7 @@ public sealed class Query
     {
         weight *= clause.Weight;
         if (clause is TermsClause { Fields: [{ Type: FieldType.Text }, ..] } words)
-            Scored.Add((words, Math.Min(weight, 1e30)));
+            ScoredClauses.Add((words, Math.Min(weight, 1e30)));
         Clause[] children = clause switch
         {
             AndClause and => and.Children,

@@ -111,7 +111,7 @@ public sealed class QueryOptions
         else if (arguments.Take("SCORER"))
             Scorer = ReadScorer(arguments);
         else if (arguments.Take("EXPANDER"))
-            arguments.Choice<Expander>("an expander");
+            arguments.ReadEnum<Expander>("an expander");
         else
             return false;
         return true;
@@ -124,7 +124,7 @@ public sealed class QueryOptions
 
     private void ReadParameters(ArgumentReader arguments)
     {
-        int count = arguments.Count("the names and values of PARAMS");
+        int count = arguments.ReadCount("the names and values of PARAMS");
         if (count % 2 != 0 || Parameters.Count + count / 2 > ParametersMax)
             throw new SearchException($"ERR Parameters must be specified in PARAM VALUE pairs, at most {ParametersMax}");
         for (; count > 0; count -= 2)

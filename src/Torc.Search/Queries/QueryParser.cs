@@ -49,7 +49,7 @@ internal sealed class QueryParser
     {
         _scanner.SkipSeparators();
         Clause root = (_scanner.Peek < 0 ? null : Expression()) ?? new NothingClause();
-        Nearest? nearest = null;
+        KnnClause? nearest = null;
         if (_scanner.Take("=>"))
         {
             _scanner.Expect("[");
@@ -60,14 +60,14 @@ internal sealed class QueryParser
         _scanner.SkipSpaces();
         if (_scanner.Peek >= 0)
             throw _scanner.Expected("the end of the query");
-        root = new WordDistances(_options).Apply(root);
+        root = new ProximityRewriter(_options).Apply(root);
         if (_options.Conditions.Count > 0)
             root = new AndClause([root, .. _options.Conditions]);
-        return new Query(_definition, _options, root, nearest, _vectors.Named(nearest));
+        return new Query(_definition, _options, root, nearest, _vectors.NamedTargets(nearest));
     }
 
     /// <summary>Returns the length of a distance unit in meters, or null for an unknown unit.</summary>
-    public static double? MetersOf(ReadOnlySpan<byte> unit) => (unit.Length <= 2 ? Encoding.UTF8.GetString(unit).ToLowerInvariant() : "") switch
+    public static double? MetersPerUnit(ReadOnlySpan<byte> unit) => (unit.Length <= 2 ? Encoding.UTF8.GetString(unit).ToLowerInvariant() : "") switch
     {
         "m" => 1,
         "km" => 1000,
@@ -114,12 +114,12 @@ internal sealed class QueryParser
     {
         if (++_depth > DepthMax)
             throw _scanner.Expected($"a query that is nested at most {DepthMax} deep");
-        _terms.Count(1);
+        _terms.CountClauses(1);
         _scanner.SkipSeparators();
         Clause? clause;
-        if (_scanner.TakeHere("-"))
+        if (_scanner.TakeAdjacent("-"))
             clause = Operand(endsInDialect1: "-~\"") is { } negated ? new NotClause(negated) : null;
-        else if (_scanner.TakeHere("~"))
+        else if (_scanner.TakeAdjacent("~"))
             clause = Operand(endsInDialect1: "~") is { } optional ? new OptionalClause(optional) : null;
         else
             clause = WithAttributes(IsDialect1 && _terms.IsAtPlainWord() ? PlainWords() : Atom());
@@ -140,14 +140,14 @@ internal sealed class QueryParser
 
     private Clause? Atom()
     {
-        if (_scanner.TakeHere("("))
+        if (_scanner.TakeAdjacent("("))
         {
             Clause? inner = Expression();
             return _scanner.Take(")") ? inner : throw _scanner.Expected("`)`");
         }
         if (_scanner.Peek == '@')
             return ReadFieldClause();
-        if (!_scanner.TakeHere("ismissing("))
+        if (!_scanner.TakeAdjacent("ismissing("))
             return _terms.ReadWords(_scopeFields);
         _scanner.SkipSpaces();
         int start = _scanner.Position;
@@ -167,7 +167,7 @@ internal sealed class QueryParser
         int start = _scanner.Position;
         Field field = _definition.Find(_scanner.Name("the name of a field"))
             ?? throw new SearchException(
-                $"ERR Unknown field at offset {start - 1} near `{SearchException.Quote(_scanner.Since(start))}`: "
+                $"ERR Unknown field at offset {start - 1} near `{SearchException.Quote(_scanner.TextSince(start))}`: "
                 + "expected a field that FT.INFO lists");
         return type is null || field.Type == type ? field : throw _scanner.Expected($"a {type.ToString()!.ToUpperInvariant()} field", start - 1);
     }
@@ -197,9 +197,9 @@ internal sealed class QueryParser
     private Clause? ReadTextClause(Field first, int start)
     {
         List<Field> fields = [first];
-        while (_scanner.TakeHere("|"))
+        while (_scanner.TakeAdjacent("|"))
         {
-            _terms.Count(1);
+            _terms.CountClauses(1);
             fields.Add(FieldNamed(FieldType.Text));
         }
         _scanner.Expect(":");
@@ -235,10 +235,10 @@ internal sealed class QueryParser
 
     private RangeClause Range(Field field)
     {
-        double min = _scanner.Bound("a number, such as 5, (5 or -inf", out bool excludesMin);
+        double min = _scanner.ReadBound("a number, such as 5, (5 or -inf", out bool excludesMin);
         if (!excludesMin && _scanner.Take("]"))
             return new RangeClause(field, min, min);
-        double max = _scanner.Bound("a number, such as 5, (5 or +inf", out bool excludesMax);
+        double max = _scanner.ReadBound("a number, such as 5, (5 or +inf", out bool excludesMax);
         _scanner.Expect("]");
         return new RangeClause(field, min, max, !excludesMin, !excludesMax);
     }
@@ -250,7 +250,7 @@ internal sealed class QueryParser
         _scanner.SkipSeparators();
         int start = _scanner.Position;
         const string Units = "a unit: m, km, mi or ft";
-        double meters = MetersOf(_scanner.WordOrParameter(Units)) ?? throw _scanner.Expected(Units, start);
+        double meters = MetersPerUnit(_scanner.WordOrParameter(Units)) ?? throw _scanner.Expected(Units, start);
         _scanner.Expect("]");
         return new CircleClause(field, longitude, latitude, radius * meters);
     }
@@ -274,7 +274,7 @@ internal sealed class QueryParser
             else if (clause is VectorRangeClause range)
                 clause = _vectors.WithAttribute(range, attributes);
             else
-                throw attributes.Unknown("$weight, $slop, $inorder or $phonetic");
+                throw attributes.UnknownAttributeError("$weight, $slop, $inorder or $phonetic");
         }
         return clause;
     }

@@ -21,9 +21,9 @@ internal static class QueryPrinter
     public static Branch TreeOf(Query query)
     {
         Branch root = Of(query.Root, query.Definition);
-        if (query.Nearest is not { } nearest)
+        if (query.Knn is not { } nearest)
             return root;
-        string description = $"{{K={nearest.Count} nearest vectors in the field @{nearest.Target.Field.Name}, yields distance as `{nearest.Target.Name}`}}";
+        string description = $"{{K={nearest.Count} nearest vectors in the field @{nearest.Target.Field.Name}, yields distance as `{nearest.Target.DistanceName}`}}";
         return query.Root is AllClause ? new Branch("VECTOR " + description, []) : new Branch("VECTOR ", [root], " => " + description);
     }
 

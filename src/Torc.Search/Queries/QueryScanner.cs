@@ -30,7 +30,7 @@ internal sealed class QueryScanner(byte[] text, Dictionary<string, byte[]> param
 
     public int PeekAt(int ahead) => Position + ahead < text.Length ? text[Position + ahead] : -1;
 
-    public ReadOnlySpan<byte> Since(int start) => text.AsSpan(start, Position - start);
+    public ReadOnlySpan<byte> TextSince(int start) => text.AsSpan(start, Position - start);
 
     public void SkipSpaces()
     {
@@ -49,7 +49,7 @@ internal sealed class QueryScanner(byte[] text, Dictionary<string, byte[]> param
     }
 
     /// <summary>Consumes the given text if it comes next, ignoring case and without skipping white space.</summary>
-    public bool TakeHere(string expected)
+    public bool TakeAdjacent(string expected)
     {
         if (Position + expected.Length > text.Length || !Ascii.EqualsIgnoreCase(text.AsSpan(Position, expected.Length), expected))
             return false;
@@ -60,7 +60,7 @@ internal sealed class QueryScanner(byte[] text, Dictionary<string, byte[]> param
     public bool Take(string expected)
     {
         SkipSpaces();
-        return TakeHere(expected);
+        return TakeAdjacent(expected);
     }
 
     /// <summary>Consumes the given word, unless it is only the prefix of a longer word.</summary>
@@ -87,7 +87,7 @@ internal sealed class QueryScanner(byte[] text, Dictionary<string, byte[]> param
         int start = Position;
         while (IsAtWord)
             Position += Peek == '\\' ? 2 : 1;
-        return Unescape(Since(start));
+        return Unescape(TextSince(start));
     }
 
     public string Name(string description) => Encoding.UTF8.GetString(Word(description));
@@ -96,11 +96,11 @@ internal sealed class QueryScanner(byte[] text, Dictionary<string, byte[]> param
     {
         SkipSpaces();
         int start = Position;
-        if (!TakeHere("$"))
+        if (!TakeAdjacent("$"))
             throw Expected("a parameter, such as $name");
         if (!parameters.TryGetValue(Name("the name of a parameter"), out byte[]? value))
             throw new SearchException(
-                $"ERR No such parameter `{SearchException.Quote(Since(start + 1))}` at offset {start}: "
+                $"ERR No such parameter `{SearchException.Quote(TextSince(start + 1))}` at offset {start}: "
                     + "define it in PARAMS");
         return (_bytes += value.Length) <= BytesMax ? value : throw TooLong();
     }
@@ -136,17 +136,17 @@ internal sealed class QueryScanner(byte[] text, Dictionary<string, byte[]> param
     /// Reads a range bound: an optionally signed number or numeric parameter. A leading <c>(</c> sets
     /// <paramref name="isExclusive"/>.
     /// </summary>
-    public double Bound(string description, out bool isExclusive)
+    public double ReadBound(string description, out bool isExclusive)
     {
         while (Peek is (>= 0 and <= ' ') or ',')
             Position++;
         int start = Position;
-        isExclusive = TakeHere("(");
-        bool isNegated = PeekAt(1) == '$' && !TakeHere("+") && TakeHere("-");
+        isExclusive = TakeAdjacent("(");
+        bool isNegated = PeekAt(1) == '$' && !TakeAdjacent("+") && TakeAdjacent("-");
         int digits = Position;
         while (Peek is '+' or '-' or '.' || (Peek >= 0 && char.IsAsciiLetterOrDigit((char)Peek)))
             Position++;
-        if (NumericField.TryParse(Position == digits && IsAtParameter ? Parameter() : Since(digits), out double value))
+        if (NumericField.TryParse(Position == digits && IsAtParameter ? Parameter() : TextSince(digits), out double value))
             return isNegated ? -value : value;
         Position = start;
         throw Expected(description);
@@ -156,7 +156,7 @@ internal sealed class QueryScanner(byte[] text, Dictionary<string, byte[]> param
     {
         SkipSpaces();
         int start = Position;
-        double value = Bound(description, out bool isExclusive);
+        double value = ReadBound(description, out bool isExclusive);
         if (!isExclusive && value >= min && value <= max)
             return value;
         Position = start;

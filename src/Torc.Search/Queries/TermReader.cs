@@ -16,10 +16,10 @@ internal sealed class TermReader(IndexDefinition definition, QueryOptions option
     private const string EmptyValueHint = "Use `INDEXEMPTY` in field creation to search for empty values";
 
     private Stemmer? _stemmer;
-    private (Field[]? Named, Field[]? Searched) _last;
+    private (Field[]? Named, Field[]? Searched) _cachedFields;
     private int _clauses;
 
-    public void Count(int clauses)
+    public void CountClauses(int clauses)
     {
         if ((_clauses += clauses) > ClausesMax)
             throw scanner.Expected($"a query of at most {ClausesMax} clauses");
@@ -29,11 +29,11 @@ internal sealed class TermReader(IndexDefinition definition, QueryOptions option
     /// <param name="named">The fields of the enclosing <c>@field:</c> modifier, or null if there is none.</param>
     public Clause? ReadWords(Field[]? named)
     {
-        if (_last.Searched is not { } fields || _last.Named != named)
+        if (_cachedFields.Searched is not { } fields || _cachedFields.Named != named)
         {
             fields = [.. (named ?? definition.Fields).Where(field =>
                 field is { Type: FieldType.Text, IsIndexed: true } && options.Fields?.Contains(field) != false)];
-            _last = (named, fields);
+            _cachedFields = (named, fields);
         }
         int start = scanner.Position;
         if (scanner.Peek == '%')
@@ -42,12 +42,12 @@ internal sealed class TermReader(IndexDefinition definition, QueryOptions option
             return Phrase(fields, start);
         if (TryWildcard(fields, true) is { } wildcard)
             return wildcard;
-        bool leadingStar = scanner.TakeHere("*");
+        bool leadingStar = scanner.TakeAdjacent("*");
         if (leadingStar && !scanner.IsAtWord && !scanner.IsAtParameter)
             return new AllClause();
         bool isParameter = scanner.IsAtParameter;
         byte[] text = scanner.WordOrParameter("a word, a \"phrase\", @field, `(`, `-` or `*`"), lower = Letters.Lower(text);
-        if (TryAffix(fields, leadingStar, scanner.TakeHere("*"), lower) is { } affix)
+        if (TryAffix(fields, leadingStar, scanner.TakeAdjacent("*"), lower) is { } affix)
             return affix;
         if (!isParameter)
             return IsStopWord(lower) ? null : Word(fields, lower, !options.IsVerbatim);
@@ -93,17 +93,17 @@ internal sealed class TermReader(IndexDefinition definition, QueryOptions option
     private Clause Tag(Field[] fields)
     {
         int start = scanner.Position;
-        bool leadingStar = scanner.TakeHere("*");
+        bool leadingStar = scanner.TakeAdjacent("*");
         byte[] text = scanner.Peek is '"' or '\'' ? QueryScanner.UnescapeTag(scanner.Quoted()) : BareTag(leadingStar);
         text = text.AsSpan().Trim(" \t\r\n"u8).ToArray();
         if (!fields[0].IsCaseSensitive)
             text = Letters.Lower(text);
-        if (TryAffix(fields, leadingStar, scanner.TakeHere("*"), text) is { } affix)
+        if (TryAffix(fields, leadingStar, scanner.TakeAdjacent("*"), text) is { } affix)
             return affix;
         // A tag of two bytes without any text is an empty pair of quotes, unless it is a parameter such as $a.
-        if (scanner.Position - start == 2 && text.Length == 0 && scanner.Since(start)[0] != '$' && !fields[0].IndexesEmpty)
+        if (scanner.Position - start == 2 && text.Length == 0 && scanner.TextSince(start)[0] != '$' && !fields[0].IndexesEmpty)
             throw scanner.Expected($"a tag that is not empty. {EmptyValueHint}", start);
-        Count(1);
+        CountClauses(1);
         return new TermClause(fields, text);
     }
 
@@ -126,8 +126,8 @@ internal sealed class TermReader(IndexDefinition definition, QueryOptions option
             }
             while (!IsAtEndOfTag() && scanner.Peek != ' ')
                 scanner.Position += scanner.Peek == '\\' && scanner.PeekAt(1) >= 0 ? 2 : 1;
-            scanner.TakeHere(" ");
-            tag.Write(QueryScanner.UnescapeTag(scanner.Since(start)));
+            scanner.TakeAdjacent(" ");
+            tag.Write(QueryScanner.UnescapeTag(scanner.TextSince(start)));
         }
         return tag.Written.ToArray();
     }
@@ -141,7 +141,7 @@ internal sealed class TermReader(IndexDefinition definition, QueryOptions option
         if (!leadingStar && !trailingStar)
             return null;
         if (NeedsSplitting(fields, text))
-            return Characters(fields, text, leadingStar, trailingStar);
+            return IdeographPhrase(fields, text, leadingStar, trailingStar);
         PatternKind kind = !leadingStar ? PatternKind.Prefix : trailingStar ? PatternKind.Infix : PatternKind.Suffix;
         return Pattern(fields, new TermPattern(kind, text));
     }
@@ -150,7 +150,7 @@ internal sealed class TermReader(IndexDefinition definition, QueryOptions option
         definition.SplitsIdeographs && fields is [{ Type: FieldType.Text }, ..] && WordReader.WouldSplit(text);
 
     /// <summary>A Chinese index stores each character as a word, so a Chinese word is a phrase.</summary>
-    private Clause Characters(Field[] fields, byte[] text, bool leadingStar = false, bool trailingStar = false)
+    private Clause IdeographPhrase(Field[] fields, byte[] text, bool leadingStar = false, bool trailingStar = false)
     {
         using var scratch = new ByteWriter();
         var pieces = new List<Clause>();
@@ -193,10 +193,10 @@ internal sealed class TermReader(IndexDefinition definition, QueryOptions option
     private Clause Fuzzy(Field[] fields)
     {
         int distance = 0;
-        while (distance < FuzzinessMax && scanner.TakeHere("%"))
+        while (distance < FuzzinessMax && scanner.TakeAdjacent("%"))
             distance++;
         byte[] word = Letters.Lower(scanner.WordOrParameter($"a word after at most {FuzzinessMax} `%`"));
-        return scanner.TakeHere(new string('%', distance))
+        return scanner.TakeAdjacent(new string('%', distance))
             ? Pattern(fields, new TermPattern(PatternKind.Fuzzy, word, distance))
             : throw scanner.Expected($"`{new string('%', distance)}`");
     }
@@ -207,7 +207,7 @@ internal sealed class TermReader(IndexDefinition definition, QueryOptions option
             throw scanner.Expected($"a pattern of at most {TermPattern.TextBytesMax} bytes before this");
         if (NeedsSplitting(fields, pattern.Text))
             throw scanner.Expected("a pattern without Chinese words, because the index stores single characters");
-        Count(fields.Length);
+        CountClauses(fields.Length);
         return fields.Length == 0 ? new NothingClause() : new PatternClause(fields, pattern);
     }
 
@@ -215,7 +215,7 @@ internal sealed class TermReader(IndexDefinition definition, QueryOptions option
     {
         bool isExact = scanner.Peek == '"' || options.AreSingleQuotesExact;
         byte[] text = scanner.Quoted();
-        if (scanner.TakeHere("*"))
+        if (scanner.TakeAdjacent("*"))
             return TryAffix(fields, false, true, Letters.Lower(QueryScanner.Unescape(text)));
         if (text.Length == 0 && !fields.Any(field => field.IndexesEmpty))
             throw scanner.Expected($"words. {EmptyValueHint}", start);
@@ -264,10 +264,10 @@ internal sealed class TermReader(IndexDefinition definition, QueryOptions option
     {
         byte[][] synonyms = expands ? definition.Synonyms.Of(word) : [];
         if (NeedsSplitting(fields, word) && synonyms.Length == 0)
-            return Characters(fields, word);
+            return IdeographPhrase(fields, word);
         if (synonyms.Append(word).Any(term => NeedsSplitting(fields, term)))
             return new OrClause([.. synonyms.Prepend(word).Select(term => Word(fields, term, false))]);
-        Count(Math.Max(fields.Length, 1) * (1 + synonyms.Length));
+        CountClauses(Math.Max(fields.Length, 1) * (1 + synonyms.Length));
         if (fields.Length == 0)
             return new NothingClause();
         return new TermClause(fields, word)

@@ -15,10 +15,10 @@ internal sealed class VectorReader(QueryScanner scanner)
     private readonly List<VectorTarget> _named = [];
 
     /// <summary>Returns the query vectors whose distances are named, starting with the KNN vector.</summary>
-    public VectorTarget[] Named(Nearest? nearest)
+    public VectorTarget[] NamedTargets(KnnClause? nearest)
     {
         VectorTarget[] named = nearest is null ? [.. _named] : [nearest.Target, .. _named];
-        return named.Length <= NamedMax && named.DistinctBy(target => target.Name).Count() == named.Length
+        return named.Length <= NamedMax && named.DistinctBy(target => target.DistanceName).Count() == named.Length
             ? named
             : throw new SearchException(
                 $"ERR A query can name at most {NamedMax} distances, and each name must be unique");
@@ -37,36 +37,36 @@ internal sealed class VectorReader(QueryScanner scanner)
     public VectorRangeClause WithAttribute(VectorRangeClause range, AttributeReader attribute)
     {
         if (attribute.Is("yield_distance_as"))
-            _named.Add(range.Target with { Name = ReadName() });
+            _named.Add(range.Target with { DistanceName = ReadName() });
         else if (attribute.Is("epsilon"))
             attribute.Number(0, double.PositiveInfinity); // Ignored, because range queries are exact.
         else
-            throw attribute.Unknown("$yield_distance_as, $epsilon or $weight");
+            throw attribute.UnknownAttributeError("$yield_distance_as, $epsilon or $weight");
         return range;
     }
 
     /// <summary>Reads the rest of a KNN clause, after <c>[KNN count @field</c>.</summary>
-    public Nearest ReadNearest(int count, Field field)
+    public KnnClause ReadNearest(int count, Field field)
     {
-        var nearest = new Nearest(ReadTarget(field, $"__{field.Name}_score"), count, field.Vector!.SearchBreadth, false);
+        var nearest = new KnnClause(ReadTarget(field, $"__{field.Name}_score"), count, field.Vector!.EfRuntime, false);
         while (!scanner.Take("]"))
             nearest = WithOption(nearest, name => scanner.TakeWord(name == "yield_distance_as" ? "AS" : name))
                 ?? throw scanner.Expected("AS, EF_RUNTIME, HYBRID_POLICY or `]`");
         for (AttributeReader attributes = new(scanner); attributes.MoveNext();)
-            nearest = WithOption(nearest, attributes.Is) ?? throw attributes.Unknown("$yield_distance_as, $ef_runtime or $hybrid_policy");
+            nearest = WithOption(nearest, attributes.Is) ?? throw attributes.UnknownAttributeError("$yield_distance_as, $ef_runtime or $hybrid_policy");
         return nearest;
     }
 
-    private Nearest? WithOption(Nearest nearest, Func<string, bool> isNext)
+    private KnnClause? WithOption(KnnClause nearest, Func<string, bool> isNext)
     {
         if (isNext("yield_distance_as"))
-            return nearest with { Target = nearest.Target with { Name = ReadName() } };
+            return nearest with { Target = nearest.Target with { DistanceName = ReadName() } };
         if (isNext("ef_runtime"))
-            return nearest with { Breadth = scanner.Integer("EF_RUNTIME", 1, VectorOptions.BreadthMax) };
+            return nearest with { EfRuntime = scanner.Integer("EF_RUNTIME", 1, VectorOptions.EfMax) };
         // SVS-VAMANA is a vector index algorithm of Redis, with options of its own.
         bool isVamana = nearest.Target.Field.Vector!.Algorithm == VectorAlgorithm.SvsVamana;
         if (isVamana && isNext("search_window_size"))
-            return nearest with { Breadth = scanner.Integer("SEARCH_WINDOW_SIZE", 1, VectorOptions.BreadthMax) };
+            return nearest with { EfRuntime = scanner.Integer("SEARCH_WINDOW_SIZE", 1, VectorOptions.EfMax) };
         if (isVamana && isNext("use_search_history"))
         {
             return ReadName().ToUpperInvariant() is "ON" or "OFF" or "AUTO"
@@ -96,7 +96,7 @@ internal sealed class VectorReader(QueryScanner scanner)
         byte[] bytes = scanner.Parameter();
         using var prepared = new ByteWriter();
         VectorOptions options = field.Vector!;
-        return VectorCodec.TryPrepare(bytes, options, prepared)
+        return VectorCodec.TryConvert(bytes, options, prepared)
             ? new VectorTarget(field, prepared.Written.ToArray(), name)
             : throw scanner.Expected($"a vector of {options.Dimensions} finite numbers, {options.Bytes} bytes; the parameter has {bytes.Length}", start);
     }

@@ -17,12 +17,12 @@ internal sealed class Hit
     public DocumentVersion Version { get; set; }
 
     /// <summary>
-    /// The numeric sort key: a score, distance or field value. It is 0 when sorting by <see cref="Text"/>, and NaN if
+    /// The numeric sort key: a score, distance or field value. It is 0 when sorting by <see cref="SortText"/>, and NaN if
     /// the sort value is missing.
     /// </summary>
-    public double Number { get; set; }
+    public double SortNumber { get; set; }
 
-    public byte[]? Text { get; set; }
+    public byte[]? SortText { get; set; }
 
     /// <summary>The distance to the KNN query vector.</summary>
     public double Distance { get; set; }
@@ -33,20 +33,20 @@ internal sealed class Hit
     public byte[]? Payload { get; set; }
 
     /// <summary>The fields to return, as alternating length-prefixed names and values.</summary>
-    public byte[] Pairs { get; set; } = [];
+    public byte[] FieldPairs { get; set; } = [];
 
-    public long Bytes => OverheadBytes + Key.Length + (Text?.Length ?? 0) + ScoreInputs.Length * 4 + (Payload?.Length ?? 0) + Pairs.Length;
+    public long Bytes => OverheadBytes + Key.Length + (SortText?.Length ?? 0) + ScoreInputs.Length * 4 + (Payload?.Length ?? 0) + FieldPairs.Length;
 
     public static Hit Decode(ref ByteReader reader) => new()
     {
         Key = reader.ReadBlob().ToArray(),
         Version = new DocumentVersion(reader.ReadUInt64(), reader.ReadUInt64()),
-        Number = BitConverter.UInt64BitsToDouble(reader.ReadUInt64()),
+        SortNumber = BitConverter.UInt64BitsToDouble(reader.ReadUInt64()),
         Distance = BitConverter.UInt64BitsToDouble(reader.ReadUInt64()),
-        Text = reader.ReadByte() == 0 ? null : reader.ReadBlob().ToArray(),
+        SortText = reader.ReadByte() == 0 ? null : reader.ReadBlob().ToArray(),
         Payload = reader.ReadByte() == 0 ? null : reader.ReadBlob().ToArray(),
         ScoreInputs = MemoryMarshal.Cast<byte, float>(reader.ReadBlob()).ToArray(),
-        Pairs = reader.ReadBlob().ToArray(),
+        FieldPairs = reader.ReadBlob().ToArray(),
     };
 
     public void Encode(ByteWriter to)
@@ -54,12 +54,12 @@ internal sealed class Hit
         to.WriteBlob(Key);
         to.WriteUInt64(Version.High);
         to.WriteUInt64(Version.Low);
-        to.WriteUInt64(BitConverter.DoubleToUInt64Bits(Number));
+        to.WriteUInt64(BitConverter.DoubleToUInt64Bits(SortNumber));
         to.WriteUInt64(BitConverter.DoubleToUInt64Bits(Distance));
-        WriteIfAny(Text, to);
+        WriteIfAny(SortText, to);
         WriteIfAny(Payload, to);
         to.WriteBlob(MemoryMarshal.AsBytes(ScoreInputs.AsSpan()));
-        to.WriteBlob(Pairs);
+        to.WriteBlob(FieldPairs);
     }
 
     private static void WriteIfAny(byte[]? bytes, ByteWriter to)
@@ -80,13 +80,13 @@ internal sealed class HitOrder(bool isDescending) : IComparer<Hit>
 
     public static int CompareTies(Hit x, Hit y) => x.Version.CompareTo(y.Version) is int order and not 0 ? order : x.Key.AsSpan().SequenceCompareTo(y.Key);
 
-    public int Compare(Hit? x, Hit? y) => CompareValues(x!.Number, x.Text, y!) is int order and not 0 ? order : CompareTies(x, y!);
+    public int Compare(Hit? x, Hit? y) => CompareValues(x!.SortNumber, x.SortText, y!) is int order and not 0 ? order : CompareTies(x, y!);
 
     public int CompareValues(double number, ReadOnlySpan<byte> text, Hit other)
     {
-        if (double.IsNaN(number) || double.IsNaN(other.Number))
-            return double.IsNaN(number).CompareTo(double.IsNaN(other.Number));
-        int order = other.Text is null ? number.CompareTo(other.Number) : text.SequenceCompareTo(other.Text);
+        if (double.IsNaN(number) || double.IsNaN(other.SortNumber))
+            return double.IsNaN(number).CompareTo(double.IsNaN(other.SortNumber));
+        int order = other.SortText is null ? number.CompareTo(other.SortNumber) : text.SequenceCompareTo(other.SortText);
         return IsDescending ? -order : order;
     }
 }

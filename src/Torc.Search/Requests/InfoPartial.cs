@@ -10,12 +10,12 @@ namespace Torc.Search.Requests;
 /// <summary>The FT.INFO counters that are summed over all shards, in serialization order.</summary>
 internal enum IndexCounter
 {
-    Parts,
+    LocalIndexes,
     Documents,
     Bytes,
-    Entries,
+    DocumentIdsInUse,
     Terms,
-    Records,
+    Postings,
     Failures,
     KeyBytes,
     DocumentBytes,
@@ -62,19 +62,19 @@ public sealed class InfoPartial(IndexDefinition definition) : Partial
     public override void Merge(Partial other)
     {
         var incoming = (InfoPartial)other;
-        long own = this[IndexCounter.Parts], added = Math.Max(incoming[IndexCounter.Parts], incoming.IsBuilding ? 1 : 0);
+        long own = this[IndexCounter.LocalIndexes], added = Math.Max(incoming[IndexCounter.LocalIndexes], incoming.IsBuilding ? 1 : 0);
         if (own + added > 0)
             BuildProgress = (BuildProgress * own + incoming.BuildProgress * added) / (own + added);
         for (int index = 0; index < _counters.Length; index++)
             _counters[index] += incoming._counters[index];
-        this[IndexCounter.Parts] = own + added;
+        this[IndexCounter.LocalIndexes] = own + added;
         IsBuilding |= incoming.IsBuilding;
         LastFailure ??= incoming.LastFailure;
     }
 
     public override void WriteReply(ByteWriter to, RespProtocol protocol)
     {
-        double PerRecord(IndexCounter counter) => (double)this[counter] / Math.Max(this[IndexCounter.Records], 1);
+        double PerRecord(IndexCounter counter) => (double)this[counter] / Math.Max(this[IndexCounter.Postings], 1);
         var reply = new ReplyMap
         {
             { "index_name", Text(definition.Name) },
@@ -84,7 +84,7 @@ public sealed class InfoPartial(IndexDefinition definition) : Partial
             { "num_docs", Documents },
             { "max_doc_id", Documents },
             { "num_terms", this[IndexCounter.Terms] },
-            { "num_records", this[IndexCounter.Records] },
+            { "num_records", this[IndexCounter.Postings] },
             { "inverted_sz_mb", this[IndexCounter.InvertedBytes] / BytesPerMegabyte },
             { "vector_index_sz_mb", this[IndexCounter.VectorBytes] / BytesPerMegabyte },
             { "offset_vectors_sz_mb", this[IndexCounter.PositionBytes] / BytesPerMegabyte },
@@ -92,7 +92,7 @@ public sealed class InfoPartial(IndexDefinition definition) : Partial
             { "sortable_values_size_mb", this[IndexCounter.StoredBytes] / BytesPerMegabyte },
             { "key_table_size_mb", this[IndexCounter.KeyBytes] / BytesPerMegabyte },
             { "total_index_memory_sz_mb", Bytes / BytesPerMegabyte },
-            { "records_per_doc_avg", (double)this[IndexCounter.Records] / Math.Max(this[IndexCounter.Entries], 1) },
+            { "records_per_doc_avg", (double)this[IndexCounter.Postings] / Math.Max(this[IndexCounter.DocumentIdsInUse], 1) },
             { "bytes_per_record_avg", PerRecord(IndexCounter.InvertedBytes) },
             { "offsets_per_term_avg", PerRecord(IndexCounter.PositionBytes) / sizeof(int) },
             { "offset_bits_per_record_avg", PerRecord(IndexCounter.PositionBytes) * 8 },
@@ -129,7 +129,7 @@ public sealed class InfoPartial(IndexDefinition definition) : Partial
         (bool Holds, string Name)[] flags =
         [
             (field.IsCaseSensitive, "CASESENSITIVE"), (field.IsSortable, "SORTABLE"),
-            (field.IsUnnormalized || (field.IsSortable && field.Type == FieldType.Numeric), "UNF"),
+            (field.SortsCaseSensitively || (field.IsSortable && field.Type == FieldType.Numeric), "UNF"),
             (!field.IsStemmed, "NOSTEM"), (!field.IsIndexed, "NOINDEX"), (field.HasSuffixTrie, "WITHSUFFIXTRIE"),
             (field.IndexesEmpty, "INDEXEMPTY"), (field.IndexesMissing, "INDEXMISSING"),
         ];
@@ -145,11 +145,11 @@ public sealed class InfoPartial(IndexDefinition definition) : Partial
             attribute.AddRange([("dim", vector.Dimensions), ("distance_metric", Upper(vector.Metric))]);
         }
         if (field.Vector is { Algorithm: VectorAlgorithm.Hnsw } graph)
-            attribute.AddRange([("M", graph.Links), ("ef_construction", graph.BuildBreadth)]);
+            attribute.AddRange([("M", graph.NeighborsMax), ("ef_construction", graph.EfConstruction)]);
         if (field.Vector is { Algorithm: VectorAlgorithm.SvsVamana } vamana)
         {
-            attribute.Add("graph_max_degree", 2 * vamana.Links);
-            attribute.Add("construction_window_size", vamana.BuildBreadth);
+            attribute.Add("graph_max_degree", 2 * vamana.NeighborsMax);
+            attribute.Add("construction_window_size", vamana.EfConstruction);
             attribute.Add("compression", "NO_COMPRESSION");
         }
         return attribute;
@@ -159,7 +159,7 @@ public sealed class InfoPartial(IndexDefinition definition) : Partial
     {
         var reply = new ReplyMap
         {
-            { "key_type", Upper(definition.On) },
+            { "key_type", Upper(definition.KeyType) },
             { "prefixes", definition.Prefixes },
             { "filter", definition.FilterText is { } filter ? Text(filter) : null },
             { "default_language", definition.Language == Language.English ? null : definition.Language.ToString().ToLowerInvariant() },

@@ -25,7 +25,7 @@ public sealed class InfoQuery(IndexDefinition definition) : IndexQuery(Query.All
         var reader = new ByteReader(bytes);
         var decoded = new InfoPartial(Definition);
         decoded.Decode(ref reader);
-        return reader.Complete ? decoded : null;
+        return reader.IsFullyRead ? decoded : null;
     }
 
     protected internal override Collector NewCollector() => new Counter(new InfoPartial(Definition));
@@ -34,7 +34,7 @@ public sealed class InfoQuery(IndexDefinition definition) : IndexQuery(Query.All
     {
         public override Partial Result => info;
 
-        public override int Take(ReadOnlySpan<int> ids, Matches matches)
+        public override int Collect(ReadOnlySpan<int> ids, Matches matches)
         {
             info.Documents += ids.Length;
             return ids.Length;
@@ -45,9 +45,9 @@ public sealed class InfoQuery(IndexDefinition definition) : IndexQuery(Query.All
             IndexPart part = matches.Part;
             DocumentTable documents = part.Contents.Documents;
             info.Bytes = part.Bytes;
-            info[IndexCounter.Parts] = 1;
+            info[IndexCounter.LocalIndexes] = 1;
             info[IndexCounter.Failures] = part.Failures;
-            info[IndexCounter.Entries] = documents.Used.Count;
+            info[IndexCounter.DocumentIdsInUse] = documents.UsedIds.Count;
             info[IndexCounter.KeyBytes] = documents.Keys.Bytes;
             info[IndexCounter.DocumentBytes] = documents.Bytes - documents.Keys.Bytes;
             info.LastFailure = part.LastFailure;
@@ -58,9 +58,9 @@ public sealed class InfoQuery(IndexDefinition definition) : IndexQuery(Query.All
 
         private void Add(FieldIndex index)
         {
-            long storedBytes = index.Texts?.Bytes ?? 0, positionBytes = index is TextField text ? text.Lists.Bytes : 0;
+            long storedBytes = index.OriginalTexts?.Bytes ?? 0, positionBytes = index is TextField text ? text.TermsByDocument.Bytes : 0;
             info[IndexCounter.Terms] += index is TextField words ? words.Terms.Count : 0;
-            info[IndexCounter.Records] += index is TermField terms ? terms.Postings.Members : index.Present.Count;
+            info[IndexCounter.Postings] += index is TermField terms ? terms.Postings.TotalMembers : index.DocumentsWithValue.Count;
             info[IndexCounter.StoredBytes] += storedBytes;
             info[IndexCounter.PositionBytes] += positionBytes;
             info[index is VectorField ? IndexCounter.VectorBytes : IndexCounter.InvertedBytes] += index.Bytes - storedBytes - positionBytes;

@@ -24,7 +24,7 @@ public sealed class KeysQuery(Query query) : IndexQuery(query)
         var decoded = new KeysPartial();
         while (reader.Remaining > 0 && !reader.Failed)
             decoded.Keys.Add((reader.ReadBlob().ToArray(), new DocumentVersion(reader.ReadUInt64(), reader.ReadUInt64())));
-        return reader.Complete ? decoded : null;
+        return reader.IsFullyRead ? decoded : null;
     }
 
     protected internal override Collector NewCollector() => new Lister();
@@ -35,7 +35,7 @@ public sealed class KeysQuery(Query query) : IndexQuery(query)
 
         public override Partial Result => _partial;
 
-        public override int Take(ReadOnlySpan<int> ids, Matches matches)
+        public override int Collect(ReadOnlySpan<int> ids, Matches matches)
         {
             foreach (int id in ids)
             {
@@ -43,7 +43,7 @@ public sealed class KeysQuery(Query query) : IndexQuery(query)
                 _partial.Keys.Add((matches.Key(id).ToArray(), matches.Version(id)));
             }
             // Copying a key costs about 8 units of the query's CPU budget.
-            matches.Spend(ids.Length * 8);
+            matches.ChargeWork(ids.Length * 8);
             return ids.Length;
         }
     }

@@ -39,7 +39,7 @@ public sealed class LookupQuery : IndexQuery
         var decoded = new LookupPartial(this);
         while (reader.Remaining > 0 && !reader.Failed)
             decoded.PairsByKey[reader.ReadBlob().ToArray()] = reader.ReadBlob().ToArray();
-        return reader.Complete ? decoded : null;
+        return reader.IsFullyRead ? decoded : null;
     }
 
     protected internal override Collector NewCollector() => new Reader(new LookupPartial(this));
@@ -102,10 +102,10 @@ public sealed class LookupQuery : IndexQuery
     {
         public override Partial Result => found;
 
-        public override int Take(ReadOnlySpan<int> ids, Matches matches)
+        public override int Collect(ReadOnlySpan<int> ids, Matches matches)
         {
             int taken = 0;
-            for (; taken < ids.Length && (taken == 0 || !matches.IsSpent); taken++)
+            for (; taken < ids.Length && (taken == 0 || !matches.IsBudgetSpent); taken++)
             {
                 DocumentRead read = matches.Read(ids[taken], fields: null, out Document document);
                 if (read == DocumentRead.Pending)

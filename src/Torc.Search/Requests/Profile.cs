@@ -19,7 +19,7 @@ public static class Profile
     /// Returns the argument index of the query string, in FT.PROFILE or in an ordinary search command.
     /// </summary>
     /// <exception cref="SearchException">The arguments before the query string are invalid.</exception>
-    public static int QueryAt(CommandBuffer command)
+    public static int QueryArgumentIndex(CommandBuffer command)
     {
         if (!IsProfile(command))
             return 2;
@@ -28,7 +28,7 @@ public static class Profile
             throw arguments.Expected("SEARCH or AGGREGATE");
         arguments.Take("LIMITED");
         arguments.Expect("QUERY");
-        return arguments.At;
+        return arguments.Position;
     }
 
     public static void Write(ByteWriter to, RespProtocol protocol, IndexQuery request, Partial merged, double totalMs) =>

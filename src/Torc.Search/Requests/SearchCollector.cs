@@ -26,12 +26,12 @@ internal sealed class SearchCollector : Collector
     /// <summary>A heap of the best hits so far, with the worst of them on top.</summary>
     private readonly PriorityQueue<Hit, Hit> _best;
     private readonly ByteWriter _value = new(16);
-    private readonly PathBudget _pathWork = new();
+    private readonly PathBudget _jsonPathBudget = new();
     private readonly ByteWriter _scratch = new(16);
     private readonly ByteWriter _pairs = new(16);
     private readonly byte[][]? _fieldsToRead;
     private byte[][]? _sortFields;
-    private long? _changes;
+    private long? _changeCountAtStart;
     private IndexingContext? _context;
 
     /// <summary>
@@ -52,9 +52,9 @@ internal sealed class SearchCollector : Collector
 
     private bool SortsByText => _options.Sort?.Field is { Type: not FieldType.Numeric };
 
-    public override int Take(ReadOnlySpan<int> ids, Matches matches)
+    public override int Collect(ReadOnlySpan<int> ids, Matches matches)
     {
-        _changes ??= matches.Contents.Changes;
+        _changeCountAtStart ??= matches.IndexContents.ChangeCount;
         int taken = 0;
         if (_options.TopK == 0)
         {
@@ -65,7 +65,7 @@ internal sealed class SearchCollector : Collector
             OfferByNumber(ids, field, matches);
             taken = ids.Length;
         }
-        else if (_options.Sort is null && matches.Query.Scored.Count == 0 && matches.Query.Definition.ScorePath is null)
+        else if (_options.Sort is null && matches.Query.ScoredClauses.Count == 0 && matches.Query.Definition.ScorePath is null)
         {
             OfferByVersion(ids, matches);
             taken = ids.Length;
@@ -73,7 +73,7 @@ internal sealed class SearchCollector : Collector
         else
         {
             for (;
-                taken < ids.Length && (taken == 0 || !matches.IsSpent)
+                taken < ids.Length && (taken == 0 || !matches.IsBudgetSpent)
                     && TryRank(ids[taken], matches, out double number, out ReadOnlySpan<byte> text);
                 taken++)
                 Offer(ids[taken], number, text, matches);
@@ -86,7 +86,7 @@ internal sealed class SearchCollector : Collector
     {
         for (bool isFirst = true; _best.TryPeek(out Hit? hit, out _); isFirst = false)
         {
-            if (matches.IsSpent && !isFirst)
+            if (matches.IsBudgetSpent && !isFirst)
                 return false;
             DocumentRead read = Complete(hit, matches);
             if (read == DocumentRead.Pending)
@@ -98,7 +98,7 @@ internal sealed class SearchCollector : Collector
                 _partial.Total--;
         }
         _partial.Hits.Reverse();
-        if (matches.Query.Scored.Count > 0)
+        if (matches.Query.ScoredClauses.Count > 0)
             _partial.Stats.Add(matches.Scoring.Stats);
         _value.Dispose();
         _scratch.Dispose();
@@ -110,14 +110,14 @@ internal sealed class SearchCollector : Collector
     private bool TryRank(int id, Matches matches, out double number, out ReadOnlySpan<byte> text)
     {
         text = default;
-        matches.Spend(1);
+        matches.ChargeWork(1);
         if (_options.Sort is not { Field: { } field })
         {
-            number = _options.Sort is null ? matches.Score(id) : matches.Distance(id, _options.Sort.Distance);
+            number = _options.Sort is null ? matches.Score(id) : matches.Distance(id, _options.Sort.DistanceIndex);
             return true;
         }
-        number = field.Type == FieldType.Numeric ? matches.Number(id, field) : matches.Count(id, field) > 0 ? 0 : double.NaN;
-        if (field.IsStored)
+        number = field.Type == FieldType.Numeric ? matches.Number(id, field) : matches.ValueCount(id, field) > 0 ? 0 : double.NaN;
+        if (field.IsStoredInIndex)
         {
             text = matches.Text(id, field);
         }
@@ -127,14 +127,14 @@ internal sealed class SearchCollector : Collector
             if (read == DocumentRead.Pending)
                 return false;
             ReadOnlySpan<byte> values = default;
-            PathBudget work = (_context ??= new IndexingContext()).Work.Begin(document);
+            PathBudget work = (_context ??= new IndexingContext()).JsonPathBudget.Begin(document);
             number = read == DocumentRead.Found && _context.TryRead(document, field, out values) && !values.IsEmpty ? 0 : double.NaN;
-            matches.Spend((int)work.Spent);
+            matches.ChargeWork((int)work.Spent);
             text = new ByteReader(values).ReadBlob();
         }
-        if (!field.IsUnnormalized && !field.IsCaseSensitive)
+        if (!field.SortsCaseSensitively && !field.IsCaseSensitive)
             text = Letters.Lower(text, _scratch);
-        matches.Spend(3 + text.Length / 8);
+        matches.ChargeWork(3 + text.Length / 8);
         return true;
     }
 
@@ -154,16 +154,16 @@ internal sealed class SearchCollector : Collector
             if (isDescending ? numbers[at] < worst : numbers[at] > worst)
                 continue;
             Offer(ids[at], numbers[at], default, matches);
-            matches.Spend(1);
-            worst = _best.Count == _options.TopK ? _best.Peek().Number : double.NaN;
+            matches.ChargeWork(1);
+            worst = _best.Count == _options.TopK ? _best.Peek().SortNumber : double.NaN;
         }
-        matches.Spend(ids.Length / 2);
+        matches.ChargeWork(ids.Length / 2);
     }
 
     /// <summary>Ranks a batch by version alone, for queries in which all documents have the same score.</summary>
     private void OfferByVersion(ReadOnlySpan<int> ids, Matches matches)
     {
-        DocumentTable documents = matches.Contents.Documents;
+        DocumentTable documents = matches.IndexContents.Documents;
         ulong worst = ulong.MaxValue;
         foreach (int id in ids)
         {
@@ -172,7 +172,7 @@ internal sealed class SearchCollector : Collector
             Offer(id, (float)matches.Query.Definition.Score, default, matches);
             worst = _best.Count == _options.TopK ? _best.Peek().Version.High : ulong.MaxValue;
         }
-        matches.Spend(ids.Length / 2);
+        matches.ChargeWork(ids.Length / 2);
     }
 
     private void Offer(int id, double number, ReadOnlySpan<byte> text, Matches matches)
@@ -189,10 +189,10 @@ internal sealed class SearchCollector : Collector
             matches.ChargeMemory(-hit.Bytes);
         }
         hit ??= new Hit();
-        (hit.Id, hit.Key, hit.Version, hit.Number, hit.Text) =
+        (hit.Id, hit.Key, hit.Version, hit.SortNumber, hit.SortText) =
             (id, matches.Key(id).ToArray(), matches.Version(id), number, SortsByText ? text.ToArray() : null);
         matches.ChargeMemory(hit.Bytes);
-        matches.Spend(20);
+        matches.ChargeWork(20);
         _best.Enqueue(hit, hit);
     }
 
@@ -201,12 +201,12 @@ internal sealed class SearchCollector : Collector
     /// </summary>
     private DocumentRead Complete(Hit hit, Matches matches)
     {
-        matches.Spend(20);
+        matches.ChargeWork(20);
         long bytes = hit.Bytes;
-        bool hasChanged = matches.Contents.Changes != _changes || matches.Contents.IsClosed || matches.Contents.Documents.HasDropped;
+        bool hasChanged = matches.IndexContents.ChangeCount != _changeCountAtStart || matches.IndexContents.IsClosed || matches.IndexContents.Documents.HasDroppedPartitions;
         if (hasChanged && !matches.IsMatch(hit.Id))
             return DocumentRead.Missing;
-        (double number, byte[]? text) = (hit.Number, hit.Text);
+        (double number, byte[]? text) = (hit.SortNumber, hit.SortText);
         if (hasChanged && matches.Version(hit.Id) != hit.Version)
         {
             if (!TryRank(hit.Id, matches, out number, out ReadOnlySpan<byte> ranked))
@@ -221,10 +221,10 @@ internal sealed class SearchCollector : Collector
             if (!TryRender(hit, document, matches))
                 return DocumentRead.Pending;
         }
-        (hit.Number, hit.Text, hit.Version) = (number, text, matches.Version(hit.Id));
-        hit.Distance = matches.Query.Nearest is null ? 0 : matches.Distance(hit.Id, 0);
+        (hit.SortNumber, hit.SortText, hit.Version) = (number, text, matches.Version(hit.Id));
+        hit.Distance = matches.Query.Knn is null ? 0 : matches.Distance(hit.Id, 0);
         if (_partial.NeedsScoreInputs)
-            hit.ScoreInputs = matches.Scoring.Measure(hit.Id).ToArray();
+            hit.ScoreInputs = matches.Scoring.ScoreInputsOf(hit.Id).ToArray();
         matches.ChargeMemory(hit.Bytes - bytes);
         return double.IsNaN(hit.Distance) ? DocumentRead.Missing : DocumentRead.Found;
     }
@@ -249,15 +249,15 @@ internal sealed class SearchCollector : Collector
         }
         for (int first = _rendering.Values; _rendering.Values < _options.ResultFields.Length; _rendering.Values++)
         {
-            if (_rendering.Values > first && matches.IsOverdrawn)
+            if (_rendering.Values > first && matches.IsFarOverBudget)
                 return false;
             ResultField output = _options.ResultFields[_rendering.Values];
             _value.Clear();
             if (output.Path is not null
                 ? TryWrite(document, output.Path, dialect, matches)
-                : output.Distance >= 0 && TryWrite(matches.Distance(hit.Id, output.Distance), _value))
+                : output.DistanceIndex >= 0 && TryWrite(matches.Distance(hit.Id, output.DistanceIndex), _value))
                 AddPair(output.Name, _value.Written, dialect < 3 || !document.IsJson ? output.Field : null, hit.Id, matches);
-            matches.Spend(4 + document.Bytes.Length / 64);
+            matches.ChargeWork(4 + document.Bytes.Length / 64);
         }
         int explicitBytes = _pairs.Length;
         foreach (Document.Pair pair in _options.ReturnsAll ? document : default)
@@ -265,9 +265,9 @@ internal sealed class SearchCollector : Collector
             if (document.IsJson && dialect >= 3)
                 AddPair(pair.Name, [(byte)'[', .. pair.Value, (byte)']'], null, hit.Id, matches);
             else if (!IsExcludedField(pair.Name, _pairs.Written[..explicitBytes], definition))
-                AddPair(pair.Name, pair.Value, _options.Markup.FieldAt(pair.Name, definition), hit.Id, matches);
+                AddPair(pair.Name, pair.Value, _options.Highlighter.TextFieldNamed(pair.Name, definition), hit.Id, matches);
         }
-        hit.Pairs = _pairs.Written.ToArray();
+        hit.FieldPairs = _pairs.Written.ToArray();
         return true;
     }
 
@@ -276,8 +276,8 @@ internal sealed class SearchCollector : Collector
     /// </summary>
     private bool TryWrite(Document document, FieldPath path, int dialect, Matches matches)
     {
-        bool found = document.TryWrite(path, dialect, _pathWork.Begin(document), _value);
-        matches.Spend((int)_pathWork.Spent);
+        bool found = document.TryWriteValueAt(path, dialect, _jsonPathBudget.Begin(document), _value);
+        matches.ChargeWork((int)_jsonPathBudget.Spent);
         return found;
     }
 
@@ -293,8 +293,8 @@ internal sealed class SearchCollector : Collector
 
     private void AddPair(ReadOnlySpan<byte> name, ReadOnlySpan<byte> value, Field? field, int id, Matches matches)
     {
-        if (field is not null && _options.Markup.Affects(field))
-            value = _options.Markup.Apply(value, field, id, matches);
+        if (field is not null && _options.Highlighter.Affects(field))
+            value = _options.Highlighter.Apply(value, field, id, matches);
 
         // Charge and immediately release the memory, so that an oversized hit fails before it is allocated.
         matches.ChargeMemory(_pairs.Length + (long)value.Length);

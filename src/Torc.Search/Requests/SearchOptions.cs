@@ -8,8 +8,8 @@ using Torc.Search.Words;
 namespace Torc.Search.Requests;
 
 /// <summary>A value that FT.SEARCH returns or sorts by: either a document field or a vector distance.</summary>
-/// <param name="Distance">The index in <see cref="Query.DistanceNames"/>, or -1 for a document field.</param>
-internal sealed record ResultField(byte[] Name, FieldPath? Path, Field? Field, int Distance = -1);
+/// <param name="DistanceIndex">The index in <see cref="Query.DistanceNames"/>, or -1 for a document field.</param>
+internal sealed record ResultField(byte[] Name, FieldPath? Path, Field? Field, int DistanceIndex = -1);
 
 /// <summary>The arguments of FT.SEARCH after its query.</summary>
 internal sealed class SearchOptions
@@ -26,8 +26,8 @@ internal sealed class SearchOptions
         _definition = definition;
         while (!arguments.AtEnd)
         {
-            if (!TryReadOutputOption(arguments) && !ParseOptions.TryRead(arguments) && !TryReadCondition(arguments) && !Markup.TryRead(arguments, definition))
-                throw arguments.Unknown();
+            if (!TryReadOutputOption(arguments) && !ParseOptions.TryRead(arguments) && !TryReadCondition(arguments) && !Highlighter.TryRead(arguments, definition))
+                throw arguments.UnknownArgumentError();
         }
         if (ExplainsScores && !WithScores)
             throw new SearchException("ERR EXPLAINSCORE must be accompanied with WITHSCORES");
@@ -35,7 +35,7 @@ internal sealed class SearchOptions
 
     public QueryOptions ParseOptions { get; } = new();
 
-    public Markup Markup { get; } = new();
+    public Highlighter Highlighter { get; } = new();
 
     public int Offset { get; private set; }
 
@@ -89,10 +89,10 @@ internal sealed class SearchOptions
     /// <summary>Resolves the names in SORTBY and RETURN against the schema and the query's named distances.</summary>
     public void Resolve(Query query)
     {
-        TopK = Count == 0 && query.Nearest is null ? 0 : query.NearestCount ?? (int)Math.Min((long)Offset + Count, int.MaxValue);
+        TopK = Count == 0 && query.Knn is null ? 0 : query.NearestCount ?? (int)Math.Min((long)Offset + Count, int.MaxValue);
         if (_sortName is not null && !query.DistanceNames.Contains(_sortName) && _definition.Find(_sortName) is null or { Type: FieldType.Vector })
             throw new SearchException($"ERR Property `{_sortName}` not loaded nor in schema: SORTBY takes a field or a distance");
-        if ((_sortName ?? query.Nearest?.Target.Name) is { } sortName)
+        if ((_sortName ?? query.Knn?.Target.DistanceName) is { } sortName)
             Sort = Find(query, sortName, sortName);
         ResultFields = _returned is not null
             ? [.. _returned.DistinctBy(item => item.Name).Select(item => Find(query, item.What, item.Name))]
@@ -102,7 +102,7 @@ internal sealed class SearchOptions
     private ResultField Find(Query query, string source, string name)
     {
         byte[] outputName = Encoding.UTF8.GetBytes(name);
-        int distance = Array.FindIndex(query.Targets, target => target.Name == source);
+        int distance = Array.FindIndex(query.VectorTargets, target => target.DistanceName == source);
         if (distance >= 0)
             return new ResultField(outputName, null, null, distance);
         if (_definition.Find(source) is { } field)
@@ -119,7 +119,7 @@ internal sealed class SearchOptions
         else if (arguments.Take("RETURN"))
             ReadReturned(arguments);
         else if (arguments.Take("SORTBY"))
-            (_sortName, IsDescending) = (WithoutAt(arguments.Text("a field to sort by")), !arguments.Take("ASC") && arguments.Take("DESC"));
+            (_sortName, IsDescending) = (WithoutAtSign(arguments.Text("a field to sort by")), !arguments.Take("ASC") && arguments.Take("DESC"));
         else if (arguments.Take("WITHSCORES"))
             WithScores = true;
         else if (arguments.Take("EXPLAINSCORE"))
@@ -134,20 +134,20 @@ internal sealed class SearchOptions
         return true;
     }
 
-    private string WithoutAt(string name) => name.StartsWith('@') && _definition.Find(name) is null ? name[1..] : name;
+    private string WithoutAtSign(string name) => name.StartsWith('@') && _definition.Find(name) is null ? name[1..] : name;
 
     private void ReadReturned(ArgumentReader arguments)
     {
-        int count = arguments.Count("the arguments of RETURN"), end = arguments.At + count;
+        int count = arguments.ReadCount("the arguments of RETURN"), end = arguments.Position + count;
         WithContent &= count > 0;
         _returned ??= [];
-        while (arguments.At < end)
+        while (arguments.Position < end)
         {
             if (_returned.Count == ReturnedMax)
                 throw arguments.Expected($"at most {ReturnedMax} fields to return");
             string given = arguments.Text("a field");
-            string source = WithoutAt(given);
-            string name = arguments.At + 1 < end && arguments.Take("AS") ? arguments.Text("a name") : source;
+            string source = WithoutAtSign(given);
+            string name = arguments.Position + 1 < end && arguments.Take("AS") ? arguments.Text("a name") : source;
             _returned.Add((source, name, source != given));
         }
     }
@@ -157,7 +157,7 @@ internal sealed class SearchOptions
         if (ParseOptions.Conditions.Count > ReturnedMax)
             throw arguments.Expected($"at most {ReturnedMax} filters");
         if (arguments.Take("INKEYS"))
-            ParseOptions.Conditions.Add(new KeysClause([.. Enumerable.Range(0, arguments.Count("keys")).Select(_ => arguments.Bytes("a key").ToArray())]));
+            ParseOptions.Conditions.Add(new KeysClause([.. Enumerable.Range(0, arguments.ReadCount("keys")).Select(_ => arguments.Bytes("a key").ToArray())]));
         else if (arguments.Take("INFIELDS"))
             ParseOptions.Fields = ReadFields(arguments, _definition) is { Length: > 0 } fields ? fields : null;
         else if (arguments.Take("FILTER"))
@@ -171,7 +171,7 @@ internal sealed class SearchOptions
 
     /// <summary>Reads a count followed by that many field names.</summary>
     public static Field[] ReadFields(ArgumentReader arguments, IndexDefinition definition) =>
-        [.. Enumerable.Range(0, arguments.Count("fields")).Select(_ => ReadField(arguments, definition, null)).Distinct()];
+        [.. Enumerable.Range(0, arguments.ReadCount("fields")).Select(_ => ReadField(arguments, definition, null)).Distinct()];
 
     public static Field ReadField(ArgumentReader arguments, IndexDefinition definition, FieldType? type)
     {
@@ -201,7 +201,7 @@ internal sealed class SearchOptions
         Field field = ReadField(arguments, _definition, FieldType.Geo);
         double longitude = arguments.Number("a longitude", -180, 180), latitude = arguments.Number("a latitude", -90, 90);
         double radius = arguments.Number("a radius", 0, double.MaxValue)
-            * (QueryParser.MetersOf(arguments.Peek) ?? throw arguments.Expected("a unit: m, km, mi or ft"));
+            * (QueryParser.MetersPerUnit(arguments.Peek) ?? throw arguments.Expected("a unit: m, km, mi or ft"));
         arguments.Bytes("a unit");
         return field.IsIndexed ? new CircleClause(field, longitude, latitude, radius) : new NothingClause();
     }

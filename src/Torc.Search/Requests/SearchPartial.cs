@@ -30,7 +30,7 @@ internal sealed class SearchPartial(SearchQuery request) : Partial
 
     public HitOrder Order { get; } = new(request.Options.Sort is null || request.Options.IsDescending);
 
-    public bool NeedsScoreInputs => _options.WithScores || (_options.Sort is null && request.Query.Scored.Count > 0);
+    public bool NeedsScoreInputs => _options.WithScores || (_options.Sort is null && request.Query.ScoredClauses.Count > 0);
 
     /// <summary>The total reported to the client, which is at most K for a KNN query.</summary>
     public long ReportedTotal => Math.Min(Total, request.Query.NearestCount ?? long.MaxValue);
@@ -49,9 +49,9 @@ internal sealed class SearchPartial(SearchQuery request) : Partial
         for (uint left = reader.ReadUInt32(); left > 0 && !reader.Failed; left--)
             decoded.Hits.Add(Hit.Decode(ref reader));
         // The score inputs are the document's base score and length, followed by one frequency per scored clause.
-        int inputCount = decoded.NeedsScoreInputs ? 2 + request.Query.Scored.Count : 0;
+        int inputCount = decoded.NeedsScoreInputs ? 2 + request.Query.ScoredClauses.Count : 0;
         bool hasTexts = request.Options.Sort?.Field is { Type: not FieldType.Numeric };
-        return reader.Complete && decoded.Hits.TrueForAll(hit => hit.ScoreInputs.Length == inputCount && hit.Text is not null == hasTexts) ? decoded : null;
+        return reader.IsFullyRead && decoded.Hits.TrueForAll(hit => hit.ScoreInputs.Length == inputCount && hit.SortText is not null == hasTexts) ? decoded : null;
     }
 
     public override void Encode(ByteWriter to)
@@ -124,22 +124,22 @@ internal sealed class SearchPartial(SearchQuery request) : Partial
     /// <summary>Formats a key for WITHSORTKEYS. As in Redis, text starts with $ and a number with #.</summary>
     private static byte[]? SortKeyOf(Hit hit)
     {
-        if (double.IsNaN(hit.Number) || hit.Text is not null)
-            return double.IsNaN(hit.Number) ? null : [(byte)'$', .. hit.Text!];
+        if (double.IsNaN(hit.SortNumber) || hit.SortText is not null)
+            return double.IsNaN(hit.SortNumber) ? null : [(byte)'$', .. hit.SortText!];
         Span<byte> number = stackalloc byte[RespDouble.TextBytesMax];
-        return [(byte)'#', .. number[..RespDouble.Format(hit.Number, number)]];
+        return [(byte)'#', .. number[..RespDouble.Format(hit.SortNumber, number)]];
     }
 
     /// <summary>Sorts the hits, and drops those that cannot be on the requested page.</summary>
     private void Trim()
     {
-        if (request.Query.Nearest is not null)
+        if (request.Query.Knn is not null)
         {
             Hits.Sort((x, y) => x.Distance != y.Distance ? x.Distance.CompareTo(y.Distance) : HitOrder.CompareTies(x, y));
             Truncate();
         }
         if (_options.Sort is null && NeedsScoreInputs)
-            Hits.ForEach(hit => hit.Number = Stats.Score(hit.ScoreInputs));
+            Hits.ForEach(hit => hit.SortNumber = Stats.Score(hit.ScoreInputs));
         Hits.Sort(Order);
         Truncate();
     }
@@ -166,10 +166,10 @@ internal sealed class SearchPartial(SearchQuery request) : Partial
             return;
         Label("extra_attributes"u8, to, protocol);
         int pairs = 0;
-        foreach (Document.Pair pair in Document.OfPairs(hit.Pairs))
+        foreach (Document.Pair pair in Document.OfPairs(hit.FieldPairs))
             pairs += IsOmitted(pair.Name) ? 0 : 1;
         to.MapHeader(pairs, protocol);
-        foreach (Document.Pair pair in Document.OfPairs(hit.Pairs))
+        foreach (Document.Pair pair in Document.OfPairs(hit.FieldPairs))
         {
             if (IsOmitted(pair.Name))
                 continue;
@@ -178,7 +178,7 @@ internal sealed class SearchPartial(SearchQuery request) : Partial
         }
     }
 
-    private bool IsOmitted(ReadOnlySpan<byte> name) => request.Omitted?.Contains(name) == true;
+    private bool IsOmitted(ReadOnlySpan<byte> name) => request.OmittedFields?.Contains(name) == true;
 
     private void WriteScore(Hit hit, ByteWriter to, RespProtocol protocol)
     {
@@ -196,6 +196,6 @@ internal sealed class SearchPartial(SearchQuery request) : Partial
         for (int index = 2; index < hit.ScoreInputs.Length; index++)
             to.SimpleString(string.Create(
                 CultureInfo.InvariantCulture,
-                $"word {index - 1}: frequency {hit.ScoreInputs[index]}, weight {request.Query.Scored[index - 2].Weight}"));
+                $"word {index - 1}: frequency {hit.ScoreInputs[index]}, weight {request.Query.ScoredClauses[index - 2].Weight}"));
     }
 }

@@ -22,7 +22,7 @@ public sealed class SearchQuery : IndexQuery
     internal SearchOptions Options { get; }
 
     /// <summary>The fields that the reply leaves out although the hits have them.</summary>
-    internal WordSet? Omitted { get; private init; }
+    internal WordSet? OmittedFields { get; private init; }
 
     /// <summary>Parses an FT.SEARCH or FT.PROFILE SEARCH command.</summary>
     public static bool TryParse(
@@ -36,7 +36,7 @@ public sealed class SearchQuery : IndexQuery
 
     internal static SearchQuery Parse(IndexDefinition definition, CommandBuffer command, SearchLimits limits)
     {
-        var arguments = new ArgumentReader(command, Profile.QueryAt(command));
+        var arguments = new ArgumentReader(command, Profile.QueryArgumentIndex(command));
         ReadOnlySpan<byte> text = arguments.Bytes("a query");
         var options = new SearchOptions(definition, arguments);
         // The newer query syntax is enabled only when all nodes support it (cluster level 7).
@@ -48,7 +48,7 @@ public sealed class SearchQuery : IndexQuery
 
     /// <summary>Returns a copy that ignores <c>RETURN @field</c>, as Redis does.</summary>
     internal override IndexQuery WithStrictFields() =>
-        new SearchQuery(Query, Options, Limits) { Omitted = Options.NamesWithAtSign() };
+        new SearchQuery(Query, Options, Limits) { OmittedFields = Options.NamesWithAtSign() };
 
     protected internal override Collector NewCollector() => new SearchCollector(this);
 }

@@ -44,7 +44,7 @@ public sealed class SpellingQuery : IndexQuery
             for (uint left = reader.ReadUInt32(); left > 0 && !reader.Failed; left--)
                 similar[reader.ReadBlob().ToArray()] = reader.ReadInt64();
         }
-        return reader.Complete ? decoded : null;
+        return reader.IsFullyRead ? decoded : null;
     }
 
     protected internal override Collector NewCollector() => new Counter(new Suggestions(_words));
@@ -64,9 +64,9 @@ public sealed class SpellingQuery : IndexQuery
                 throw new SearchException(
                     "ERR Dict does not exist: custom dictionaries are not supported, so omit TERMS");
             else if (!options.TryRead(arguments))
-                throw arguments.Unknown();
+                throw arguments.UnknownArgumentError();
         }
-        TermClause[] words = [.. Query.Parse(definition, text, options).Scored.Select(scored => scored.Clause).OfType<TermClause>()
+        TermClause[] words = [.. Query.Parse(definition, text, options).ScoredClauses.Select(scored => scored.Clause).OfType<TermClause>()
             .Where(word => word.Term.Length is > 0 and <= TermPattern.TextBytesMax).DistinctBy(word => word.Term, BytesComparer.Instance)];
         if (words.Length > WordsMax)
             throw new SearchException($"ERR FT.SPELLCHECK takes at most {WordsMax} words");
@@ -141,7 +141,7 @@ public sealed class SpellingQuery : IndexQuery
 
         public override Partial Result => suggestions;
 
-        public override int Take(ReadOnlySpan<int> ids, Matches matches)
+        public override int Collect(ReadOnlySpan<int> ids, Matches matches)
         {
             int taken = 0;
             do
@@ -151,9 +151,9 @@ public sealed class SpellingQuery : IndexQuery
                     if (matches.Plan.Scored[index] is PatternMatcher similar && similar.MayMatch(ids[taken]))
                         Count(ids[taken], similar, suggestions.Similar[index], matches);
                 }
-                matches.Spend(suggestions.Similar.Length / 2);
+                matches.ChargeWork(suggestions.Similar.Length / 2);
             }
-            while (++taken < ids.Length && !matches.IsSpent);
+            while (++taken < ids.Length && !matches.IsBudgetSpent);
             suggestions.Documents += taken;
             return taken;
         }
@@ -163,16 +163,16 @@ public sealed class SpellingQuery : IndexQuery
             _documentWords.Clear();
             for (int fieldIndex = 0; fieldIndex < similar.Fields.Length; fieldIndex++)
             {
-                foreach (int term in similar.Fields[fieldIndex].Lists[id])
+                foreach (int term in similar.Fields[fieldIndex].TermsByDocument[id])
                 {
-                    matches.Spend(1);
-                    if (term != TermField.Gap && similar.Similarity(fieldIndex, term, id) > 0)
+                    matches.ChargeWork(1);
+                    if (term != TermField.ValueSeparator && similar.Similarity(fieldIndex, term, id) > 0)
                         _documentWords.Add(similar.Fields[fieldIndex].Terms[term].ToArray());
                 }
             }
             foreach (byte[] word in _documentWords)
             {
-                matches.Spend(20);
+                matches.ChargeWork(20);
                 if ((counts[word] = counts.GetValueOrDefault(word) + 1) == 1)
                     matches.ChargeMemory(BytesPerSuggestion + word.Length);
             }

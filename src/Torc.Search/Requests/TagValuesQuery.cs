@@ -32,7 +32,7 @@ public sealed class TagValuesQuery : IndexQuery
             {
                 var arguments = new ArgumentReader(command, 2);
                 Field field = SearchOptions.ReadField(arguments, definition, FieldType.Tag);
-                return arguments.AtEnd ? new TagValuesQuery(definition, field) : throw arguments.Unknown();
+                return arguments.AtEnd ? new TagValuesQuery(definition, field) : throw arguments.UnknownArgumentError();
             },
             out request,
             out error);
@@ -45,7 +45,7 @@ public sealed class TagValuesQuery : IndexQuery
         var decoded = new Tags();
         while (reader.Remaining > 0 && !reader.Failed)
             decoded.Set.Add(reader.ReadBlob().ToArray());
-        return reader.Complete ? decoded : null;
+        return reader.IsFullyRead ? decoded : null;
     }
 
     protected internal override Collector NewCollector() => new Lister(_field);
@@ -76,21 +76,21 @@ public sealed class TagValuesQuery : IndexQuery
 
         public override Partial Result => _tags;
 
-        public override int Take(ReadOnlySpan<int> ids, Matches matches)
+        public override int Collect(ReadOnlySpan<int> ids, Matches matches)
         {
-            var index = (TagField)matches.Contents.Fields[field.Number];
+            var index = (TagField)matches.IndexContents.Fields[field.Number];
             HashSet<byte[]>.AlternateLookup<ReadOnlySpan<byte>> known = _tags.Set.GetAlternateLookup<ReadOnlySpan<byte>>();
             int taken = 0;
             do
             {
-                foreach (int term in index.Lists[ids[taken]])
+                foreach (int term in index.TermsByDocument[ids[taken]])
                 {
-                    matches.Spend(4);
+                    matches.ChargeWork(4);
                     if (known.Add(index.Terms[term]))
                         matches.ChargeMemory(BytesPerTag + index.Terms[term].Length);
                 }
             }
-            while (++taken < ids.Length && !matches.IsSpent);
+            while (++taken < ids.Length && !matches.IsBudgetSpent);
             return _tags.Set.Count <= matches.Limits.ResultsMax ? taken : throw matches.Limits.TooManyResults();
         }
     }

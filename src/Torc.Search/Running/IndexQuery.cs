@@ -88,7 +88,7 @@ public abstract class IndexQuery(Query query)
     /// <summary>
     /// Returns an ordered index that can find the top matches without a full scan, or null if none applies.
     /// </summary>
-    internal virtual OrderedIndex? OrderIn(PartContents contents) => null;
+    internal virtual OrderedIndex? FindOrderedIndex(PartContents contents) => null;
 
     internal virtual IndexQuery WithStrictFields() => this;
 
@@ -117,7 +117,7 @@ public abstract class Collector
     /// <summary>Whether the collector needs no more documents.</summary>
     public virtual bool IsFull => false;
 
-    /// <summary>Required if <see cref="IndexQuery.OrderIn"/> returns an index.</summary>
+    /// <summary>Required if <see cref="IndexQuery.FindOrderedIndex"/> returns an index.</summary>
     internal virtual IRanking? NewRanking() => null;
 
     /// <summary>
@@ -125,7 +125,7 @@ public abstract class Collector
     /// pending, and may stop when the step's work budget is spent. The remaining documents are offered again later. The
     /// IDs are valid only during the call.
     /// </summary>
-    public abstract int Take(ReadOnlySpan<int> ids, Matches matches);
+    public abstract int Collect(ReadOnlySpan<int> ids, Matches matches);
 
     /// <summary>Called after the last document. Returns false if it must be called again in the next step.</summary>
     public virtual bool Finish(Matches matches) => true;

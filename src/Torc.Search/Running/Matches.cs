@@ -18,17 +18,17 @@ public sealed class Matches
 
     private readonly QueryBudget _budget;
     private readonly PartitionSet? _partitions;
-    private readonly long _lastInsert;
+    private readonly long _lastInsertAtStart;
     private IDocumentSource? _source;
     private Scoring? _scoring;
 
     internal Matches(Query query, IndexPart part, RunScope scope)
     {
-        (Query, Part, Contents, Limits, NowMs) = (query, part, part.Contents, scope.Limits, scope.NowMs);
+        (Query, Part, IndexContents, Limits, NowMs) = (query, part, part.Contents, scope.Limits, scope.NowMs);
         _budget = new QueryBudget(scope.Limits.MemoryBytesMax);
-        _partitions = scope.Partitions.Includes(Contents.Documents.Partitions) ? null : scope.Partitions;
-        _lastInsert = Contents.Documents.LastInsert;
-        Plan = new Plan(query, Contents, _budget);
+        _partitions = scope.Partitions.Includes(IndexContents.Documents.Partitions) ? null : scope.Partitions;
+        _lastInsertAtStart = IndexContents.Documents.LastInsert;
+        Plan = new Plan(query, IndexContents, _budget);
     }
 
     public SearchLimits Limits { get; }
@@ -37,16 +37,16 @@ public sealed class Matches
     internal long NowMs { get; }
 
     /// <summary>Whether the current step has used up its work budget.</summary>
-    public bool IsSpent => _budget.IsSpent;
+    public bool IsBudgetSpent => _budget.IsSpent;
 
-    /// <summary>As long as this value is unchanged, each <see cref="Code"/> identifies the same text.</summary>
-    public long CodesEpoch
+    /// <summary>As long as this value is unchanged, each <see cref="TagCode"/> identifies the same text.</summary>
+    public long TagCodesVersion
     {
         get
         {
             long epoch = 0;
-            for (int number = 0; number < Contents.Fields.Count; number++)
-                epoch += Contents.Fields[number] is TagField tags ? tags.Terms.Removals + tags.Texts!.Names.Removals : 0;
+            for (int number = 0; number < IndexContents.Fields.Count; number++)
+                epoch += IndexContents.Fields[number] is TagField tags ? tags.Terms.Removals + tags.OriginalTexts!.Values.Removals : 0;
             return epoch;
         }
     }
@@ -56,62 +56,62 @@ public sealed class Matches
     /// <summary>The shard's local index.</summary>
     internal IndexPart Part { get; }
 
-    internal PartContents Contents { get; }
+    internal PartContents IndexContents { get; }
 
     internal Plan Plan { get; }
 
-    internal bool IsWaiting { get; private set; }
+    internal bool IsWaitingForDisk { get; private set; }
 
-    internal bool IsOverdrawn => _budget.IsOverdrawn;
+    internal bool IsFarOverBudget => _budget.IsOverdrawn;
 
     internal Scoring Scoring => _scoring ??= new Scoring(this);
 
-    public ReadOnlySpan<byte> Key(int id) => Contents.Documents.Keys[id];
+    public ReadOnlySpan<byte> Key(int id) => IndexContents.Documents.Keys[id];
 
-    public DocumentVersion Version(int id) => Contents.Documents.Version(id);
+    public DocumentVersion Version(int id) => IndexContents.Documents.Version(id);
 
     /// <summary>
     /// Returns the number of a document's values in a field that the index stores, or 0 if the field is missing. A
     /// string with several tags counts as one value.
     /// </summary>
-    public int Count(int id, Field field) => Contents.Fields[field.Number] switch
+    public int ValueCount(int id, Field field) => IndexContents.Fields[field.Number] switch
     {
         NumericField numeric => numeric.Numbers.Count(id),
-        { Texts: { } texts } when texts.Lists[id].Length is int count and > 0 => count,
-        TagField tags => tags.Lists[id].Length,
+        { OriginalTexts: { } texts } when texts.IdsByDocument[id].Length is int count and > 0 => count,
+        TagField tags => tags.TermsByDocument[id].Length,
         _ => 0,
     };
 
     /// <summary>The first number of a NUMERIC field; NaN when it is missing.</summary>
-    public double Number(int id, Field field) => ((NumericField)Contents.Fields[field.Number]).Numbers.At(id, 0);
+    public double Number(int id, Field field) => ((NumericField)IndexContents.Fields[field.Number]).Numbers.At(id, 0);
 
     /// <inheritdoc cref="NumericField.ScaleOf(int)"/>
-    internal byte Scale(int id, Field field) => ((NumericField)Contents.Fields[field.Number]).ScaleOf(id);
+    internal byte DecimalScale(int id, Field field) => ((NumericField)IndexContents.Fields[field.Number]).ScaleOf(id);
 
     /// <summary>Copies each document's first value in a NUMERIC field, or NaN if it is missing.</summary>
-    public void Numbers(ReadOnlySpan<int> ids, Field field, Span<double> to) => ((NumericField)Contents.Fields[field.Number]).Numbers.CopyFirst(ids, to);
+    public void Numbers(ReadOnlySpan<int> ids, Field field, Span<double> to) => ((NumericField)IndexContents.Fields[field.Number]).Numbers.CopyFirst(ids, to);
 
     /// <summary>
     /// The original text of the first value of a TAG, GEO or sortable TEXT field, or an empty span if it is missing.
     /// </summary>
-    public ReadOnlySpan<byte> Text(int id, Field field) => Contents.Fields[field.Number] switch
+    public ReadOnlySpan<byte> Text(int id, Field field) => IndexContents.Fields[field.Number] switch
     {
-        { Texts: { } texts } when texts.Lists[id] is { IsEmpty: false } stored => texts.Names[stored[0]],
-        TagField tags when tags.Lists[id] is { IsEmpty: false } terms => tags.Terms[terms[0]],
+        { OriginalTexts: { } texts } when texts.IdsByDocument[id] is { IsEmpty: false } stored => texts.Values[stored[0]],
+        TagField tags when tags.TermsByDocument[id] is { IsEmpty: false } terms => tags.Terms[terms[0]],
         _ => default,
     };
 
     /// <summary>
     /// Returns a small integer that identifies the text of a single-valued TAG field, or -1 in any other case.
     /// </summary>
-    public int Code(int id, Field field)
+    public int TagCode(int id, Field field)
     {
-        if (Contents.Fields[field.Number] is not TagField tags)
+        if (IndexContents.Fields[field.Number] is not TagField tags)
             return -1;
         // Indexed tags get even codes, and separately stored original texts get odd codes. A stored ID of -1 means that
         // the document has no original text.
-        int stored = tags.Texts!.Lists.Only(id);
-        return Math.Max(stored == -1 ? 2 * tags.Lists.Only(id) : 2 * stored + 1, -1);
+        int stored = tags.OriginalTexts!.IdsByDocument.SingleOrNegative(id);
+        return Math.Max(stored == -1 ? 2 * tags.TermsByDocument.SingleOrNegative(id) : 2 * stored + 1, -1);
     }
 
     /// <summary>Scores a document using only this shard's term statistics.</summary>
@@ -123,9 +123,9 @@ public sealed class Matches
     /// </summary>
     public double Distance(int id, int targetIndex)
     {
-        VectorTarget target = Query.Targets[targetIndex];
-        VectorStore vectors = ((VectorField)Contents.Fields[target.Field.Number]).Vectors;
-        Spend(vectors.Work);
+        VectorTarget target = Query.VectorTargets[targetIndex];
+        VectorStore vectors = ((VectorField)IndexContents.Fields[target.Field.Number]).Vectors;
+        ChargeWork(vectors.WorkPerDistance);
         return vectors.Distance(target.Vector, id);
     }
 
@@ -136,13 +136,13 @@ public sealed class Matches
     public DocumentRead Read(int id, byte[][]? fields, out Document document)
     {
         DocumentRead read = _source!.Read(Key(id), fields, out document);
-        IsWaiting = read == DocumentRead.Pending;
-        Spend(WorkPerRead + (read == DocumentRead.Found ? document.Bytes.Length / 16 : 0));
+        IsWaitingForDisk = read == DocumentRead.Pending;
+        ChargeWork(WorkPerRead + (read == DocumentRead.Found ? document.Bytes.Length / 16 : 0));
         return read;
     }
 
     /// <param name="work">The work to charge to the current step, in units of about 10 ns.</param>
-    public void Spend(int work) => _budget.Work -= work;
+    public void ChargeWork(int work) => _budget.WorkLeft -= work;
 
     /// <summary>Accounts for memory that the collector has allocated or, if the amount is negative, released.</summary>
     /// <exception cref="SearchException">The query exceeds its memory limit.</exception>
@@ -150,7 +150,7 @@ public sealed class Matches
 
     internal void BeginStep(IDocumentSource source, int work)
     {
-        (_source, IsWaiting) = (source, false);
+        (_source, IsWaitingForDisk) = (source, false);
         _budget.BeginStep(work);
     }
 
@@ -161,9 +161,9 @@ public sealed class Matches
     internal int Filter(Window window, int first)
     {
         _budget.BeginWindow(first);
-        Contents.Documents.Used.Filter(window);
+        IndexContents.Documents.UsedIds.Filter(window);
         Plan.Root.Filter(window);
-        Spend(Contents.Documents.KeepVisible(window, _partitions, NowMs, _lastInsert));
+        ChargeWork(IndexContents.Documents.KeepVisible(window, _partitions, NowMs, _lastInsertAtStart));
         return Math.Min(_budget.FirstDeferred, window.End);
     }
 
@@ -172,6 +172,6 @@ public sealed class Matches
     {
         var window = new Window(id & ~63, stackalloc ulong[] { 1UL << id });
         Filter(window, id);
-        return !Contents.IsClosed && !window.IsEmpty;
+        return !IndexContents.IsClosed && !window.IsEmpty;
     }
 }

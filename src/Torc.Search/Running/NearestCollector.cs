@@ -21,32 +21,32 @@ internal sealed class NearestCollector : Collector
     /// <summary>The approximate number of nodes that a graph search visits per result.</summary>
     private const int VisitsPerResult = 16;
 
-    private readonly Nearest _nearest;
+    private readonly KnnClause _nearest;
     private readonly Collector _inner;
     private readonly VectorField _field;
     private readonly NeighborGraph? _graph;
 
     /// <summary>The matches, when a graph is used and the query has a filter.</summary>
-    private readonly Bits? _allowed;
-    private readonly Bits _compared = new();
+    private readonly BitSet? _allowed;
+    private readonly BitSet _compared = new();
 
     /// <summary>A heap of the nearest documents so far, with the farthest of them on top.</summary>
     private readonly PriorityQueue<int, (double Distance, ulong High, ulong Low)> _best =
         new(Comparer<(double, ulong, ulong)>.Create((x, y) => y.CompareTo(x)));
     private IEnumerator<bool>? _finishSteps;
 
-    public NearestCollector(Nearest nearest, Collector inner, Matches matches)
+    public NearestCollector(KnnClause nearest, Collector inner, Matches matches)
     {
-        (_nearest, _inner, _field) = (nearest, inner, (VectorField)matches.Contents.Fields[nearest.Target.Field.Number]);
+        (_nearest, _inner, _field) = (nearest, inner, (VectorField)matches.IndexContents.Fields[nearest.Target.Field.Number]);
         _graph = nearest.IsExact ? null : _field.Graph;
-        _allowed = _graph is not null && matches.Query.Root is not AllClause ? new Bits() : null;
+        _allowed = _graph is not null && matches.Query.Root is not AllClause ? new BitSet() : null;
     }
 
     public override Partial Result => _inner.Result;
 
     public override bool IsFull => _graph is not null && _allowed is null;
 
-    public override int Take(ReadOnlySpan<int> ids, Matches matches)
+    public override int Collect(ReadOnlySpan<int> ids, Matches matches)
     {
         for (int index = 0; index < ids.Length; index++)
         {
@@ -54,10 +54,10 @@ internal sealed class NearestCollector : Collector
                 Compare(ids[index], matches);
             else
                 _allowed.Add(ids[index]);
-            if (matches.IsSpent)
+            if (matches.IsBudgetSpent)
                 return index + 1;
         }
-        matches.Spend(ids.Length / 3);
+        matches.ChargeWork(ids.Length / 3);
         return ids.Length;
     }
 
@@ -72,16 +72,16 @@ internal sealed class NearestCollector : Collector
             throw matches.Limits.TooManyResults();
         foreach (bool _ in _graph is null ? [] : Search(_graph, matches))
         {
-            if (matches.IsSpent)
+            if (matches.IsBudgetSpent)
                 yield return true;
         }
         while (_best.TryPeek(out int id, out _) && !_inner.IsFull)
         {
-            bool isConsumed = !matches.IsMatch(id) || !_field.Present.Contains(id) || _inner.Take([id], matches) == 1;
-            matches.Spend(20);
+            bool isConsumed = !matches.IsMatch(id) || !_field.DocumentsWithValue.Contains(id) || _inner.Collect([id], matches) == 1;
+            matches.ChargeWork(20);
             if (isConsumed)
                 _best.Dequeue();
-            if (!isConsumed || matches.IsSpent)
+            if (!isConsumed || matches.IsBudgetSpent)
                 yield return true;
         }
         while (!_inner.Finish(matches))
@@ -91,36 +91,36 @@ internal sealed class NearestCollector : Collector
     /// <summary>Searches the graph, and yields at every point where the search can be paused.</summary>
     private IEnumerable<bool> Search(NeighborGraph graph, Matches matches)
     {
-        Func<int, bool> admits = _allowed is null ? matches.IsMatch : _allowed.Contains;
-        int breadth = Math.Max(_nearest.Breadth, _nearest.Count);
-        long candidates = _allowed?.Count ?? _field.Present.Count;
+        Func<int, bool> filter = _allowed is null ? matches.IsMatch : _allowed.Contains;
+        int breadth = Math.Max(_nearest.EfRuntime, _nearest.Count);
+        long candidates = _allowed?.Count ?? _field.DocumentsWithValue.Count;
 
         // A graph search keeps only nodes that pass the filter, so it visits more nodes the more selective the filter
         // is.
         bool usesGraph = candidates * (double)candidates > (double)breadth * VisitsPerResult * graph.Count;
-        for (int id = usesGraph ? graph.Unlinked.Next(0) : Paging.End; id != Paging.End; id = graph.Unlinked.Next(id + 1))
+        for (int id = usesGraph ? graph.Unlinked.Next(0) : Paging.EndOfIds; id != Paging.EndOfIds; id = graph.Unlinked.Next(id + 1))
         {
-            foreach (bool _ in CompareDuplicates(graph, id, admits, matches))
+            foreach (bool _ in CompareDuplicates(graph, id, filter, matches))
                 yield return true;
         }
         int found = 0;
-        for (GraphWalk? walk = usesGraph ? new(graph, _nearest.Target.Vector, breadth, 0, admits) : null; walk is { Level: >= 0 }; walk.Descend())
+        for (GraphWalk? walk = usesGraph ? new(graph, _nearest.Target.Vector, breadth, 0, filter) : null; walk is { Level: >= 0 }; walk.Descend())
         {
             while (!walk.IsLevelDone && walk.Visited < candidates)
             {
-                matches.Spend(walk.Advance() * (_field.Vectors.Work + 6));
+                matches.ChargeWork(walk.Advance() * (_field.Vectors.WorkPerDistance + 6));
                 yield return true;
             }
             foreach ((_, int id) in walk.Level == 0 && walk.IsLevelDone ? walk.Found() : [])
             {
-                foreach (bool isAdmitted in CompareDuplicates(graph, id, admits, matches))
+                foreach (bool passesFilter in CompareDuplicates(graph, id, filter, matches))
                 {
-                    found += isAdmitted ? 1 : 0;
+                    found += passesFilter ? 1 : 0;
                     yield return true;
                 }
             }
         }
-        foreach (bool pause in found < _nearest.Count ? CompareAll(_allowed ?? _field.Present, admits, matches) : [])
+        foreach (bool pause in found < _nearest.Count ? CompareAll(_allowed ?? _field.DocumentsWithValue, filter, matches) : [])
             yield return pause;
     }
 
@@ -128,29 +128,29 @@ internal sealed class NearestCollector : Collector
     /// Compares the documents that share a graph node because their vectors are duplicates, stopping after K identical
     /// ones. Yields whether each document passed the filter.
     /// </summary>
-    private IEnumerable<bool> CompareDuplicates(NeighborGraph graph, int node, Func<int, bool> admits, Matches matches)
+    private IEnumerable<bool> CompareDuplicates(NeighborGraph graph, int node, Func<int, bool> filter, Matches matches)
     {
         int identical = 0;
-        foreach (int id in graph.WithCopies(node).TakeWhile(_ => identical < _nearest.Count))
+        foreach (int id in graph.WithDuplicates(node).TakeWhile(_ => identical < _nearest.Count))
         {
-            bool isAdmitted = admits(id);
-            if (isAdmitted)
+            bool passesFilter = filter(id);
+            if (passesFilter)
             {
                 identical += _field.Vectors[id].SequenceEqual(_field.Vectors[node]) ? 1 : 0;
                 CompareOnce(id, matches);
             }
-            matches.Spend(4);
-            yield return isAdmitted;
+            matches.ChargeWork(4);
+            yield return passesFilter;
         }
     }
 
-    private IEnumerable<bool> CompareAll(Bits ids, Func<int, bool> admits, Matches matches)
+    private IEnumerable<bool> CompareAll(BitSet ids, Func<int, bool> filter, Matches matches)
     {
-        for (int id = ids.Next(0); id != Paging.End; id = ids.Next(id + 1))
+        for (int id = ids.Next(0); id != Paging.EndOfIds; id = ids.Next(id + 1))
         {
-            if (admits(id))
+            if (filter(id))
                 CompareOnce(id, matches);
-            matches.Spend(4);
+            matches.ChargeWork(4);
             yield return true;
         }
     }

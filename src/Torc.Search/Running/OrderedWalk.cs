@@ -13,10 +13,10 @@ internal interface IRanking
     /// <see cref="Excludes"/> rejects a range, the walk ends, so it must also reject all ranges with the same or a
     /// higher rank. Ranges ranked negative infinity are exempt from this rule.
     /// </summary>
-    double? Rank(in Extremes range);
+    double? Rank(in ValueBounds range);
 
     /// <summary>Whether no document within these bounds can change the result.</summary>
-    bool Excludes(in Extremes range);
+    bool Excludes(in ValueBounds range);
 }
 
 /// <summary>
@@ -33,20 +33,20 @@ internal sealed class OrderedWalk
     private readonly OrderedIndex _index;
     private readonly IRanking _ranking;
     private readonly Matches _matches;
-    private readonly PriorityQueue<(int Level, int Node, Extremes Bounds), double> _frontier = new();
+    private readonly PriorityQueue<(int Level, int Node, ValueBounds Bounds), double> _frontier = new();
 
     public OrderedWalk(OrderedIndex index, IRanking ranking, Matches matches)
     {
         _index = index;
         _ranking = ranking;
         _matches = matches;
-        Add(ExtremesTree.RootLevel, 0);
+        Add(ValueBoundsTree.RootLevel, 0);
     }
 
     /// <summary>The first document number of the next block, or null if no other block can change the result.</summary>
     public int? NextBlock()
     {
-        while (_frontier.TryDequeue(out (int Level, int Node, Extremes Bounds) next, out double rank))
+        while (_frontier.TryDequeue(out (int Level, int Node, ValueBounds Bounds) next, out double rank))
         {
             if (_ranking.Excludes(next.Bounds))
             {
@@ -54,21 +54,21 @@ internal sealed class OrderedWalk
                     _frontier.Clear();
                 continue;
             }
-            _matches.Spend(WorkPerNode);
+            _matches.ChargeWork(WorkPerNode);
             if (next.Level == 0)
             {
-                _index.Tighten(next.Node, _matches.Contents.Documents.Used);
-                return next.Node * ExtremesTree.BlockSize;
+                _index.RecomputeBounds(next.Node, _matches.IndexContents.Documents.UsedIds);
+                return next.Node * ValueBoundsTree.BlockSize;
             }
-            for (int child = 0; child < ExtremesTree.Fanout; child++)
-                Add(next.Level - 1, next.Node * ExtremesTree.Fanout + child);
+            for (int child = 0; child < ValueBoundsTree.Fanout; child++)
+                Add(next.Level - 1, next.Node * ValueBoundsTree.Fanout + child);
         }
         return null;
     }
 
     private void Add(int level, int node)
     {
-        Extremes bounds = _index.Tree[level, node];
+        ValueBounds bounds = _index.Tree[level, node];
         if (_ranking.Rank(bounds) is double rank)
             _frontier.Enqueue((level, node, bounds), rank);
     }

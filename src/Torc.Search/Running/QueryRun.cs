@@ -55,9 +55,9 @@ public sealed class QueryRun
         }
         _matches = new Matches(request.Query, part, scope);
         _collector = collects ? request.NewCollector() : null;
-        if (_collector is not null && request.Query.Nearest is { } nearest && request.AppliesKnn)
+        if (_collector is not null && request.Query.Knn is { } nearest && request.AppliesKnn)
             _collector = new NearestCollector(nearest, _collector, _matches);
-        _end = part.Contents.Documents.Keys.End;
+        _end = part.Contents.Documents.Keys.IdLimit;
         if (scope.WantsDigests)
             _digests = new ulong[part.Contents.Documents.PartitionsEnd];
     }
@@ -75,7 +75,7 @@ public sealed class QueryRun
     /// <summary>
     /// The run uses an ordered index. It has no digests then, because replicas would skip different documents.
     /// </summary>
-    public bool IsOrdered { get; private set; }
+    public bool UsesOrderedIndex { get; private set; }
 
     /// <summary>The number of matches so far. For KNN, this counts all documents that passed the filter.</summary>
     public long Matched { get; private set; }
@@ -98,7 +98,7 @@ public sealed class QueryRun
         {
             _isPrepared = _isPrepared || Prepare(_matches);
             _isDone = _isDone || (_isPrepared && ScanAll(_matches) && (_collector?.Finish(_matches) ?? true));
-            return _isDone ? StepOutcome.Done : _matches.IsWaiting ? StepOutcome.Waiting : StepOutcome.More;
+            return _isDone ? StepOutcome.Done : _matches.IsWaitingForDisk ? StepOutcome.Waiting : StepOutcome.More;
         }
         catch (SearchException error)
         {
@@ -113,12 +113,12 @@ public sealed class QueryRun
     {
         if (!matches.Plan.Root.Prepare())
             return false;
-        if (_request.OrderIn(matches.Contents) is not { } order
-            || Math.Min(matches.Plan.Root.Estimate, matches.Contents.Documents.Count) <= UnorderedMatchesMax)
+        if (_request.FindOrderedIndex(matches.IndexContents) is not { } order
+            || Math.Min(matches.Plan.Root.EstimatedMatches, matches.IndexContents.Documents.Count) <= UnorderedMatchesMax)
         {
             return true;
         }
-        IsOrdered = true;
+        UsesOrderedIndex = true;
         _digests = [];
         _end = 0;
         if (_collector is not null)
@@ -134,8 +134,8 @@ public sealed class QueryRun
             if (_walk?.NextBlock() is not int start)
                 return true;
             _next = start;
-            _end = start + ExtremesTree.BlockSize;
-            if (matches.IsSpent)
+            _end = start + ValueBoundsTree.BlockSize;
+            if (matches.IsBudgetSpent)
                 break;
         }
         return false;
@@ -145,20 +145,20 @@ public sealed class QueryRun
     [SkipLocalsInit]
     private bool Scan(Matches matches)
     {
-        Span<ulong> words = stackalloc ulong[Paging.Words];
+        Span<ulong> words = stackalloc ulong[Paging.WordsPerPage];
         Span<int> ids = stackalloc int[Paging.Size];
         for (bool isFirst = true; _next < _end; isFirst = false)
         {
             bool collects = _collector is { IsFull: false };
-            if (matches.Contents.IsClosed || (!collects && _digests.Length == 0))
+            if (matches.IndexContents.IsClosed || (!collects && _digests.Length == 0))
                 break;
-            if (matches.IsSpent && !isFirst)
+            if (matches.IsBudgetSpent && !isFirst)
                 return false;
             _next = matches.Plan.Root.Next(_next);
             if (_next >= _end)
                 break;
             int start = _next & ~63, count = 0;
-            int wordsMax = IsOrdered ? 1 : matches.Plan.WindowWords;
+            int wordsMax = UsesOrderedIndex ? 1 : matches.Plan.WindowWords;
             var window = new Window(start, words[..Math.Min(wordsMax, (Paging.Size - (start & Paging.Mask)) / 64)]);
             window.Words.Fill(ulong.MaxValue);
             window.Words[0] <<= _next - start;
@@ -167,9 +167,9 @@ public sealed class QueryRun
                 ids[count++] = id;
             while (count > 0 && ids[count - 1] >= end)
                 count--;
-            matches.Spend(WorkPerWindow + count / 4);
-            int taken = collects && count > 0 ? _collector!.Take(ids[..count], matches) : count;
-            Count(ids[..taken], matches);
+            matches.ChargeWork(WorkPerWindow + count / 4);
+            int taken = collects && count > 0 ? _collector!.Collect(ids[..count], matches) : count;
+            RecordMatches(ids[..taken], matches);
             _next = taken < count ? ids[taken] : end;
             if (taken < count && !_collector!.IsFull)
                 return false;
@@ -178,16 +178,16 @@ public sealed class QueryRun
         return true;
     }
 
-    private void Count(ReadOnlySpan<int> ids, Matches matches)
+    private void RecordMatches(ReadOnlySpan<int> ids, Matches matches)
     {
         Matched += ids.Length;
         if (Matched > matches.Limits.DocumentsReadMax && _request.HasDocumentLimit)
             throw new SearchException($"ERR The query reads more than {matches.Limits.DocumentsReadMax} documents (search-documents-max): narrow it");
         if (_digests.Length == 0)
             return;
-        DocumentTable documents = matches.Contents.Documents;
+        DocumentTable documents = matches.IndexContents.Documents;
         foreach (int id in ids)
             _digests[documents.Partition(id)] += documents.Digest(id);
-        matches.Spend(ids.Length);
+        matches.ChargeWork(ids.Length);
     }
 }

@@ -16,7 +16,7 @@ internal sealed class CorpusStats(Query query)
     private const double Saturation = 1.2;
     private const double LengthWeight = 0.75;
 
-    private readonly long[] _docFrequencies = new long[query.Scored.Count];
+    private readonly long[] _docFrequencies = new long[query.ScoredClauses.Count];
     private long _documents;
     private long _length;
     private double[]? _weights;
@@ -43,13 +43,13 @@ internal sealed class CorpusStats(Query query)
             _docFrequencies[index] = reader.ReadInt64();
     }
 
-    /// <param name="inputs">The result of <see cref="Scoring.Measure"/>.</param>
+    /// <param name="inputs">The result of <see cref="Scoring.ScoreInputsOf"/>.</param>
     public double Score(ReadOnlySpan<float> inputs)
     {
         Scorer scorer = query.Options.Scorer;
         if (_docFrequencies.Length == 0 || scorer == Scorer.DocumentScore)
             return inputs[0];
-        _weights ??= [.. _docFrequencies.Select((docFrequency, index) => query.Scored[index].Weight * Weight(Math.Clamp(docFrequency, 1, Math.Max(_documents, 1))))];
+        _weights ??= [.. _docFrequencies.Select((docFrequency, index) => query.ScoredClauses[index].Weight * Weight(Math.Clamp(docFrequency, 1, Math.Max(_documents, 1))))];
         double norm = inputs[1], sum = 0;
         double halfSaturation = Saturation * (1 - LengthWeight + LengthWeight * norm * _documents / Math.Max(_length, 1));
         for (int index = 0; index < _weights.Length; index++)
@@ -87,22 +87,22 @@ internal sealed class Scoring
     public Scoring(Matches matches)
     {
         (_matches, _inputs, Stats) = (matches, new float[2 + matches.Plan.Scored.Count], new CorpusStats(matches.Query));
-        Stats.Add(matches.Contents.Documents.Used.Count, matches.Contents.TotalLength, index => matches.Plan.Scored[index].Estimate);
+        Stats.Add(matches.IndexContents.Documents.UsedIds.Count, matches.IndexContents.TotalLength, index => matches.Plan.Scored[index].EstimatedMatches);
     }
 
     public CorpusStats Stats { get; }
 
-    public double Score(int id) => _inputs.Length == 2 ? (float)_matches.Contents.Score(id) : Stats.Score(Measure(id));
+    public double Score(int id) => _inputs.Length == 2 ? (float)_matches.IndexContents.Score(id) : Stats.Score(ScoreInputsOf(id));
 
     /// <summary>
     /// Returns the inputs of the scoring formula: the document's base score, its norm (length or highest term
     /// frequency), and the term frequency of each scored clause. The span is valid until the next call.
     /// </summary>
-    public ReadOnlySpan<float> Measure(int id)
+    public ReadOnlySpan<float> ScoreInputsOf(int id)
     {
         IReadOnlyList<TermsMatcher> scored = _matches.Plan.Scored;
-        _inputs[0] = (float)_matches.Contents.Score(id);
-        _inputs[1] = _matches.Query.Options.Scorer == Scorer.TfIdf ? HighestFrequency(id) : _matches.Contents.Length(id);
+        _inputs[0] = (float)_matches.IndexContents.Score(id);
+        _inputs[1] = _matches.Query.Options.Scorer == Scorer.TfIdf ? HighestFrequency(id) : _matches.IndexContents.WeightedLength(id);
         for (int index = 0; index < scored.Count; index++)
             _inputs[2 + index] = scored[index].Frequency(id);
         return _inputs;
@@ -111,12 +111,12 @@ internal sealed class Scoring
     private float HighestFrequency(int id)
     {
         double highest = 0;
-        foreach (TextField text in _matches.Contents.Fields.OfType<TextField>())
+        foreach (TextField text in _matches.IndexContents.Fields.OfType<TextField>())
         {
             _counts.Clear();
-            foreach (int term in text.Lists[id])
-                highest = Math.Max(highest, term == TermField.Gap ? 0 : text.Field.Weight * (_counts[term] = _counts.GetValueOrDefault(term) + 1));
-            _matches.Spend(4 + 2 * text.Lists[id].Length);
+            foreach (int term in text.TermsByDocument[id])
+                highest = Math.Max(highest, term == TermField.ValueSeparator ? 0 : text.Field.Weight * (_counts[term] = _counts.GetValueOrDefault(term) + 1));
+            _matches.ChargeWork(4 + 2 * text.TermsByDocument[id].Length);
         }
         return (float)highest;
     }

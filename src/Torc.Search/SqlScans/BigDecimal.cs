@@ -8,7 +8,7 @@ namespace Torc.Search.SqlScans;
 /// An exact decimal number, <c>Unscaled / 10^Scale</c>. The scale is never negative and is part of the value's text, as
 /// in PostgreSQL: 1.50 has the scale 2. <see cref="decimal"/> is not used because it silently rounds to 28 digits.
 /// </summary>
-public readonly record struct BigDecimal(BigInteger Units, int Scale = 0)
+public readonly record struct BigDecimal(BigInteger Unscaled, int Scale = 0)
 {
     /// <summary>
     /// The digit limit on each side of the decimal point. It bounds the time of an operation, which cannot be
@@ -19,20 +19,20 @@ public readonly record struct BigDecimal(BigInteger Units, int Scale = 0)
     private static readonly BigInteger[] SmallPowers =
         [.. Enumerable.Range(0, 64).Select(static exponent => BigInteger.Pow(10, exponent))];
 
-    public int Sign => Units.Sign;
+    public int Sign => Unscaled.Sign;
 
-    public static BigDecimal operator -(BigDecimal value) => new(-value.Units, value.Scale);
+    public static BigDecimal operator -(BigDecimal value) => new(-value.Unscaled, value.Scale);
 
     public static BigDecimal operator +(BigDecimal left, BigDecimal right)
     {
         int scale = Math.Max(left.Scale, right.Scale);
-        return new BigDecimal(left.Round(scale).Units + right.Round(scale).Units, scale);
+        return new BigDecimal(left.Round(scale).Unscaled + right.Round(scale).Unscaled, scale);
     }
 
     public static BigDecimal operator -(BigDecimal left, BigDecimal right) => left + -right;
 
     public static BigDecimal operator *(BigDecimal left, BigDecimal right) =>
-        new(left.Units * right.Units, left.Scale + right.Scale);
+        new(left.Unscaled * right.Unscaled, left.Scale + right.Scale);
 
     public static BigInteger PowerOfTen(int exponent) =>
         exponent < SmallPowers.Length ? SmallPowers[exponent] : BigInteger.Pow(10, exponent);
@@ -41,7 +41,7 @@ public readonly record struct BigDecimal(BigInteger Units, int Scale = 0)
     /// <returns>Null if the text is not a finite number, or has more than <see cref="DigitsMax"/> digits.</returns>
     public static BigDecimal? Parse(ReadOnlySpan<byte> text)
     {
-        if (DecimalText.TrySplit(text, out long small, out int smallScale))
+        if (DecimalText.TryParseSmall(text, out long small, out int smallScale))
             return new BigDecimal(small, smallScale);
         short exponent = 0;
         int exponentAt = text.IndexOfAny("eE"u8);
@@ -68,18 +68,18 @@ public readonly record struct BigDecimal(BigInteger Units, int Scale = 0)
     public BigDecimal Round(int scale, MidpointRounding mode = MidpointRounding.AwayFromZero)
     {
         if (scale >= Scale)
-            return scale == Scale ? this : new BigDecimal(Units * PowerOfTen(scale - Scale), scale);
-        BigInteger units = Quotient(Units, PowerOfTen(Scale - scale), mode);
+            return scale == Scale ? this : new BigDecimal(Unscaled * PowerOfTen(scale - Scale), scale);
+        BigInteger units = Quotient(Unscaled, PowerOfTen(Scale - scale), mode);
         return scale >= 0 ? new BigDecimal(units, scale) : new BigDecimal(units * PowerOfTen(-scale));
     }
 
     public BigDecimal Divide(BigDecimal divisor, int scale, MidpointRounding mode = MidpointRounding.AwayFromZero) =>
-        new(Quotient(Units * PowerOfTen(scale + divisor.Scale), divisor.Units * PowerOfTen(Scale), mode), scale);
+        new(Quotient(Unscaled * PowerOfTen(scale + divisor.Scale), divisor.Unscaled * PowerOfTen(Scale), mode), scale);
 
     /// <summary>Returns the canonical form that <see cref="DecimalText"/> describes.</summary>
     public override string ToString()
     {
-        string digits = BigInteger.Abs(Units).ToString(CultureInfo.InvariantCulture).PadLeft(Scale + 1, '0');
+        string digits = BigInteger.Abs(Unscaled).ToString(CultureInfo.InvariantCulture).PadLeft(Scale + 1, '0');
         string sign = Sign < 0 ? "-" : "";
         return Scale == 0 ? sign + digits : string.Concat(sign, digits.AsSpan(..^Scale), ".", digits.AsSpan(^Scale..));
     }

@@ -27,7 +27,7 @@ public enum CellKind : byte
 public readonly ref struct Cell
 {
     /// <summary>A double represents every integer up to this magnitude exactly.</summary>
-    public const double ExactMax = 1L << 53;
+    public const double ExactIntegerMax = 1L << 53;
 
     private readonly long _bits;
 
@@ -58,7 +58,7 @@ public readonly ref struct Cell
     /// <summary>
     /// Creates an integer cell if the number is integral, so that equal numbers have the same encoding.
     /// </summary>
-    public static Cell OfNumber(double number) => double.IsInteger(number) && Math.Abs(number) <= ExactMax ? Of((long)number) : Of(number);
+    public static Cell OfNumber(double number) => double.IsInteger(number) && Math.Abs(number) <= ExactIntegerMax ? Of((long)number) : Of(number);
 
     public static Cell OfText(ReadOnlySpan<byte> text) => new(CellKind.Text, 0, text);
 
@@ -74,7 +74,7 @@ public readonly ref struct Cell
     };
 
     /// <summary>Returns the cell at a column index of an encoded row.</summary>
-    public static Cell At(ReadOnlySpan<byte> row, int index = 0)
+    public static Cell Decode(ReadOnlySpan<byte> row, int index = 0)
     {
         var cells = new ByteReader(row);
         for (; index > 0; index--)

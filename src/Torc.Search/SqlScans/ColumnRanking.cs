@@ -21,7 +21,7 @@ internal sealed class ColumnRanking : IRanking
     /// <summary>Up to this many seconds, a double has microsecond precision.</summary>
     private const double PreciseSecondsMax = 4e9;
 
-    private readonly FirstRows _topRows;
+    private readonly TopRowHeap _topRows;
     private readonly RowOrder _orderBy;
     private readonly RowColumn _column;
     private readonly bool _isOnlySortKey;
@@ -29,7 +29,7 @@ internal sealed class ColumnRanking : IRanking
     private readonly double _low = double.NegativeInfinity;
     private readonly double _high = double.PositiveInfinity;
 
-    public ColumnRanking(RowScan scan, FirstRows topRows)
+    public ColumnRanking(RowScan scan, TopRowHeap topRows)
     {
         _topRows = topRows;
         _orderBy = scan.Order[0];
@@ -40,39 +40,39 @@ internal sealed class ColumnRanking : IRanking
         foreach (RowFilter filter in filters)
         {
             if (filter.Comparison is Comparison.Greater or Comparison.GreaterOrEqual)
-                _low = double.MaxNumber(_low, CodeOf(Cell.At(filter.Values[0])));
+                _low = double.MaxNumber(_low, SortKeyOf(Cell.Decode(filter.Values[0])));
             else if (filter.Comparison is Comparison.Less or Comparison.LessOrEqual)
-                _high = double.MinNumber(_high, CodeOf(Cell.At(filter.Values[0])));
+                _high = double.MinNumber(_high, SortKeyOf(Cell.Decode(filter.Values[0])));
         }
     }
 
-    public double? Rank(in Extremes range)
+    public double? Rank(in ValueBounds range)
     {
-        if (!IsOrdered(range) || StartsWithNull(range))
+        if (!HasReliableBounds(range) || StartsWithNull(range))
             return double.NegativeInfinity;
         if (range.HasNumbers && !IsClearlyAbove(range.Min, _high) && !IsClearlyAbove(_low, range.Max))
             return _orderBy.IsDescending ? -range.Max : range.Min;
         return HasNull(range) ? double.PositiveInfinity : null;
     }
 
-    public bool Excludes(in Extremes range)
+    public bool Excludes(in ValueBounds range)
     {
-        if (!IsOrdered(range) || !_topRows.TryGetLast(out Cell last))
+        if (!HasReliableBounds(range) || !_topRows.TryGetLast(out Cell last))
             return false;
         bool isBestNull = StartsWithNull(range) || !range.HasNumbers;
         if (isBestNull || last.IsNull)
             return isBestNull == last.IsNull ? _isOnlySortKey : last.IsNull == _orderBy.AreNullsFirst;
-        double code = CodeOf(last);
+        double sortKey = SortKeyOf(last);
         double best = _orderBy.IsDescending ? range.Max : range.Min;
-        return best == code ? _isOnlySortKey && IsExact(last, code)
-            : _orderBy.IsDescending ? IsClearlyAbove(code, best)
-            : IsClearlyAbove(best, code);
+        return best == sortKey ? _isOnlySortKey && IsExact(last, sortKey)
+            : _orderBy.IsDescending ? IsClearlyAbove(sortKey, best)
+            : IsClearlyAbove(best, sortKey);
     }
 
     /// <summary>The number that the ordered index would hold for a value, or NaN if it is of another kind.</summary>
-    private double CodeOf(in Cell cell) => (_column.ReadType, cell.Kind) switch
+    private double SortKeyOf(in Cell cell) => (_column.ReadType, cell.Kind) switch
     {
-        (ReadType.Text, CellKind.Text) => OrderedIndex.CodeOf(cell.Bytes),
+        (ReadType.Text, CellKind.Text) => OrderedIndex.SortKeyOf(cell.Bytes),
         (ReadType.Time, CellKind.Integer) => cell.Real / StoredValues.MicrosPerSecond,
         (ReadType.Decimal, CellKind.Decimal) =>
             double.TryParse(cell.Bytes, CultureInfo.InvariantCulture, out double nearest) ? nearest : double.NaN,
@@ -89,25 +89,25 @@ internal sealed class ColumnRanking : IRanking
     }
 
     /// <summary>Whether all values with this sort key are equal to the cell.</summary>
-    private bool IsExact(in Cell cell, double code) => _column.ReadType switch
+    private bool IsExact(in Cell cell, double sortKey) => _column.ReadType switch
     {
-        ReadType.Integer or ReadType.Real => Math.Abs(code) < Cell.ExactMax,
-        ReadType.Time => Math.Abs(code) < PreciseSecondsMax && cell.Integer % (long)StoredValues.MicrosPerSecond == 0,
+        ReadType.Integer or ReadType.Real => Math.Abs(sortKey) < Cell.ExactIntegerMax,
+        ReadType.Time => Math.Abs(sortKey) < PreciseSecondsMax && cell.Integer % (long)StoredValues.MicrosPerSecond == 0,
         _ => false,
     };
 
-    private bool HasNull(in Extremes range) => _acceptsNull && range.Has(ValueFlags.Missing);
+    private bool HasNull(in ValueBounds range) => _acceptsNull && range.Has(ValueFlags.Missing);
 
-    private bool StartsWithNull(in Extremes range) => _orderBy.AreNullsFirst && HasNull(range);
+    private bool StartsWithNull(in ValueBounds range) => _orderBy.AreNullsFirst && HasNull(range);
 
     /// <summary>
     /// Whether the bounds are reliable. They are not if SQL may read a value differently from the index, for example
     /// 2.5 as null in an integer column.
     /// </summary>
-    private bool IsOrdered(in Extremes range) =>
-        !range.Has(_column.ReadType == ReadType.Integer ? ValueFlags.Unindexed | ValueFlags.Fraction : ValueFlags.Unindexed)
-        && (!range.HasNumbers || (IsReadable(range.Min) && IsReadable(range.Max)));
+    private bool HasReliableBounds(in ValueBounds range) =>
+        !range.Has(_column.ReadType == ReadType.Integer ? ValueFlags.Unindexed | ValueFlags.NonInteger : ValueFlags.Unindexed)
+        && (!range.HasNumbers || (FitsColumnType(range.Min) && FitsColumnType(range.Max)));
 
-    private bool IsReadable(double code) => _column.Origin == Origin.Key || _column.ReadType == ReadType.Text
-        || (Math.Abs(code) < Cell.ExactMax && !StoredValues.Read(code, _column.ReadType).IsNull);
+    private bool FitsColumnType(double sortKey) => _column.Origin == Origin.KeyWithoutPrefix || _column.ReadType == ReadType.Text
+        || (Math.Abs(sortKey) < Cell.ExactIntegerMax && !StoredValues.Read(sortKey, _column.ReadType).IsNull);
 }

@@ -11,18 +11,18 @@ namespace Torc.Search.SqlScans;
 /// </summary>
 internal sealed class ColumnReader
 {
-    private static readonly JsonWriterOptions Plain = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, SkipValidation = true };
+    private static readonly JsonWriterOptions WriterOptions = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, SkipValidation = true };
 
     private readonly RowScan _scan;
     private readonly FieldPath?[] _paths;
     private readonly ByteWriter _selected = new(), _text = new();
-    private readonly PathBudget _work = new();
+    private readonly PathBudget _jsonPathBudget = new();
 
     /// <exception cref="SearchException">A column has an invalid JSONPath.</exception>
     public ColumnReader(RowScan scan)
     {
         _scan = scan;
-        _paths = [.. scan.Columns.Select(column => column.Origin == Origin.Field ? FieldPath.Parse(column.Path, scan.Kind != DocumentKind.Hash) : null)];
+        _paths = [.. scan.Columns.Select(column => column.Origin == Origin.Field ? FieldPath.Parse(column.Path, scan.KeyType != DocumentKind.Hash) : null)];
         if (scan.Columns.All(static column => column.Origin != Origin.Document))
             FieldsRead = [.. _paths.OfType<FieldPath>().Select(static path => path.Name)];
     }
@@ -44,12 +44,12 @@ internal sealed class ColumnReader
         RowColumn column = _scan.Columns[index];
         IsMismatch = false;
         if (index == 0)
-            _work.Begin(document);
+            _jsonPathBudget.Begin(document);
         return column.Origin switch
         {
-            Origin.Key => StoredValues.ReadKey(key[Math.Min(_scan.PrefixLength, key.Length)..], column.ReadType),
+            Origin.KeyWithoutPrefix => StoredValues.ReadKey(key[Math.Min(_scan.PrefixLength, key.Length)..], column.ReadType),
             Origin.WholeKey => Cell.OfBytes(key),
-            Origin.Kind => Cell.Of((long)kind),
+            Origin.KeyType => Cell.Of((long)kind),
             Origin.Document => StoredValues.Read(document.IsJson ? document.Bytes : AsObject(document), column),
             _ when document.IsJson => FromJson(_paths[index]!, column, document.Bytes),
             _ => document.TryFind(_paths[index]!.Name, out ReadOnlySpan<byte> value)
@@ -62,14 +62,14 @@ internal sealed class ColumnReader
     {
         Cell cell = StoredValues.Read(value, column);
         IsMismatch = _scan.Checks != TypeChecks.None
-            && (cell.IsNull || (TypeMismatches.IsGuess(_scan, column.ReadType) && !TypeMismatches.IsPlainNumber(value)));
+            && (cell.IsNull || (TypeMismatches.IsTypeInferred(_scan, column.ReadType) && !TypeMismatches.IsPlainNumber(value)));
         return cell;
     }
 
     private ReadOnlySpan<byte> AsObject(Document hash)
     {
         _text.Clear();
-        using (var json = new Utf8JsonWriter(_text, Plain))
+        using (var json = new Utf8JsonWriter(_text, WriterOptions))
         {
             json.WriteStartObject();
             foreach (Document.Pair pair in hash)
@@ -83,8 +83,8 @@ internal sealed class ColumnReader
     {
         ReadType readType = column.ReadType;
         _selected.Clear();
-        bool isJson = path.TrySelect(json, _work, _selected);
-        IsMismatch = !isJson && (_scan.Checks & TypeChecks.ForChange) != 0;
+        bool isJson = path.TrySelect(json, _jsonPathBudget, _selected);
+        IsMismatch = !isJson && (_scan.Checks & TypeChecks.ForWrite) != 0;
         if (!isJson || _selected.Length == 0)
             return default;
         var values = new ByteReader(_selected.Written);
@@ -96,7 +96,7 @@ internal sealed class ColumnReader
         byte first = value[0];
         Cell cell = FromValue(value, column, unescaped: areSeveral ? _selected : _text);
         if (_scan.Checks != TypeChecks.None && first != 'n' && readType is not (ReadType.Text or ReadType.Json))
-            IsMismatch = cell.IsNull || first == '[' || (first == '"' && TypeMismatches.IsGuess(_scan, readType));
+            IsMismatch = cell.IsNull || first == '[' || (first == '"' && TypeMismatches.IsTypeInferred(_scan, readType));
         return cell;
     }
 

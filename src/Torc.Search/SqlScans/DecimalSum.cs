@@ -7,16 +7,16 @@ namespace Torc.Search.SqlScans;
 public sealed class DecimalSum
 {
     private BigDecimal _subtotal;
-    private long _units;
+    private long _unscaled;
     private int _scale;
 
-    public BigDecimal Total => _subtotal + new BigDecimal(_units, _scale);
+    public BigDecimal Total => _subtotal + new BigDecimal(_unscaled, _scale);
 
     /// <summary>Returns false, and adds nothing, if the text is not a finite number.</summary>
     public bool TryAdd(ReadOnlySpan<byte> text)
     {
-        if (DecimalText.TrySplit(text, out long units, out int scale))
-            Add(units, scale);
+        if (DecimalText.TryParseSmall(text, out long unscaled, out int scale))
+            Add(unscaled, scale);
         else if (BigDecimal.Parse(text) is { } large)
             Add(large);
         else
@@ -26,16 +26,16 @@ public sealed class DecimalSum
 
     public void Add(BigDecimal term) => _subtotal += term;
 
-    public void Add(long units, int scale)
+    public void Add(long unscaled, int scale)
     {
-        long sum = _units + units;
+        long sum = _unscaled + unscaled;
         // Start a new 64-bit sum if the scale changes or the addition overflows.
-        if (scale != _scale || ((_units ^ sum) & (units ^ sum)) < 0)
+        if (scale != _scale || ((_unscaled ^ sum) & (unscaled ^ sum)) < 0)
         {
             _subtotal = Total;
-            sum = units;
+            sum = unscaled;
         }
-        _units = sum;
+        _unscaled = sum;
         _scale = scale;
     }
 }

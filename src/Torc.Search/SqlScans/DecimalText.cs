@@ -19,8 +19,8 @@ public static class DecimalText
     /// <param name="scale">The decimal places to round or pad to. Null keeps those of the text.</param>
     public static ReadOnlySpan<byte> Normalize(ReadOnlySpan<byte> text, int? scale)
     {
-        if (TrySplit(text, out long units, out int textScale) && textScale == (scale ?? textScale)
-            && text[text[0] == '-' ? 1.. : ..] is not [(byte)'0', not (byte)'.', ..] && (units != 0 || text[0] != '-'))
+        if (TryParseSmall(text, out long unscaled, out int textScale) && textScale == (scale ?? textScale)
+            && text[text[0] == '-' ? 1.. : ..] is not [(byte)'0', not (byte)'.', ..] && (unscaled != 0 || text[0] != '-'))
         {
             return text;
         }
@@ -31,9 +31,9 @@ public static class DecimalText
     }
 
     /// <summary>Reads a number such as <c>-12.50</c> if it has at most 18 digits.</summary>
-    public static bool TrySplit(ReadOnlySpan<byte> text, out long units, out int scale)
+    public static bool TryParseSmall(ReadOnlySpan<byte> text, out long unscaled, out int scale)
     {
-        units = 0;
+        unscaled = 0;
         scale = 0;
         bool isNegative = text is [(byte)'-', ..];
         text = text[(isNegative ? 1 : 0)..];
@@ -42,27 +42,27 @@ public static class DecimalText
         for (int at = 0; at < text.Length; at++)
         {
             if (char.IsAsciiDigit((char)text[at]))
-                units = (units * 10) + (text[at] - '0');
+                unscaled = (unscaled * 10) + (text[at] - '0');
             else if (text[at] == '.' && scale == 0 && at > 0 && at < text.Length - 1)
                 scale = text.Length - 1 - at;
             else
                 return false;
         }
-        units = isNegative ? -units : units;
+        unscaled = isNegative ? -unscaled : unscaled;
         return true;
     }
 
-    /// <summary>The reverse of <see cref="TrySplit"/>. Returns the part of the buffer that holds the text.</summary>
-    public static ReadOnlySpan<byte> Write(long units, int scale, Span<byte> buffer)
+    /// <summary>The reverse of <see cref="TryParseSmall"/>. Returns the part of the buffer that holds the text.</summary>
+    public static ReadOnlySpan<byte> Write(long unscaled, int scale, Span<byte> buffer)
     {
         int at = buffer.Length;
-        for (long rest = Math.Abs(units), place = 0; rest > 0 || place <= scale; place++, rest /= 10)
+        for (long rest = Math.Abs(unscaled), place = 0; rest > 0 || place <= scale; place++, rest /= 10)
         {
             if (place == scale && scale > 0)
                 buffer[--at] = (byte)'.';
             buffer[--at] = (byte)('0' + (rest % 10));
         }
-        if (units < 0)
+        if (unscaled < 0)
             buffer[--at] = (byte)'-';
         return buffer[at..];
     }

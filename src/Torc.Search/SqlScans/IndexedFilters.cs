@@ -23,7 +23,7 @@ public static class IndexedFilters
     /// Returns the index field that stores a column's values in memory, or null if the document must be read.
     /// </summary>
     public static Field? StoredField(IndexDefinition index, RowColumn column) => column.Origin != Origin.Field || column.ReadType == ReadType.Json ? null
-        : index.Fields.FirstOrDefault(field => field.Path.Text == column.Path && field.IsStored
+        : index.Fields.FirstOrDefault(field => field.Path.Text == column.Path && field.IsStoredInIndex
             && (field.Type != FieldType.Numeric || StoredValues.IsNumeric(column.ReadType)));
 
     internal static Query QueryOf(IndexDefinition index, RowScan scan)
@@ -40,7 +40,7 @@ public static class IndexedFilters
     private static Clause? CandidatesOf(IndexDefinition index, RowColumn column, RowFilter filter)
     {
         Clause? clause = ClauseOf(index, column, filter);
-        return clause is not null && StoredField(index, column) is { Declaration: not null } field
+        return clause is not null && StoredField(index, column) is { SqlDeclaration: not null } field
             ? new OrClause([clause, new UnindexedClause(field)])
             : clause;
     }
@@ -54,7 +54,7 @@ public static class IndexedFilters
         _ => null,
     };
 
-    private static bool IsNumber(byte[] value) => Cell.At(value) is var cell && (cell.IsNumber
+    private static bool IsNumber(byte[] value) => Cell.Decode(value) is var cell && (cell.IsNumber
         || (cell.Kind == CellKind.Decimal && double.TryParse(cell.Bytes, CultureInfo.InvariantCulture, out _)));
 
     private static Clause? NumericClause(Field field, RowColumn column, RowFilter filter)
@@ -64,7 +64,7 @@ public static class IndexedFilters
         double slack = column.ReadType == ReadType.Time ? 1 : column.Scale is int scale ? Math.Pow(10, -scale) : 0;
         double Widened(byte[] value, int sign)
         {
-            Cell cell = Cell.At(value);
+            Cell cell = Cell.Decode(value);
             double bound = cell.IsNumber ? cell.Real : double.Parse(cell.Bytes, CultureInfo.InvariantCulture);
             bool isExact = slack == 0 || double.IsInfinity(bound);
             return isExact ? bound : (bound + (sign * (slack + (Math.Abs(bound) * RelativeSlack)))) / unit;
@@ -89,7 +89,7 @@ public static class IndexedFilters
         List<Clause> terms = [];
         foreach (byte[] value in filter.Values)
         {
-            ReadOnlySpan<byte> text = Cell.At(value).Bytes, tag = text.Trim(" \t\r\n"u8);
+            ReadOnlySpan<byte> text = Cell.Decode(value).Bytes, tag = text.Trim(" \t\r\n"u8);
             if (tag is [] or [(byte)'[', ..] || (field.Separator is byte separator && text.Contains(separator)))
                 return null;
             terms.Add(new TermClause([field], field.IsCaseSensitive ? tag.ToArray() : Letters.Lower(tag)));

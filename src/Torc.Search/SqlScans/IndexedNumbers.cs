@@ -27,7 +27,7 @@ internal sealed class IndexedNumbers
             return true;
         if (column.ReadType == ReadType.Decimal)
         {
-            byte scale = matches.Scale(id, field);
+            byte scale = matches.DecimalScale(id, field);
             if (scale == NumericField.UnknownScale)
                 return false;
             long units = (long)Math.Round(number * PowersOfTen[scale]);
@@ -36,7 +36,7 @@ internal sealed class IndexedNumbers
         }
         cell = StoredValues.Read(number, column.ReadType);
         return column.ReadType == ReadType.Time
-            ? Math.Abs(number) < StoredValues.ExactSecondsMax || matches.Scale(id, field) == 0
-            : Math.Abs(number) < Cell.ExactMax;
+            ? Math.Abs(number) < StoredValues.ExactSecondsMax || matches.DecimalScale(id, field) == 0
+            : Math.Abs(number) < Cell.ExactIntegerMax;
     }
 }

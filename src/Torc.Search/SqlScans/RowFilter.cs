@@ -31,7 +31,7 @@ public sealed record RowFilter(int Column, Comparison Comparison, byte[][] Value
 
     /// <summary>Creates a filter from unsorted values.</summary>
     public static RowFilter Of(int column, Comparison comparison, IEnumerable<byte[]> values) =>
-        new(column, comparison, [.. values.Order(Comparer<byte[]>.Create(static (one, other) => Cell.Compare(Cell.At(one), Cell.At(other))))]);
+        new(column, comparison, [.. values.Order(Comparer<byte[]>.Create(static (one, other) => Cell.Compare(Cell.Decode(one), Cell.Decode(other))))]);
 
     public bool Accepts(in Cell cell) => cell.IsNull ? Comparison == Comparison.IsNull : Comparison switch
     {
@@ -62,7 +62,7 @@ public sealed record RowFilter(int Column, Comparison Comparison, byte[][] Value
             to.WriteBlob(value);
     }
 
-    private int CompareTo(in Cell cell, int index) => Cell.Compare(cell, Cell.At(Values[index]));
+    private int CompareTo(in Cell cell, int index) => Cell.Compare(cell, Cell.Decode(Values[index]));
 
     private bool Has(in Cell cell)
     {

@@ -11,7 +11,7 @@ namespace Torc.Search.SqlScans;
 /// <remarks>The aggregate kinds are ordered: the two kinds of count, then sum, then min and max.</remarks>
 internal sealed class RowGroups(IReadOnlyList<RowAggregate> aggregates)
 {
-    private const int BytesPerTotal = 56, BytesPerDecimalSum = 56;
+    private const int BytesPerAccumulator = 56, BytesPerDecimalSum = 56;
 
     /// <summary>
     /// Grouping stops above this many groups if most have a single row, because the lookups then cost more than they
@@ -21,10 +21,10 @@ internal sealed class RowGroups(IReadOnlyList<RowAggregate> aggregates)
 
     private readonly RowAggregate[] _aggregates = [.. aggregates];
     private readonly NameTable _groups = new(seed: 0);
-    private Total[] _totals = [];
-    private long _heldBytes, _rows;
+    private Accumulator[] _totals = [];
+    private long _extraBytes, _rows;
 
-    public long Bytes => _groups.Bytes + ((long)_groups.Count * _aggregates.Length * BytesPerTotal) + _heldBytes;
+    public long Bytes => _groups.Bytes + ((long)_groups.Count * _aggregates.Length * BytesPerAccumulator) + _extraBytes;
 
     /// <param name="group">The encoded values of the grouping columns.</param>
     /// <param name="row">The encoded values of all columns.</param>
@@ -46,15 +46,15 @@ internal sealed class RowGroups(IReadOnlyList<RowAggregate> aggregates)
         int next = first;
         foreach (RowAggregate aggregate in _aggregates)
         {
-            ref Total total = ref _totals[next++];
+            ref Accumulator total = ref _totals[next++];
             ReadOnlySpan<byte> encoded = aggregate.AggregateKind == AggregateKind.Rows ? default : row[starts[aggregate.Column]..starts[aggregate.Column + 1]];
             if (encoded is [(byte)CellKind.Null])
                 continue;
             total.Count++;
             if (aggregate.AggregateKind == AggregateKind.Sum)
-                AddTerm(ref total, Cell.At(encoded), group, next - 1 - first, output);
+                AddTerm(ref total, Cell.Decode(encoded), group, next - 1 - first, output);
             else if (aggregate.AggregateKind >= AggregateKind.Min)
-                KeepExtreme(ref total.Extreme, encoded, aggregate.AggregateKind == AggregateKind.Min ? -1 : 1);
+                UpdateMinOrMax(ref total.MinOrMax, encoded, aggregate.AggregateKind == AggregateKind.Min ? -1 : 1);
         }
     }
 
@@ -65,11 +65,11 @@ internal sealed class RowGroups(IReadOnlyList<RowAggregate> aggregates)
             to.Write(_groups[group]);
             foreach (RowAggregate aggregate in _aggregates)
             {
-                Total total = _totals[next++];
+                Accumulator total = _totals[next++];
                 Cell cell = aggregate.AggregateKind <= AggregateKind.Count ? Cell.Of(total.Count)
                     : total.Count == 0 ? default
                     : aggregate.AggregateKind == AggregateKind.Sum ? total.Sum
-                    : Cell.At(total.Extreme);
+                    : Cell.Decode(total.MinOrMax);
                 cell.Write(to);
             }
         }
@@ -78,18 +78,18 @@ internal sealed class RowGroups(IReadOnlyList<RowAggregate> aggregates)
     /// <summary>
     /// Adds a term to a sum. If that fails, for example on overflow, a partial sum is emitted as a separate row.
     /// </summary>
-    private void AddTerm(ref Total total, in Cell term, ReadOnlySpan<byte> group, int index, ByteWriter output)
+    private void AddTerm(ref Accumulator total, in Cell term, ReadOnlySpan<byte> group, int index, ByteWriter output)
     {
         if (term.Kind == CellKind.Decimal)
         {
-            _heldBytes += total.Decimals is null ? BytesPerDecimalSum : 0;
+            _extraBytes += total.Decimals is null ? BytesPerDecimalSum : 0;
             if (!(total.Decimals ??= new DecimalSum()).TryAdd(term.Bytes))
                 WritePartialSum(group, index, term, output);
         }
         else if (!total.TryAdd(term))
         {
             WritePartialSum(group, index, total.Sum, output);
-            total = new Total { Count = total.Count };
+            total = new Accumulator { Count = total.Count };
             total.TryAdd(term);
         }
     }
@@ -106,16 +106,16 @@ internal sealed class RowGroups(IReadOnlyList<RowAggregate> aggregates)
         to.Write(group);
         foreach (RowAggregate aggregate in _aggregates)
         {
-            Cell cell = aggregate.AggregateKind == AggregateKind.Rows ? Cell.Of(1L) : Cell.At(row[starts[aggregate.Column]..]);
+            Cell cell = aggregate.AggregateKind == AggregateKind.Rows ? Cell.Of(1L) : Cell.Decode(row[starts[aggregate.Column]..]);
             (aggregate.AggregateKind <= AggregateKind.Count ? Cell.Of(cell.IsNull ? 0L : 1L) : cell).Write(to);
         }
     }
 
-    private void KeepExtreme(ref byte[]? extreme, ReadOnlySpan<byte> encoded, int sign)
+    private void UpdateMinOrMax(ref byte[]? extreme, ReadOnlySpan<byte> encoded, int sign)
     {
-        if (extreme is not null && Math.Sign(Cell.Compare(Cell.At(encoded), Cell.At(extreme))) != sign)
+        if (extreme is not null && Math.Sign(Cell.Compare(Cell.Decode(encoded), Cell.Decode(extreme))) != sign)
             return;
-        _heldBytes += encoded.Length - (extreme?.Length ?? 0);
+        _extraBytes += encoded.Length - (extreme?.Length ?? 0);
         if (extreme?.Length != encoded.Length)
             extreme = new byte[encoded.Length];
         encoded.CopyTo(extreme);
@@ -125,10 +125,10 @@ internal sealed class RowGroups(IReadOnlyList<RowAggregate> aggregates)
     /// The state of one aggregate. Integers and decimals are summed exactly, and doubles with Neumaier's compensated
     /// summation.
     /// </summary>
-    private struct Total
+    private struct Accumulator
     {
         public long Count, IntegerSum;
-        public byte[]? Extreme;
+        public byte[]? MinOrMax;
         public DecimalSum? Decimals;
         private double _realSum, _compensation;
         private bool _hasReals;

@@ -14,27 +14,27 @@ public sealed class RowProcessor
     private readonly RowScan _scan;
     private readonly RowFilter[] _filters;
     private readonly RowGroups? _groups;
-    private readonly FirstRows? _topRows;
+    private readonly TopRowHeap? _topRows;
     private readonly ByteWriter _row = new(), _rows = new();
-    private readonly int[] _starts;
+    private readonly int[] _cellOffsets;
     private readonly List<int> _mismatches = [];
     private int _cells;
-    private long _taken;
+    private long _outputRows;
 
     /// <exception cref="SearchException">A column has an invalid JSONPath.</exception>
     public RowProcessor(RowScan scan)
     {
         (_scan, _filters, Columns) = (scan, [.. scan.Filters], new ColumnReader(scan));
         _groups = scan.Aggregates.Count > 0 ? new RowGroups(scan.Aggregates) : null;
-        _topRows = scan.Order.Count > 0 && _groups is null ? new FirstRows(scan.Order, scan.Limit) : null;
-        _starts = new int[scan.Columns.Count + 1];
+        _topRows = scan.Order.Count > 0 && _groups is null ? new TopRowHeap(scan.Order, scan.Limit) : null;
+        _cellOffsets = new int[scan.Columns.Count + 1];
     }
 
     /// <summary>The number of rows examined, including those that the filters rejected.</summary>
     public long RowsRead { get; private set; }
 
     /// <summary>Whether the limit is reached, so that further rows cannot change the result.</summary>
-    public bool IsFull => _taken >= _scan.Limit;
+    public bool IsFull => _outputRows >= _scan.Limit;
 
     public bool IsTooLarge => _rows.Length + (_groups?.Bytes ?? _topRows?.Bytes ?? 0) > _scan.BytesMax;
 
@@ -45,7 +45,7 @@ public sealed class RowProcessor
     {
         BeginRow();
         _mismatches.Clear();
-        for (int index = 0; index < _starts.Length - 1; index++)
+        for (int index = 0; index < _cellOffsets.Length - 1; index++)
         {
             Add(Columns.Read(index, key, kind, document));
             if (Columns.IsMismatch)
@@ -92,7 +92,7 @@ public sealed class RowProcessor
     public void Add(in Cell cell)
     {
         cell.Write(_row);
-        _starts[++_cells] = _row.Length;
+        _cellOffsets[++_cells] = _row.Length;
     }
 
     public void EndRow()
@@ -101,13 +101,13 @@ public sealed class RowProcessor
         ReadOnlySpan<byte> row = _row.Written;
         foreach (RowFilter filter in _filters)
         {
-            if (!filter.Accepts(Cell.At(row[_starts[filter.Column]..])))
+            if (!filter.Accepts(Cell.Decode(row[_cellOffsets[filter.Column]..])))
                 return;
         }
-        ReadOnlySpan<byte> output = row[.._starts[_scan.OutputCount]];
+        ReadOnlySpan<byte> output = row[.._cellOffsets[_scan.OutputCount]];
         if (_groups is not null)
         {
-            _groups.Add(output, row, _starts, _rows);
+            _groups.Add(output, row, _cellOffsets, _rows);
         }
         else if (_topRows is not null)
         {
@@ -116,17 +116,17 @@ public sealed class RowProcessor
         else if (!IsFull)
         {
             _rows.Write(output);
-            _taken++;
+            _outputRows++;
         }
     }
 
     /// <summary>
     /// Whether a filter on this column may treat a value of the wrong type as null, and so exclude its row.
     /// </summary>
-    private bool FiltersMismatches(int column) =>
-        (_scan.Checks & TypeChecks.Deciding) == 0 && !TypeMismatches.IsGuess(_scan, _scan.Columns[column].ReadType);
+    private bool MayFilterOutMismatch(int column) =>
+        (_scan.Checks & TypeChecks.StrictFilters) == 0 && !TypeMismatches.IsTypeInferred(_scan, _scan.Columns[column].ReadType);
 
     private bool MayAccept(RowFilter filter) =>
-        (_mismatches.Contains(filter.Column) && !FiltersMismatches(filter.Column))
-        || filter.Accepts(Cell.At(_row.Written[_starts[filter.Column]..]));
+        (_mismatches.Contains(filter.Column) && !MayFilterOutMismatch(filter.Column))
+        || filter.Accepts(Cell.Decode(_row.Written[_cellOffsets[filter.Column]..]));
 }

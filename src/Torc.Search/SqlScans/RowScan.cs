@@ -13,14 +13,14 @@ public enum Origin : byte
     Field = 0,
 
     /// <summary>The key without the table's prefix.</summary>
-    Key = 1,
+    KeyWithoutPrefix = 1,
     WholeKey = 2,
 
     /// <summary>The entire value of a string or JSON key, or all fields of a hash as a JSON object.</summary>
     Document = 3,
 
     /// <summary>The key's <see cref="DocumentKind"/>.</summary>
-    Kind = 4,
+    KeyType = 4,
 }
 
 /// <summary>The type to which a stored value is converted. A value that cannot be converted reads as null.</summary>
@@ -101,7 +101,7 @@ public sealed record RowScan(IReadOnlyList<RowColumn> Columns, int OutputCount)
     public const string TooLargeError = "ERR the rows are too many for one reply";
 
     /// <summary>The type of the keys that belong to the table, or null for any type.</summary>
-    public DocumentKind? Kind { get; init; }
+    public DocumentKind? KeyType { get; init; }
 
     public int PrefixLength { get; init; }
 
@@ -145,7 +145,7 @@ public sealed record RowScan(IReadOnlyList<RowColumn> Columns, int OutputCount)
             order.Add(new RowOrder(from.ReadUInt16(), from.ReadByte() != 0, from.ReadByte() != 0));
         var scan = new RowScan(columns, from.ReadUInt16())
         {
-            Kind = (DocumentKind)from.ReadByte() is var kind && Enum.IsDefined(kind) ? kind : null,
+            KeyType = (DocumentKind)from.ReadByte() is var kind && Enum.IsDefined(kind) ? kind : null,
             PrefixLength = (int)from.ReadUInt32(),
             Limit = from.ReadInt64(),
             BytesMax = (int)from.ReadUInt32(),
@@ -154,7 +154,7 @@ public sealed record RowScan(IReadOnlyList<RowColumn> Columns, int OutputCount)
             Aggregates = aggregates,
             Order = order,
         };
-        return from.Complete && scan.IsValid ? scan : null;
+        return from.IsFullyRead && scan.IsValid ? scan : null;
     }
 
     public byte[] Encode()
@@ -179,7 +179,7 @@ public sealed record RowScan(IReadOnlyList<RowColumn> Columns, int OutputCount)
             to.Write([by.IsDescending ? (byte)1 : (byte)0, by.AreNullsFirst ? (byte)1 : (byte)0]);
         }
         to.WriteUInt16((ushort)OutputCount);
-        to.WriteByte((byte?)Kind ?? byte.MaxValue);
+        to.WriteByte((byte?)KeyType ?? byte.MaxValue);
         to.WriteUInt32((uint)PrefixLength);
         to.WriteInt64(Limit);
         to.WriteUInt32((uint)BytesMax);
@@ -193,6 +193,6 @@ public sealed record RowScan(IReadOnlyList<RowColumn> Columns, int OutputCount)
         && Filters.All(filter => filter.Column < Columns.Count && filter.IsValid)
         && Aggregates.All(aggregate => aggregate.AggregateKind == AggregateKind.Rows || (Enum.IsDefined(aggregate.AggregateKind) && aggregate.Column < Columns.Count))
         // Reject unknown flags.
-        && Checks <= (TypeChecks.ForChange | TypeChecks.Guessed | TypeChecks.Deciding)
+        && Checks <= (TypeChecks.ForWrite | TypeChecks.InferredTypes | TypeChecks.StrictFilters)
         && Order.All(by => by.Column < OutputCount);
 }

@@ -15,7 +15,7 @@ namespace Torc.Search.SqlScans;
 public sealed class RowsQuery(IndexDefinition definition, RowScan scan) : IndexQuery(IndexedFilters.QueryOf(definition, scan))
 {
     /// <summary>The index of the command argument that contains the encoded scan.</summary>
-    public const int ScanAt = 3;
+    public const int ScanArgumentIndex = 3;
 
     public const string InvalidScanError = "ERR invalid row scan: this command is internal to SQL, use TORC.SQL instead";
 
@@ -23,7 +23,7 @@ public sealed class RowsQuery(IndexDefinition definition, RowScan scan) : IndexQ
         IndexDefinition definition, CommandBuffer command, SearchLimits limits,
         [NotNullWhen(true)] out IndexQuery? request, [NotNullWhen(false)] out string? error) =>
         SearchException.Try<IndexQuery>(
-            () => new RowsQuery(definition, DecodeScan(command[ScanAt], limits) with { Kind = definition.On }),
+            () => new RowsQuery(definition, DecodeScan(command[ScanArgumentIndex], limits) with { KeyType = definition.KeyType }),
             out request, out error);
 
     /// <exception cref="SearchException">The bytes are not a valid scan.</exception>
@@ -45,12 +45,12 @@ public sealed class RowsQuery(IndexDefinition definition, RowScan scan) : IndexQ
     public override Partial? Decode(ReadOnlySpan<byte> bytes) =>
         throw new InvariantException("partial results of a row scan cannot be decoded");
 
-    internal override OrderedIndex? OrderIn(PartContents contents)
+    internal override OrderedIndex? FindOrderedIndex(PartContents contents)
     {
         if (scan is not { Order: [var first, ..], Aggregates: [], Limit: < long.MaxValue })
             return null;
         RowColumn column = scan.Columns[first.Column];
-        if (column.Origin == Origin.Key && contents.KeyOrders is { } keys && keys.PrefixLength == scan.PrefixLength)
+        if (column.Origin == Origin.KeyWithoutPrefix && contents.PrimaryKeyIndexes is { } keys && keys.PrefixLength == scan.PrefixLength)
             return column.ReadType switch { ReadType.Integer => keys.AsInteger, ReadType.Text => keys.AsText, _ => null };
         return IndexedFilters.StoredField(Definition, column) is { } field
             && (field.Type == FieldType.Numeric || column.ReadType == ReadType.Text)
@@ -85,7 +85,7 @@ public sealed class RowsQuery(IndexDefinition definition, RowScan scan) : IndexQ
         private readonly IndexedNumbers _numbers = new();
         private readonly RowColumn[] _columns = [.. scan.Columns];
         private readonly Field?[] _storedFields = [.. scan.Columns.Select(column => IndexedFilters.StoredField(definition, column))];
-        private readonly int _work = WorkPerCell * (1 + scan.Columns.Count + scan.Filters.Count + scan.Aggregates.Count);
+        private readonly int _workPerRow = WorkPerCell * (1 + scan.Columns.Count + scan.Filters.Count + scan.Aggregates.Count);
         private readonly int _firstSortColumn = scan.Order.Count > 0 ? scan.Order[0].Column : -1;
 
         public override Partial Result => new RowsPartial(_processor);
@@ -94,22 +94,22 @@ public sealed class RowsQuery(IndexDefinition definition, RowScan scan) : IndexQ
 
         internal override IRanking NewRanking() => _processor.NewRanking();
 
-        public override int Take(ReadOnlySpan<int> ids, Matches matches)
+        public override int Collect(ReadOnlySpan<int> ids, Matches matches)
         {
             int taken = 0;
-            for (; taken < ids.Length && !IsFull && (taken == 0 || !matches.IsSpent); taken++)
+            for (; taken < ids.Length && !IsFull && (taken == 0 || !matches.IsBudgetSpent); taken++)
             {
-                matches.Spend(1);
+                matches.ChargeWork(1);
                 if (IsBeyondLimit(ids[taken], matches))
                     continue;
-                matches.Spend(_work);
+                matches.ChargeWork(_workPerRow);
                 if (TryAddFromIndex(ids[taken], matches))
                     continue;
                 DocumentRead read = matches.Read(ids[taken], _processor.Columns.FieldsRead, out Document document);
                 if (read == DocumentRead.Pending)
                     break;
                 if (read == DocumentRead.Found)
-                    _processor.Add(matches.Key(ids[taken]), definition.On, document);
+                    _processor.Add(matches.Key(ids[taken]), definition.KeyType, document);
             }
             return _processor.IsTooLarge ? throw new SearchException(RowScan.TooLargeError) : taken;
         }
@@ -123,8 +123,8 @@ public sealed class RowsQuery(IndexDefinition definition, RowScan scan) : IndexQ
         /// Whether the document must be read, either because its value is not indexed or to apply the scan's type
         /// checks.
         /// </summary>
-        private bool NeedsRow(int id, Field field, ReadType readType, Matches matches) =>
-            matches.Contents.Fields[field.Number].Unindexed.Contains(id)
+        private bool MustReadDocument(int id, Field field, ReadType readType, Matches matches) =>
+            matches.IndexContents.Fields[field.Number].Unindexed.Contains(id)
             || (scan.Checks != TypeChecks.None && readType != ReadType.Text && !IsValidNumber(id, field, readType, matches));
 
         private bool IsValidNumber(int id, Field field, ReadType readType, Matches matches) => !definition.IsJson
@@ -139,9 +139,9 @@ public sealed class RowsQuery(IndexDefinition definition, RowScan scan) : IndexQ
                 {
                     if (_columns[index].Origin is Origin.Field or Origin.Document)
                         return false;
-                    _processor.Add(_processor.Columns.Read(index, matches.Key(id), definition.On, default));
+                    _processor.Add(_processor.Columns.Read(index, matches.Key(id), definition.KeyType, default));
                 }
-                else if (NeedsRow(id, field, _columns[index].ReadType, matches))
+                else if (MustReadDocument(id, field, _columns[index].ReadType, matches))
                 {
                     return false;
                 }
@@ -154,10 +154,10 @@ public sealed class RowsQuery(IndexDefinition definition, RowScan scan) : IndexQ
                 else
                 {
                     ReadOnlySpan<byte> text = matches.Text(id, field);
-                    int count = text.IsEmpty || definition.IsJson ? matches.Count(id, field) : 1;
+                    int count = text.IsEmpty || definition.IsJson ? matches.ValueCount(id, field) : 1;
                     if (count > 1)
                         return false;
-                    matches.Spend(text.Length / 16);
+                    matches.ChargeWork(text.Length / 16);
                     _processor.Add(count == 0 ? default : StoredValues.Read(text, _columns[index]));
                 }
             }

@@ -13,18 +13,18 @@ public enum TypeChecks : byte
     None = 0,
 
     /// <summary>The statement modifies data, so a mismatch in a row that passes the filters is an error.</summary>
-    ForChange = 1,
+    ForWrite = 1,
 
     /// <summary>
     /// The column types are inferred, so a mismatch is an error unless a filter on another column excludes the row.
     /// </summary>
-    Guessed = 2,
+    InferredTypes = 2,
 
     /// <summary>
     /// The scanned rows determine the outcome for other rows, as in a NOT IN subquery, so a filter on a mismatched
     /// value must not silently exclude its row.
     /// </summary>
-    Deciding = 4,
+    StrictFilters = 4,
 }
 
 /// <summary>
@@ -37,8 +37,8 @@ public static class TypeMismatches
 
     private const int ShownKeyBytesMax = 200;
 
-    internal static bool IsGuess(RowScan scan, ReadType readType) =>
-        (scan.Checks & TypeChecks.Guessed) != 0 && readType is not (ReadType.Text or ReadType.Json);
+    internal static bool IsTypeInferred(RowScan scan, ReadType readType) =>
+        (scan.Checks & TypeChecks.InferredTypes) != 0 && readType is not (ReadType.Text or ReadType.Json);
 
     /// <summary>False for a text such as 01234 or 1e5, which would change if it were read as a number.</summary>
     internal static bool IsPlainNumber(ReadOnlySpan<byte> text)
@@ -55,7 +55,7 @@ public static class TypeMismatches
     internal static SearchException Error(RowScan scan, ReadOnlySpan<byte> key, RowColumn column)
     {
         string shown = Encoding.UTF8.GetString(key[..Math.Min(key.Length, ShownKeyBytesMax)]);
-        string type = IsGuess(scan, column.ReadType) ? "the type guessed for" : "the type of";
+        string type = IsTypeInferred(scan, column.ReadType) ? "the type guessed for" : "the type of";
         return new SearchException(
             $"{ErrorStart}field \"{column.Path}\" of key \"{shown}\" does not fit {type} its column");
     }

@@ -13,10 +13,10 @@ internal static class Paging
     public const int Shift = 10;
     public const int Size = 1 << Shift;
     public const int Mask = Size - 1;
-    public const int Words = Size / 64;
+    public const int WordsPerPage = Size / 64;
 
     /// <summary>A sentinel that is greater than every ID.</summary>
-    public const int End = int.MaxValue;
+    public const int EndOfIds = int.MaxValue;
 
     /// <summary>Prefetches a value into the CPU cache. Several overlapping loads take little longer than one.</summary>
     public static unsafe void Prefetch<T>(ref T value)
@@ -43,7 +43,7 @@ internal sealed class Column<T>(T absent = default)
     /// The two branches are kept separate because the JIT would otherwise add a null check that touches the page's
     /// header.
     /// </remarks>
-    public ref T At(int number) => ref Page(number) is { } page ? ref Element(page, number) : ref Element(NewPage(number >> Paging.Shift), number);
+    public ref T RefAt(int number) => ref Page(number) is { } page ? ref Element(page, number) : ref Element(NewPage(number >> Paging.Shift), number);
 
     public void Prefetch(int number)
     {

@@ -37,11 +37,11 @@ internal sealed class DoubleColumn
         if (values.Length > 1 || _additional[id].Length > 0)
         {
             _heap.Free(_additional[id]);
-            _additional.At(id) = values.Length > 1 ? _heap.Add(values[1..]) : default;
+            _additional.RefAt(id) = values.Length > 1 ? _heap.Add(values[1..]) : default;
         }
         if (values.IsEmpty && _first.Page(id) is null)
             return;
-        _first.At(id) = values.IsEmpty ? double.NaN : values[0];
+        _first.RefAt(id) = values.IsEmpty ? double.NaN : values[0];
         int page = id >> Paging.Shift;
         while (_bounds.Count <= page)
             _bounds.Add((double.PositiveInfinity, double.NegativeInfinity));
@@ -60,7 +60,7 @@ internal sealed class DoubleColumn
     {
         int page = from >> Paging.Shift;
         if (page >= _bounds.Count)
-            return Paging.End;
+            return Paging.EndOfIds;
         return _bounds[page].Min <= max && _bounds[page].Max >= min ? from : (page + 1) << Paging.Shift;
     }
 

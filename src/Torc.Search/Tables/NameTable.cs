@@ -29,13 +29,13 @@ internal sealed class NameTable(ulong seed)
     public int Count { get; private set; }
 
     /// <summary>An exclusive upper bound on all IDs that have been assigned.</summary>
-    public int End { get; private set; }
+    public int IdLimit { get; private set; }
 
     /// <summary>Incremented whenever a name is added or removed.</summary>
-    public long Epoch { get; private set; }
+    public long ChangeCount { get; private set; }
 
     /// <summary>The number of removals so far. As long as it is unchanged, each ID refers to the same name.</summary>
-    public long Removals => (Epoch - Count) / 2;
+    public long Removals => (ChangeCount - Count) / 2;
 
     public long Bytes => (long)Count * BytesPerName + _texts.Bytes;
 
@@ -61,12 +61,12 @@ internal sealed class NameTable(ulong seed)
         isNew = slot.IsEmpty;
         if (!isNew)
             return slot.Number;
-        int number = _free >= 0 ? _free : End++;
+        int number = _free >= 0 ? _free : IdLimit++;
         _free = (int)(-2 - _entries[number]);
-        _entries.At(number) = _texts.Add(name).Value;
+        _entries.RefAt(number) = _texts.Add(name).Value;
         slot = new Slot(hash, number + 1);
         Count++;
-        Epoch++;
+        ChangeCount++;
         if (++segment.Count > SegmentNamesMax)
             Split(segment, hash);
         return number;
@@ -91,9 +91,9 @@ internal sealed class NameTable(ulong seed)
         slots[hole] = default;
         segment.Count--;
         _texts.Free(new Blob(_entries[number]));
-        (_entries.At(number), _free) = (-2L - _free, number);
+        (_entries.RefAt(number), _free) = (-2L - _free, number);
         Count--;
-        Epoch++;
+        ChangeCount++;
     }
 
     public uint Hash(ReadOnlySpan<byte> name) => (uint)StableHash.Hash64(name, seed);

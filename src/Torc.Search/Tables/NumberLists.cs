@@ -21,12 +21,12 @@ internal sealed class NumberLists
             long entry = _entries[id];
             if (entry >= 0)
                 return _heap.As<int>(new Blob(entry));
-            return MemoryMarshal.Cast<long, int>(new ReadOnlySpan<long>(in _entries.At(id))).Slice(BitConverter.IsLittleEndian ? 0 : 1, 1);
+            return MemoryMarshal.Cast<long, int>(new ReadOnlySpan<long>(in _entries.RefAt(id))).Slice(BitConverter.IsLittleEndian ? 0 : 1, 1);
         }
     }
 
     /// <summary>Returns the element of a single-element list, -1 for an empty list, or -2 for a longer list.</summary>
-    public int Only(int id) => _entries[id] switch
+    public int SingleOrNegative(int id) => _entries[id] switch
     {
         0 => -1,
         > 0 => -2,
@@ -42,7 +42,7 @@ internal sealed class NumberLists
             return;
         if (old > 0)
             _heap.Free(new Blob(old));
-        _entries.At(id) = numbers.Length == 1 ? long.MinValue | (uint)numbers[0] : _heap.Add(numbers).Value;
+        _entries.RefAt(id) = numbers.Length == 1 ? long.MinValue | (uint)numbers[0] : _heap.Add(numbers).Value;
         _count += (numbers.IsEmpty ? 0 : 1) - (old == 0 ? 0 : 1);
     }
 }

@@ -24,7 +24,7 @@ internal sealed class NumberSets
     public long Bytes => _bytes + _small.Bytes;
 
     /// <summary>The total number of members in all sets.</summary>
-    public long Members { get; private set; }
+    public long TotalMembers { get; private set; }
 
     public int Count(int set) => _sets[set].Count;
 
@@ -46,11 +46,11 @@ internal sealed class NumberSets
     /// Returns the next contiguous run of members at or after <paramref name="from"/>, which is empty only if there are
     /// no more. The span is valid until the next modification.
     /// </summary>
-    public ReadOnlySpan<int> From(int set, int from)
+    public ReadOnlySpan<int> BlockFrom(int set, int from)
     {
         if (_sets[set].Count == 0)
             return default;
-        ref Set found = ref _sets.At(set);
+        ref Set found = ref _sets.RefAt(set);
         if (found.Count == 1 || found.Buffer.Length > 0)
         {
             ReadOnlySpan<int> members = found.Count == 1 ? new ReadOnlySpan<int>(in found.Inline) : _small.As<int>(found.Buffer)[..found.Count];
@@ -62,7 +62,7 @@ internal sealed class NumberSets
         return rest.IsEmpty && index + 1 < blocks.Length ? blocks[index + 1].Members : rest;
     }
 
-    public int Next(int set, int from) => From(set, from) is [int first, ..] ? first : Paging.End;
+    public int Next(int set, int from) => BlockFrom(set, from) is [int first, ..] ? first : Paging.EndOfIds;
 
     /// <summary>
     /// Sets the members' bits in a window, which is a bitmap of consecutive IDs. Returns the estimated cost, in units
@@ -71,7 +71,7 @@ internal sealed class NumberSets
     public int AddTo(int set, Window window)
     {
         int work = 4;
-        for (ReadOnlySpan<int> members = From(set, window.Start); !members.IsEmpty; members = From(set, members[^1] + 1))
+        for (ReadOnlySpan<int> members = BlockFrom(set, window.Start); !members.IsEmpty; members = BlockFrom(set, members[^1] + 1))
         {
             foreach (int member in members)
             {
@@ -87,8 +87,8 @@ internal sealed class NumberSets
     /// <summary>Adds a number, which must not already be in the set.</summary>
     public void Add(int set, int number)
     {
-        ref Set found = ref _sets.At(set);
-        Members++;
+        ref Set found = ref _sets.RefAt(set);
+        TotalMembers++;
         if (found.Count == 0)
         {
             found = new Set { Count = 1, Inline = number };
@@ -107,8 +107,8 @@ internal sealed class NumberSets
     /// <summary>Removes a number, which must be in the set.</summary>
     public void Remove(int set, int number)
     {
-        ref Set found = ref _sets.At(set);
-        Members--;
+        ref Set found = ref _sets.RefAt(set);
+        TotalMembers--;
         if (found.Count == 1)
             _bytes -= BytesPerSet;
         else if (found.Buffer.Length > 0)

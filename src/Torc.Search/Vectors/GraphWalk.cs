@@ -11,7 +11,7 @@ internal sealed class GraphWalk
     private readonly byte[] _target;
     private readonly int _breadth;
     private readonly int _fullBreadthLevel;
-    private readonly Func<int, bool>? _admits;
+    private readonly Func<int, bool>? _filter;
     private readonly HashSet<int> _visited = [];
     private readonly PriorityQueue<int, double> _toExpand = new();
 
@@ -21,10 +21,10 @@ internal sealed class GraphWalk
     /// <param name="fullBreadthLevel">
     /// The highest level that is searched at full breadth. Higher levels keep only the nearest node.
     /// </param>
-    /// <param name="admits">An optional filter. On level 0, nodes that fail it are traversed but not returned.</param>
-    public GraphWalk(NeighborGraph graph, byte[] target, int breadth, int fullBreadthLevel, Func<int, bool>? admits)
+    /// <param name="filter">An optional filter. On level 0, nodes that fail it are traversed but not returned.</param>
+    public GraphWalk(NeighborGraph graph, byte[] target, int breadth, int fullBreadthLevel, Func<int, bool>? filter)
     {
-        (_graph, _target, _breadth, _fullBreadthLevel, _admits) = (graph, target, breadth, fullBreadthLevel, admits);
+        (_graph, _target, _breadth, _fullBreadthLevel, _filter) = (graph, target, breadth, fullBreadthLevel, filter);
         (int entry, Level) = graph.Entry;
         Visit(entry);
     }
@@ -77,7 +77,7 @@ internal sealed class GraphWalk
         if (_found.Count >= Breadth && distance >= CutoffDistance)
             return;
         _toExpand.Enqueue(id, distance);
-        if (Level == 0 && _admits is not null && !_graph.MayAdmit(id, _admits))
+        if (Level == 0 && _filter is not null && !_graph.MayPassFilter(id, _filter))
             return;
         _found.Enqueue(id, -distance);
         if (_found.Count > Breadth)

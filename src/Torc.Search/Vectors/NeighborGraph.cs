@@ -7,7 +7,7 @@ namespace Torc.Search.Vectors;
 /// An HNSW graph (Malkov and Yashunin, 2016). Linking a vector costs about a thousand times as much as a write, so a
 /// write only queues the document. <see cref="RelinkNext"/> links it later, and until then queries compare it directly.
 /// A node's level is derived from its ID, so a stale edge to a reused ID is still valid, and is merely a long edge.
-/// Duplicate vectors share one node (<see cref="CopyGroups"/>). As separate nodes, they would use up each other's edges
+/// Duplicate vectors share one node (<see cref="DuplicateGroups"/>). As separate nodes, they would use up each other's edges
 /// and fill the candidate list of every search that reaches them, which cuts off the rest of the graph.
 /// </summary>
 internal sealed class NeighborGraph(VectorStore vectors, ulong seed)
@@ -20,25 +20,25 @@ internal sealed class NeighborGraph(VectorStore vectors, ulong seed)
     /// <summary>
     /// The nodes of each level, and their edge lists. An edge list is a count followed by neighbor IDs.
     /// </summary>
-    private readonly List<(Bits Members, Column<Blob> Links)> _levels = [];
+    private readonly List<(BitSet Members, Column<Blob> Links)> _levels = [];
     private readonly BlobHeap _heap = new();
-    private readonly Bits _changed = new();
-    private readonly CopyGroups _copies = new(vectors);
+    private readonly BitSet _changed = new();
+    private readonly DuplicateGroups _duplicates = new(vectors);
 
     public VectorStore Vectors { get; } = vectors;
 
     /// <summary>
     /// The documents that the graph cannot reach: those that are not linked yet, and those with several vectors.
     /// </summary>
-    public Bits Unlinked { get; } = new();
+    public BitSet Unlinked { get; } = new();
 
     public bool HasWork => _changed.Count > 0;
 
     /// <summary>The number of linked documents, including duplicates.</summary>
-    public int Count => (_levels.Count == 0 ? 0 : _levels[0].Members.Count) + _copies.Count;
+    public int Count => (_levels.Count == 0 ? 0 : _levels[0].Members.Count) + _duplicates.Count;
 
     /// <summary>The estimated memory use, with 24 bytes of overhead per document.</summary>
-    public long Bytes => _heap.Bytes + Count * 24L + _copies.Bytes;
+    public long Bytes => _heap.Bytes + Count * 24L + _duplicates.Bytes;
 
     /// <summary>
     /// The entry point of a search, which is a node on the highest non-empty level. The level is -1 if the graph is
@@ -58,21 +58,21 @@ internal sealed class NeighborGraph(VectorStore vectors, ulong seed)
     /// <summary>Returns a node's neighbors on a level, which may include nodes that have since been removed.</summary>
     public Span<int> Neighbors(int id, int level) => _heap.As<int>(_levels[level].Links[id]) is { IsEmpty: false } links ? links.Slice(1, links[0]) : default;
 
-    /// <inheritdoc cref="CopyGroups.MembersOf"/>
-    public IEnumerable<int> WithCopies(int id) => _copies.MembersOf(id);
+    /// <inheritdoc cref="DuplicateGroups.MembersOf"/>
+    public IEnumerable<int> WithDuplicates(int id) => _duplicates.MembersOf(id);
 
-    /// <inheritdoc cref="CopyGroups.MayAdmit"/>
-    public bool MayAdmit(int id, Func<int, bool> admits) => _copies.MayAdmit(id, admits);
+    /// <inheritdoc cref="DuplicateGroups.MayPassFilter"/>
+    public bool MayPassFilter(int id, Func<int, bool> filter) => _duplicates.MayPassFilter(id, filter);
 
-    public void Changed(int id)
+    public void MarkChanged(int id)
     {
         bool leadsGroup = IsLinked(id) || _changed.Contains(id);
-        if (_copies.Remove(id) is { } successor && leadsGroup)
+        if (_duplicates.Remove(id) is { } successor && leadsGroup)
         {
             _changed.Add(successor);
             Unlinked.Add(successor);
         }
-        foreach ((Bits members, _) in _levels)
+        foreach ((BitSet members, _) in _levels)
             members.Remove(id);
         _changed.Add(id);
         if (Vectors[id].IsEmpty)
@@ -92,17 +92,17 @@ internal sealed class NeighborGraph(VectorStore vectors, ulong seed)
             distances += Unlink(id, level);
         if (Vectors[id].Length == Vectors.VectorBytes)
             distances += Link(id, top);
-        return distances * Vectors.Work;
+        return distances * Vectors.WorkPerDistance;
     }
 
     /// <summary>Draws a node's level from HNSW's exponential distribution, using 53 bits of a hash.</summary>
     private int LevelOf(int id)
     {
         double uniform = ((StableHash.Combine(seed, (ulong)id) >> 11) + 1) / (double)(1UL << 53);
-        return Math.Min((int)(-Math.Log(uniform) / Math.Log(Vectors.Options.Links)), LevelsMax - 1);
+        return Math.Min((int)(-Math.Log(uniform) / Math.Log(Vectors.Options.NeighborsMax)), LevelsMax - 1);
     }
 
-    private int LinksMax(int level) => Vectors.Options.Links * (level == 0 ? 2 : 1);
+    private int LinksMax(int level) => Vectors.Options.NeighborsMax * (level == 0 ? 2 : 1);
 
     /// <summary>
     /// Removes a node's edges on a level. Each neighbor's edge to the node is redirected to the nearest of the node's
@@ -117,7 +117,7 @@ internal sealed class NeighborGraph(VectorStore vectors, ulong seed)
             Span<int> links = IsLinked(neighbor) ? Neighbors(neighbor, level) : default;
             int slot = links.IndexOf(id);
             double least = double.PositiveInfinity;
-            foreach (int other in slot < 0 || distances * Vectors.Work > LinkWorkMax ? default : former)
+            foreach (int other in slot < 0 || distances * Vectors.WorkPerDistance > LinkWorkMax ? default : former)
             {
                 if (other == neighbor || !IsLinked(other) || links.Contains(other))
                     continue;
@@ -127,33 +127,33 @@ internal sealed class NeighborGraph(VectorStore vectors, ulong seed)
             }
         }
         _heap.Free(_levels[level].Links[id]);
-        _levels[level].Links.At(id) = default;
+        _levels[level].Links.RefAt(id) = default;
         return distances;
     }
 
     private int Link(int id, int top)
     {
         Unlinked.Remove(id);
-        if (_copies.TryJoinIdentical(id))
+        if (_duplicates.TryJoinIdentical(id))
             return 1;
         var candidates = new (double Distance, int Id)[top + 1][];
         int distances = FindCandidates(id, candidates);
         if (candidates[0] is [var nearest, ..] && Vectors.IsRoundingError(id, nearest.Distance))
         {
-            _copies.Join(id, nearest.Id);
+            _duplicates.Join(id, nearest.Id);
             return distances;
         }
         while (_levels.Count <= top)
-            _levels.Add((new Bits(), new Column<Blob>()));
+            _levels.Add((new BitSet(), new Column<Blob>()));
         for (int level = 0; level <= top; level++)
         {
-            _levels[level].Links.At(id) = _heap.Allocate((1 + LinksMax(level)) * 4);
+            _levels[level].Links.RefAt(id) = _heap.Allocate((1 + LinksMax(level)) * 4);
             _heap.As<int>(_levels[level].Links[id])[0] = 0;
             distances += Connect(id, level, candidates[level] ?? []);
         }
         for (int level = 0; level <= top; level++)
             _levels[level].Members.Add(id);
-        _copies.AddNode(id);
+        _duplicates.AddNode(id);
         return distances;
     }
 
@@ -164,13 +164,13 @@ internal sealed class NeighborGraph(VectorStore vectors, ulong seed)
     {
         int top = candidates.Length - 1;
         int distances = 0;
-        var walk = new GraphWalk(this, Vectors[id].ToArray(), Vectors.Options.BuildBreadth, top, null);
+        var walk = new GraphWalk(this, Vectors[id].ToArray(), Vectors.Options.EfConstruction, top, null);
         for (; walk.Level >= 0; walk.Descend())
         {
             for (int work = 0; !walk.IsLevelDone && work < LinkWorkMax;)
             {
                 int compared = walk.Advance();
-                (distances, work) = (distances + compared, work + compared * Vectors.Work);
+                (distances, work) = (distances + compared, work + compared * Vectors.WorkPerDistance);
             }
             if (walk.Level <= top)
                 candidates[walk.Level] = walk.Found();
@@ -188,7 +188,7 @@ internal sealed class NeighborGraph(VectorStore vectors, ulong seed)
         int distances = 0;
         foreach ((double distance, int candidate) in candidates)
         {
-            if (links[0] == Vectors.Options.Links || distances * Vectors.Work > LinkWorkMax)
+            if (links[0] == Vectors.Options.NeighborsMax || distances * Vectors.WorkPerDistance > LinkWorkMax)
                 break;
             bool isCovered = false;
             for (int index = 1; index <= links[0] && !isCovered; index++, distances++)
@@ -211,7 +211,7 @@ internal sealed class NeighborGraph(VectorStore vectors, ulong seed)
         int distances = 0;
         foreach ((double distance, int candidate) in candidates)
         {
-            if (links[0] * 2 >= Vectors.Options.Links || distances * Vectors.Work > LinkWorkMax)
+            if (links[0] * 2 >= Vectors.Options.NeighborsMax || distances * Vectors.WorkPerDistance > LinkWorkMax)
                 break;
             if (links.Slice(1, links[0]).Contains(candidate))
                 continue;

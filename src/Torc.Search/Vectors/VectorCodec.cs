@@ -15,7 +15,7 @@ internal static class VectorCodec
     /// <summary>
     /// Appends the converted vector. Returns false if the input has the wrong size or a non-finite element.
     /// </summary>
-    public static bool TryPrepare(ReadOnlySpan<byte> vector, VectorOptions options, ByteWriter to)
+    public static bool TryConvert(ReadOnlySpan<byte> vector, VectorOptions options, ByteWriter to)
     {
         if (vector.Length != options.Bytes)
             return false;

@@ -20,7 +20,7 @@ internal sealed class VectorStore(VectorOptions options)
     public int VectorBytes { get; } = options.Dimensions * (options.Element == VectorElement.Float64 ? 8 : 4);
 
     /// <summary>The cost of computing one distance, in query work units of about 10 ns.</summary>
-    public int Work => 6 + VectorBytes / 128;
+    public int WorkPerDistance => 6 + VectorBytes / 128;
 
     public long Bytes => _heap.Bytes;
 
@@ -32,7 +32,7 @@ internal sealed class VectorStore(VectorOptions options)
         if (vectors.SequenceEqual(this[id]))
             return false;
         _heap.Free(_blobs[id]);
-        _blobs.At(id) = _heap.Add(vectors);
+        _blobs.RefAt(id) = _heap.Add(vectors);
         return true;
     }
 

@@ -49,6 +49,6 @@ internal static class Letters
     }
 
     /// <summary>Returns the length in bytes of the first character.</summary>
-    public static int FirstLength(ReadOnlySpan<byte> text) =>
+    public static int FirstCharBytes(ReadOnlySpan<byte> text) =>
         text[0] >= 0x80 && Rune.DecodeFromUtf8(text, out _, out int length) == OperationStatus.Done ? length : 1;
 }

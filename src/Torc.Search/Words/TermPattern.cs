@@ -22,7 +22,7 @@ internal sealed record TermPattern(PatternKind Kind, byte[] Text, int Distance =
     public const int TextBytesMax = 128;
 
     /// <summary>Returns the cost of testing one term, in query work units of about 10 ns.</summary>
-    public int Work(int termBytes) => 2 + (Kind is PatternKind.Wildcard or PatternKind.Fuzzy ? termBytes * (1 + Text.Length / 8) : termBytes / 64);
+    public int MatchCost(int termBytes) => 2 + (Kind is PatternKind.Wildcard or PatternKind.Fuzzy ? termBytes * (1 + Text.Length / 8) : termBytes / 64);
 
     public bool Matches(ReadOnlySpan<byte> term) => Kind switch
     {
@@ -42,11 +42,11 @@ internal sealed record TermPattern(PatternKind Kind, byte[] Text, int Distance =
             if (wanted == '*')
                 (afterStar, starEnd) = (++patternAt, at);
             else if (wanted == '?')
-                (patternAt, at) = (patternAt + 1, at + Letters.FirstLength(term[at..]));
+                (patternAt, at) = (patternAt + 1, at + Letters.FirstCharBytes(term[at..]));
             else if (wanted >= 0 && pattern[patternAt + escape] == term[at])
                 (patternAt, at) = (patternAt + escape + 1, at + 1);
             else if (afterStar >= 0)
-                (patternAt, at) = (afterStar, starEnd += Letters.FirstLength(term[starEnd..]));
+                (patternAt, at) = (afterStar, starEnd += Letters.FirstCharBytes(term[starEnd..]));
             else
                 return false;
         }
@@ -58,7 +58,7 @@ internal sealed record TermPattern(PatternKind Kind, byte[] Text, int Distance =
         int count = 0;
         while (!text.IsEmpty)
         {
-            int length = Letters.FirstLength(text), letter = 0;
+            int length = Letters.FirstCharBytes(text), letter = 0;
             foreach (byte part in text[..length])
                 letter = (letter << 8) | part;
             letters[count++] = letter;

@@ -26,9 +26,9 @@ internal ref struct WordReader(ReadOnlySpan<byte> text, ByteWriter scratch, bool
     /// <summary>Whether a reader that splits ideographs would cut this word.</summary>
     public static bool WouldSplit(ReadOnlySpan<byte> word)
     {
-        for (int at = 0; at < word.Length; at += Letters.FirstLength(word[at..]))
+        for (int at = 0; at < word.Length; at += Letters.FirstCharBytes(word[at..]))
         {
-            if (IsWideSeparator(word[at..]) || (IsIdeograph(word[at..]) && Letters.FirstLength(word) < word.Length))
+            if (IsWideSeparator(word[at..]) || (IsIdeograph(word[at..]) && Letters.FirstCharBytes(word) < word.Length))
                 return true;
         }
         return false;
@@ -38,7 +38,7 @@ internal ref struct WordReader(ReadOnlySpan<byte> text, ByteWriter scratch, bool
     {
         int at = End;
         while (at < _text.Length && !IsInWord(at))
-            at += Letters.FirstLength(_text[at..]);
+            at += Letters.FirstCharBytes(_text[at..]);
         Start = at;
         scratch.Clear();
         for (bool isAlone = false; !isAlone && at < _text.Length && IsInWord(at);)

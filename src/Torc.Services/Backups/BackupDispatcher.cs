@@ -23,7 +23,7 @@ internal sealed class BackupDispatcher(BackupHost host, KeyRing keys, ILogger lo
     private const int CallsMax = 8;
 
     private readonly BackupVerifier _verifier = new(keys, log.BackupTrouble);
-    private int _calls, _changes;
+    private int _calls, _changeLock;
 
     public void Begin(BackupCall call)
     {
@@ -34,9 +34,9 @@ internal sealed class BackupDispatcher(BackupHost host, KeyRing keys, ILogger lo
             using var reply = new ByteWriter();
             try
             {
-                BackupReplies.Write(reply, call.Words[0] == "status"
+                BackupReplies.Write(reply, call.Arguments[0] == "status"
                     ? Status()
-                    : await Task.Run(() => Execute(call.Words)).WaitAsync(TimeSpan.FromMilliseconds(TimeoutMs)),
+                    : await Task.Run(() => Execute(call.Arguments)).WaitAsync(TimeSpan.FromMilliseconds(TimeoutMs)),
                     call.Protocol);
             }
             catch (Exception error)
@@ -81,7 +81,7 @@ internal sealed class BackupDispatcher(BackupHost host, KeyRing keys, ILogger lo
     private async Task<object> Serialized(Func<Task<object>> change)
     {
         const int pauseMs = 10;
-        while (Interlocked.Exchange(ref _changes, 1) == 1)
+        while (Interlocked.Exchange(ref _changeLock, 1) == 1)
             await Task.Delay(pauseMs);
         try
         {
@@ -89,7 +89,7 @@ internal sealed class BackupDispatcher(BackupHost host, KeyRing keys, ILogger lo
         }
         finally
         {
-            Volatile.Write(ref _changes, 0);
+            Volatile.Write(ref _changeLock, 0);
         }
     }
 
@@ -155,7 +155,7 @@ internal sealed class BackupDispatcher(BackupHost host, KeyRing keys, ILogger lo
         {
             var nodes = new List<NodeOutcome>();
             foreach (Torc.Core.Maps.NodeInfo member in host.View.Map!.Nodes)
-                nodes.Add(await reader.Folder.Find<NodeOutcome>(
+                nodes.Add(await reader.Folder.ReadIfExists<NodeOutcome>(
                     BackupFolder.FileOf(BackupFolder.OutcomesOf(BackupFolder.NameOf(member)), request.Id))
                     ?? NodeOutcome.Of(member, "") with { IsUnderWay = true });
             backups.Add(BackupReplies.InProgress(request, nodes));

@@ -51,14 +51,14 @@ internal sealed class BackupHost : IDisposable
     private BackupHost(NodeHost host, DataDirectory directory, ILogger log)
     {
         (_host, _directory, _log) = (host, directory, log);
-        Destination = BackupDestination.Open(host.Settings.Now, RetryPolicy.ForNode);
+        Destination = BackupDestination.Open(host.Settings.Current, RetryPolicy.ForNode);
         _problems = new BackupProblems(log, _stopping.Token);
         // The number of shards may still change before the logs are opened.
         string[] shardPaths = [.. Enumerable.Range(0, SettingTable.ShardsMax).Select(directory.ShardPath)];
         _retained = new RetainedSegments(shardPaths, FolderIn(directory), directory.Identity.SegmentBytes,
-            usedBytes => Math.Min(host.Settings.Now.Get(BackupSettings.HeldBytesMax), (directory.FreeBytes + usedBytes) / 2));
-        directory.Retiring = _retained.Retire;
-        Throttle = new BackupThrottle(() => host.Settings.Now.Get(BackupSettings.BytesPerSecondMax), IsBusy);
+            usedBytes => Math.Min(host.Settings.Current.Get(BackupSettings.RetainedBytesMax), (directory.FreeBytes + usedBytes) / 2));
+        directory.BeforeSegmentRemoval = _retained.BeforeRemoval;
+        Throttle = new BackupThrottle(() => host.Settings.Current.Get(BackupSettings.BytesPerSecondMax), IsBusy);
         Dispatcher = new BackupDispatcher(this, directory.Encryption.Keys, log);
     }
 
@@ -79,23 +79,23 @@ internal sealed class BackupHost : IDisposable
         get
         {
             BackupCatalog catalog = _reader?.Current ?? BackupCatalog.Empty;
-            long goodMs = catalog.LastGood?.AskedMs ?? 0;
-            bool isOverdue = catalog.Policy.EveryMs > 0 && HostClock.Now.WallMs - (goodMs > 0 ? goodMs : _startedMs) > (2 * catalog.Policy.EveryMs) + OverdueMs;
-            string problem = _problems.MostSevere ?? Stall ?? (catalog.Problem.Length > 0 ? catalog.Problem
+            long lastGoodMs = catalog.LastGood?.AskedMs ?? 0;
+            bool isOverdue = catalog.Policy.EveryMs > 0 && HostClock.Now.WallMs - (lastGoodMs > 0 ? lastGoodMs : _startedMs) > (2 * catalog.Policy.EveryMs) + OverdueMs;
+            string problem = _problems.MostSevere ?? StallProblem ?? (catalog.Problem.Length > 0 ? catalog.Problem
                 : catalog.Backups is [.., Manifest last] && !catalog.IsGood(last) ? DescribeFailure(last)
-                : catalog.DamageFoundMs > goodMs
+                : catalog.DamageFoundMs > lastGoodMs
                     ? "a backup is damaged, and the latest backup may share its files; take a new one"
                 : catalog.FirstInFuture(HostClock.Now.WallMs) is { } ahead
                     ? $"backup {ahead.Id} is dated in the future, so no backup is scheduled until then; correct the "
                     + "clocks and remove it"
                 : isOverdue && catalog.Requests.Count == 0 ? "the scheduled backup is overdue" : _gapDetector.Problem);
             return new BackupState(
-                catalog.Policy, catalog.Requests is [BackupRequest request, ..] ? request.Id : "", goodMs,
-                _worker?.Snapshots.Archive is { BaseMs: > 0 } archive ? archive.SentMs : 0, isOverdue, problem)
+                catalog.Policy, catalog.Requests is [BackupRequest request, ..] ? request.Id : "", lastGoodMs,
+                _worker?.Snapshots.Archive is { LastBaseMs: > 0 } archive ? archive.UploadedUntilMs : 0, isOverdue, problem)
             {
-                HeldBytes = _retained.Bytes,
+                RetainedBytes = _retained.Bytes,
                 SentBytes = _worker?.Snapshots.Uploader.SentBytes ?? 0,
-                Gaps = _problems.Gaps,
+                ArchiveGaps = _problems.Gaps,
                 Failures = _problems.Failures,
             };
         }
@@ -105,10 +105,10 @@ internal sealed class BackupHost : IDisposable
     /// Describes a stalled archive, or is null. A hanging or slow destination causes no error, so it has to be detected
     /// separately.
     /// </summary>
-    private string? Stall => _worker?.Snapshots.Archive is not { BaseMs: > 0 } archive ? null
-        : _retained.IsLost ? BackupProblems.DescribeGap(archive.SentMs)
-        : archive.MsSinceUpload > StallMs + _host.Settings.Now.Get(BackupSettings.ArchiveIntervalMs)
-            ? $"the archive is behind: it ends at {TimeFormat.Timestamp(archive.SentMs)}"
+    private string? StallProblem => _worker?.Snapshots.Archive is not { LastBaseMs: > 0 } archive ? null
+        : _retained.HasLostSegments ? BackupProblems.DescribeGap(archive.UploadedUntilMs)
+        : archive.MsSinceUpload > StallMs + _host.Settings.Current.Get(BackupSettings.ArchiveIntervalMs)
+            ? $"the archive is behind: it ends at {TimeFormat.Timestamp(archive.UploadedUntilMs)}"
         : null;
 
     /// <summary>
@@ -126,7 +126,7 @@ internal sealed class BackupHost : IDisposable
     private bool HasCausalTime => _host.Uptime.TotalMilliseconds > _host.Parts.Clock.LeadMsMax
         || View.Peers.Length == 1 || View.Peers.Any(peer => peer.IsUp && peer.Node.Id != View.Self);
 
-    private int PollMs => Math.Min(PollMsMax, _host.Settings.Now.Get(BackupSettings.ArchiveIntervalMs));
+    private int PollMs => Math.Min(PollMsMax, _host.Settings.Current.Get(BackupSettings.ArchiveIntervalMs));
 
     /// <summary>
     /// Returns null if the node has no data directory or no backup destination. Call it before the logs are opened.
@@ -136,7 +136,7 @@ internal sealed class BackupHost : IDisposable
         if (directory is null)
             return null;
         RetainedSegments.RemoveAll(FolderIn(directory));
-        return host.Settings.Now.Get(BackupSettings.Destination).Length == 0 ? null : new BackupHost(host, directory, log);
+        return host.Settings.Current.Get(BackupSettings.Destination).Length == 0 ? null : new BackupHost(host, directory, log);
     }
 
     internal void Start() => _running = Task.Run(Run);
@@ -186,7 +186,7 @@ internal sealed class BackupHost : IDisposable
         var logs = new NodeLogs(_host, _retained, (int)_directory.Identity.SegmentBytes);
         var ledger = new UploadLedger(Path.Combine(FolderIn(_directory), "ledger.json"));
         ledger.ForgetShardsFrom(_directory.Identity.ShardCount);
-        var snapshots = new Snapshots(self, logs, ledger, Throttle, _directory.Encryption.Keys, () => _host.Settings.Now.Get(BackupSettings.ArchiveIntervalMs));
+        var snapshots = new Snapshots(self, logs, ledger, Throttle, _directory.Encryption.Keys, () => _host.Settings.Current.Get(BackupSettings.ArchiveIntervalMs));
         BackupWorker worker = _worker = new BackupWorker(self, folder, snapshots, logs, ledger, _problems);
         BackupCatalogReader reader = _reader = new BackupCatalogReader(folder);
         await Task.WhenAll(Task.Run(() => RunScheduler(reader, worker)), Task.Run(() => RunWorker(reader, worker)), Task.Run(WatchDisk));
@@ -207,7 +207,7 @@ internal sealed class BackupHost : IDisposable
                 await _gapDetector.Step(reader.Folder, catalog.Policy, View);
             });
             if (Self is not null && reader.Current is { } last)
-                await _problems.RunStep(BackupActivity.Expiry, () => scheduler.RemoveExpired(last, View, HostClock.Now.WallMs));
+                await _problems.RunStep(BackupActivity.BackupExpiry, () => scheduler.RemoveExpired(last, View, HostClock.Now.WallMs));
         }
         while (await Pause(PollMs));
     }

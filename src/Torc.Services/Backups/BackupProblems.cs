@@ -4,7 +4,7 @@ using Torc.Services.Backups.Repository;
 namespace Torc.Services.Backups;
 
 /// <summary>The areas in which backups can have a problem, from most to least severe.</summary>
-internal enum BackupActivity { Gap, Destination, Backup, Archive, Expiry, Removal }
+internal enum BackupActivity { ArchiveGap, Destination, Backup, Archive, BackupExpiry, FileRemoval }
 
 /// <summary>
 /// Tracks the current problems of a node's backups, and logs when each begins and ends. A backup failure never stops
@@ -55,11 +55,11 @@ internal sealed class BackupProblems(ILogger log, CancellationToken stopping)
     internal void RecordGap(long fromMs)
     {
         Interlocked.Increment(ref _gaps);
-        Set(BackupActivity.Gap, DescribeGap(fromMs));
+        Set(BackupActivity.ArchiveGap, DescribeGap(fromMs));
     }
 
     internal static string DescribeGap(long fromMs) =>
-        $"{Names[(int)BackupActivity.Gap]}: this node's data cannot be restored to a time after "
+        $"{Names[(int)BackupActivity.ArchiveGap]}: this node's data cannot be restored to a time after "
             + $"{TimeFormat.Timestamp(fromMs)}, because its log was not uploaded in time. Archiving restarts as soon as "
             + "possible";
 

@@ -15,34 +15,34 @@ internal sealed record BackupState(BackupPolicy Policy, string RunningId, long L
 {
     internal bool IsScheduled => Policy.EveryMs > 0;
 
-    internal bool Archives => Policy.Archives;
+    internal bool IsArchiving => Policy.Archives;
 
-    internal long HeldBytes { get; init; }
+    internal long RetainedBytes { get; init; }
 
     internal long SentBytes { get; init; }
 
-    internal long Gaps { get; init; }
+    internal long ArchiveGaps { get; init; }
 
     internal long Failures { get; init; }
 
     internal void WriteMetrics(PrometheusWriter to)
     {
         const double msPerSecond = 1_000;
-        to.Single("torc_backup_last_complete_timestamp_seconds", MetricType.Gauge,
+        to.WriteMetric("torc_backup_last_complete_timestamp_seconds", MetricType.Gauge,
             "Time at which the last complete backup was requested; 0 if there is none.", LastCompleteMs / msPerSecond);
-        to.Single("torc_backup_interval_seconds", MetricType.Gauge,
+        to.WriteMetric("torc_backup_interval_seconds", MetricType.Gauge,
             "Interval between scheduled backups; 0 if there is no schedule.", Policy.EveryMs / msPerSecond);
-        to.Single("torc_backup_problem", MetricType.Gauge,
+        to.WriteMetric("torc_backup_problem", MetricType.Gauge,
             "1 while backups have a problem; torc backup status shows it.", Problem.Length > 0 ? 1 : 0);
-        to.Single("torc_backup_archive_on", MetricType.Gauge, "1 while continuous archiving is enabled.",
-            Archives ? 1 : 0);
-        to.Single("torc_backup_archived_timestamp_seconds", MetricType.Gauge,
+        to.WriteMetric("torc_backup_archive_on", MetricType.Gauge, "1 while continuous archiving is enabled.",
+            IsArchiving ? 1 : 0);
+        to.WriteMetric("torc_backup_archived_timestamp_seconds", MetricType.Gauge,
             "Time up to which this node's log is archived; 0 if it has no archive.", ArchivedUntilMs / msPerSecond);
-        to.Single("torc_backup_archive_gaps_total", MetricType.Counter, "Gaps in this node's archive.", Gaps);
-        to.Single("torc_backup_sent_bytes_total", MetricType.Counter,
+        to.WriteMetric("torc_backup_archive_gaps_total", MetricType.Counter, "Gaps in this node's archive.", ArchiveGaps);
+        to.WriteMetric("torc_backup_sent_bytes_total", MetricType.Counter,
             "Bytes of segments uploaded to the backup destination.", SentBytes);
-        to.Single("torc_backup_held_bytes", MetricType.Gauge,
-            "Disk space used by segments that compaction has removed but that have not been uploaded yet.", HeldBytes);
-        to.Single("torc_backup_failures_total", MetricType.Counter, "Failed backup and archive operations.", Failures);
+        to.WriteMetric("torc_backup_held_bytes", MetricType.Gauge,
+            "Disk space used by segments that compaction has removed but that have not been uploaded yet.", RetainedBytes);
+        to.WriteMetric("torc_backup_failures_total", MetricType.Counter, "Failed backup and archive operations.", Failures);
     }
 }

@@ -35,7 +35,7 @@ internal sealed class BackupWorker(
     private const long FormerMemberGraceMs = 86_400_000;
 
     private readonly SemaphoreSlim _reportLock = new(1);
-    private readonly HashSet<string> _ended = [];
+    private readonly HashSet<string> _endedBackupIds = [];
     private volatile BackupCut? _currentCut;
     private (string Id, int Count) _tries = ("", 0);
     private (string Backups, long KeepMs, long AtMs) _lastSweep = ("", 0, 0);
@@ -44,15 +44,15 @@ internal sealed class BackupWorker(
 
     internal async Task Step(BackupCatalog catalog, ClusterView view)
     {
-        _ended.IntersectWith(catalog.Requests.Select(static request => request.Id));
+        _endedBackupIds.IntersectWith(catalog.Requests.Select(static request => request.Id));
         bool archives = catalog.Policy.Archives;
-        if (catalog.Requests.FirstOrDefault(request => !_ended.Contains(request.Id)) is { } request)
+        if (catalog.Requests.FirstOrDefault(request => !_endedBackupIds.Contains(request.Id)) is { } request)
             await problems.RunStep(BackupActivity.Backup, () => UploadSnapshot(request, catalog, archives && view.ClockIsTrusted));
         else if (catalog.Requests.Count == 0)
             problems.Clear(BackupActivity.Backup);
         await problems.RunStep(BackupActivity.Archive, () => MaintainArchive(catalog.Policy, view));
         if (view.ClockIsTrusted && IsSweepDue(catalog))
-            await problems.RunStep(BackupActivity.Removal, () => Sweep(catalog, view));
+            await problems.RunStep(BackupActivity.FileRemoval, () => Sweep(catalog, view));
     }
 
     /// <summary>
@@ -70,7 +70,7 @@ internal sealed class BackupWorker(
                 IsUnderWay = true,
                 DoneBytes = progress.DoneBytes,
                 ToldMs = HostClock.Now.WallMs, // the time of this report
-                EarliestCutMs = cut?.EarliestMs,
+                EarliestCutMs = cut?.EarliestCutMs,
             });
         }
     }
@@ -80,7 +80,7 @@ internal sealed class BackupWorker(
     {
         if (snapshots.Archive is not { } archive)
             return;
-        if (archive.BaseMs > 0)
+        if (archive.LastBaseMs > 0)
             await problems.RunStep(BackupActivity.Archive, () => archive.CatchUp(folder with { Cancelled = cancelled }));
         snapshots.EndArchive();
         snapshots.Uploader.EndUpload();
@@ -108,7 +108,7 @@ internal sealed class BackupWorker(
     {
         try
         {
-            return await folder.Find<NodeOutcome>(OutcomeFile(request)) is { IsUnderWay: false };
+            return await folder.ReadIfExists<NodeOutcome>(OutcomeFile(request)) is { IsUnderWay: false };
         }
         catch (CorruptFileException)
         {
@@ -152,7 +152,7 @@ internal sealed class BackupWorker(
             }
             await ReportOutcome(request, Outcome(snapshots.Progress));
         }
-        _ended.Add(request.Id);
+        _endedBackupIds.Add(request.Id);
     }
 
     private async Task MaintainArchive(BackupPolicy policy, ClusterView view)
@@ -161,23 +161,23 @@ internal sealed class BackupWorker(
         if (!policy.Archives)
         {
             await Finish(folder.Cancelled);
-            problems.Clear(BackupActivity.Gap);
+            problems.Clear(BackupActivity.ArchiveGap);
             return;
         }
         if (!view.ClockIsTrusted)
             throw new BackupException("this node's clock differs too much from the other nodes'");
-        if (HostClock.Now.WallMs - (snapshots.Archive?.BaseMs ?? 0) > IntervalMs(policy))
-            await snapshots.Take(folder, archives: true, verifyCutoffMs: null);
-        problems.Clear(BackupActivity.Gap);
+        if (HostClock.Now.WallMs - (snapshots.Archive?.LastBaseMs ?? 0) > IntervalMs(policy))
+            await snapshots.Take(folder, startArchive: true, verifyCutoffMs: null);
+        problems.Clear(BackupActivity.ArchiveGap);
         await snapshots.KeepArchiving(folder);
     }
 
     private void CheckForGap()
     {
-        if (snapshots.Archive is not { } archive || !(logs.Retained.IsLost || archive.IsOverrun))
+        if (snapshots.Archive is not { } archive || !(logs.Retained.HasLostSegments || archive.HasDroppedMarks))
             return;
-        if (archive.BaseMs > 0)
-            problems.RecordGap(archive.SentMs);
+        if (archive.LastBaseMs > 0)
+            problems.RecordGap(archive.UploadedUntilMs);
         snapshots.EndArchive();
     }
 
@@ -197,14 +197,14 @@ internal sealed class BackupWorker(
     {
         long nowMs = HostClock.Now.WallMs, oldestMs = catalog.Policy.KeepMs == 0 ? 0 : nowMs - catalog.Policy.KeepMs;
         _lastSweep = (IdsOf(catalog), catalog.Policy.KeepMs, Math.Min(nowMs, nowMs + SweepRetryMs - IntervalMs(catalog.Policy)));
-        for (int shard = 0; snapshots.Archive is null && shard < logs.Count; shard++)
+        for (int shard = 0; snapshots.Archive is null && shard < logs.ShardCount; shard++)
             ledger.Prune(await logs.Capture(shard, underLock: null, folder.Cancelled));
         Task YieldToArchive() => problems.RunStep(BackupActivity.Archive, () => snapshots.KeepArchiving(folder));
 
         // Files that the archive uploads during the sweep are named after a later time, so they are kept.
         await new RetentionSweep(folder, snapshots.Node, YieldToArchive).Run(
             oldestMs, snapshots.Archive is not null, ledger.Pieces,
-            snapshots.Archive is null ? long.MaxValue : snapshots.Archive.SentMs);
+            snapshots.Archive is null ? long.MaxValue : snapshots.Archive.UploadedUntilMs);
         // The live member with the lowest ID also cleans up after former members.
         if (BackupScheduler.RankIn(view) == 0)
         {

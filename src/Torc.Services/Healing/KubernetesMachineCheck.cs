@@ -43,13 +43,13 @@ internal sealed class KubernetesMachineCheck(
     private async Task<MachineFinding> Examine(KubernetesSession session, string address, Suspicion? earlier)
     {
         if (pods.OrdinalOf(address) is not (>= 0 and int ordinal))
-            return new MachineFinding(false, $"{address} is not the name of a pod of {pods.Set}.");
+            return new MachineFinding(false, $"{address} is not the name of a pod of {pods.SetName}.");
         pods.CheckNamespace(address, session.Namespace);
-        string name = $"{pods.Set}-{ordinal}";
-        V1Pod? pod = await KubernetesSession.Find(session.Client.CoreV1.ReadNamespacedPodAsync(
+        string name = $"{pods.SetName}-{ordinal}";
+        V1Pod? pod = await KubernetesSession.NullIfNotFound(session.Client.CoreV1.ReadNamespacedPodAsync(
             name, session.Namespace, cancellationToken: session.Cancelled));
         if (pod is null)
-            return new MachineFinding(false, $"the pod {name} does not exist. Check the replica count of {pods.Set}.");
+            return new MachineFinding(false, $"the pod {name} does not exist. Check the replica count of {pods.SetName}.");
         if (!string.IsNullOrEmpty(pod.Spec.NodeName))
             return new MachineFinding(false, $"the pod {name} is assigned to the machine {pod.Spec.NodeName}.");
 
@@ -100,16 +100,16 @@ internal sealed class KubernetesMachineCheck(
         ICoreV1Operations core = session.Client.CoreV1;
         foreach (V1PersistentVolumeClaim claim in claims)
         {
-            await KubernetesSession.Find(core.DeleteNamespacedPersistentVolumeClaimAsync(
-                claim.Name(), session.Namespace, Only(claim), cancellationToken: session.Cancelled));
+            await KubernetesSession.NullIfNotFound(core.DeleteNamespacedPersistentVolumeClaimAsync(
+                claim.Name(), session.Namespace, WithUidPrecondition(claim), cancellationToken: session.Cancelled));
             await session.AwaitDeletion(claim.Name(), claim.Uid());
         }
-        await KubernetesSession.Find(core.DeleteNamespacedPodAsync(
-            pod.Name(), session.Namespace, Only(pod), cancellationToken: session.Cancelled));
+        await KubernetesSession.NullIfNotFound(core.DeleteNamespacedPodAsync(
+            pod.Name(), session.Namespace, WithUidPrecondition(pod), cancellationToken: session.Cancelled));
     }
 
     /// <summary>Keeps a deletion from hitting a newer object of the same name.</summary>
-    private static V1DeleteOptions Only(IKubernetesObject<V1ObjectMeta> read) =>
+    private static V1DeleteOptions WithUidPrecondition(IKubernetesObject<V1ObjectMeta> read) =>
         new() { Preconditions = new V1Preconditions { Uid = read.Uid() } };
 
     /// <summary>

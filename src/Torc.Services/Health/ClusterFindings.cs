@@ -100,7 +100,7 @@ internal static class ClusterFindings
         if (DownMembers(cluster, summary) is not { Length: > 0 } down)
             return null;
         bool isOne = down.Length == 1, hasUnavailable = summary.PartitionsShort > 0;
-        string detail = WaitingCost.Describe(cluster, summary);
+        string detail = OutageImpact.Describe(cluster, summary);
         string advice = isOne
             ? "Restart it with the same command and data directory, and it will catch up."
             : "Restart them with the same commands and data directories, and they will catch up.";

@@ -17,7 +17,7 @@ internal static class ClusterSummaries
         int unavailable = 0, atRisk = 0, degraded = 0;
         for (int partition = 0; partition < map.PartitionCount; partition++)
         {
-            (int spare, bool areAllUsable) = SpareOf(view, partition, isInSyncHere);
+            (int spare, bool areAllUsable) = SpareReplicasOf(view, partition, isInSyncHere);
             unavailable += spare < 0 ? 1 : 0;
             atRisk += spare == 0 && !areAllUsable ? 1 : 0;
             degraded += Array.TrueForAll(map.ReplicasOf(partition).ToArray(), view.IsUp) ? 0 : 1;
@@ -41,7 +41,7 @@ internal static class ClusterSummaries
             IsChanging = map.IsChanging,
             // The reasons why the current topology change is blocked.
             WaitsForSpace = ChangeWaits.NodesWithoutSpace(view).Any(),
-            Waits = ChangeWaits.Of(view),
+            Waits = ChangeWaits.Describe(view),
         };
     }
 
@@ -49,10 +49,10 @@ internal static class ClusterSummaries
     internal static int[] UnavailablePartitions(ClusterView view, Func<int, bool> isInSyncHere) =>
     [
         .. Enumerable.Range(0, view.Map!.PartitionCount)
-            .Where(partition => SpareOf(view, partition, isInSyncHere).Spare < 0),
+            .Where(partition => SpareReplicasOf(view, partition, isInSyncHere).Spare < 0),
     ];
 
-    private static (int Spare, bool AreAllUsable) SpareOf(ClusterView view, int partition, Func<int, bool> isInSyncHere)
+    private static (int Spare, bool AreAllUsable) SpareReplicasOf(ClusterView view, int partition, Func<int, bool> isInSyncHere)
     {
         ClusterMap map = view.Map!;
         ushort[] nodes = map.ReplicasOf(partition).ToArray();

@@ -13,7 +13,7 @@ namespace Torc.Services.Health;
 /// </remarks>
 internal static class NodeFindings
 {
-    private const double BusyShareMin = 0.9;
+    private const double BusyCpuFractionMin = 0.9;
     private const long SlowMicrosMin = 1_000_000;
 
     /// <summary>
@@ -103,7 +103,7 @@ internal static class NodeFindings
                 $"{found.Sum(static node => node.IncompletePartitions)} of {found.Sum(static node => node.Partitions)} "
                 + "replicas are not in sync yet.", "Do not stop another node until all replicas are in sync."),
         new(Severity.Notice, "busy", "is using all of its CPUs", "are using all of their CPUs", static node =>
-            node.Vitals is { Load: { } load } vitals && load.Processors >= BusyShareMin * vitals.Processors,
+            node.Vitals is { Load: { } load } vitals && load.Processors >= BusyCpuFractionMin * vitals.Processors,
             static _ => "More load will increase latency.",
                 "Check the hot keys. If all nodes are busy, add nodes.") { ExplainsProblem = false },
     ];

@@ -28,9 +28,9 @@ internal sealed class NodeMonitor(TorcNode node, string? directory)
 
     private ClusterMap? _map;
     private long _repairsEnded;
-    private bool _wasRequested;
+    private bool _wasRepairRequested;
 
-    internal WorkLog Work { get; } = new();
+    internal WorkLog Operations { get; } = new();
 
     private Instant Now => node.View.Clock.Correct(HostClock.Now);
 
@@ -39,11 +39,11 @@ internal sealed class NodeMonitor(TorcNode node, string? directory)
     {
         ClusterView view = node.View;
         if (view.Map is { } map && map != _map)
-            Work.ObserveMap(_map = map, Now.WallMs);
+            Operations.ObserveMap(_map = map, Now.WallMs);
         bool isRequested = false;
         for (int shard = 0; shard < node.Shards.Count; shard++)
             isRequested |= node.Shards[shard].Repairs.IsRequested;
-        if (isRequested != _wasRequested || (!isRequested && RepairsEnded() != _repairsEnded))
+        if (isRequested != _wasRepairRequested || (!isRequested && RepairsEnded() != _repairsEnded))
             ObserveRepairs();
     }
 
@@ -103,7 +103,7 @@ internal sealed class NodeMonitor(TorcNode node, string? directory)
             Backup = backup is null ? null : new BackupVitals(
                 backup.Policy.EveryMs, backup.RunningId.Length > 0, backup.LastCompleteMs, backup.ArchivedUntilMs,
                 backup.Problem),
-            Work = Work.All,
+            Work = Operations.All,
         };
     }
 
@@ -119,7 +119,7 @@ internal sealed class NodeMonitor(TorcNode node, string? directory)
     {
         var observation = RepairObservation.Of(RepairFigures.Of(node));
         long ended = RepairsEnded();
-        Work.ObserveRepairs(observation, ended != _repairsEnded, Now.WallMs);
-        (_repairsEnded, _wasRequested) = (ended, observation.IsRequested);
+        Operations.ObserveRepairs(observation, ended != _repairsEnded, Now.WallMs);
+        (_repairsEnded, _wasRepairRequested) = (ended, observation.IsRequested);
     }
 }

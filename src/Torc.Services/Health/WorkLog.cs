@@ -88,5 +88,5 @@ internal sealed class WorkLog
 internal readonly record struct RepairObservation(bool IsRequested, long Pairs, long Done, long Skipped, long Rows, int CatchingUp)
 {
     internal static RepairObservation Of(RepairFigures figures) =>
-        new(figures.IsRequested, figures.RequestedPairs, figures.RequestedPairsDone, figures.RequestedPairsSkipped, figures.RowsFetched, figures.Incomplete);
+        new(figures.IsRequested, figures.RequestedPairs, figures.RequestedPairsDone, figures.RequestedPairsSkipped, figures.RowsFetched, figures.CatchingUpReplicas);
 }

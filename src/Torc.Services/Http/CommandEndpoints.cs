@@ -60,7 +60,7 @@ internal sealed class CommandEndpoints(NodeHost host, INodeReport report, Cluste
     {
         routes.MapPost(LoginPath, context => Serve(context, DescribeUser));
         routes.MapPost(RunPath, context => Serve(context, Run));
-        routes.MapPost(DataPath, context => Serve(context, RunOnData, usesData: true));
+        routes.MapPost(DataPath, context => Serve(context, RunDataRequest, usesData: true));
     }
 
     private async Task Serve(
@@ -69,14 +69,14 @@ internal sealed class CommandEndpoints(NodeHost host, INodeReport report, Cluste
         context.Response.Headers.CacheControl = "no-store";
         context.Response.Headers.XContentTypeOptions = "nosniff";
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted);
-        timeout.CancelAfter(usesData ? DataExchange.Timeout : RequestTimeout);
+        timeout.CancelAfter(usesData ? DataRequestRunner.Timeout : RequestTimeout);
         var caller = HttpIdentity.Of(context, host);
         IResult result;
         try
         {
             string? refusal = usesData
-                ? caller.Guard.DataRefusal(host.Settings.Now, Access.IsOpen)
-                : caller.Guard.Refusal(host.Settings.Now, Access.IsOpen);
+                ? caller.Guard.DataRefusal(host.Settings.Current, Access.IsOpen)
+                : caller.Guard.Refusal(host.Settings.Current, Access.IsOpen);
             result = refusal is not null ? Refused(StatusCodes.Status403Forbidden, refusal)
                 : host is not { IsServing: true, IsStopping: false }
                     ? Refused(StatusCodes.Status503ServiceUnavailable, "The node is starting or shutting down.")
@@ -93,7 +93,7 @@ internal sealed class CommandEndpoints(NodeHost host, INodeReport report, Cluste
     private async Task<IResult> DescribeUser(HttpIdentity caller, CancellationToken cancelled) =>
         await WithSession(caller, session => Task.FromResult(new DashboardUser(
             session.Login.UserText, caller.IsGuest && caller.Certificate?.User is null,
-            [.. Commands.Keys.Where(session.Login.May)])), cancelled) is { } user
+            [.. Commands.Keys.Where(session.Login.MayRunCommand)])), cancelled) is { } user
             ? TypedResults.Json(user, DashboardJson.Default.DashboardUser)
             : Unauthorized(caller);
 
@@ -133,12 +133,12 @@ internal sealed class CommandEndpoints(NodeHost host, INodeReport report, Cluste
     /// Serves a request of the key browser or the console. The body may be large, so it is read only after
     /// authentication.
     /// </summary>
-    private async Task<IResult> RunOnData(HttpIdentity caller, CancellationToken cancelled)
+    private async Task<IResult> RunDataRequest(HttpIdentity caller, CancellationToken cancelled)
     {
         await _dataSessionSlots.WaitAsync(cancelled);
         try
         {
-            using HttpSession session = caller.Open(host, "dashboard", cancelled, DataExchange.ReplyLimits);
+            using HttpSession session = caller.Open(host, "dashboard", cancelled, DataRequestRunner.ReplyLimits);
             if (!await session.TryLogIn(caller.Login))
                 return Unauthorized(caller);
             DataRequest? request = await Read(caller, DashboardJson.Default.DataRequest, DataBodyBytesMax, cancelled);
@@ -148,7 +148,7 @@ internal sealed class CommandEndpoints(NodeHost host, INodeReport report, Cluste
                     $"Send at most 4 MiB of JSON with 1 to {DataRequest.CommandsMax} commands. "
                     + "Use torc cli for larger values.");
             }
-            byte[] answer = await new DataExchange(session, host.Parts.Node.Commands, request).Run();
+            byte[] answer = await new DataRequestRunner(session, host.Parts.Node.Commands, request).Run();
             return TypedResults.Bytes(answer, "application/json");
         }
         finally

@@ -45,7 +45,7 @@ internal sealed class HttpAuthorization(AccessControl access, LiveSettings live,
     /// </summary>
     internal Task Guard(HttpContext context, RequestDelegate next)
     {
-        HttpAuthChoice choice = live.Now.Get(UserSettings.HttpAuth);
+        HttpAuthChoice choice = live.Current.Get(UserSettings.HttpAuth);
         if (choice == HttpAuthChoice.No || context.GetEndpoint()?.Metadata.GetMetadata<RequiresCommand>() is not { } route)
             return next(context);
         // A node that collects status for a certificate-authenticated user has no password to forward.

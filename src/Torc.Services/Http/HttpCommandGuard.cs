@@ -46,33 +46,33 @@ internal sealed record HttpCommandGuard
             && origin.Authority.Equals(Host.Value, StringComparison.OrdinalIgnoreCase)));
 
     /// <summary>Returns the reason for rejecting the request, or null if the user's ACL rules decide.</summary>
-    /// <param name="isOpen">Whether the node requires no password.</param>
-    internal string? Refusal(SettingValues settings, bool isOpen) => IsFromOtherSite
+    /// <param name="allowsAnonymous">Whether the node requires no password.</param>
+    internal string? Refusal(SettingValues settings, bool allowsAnonymous) => IsFromOtherSite
         ? "Commands are accepted only from the dashboard's own page."
-        : settings.Get(DashboardSettings.Commands) == GuestChoice.Off
+        : settings.Get(DashboardSettings.Commands) == AnonymousAccessChoice.Off
             ? "Dashboard commands are disabled on this node: dashboard-commands is off."
-        : GuestRefusal(settings, isOpen, DashboardSettings.Commands);
+        : GuestRefusal(settings, allowsAnonymous, DashboardSettings.Commands);
 
     /// <summary>
     /// Like <see cref="Refusal"/>, for a watch stream. It does not require the CSRF header, which a browser's
     /// EventSource cannot send. That is safe because a watch changes nothing, and another site cannot read the
     /// response.
     /// </summary>
-    internal string? WatchRefusal(SettingValues settings, bool isOpen) =>
-        settings.Get(DashboardSettings.Watch) == GuestChoice.Off
+    internal string? WatchRefusal(SettingValues settings, bool allowsAnonymous) =>
+        settings.Get(DashboardSettings.Watch) == AnonymousAccessChoice.Off
         ? "Watching keys over HTTP is disabled on this node: http-watch is off."
-        : PlaintextRefusal(settings) ?? GuestRefusal(settings, isOpen, DashboardSettings.Watch);
+        : PlaintextRefusal(settings) ?? GuestRefusal(settings, allowsAnonymous, DashboardSettings.Watch);
 
     /// <summary>Like <see cref="Refusal"/>, plus the conditions for access to keys and to every command.</summary>
-    internal string? DataRefusal(SettingValues settings, bool isOpen) =>
-        Refusal(settings, isOpen) ?? (settings.Get(DashboardSettings.Data) == GuestChoice.Off
+    internal string? DataRefusal(SettingValues settings, bool allowsAnonymous) =>
+        Refusal(settings, allowsAnonymous) ?? (settings.Get(DashboardSettings.Data) == AnonymousAccessChoice.Off
             ? "The key browser and the console are disabled on this node: dashboard-data is off."
-            : PlaintextRefusal(settings) ?? GuestRefusal(settings, isOpen, DashboardSettings.Data));
+            : PlaintextRefusal(settings) ?? GuestRefusal(settings, allowsAnonymous, DashboardSettings.Data));
 
     /// <summary>Like <see cref="Refusal"/>, for a GET request, whose answer another site cannot read.</summary>
-    internal bool MaySeeKeyNames(SettingValues settings, bool isOpen) =>
-        settings.Get(DashboardSettings.Commands) != GuestChoice.Off
-        && GuestRefusal(settings, isOpen, DashboardSettings.Commands) is null;
+    internal bool MaySeeKeyNames(SettingValues settings, bool allowsAnonymous) =>
+        settings.Get(DashboardSettings.Commands) != AnonymousAccessChoice.Off
+        && GuestRefusal(settings, allowsAnonymous, DashboardSettings.Commands) is null;
 
     private string? PlaintextRefusal(SettingValues settings) =>
         !IsLocal && TlsSettings.ModeOf(settings, TlsSettings.Clients) == TlsMode.Required
@@ -80,23 +80,23 @@ internal sealed record HttpCommandGuard
         ? $"This node requires TLS from clients, but its HTTP port does not. See the setting {TlsSettings.Http.Name}."
         : null;
 
-    private string? GuestRefusal(SettingValues settings, bool isOpen, Setting<GuestChoice> guests)
+    private string? GuestRefusal(SettingValues settings, bool allowsAnonymous, Setting<AnonymousAccessChoice> guests)
     {
         if (HasCertificate)
             return IsFromNode ? PasswordlessRefusal(settings, guests) : null;
         if (TlsSettings.ModeOf(settings, TlsSettings.Clients) == TlsMode.Required && settings.Get(TlsSettings.ClientCertificates) == CertificateRequirement.Yes)
             return "This node requires a client certificate, but this browser presented none. Set tls-auth-http = "
                 + "optional to make the HTTP port request one.";
-        if (isOpen && !IsLocal && settings.Get(TlsSettings.ProtectedMode) == SwitchChoice.On)
-            return $"{Exposure.Denial}.";
+        if (allowsAnonymous && !IsLocal && settings.Get(TlsSettings.ProtectedMode) == SwitchChoice.On)
+            return $"{Exposure.ProtectedModeError}.";
         return PasswordlessRefusal(settings, guests);
     }
 
-    private string? PasswordlessRefusal(SettingValues settings, Setting<GuestChoice> guests)
+    private string? PasswordlessRefusal(SettingValues settings, Setting<AnonymousAccessChoice> guests)
     {
         if (!IsGuest)
             return null;
-        if (!IsLocal && settings.Get(guests) != GuestChoice.Any)
+        if (!IsLocal && settings.Get(guests) != AnonymousAccessChoice.Any)
             return $"Without a password, commands are accepted only from the node's own machine. Set a password for "
                 + $"the cluster, or set {guests.Name} = any.";
         return IsOwnName(settings)

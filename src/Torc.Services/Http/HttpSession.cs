@@ -29,7 +29,7 @@ internal sealed class HttpSession : IDisposable
 
     internal Login Login => _connection.Client.Session.Login;
 
-    internal bool HasRefusedReply => _connection.HasRefusedReply;
+    internal bool WasReplyTooLarge => _connection.WasReplyTooLarge;
 
     /// <summary>Logs in and selects RESP3. Returns false if the password is missing or wrong.</summary>
     internal async Task<bool> TryLogIn(HttpCaller caller)
@@ -71,7 +71,7 @@ internal sealed class HttpSession : IDisposable
         if (reply.IsError)
             return new NodeReply(node, null, reply.Text);
         using var json = new ByteWriter();
-        ReplyText.Write(json, reply, ReplyStyle.Json, isReport: false);
+        ReplyText.Write(json, reply, ReplyStyle.Json, isMultilineText: false);
         return new NodeReply(node, JsonElement.Parse(json.Written), null);
     }
 

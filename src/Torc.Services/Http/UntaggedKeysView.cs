@@ -22,9 +22,9 @@ internal static class UntaggedKeysView
             return [];
         AccessControl access = host.Parts.Node.Access;
         var caller = HttpIdentity.Of(context, host);
-        KeyReader reader = caller.Guard.MaySeeKeyNames(host.Settings.Now, access.IsOpen)
-            ? access.ReaderFor(caller.Login, HostClock.Now)
-            : KeyReader.Nobody;
+        KeyReadAccess reader = caller.Guard.MaySeeKeyNames(host.Settings.Current, access.IsOpen)
+            ? access.KeyAccessFor(caller.Login, HostClock.Now)
+            : KeyReadAccess.Nobody;
         return [.. found.Select(keys => Describe(keys, reader))];
     }
 
@@ -32,7 +32,7 @@ internal static class UntaggedKeysView
     /// Omits the examples that the user may not read. The prefix is part of every example, so it is shown if any
     /// example is readable.
     /// </summary>
-    internal static UntaggedKeysStatus Describe(UntaggedKeys keys, KeyReader reader)
+    internal static UntaggedKeysStatus Describe(UntaggedKeys keys, KeyReadAccess reader)
     {
         string[] examples =
         [

@@ -47,7 +47,7 @@ internal sealed class WatchEndpoint(NodeHost host, int listenersMax)
             (int Code, string Why)? refusal = Interlocked.Increment(ref _listeners) > listenersMax
                 ? (StatusCodes.Status503ServiceUnavailable,
                 $"This node already has the maximum of {listenersMax} watchers over HTTP. Use TORC.WATCH instead.")
-                : caller.Guard.WatchRefusal(host.Settings.Now, host.Parts.Node.Access.IsOpen) is { } why ? (StatusCodes.Status403Forbidden, why)
+                : caller.Guard.WatchRefusal(host.Settings.Current, host.Parts.Node.Access.IsOpen) is { } why ? (StatusCodes.Status403Forbidden, why)
                 : context.Request.Query["prefix"].Count != 1
                     ? (StatusCodes.Status400BadRequest, $"Specify exactly one prefix, as in {Path}?prefix=config:")
                 : host is not { IsServing: true, IsStopping: false }
@@ -105,7 +105,7 @@ internal sealed class WatchEndpoint(NodeHost host, int listenersMax)
         if (answer["reset"]!.Integer == 0 && answer["changes"]!.Items.Count == 0)
             return [.. text.Written, .. ": no change\n\n"u8];
         text.Write([.. "id: "u8, .. answer["revision"]!.Bytes.Span, .. "\ndata: "u8]);
-        ReplyText.Write(text, answer, ReplyStyle.Json, isReport: false);
+        ReplyText.Write(text, answer, ReplyStyle.Json, isMultilineText: false);
         return [.. text.Written.TrimEnd("\n"u8), .. "\n\n"u8];
     }
 }

@@ -5,7 +5,7 @@ namespace Torc.Services.Migration;
 /// <summary>
 /// How far an import has replayed the commands of one primary. It is stored in a key of database 0, and changes in the
 /// same transaction as the data. That makes each command take effect exactly once, even if a reply is lost. The system
-/// database cannot take part in a transaction, so it holds only the <see cref="OpenImport"/>.
+/// database cannot take part in a transaction, so it holds only the <see cref="UnfinishedImport"/>.
 /// </summary>
 /// <param name="Source">The address or file that the user named.</param>
 /// <param name="ReplicationId">Redis's ID of the stream, or "?" if the import cannot resume from here.</param>
@@ -33,10 +33,10 @@ internal sealed record Checkpoint(string Source, string ReplicationId = "?", lon
     /// </summary>
     internal static string InexactKeyOf(int firstSlot) => $"{KeyOf(firstSlot)}:inexact";
 
-    internal static bool IsKey(int database, ReadOnlySpan<byte> key) => database == 0 && key.StartsWith(KeyPrefixBytes);
+    internal static bool IsCheckpointKey(int database, ReadOnlySpan<byte> key) => database == 0 && key.StartsWith(KeyPrefixBytes);
 
     internal static Checkpoint? Read(ICommandChannel cluster, int firstSlot) =>
-        Parse(cluster.Require(0, "GET", KeyOf(firstSlot)).Text);
+        Parse(cluster.CallOrThrow(0, "GET", KeyOf(firstSlot)).Text);
 
     public override string ToString() => $"{ReplicationId} {Offset} {Database} {Source}";
 

@@ -34,7 +34,7 @@ internal sealed class ClusterReader(ICommandChannel cluster, ReadLimits? limits 
         string cursor = "0";
         do
         {
-            RespValue page = cluster.Require(database, "SCAN", cursor, "COUNT", BatchKeys);
+            RespValue page = cluster.CallOrThrow(database, "SCAN", cursor, "COUNT", BatchKeys);
             cursor = page.Items[0].Text;
             byte[][] keys = [.. page.Items[1].Items.Select(static key => key.Bytes.ToArray())
                 .Where(key => !IsFeedStream(key, streamCounts))];
@@ -49,10 +49,10 @@ internal sealed class ClusterReader(ICommandChannel cluster, ReadLimits? limits 
     {
         foreach (byte[][] chunk in keys.Chunk(BatchKeys))
         {
-            using var batch = CommandBatch.In(database);
+            using var batch = CommandBatch.InDatabase(database);
             foreach (byte[] key in chunk)
                 batch.Add("TORC.READ", key, 0, BatchedBytesMax);
-            foreach ((byte[] key, RespValue reply) in chunk.Zip(cluster.Require(batch).Skip(1)))
+            foreach ((byte[] key, RespValue reply) in chunk.Zip(cluster.CallOrThrow(batch).Skip(1)))
             {
                 yield return Piece.Of(reply) is not { } piece ? null
                     : piece.Bytes.Length == piece.Total ? new SavedValue(key, piece.Head, piece.Bytes.ToArray())
@@ -62,7 +62,7 @@ internal sealed class ClusterReader(ICommandChannel cluster, ReadLimits? limits 
     }
 
     /// <summary>The code of each function library, by its name.</summary>
-    internal Dictionary<string, byte[]> Functions() => cluster.Require(0, "FUNCTION", "LIST", "WITHCODE").Items
+    internal Dictionary<string, byte[]> Functions() => cluster.CallOrThrow(0, "FUNCTION", "LIST", "WITHCODE").Items
         .ToDictionary(static library => library["library_name"]!.Text, static library => library["library_code"]!.Bytes.ToArray());
 
     private bool IsFeedStream(byte[] key, Dictionary<string, int> streamCounts)
@@ -77,10 +77,10 @@ internal sealed class ClusterReader(ICommandChannel cluster, ReadLimits? limits 
 
     private int CountStreams(string feed)
     {
-        if (!cluster.Require(0, "TORC.FEED", "LIST").Items.Any(name => name.Text == feed))
+        if (!cluster.CallOrThrow(0, "TORC.FEED", "LIST").Items.Any(name => name.Text == feed))
             return 0;
         // A feed that is starting or being dropped lists no streams, although some may exist.
-        int count = cluster.Require(0, "TORC.FEED", "INFO", feed)["streams"]!.Items.Count;
+        int count = cluster.CallOrThrow(0, "TORC.FEED", "INFO", feed)["streams"]!.Items.Count;
         return count > 0 ? count : FeedDefinition.StreamsMax;
     }
 
@@ -88,12 +88,12 @@ internal sealed class ClusterReader(ICommandChannel cluster, ReadLimits? limits 
     {
         for (int attempt = 0; attempt < AttemptsMax; attempt++)
         {
-            bool isAtOnce = first!.Total <= _limits.AtOnceBytesMax;
-            first = ReadPiece(database, key, 0, isAtOnce ? _limits.AtOnceBytesMax : _limits.PieceBytes);
+            bool isAtOnce = first!.Total <= _limits.SingleReadBytesMax;
+            first = ReadPiece(database, key, 0, isAtOnce ? _limits.SingleReadBytesMax : _limits.PieceBytes);
             if (first is null)
                 return null;
             var start = new SavedValue(key, first.Head, first.Bytes.ToArray());
-            if (first.Total > _limits.AtOnceBytesMax && consumer?.Invoke(database, start, Stream(first)) == true)
+            if (first.Total > _limits.SingleReadBytesMax && consumer?.Invoke(database, start, Stream(first)) == true)
                 return null;
             if (Join(database, start, first) is { } value)
                 return value;
@@ -101,7 +101,7 @@ internal sealed class ClusterReader(ICommandChannel cluster, ReadLimits? limits 
         throw new MigrationException($"{KeyText.Of(key, database)} is too large to be read at once, and changed "
             + $"during each of {AttemptsMax} attempts to read it. Stop writing to it, and try again");
 
-        IEnumerable<ReadOnlyMemory<byte>> Stream(Piece start) => Following(database, key, start).Select(piece =>
+        IEnumerable<ReadOnlyMemory<byte>> Stream(Piece start) => RemainingPieces(database, key, start).Select(piece =>
             piece?.Bytes ?? throw new MigrationException($"{KeyText.Of(key, database)} is too large to be read at "
                 + "once, and changed while it was being read. Stop writing to it, and try again"));
     }
@@ -111,15 +111,15 @@ internal sealed class ClusterReader(ICommandChannel cluster, ReadLimits? limits 
     {
         if (first.Total == start.Bytes.Length)
             return start;
-        if (first.Total > _limits.JoinedBytesMax && ValueTrees.Supports(start.Head.Kind, start.Bytes))
+        if (first.Total > _limits.AssembledBytesMax && ValueTrees.Supports(start.Head.Kind, start.Bytes))
         {
             throw new MigrationException($"{KeyText.Of(start.Key, database)} has {first.Total} bytes, but this "
                 + $"operation needs the whole {RdbValues.TypeName(start.Head.Kind)} in memory, and its limit is "
-                + $"{_limits.JoinedBytesMax} bytes. Copy the key in ranges or with a scan command, or use a backup");
+                + $"{_limits.AssembledBytesMax} bytes. Copy the key in ranges or with a scan command, or use a backup");
         }
         byte[] bytes = new byte[first.Total];
         int filled = 0;
-        foreach (Piece? piece in Following(database, start.Key, first).Prepend(first))
+        foreach (Piece? piece in RemainingPieces(database, start.Key, first).Prepend(first))
         {
             if (piece is null)
                 return null;
@@ -130,7 +130,7 @@ internal sealed class ClusterReader(ICommandChannel cluster, ReadLimits? limits 
     }
 
     /// <summary>The pieces after the first. They end with null if the key has changed.</summary>
-    private IEnumerable<Piece?> Following(int database, byte[] key, Piece first)
+    private IEnumerable<Piece?> RemainingPieces(int database, byte[] key, Piece first)
     {
         for (long offset = first.Bytes.Length; offset < first.Total;)
         {
@@ -142,7 +142,7 @@ internal sealed class ClusterReader(ICommandChannel cluster, ReadLimits? limits 
     }
 
     private Piece? ReadPiece(int database, byte[] key, long offset, int count) =>
-        Piece.Of(cluster.Require(database, "TORC.READ", key, offset, count));
+        Piece.Of(cluster.CallOrThrow(database, "TORC.READ", key, offset, count));
 
     /// <summary>
     /// A TORC.READ reply: the value's type and expiry, its version, its total length, and a range of its bytes.

@@ -23,12 +23,12 @@ internal sealed class CommandBatch : IDisposable
     internal ReadOnlySpan<byte> Bytes => _bytes.Written;
 
     /// <summary>Begins with SELECT, so that the batch can be repeated on another connection.</summary>
-    internal static CommandBatch In(long database) => new CommandBatch().Add("SELECT", database);
+    internal static CommandBatch InDatabase(long database) => new CommandBatch().Add("SELECT", database);
 
     /// <summary>Adds a command whose arguments are byte arrays, strings or integers.</summary>
     internal CommandBatch Add(params ReadOnlySpan<object> arguments)
     {
-        Next().ArrayHeader(arguments.Length);
+        BeginCommand().ArrayHeader(arguments.Length);
         foreach (object argument in arguments)
         {
             if (argument is byte[] bytes)
@@ -40,7 +40,7 @@ internal sealed class CommandBatch : IDisposable
     }
 
     /// <summary>Adds a command that the caller encodes.</summary>
-    internal ByteWriter Next()
+    internal ByteWriter BeginCommand()
     {
         Count++;
         return _bytes;
@@ -52,7 +52,7 @@ internal sealed class CommandBatch : IDisposable
 internal static class CommandChannels
 {
     /// <summary>Runs a batch in which no command may fail.</summary>
-    internal static RespValue[] Require(this ICommandChannel channel, CommandBatch batch)
+    internal static RespValue[] CallOrThrow(this ICommandChannel channel, CommandBatch batch)
     {
         RespValue[] replies = channel.Call(batch);
         return Array.Find(replies, static reply => reply.IsError) is { } error
@@ -61,9 +61,9 @@ internal static class CommandChannels
     }
 
     /// <summary>Runs one command that may not fail.</summary>
-    internal static RespValue Require(this ICommandChannel channel, int database, params ReadOnlySpan<object> command)
+    internal static RespValue CallOrThrow(this ICommandChannel channel, int database, params ReadOnlySpan<object> command)
     {
-        using CommandBatch batch = CommandBatch.In(database).Add(command);
-        return channel.Require(batch)[1];
+        using CommandBatch batch = CommandBatch.InDatabase(database).Add(command);
+        return channel.CallOrThrow(batch)[1];
     }
 }

@@ -33,7 +33,7 @@ internal sealed class Exporter(ICommandChannel cluster, Action<int> onKeys, Read
             {
                 foreach (SavedValue value in _reader.Read(database, keys, WriteInPieces).OfType<SavedValue>())
                 {
-                    if (value.Head.Item.Flags != 0)
+                    if (value.Head.Attributes.Flags != 0)
                         Warnings.Add("some keys have memcached flags, and are exported without them");
                     writer.WriteKey(database, RequireSingleValue(value, database));
                     Keys++;

@@ -28,7 +28,7 @@ internal sealed class KeyMigration(
         for (int attempt = 0; attempt < AttemptsMax; attempt++)
         {
             if (!options.KeepsKeys && options.Keys.Length > 0)
-                cluster.Require(database, ["WATCH", .. options.Keys]);
+                cluster.CallOrThrow(database, ["WATCH", .. options.Keys]);
             SendAll();
             if (!options.KeepsKeys && !TryDeleteAccepted())
                 continue;
@@ -109,6 +109,6 @@ internal sealed class KeyMigration(
         if (_accepted.Count == 0)
             return true;
         using CommandBatch batch = new CommandBatch().Add("MULTI").Add(["DEL", .. _accepted]).Add("EXEC");
-        return !cluster.Require(batch)[^1].IsNull;
+        return !cluster.CallOrThrow(batch)[^1].IsNull;
     }
 }

@@ -9,7 +9,7 @@ using Version = Torc.Core.Clocks.Version;
 namespace Torc.Services.Migration;
 
 /// <summary>
-/// Reads this node's replica of the import note, the system record of an <see cref="OpenImport"/>. The status report
+/// Reads this node's replica of the import note, the system record of an <see cref="UnfinishedImport"/>. The status report
 /// reads the store directly instead of running a command, because it has to work without a quorum or a login, and must
 /// not count as client traffic.
 /// </summary>

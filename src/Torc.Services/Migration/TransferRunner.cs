@@ -55,7 +55,7 @@ internal sealed partial class TransferRunner(
             var inner = new InnerConnection(open, clients, caller.Client.Address, localAddress: "", identity: null);
             using var cluster = new InnerChannel(inner, caller);
             cluster.LogIn();
-            OpenImport.RequireNone(cluster);
+            UnfinishedImport.RequireNone(cluster);
             if (migration is null)
                 SendSnapshot(cluster, caller.Client, reply);
             else

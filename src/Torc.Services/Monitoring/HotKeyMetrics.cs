@@ -21,7 +21,7 @@ internal static class HotKeyMetrics
         Ranked(HotKeyOrder.Processor, "torc_hot_key_processor_ratio",
             "Fraction of one CPU that shards spend on the most expensive keys, by rank.", 1e-6);
         CoalescingCounts coalescing = hot.Coalescing;
-        to.Single("torc_hot_keys_tamed", MetricType.Gauge, "Hot keys whose requests are being coalesced.", coalescing.Keys);
+        to.WriteMetric("torc_hot_keys_tamed", MetricType.Gauge, "Hot keys whose requests are being coalesced.", coalescing.Keys);
         to.Family("torc_hot_requests_spared_total", MetricType.Counter,
             "Requests for hot keys that were coalesced with another request.")
             .Sample(coalescing.Reads, ("kind", "read")).Sample(coalescing.Writes, ("kind", "write")).Sample(coalescing.Increments, ("kind", "increment"));

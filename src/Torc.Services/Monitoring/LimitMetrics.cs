@@ -9,11 +9,11 @@ internal static class LimitMetrics
 {
     internal static void Write(PrometheusWriter to, TorcNode node)
     {
-        to.Single("torc_pipelining_clients", MetricType.Gauge,
+        to.WriteMetric("torc_pipelining_clients", MetricType.Gauge,
             "Connections that share pipelined-commands-max.", node.Pipelines.Connections);
-        to.Single("torc_pipeline_waits_total", MetricType.Counter,
+        to.WriteMetric("torc_pipeline_waits_total", MetricType.Counter,
             "Times that a connection's input waited because of pipelined-commands-max.", node.Pipelines.Waits);
-        (string Name, RateLimits Limits, UserUsage Usage)[] users = [.. node.Access.Limited.All];
+        (string Name, RateLimits Limits, UserUsage Usage)[] users = [.. node.Access.RateLimitedUsers.All];
         if (users.Length == 0)
             return;
         to.Family("torc_user_rate_limit", MetricType.Gauge, "A user's limit per second on this node, or 0 for none.");

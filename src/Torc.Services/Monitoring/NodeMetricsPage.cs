@@ -63,50 +63,50 @@ internal static class NodeMetricsPage
         Dictionary<string, long> errors = metrics.Errors.ByCode.ToDictionary();
         to.Family("torc_failures_total", MetricType.Counter,
             "Errors caused by the cluster and not by the client, by error code.");
-        foreach (string code in LoadCounts.Faults)
+        foreach (string code in LoadCounts.ServerErrorCodes)
             to.Sample(errors.GetValueOrDefault(code), ("error", code));
     }
 
     private static void WriteIndexes(PrometheusWriter to, NodeIndexes indexes)
     {
         SearchIndexStats figures = indexes.Stats;
-        to.Single("torc_indexes", MetricType.Gauge, "Search indexes in the cluster.", indexes.Count);
-        to.Single("torc_index_bytes", MetricType.Gauge, "Memory used by this node's indexes.", figures.Bytes);
-        to.Single("torc_index_documents", MetricType.Gauge, "Documents in this node's indexes.", figures.Documents);
-        to.Single("torc_index_partitions_unbuilt", MetricType.Gauge,
+        to.WriteMetric("torc_indexes", MetricType.Gauge, "Search indexes in the cluster.", indexes.Count);
+        to.WriteMetric("torc_index_bytes", MetricType.Gauge, "Memory used by this node's indexes.", figures.Bytes);
+        to.WriteMetric("torc_index_documents", MetricType.Gauge, "Documents in this node's indexes.", figures.Documents);
+        to.WriteMetric("torc_index_partitions_unbuilt", MetricType.Gauge,
             "Partitions that this node still has to index, counted once per index.", figures.Unbuilt);
-        to.Single("torc_index_parts_given_up", MetricType.Gauge,
+        to.WriteMetric("torc_index_parts_given_up", MetricType.Gauge,
             "Indexes that did not fit into index-memory-max, counted once per shard.", figures.Unloaded);
-        to.Single("torc_cursors", MetricType.Gauge, "Open FT.AGGREGATE cursors on this node.", indexes.Cursors.Count);
+        to.WriteMetric("torc_cursors", MetricType.Gauge, "Open FT.AGGREGATE cursors on this node.", indexes.Cursors.Count);
     }
 
     private static void WriteClients(PrometheusWriter to, NodeHost host)
     {
-        to.Single("torc_clients", MetricType.Gauge, "Open client connections.", host.Clients.Count);
-        to.Single("torc_connections_total", MetricType.Counter, "Client connections accepted.", host.Clients.Received);
-        to.Single("torc_connections_rejected_total", MetricType.Counter,
+        to.WriteMetric("torc_clients", MetricType.Gauge, "Open client connections.", host.Clients.Count);
+        to.WriteMetric("torc_connections_total", MetricType.Counter, "Client connections accepted.", host.Clients.Received);
+        to.WriteMetric("torc_connections_rejected_total", MetricType.Counter,
             "Client connections refused because maxclients was reached.", host.Clients.Rejected);
-        to.Single("torc_client_input_bytes_total", MetricType.Counter, "Bytes read from clients.", host.Clients.InputBytes);
-        to.Single("torc_client_output_bytes_total", MetricType.Counter, "Bytes of replies to clients.", host.Clients.OutputBytes);
+        to.WriteMetric("torc_client_input_bytes_total", MetricType.Counter, "Bytes read from clients.", host.Clients.InputBytes);
+        to.WriteMetric("torc_client_output_bytes_total", MetricType.Counter, "Bytes of replies to clients.", host.Clients.OutputBytes);
         to.Family("torc_topics", MetricType.Gauge, "Channels and patterns that clients of this node are subscribed to, by kind.");
         foreach (TopicKind kind in new[] { TopicKind.Channel, TopicKind.Pattern, TopicKind.ShardChannel })
             to.Sample(host.Parts.Node.Broker.CountOf(kind), ("kind", SnakeCase(kind.ToString())));
-        to.Single("torc_publications_dropped_total", MetricType.Counter,
+        to.WriteMetric("torc_publications_dropped_total", MetricType.Counter,
             "Times that published messages were dropped for a peer that could not keep up.", host.Broker.Dropped);
     }
 
     private static void WriteStorage(PrometheusWriter to, NodeHost host)
     {
         StorageTotals totals = host.Totals();
-        to.Single("torc_keys", MetricType.Gauge, "Live keys in this node's replicas.", totals.LiveKeys);
-        to.Single("torc_evicted_keys_total", MetricType.Counter, "Keys that this node evicted to free memory.",
-            host.Parts.Node.Shards.Sum(static shard => shard.Keys.Now.Evicted));
-        to.Single("torc_conflict_lost_writes_total", MetricType.Counter,
+        to.WriteMetric("torc_keys", MetricType.Gauge, "Live keys in this node's replicas.", totals.LiveKeys);
+        to.WriteMetric("torc_evicted_keys_total", MetricType.Counter, "Keys that this node evicted to free memory.",
+            host.Parts.Node.Shards.Sum(static shard => shard.KeyStats.Current.Evicted));
+        to.WriteMetric("torc_conflict_lost_writes_total", MetricType.Counter,
             "Writes of this data center that this node's replicas discarded for a concurrent write in another.",
-            host.Parts.Node.Shards.Sum(static shard => shard.Keys.Now.LostWrites));
-        to.Single("torc_maxmemory_bytes", MetricType.Gauge, "The maxmemory limit; 0 if there is none.",
+            host.Parts.Node.Shards.Sum(static shard => shard.KeyStats.Current.LostWrites));
+        to.WriteMetric("torc_maxmemory_bytes", MetricType.Gauge, "The maxmemory limit; 0 if there is none.",
             host.Parts.Node.Options.MaxMemoryBytes);
-        to.Single("torc_keys_with_deadline", MetricType.Gauge, "Live keys with a TTL.", totals.KeysWithExpiry);
+        to.WriteMetric("torc_keys_with_deadline", MetricType.Gauge, "Live keys with a TTL.", totals.KeysWithExpiry);
         to.Family("torc_hint_waiting_bytes", MetricType.Gauge,
             "Bytes of hints that this node stores for each replica that is down.");
         foreach ((ushort target, long bytes) in totals.HintBytes)
@@ -121,11 +121,11 @@ internal static class NodeMetricsPage
             "Bytes of hints that this node stores for replicas in another data center.");
         foreach (DataCenterLag lag in lags)
             to.Sample(lag.HintBytes, ("dc", lag.DataCenter));
-        to.Single("torc_tombstones", MetricType.Gauge, "Tombstones that have not been collected yet.",
+        to.WriteMetric("torc_tombstones", MetricType.Gauge, "Tombstones that have not been collected yet.",
             totals.Tombstones);
-        to.Single("torc_tombstones_collected_total", MetricType.Counter,
+        to.WriteMetric("torc_tombstones_collected_total", MetricType.Counter,
             "Tombstones collected after every replica had received them.", totals.TombstonesCollected);
-        to.Single("torc_garbage_floor_timestamp_seconds", MetricType.Gauge,
+        to.WriteMetric("torc_garbage_floor_timestamp_seconds", MetricType.Gauge,
             "Tombstone GC watermark: older tombstones have been collected in every partition that has any; 0 if none "
             + "has been collected or there are none.", (totals.GcWatermarkMs ?? 0) / 1000);
         Gauge("torc_records", "Records in the key directories, tombstones included.", static shard => shard.Records);
@@ -177,7 +177,7 @@ internal static class NodeMetricsPage
         to.Family("torc_operations", MetricType.Gauge, "Requests in progress that are waiting for peers or storage.");
         foreach (ShardHost shard in host.Shards)
             to.Sample(shard.OperationsInProgress, ("shard", $"{shard.Index}"));
-        to.Single("torc_cold_reads_waiting", MetricType.Gauge, "Disk reads that are waiting for a thread.",
+        to.WriteMetric("torc_cold_reads_waiting", MetricType.Gauge, "Disk reads that are waiting for a thread.",
             host.ColdReaders.Waiting);
     }
 
@@ -186,19 +186,19 @@ internal static class NodeMetricsPage
         ClusterView view = host.View;
         if (view.Map is { } map)
         {
-            to.Single("torc_map_epoch", MetricType.Gauge, "Epoch of the cluster map.", map.Epoch);
-            to.Single("torc_partitions_incomplete", MetricType.Gauge,
+            to.WriteMetric("torc_map_epoch", MetricType.Gauge, "Epoch of the cluster map.", map.Epoch);
+            to.WriteMetric("torc_partitions_incomplete", MetricType.Gauge,
                 "Partitions on this node that are catching up and may lack acknowledged writes.",
                 CountCatchingUp(host, map));
         }
         if (ClusterSummaries.Of(view, host.Parts.Node.IsInSyncHere) is { } summary)
         {
-            to.Single(
+            to.WriteMetric(
                 "torc_partitions_unavailable", MetricType.Gauge,
                 "Partitions with too few replicas up and in sync for the default consistency levels.",
                 summary.PartitionsShort);
         }
-        to.Single("torc_clock_trusted", MetricType.Gauge, "1 when this node's clock agrees with its peers'.", view.ClockIsTrusted ? 1 : 0);
+        to.WriteMetric("torc_clock_trusted", MetricType.Gauge, "1 when this node's clock agrees with its peers'.", view.ClockIsTrusted ? 1 : 0);
         to.Family("torc_peer_up", MetricType.Gauge, "1 for each peer that this node considers up.");
         foreach (PeerState peer in view.Peers.Where(peer => peer.Node.Id != view.Self))
             to.Sample(peer.IsUp ? 1 : 0, ("peer", $"{peer.Node.Id}"));
@@ -213,49 +213,49 @@ internal static class NodeMetricsPage
 
     private static void WriteRepair(PrometheusWriter to, RepairFigures repair)
     {
-        to.Single("torc_repair_requested", MetricType.Gauge, "1 while a manually requested repair is in progress.",
+        to.WriteMetric("torc_repair_requested", MetricType.Gauge, "1 while a manually requested repair is in progress.",
             repair.IsRequested ? 1 : 0);
-        to.Single("torc_repair_requested_pairs", MetricType.Gauge,
+        to.WriteMetric("torc_repair_requested_pairs", MetricType.Gauge,
             "Replica pairs to compare in the current or last manually requested repair.", repair.RequestedPairs);
-        to.Single("torc_repair_requested_pairs_done", MetricType.Gauge,
+        to.WriteMetric("torc_repair_requested_pairs_done", MetricType.Gauge,
             "Replica pairs compared or skipped in the current or last manually requested repair.",
             repair.RequestedPairsDone);
-        to.Single("torc_repair_pairs", MetricType.Gauge,
+        to.WriteMetric("torc_repair_pairs", MetricType.Gauge,
             "Replica pairs to compare in the current or last background repair round.", repair.Pairs);
-        to.Single("torc_repair_pairs_done", MetricType.Gauge,
+        to.WriteMetric("torc_repair_pairs_done", MetricType.Gauge,
             "Replica pairs compared or skipped in the current or last background repair round.", repair.PairsDone);
-        to.Single("torc_repair_pairs_skipped", MetricType.Gauge,
+        to.WriteMetric("torc_repair_pairs_skipped", MetricType.Gauge,
             "Replica pairs that could not be compared in the current or last background repair round.",
             repair.PairsSkipped);
-        to.Single("torc_repair_exchanges_total", MetricType.Counter, "Finished comparisons with another replica.",
+        to.WriteMetric("torc_repair_exchanges_total", MetricType.Counter, "Finished comparisons with another replica.",
             repair.Exchanges);
-        to.Single("torc_repair_rows_compared_total", MetricType.Counter,
+        to.WriteMetric("torc_repair_rows_compared_total", MetricType.Counter,
             "Rows that repair had to compare individually.", repair.RowsCompared);
-        to.Single("torc_repair_rows_fetched_total", MetricType.Counter, "Rows that this node lacked and fetched.", repair.RowsFetched);
-        to.Single("torc_repair_compared_bytes_total", MetricType.Counter,
+        to.WriteMetric("torc_repair_rows_fetched_total", MetricType.Counter, "Rows that this node lacked and fetched.", repair.RowsFetched);
+        to.WriteMetric("torc_repair_compared_bytes_total", MetricType.Counter,
             "Bytes of Merkle tree hashes and row listings received from other replicas.", repair.BytesCompared);
-        to.Single("torc_repair_rounds_total", MetricType.Counter,
+        to.WriteMetric("torc_repair_rounds_total", MetricType.Counter,
             "Finished repair rounds, each of which compares all of this node's replicas with their peers.",
             repair.Rounds);
     }
 
     private static void WriteProcess(PrometheusWriter to, NodeHost host, NodeMonitor monitor)
     {
-        to.Single("torc_uptime_seconds", MetricType.Gauge, "Seconds since the node started.",
+        to.WriteMetric("torc_uptime_seconds", MetricType.Gauge, "Seconds since the node started.",
             host.ProcessEnvironment.UptimeSeconds);
         if (monitor.DiskSpace() is (long free, > 0 and long size))
         {
-            to.Single("torc_disk_free_bytes", MetricType.Gauge, "Free space on the file system of the data directory.",
+            to.WriteMetric("torc_disk_free_bytes", MetricType.Gauge, "Free space on the file system of the data directory.",
                 free);
-            to.Single("torc_disk_size_bytes", MetricType.Gauge, "Size of the file system of the data directory.", size);
+            to.WriteMetric("torc_disk_size_bytes", MetricType.Gauge, "Size of the file system of the data directory.", size);
         }
-        to.Single("process_resident_memory_bytes", MetricType.Gauge, "Resident memory of the process.",
+        to.WriteMetric("process_resident_memory_bytes", MetricType.Gauge, "Resident memory of the process.",
             Environment.WorkingSet);
-        to.Single("process_cpu_seconds_total", MetricType.Counter, "CPU time used by the process.",
+        to.WriteMetric("process_cpu_seconds_total", MetricType.Counter, "CPU time used by the process.",
             Environment.CpuUsage.TotalTime.TotalSeconds);
-        to.Single("dotnet_gc_heap_bytes", MetricType.Gauge, "Size of the managed heap.",
+        to.WriteMetric("dotnet_gc_heap_bytes", MetricType.Gauge, "Size of the managed heap.",
             GC.GetTotalMemory(forceFullCollection: false));
-        to.Single("dotnet_gc_pause_seconds_total", MetricType.Counter,
+        to.WriteMetric("dotnet_gc_pause_seconds_total", MetricType.Counter,
             "Time that the process was paused for garbage collection.", GC.GetTotalPauseDuration().TotalSeconds);
     }
 

@@ -64,7 +64,7 @@ internal sealed class NodeReport(SettingValues settings, RespListener listener, 
                 MembershipState.Lost => "the node was declared lost in a failover",
                 MembershipState.Replaced =>
                     "another process with a copy of this node's data directory has replaced it; stop one of the two",
-                _ => PeerReadiness.QuorumShortage(host.View) ?? PeerReadiness.Unlinked(host.View, host.Uptime) ?? CatchingUp(host)
+                _ => PeerReadiness.QuorumShortage(host.View) ?? PeerReadiness.UnconnectedPeer(host.View, host.Uptime) ?? CatchingUp(host)
                     ?? PeerReadiness.AwaitingSyncReports(host.View, host.Parts.Node.IsInSyncHere, host.Uptime) ?? listener.Problem,
             };
         }
@@ -120,7 +120,7 @@ internal sealed class NodeReport(SettingValues settings, RespListener listener, 
         return host.Parts.Links.Open == 0
             ? "joining: no seed can be reached"
             : $"joining: waiting for torc join ({host.Parts.Links.Open} members are "
-                + $"connected{(control.SeenMap is { } map ? $", the cluster has {map.Nodes.Count} nodes" : "")})";
+                + $"connected{(control.MapSeenWhileJoining is { } map ? $", the cluster has {map.Nodes.Count} nodes" : "")})";
     }
 
     /// <summary>
@@ -195,7 +195,7 @@ internal sealed class NodeReport(SettingValues settings, RespListener listener, 
     public ClusterStatus Cluster()
     {
         ClusterView? view = Host?.View;
-        ClusterMap? map = view?.Map ?? Host?.Parts.Node.Control.SeenMap;
+        ClusterMap? map = view?.Map ?? Host?.Parts.Node.Control.MapSeenWhileJoining;
         IEnumerable<NodeInfo> nodes = map is null ? FirstNodes()
             : view!.Membership == MembershipState.Joining ? map.Nodes.Append(Host!.Parts.Node.Control.Self)
             : CurrentNodes(view);
@@ -246,7 +246,7 @@ internal sealed class NodeReport(SettingValues settings, RespListener listener, 
 
     public void WriteMetrics(PrometheusWriter to)
     {
-        to.Single("torc_ready", MetricType.Gauge, "1 when the node is ready to accept commands.",
+        to.WriteMetric("torc_ready", MetricType.Gauge, "1 when the node is ready to accept commands.",
             NotReadyBecause is null ? 1 : 0);
         tls.WriteMetrics(to);
         if (Host is { IsServing: true } host)
@@ -256,7 +256,7 @@ internal sealed class NodeReport(SettingValues settings, RespListener listener, 
     private static ClusterSummary? Summarize(ClusterView view, TorcNode node) =>
         ClusterSummaries.Of(view, node.IsInSyncHere) is { } summary
             // In a split brain, this names the data center that runs as a separate cluster.
-            ? summary with { SplitFrom = node.Control.Split.OtherSide ?? "" }
+            ? summary with { SplitFrom = node.Control.SplitBrain.OtherSide ?? "" }
             : null;
 
     private ushort OwnId => Host?.Parts.Node.Control.Self.Id ?? (settings.FirstNodeIndex is >= 0 and int index ? (ushort)index : NodeInfo.NoId);

@@ -29,7 +29,7 @@ internal static class PeerReadiness
         KeyspaceSettings? defaults = map.KeyspaceOf(0);
         bool isLocal = defaults is not null && Levels.IsLocal(defaults.Read) && Levels.IsLocal(defaults.Write);
         NodeInfo[] nodes = [.. map.Nodes.Where(node => !isLocal || map.DataCenterOf(node.Id) == map.DataCenterOf(view.Self))];
-        int replicas = isLocal && map.WantedReplicas.IsByDataCenter ? map.WantedReplicas.In(map.NodeOf(view.Self)!.DataCenter) : map.ReplicasPerPartition;
+        int replicas = isLocal && map.WantedReplicas.IsByDataCenter ? map.WantedReplicas.ReplicasIn(map.NodeOf(view.Self)!.DataCenter) : map.ReplicasPerPartition;
         if (replicas == 0)
             return "this data center has no replicas, but the default consistency levels are local";
         int needed = Levels.Required(ConsistencyLevel.Quorum, Math.Min(replicas, nodes.Length));
@@ -66,7 +66,7 @@ internal static class PeerReadiness
         + "for the default consistency levels; start the nodes that are down, and let them catch up";
 
     /// <summary>Checks whether a member that may be alive is not connected yet.</summary>
-    public static string? Unlinked(ClusterView view, TimeSpan uptime)
+    public static string? UnconnectedPeer(ClusterView view, TimeSpan uptime)
     {
         if (uptime > ConnectGrace)
             return null;

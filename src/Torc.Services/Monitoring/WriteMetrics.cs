@@ -26,15 +26,15 @@ internal static class WriteMetrics
             "Batches of transactions that this node failed to commit, by reason.");
         foreach ((string reason, long count) in counts.Aborts)
             to.Sample(count, ("reason", reason));
-        to.Single("torc_holds_total", MetricType.Counter,
+        to.WriteMetric("torc_holds_total", MetricType.Counter,
             "Keys that this node locked for transactions and blocking commands.", counts.Holds);
         to.Family("torc_group_transactions", MetricType.Histogram, "Transactions in each committed group.")
             .Buckets(counts.GroupSizes, counts.GroupedTransactions);
-        to.Single("torc_routed_keys", MetricType.Gauge,
+        to.WriteMetric("torc_routed_keys", MetricType.Gauge,
             "Busy keys whose transactions this node currently routes to one shard (their home).", node.RoutedKeys);
-        to.Single("torc_envelopes_sent_total", MetricType.Counter,
+        to.WriteMetric("torc_envelopes_sent_total", MetricType.Counter,
             "Batches of transactions that this node forwarded to another node.", counts.EnvelopesSent);
-        to.Single("torc_envelopes_returned_total", MetricType.Counter,
+        to.WriteMetric("torc_envelopes_returned_total", MetricType.Counter,
             "Forwarded batches of transactions that were returned without being run.", counts.EnvelopesReturned);
         to.Family("torc_envelopes_settled_total", MetricType.Counter,
             "Forwarded batches of transactions whose outcome this node had to determine without a reply, by result.");

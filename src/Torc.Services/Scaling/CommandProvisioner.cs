@@ -11,7 +11,7 @@ internal sealed class CommandProvisioner(string command) : Provisioner
     protected override async Task<IReadOnlyList<string>> Run(ProvisionerCall call, CancellationToken cancelled)
     {
         string[] lines = await OperatorCommand.Run(ScalingSettings.Command.Name, command, ArgumentsOf(call), cancelled);
-        return call.Wanted == 0 ? [] : [.. lines.Select(ParseAddress)];
+        return call.NodesToAdd == 0 ? [] : [.. lines.Select(ParseAddress)];
     }
 
     private static string ParseAddress(string line, int index) => HostAndPort.TryParse(line, out HostAndPort address)

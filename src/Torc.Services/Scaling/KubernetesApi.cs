@@ -89,7 +89,7 @@ internal sealed record KubernetesSession(Kubernetes Client, string Namespace, Ca
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
 
     /// <summary>The result of a request, or null if its object does not exist.</summary>
-    internal static async Task<T?> Find<T>(Task<T> request)
+    internal static async Task<T?> NullIfNotFound<T>(Task<T> request)
         where T : class
     {
         try
@@ -103,7 +103,7 @@ internal sealed record KubernetesSession(Kubernetes Client, string Namespace, Ca
     }
 
     internal Task<V1PersistentVolumeClaim?> FindClaim(string name) =>
-        Find(Client.CoreV1.ReadNamespacedPersistentVolumeClaimAsync(name, Namespace, cancellationToken: Cancelled));
+        NullIfNotFound(Client.CoreV1.ReadNamespacedPersistentVolumeClaimAsync(name, Namespace, cancellationToken: Cancelled));
 
     /// <summary>Waits until a claim is gone or, if its UID is given, has been replaced by a new claim.</summary>
     internal async Task AwaitDeletion(string claim, string? uid = null)

@@ -31,21 +31,21 @@ internal sealed class KubernetesProvisioner(StatefulSetPods pods, KubernetesApi 
     private async Task<IReadOnlyList<string>> Run(KubernetesSession session, ProvisionerCall call)
     {
         V1StatefulSet set = await session.Client.AppsV1.ReadNamespacedStatefulSetAsync(
-            pods.Set, session.Namespace, cancellationToken: session.Cancelled);
+            pods.SetName, session.Namespace, cancellationToken: session.Cancelled);
         string last = call.Members.MaxBy(pods.OrdinalOf)!;
         int lastOrdinal = pods.OrdinalOf(last);
         if (lastOrdinal < 0)
             throw new ProvisionerException(
-                $"no member advertises the name of a pod of {pods.Set}. Start the pods with --advertise "
+                $"no member advertises the name of a pod of {pods.SetName}. Start the pods with --advertise "
                 + "POD.SERVICE.NAMESPACE.svc.");
         pods.CheckNamespace(last, session.Namespace);
-        if (call.Wanted > 0 && lastOrdinal + 1 < EndOf(set) && call.Members.Any(member => pods.OrdinalOf(member) < 0))
+        if (call.NodesToAdd > 0 && lastOrdinal + 1 < EndOf(set) && call.Members.Any(member => pods.OrdinalOf(member) < 0))
             throw new ProvisionerException(
-                $"pod {pods.Set}-{lastOrdinal + 1} is already running, and may be a member that does not advertise "
+                $"pod {pods.SetName}-{lastOrdinal + 1} is already running, and may be a member that does not advertise "
                 + "its name. Start all pods with --advertise POD.SERVICE.NAMESPACE.svc.");
-        return call.Wanted > 0
-            ? await Add(session, set, last, call.Wanted)
-            : await Remove(session, set, lastOrdinal, [.. call.Released.Select(pods.OrdinalOf).Order()]);
+        return call.NodesToAdd > 0
+            ? await Add(session, set, last, call.NodesToAdd)
+            : await Remove(session, set, lastOrdinal, [.. call.AddressesToRemove.Select(pods.OrdinalOf).Order()]);
     }
 
     private async Task<IReadOnlyList<string>> Add(KubernetesSession session, V1StatefulSet set, string last, int count)
@@ -71,14 +71,14 @@ internal sealed class KubernetesProvisioner(StatefulSetPods pods, KubernetesApi 
         int[] ending = [.. Enumerable.Range(ordinals[0], Math.Max(0, EndOf(set) - ordinals[0]))];
         if (ordinals[0] <= lastMember || ending.Except(ordinals).Any())
             throw new ProvisionerException(
-                $"pod {pods.Set}-{ordinals[0]} cannot be removed, because that would stop "
-                + $"{pods.Set}-{Math.Max(lastMember, EndOf(set) - 1)}, which the autoscaler is not allowed to stop.");
+                $"pod {pods.SetName}-{ordinals[0]} cannot be removed, because that would stop "
+                + $"{pods.SetName}-{Math.Max(lastMember, EndOf(set) - 1)}, which the autoscaler is not allowed to stop.");
         if (ending.Length > 0)
             await Scale(session, set, ordinals[0]);
         string[] claims = [.. ordinals.SelectMany(ordinal => ClaimsOf(set, ordinal))];
         foreach (string claim in claims)
         {
-            await KubernetesSession.Find(session.Client.CoreV1.DeleteNamespacedPersistentVolumeClaimAsync(
+            await KubernetesSession.NullIfNotFound(session.Client.CoreV1.DeleteNamespacedPersistentVolumeClaimAsync(
                 claim, session.Namespace, cancellationToken: session.Cancelled));
         }
         foreach (string claim in claims)
@@ -91,12 +91,12 @@ internal sealed class KubernetesProvisioner(StatefulSetPods pods, KubernetesApi 
     {
         IAppsV1Operations apps = session.Client.AppsV1;
         V1Scale scale = await apps.ReadNamespacedStatefulSetScaleAsync(
-            pods.Set, session.Namespace, cancellationToken: session.Cancelled);
+            pods.SetName, session.Namespace, cancellationToken: session.Cancelled);
         if ((scale.Spec.Replicas ?? 0) != set.Spec.Replicas)
-            throw new ProvisionerException($"something else is changing the replica count of {pods.Set}.");
+            throw new ProvisionerException($"something else is changing the replica count of {pods.SetName}.");
         scale.Spec.Replicas = end - StartOf(set);
         await apps.ReplaceNamespacedStatefulSetScaleAsync(
-            scale, pods.Set, session.Namespace, cancellationToken: session.Cancelled);
+            scale, pods.SetName, session.Namespace, cancellationToken: session.Cancelled);
     }
 
     private static int StartOf(V1StatefulSet set) => set.Spec.Ordinals?.Start ?? 0;
@@ -105,5 +105,5 @@ internal sealed class KubernetesProvisioner(StatefulSetPods pods, KubernetesApi 
     private static int EndOf(V1StatefulSet set) => StartOf(set) + (set.Spec.Replicas ?? 0);
 
     private IEnumerable<string> ClaimsOf(V1StatefulSet set, int ordinal) =>
-        (set.Spec.VolumeClaimTemplates ?? []).Select(template => $"{template.Metadata.Name}-{pods.Set}-{ordinal}");
+        (set.Spec.VolumeClaimTemplates ?? []).Select(template => $"{template.Metadata.Name}-{pods.SetName}-{ordinal}");
 }

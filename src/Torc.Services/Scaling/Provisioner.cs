@@ -80,5 +80,5 @@ internal abstract class Provisioner : IProvisioner
 
     /// <summary>Formats a call as arguments for an external program.</summary>
     protected static string[] ArgumentsOf(ProvisionerCall call) =>
-        call.Wanted > 0 ? ["add", call.Order, $"{call.Wanted}", string.Join(',', call.Members)] : ["remove", .. call.Released];
+        call.NodesToAdd > 0 ? ["add", call.OrderId, $"{call.NodesToAdd}", string.Join(',', call.Members)] : ["remove", .. call.AddressesToRemove];
 }

@@ -26,7 +26,7 @@ internal sealed partial class ScalingHost
     internal ScalingHost(TorcNode node, LiveSettings live, ILogger log, CancellationToken stopping)
     {
         (_node, _live, _log) = (node, live, log);
-        Provisioner? provisioner = Provisioner.Of(live.Now);
+        Provisioner? provisioner = Provisioner.Of(live.Current);
         provisioner?.Stopping = stopping;
         node.Autoscaler.Provisioner = provisioner;
         _lastNote = ScalingState.Of(node.View.Map).Notes.LastOrDefault();
@@ -39,7 +39,7 @@ internal sealed partial class ScalingHost
     /// <param name="diskFreeBytes">The free space on the logs' file system, or null if it is unknown.</param>
     internal void Sample(StorageTotals totals, long? diskFreeBytes)
     {
-        SettingValues settings = _live.Now;
+        SettingValues settings = _live.Current;
         double processors = settings.Get(ScalingSettings.ProcessorBudget) is > 0 and int percent
             ? percent / 100.0
             : Math.Min(settings.EventLoops, Environment.ProcessorCount);
@@ -85,13 +85,13 @@ internal sealed partial class ScalingHost
         {
             to.Family("torc_load_share", MetricType.Gauge,
                 "Utilization of each resource on this node as the autoscaler measures it; 1 means fully used.");
-            to.Sample(load.Processor, ("resource", "processor")).Sample(load.MemoryFill, ("resource", "memory")).Sample(load.DiskFill, ("resource", "disk"));
+            to.Sample(load.CpuUsage, ("resource", "processor")).Sample(load.MemoryFill, ("resource", "memory")).Sample(load.DiskFill, ("resource", "disk"));
         }
         ScalingStatus status = node.Autoscaler.Status;
         to.Family("torc_autoscale_mode", MetricType.Gauge,
             "1 for the autoscaler's current mode: off, suggest, on or paused.").Sample(1,
             ("mode", status.State.Policy.StatusText));
-        to.Single("torc_autoscale_nodes_max", MetricType.Gauge, "Maximum number of nodes that the autoscaler may use.",
+        to.WriteMetric("torc_autoscale_nodes_max", MetricType.Gauge, "Maximum number of nodes that the autoscaler may use.",
             status.State.Policy.NodesMax);
     }
 

@@ -61,11 +61,11 @@ internal sealed class PostgresClient : SqlClient, IPostgresClient
                     _connection.Abort();
             }
             if (sent.Result.IsCompleted)
-                Abandon();
+                MarkDisconnected();
         }
         catch (Exception error) when (error is AggregateException or IOException or InvalidOperationException or OperationCanceledException)
         {
-            Abandon();
+            MarkDisconnected();
         }
     }
 
@@ -133,7 +133,7 @@ internal sealed class PostgresClient : SqlClient, IPostgresClient
 
     private void CheckPermission()
     {
-        if (!_inner.Client.Session.Login.May("torc.sql"))
+        if (!_inner.Client.Session.Login.MayRunCommand("torc.sql"))
             throw new SqlException(SqlState.NoPrivilege,
                 $"user {SqlException.Quote(User)} may not run SQL")
             {
@@ -161,7 +161,7 @@ internal sealed class PostgresClient : SqlClient, IPostgresClient
         {
             // Treat a broken connection like a normal close.
         }
-        Abandon();
+        MarkDisconnected();
         await _readAhead.Writer.CompleteAsync();
     }
 }

@@ -139,8 +139,8 @@ internal sealed class PostgresPort(SqlRunner runner, RespListener listener, Node
         if (!listener.IsStarted)
             throw new SqlException(SqlState.Unavailable, "Torc is loading its data; try again soon");
         if (listener.Denies(connection))
-            throw new SqlException(SqlState.NotAuthorized, Exposure.Denial);
-        if (listener.HasNoRoom())
+            throw new SqlException(SqlState.NotAuthorized, Exposure.ProtectedModeError);
+        if (listener.RejectIfFull())
             throw new SqlException(SqlState.TooManyConnections, "sorry, too many clients already (maxclients)");
     }
 

@@ -42,7 +42,7 @@ internal sealed class RespSqlClient(SqlRunner runner, ClientConnection outer) : 
     /// <summary>Cancels any running statement and ends the session, after the outer connection has closed.</summary>
     internal async Task Close()
     {
-        Abandon();
+        MarkDisconnected();
         try
         {
             await _lastCall;

@@ -78,7 +78,7 @@ internal abstract class SqlClient(SqlRunner runner, long id) : ISqlHost
     }
 
     /// <summary>Cancels the current and all future statements, because the client has disconnected.</summary>
-    protected void Abandon() => _isDisconnected = true;
+    protected void MarkDisconnected() => _isDisconnected = true;
 
     private sealed class ActiveStatement
     {

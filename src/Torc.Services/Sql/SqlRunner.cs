@@ -19,27 +19,27 @@ internal sealed class SqlRunner : ISqlRunner
     private readonly ClientOpener _open;
     private readonly ConcurrentDictionary<long, SqlClient> _clients = new();
     private readonly Lock _gate = new();
-    private volatile bool _isUsed;
+    private volatile bool _isSqliteLoaded;
 
     internal SqlRunner(LiveSettings settings, ClientRegistry registry, ClientOpener open)
     {
         (_settings, _registry, _open) = (settings, registry, open);
-        Limits = LimitsOf(settings.Now);
+        Limits = LimitsOf(settings.Current);
         settings.Changed += (_, now) =>
         {
             Limits = LimitsOf(now);
-            if (_isUsed)
+            if (_isSqliteLoaded)
                 SqliteMemory.Limit(Limits.MemoryBytesMax);
         };
         registry.Disconnected += id => _ = (Find(id) as RespSqlClient)?.Close();
-        registry.IsBusy = id => _isUsed && _clients.Any(client => client.Value.IsBusy && client.Value.Inner?.Client.Id == id);
+        registry.IsBusy = id => _isSqliteLoaded && _clients.Any(client => client.Value.IsBusy && client.Value.Inner?.Client.Id == id);
     }
 
     internal SqlLimits Limits { get; private set; }
 
     internal SqlThreads Threads { get; } = new();
 
-    internal SettingValues Settings => _settings.Now;
+    internal SettingValues Settings => _settings.Current;
 
     internal string LimitMessage =>
         $"{Settings.Get(SqlSettings.ConnectionsMax)} connections are already using SQL (sql-connections-max)";
@@ -81,7 +81,7 @@ internal sealed class SqlRunner : ISqlRunner
     /// </summary>
     internal void LimitMemory()
     {
-        _isUsed = true;
+        _isSqliteLoaded = true;
         SqliteMemory.Limit(Limits.MemoryBytesMax);
     }
 

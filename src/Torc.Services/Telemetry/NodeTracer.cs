@@ -26,7 +26,7 @@ internal sealed class NodeTracer(ActivitySource source, double sampledShare) : I
     /// </summary>
     private static readonly HashSet<string> ErrorCodes =
     [
-        .. LoadCounts.Faults, "BUSY", "CLUSTERDOWN", "CROSSSLOT", "EXECABORT", "LOADING", "MOVED", "NOPERM", "NOSCRIPT",
+        .. LoadCounts.ServerErrorCodes, "BUSY", "CLUSTERDOWN", "CROSSSLOT", "EXECABORT", "LOADING", "MOVED", "NOPERM", "NOSCRIPT",
         "THROTTLED", "WRONGPASS", "WRONGTYPE",
     ];
 

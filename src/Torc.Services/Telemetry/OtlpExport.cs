@@ -52,7 +52,7 @@ internal sealed class OtlpExport : IDisposable
                 export._traces = OpenTelemetry.Sdk.CreateTracerProviderBuilder().SetResourceBuilder(Describe(settings))
                     .AddSource(Name).SetSampler(new AlwaysOnSampler())
                     .AddOtlpExporter("traces", options => Configure(options, traces)).Build();
-                commands.Trace(tracer);
+                commands.SetTracer(tracer);
                 work.Ended += tracer.Ended;
                 log.Exports("traces", traces);
             }

@@ -15,7 +15,7 @@ internal sealed class UsersHost : IDisposable
     internal UsersHost(TorcNode node, LiveSettings live, ILogger log)
     {
         AccessControl access = node.Access;
-        SettingValues settings = live.Now;
+        SettingValues settings = live.Current;
         Configure(access, settings);
         live.Changed += (_, now) => Configure(access, now);
         string file = settings.Get(UserSettings.File);
@@ -28,10 +28,10 @@ internal sealed class UsersHost : IDisposable
                 throw new SettingException(
                     $"{UserSettings.Rescue.Name} would allow anyone to connect. Set {SettingTable.RequirePass.Name} as "
                     + "well.");
-            access.Rescue();
+            access.EnterRescueMode();
             log.Rescued();
         }
-        if (access.IsOpenByFile)
+        if (access.FileAllowsAnonymous)
             log.UserFileLeavesNodeOpen(file);
         if (access.IsFileOverridden)
             log.UserFileOverruled(file);
@@ -47,7 +47,7 @@ internal sealed class UsersHost : IDisposable
 
     private static void Configure(AccessControl access, SettingValues settings)
     {
-        access.AllChannelsByDefault = settings.Get(UserSettings.NewChannels) == ChannelsChoice.All;
-        access.Denials.LengthMax = settings.Get(UserSettings.DenialsMax);
+        access.AllChannelsByDefault = settings.Get(UserSettings.DefaultChannels) == ChannelsChoice.All;
+        access.Denials.LengthMax = settings.Get(UserSettings.AclLogLengthMax);
     }
 }

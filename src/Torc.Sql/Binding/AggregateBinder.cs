@@ -42,14 +42,14 @@ internal sealed class AggregateBinder(Translation translation, Scope scope, Expr
             Family.Interval => ExactArithmetic.SumOfIntervals,
             Family.Numeric => ExactArithmetic.SumOfNumerics,
             Family.Real => (result == SqlType.Float4 ? ExactArithmetic.SumOfSingles : ExactArithmetic.SumOfDoubles)
-                + (isWindow ? ExactArithmetic.InFrame : ""),
+                + (isWindow ? ExactArithmetic.WindowSuffix : ""),
             _ => "sum",
         },
     };
 
-    public Typed Bind(Call call)
+    public TypedSql Bind(Call call)
     {
-        if (scope.Clause is { } clause && (call.Over is not null || clause != WindowClause))
+        if (scope.RestrictedClause is { } clause && (call.Over is not null || clause != WindowClause))
             throw new SqlException(call.Over is null ? SqlState.Grouping : SqlState.Windowing,
                 $"{(call.Over is null ? "aggregate" : "window")} functions are not allowed in {clause}", call.At);
         if (call.Over is not null && (call.IsDistinct || call.Order.Length > 0))
@@ -60,11 +60,11 @@ internal sealed class AggregateBinder(Translation translation, Scope scope, Expr
                 call.At);
         if (TryBindPartial(call) is { } pushedDown)
             return pushedDown;
-        int ungrouped = scope.Ungrouped.Count;
-        Typed bound = expressions.Within(call.Over is null ? "an aggregate" : WindowClause, () => BindInSqlite(call));
+        int ungrouped = scope.UngroupedColumns.Count;
+        TypedSql bound = expressions.WithinClause(call.Over is null ? "an aggregate" : WindowClause, () => BindInSqlite(call));
         if (call.Over is null)
-            scope.Ungrouped.RemoveRange(ungrouped, scope.Ungrouped.Count - ungrouped);
-        scope.HasOtherAggregates |= call.Over is null;
+            scope.UngroupedColumns.RemoveRange(ungrouped, scope.UngroupedColumns.Count - ungrouped);
+        scope.HasNonPushdownAggregates |= call.Over is null;
         scope.HasWindows |= call.Over is not null;
         return bound;
     }
@@ -76,30 +76,30 @@ internal sealed class AggregateBinder(Translation translation, Scope scope, Expr
     {
         ("count", _) => SqlType.Int8,
         ("min" or "max", not (Family.Json or Family.Boolean)) =>
-            type.IsPadded || type.MayBeText ? type : type.Family == Family.Text ? SqlType.Text : type.Bare,
+            type.IsBlankPadded || type.IsInferredFromText ? type : type.Family == Family.Text ? SqlType.Text : type.WithoutModifiers,
         ("sum", Family.Integer) => type.Size < 8 ? SqlType.Int8 : SqlType.Numeric,
-        ("sum", Family.Numeric or Family.Real or Family.Interval) => type.Bare,
+        ("sum", Family.Numeric or Family.Real or Family.Interval) => type.WithoutModifiers,
         ("avg", Family.Integer or Family.Numeric) => SqlType.Numeric,
         ("avg", Family.Real) => SqlType.Float8,
-        ("avg", Family.Interval) => type.Bare,
+        ("avg", Family.Interval) => type.WithoutModifiers,
         _ => null,
     };
 
     /// <summary>Builds count, sum, avg, min or max from the parts that a shard can compute.</summary>
-    private Typed Combined(string name, SqlType input, SqlType type, Func<AggregateKind, SqlType, string> part)
+    private TypedSql Combined(string name, SqlType input, SqlType type, Func<AggregateKind, SqlType, string> part)
     {
         if (name == "avg")
         {
             SqlType summed = input.Family == Family.Integer ? ResultOf("sum", input)! : type;
-            var sum = new Typed(part(AggregateKind.Sum, summed), summed);
-            var count = new Typed(part(AggregateKind.Count, SqlType.Int8), SqlType.Int8);
+            var sum = new TypedSql(part(AggregateKind.Sum, summed), summed);
+            var count = new TypedSql(part(AggregateKind.Count, SqlType.Int8), SqlType.Int8);
             return new Operators(translation).Apply("/", translation.Convert(sum, type), count, -1);
         }
-        return new Typed(part(Enum.Parse<AggregateKind>(name, ignoreCase: true), type), type);
+        return new TypedSql(part(Enum.Parse<AggregateKind>(name, ignoreCase: true), type), type);
     }
 
     /// <summary>Binds an aggregate that can be pushed down to the shards. Returns null for any other.</summary>
-    private Typed? TryBindPartial(Call call)
+    private TypedSql? TryBindPartial(Call call)
     {
         if (call is not
             {
@@ -107,12 +107,12 @@ internal sealed class AggregateBinder(Translation translation, Scope scope, Expr
                 Arguments: [] or [ColumnName] or [Literal { Kind: LiteralKind.Number }]
             })
             return null;
-        Attribute? argument = call.Arguments is [ColumnName name] ? scope.FindHere(name) : null;
+        Attribute? argument = call.Arguments is [ColumnName name] ? scope.FindLocal(name) : null;
         if (call.Arguments is [ColumnName]
-            ? argument?.Column is null || StoredForm.Differs(argument.Type)
+            ? argument?.Column is null || StoredForm.NeedsConversion(argument.Type)
             : call.Name != "count")
             return null;
-        SqlType type = ResultOf(call.Name, argument?.Type ?? SqlType.Int8) ?? throw CallBinder.NoSuchFunction(call, [new Typed("", argument!.Type)]);
+        SqlType type = ResultOf(call.Name, argument?.Type ?? SqlType.Int8) ?? throw CallBinder.NoSuchFunction(call, [new TypedSql("", argument!.Type)]);
         return Combined(call.Name, argument?.Type ?? type, type, (part, result) =>
         {
             AggregateKind kind = argument is null ? AggregateKind.Rows : part;
@@ -120,34 +120,34 @@ internal sealed class AggregateBinder(Translation translation, Scope scope, Expr
                 other.Kind == kind && other.Argument == argument && other.Result == result);
             if (existing is null)
             {
-                existing = new PushdownAggregate($"[{translation.NewName()}]", kind, argument, result);
+                existing = new PushdownAggregate($"[{translation.NewAlias()}]", kind, argument, result);
                 scope.PushdownAggregates.Add(existing);
             }
 
             // The SQL that replaces the placeholder has the argument's collation, which enclosing expressions must see.
-            return new Typed(existing.Placeholder, argument?.Type ?? type).Collated;
+            return new TypedSql(existing.Placeholder, argument?.Type ?? type).Collated;
         });
     }
 
-    private Typed BindInSqlite(Call call)
+    private TypedSql BindInSqlite(Call call)
     {
         int volatileCalls = translation.VolatileCalls;
-        Typed[] arguments = expressions.ArgumentsOf(call);
-        Typed[] keys = [.. call.Order.Select(by => expressions.BindResolved(by.Key))];
+        TypedSql[] arguments = expressions.ArgumentsOf(call);
+        TypedSql[] keys = [.. call.Order.Select(by => expressions.BindResolved(by.Key))];
         string order = QueryBinder.OrderBy(keys.Select(static key => key.Collated), call.Order);
         string? filter = call.Filter is null ? null : expressions.Condition(call.Filter, "FILTER");
         if (call is { Name: "avg", Over: null } && arguments is [var term] && translation.VolatileCalls > volatileCalls)
         {
             // The sum and the count are separate aggregates, which must see the same values.
-            term = filter is null ? term : new Typed($"(CASE WHEN {filter} THEN {term.Sql} END)", term.Type);
-            arguments = [scope.RowValues.Add(translation, term)];
+            term = filter is null ? term : new TypedSql($"(CASE WHEN {filter} THEN {term.Sql} END)", term.Type);
+            arguments = [scope.VolatileValues.Add(translation, term)];
             filter = null;
         }
         string suffix = (filter is null ? "" : $" FILTER (WHERE {filter})")
             + (call.Over is null ? "" : $" OVER ({new WindowBinder(translation, scope, expressions).Bind(call.Over)})");
-        string CallSql(string function, params Typed[] values) => call.IsDistinct
-            ? $"{function}(DISTINCT {Typed.CollatedList(values.Select(static value => value.AsKey))}{order}){suffix}"
-            : $"{function}({Typed.CollatedList(values)}{order}){suffix}";
+        string CallSql(string function, params TypedSql[] values) => call.IsDistinct
+            ? $"{function}(DISTINCT {TypedSql.CollatedList(values.Select(static value => value.AsGroupingKey))}{order}){suffix}"
+            : $"{function}({TypedSql.CollatedList(values)}{order}){suffix}";
         if (!IsAggregate(call.Name))
             return BindWindowFunction(call, arguments, CallSql) ?? throw CallBinder.NoSuchFunction(call, arguments);
         arguments = [.. arguments.Select((argument, index) => call.IsWithinGroup
@@ -155,16 +155,16 @@ internal sealed class AggregateBinder(Translation translation, Scope scope, Expr
             : translation.ResolveUnknown(argument))];
         if (call.Name == "string_agg")
             arguments = [.. arguments.Select(translation.Unpadded)];
-        Typed? bound = (call.Name, arguments) switch
+        TypedSql? bound = (call.Name, arguments) switch
         {
-            ("count", []) => new Typed(CallSql("count"), SqlType.Int8),
+            ("count", []) => new TypedSql(CallSql("count"), SqlType.Int8),
             (_, [var value]) when ResultOf(call.Name, value.Type) is { } type =>
                 Combined(call.Name, value.Type, type, (part, result) =>
                     CallSql(FunctionOf(part, result, isWindow: call.Over is not null), value)),
             ("bool_and" or "every" or "bool_or", [{ Type.Family: Family.Boolean } flag]) =>
-                new Typed(CallSql(call.Name == "bool_or" ? "max" : "min", flag), SqlType.Boolean),
+                new TypedSql(CallSql(call.Name == "bool_or" ? "max" : "min", flag), SqlType.Boolean),
             ("string_agg", [{ Type.Family: Family.Text } text, { Type.Family: Family.Text } separator]) => !call.IsDistinct
-                ? new Typed(CallSql("group_concat", text, separator), SqlType.Text)
+                ? new TypedSql(CallSql("group_concat", text, separator), SqlType.Text)
                 : FromArray("joined", SqlType.Text,
                     static (items, args) => items.Any(static item => item is not null)
                     ? TextFunctions.Joined((string?)args[1] ?? "", items.Cast<string?>()) : null,
@@ -174,7 +174,7 @@ internal sealed class AggregateBinder(Translation translation, Scope scope, Expr
                 && (key.Type.IsNumber || !isContinuous) =>
                 FromArray(call.Name, isContinuous ? SqlType.Float8 : key.Type,
                     (items, args) =>
-                        args[1] is { } share ? Statistics.Percentile(items, Numbers.Real(share), isContinuous) : null,
+                        args[1] is { } share ? Statistics.Percentile(items, Numbers.ToDouble(share), isContinuous) : null,
                     CallSql("json_group_array", key), fraction.Sql),
             (_, [var value]) => BindCollecting(call, value.Type, CallSql("json_group_array", value)),
             _ => null,
@@ -182,18 +182,18 @@ internal sealed class AggregateBinder(Translation translation, Scope scope, Expr
         return bound ?? throw CallBinder.NoSuchFunction(call, arguments);
     }
 
-    private Typed? BindCollecting(Call call, SqlType type, string array) => call.Name switch
+    private TypedSql? BindCollecting(Call call, SqlType type, string array) => call.Name switch
     {
-        "array_agg" => new Typed($"nullif({array}, '[]')", ExpressionBinder.ArrayTypeOf(type, call.At)),
+        "array_agg" => new TypedSql($"nullif({array}, '[]')", ExpressionBinder.ArrayTypeOf(type, call.At)),
         "json_agg" or "jsonb_agg" when JsonSeparator(call, type) is var separator => FromArray(
-            $"json {separator.Length} {Translation.KeyOf(type)}", SqlType.Named(call.Name[..^4]),
+            $"json {separator.Length} {Translation.CacheKeyOf(type)}", SqlType.Named(call.Name[..^4]),
             (items, _) => items.Length == 0 ? null : $"[{string.Concat(items.Select((item, index) =>
-                (index == 0 ? "" : item is null ? ", " : separator) + JsonValues.Of(item, type)))}]",
+                (index == 0 ? "" : item is null ? ", " : separator) + JsonValues.ToJson(item, type)))}]",
             array),
         // The names that start with "v" or "std" are the variance and standard deviation functions.
         ['v', ..] or ['s', 't', 'd', ..] when type.IsNumber && call.Name is var name => FromArray(
             $"{name} {type.Family}", type.Family == Family.Real ? SqlType.Float8 : SqlType.Numeric,
-            (items, _) => Statistics.Spread(name, items, type), array),
+            (items, _) => Statistics.VarianceOrStdDev(name, items, type), array),
         _ => null,
     };
 
@@ -201,23 +201,23 @@ internal sealed class AggregateBinder(Translation translation, Scope scope, Expr
     private string JsonSeparator(Call call, SqlType type) =>
         type.Family == Family.Array || (call.Arguments is [ColumnName name] && !scope.Has(name)) ? ", \n " : ", ";
 
-    private Typed FromArray(string key, SqlType type, Func<object?[], object?[], object?> finish, params string[] arguments) =>
-        new(translation.Call(key, args => finish(Arrays.Read((string)args[0]!), args), arguments), type);
+    private TypedSql FromArray(string key, SqlType type, Func<object?[], object?[], object?> finish, params string[] arguments) =>
+        new(translation.CallCustom(key, args => finish(Arrays.Read((string)args[0]!), args), arguments), type);
 
-    private Typed? BindWindowFunction(Call call, Typed[] arguments, Func<string, Typed[], string> callSql)
+    private TypedSql? BindWindowFunction(Call call, TypedSql[] arguments, Func<string, TypedSql[], string> callSql)
     {
-        Typed IntArgument(int index) => translation.Coerce(arguments[index], SqlType.Int4, call.Name);
+        TypedSql IntArgument(int index) => translation.Coerce(arguments[index], SqlType.Int4, call.Name);
         return (call.Name, arguments.Length) switch
         {
-            ("row_number" or "rank" or "dense_rank", 0) => new Typed(callSql(call.Name, []), SqlType.Int8),
-            ("percent_rank" or "cume_dist", 0) => new Typed(callSql(call.Name, []), SqlType.Float8),
-            ("ntile", 1) => new Typed(callSql(call.Name, [IntArgument(0)]), SqlType.Int4),
+            ("row_number" or "rank" or "dense_rank", 0) => new TypedSql(callSql(call.Name, []), SqlType.Int8),
+            ("percent_rank" or "cume_dist", 0) => new TypedSql(callSql(call.Name, []), SqlType.Float8),
+            ("ntile", 1) => new TypedSql(callSql(call.Name, [IntArgument(0)]), SqlType.Int4),
             ("first_value" or "last_value" or "lag" or "lead", 1) when translation.ResolveUnknown(arguments[0]) is var value =>
-                new Typed(callSql(call.Name, [value]), value.Type),
-            ("nth_value" or "lag" or "lead", 2) when translation.ResolveUnknown(arguments[0]) is var value => new Typed(callSql(call.Name, [value, IntArgument(1)]), value.Type),
+                new TypedSql(callSql(call.Name, [value]), value.Type),
+            ("nth_value" or "lag" or "lead", 2) when translation.ResolveUnknown(arguments[0]) is var value => new TypedSql(callSql(call.Name, [value, IntArgument(1)]), value.Type),
             ("lag" or "lead", 3)
                 when translation.Unify([arguments[0], arguments[2]], call.Name) is [var value, var otherwise] =>
-                new Typed(callSql(call.Name, [value, IntArgument(1), otherwise]), value.Type),
+                new TypedSql(callSql(call.Name, [value, IntArgument(1), otherwise]), value.Type),
             _ => null,
         };
     }

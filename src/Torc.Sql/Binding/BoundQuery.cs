@@ -4,22 +4,22 @@ namespace Torc.Sql.Binding;
 /// <param name="Columns">
 /// The names and types of the result columns. Their SQL text is not meaningful outside the query.
 /// </param>
-internal sealed record BoundQuery(string Sql, IReadOnlyList<(string Name, Typed Value)> Columns)
+internal sealed record BoundQuery(string Sql, IReadOnlyList<(string Name, TypedSql Value)> Columns)
 {
     /// <summary>
     /// The tables of a FOR UPDATE query. Each result row ends with one extra key column for each of them.
     /// </summary>
-    public IReadOnlyList<Tables.TableReader> Locked { get; init; } = [];
+    public IReadOnlyList<Tables.TableReader> LockedTables { get; init; } = [];
 
     /// <summary>For each column, the table column that it shows unchanged, if any. May be empty.</summary>
-    public IReadOnlyList<Attribute?> Origins { get; init; } = [];
+    public IReadOnlyList<Attribute?> SourceColumns { get; init; } = [];
 
-    public static string List(IEnumerable<string> columns) => string.Join(", ", columns.Select(static (sql, index) => $"{sql} AS c{index}"));
+    public static string SelectList(IEnumerable<string> columns) => string.Join(", ", columns.Select(static (sql, index) => $"{sql} AS c{index}"));
 
     /// <summary>Returns a reference to a result column, for use in an enclosing query.</summary>
     /// <remarks><c>At</c> is an offset in the statement text for error messages, or -1 if there is none.</remarks>
-    public Typed Column(int index) => new($"c{index}", Columns[index].Value.Type, Columns[index].Value.At)
+    public TypedSql Column(int index) => new($"c{index}", Columns[index].Value.Type, Columns[index].Value.At)
     {
-        Parameter = Columns[index].Value.Parameter
+        UntypedParameter = Columns[index].Value.UntypedParameter
     };
 }

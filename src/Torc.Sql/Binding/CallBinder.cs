@@ -28,13 +28,13 @@ internal sealed class CallBinder(Translation translation, Scope scope, Expressio
 
     public static bool ReturnsRows(Call call) => Scalars[call.Name].Any(static function => function.ReturnsRows);
 
-    public static bool ReturnsPairs(Call call) => Scalars[call.Name].Any(static function => function.ReturnsPairs);
+    public static bool ReturnsKeyValueRows(Call call) => Scalars[call.Name].Any(static function => function.ReturnsKeyValueRows);
 
     /// <summary>
     /// Resolves an overload, and binds the call. It picks the first overload that needs the fewest conversions between
     /// type families or between json and jsonb. Returns null if no overload accepts the arguments.
     /// </summary>
-    public static Typed? TryCall(Translation translation, string name, Typed[] arguments)
+    public static TypedSql? TryCall(Translation translation, string name, TypedSql[] arguments)
     {
         SqlType[] given = [.. arguments.Select(static argument => argument.Type)];
         int Conversions(SqlType[] types) => given.Zip(types).Count(static pair =>
@@ -47,11 +47,11 @@ internal sealed class CallBinder(Translation translation, Scope scope, Expressio
             .OrderBy(match => Conversions(match.Types!)).FirstOrDefault();
         if (types is null)
             return null;
-        string sql = translation.Call(function, [.. arguments.Zip(types, translation.Convert)]);
-        return new Typed(sql, RefineType(name, function.ResultFor(types), arguments));
+        string sql = translation.CallCustom(function, [.. arguments.Zip(types, translation.Convert)]);
+        return new TypedSql(sql, RefineType(name, function.ResultFor(types), arguments));
     }
 
-    public static SqlException NoSuchFunction(Call call, IEnumerable<Typed> arguments) =>
+    public static SqlException NoSuchFunction(Call call, IEnumerable<TypedSql> arguments) =>
         new(SqlState.NoFunction, $"function {call.Name}({string.Join(", ", arguments.Select(static argument => argument.Type.DisplayName))}) does not exist", call.At)
         {
             Hint = Scalars.Contains(call.Name)
@@ -60,32 +60,32 @@ internal sealed class CallBinder(Translation translation, Scope scope, Expressio
                 : null,
         };
 
-    public Typed Bind(Call call)
+    public TypedSql Bind(Call call)
     {
         if (call.Over is not null || AggregateBinder.IsAggregate(call.Name))
             return new AggregateBinder(translation, scope, expressions).Bind(call);
         if (call.IsDistinct || call.Filter is not null || call.Order.Length > 0)
             // SQLSTATE 42809 is wrong_object_type.
             throw new SqlException("42809", $"{call.Name} is not an aggregate function", call.At);
-        if (ReturnsPairs(call))
+        if (ReturnsKeyValueRows(call))
             throw SqlException.NotSupported($"{call.Name} outside FROM", call.At,
                 "Move the function to the FROM clause.");
-        Typed value = BindValue(call);
+        TypedSql value = BindValue(call);
         if (!ReturnsRows(call))
             return value;
-        if (scope.Clause is not null)
-            throw SqlException.NotSupported($"a set-returning function in {scope.Clause}", call.At,
+        if (scope.RestrictedClause is not null)
+            throw SqlException.NotSupported($"a set-returning function in {scope.RestrictedClause}", call.At,
                 "Move the function to the FROM clause.");
-        scope.Rows ??= new ReturnedRows(translation);
-        return new Typed(scope.Rows.ItemOf(value.Sql), value.Type.Element!);
+        scope.SetReturningCalls ??= new SetReturningCalls(translation);
+        return new TypedSql(scope.SetReturningCalls.ItemOf(value.Sql), value.Type.Element!);
     }
 
     /// <summary>
     /// Binds a call as a single value. For a set-returning function, that value is the array of its rows.
     /// </summary>
-    public Typed BindValue(Call call)
+    public TypedSql BindValue(Call call)
     {
-        Typed[] arguments = expressions.ArgumentsOf(call);
+        TypedSql[] arguments = expressions.ArgumentsOf(call);
         return (call.Name, arguments) switch
         {
             ("coalesce", [_, ..]) => BindUnified(call, arguments, static all =>
@@ -100,7 +100,7 @@ internal sealed class CallBinder(Translation translation, Scope scope, Expressio
     }
 
     /// <summary>Adjusts the result type in the cases that a function signature cannot express.</summary>
-    private static SqlType RefineType(string name, SqlType type, Typed[] arguments) => name switch
+    private static SqlType RefineType(string name, SqlType type, TypedSql[] arguments) => name switch
     {
         "timezone" => type.Oid == SqlType.Timestamp.Oid ? SqlType.TimestampTz : SqlType.Timestamp,
         "generate_series" when type.Element!.Family == Family.Integer =>
@@ -110,12 +110,12 @@ internal sealed class CallBinder(Translation translation, Scope scope, Expressio
         _ => type,
     };
 
-    private string GreatestOrLeast(int sign, Typed[] all)
+    private string GreatestOrLeast(int sign, TypedSql[] all)
     {
         var order = ValueOrder.Of(all[0].Type);
         object? Better(object? best, object value) =>
             best is null || sign * order.Compare(value, best) > 0 ? value : best;
-        return translation.Call($"extreme {sign} {order}", given =>
+        return translation.CallCustom($"extreme {sign} {order}", given =>
             given.OfType<object>().Aggregate((object?)null, Better),
             all.Select(static value => value.Sql));
     }
@@ -123,21 +123,21 @@ internal sealed class CallBinder(Translation translation, Scope scope, Expressio
     /// <summary>
     /// Binds NULLIF. The result has the first argument's type, after the conversion that the = operator applies.
     /// </summary>
-    private Typed NullIf(Typed first, Typed second, int at)
+    private TypedSql NullIf(TypedSql first, TypedSql second, int at)
     {
-        Typed[] sides = new Operators(translation).Comparable("=", [first, second], at);
+        TypedSql[] sides = new Operators(translation).MakeComparable("=", [first, second], at);
         if (Operators.IgnoresPadding(first.Type, second.Type))
             sides = [translation.Convert(first, SqlType.Character), translation.Convert(second, SqlType.Character)];
-        var value = new Typed($"nullif({sides[0].Collated}, {sides[1].Collated})", sides[0].Type);
-        return value.Type.Family == Family.Text && !value.Type.IsPadded ? value with { Type = SqlType.Text }
+        var value = new TypedSql($"nullif({sides[0].Collated}, {sides[1].Collated})", sides[0].Type);
+        return value.Type.Family == Family.Text && !value.Type.IsBlankPadded ? value with { Type = SqlType.Text }
             : value.Type.Family == Family.Integer && sides[1].Type.Family == Family.Real
                 ? translation.Convert(value, SqlType.Float8)
             : value;
     }
 
-    private Typed BindUnified(Call call, Typed[] arguments, Func<Typed[], string> sql)
+    private TypedSql BindUnified(Call call, TypedSql[] arguments, Func<TypedSql[], string> sql)
     {
-        Typed[] all = translation.Unify(arguments, call.Name.ToUpperInvariant());
-        return new Typed(sql(all), all[0].Type);
+        TypedSql[] all = translation.Unify(arguments, call.Name.ToUpperInvariant());
+        return new TypedSql(sql(all), all[0].Type);
     }
 }

@@ -26,7 +26,7 @@ internal sealed class ChangeBinder(Translation translation, Table table, Change 
     /// <summary>Returns the columns that a statement lists, or else all visible columns.</summary>
     public static TableColumn[] ColumnsOf(Table table, IEnumerable<string>? names, int at)
     {
-        TableColumn[] columns = [.. names?.Select(name => table.Find(name, at)) ?? table.VisibleColumns];
+        TableColumn[] columns = [.. names?.Select(name => table.FindColumn(name, at)) ?? table.VisibleColumns];
         return columns.CountBy(static column => column.Name).FirstOrDefault(static named => named.Value > 1).Key is { } duplicate
             ? throw new SqlException(SqlState.DuplicateColumn, $"column {SqlException.Quote(duplicate)} specified more than once", at)
             : columns;
@@ -43,8 +43,8 @@ internal sealed class ChangeBinder(Translation translation, Table table, Change 
     /// Binds a column's default. The result has no error position, because the expression is not part of the current
     /// statement.
     /// </summary>
-    public static Typed DefaultOf(Translation translation, TableColumn column) =>
-        Assigned(translation, new ExpressionBinder(translation, new Scope(null) { Clause = "DEFAULT expressions" })
+    public static TypedSql DefaultOf(Translation translation, TableColumn column) =>
+        Assigned(translation, new ExpressionBinder(translation, new Scope(null) { RestrictedClause = "DEFAULT expressions" })
             .Bind(column.Declaration?.Default ?? new Literal(-1, LiteralKind.Null)), column) with
         {
             At = -1
@@ -86,7 +86,7 @@ internal sealed class ChangeBinder(Translation translation, Table table, Change 
     {
         Expression keysMatch = new Binary(conflict.At, "=", new ColumnName(conflict.At, Name, table.Key.Name),
             new ColumnName(conflict.At, "excluded", table.Key.Name));
-        return BindModify(conflict.Assignments!, null, conflict.Where is null ? keysMatch : new Logic(conflict.At, true, [keysMatch, conflict.Where]), excluded);
+        return BindModify(conflict.Assignments!, null, conflict.Where is null ? keysMatch : new LogicalOperation(conflict.At, true, [keysMatch, conflict.Where]), excluded);
     }
 
     /// <param name="changed">The reader that the caller fills with the modified rows.</param>
@@ -94,7 +94,7 @@ internal sealed class ChangeBinder(Translation translation, Table table, Change 
     {
         var select = new SelectBinder(translation, scope);
         select.Add(changed, Name, change.Target.At);
-        return select.Expressions.Within("RETURNING", () => Bind(select, new Select(change.Target.At, items)));
+        return select.Expressions.WithinClause("RETURNING", () => Bind(select, new Select(change.Target.At, items)));
     });
 
     private static BoundQuery Bind(SelectBinder binder, Select select) => binder.Bind(select, new Query(select.At, select), (null, 0));
@@ -106,9 +106,9 @@ internal sealed class ChangeBinder(Translation translation, Table table, Change 
     /// Converts a value for assignment to a column. Unlike a cast, it does not truncate text, so an overlong value is
     /// rejected when it is written.
     /// </summary>
-    private static Typed Assigned(Translation translation, Typed value, TableColumn column) => Casts.IsAssignable(value.Type, column.Type)
+    private static TypedSql Assigned(Translation translation, TypedSql value, TableColumn column) => Casts.IsAssignable(value.Type, column.Type)
         ? translation.Convert(value, (column.Type.Element ?? column.Type).Family == Family.Text
-            ? column.Type.Bare
+            ? column.Type.WithoutModifiers
             : column.Type)
         : throw new SqlException(SqlState.TypeMismatch,
             $"column {SqlException.Quote(column.Name)} is of type {column.Type.DisplayName} but expression is of type "
@@ -122,7 +122,7 @@ internal sealed class ChangeBinder(Translation translation, Table table, Change 
         int at = change.Target.At;
         TableReader target = translation.Session.NewReader(table);
         target.KeepDocuments();
-        TableColumn[] columns = [.. assignments.Select(assignment => table.Find(assignment.Column, assignment.At))];
+        TableColumn[] columns = [.. assignments.Select(assignment => table.FindColumn(assignment.Column, assignment.At))];
         // Called only to reject a column that is assigned twice.
         ColumnsOf(table, assignments.Select(static assignment => assignment.Column), at);
         return new BoundChange(_queries.With(change.With, null, scope =>
@@ -131,9 +131,9 @@ internal sealed class ChangeBinder(Translation translation, Table table, Change 
             Relation relation = select.Add(target, Name, at);
             if (excluded is not null)
                 select.Add(excluded, "excluded", at, areNamesQualified: true);
-            select.Add("", () => new Typed(relation.SqlOf(Table.FullKey), SqlType.Bytes));
+            select.Add("", () => new TypedSql(relation.SqlOf(Table.FullKey), SqlType.Bytes));
             foreach ((Assignment assignment, TableColumn column) in assignments.Zip(columns))
-                select.Add("", () => select.Expressions.Within("UPDATE", () =>
+                select.Add("", () => select.Expressions.WithinClause("UPDATE", () =>
                     Assigned(translation, select.Expressions.Bind(OrDefault(assignment.Value, column)), column)));
             return Bind(select, new Select(at, []) { From = from, Where = where });
         }).Sql, columns, target);

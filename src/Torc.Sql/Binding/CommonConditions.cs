@@ -8,7 +8,7 @@ namespace Torc.Sql.Binding;
 /// </summary>
 internal static class CommonConditions
 {
-    public static IEnumerable<Expression> Of(Logic or)
+    public static IEnumerable<Expression> Of(LogicalOperation or)
     {
         List<Binary> common = [.. Comparisons(or.Operands[0])];
         foreach (Expression branch in or.Operands.Skip(1))
@@ -22,7 +22,7 @@ internal static class CommonConditions
 
     private static IEnumerable<Binary> Comparisons(Expression condition) => condition switch
     {
-        Logic { IsAnd: true } all => all.Operands.SelectMany(Comparisons),
+        LogicalOperation { IsAnd: true } all => all.Operands.SelectMany(Comparisons),
         Binary binary when Operators.IsComparison(binary.Operator) && IsSimple(binary.Left) && IsSimple(binary.Right) =>
             [binary],
         _ => [],

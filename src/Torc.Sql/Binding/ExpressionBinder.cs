@@ -35,31 +35,31 @@ internal sealed class ExpressionBinder
     /// <summary>
     /// Joins operands with an operator as a balanced tree, because SQLite limits the depth of an expression.
     /// </summary>
-    public static string Balanced(ReadOnlySpan<string> operands, string op) =>
+    public static string JoinBalanced(ReadOnlySpan<string> operands, string op) =>
         operands.Length == 1
             ? operands[0]
-            : $"({Balanced(operands[..(operands.Length / 2)], op)} {op} "
-                + $"{Balanced(operands[(operands.Length / 2)..], op)})";
+            : $"({JoinBalanced(operands[..(operands.Length / 2)], op)} {op} "
+                + $"{JoinBalanced(operands[(operands.Length / 2)..], op)})";
 
-    public Typed Bind(Expression expression)
+    public TypedSql Bind(Expression expression)
     {
-        int ungrouped = _scope.Ungrouped.Count;
-        Typed bound = BindNode(expression) with { At = expression.At };
+        int ungrouped = _scope.UngroupedColumns.Count;
+        TypedSql bound = BindNode(expression) with { At = expression.At };
         _translation.AddCost(bound.Sql.Length, bound.At);
         if (_scope.VolatileKeys.Count > 0 && _scope.VolatileKeys.TryGetValue(bound.Sql, out string? key))
             bound = bound with { Sql = key };
-        if (_scope.Grouped.Count > 0 && _scope.Grouped.Contains(bound.Sql))
-            _scope.Ungrouped.RemoveRange(ungrouped, _scope.Ungrouped.Count - ungrouped);
+        if (_scope.GroupKeys.Count > 0 && _scope.GroupKeys.Contains(bound.Sql))
+            _scope.UngroupedColumns.RemoveRange(ungrouped, _scope.UngroupedColumns.Count - ungrouped);
         return bound;
     }
 
-    public Typed BindResolved(Expression expression) => _translation.ResolveUnknown(Bind(expression));
+    public TypedSql BindResolved(Expression expression) => _translation.ResolveUnknown(Bind(expression));
 
     /// <summary>
     /// Binds a call's arguments. The functions that convert a value to JSON also accept a table name, which stands for
     /// its current row.
     /// </summary>
-    public Typed[] ArgumentsOf(Call call) =>
+    public TypedSql[] ArgumentsOf(Call call) =>
         call.Name is "row_to_json" or "to_json" or "to_jsonb" or "json_agg" or "jsonb_agg"
             && call.Arguments is [ColumnName { Table: null } name]
             && !_scope.Has(name) && _scope.Relations.Find(relation => relation.Name == name.Column) is { } table
@@ -70,21 +70,21 @@ internal sealed class ExpressionBinder
     public string Condition(Expression expression, string ordinal) => _translation.Coerce(Bind(expression), SqlType.Boolean, ordinal).Sql;
 
     /// <summary>Runs a binding step inside a clause that does not allow aggregates.</summary>
-    public T Within<T>(string clause, Func<T> bind)
+    public T WithinClause<T>(string clause, Func<T> bind)
     {
-        (string? before, _scope.Clause) = (_scope.Clause, clause);
+        (string? before, _scope.RestrictedClause) = (_scope.RestrictedClause, clause);
         T bound = bind();
-        _scope.Clause = before;
+        _scope.RestrictedClause = before;
         return bound;
     }
 
     /// <summary>
     /// Formats an ORDER BY term. It always specifies the null order, because SQLite sorts nulls first by default.
     /// </summary>
-    public static string Ordered(string key, Ordering by) => $"{Key(key)}{(by.IsDescending ? " DESC" : "")} NULLS {(by.AreNullsFirst ? "FIRST" : "LAST")}";
+    public static string OrderByTerm(string key, Ordering by) => $"{NonPositionalKey(key)}{(by.IsDescending ? " DESC" : "")} NULLS {(by.AreNullsFirst ? "FIRST" : "LAST")}";
 
     /// <summary>Wraps an integer sort or group key, which SQLite would read as a column position.</summary>
-    public static string Key(string sql) => long.TryParse(sql.Trim('(', ')'), out _) ? $"({sql} + 0)" : sql;
+    public static string NonPositionalKey(string sql) => long.TryParse(sql.Trim('(', ')'), out _) ? $"({sql} + 0)" : sql;
 
     /// <summary>Returns the column name that an enclosing cast or CASE inherits from an expression, or null.</summary>
     private static string? OwnNameOf(Expression? expression) => expression switch
@@ -96,29 +96,29 @@ internal sealed class ExpressionBinder
         Subscript subscript => OwnNameOf(subscript.Operand),
         Subquery { Kind: SubqueryKind.Value, Query.Body: Select { Items: [var only] } } => only.Alias ?? NameOf(only.Value),
         Subquery { Kind: SubqueryKind.Exists } => "exists",
-        Subquery { Kind: SubqueryKind.Array } or ArrayOf => "array",
+        Subquery { Kind: SubqueryKind.Array } or ArrayConstructor => "array",
         _ => null,
     };
 
-    private Typed BindNode(Expression expression) => expression switch
+    private TypedSql BindNode(Expression expression) => expression switch
     {
         Literal literal => Constant(literal),
         Parameter parameter => _translation.Parameter(parameter.Number, parameter.At),
         // USER is not reserved here, because it is a common key prefix.
         ColumnName { Table: null, Column: "user" } name when !_scope.Has(name) =>
             Calls.Bind(new Call(name.At, "current_user")),
-        ColumnName name => _scope.Use(name),
+        ColumnName name => _scope.BindColumn(name),
         Unary unary => _operators.Apply(unary.Operator, Bind(unary.Operand), unary.At),
-        Binary { Left: RowOf left, Right: RowOf right } binary => CompareRows(binary, left, right),
+        Binary { Left: RowConstructor left, Right: RowConstructor right } binary => CompareRows(binary, left, right),
         Binary binary => _operators.Apply(binary.Operator, Bind(binary.Left), Bind(binary.Right), binary.At),
-        Logic logic => Logical([.. logic.Operands.Select(operand => Condition(operand, logic.IsAnd ? "AND" : "OR"))], logic.IsAnd),
-        InList { Operand: RowOf } list => Logical([.. list.Items.Select(item => Bind(new Binary(list.At, "=", list.Operand, item)).Sql)], isAnd: false),
+        LogicalOperation logic => Logical([.. logic.Operands.Select(operand => Condition(operand, logic.IsAnd ? "AND" : "OR"))], logic.IsAnd),
+        InList { Operand: RowConstructor } list => Logical([.. list.Items.Select(item => Bind(new Binary(list.At, "=", list.Operand, item)).Sql)], isAnd: false),
         InList list => In(list),
-        Quantified quantified => Quantify(quantified),
+        Quantified quantified => BindAnyOrAll(quantified),
         Subquery subquery => BindSubquery(subquery),
         Case branches => BindCase(branches),
         Cast cast => BindCast(cast),
-        ArrayOf array => BindArray([.. array.Items.Select(Bind)]),
+        ArrayConstructor array => BindArray([.. array.Items.Select(Bind)]),
         Subscript subscript => BindSubscript(Bind(subscript.Operand), subscript.Index),
         Call call => Calls.Bind(call),
         DefaultValue => throw new SqlException(SqlState.Syntax, "DEFAULT is not allowed in this context", expression.At),
@@ -129,9 +129,9 @@ internal sealed class ExpressionBinder
     /// <summary>
     /// Joins conditions with AND or OR. The unary + keeps SQLite from scanning a table once for each branch of an OR.
     /// </summary>
-    private static Typed Logical(string[] operands, bool isAnd) => new(isAnd ? Balanced(operands, "AND") : $"(+{Balanced(operands, "OR")})", SqlType.Boolean);
+    private static TypedSql Logical(string[] operands, bool isAnd) => new(isAnd ? JoinBalanced(operands, "AND") : $"(+{JoinBalanced(operands, "OR")})", SqlType.Boolean);
 
-    private Typed Constant(Literal literal)
+    private TypedSql Constant(Literal literal)
     {
         if (literal.Kind != LiteralKind.Number)
             return literal.Kind == LiteralKind.Boolean
@@ -142,44 +142,44 @@ internal sealed class ExpressionBinder
         return _translation.Constant(TextForm.Parse(literal.Text, SqlType.Numeric), SqlType.Numeric);
     }
 
-    private Typed RowAsJson(Relation table, int at)
+    private TypedSql RowAsJson(Relation table, int at)
     {
-        if (table.IsOptional)
+        if (table.IsNullableSide)
             throw SqlException.NotSupported("a whole row from the nullable side of an outer join",
                 at, "Use json_build_object.");
         Attribute[] columns = [.. table.Attributes.Where(static attribute => !attribute.IsHidden)];
         (string Name, SqlType Type)[] members =
             [.. columns.Select(static column => (JsonValues.Quote(column.Name), column.Type))];
-        string Member(object? value, int ordinal) => $"{members[ordinal].Name}:{JsonValues.Of(value, members[ordinal].Type)}";
-        string sql = _translation.Call(
-            $"row {string.Concat(members.Select(static member => member.Name + Translation.KeyOf(member.Type)))}",
+        string Member(object? value, int ordinal) => $"{members[ordinal].Name}:{JsonValues.ToJson(value, members[ordinal].Type)}";
+        string sql = _translation.CallCustom(
+            $"row {string.Concat(members.Select(static member => member.Name + Translation.CacheKeyOf(member.Type)))}",
             args => $"{{{string.Join(',', args.Select(Member))}}}",
-            columns.Select(column => _scope.Use(column, at).Sql));
-        return new Typed(sql, SqlType.Named("json"), at);
+            columns.Select(column => _scope.BindColumn(column, at).Sql));
+        return new TypedSql(sql, SqlType.Named("json"), at);
     }
 
-    private Typed CompareRows(Binary binary, RowOf left, RowOf right)
+    private TypedSql CompareRows(Binary binary, RowConstructor left, RowConstructor right)
     {
         if (left.Items.Length != right.Items.Length || !Operators.IsComparison(binary.Operator))
             throw new SqlException(SqlState.Syntax,
                 "a row value can only be compared with a row that has the same number of values", binary.At);
-        Typed[][] pairs = [.. left.Items.Zip(right.Items, (one, other) => _operators.Comparable(binary.Operator, [Bind(one), Bind(other)], binary.At))];
-        return new Typed($"(({Side(pairs, 0)}) {Operators.SqliteOperator(binary.Operator)} ({Side(pairs, 1)}))",
+        TypedSql[][] pairs = [.. left.Items.Zip(right.Items, (one, other) => _operators.MakeComparable(binary.Operator, [Bind(one), Bind(other)], binary.At))];
+        return new TypedSql($"(({Side(pairs, 0)}) {Operators.SqliteOperator(binary.Operator)} ({Side(pairs, 1)}))",
             SqlType.Boolean);
     }
 
-    private static string Side(Typed[][] pairs, int side) => Typed.CollatedList(pairs.Select(pair => pair[side]));
+    private static string Side(TypedSql[][] pairs, int side) => TypedSql.CollatedList(pairs.Select(pair => pair[side]));
 
-    private Typed In(InList list)
+    private TypedSql In(InList list)
     {
-        Typed[] all = _operators.Comparable("=", [Bind(list.Operand), .. list.Items.Select(Bind)],
+        TypedSql[] all = _operators.MakeComparable("=", [Bind(list.Operand), .. list.Items.Select(Bind)],
             list.At, isList: true);
-        return new Typed($"({all[0].Collated} IN ({Typed.CollatedList(all.Skip(1))}))", SqlType.Boolean);
+        return new TypedSql($"({all[0].Collated} IN ({TypedSql.CollatedList(all.Skip(1))}))", SqlType.Boolean);
     }
 
-    private Typed Quantify(Quantified quantified)
+    private TypedSql BindAnyOrAll(Quantified quantified)
     {
-        Typed[] left = [.. (quantified.Left is RowOf row ? row.Items : [quantified.Left]).Select(Bind)];
+        TypedSql[] left = [.. (quantified.Left is RowConstructor row ? row.Items : [quantified.Left]).Select(Bind)];
         (BoundQuery query, string? array) = quantified.Right is Subquery { Kind: SubqueryKind.Value } subquery
             ? (Query(subquery, left.Length), null)
             : ItemsOf(Bind(quantified.Right), left[0].Type);
@@ -189,7 +189,7 @@ internal sealed class ExpressionBinder
         string sql;
         if ((quantified.Operator, quantified.IsAll) is ("=", false) or ("<>", true))
         {
-            Typed[][] pairs = [.. left.Select((value, ordinal) => _operators.Comparable("=", [value, query.Column(ordinal)], quantified.At))];
+            TypedSql[][] pairs = [.. left.Select((value, ordinal) => _operators.MakeComparable("=", [value, query.Column(ordinal)], quantified.At))];
             string test = quantified.IsAll ? "NOT IN" : "IN";
             sql = $"(({Side(pairs, 0)}) {test} (SELECT {Side(pairs, 1)} FROM ({query.Sql})))";
         }
@@ -200,18 +200,18 @@ internal sealed class ExpressionBinder
             sql = $"(SELECT CASE WHEN {decides} THEN {then} WHEN count(*) > count(t) THEN NULL ELSE {1 - then} END "
                 + $"FROM (SELECT {test} AS t FROM ({query.Sql})))";
         }
-        return new Typed(array is null ? sql : $"(CASE WHEN {array} IS NOT NULL THEN {sql} END)", SqlType.Boolean);
+        return new TypedSql(array is null ? sql : $"(CASE WHEN {array} IS NOT NULL THEN {sql} END)", SqlType.Boolean);
     }
 
-    private (BoundQuery, string?) ItemsOf(Typed array, SqlType compared)
+    private (BoundQuery, string?) ItemsOf(TypedSql array, SqlType compared)
     {
         if (array.Type.Family == Family.Unknown)
             array = _translation.Convert(array,
-                (compared.Family == Family.Unknown ? SqlType.Text : compared.MayBeText ? compared : compared.Bare)
+                (compared.Family == Family.Unknown ? SqlType.Text : compared.IsInferredFromText ? compared : compared.WithoutModifiers)
                     .Array);
         if (array.Type.Element is not { } element)
             throw new SqlException("42809", "op ANY/ALL (array) requires array on right side", array.At);
-        return (new BoundQuery($"SELECT value AS c0 FROM json_each({array.Sql})", [("", new Typed("", element))]),
+        return (new BoundQuery($"SELECT value AS c0 FROM json_each({array.Sql})", [("", new TypedSql("", element))]),
             array is { IsConstant: true, Value: not null } ? null : array.Sql);
     }
 
@@ -222,38 +222,38 @@ internal sealed class ExpressionBinder
             SqlState.Syntax, $"subquery must return {columns} {(columns == 1 ? "column" : "columns")}", subquery.At);
     }
 
-    private Typed BindSubquery(Subquery subquery)
+    private TypedSql BindSubquery(Subquery subquery)
     {
         BoundQuery query = Query(subquery, subquery.Kind == SubqueryKind.Exists ? null : 1);
         if (subquery.Kind == SubqueryKind.Exists)
-            return new Typed($"(EXISTS ({query.Sql}))", SqlType.Boolean);
+            return new TypedSql($"(EXISTS ({query.Sql}))", SqlType.Boolean);
         SqlType type = _translation.ResolveUnknown(query.Column(0)).Type;
         if (subquery.Kind == SubqueryKind.Array)
-            return new Typed($"(SELECT json_group_array(c0) FROM ({query.Sql}))", ArrayTypeOf(type, subquery.At));
-        string tooManyRows = _translation.Call("several", static _ => throw new SqlException(
-            SqlState.Cardinality, "more than one row returned by a subquery used as an expression"), "count(*)");
-        return new Typed($"(SELECT CASE WHEN count(*) > 1 THEN {tooManyRows} ELSE max(c0) END FROM (SELECT c0 FROM ({query.Sql}) LIMIT 2))", type);
+            return new TypedSql($"(SELECT json_group_array(c0) FROM ({query.Sql}))", ArrayTypeOf(type, subquery.At));
+        string tooManyRows = _translation.CallCustom("several", static _ => throw new SqlException(
+            SqlState.CardinalityViolation, "more than one row returned by a subquery used as an expression"), "count(*)");
+        return new TypedSql($"(SELECT CASE WHEN count(*) > 1 THEN {tooManyRows} ELSE max(c0) END FROM (SELECT c0 FROM ({query.Sql}) LIMIT 2))", type);
     }
 
     public static SqlType ArrayTypeOf(SqlType element, int at) => element.Family is Family.Array or Family.Bytes
         ? throw SqlException.NotSupported($"an array of {element.DisplayName}", at)
         : element.Array;
 
-    private Typed BindCase(Case branches)
+    private TypedSql BindCase(Case branches)
     {
         string[] conditions = branches.Operand is null ? ["", .. branches.Branches.Select(branch => Condition(branch.When, "CASE/WHEN"))]
-            : [.. _operators.Comparable("=", [BindResolved(branches.Operand), .. branches.Branches.Select(branch =>
+            : [.. _operators.MakeComparable("=", [BindResolved(branches.Operand), .. branches.Branches.Select(branch =>
                 Bind(branch.When))], branches.At).Select(static value => value.Collated)];
-        Typed[] results = _translation.Unify(
+        TypedSql[] results = _translation.Unify(
             [Bind(branches.Else ?? new Literal(branches.At, LiteralKind.Null)),
             .. branches.Branches.Select(branch => Bind(branch.Then))], "CASE");
-        return new Typed(
+        return new TypedSql(
             $"(CASE {conditions[0]} {string.Concat(conditions.Skip(1).Zip(results[1..],
                 static (when, then) => $"WHEN {when} THEN {then.Sql} "))}ELSE {results[0].Sql} END)",
             results[0].Type);
     }
 
-    private Typed BindCast(Cast cast)
+    private TypedSql BindCast(Cast cast)
     {
         SqlType type = cast.Type switch
         {
@@ -261,35 +261,35 @@ internal sealed class ExpressionBinder
             { Name: "float", Modifiers: [<= 24], IsArray: false } => SqlType.Float4,
             _ => SqlType.Of(cast.Type),
         };
-        Typed value = cast.Operand is ArrayOf array && type.Element is { } element
+        TypedSql value = cast.Operand is ArrayConstructor array && type.Element is { } element
             ? BindArray([.. array.Items.Select(item => BindCast(Bind(item), element, cast.At))], element)
             : Bind(cast.Operand);
         return BindCast(value, type, cast.At);
     }
 
-    private Typed BindCast(Typed value, SqlType type, int at) =>
+    private TypedSql BindCast(TypedSql value, SqlType type, int at) =>
         Casts.IsPossible(value.Type, type)
             ? _translation.Convert(value, type)
             : throw new SqlException(SqlState.CannotCast, $"cannot cast type {value.Type.DisplayName} to {type.DisplayName}", at);
 
-    private Typed BindArray(Typed[] items, SqlType? element = null)
+    private TypedSql BindArray(TypedSql[] items, SqlType? element = null)
     {
         items = _translation.Unify(items, "ARRAY");
         SqlType type = ArrayTypeOf(element ?? items.FirstOrDefault()?.Type ?? SqlType.Text, items.FirstOrDefault()?.At ?? -1);
         return Array.TrueForAll(items, static item => item.IsConstant)
             ? _translation.Constant(Arrays.Write(items.Select(static item => item.Value)), type)
-            : new Typed(_translation.Call("array", Arrays.Write, items.Select(static item => item.Sql)), type);
+            : new TypedSql(_translation.CallCustom("array", Arrays.Write, items.Select(static item => item.Sql)), type);
     }
 
-    private Typed BindSubscript(Typed array, Expression index) => BindSubscript(array,
-        Bind(array.Type.IsVector ? new Binary(index.At, "+", index, new Literal(-1, LiteralKind.Number, "1")) : index));
+    private TypedSql BindSubscript(TypedSql array, Expression index) => BindSubscript(array,
+        Bind(array.Type.IsCatalogVector ? new Binary(index.At, "+", index, new Literal(-1, LiteralKind.Number, "1")) : index));
 
-    private Typed BindSubscript(Typed array, Typed index) => array.Type.Element is not { } element
+    private TypedSql BindSubscript(TypedSql array, TypedSql index) => array.Type.Element is not { } element
         ? throw new SqlException(SqlState.TypeMismatch, $"cannot subscript type {array.Type.DisplayName}", array.At)
         {
             Hint = "For JSON, use -> or ->>.",
         }
-        : new Typed(_translation.Call("item",
+        : new TypedSql(_translation.CallCustom("item",
             static args => args is [string items, long ordinal]
             ? Arrays.Read(items).ElementAtOrDefault((int)Math.Max(ordinal - 1, -1)) : null,
             array.Sql, _translation.Coerce(index, SqlType.Int4, "a subscript").Sql), element);

@@ -38,7 +38,7 @@ internal sealed class FromBinder(Translation translation, Scope scope, Expressio
     /// </param>
     private (Func<string>, List<Attribute>) Bind(Source source, bool needsRowIds)
     {
-        string alias = translation.NewName();
+        string alias = translation.NewAlias();
         switch (source)
         {
             case Join join:
@@ -72,26 +72,26 @@ internal sealed class FromBinder(Translation translation, Scope scope, Expressio
 
     private (Func<string>, List<Attribute>) BindTable(TableReader reader, Alias name, int at, bool needsRowIds)
     {
-        var relation = new Relation(name.Name, translation.NewName(), reader);
-        JoinedRows rows = translation.Join(reader);
+        var relation = new Relation(name.Name, translation.NewAlias(), reader);
+        JoinedRows rows = translation.AddRowSource(reader);
         translation.Readers.Add((name.Name, reader, rows));
         return (VirtualTableSql(rows, relation.Alias, needsRowIds), Register(relation, name, at, reader.Table.Columns.OrderBy(static column => column.IsHidden)
             .Select(column => new Attribute(column.Name, TypeOf(column), () => SqlOf(column))
             { IsHidden = column.IsHidden, Relation = relation, Column = column })));
 
-        string SqlOf(TableColumn column) => translation.ValueOf(column, relation.SqlOf(column));
+        string SqlOf(TableColumn column) => translation.ColumnValueSql(column, relation.SqlOf(column));
 
         // A query treats an undeclared column as numeric if its text has a fixed number format, but a statement that
         // writes never relies on that guess.
         SqlType TypeOf(TableColumn column) =>
-            column.IsGuessedFromText && (reader.IsForChange || !column.HasFixedFormat)
-                ? SqlType.GuessedNumeric
+            column.IsGuessedFromText && (reader.StatementModifiesData || !column.HasFixedFormat)
+                ? SqlType.InferredNumeric
                 : column.Type;
     }
 
     private (Func<string>, List<Attribute>) BindTable(CatalogTable catalog, Alias? name, string alias, int at, bool needsRowIds)
     {
-        JoinedRows rows = translation.Join(catalog.Open(translation.Session));
+        JoinedRows rows = translation.AddRowSource(catalog.Open(translation.Session));
         var columns = catalog.Columns.Select(static (column, index) => (column.Name, column.Type, $"c{index}"));
         return (VirtualTableSql(rows, alias, needsRowIds), Derived("", alias, name ?? new Alias(catalog.Name), columns, at).Item2);
     }
@@ -103,16 +103,16 @@ internal sealed class FromBinder(Translation translation, Scope scope, Expressio
 
     private (Func<string>, List<Attribute>) BindFunction(FunctionSource function, string alias)
     {
-        Typed value = expressions.Within("FROM", () => translation.ResolveUnknown(expressions.Calls.BindValue(function.Call)));
+        TypedSql value = expressions.WithinClause("FROM", () => translation.ResolveUnknown(expressions.Calls.BindValue(function.Call)));
         Alias name = function.Alias ?? new Alias(function.Call.Name);
-        if (CallBinder.ReturnsPairs(function.Call))
+        if (CallBinder.ReturnsKeyValueRows(function.Call))
             return BindKeyValueRows(function, value, name, alias);
         bool hasRows = CallBinder.ReturnsRows(function.Call);
         (string, SqlType, string) item =
             (function.Call.Name.Contains("_elements", StringComparison.Ordinal) ? "value" : name.Name,
             hasRows ? value.Type.Element! : value.Type, "value");
         (Func<string> sql, List<Attribute> attributes) = Derived(
-            $"json_each({(hasRows ? value.Sql : translation.Call("array", Arrays.Write, value.Sql))})", alias, name,
+            $"json_each({(hasRows ? value.Sql : translation.CallCustom("array", Arrays.Write, value.Sql))})", alias, name,
             function.WithOrdinality ? [item, ("ordinality", SqlType.Int8, "key + 1")] : [item], function.At);
         // A function's table alias also refers to its only column.
         if (attributes[0].Name != name.Name && attributes.Count == 1)
@@ -120,7 +120,7 @@ internal sealed class FromBinder(Translation translation, Scope scope, Expressio
         return (sql, attributes);
     }
 
-    private (Func<string>, List<Attribute>) BindKeyValueRows(FunctionSource function, Typed rows, Alias name, string alias)
+    private (Func<string>, List<Attribute>) BindKeyValueRows(FunctionSource function, TypedSql rows, Alias name, string alias)
     {
         (string, SqlType, string)[] columns =
         [
@@ -154,13 +154,13 @@ internal sealed class FromBinder(Translation translation, Scope scope, Expressio
         // ON conditions can be pushed down only to a side whose unmatched rows the join discards.
         Relation[] filterable = [.. scope.Relations.Where((_, index) =>
             index >= first && (join.Kind == "inner" || join.Kind == (index < middle ? "right" : "left")))];
-        List<string> conditions = join.On is null ? [] : expressions.Within("JOIN conditions",
+        List<string> conditions = join.On is null ? [] : expressions.WithinClause("JOIN conditions",
             () => new Pushdown(translation, scope, expressions).Conditions(join.On, "JOIN/ON", filterable));
         List<Attribute> attributes = MergeColumns(join, lefts, rights, conditions);
         scope.Attributes = outside;
         for (int index = first; index < scope.Relations.Count; index++)
-            scope.Relations[index].IsOptional |= join.Kind == "full" || join.Kind == (index < middle ? "right" : "left");
-        string on = conditions.Count == 0 ? "1" : ExpressionBinder.Balanced([.. conditions], "AND");
+            scope.Relations[index].IsNullableSide |= join.Kind == "full" || join.Kind == (index < middle ? "right" : "left");
+        string on = conditions.Count == 0 ? "1" : ExpressionBinder.JoinBalanced([.. conditions], "AND");
         return (() => $"{left()} {join.Kind} JOIN {(join.Right is Join ? $"({right()})" : right())} ON {on}", attributes);
     }
 
@@ -174,14 +174,14 @@ internal sealed class FromBinder(Translation translation, Scope scope, Expressio
         List<Attribute> merged = [];
         foreach (string name in names)
         {
-            Attribute Side(List<Attribute> side) => new Scope(null) { Attributes = side }.FindHere(new ColumnName(join.At, null, name))
+            Attribute Side(List<Attribute> side) => new Scope(null) { Attributes = side }.FindLocal(new ColumnName(join.At, null, name))
                 ?? throw new SqlException(SqlState.NoColumn,
                     $"column {SqlException.Quote(name)} specified in USING clause does not exist in both tables",
                     join.At);
             (Attribute left, Attribute right) = (Side(lefts), Side(rights));
-            Typed[] both = translation.Unify([new Typed(left.Sql(), left.Type, join.At), new Typed(right.Sql(), right.Type, join.At)], "JOIN/USING");
+            TypedSql[] both = translation.Unify([new TypedSql(left.Sql(), left.Type, join.At), new TypedSql(right.Sql(), right.Type, join.At)], "JOIN/USING");
             conditions.Add(new Operators(translation)
-                .Apply("=", new Typed(left.Sql(), left.Type), new Typed(right.Sql(), right.Type), join.At).Sql);
+                .Apply("=", new TypedSql(left.Sql(), left.Type), new TypedSql(right.Sql(), right.Type), join.At).Sql);
             Attribute kept = join.Kind == "right" ? right : left;
             merged.Add(join.Kind != "full" && kept.Type.Oid == both[0].Type.Oid ? kept with { IsHidden = false }
                 : new Attribute(name, both[0].Type, () => join.Kind == "full"

@@ -23,9 +23,9 @@ internal sealed class Pushdown(Translation translation, Scope scope, ExpressionB
         List<string> BindAll(IEnumerable<Expression> all) => [.. all.SelectMany(operand => Conditions(operand, "AND", filterable))];
         return condition switch
         {
-            Logic { IsAnd: true } all => BindAll(all.Operands),
-            Logic any => [expressions.Condition(any, context), .. BindAll(CommonConditions.Of(any))],
-            _ when !translation.IsDescribing && TryPushDown(condition, filterable) => [],
+            LogicalOperation { IsAnd: true } all => BindAll(all.Operands),
+            LogicalOperation any => [expressions.Condition(any, context), .. BindAll(CommonConditions.Of(any))],
+            _ when !translation.IsDescribeOnly && TryPushDown(condition, filterable) => [],
             _ => [expressions.Condition(condition, context)],
         };
     }
@@ -36,20 +36,20 @@ internal sealed class Pushdown(Translation translation, Scope scope, ExpressionB
     /// </summary>
     public string Aggregate(string sql, bool mayGroup)
     {
-        Relation? grouped = mayGroup && !translation.IsDescribing ? RelationToGroup() : null;
-        string Sum(AggregateKind kind, Attribute? argument)
+        Relation? grouped = mayGroup && !translation.IsDescribeOnly ? RelationToGroup() : null;
+        string PartialColumn(AggregateKind kind, Attribute? argument)
         {
-            List<(AggregateKind, TableColumn?)> sums = grouped!.Reader!.Aggregates;
-            if (!sums.Contains((kind, argument?.Column)))
-                sums.Add((kind, argument?.Column));
-            return $"{grouped.Alias}.c{grouped.Reader.OutputColumns.Count + sums.IndexOf((kind, argument?.Column))}";
+            List<(AggregateKind, TableColumn?)> partials = grouped!.Reader!.Aggregates;
+            if (!partials.Contains((kind, argument?.Column)))
+                partials.Add((kind, argument?.Column));
+            return $"{grouped.Alias}.c{grouped.Reader.OutputColumns.Count + partials.IndexOf((kind, argument?.Column))}";
         }
         if (grouped is not null && scope.PushdownAggregates.Count == 0)
-            Sum(AggregateKind.Rows, null);
+            PartialColumn(AggregateKind.Rows, null);
         foreach ((string placeholder, AggregateKind kind, Attribute? argument, SqlType result) in scope.PushdownAggregates)
         {
-            string? input = grouped is null ? argument?.Sql() : Sum(kind, argument);
-            string operand = argument is null ? "" : new Typed(input!, argument.Type).Collated;
+            string? input = grouped is null ? argument?.Sql() : PartialColumn(kind, argument);
+            string operand = argument is null ? "" : new TypedSql(input!, argument.Type).Collated;
             // Partial counts, of rows or of a column, are combined by adding them.
             sql = sql.Replace(placeholder, grouped is not null && kind <= AggregateKind.Count
                 ? $"coalesce(sum({input}), 0)"
@@ -79,7 +79,7 @@ internal sealed class Pushdown(Translation translation, Scope scope, ExpressionB
         Cast cast => IsConstant(cast.Operand),
         Unary unary => IsConstant(unary.Operand),
         Binary binary => IsConstant(binary.Left) && IsConstant(binary.Right),
-        ArrayOf array => array.Items.All(IsConstant),
+        ArrayConstructor array => array.Items.All(IsConstant),
         Call call => CallBinder.IsStable(call) && call.Arguments.All(IsConstant),
         _ => false,
     };
@@ -98,11 +98,11 @@ internal sealed class Pushdown(Translation translation, Scope scope, ExpressionB
     /// <summary>Chooses the table that the shards group, preferring the one with the most estimated rows.</summary>
     private Relation? RelationToGroup()
     {
-        Relation[] summed = [.. scope.PushdownAggregates.Select(static aggregate => aggregate.Argument?.Relation).OfType<Relation>().Distinct()];
-        Relation[] candidates = [.. (summed.Length == 0 ? scope.Relations : summed.Length == 1 ? [summed[0]] : [])
-            .Where(static relation => relation is { IsOptional: false, Reader: { Documents: null } reader }
+        Relation[] aggregated = [.. scope.PushdownAggregates.Select(static aggregate => aggregate.Argument?.Relation).OfType<Relation>().Distinct()];
+        Relation[] candidates = [.. (aggregated.Length == 0 ? scope.Relations : aggregated.Length == 1 ? [aggregated[0]] : [])
+            .Where(static relation => relation is { IsNullableSide: false, Reader: { DocumentsByKey: null } reader }
                 && !reader.OutputColumns.Any(static column => column.IsKey))];
-        return scope.HasOtherAggregates || candidates.Length == 0 ? null : candidates.Length == 1 ? candidates[0] : candidates.MaxBy(static relation => relation.Reader!.Rows);
+        return scope.HasNonPushdownAggregates || candidates.Length == 0 ? null : candidates.Length == 1 ? candidates[0] : candidates.MaxBy(static relation => relation.Reader!.EstimatedRows);
     }
 
     private bool TryPushDown(Expression condition, IReadOnlyList<Relation> filterable)
@@ -120,9 +120,9 @@ internal sealed class Pushdown(Translation translation, Scope scope, ExpressionB
             _ => ((Expression?)condition, (Comparison?)Comparison.In, (Expression[])[new Literal(condition.At, LiteralKind.Boolean, "true")], false),
         };
         if (operand is not ColumnName name || comparison is null || !constants.All(IsConstant)
-            || scope.FindHere(name) is not
+            || scope.FindLocal(name) is not
             {
-                Relation: { IsOptional: false, Reader.Conditions.Count: < ConditionsMax } relation,
+                Relation: { IsNullableSide: false, Reader.Conditions.Count: < ConditionsMax } relation,
                 Column: { Type.Family: not (Family.Json or Family.Array) } column
             }
             || !filterable.Contains(relation) || ValuesOf(column.Type, constants, isArray) is not { } values
@@ -133,7 +133,7 @@ internal sealed class Pushdown(Translation translation, Scope scope, ExpressionB
         }
         // A column that only looks numeric may hold text, in which 1.1 and 1.10 differ. The shards compare only numeric
         // values, so SQLite must recheck the spelling of their matches.
-        bool comparesSpelling = scope.FindHere(name)!.Type.MayBeText && comparison is Comparison.In or Comparison.NotIn
+        bool comparesSpelling = scope.FindLocal(name)!.Type.IsInferredFromText && comparison is Comparison.In or Comparison.NotIn
             && constants.Any(constant => Operators.IsUntyped(expressions.Bind(constant).Type));
         if (comparesSpelling && comparison == Comparison.NotIn)
             return false;
@@ -152,7 +152,7 @@ internal sealed class Pushdown(Translation translation, Scope scope, ExpressionB
         List<byte[]> cells = [];
         foreach (object value in values)
         {
-            if (type is { IsPadded: true, Length: > 0 and <= PaddedLengthMax }
+            if (type is { IsBlankPadded: true, Length: > 0 and <= PaddedLengthMax }
                 && comparison is Comparison.In or Comparison.NotIn)
             {
                 if (value is string and [.., ' ']) // text with trailing spaces never equals a char(n)
@@ -162,13 +162,13 @@ internal sealed class Pushdown(Translation translation, Scope scope, ExpressionB
                 cells.AddRange(Enumerable.Range(0, type.Length + 1).Select(spaces =>
                     Casts.CellOf(value + new string(' ', spaces)).Encode()));
             }
-            else if (StoredForm.Differs(type) || (type.Family == Family.Numeric && value is not string))
+            else if (StoredForm.NeedsConversion(type) || (type.Family == Family.Numeric && value is not string))
             {
                 return null;
             }
             else if (type.Family == Family.Integer && value is string number)
             {
-                if (InIntegerOrder(number) is not { } standIn)
+                if (IntegerComparand(number) is not { } standIn)
                     return null;
                 cells.Add(Casts.CellOf(standIn).Encode());
             }
@@ -185,14 +185,14 @@ internal sealed class Pushdown(Translation translation, Scope scope, ExpressionB
     /// Returns a long or a double that compares with every integer as the numeric does, such as 2.5 for 2.01. Returns
     /// null if the value is too large for a long, or for the 53 bits of a double.
     /// </summary>
-    private static object? InIntegerOrder(string numeric)
+    private static object? IntegerComparand(string numeric)
     {
         if (Decimals.IsInfinite(numeric))
             return null;
         BigDecimal number = Decimals.Of(numeric), floor = number.Round(0, MidpointRounding.ToNegativeInfinity);
-        long bits = floor.Units.GetBitLength();
-        return (number - floor).Sign == 0 ? (bits < 64 ? (long)floor.Units : null)
-            : bits < 52 ? (object)((long)floor.Units + 0.5) : null;
+        long bits = floor.Unscaled.GetBitLength();
+        return (number - floor).Sign == 0 ? (bits < 64 ? (long)floor.Unscaled : null)
+            : bits < 52 ? (object)((long)floor.Unscaled + 0.5) : null;
     }
 
     /// <summary>
@@ -201,28 +201,28 @@ internal sealed class Pushdown(Translation translation, Scope scope, ExpressionB
     /// </summary>
     private object?[]? ValuesOf(SqlType type, Expression[] constants, bool isArray)
     {
-        Typed[] bound = [.. constants.Select(expressions.Bind)];
+        TypedSql[] bound = [.. constants.Select(expressions.Bind)];
         if (isArray)
         {
-            Typed array = bound[0].Type.Family == Family.Unknown
-                ? translation.Convert(bound[0], type.Bare.Array)
+            TypedSql array = bound[0].Type.Family == Family.Unknown
+                ? translation.Convert(bound[0], type.WithoutModifiers.Array)
                 : bound[0];
-            if (array.Type.Element is not { } element || Casts.Common([type, element]) is null)
+            if (array.Type.Element is not { } element || Casts.CommonType([type, element]) is null)
                 return null;
             object?[] items = translation.Evaluate(array) is string json ? Arrays.Read(json) : [];
-            if (element.Family == type.Family && !type.IsPadded && !element.IsPadded)
+            if (element.Family == type.Family && !type.IsBlankPadded && !element.IsBlankPadded)
                 return items;
             items = element.Family != Family.Real ? items
-                : [.. items.Select(static item => item is null ? null : (object)Numbers.Real(item))];
+                : [.. items.Select(static item => item is null ? null : (object)Numbers.ToDouble(item))];
             bound = [.. items.Select(item => translation.Constant(item, element))];
         }
-        if (Casts.Common([type, .. bound.Select(static value => value.Type)]) is not { } common
-            || (type.Family == Family.Text && !type.IsPadded && bound.Any(static value => value.Type.IsPadded))
+        if (Casts.CommonType([type, .. bound.Select(static value => value.Type)]) is not { } common
+            || (type.Family == Family.Text && !type.IsBlankPadded && bound.Any(static value => value.Type.IsBlankPadded))
             || (type.Family == Family.Numeric && common.Family == Family.Real))
         {
             return null;
         }
-        return [.. new Operators(translation).Comparable("=", [new Typed("NULL", type), .. bound], -1, isList: !isArray)
+        return [.. new Operators(translation).MakeComparable("=", [new TypedSql("NULL", type), .. bound], -1, isList: !isArray)
             .Skip(1).Select(translation.Evaluate)];
     }
 }

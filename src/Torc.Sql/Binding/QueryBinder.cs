@@ -10,7 +10,7 @@ namespace Torc.Sql.Binding;
 internal sealed class QueryBinder(Translation translation)
 {
     public static string OrderBy(IEnumerable<string> keys, Ordering[] order) =>
-        order.Length == 0 ? "" : " ORDER BY " + string.Join(", ", keys.Zip(order, ExpressionBinder.Ordered));
+        order.Length == 0 ? "" : " ORDER BY " + string.Join(", ", keys.Zip(order, ExpressionBinder.OrderByTerm));
 
     public static string Limit((long? Limit, long Offset) bounds) => bounds == (null, 0) ? "" : $" LIMIT {bounds.Limit ?? -1} OFFSET {bounds.Offset}";
 
@@ -31,7 +31,7 @@ internal sealed class QueryBinder(Translation translation)
     /// <param name="mayLock">Whether FOR UPDATE is allowed, which is true only for a top-level query.</param>
     public BoundQuery Bind(Query query, Scope? outer, bool mayLock = false) => With(query.With, outer, scope =>
     {
-        if (query.Locks && !(mayLock && query.Body is Select))
+        if (query.HasLockingClause && !(mayLock && query.Body is Select))
             throw SqlException.NotSupported("FOR UPDATE within another query", query.At);
         (long? Limit, long Offset) bounds = (EvaluateCount(query.Limit, "LIMIT"), EvaluateCount(query.Offset, "OFFSET") ?? 0);
         if (query.Body is Select select)
@@ -40,7 +40,7 @@ internal sealed class QueryBinder(Translation translation)
         {
             ValueRows rows => Values(rows.Rows, scope, (column, _) => translation.Unify(column, "VALUES")),
             SetOperation operation => BindSetOperation(operation, Bind(operation.Left, scope), Bind(operation.Right, scope)),
-            _ => Bind(((Enclosed)query.Body).Query, scope),
+            _ => Bind(((ParenthesizedQuery)query.Body).Query, scope),
         };
         IEnumerable<string> keys = query.Order.Select(by => $"c{ColumnIndexOf(by.Key, body.Columns.Select(static column => column.Name), "ORDER BY")
             ?? throw SqlException.NotSupported("ORDER BY on anything other than a result column after UNION or VALUES",
@@ -60,18 +60,18 @@ internal sealed class QueryBinder(Translation translation)
     }
 
     /// <param name="unify">Converts the values of the column with the given index to a common type.</param>
-    public BoundQuery Values(Expression[][] rows, Scope? outer, Func<Typed[], int, Typed[]> unify)
+    public BoundQuery Values(Expression[][] rows, Scope? outer, Func<TypedSql[], int, TypedSql[]> unify)
     {
         if (Array.Find(rows, row => row.Length != rows[0].Length) is { } other)
             throw new SqlException(SqlState.Syntax, "VALUES lists must all be the same length", other[0].At);
-        var expressions = new ExpressionBinder(translation, new Scope(outer) { Clause = "VALUES" });
-        Typed[][] columns = [.. rows[0].Select((_, index) => unify([.. rows.Select(row => expressions.Bind(row[index]))], index))];
+        var expressions = new ExpressionBinder(translation, new Scope(outer) { RestrictedClause = "VALUES" });
+        TypedSql[][] columns = [.. rows[0].Select((_, index) => unify([.. rows.Select(row => expressions.Bind(row[index]))], index))];
         string list = string.Join(", ",
             rows.Select((_, row) => $"({string.Join(", ", columns.Select(column => column[row].Collated))})"));
-        static string Collated(Typed[] column, int index) => new Typed($"column{index + 1}", column[0].Type).Collated;
+        static string Collated(TypedSql[] column, int index) => new TypedSql($"column{index + 1}", column[0].Type).Collated;
         return new BoundQuery(
-            $"SELECT {BoundQuery.List(columns.Select(Collated))} FROM (VALUES {list})",
-            [.. columns.Select(static (column, index) => ($"column{index + 1}", new Typed("", column[0].Type, column[0].At)))]);
+            $"SELECT {BoundQuery.SelectList(columns.Select(Collated))} FROM (VALUES {list})",
+            [.. columns.Select(static (column, index) => ($"column{index + 1}", new TypedSql("", column[0].Type, column[0].At)))]);
     }
 
     private long? EvaluateCount(Expression? bound, string clause)
@@ -79,7 +79,7 @@ internal sealed class QueryBinder(Translation translation)
         if (bound is null)
             return null;
         long? value = (long?)translation.Evaluate(translation.Coerce(
-            new ExpressionBinder(translation, new Scope(null) { Clause = clause }).Bind(bound), SqlType.Int8, clause));
+            new ExpressionBinder(translation, new Scope(null) { RestrictedClause = clause }).Bind(bound), SqlType.Int8, clause));
         return value < 0 ? throw new SqlException(clause == "LIMIT" ? SqlState.BadLimit : "2201X", $"{clause} must not be negative", bound.At) : value;
     }
 
@@ -90,7 +90,7 @@ internal sealed class QueryBinder(Translation translation)
     {
         if (scope.CommonTables.ContainsKey(table.Name))
             throw new SqlException(SqlState.DuplicateAlias, $"WITH query name {SqlException.Quote(table.Name)} specified more than once", table.At);
-        string alias = translation.NewName();
+        string alias = translation.NewAlias();
         SetOperation? union = table is
         {
             MayRecurse: true,
@@ -103,8 +103,8 @@ internal sealed class QueryBinder(Translation translation)
         if (table.Columns?.Length > first.Columns.Count)
             throw new SqlException(SqlState.BadReference,
                 $"WITH query {SqlException.Quote(table.Name)} has fewer columns than specified", table.At);
-        Typed CteColumn(Typed column) =>
-            union is null ? column : column with { Type = translation.ResolveUnknown(column).Type.Bare };
+        TypedSql CteColumn(TypedSql column) =>
+            union is null ? column : column with { Type = translation.ResolveUnknown(column).Type.WithoutModifiers };
         scope.CommonTables[table.Name] = new BoundTable(alias, first with
         {
             Columns = [.. first.Columns.Select((column, index) =>
@@ -114,7 +114,7 @@ internal sealed class QueryBinder(Translation translation)
             return $"{alias} AS ({first.Sql})";
         BoundQuery next = Bind(union.Right, scope);
         RequireSameWidth(union, first, next);
-        foreach ((SqlType wanted, Typed step) in first.Columns.Zip(next.Columns, (own, other) => (CteColumn(own.Value).Type, other.Value)))
+        foreach ((SqlType wanted, TypedSql step) in first.Columns.Zip(next.Columns, (own, other) => (CteColumn(own.Value).Type, other.Value)))
         {
             if (step is not { IsConstant: true, Value: null } && step.Type.Family != wanted.Family && !Casts.IsNoOp(step.Type, wanted))
                 throw new SqlException(SqlState.TypeMismatch,
@@ -142,19 +142,19 @@ internal sealed class QueryBinder(Translation translation)
     private BoundQuery BindSetOperation(SetOperation operation, BoundQuery left, BoundQuery right)
     {
         RequireSameWidth(operation, left, right);
-        Typed[][] pairs = [.. left.Columns.Select((_, index) =>
+        TypedSql[][] pairs = [.. left.Columns.Select((_, index) =>
             translation.Unify([left.Column(index), right.Column(index)], operation.Operator.ToUpperInvariant()))];
         string names = string.Join(", ", pairs.Select(static (_, index) => $"c{index}"));
         bool isNumbered = operation.IsAll && operation.Operator != "union";
-        string Column(Typed value) => (operation.IsAll && !isNumbered ? value : value.AsKey).Collated;
+        string Column(TypedSql value) => (operation.IsAll && !isNumbered ? value : value.AsGroupingKey).Collated;
         string Side(BoundQuery query, int side) =>
-            $"SELECT {BoundQuery.List(pairs.Select(pair => Column(pair[side])))} FROM ({query.Sql})" is var sql
+            $"SELECT {BoundQuery.SelectList(pairs.Select(pair => Column(pair[side])))} FROM ({query.Sql})" is var sql
                 && isNumbered
             ? $"SELECT *, row_number() OVER (PARTITION BY {names}) FROM ({sql})"
             : sql;
         string combined = $"{Side(left, 0)} {operation.Operator}{(operation.IsAll && !isNumbered ? " ALL" : "")} {Side(right, 1)}";
         return new BoundQuery(isNumbered ? $"SELECT {names} FROM ({combined})" : combined,
             [.. left.Columns.Zip(pairs, static (column, pair) =>
-            (column.Name, new Typed("", pair[0].Type, pair[0].At)))]);
+            (column.Name, new TypedSql("", pair[0].Type, pair[0].At)))]);
     }
 }

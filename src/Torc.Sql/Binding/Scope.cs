@@ -32,7 +32,7 @@ internal sealed class Relation(string name, string alias, TableReader? reader = 
     public List<Attribute> Attributes { get; } = [];
 
     /// <summary>Whether the relation is on the nullable side of an outer join.</summary>
-    public bool IsOptional { get; set; }
+    public bool IsNullableSide { get; set; }
 
     public string SqlOf(TableColumn column) => $"{alias}.c{reader!.AddOutput(column)}";
 }
@@ -66,29 +66,29 @@ internal sealed class Scope(Scope? outer)
     public (string Name, Window Window)[] Windows { get; set; } = [];
 
     /// <summary>The clause that is being bound, if it allows neither aggregates nor window functions.</summary>
-    public string? Clause { get; set; }
+    public string? RestrictedClause { get; set; }
 
     /// <summary>The SQL of the GROUP BY keys.</summary>
-    public HashSet<string> Grouped { get; } = [];
+    public HashSet<string> GroupKeys { get; } = [];
 
     /// <summary>For the SQL of each volatile key of GROUP BY, the SQL that reads its value.</summary>
     public Dictionary<string, string> VolatileKeys { get; } = [];
 
-    public RowValues RowValues { get; } = new();
+    public VolatileValues VolatileValues { get; } = new();
 
     /// <summary>The columns that are referenced outside both aggregates and GROUP BY keys.</summary>
-    public List<(Attribute Attribute, int At)> Ungrouped { get; } = [];
+    public List<(Attribute Attribute, int At)> UngroupedColumns { get; } = [];
 
     public List<PushdownAggregate> PushdownAggregates { get; } = [];
 
-    public bool HasOtherAggregates { get; set; }
+    public bool HasNonPushdownAggregates { get; set; }
 
-    public bool HasAggregates => HasOtherAggregates || PushdownAggregates.Count > 0;
+    public bool HasAggregates => HasNonPushdownAggregates || PushdownAggregates.Count > 0;
 
     public bool HasWindows { get; set; }
 
     /// <summary>Null unless the select list has a set-returning function.</summary>
-    public ReturnedRows? Rows { get; set; }
+    public SetReturningCalls? SetReturningCalls { get; set; }
 
     public BoundTable? FindCommonTable(string name) => CommonTables.GetValueOrDefault(name) ?? outer?.FindCommonTable(name);
 
@@ -96,7 +96,7 @@ internal sealed class Scope(Scope? outer)
         ?? throw new SqlException(SqlState.NoTable, $"missing FROM-clause entry for table {SqlException.Quote(name)}", at);
 
     /// <summary>Resolves a column name in this scope only, ignoring outer scopes.</summary>
-    public Attribute? FindHere(ColumnName name)
+    public Attribute? FindLocal(ColumnName name)
     {
         List<Attribute>? candidates = name.Table is null ? Attributes : Relations.Find(relation => relation.Name == name.Table)?.Attributes;
         List<Attribute> found = candidates?.FindAll(attribute => attribute.Name == name.Column) ?? [];
@@ -107,26 +107,26 @@ internal sealed class Scope(Scope? outer)
             : found.FirstOrDefault();
     }
 
-    public bool Has(ColumnName name) => FindHere(name) is not null || outer?.Has(name) == true;
+    public bool Has(ColumnName name) => FindLocal(name) is not null || outer?.Has(name) == true;
 
-    public Typed Use(ColumnName name)
+    public TypedSql BindColumn(ColumnName name)
     {
         for (Scope? scope = this; scope is not null; scope = scope.Outer)
         {
-            if (scope.FindHere(name) is { } attribute)
-                return scope.Use(attribute, name.At);
+            if (scope.FindLocal(name) is { } attribute)
+                return scope.BindColumn(attribute, name.At);
         }
         if (name.Table is not null)
             FindRelation(name.Table, name.At);
         throw Missing(name, Attributes);
     }
 
-    public Typed Use(Attribute attribute, int at)
+    public TypedSql BindColumn(Attribute attribute, int at)
     {
         string sql = attribute.Sql();
-        if (!Grouped.Contains(sql))
-            Ungrouped.Add((attribute, at));
-        return new Typed(sql, attribute.Type, at);
+        if (!GroupKeys.Contains(sql))
+            UngroupedColumns.Add((attribute, at));
+        return new TypedSql(sql, attribute.Type, at);
     }
 
     private static SqlException Missing(ColumnName name, List<Attribute> candidates) =>

@@ -17,7 +17,7 @@ internal sealed class SelectBinder
     private readonly Translation _translation;
     private readonly Pushdown _pushdown;
     private readonly List<Func<string>> _from = [];
-    private readonly List<(string Name, Func<Typed> Bind)> _items = [];
+    private readonly List<(string Name, Func<TypedSql> Bind)> _items = [];
     private List<string> _conditions = [];
 
     public SelectBinder(Translation translation, Scope? outer)
@@ -39,7 +39,7 @@ internal sealed class SelectBinder
     }
 
     /// <summary>Adds a result column before those of the select list.</summary>
-    public void Add(string name, Func<Typed> bind) => _items.Add((name, bind));
+    public void Add(string name, Func<TypedSql> bind) => _items.Add((name, bind));
 
     public BoundQuery Bind(Select select, Query query, (long? Limit, long Offset) bounds)
     {
@@ -48,35 +48,35 @@ internal sealed class SelectBinder
         if (select.From is not null)
             _from.Add(new FromBinder(_translation, Scope, Expressions).Add(select.From));
         if (select.Where is not null)
-            _conditions = Expressions.Within("WHERE", () => _pushdown.Conditions(select.Where, "WHERE", Scope.Relations));
+            _conditions = Expressions.WithinClause("WHERE", () => _pushdown.Conditions(select.Where, "WHERE", Scope.Relations));
         _items.AddRange(select.Items.SelectMany(Expanded));
         if (_items.Count is 0 or > ColumnsMax)
             throw new SqlException(_items.Count == 0 ? SqlState.Syntax : "54011", _items.Count == 0 ? "SELECT * with "
                 + "no tables specified is not valid"
                     : $"a select list can have at most {ColumnsMax} entries", select.At);
-        Typed[] groups = Expressions.Within("GROUP BY", () => GroupKeys(select.GroupBy ?? []));
-        Scope.Grouped.UnionWith(groups.Select(static group => group.Sql));
-        Scope.Ungrouped.Clear();
+        TypedSql[] groups = Expressions.WithinClause("GROUP BY", () => GroupKeys(select.GroupBy ?? []));
+        Scope.GroupKeys.UnionWith(groups.Select(static group => group.Sql));
+        Scope.UngroupedColumns.Clear();
 
-        Typed[] items = [.. _items.Select(static item => item.Bind())];
+        TypedSql[] items = [.. _items.Select(static item => item.Bind())];
         string? having = select.Having is null ? null : Expressions.Condition(select.Having, "HAVING");
-        Typed[] order = [.. query.Order.Select(by => OutputKey(by.Key, items))];
+        TypedSql[] order = [.. query.Order.Select(by => OutputKey(by.Key, items))];
         string[] keys = [.. order.Select(static key => key.Collated)];
-        string[] distinct = [.. select.DistinctOn.Select(key => OutputKey(key, items).AsKey.Collated)];
+        string[] distinct = [.. select.DistinctOn.Select(key => OutputKey(key, items).AsGroupingKey.Collated)];
         bool isAggregate = Scope.HasAggregates || select.GroupBy is not null || having is not null,
-            isStable = _translation.VolatileCalls == volatileCalls && Scope.Rows is null;
-        Check(select, query, isAggregate, order.Select(key => Array.Exists(items, item => item.Sql == key.Sql)));
-        TableReader[] locked = query.Locks ? Locked(isAggregate || select.IsDistinct || distinct.Length > 0, query.At) : [];
+            isStable = _translation.VolatileCalls == volatileCalls && Scope.SetReturningCalls is null;
+        Validate(select, query, isAggregate, order.Select(key => Array.Exists(items, item => item.Sql == key.Sql)));
+        TableReader[] locked = query.HasLockingClause ? LockTables(isAggregate || select.IsDistinct || distinct.Length > 0, query.At) : [];
         string[] columns =
         [
-            .. items.Select(item => (select.IsDistinct ? item.AsKey : item).Collated),
+            .. items.Select(item => (select.IsDistinct ? item.AsGroupingKey : item).Collated),
             .. Scope.Relations.Where(relation => locked.Contains(relation.Reader))
                 .Select(static relation => relation.SqlOf(Table.FullKey)),
         ];
 
         string[] all = distinct.Length == 0 ? columns : [.. columns, .. keys.Concat(distinct).Except(columns)];
-        string head = $"SELECT {(select.IsDistinct ? "DISTINCT " : "")}{BoundQuery.List(all)}";
-        string grouping = string.Join(", ", groups.Select(static group => ExpressionBinder.Key(group.AsKey.Collated)));
+        string head = $"SELECT {(select.IsDistinct ? "DISTINCT " : "")}{BoundQuery.SelectList(all)}";
+        string grouping = string.Join(", ", groups.Select(static group => ExpressionBinder.NonPositionalKey(group.AsGroupingKey.Collated)));
         string tail = (groups.Length == 0 ? "" : $" GROUP BY {grouping}")
             + (having is null ? "" : $" HAVING {having}")
             + (distinct.Length == 0 ? QueryBinder.OrderBy(keys, query.Order) : "");
@@ -94,11 +94,11 @@ internal sealed class SelectBinder
         if (distinct.Length > 0)
             sql = FirstOfEach(sql, columns.Length, distinct.Select(NameOf), keys.Select(NameOf), query.Order);
         else if (head.EndsWith(", count(*)", StringComparison.Ordinal))
-            sql = $"SELECT {BoundQuery.List(columns.Select(static (_, index) => $"c{index}"))} FROM ({sql})";
+            sql = $"SELECT {BoundQuery.SelectList(columns.Select(static (_, index) => $"c{index}"))} FROM ({sql})";
         return new BoundQuery(sql + QueryBinder.Limit(bounds), [.. _items.Zip(items, static (item, value) => (item.Name, value))])
         {
-            Locked = locked,
-            Origins = [.. select.Items.SelectMany(OriginsOf)],
+            LockedTables = locked,
+            SourceColumns = [.. select.Items.SelectMany(OriginsOf)],
         };
     }
 
@@ -111,7 +111,7 @@ internal sealed class SelectBinder
     {
         string ordered = QueryBinder.OrderBy(keys, order);
         string number = $"row_number() OVER (PARTITION BY {string.Join(", ", distinct)}{ordered})";
-        return $"SELECT {BoundQuery.List(Enumerable.Range(0, outputCount).Select(static index => $"c{index}"))} "
+        return $"SELECT {BoundQuery.SelectList(Enumerable.Range(0, outputCount).Select(static index => $"c{index}"))} "
             + $"FROM (SELECT *, {number} AS n FROM ({sql})) WHERE n = 1{ordered}";
     }
 
@@ -121,12 +121,12 @@ internal sealed class SelectBinder
         string[] from =
         [
             .. _from.Select((sql, index) => index > 0 && hasJoins ? $"({sql()})" : sql()),
-            .. Scope.Rows is { } rows ? [rows.Source()] : (string[])[],
+            .. Scope.SetReturningCalls is { } rows ? [rows.FromItemSql()] : (string[])[],
         ];
         string joined = string.Join(" CROSS JOIN ",
-            [.. from.Length == 0 ? [] : (string[])[string.Join(" JOIN ", from)], .. Scope.RowValues.Sources]);
+            [.. from.Length == 0 ? [] : (string[])[string.Join(" JOIN ", from)], .. Scope.VolatileValues.Sources]);
         return (joined.Length == 0 ? "" : " FROM " + joined)
-            + (_conditions.Count == 0 ? "" : " WHERE " + ExpressionBinder.Balanced([.. _conditions], "AND"));
+            + (_conditions.Count == 0 ? "" : " WHERE " + ExpressionBinder.JoinBalanced([.. _conditions], "AND"));
     }
 
     private IEnumerable<Attribute> AttributesOf(Star star) =>
@@ -135,24 +135,24 @@ internal sealed class SelectBinder
 
     private Attribute?[] OriginsOf(SelectItem item) => item.Value is Star star
         ? [.. AttributesOf(star)]
-        : [item.Value is ColumnName name ? Scope.FindHere(name) : null];
+        : [item.Value is ColumnName name ? Scope.FindLocal(name) : null];
 
-    private IEnumerable<(string, Func<Typed>)> Expanded(SelectItem item) => item.Value is not Star star
+    private IEnumerable<(string, Func<TypedSql>)> Expanded(SelectItem item) => item.Value is not Star star
         ? [(item.Alias ?? ExpressionBinder.NameOf(item.Value), () => Expressions.Bind(item.Value))]
-        : AttributesOf(star).Select(attribute => (attribute.Name, (Func<Typed>)(() => Scope.Use(attribute, star.At))));
+        : AttributesOf(star).Select(attribute => (attribute.Name, (Func<TypedSql>)(() => Scope.BindColumn(attribute, star.At))));
 
     /// <summary>Binds the keys of GROUP BY, and makes later expressions read the values of the volatile ones.</summary>
-    private Typed[] GroupKeys(Expression[] keys)
+    private TypedSql[] GroupKeys(Expression[] keys)
     {
         List<(string Written, string Read)> replacements = [];
-        Typed[] bound = Array.ConvertAll(keys, key =>
+        TypedSql[] bound = Array.ConvertAll(keys, key =>
         {
             int? index = GroupKeyIndex(key);
             int volatileCalls = _translation.VolatileCalls;
-            Typed written = _translation.ResolveUnknown(index is null ? Expressions.Bind(key) : _items[index.Value].Bind());
+            TypedSql written = _translation.ResolveUnknown(index is null ? Expressions.Bind(key) : _items[index.Value].Bind());
             if (_translation.VolatileCalls == volatileCalls)
                 return written;
-            Typed read = Scope.RowValues.Add(_translation, written);
+            TypedSql read = Scope.VolatileValues.Add(_translation, written);
             replacements.Add((written.Sql, read.Sql));
             if (index is not null)
                 _items[index.Value] = (_items[index.Value].Name, () => read);
@@ -172,14 +172,14 @@ internal sealed class SelectBinder
     /// <summary>
     /// Returns the select list index of a GROUP BY key, or null. Input columns take precedence over output names.
     /// </summary>
-    private int? GroupKeyIndex(Expression key) => key is ColumnName name && Scope.FindHere(name) is not null
+    private int? GroupKeyIndex(Expression key) => key is ColumnName name && Scope.FindLocal(name) is not null
         ? null
         : QueryBinder.ColumnIndexOf(key, _items.Select(static item => item.Name), "GROUP BY");
 
     /// <summary>
     /// Binds a key of ORDER BY or DISTINCT ON, where output names take precedence over input columns.
     /// </summary>
-    private Typed OutputKey(Expression key, Typed[] items)
+    private TypedSql OutputKey(Expression key, TypedSql[] items)
     {
         if (QueryBinder.ColumnIndexOf(key, _items.Select(static item => item.Name), "ORDER BY") is not int index)
             return Expressions.BindResolved(key);
@@ -189,25 +189,25 @@ internal sealed class SelectBinder
         return items[index];
     }
 
-    private void Check(Select select, Query query, bool isAggregate, IEnumerable<bool> areKeysSelected)
+    private void Validate(Select select, Query query, bool isAggregate, IEnumerable<bool> areKeysSelected)
     {
         if (select.IsDistinct && areKeysSelected.ToList().IndexOf(false) is >= 0 and int hidden)
             throw new SqlException(SqlState.BadReference, "for SELECT DISTINCT, ORDER BY expressions must appear in select list", query.Order[hidden].Key.At);
-        if (isAggregate && Scope.Rows is not null)
+        if (isAggregate && Scope.SetReturningCalls is not null)
             throw SqlException.NotSupported("a set-returning function together with an aggregate", select.At,
                 "Move the function to the FROM clause.");
-        foreach ((Attribute attribute, int at) in isAggregate ? Scope.Ungrouped : [])
+        foreach ((Attribute attribute, int at) in isAggregate ? Scope.UngroupedColumns : [])
         {
             // Grouping by a table's primary key makes its other columns functionally dependent, and thus allowed.
             if (attribute.Relation is not { Reader: { } reader } relation || !reader.OutputColumns.Contains(reader.Table.Key)
-                || !Scope.Grouped.Contains(_translation.ValueOf(reader.Table.Key, relation.SqlOf(reader.Table.Key))))
+                || !Scope.GroupKeys.Contains(_translation.ColumnValueSql(reader.Table.Key, relation.SqlOf(reader.Table.Key))))
                 throw new SqlException(SqlState.Grouping,
                     $"column {SqlException.Quote(attribute.Name)} must appear in the GROUP BY clause or be used in an "
                     + "aggregate function", at);
         }
     }
 
-    private TableReader[] Locked(bool mergesRows, int at)
+    private TableReader[] LockTables(bool mergesRows, int at)
     {
         if (mergesRows)
             throw SqlException.NotSupported("FOR UPDATE with DISTINCT, GROUP BY or an aggregate", at);

@@ -58,7 +58,7 @@ internal sealed class Translation(IBindingSession session, List<SqlType?> parame
 
     public IBindingSession Session => session;
 
-    public bool IsDescribing => values is null;
+    public bool IsDescribeOnly => values is null;
 
     /// <summary>The tables that the statement reads, in order of appearance.</summary>
     public List<(string Alias, TableReader Reader, JoinedRows Rows)> Readers { get; } = [];
@@ -71,16 +71,16 @@ internal sealed class Translation(IBindingSession session, List<SqlType?> parame
     /// <summary>Whether a write to the table's keys can change the rows of this statement.</summary>
     public bool Reads(Table table) =>
         // A reader with fixed rows gets them from the statement, and does not read stored keys.
-        Readers.Exists(use => use.Reader.FixedRows is null && use.Reader.Table.Overlaps(table));
+        Readers.Exists(use => use.Reader.SuppliedRows is null && use.Reader.Table.Overlaps(table));
 
-    public string NewName() => $"r{_names++}";
+    public string NewAlias() => $"r{_names++}";
 
     /// <summary>The cost of the translation so far: roughly the number of characters of SQL generated.</summary>
     public long Cost { get; private set; }
 
     public void AddCost(long cost, int at)
     {
-        session.Budget.Check();
+        session.Budget.CheckTimeout();
         if ((Cost += CostPerNode + cost) > CostMax)
             throw new SqlException(SqlState.TooComplex, "the statement is too complex", at)
             {
@@ -98,7 +98,7 @@ internal sealed class Translation(IBindingSession session, List<SqlType?> parame
         return VolatileCalls == before ? query : query with { Sql = $"SELECT * FROM ({query.Sql}){NoFlattening}" };
     }
 
-    public JoinedRows Join(IRowSource source)
+    public JoinedRows AddRowSource(IRowSource source)
     {
         _sources++;
         return new JoinedRows(source, session.Budget, () => _sources == 1);
@@ -109,7 +109,7 @@ internal sealed class Translation(IBindingSession session, List<SqlType?> parame
     /// </summary>
     public string AttachTable(JoinedRows rows)
     {
-        if (IsDescribing)
+        if (IsDescribeOnly)
             return "";
         IEnumerable<TableColumn> columns = Readers.Find(table => table.Rows == rows).Reader?.OutputColumns ?? [];
         int[] decimals = [.. columns.Index().Where(static column =>
@@ -118,25 +118,25 @@ internal sealed class Translation(IBindingSession session, List<SqlType?> parame
         return _virtualTables[^1].Name;
     }
 
-    public Typed Parameter(int number, int at)
+    public TypedSql Parameter(int number, int at)
     {
-        if (!IsDescribing)
+        if (!IsDescribeOnly)
             return number <= values!.Length
                 ? Constant(values[number - 1], parameters[number - 1]!, at)
                 : throw new SqlException(SqlState.NoParameter, $"there is no parameter ${number}", at);
         parameters.AddRange(Enumerable.Repeat<SqlType?>(null, Math.Max(number - parameters.Count, 0)));
-        return new Typed($"?{number}", parameters[number - 1] ?? SqlType.Unknown, at) { Parameter = parameters[number - 1] is null ? number : 0 };
+        return new TypedSql($"?{number}", parameters[number - 1] ?? SqlType.Unknown, at) { UntypedParameter = parameters[number - 1] is null ? number : 0 };
     }
 
     /// <summary>
     /// Builds a literal. A double is passed as its bit pattern, because SQLite does not parse every decimal exactly.
     /// </summary>
-    public Typed Constant(object? value, SqlType type, int at = -1) => new(
+    public TypedSql Constant(object? value, SqlType type, int at = -1) => new(
         value switch
         {
             null => "NULL",
             long integer => integer < 0 ? $"({integer})" : integer.ToString(CultureInfo.InvariantCulture),
-            double real => Call("bits", static bits => BitConverter.Int64BitsToDouble((long)bits[0]!), $"{BitConverter.DoubleToInt64Bits(real)}"),
+            double real => CallCustom("bits", static bits => BitConverter.Int64BitsToDouble((long)bits[0]!), $"{BitConverter.DoubleToInt64Bits(real)}"),
             string text => $"(+CAST(x'{System.Convert.ToHexString(Encoding.UTF8.GetBytes(text))}' AS TEXT))",
             _ => $"x'{System.Convert.ToHexString((byte[])value)}'",
         },
@@ -145,39 +145,39 @@ internal sealed class Translation(IBindingSession session, List<SqlType?> parame
     { IsConstant = true, Value = value };
 
     /// <summary>Evaluates an expression that references no column.</summary>
-    public object? Evaluate(Typed constant) => constant.IsConstant || IsDescribing ? constant.Value : session.Database.Rows($"SELECT {constant.Sql}").First()[0];
+    public object? Evaluate(TypedSql constant) => constant.IsConstant || IsDescribeOnly ? constant.Value : session.Database.QueryRows($"SELECT {constant.Sql}").First()[0];
 
     /// <param name="key">
     /// The cache key of the function, which must identify everything on which its body depends.
     /// </param>
-    public string Call(string key, Func<object?[], object?> body, params IEnumerable<string> arguments) =>
+    public string CallCustom(string key, Func<object?[], object?> body, params IEnumerable<string> arguments) =>
         session.Database.Call(key, body, isVolatile: false, arguments);
 
-    public string Call(Scalar function, Typed[] arguments)
+    public string CallCustom(Scalar function, TypedSql[] arguments)
     {
         SqlType[] types = [.. arguments.Select(static argument => argument.Type)];
         ISessionFacts facts = session;
         VolatileCalls += function.IsVolatile ? 1 : 0;
-        return session.Database.Call($"{function.Signature} {KeyOf(types)}",
+        return session.Database.Call($"{function.Signature} {CacheKeyOf(types)}",
             args => function.Run(new Arguments(args, types, facts)), function.IsVolatile,
             arguments.Select(static argument => argument.Sql));
     }
 
     /// <summary>Calls a function whose result is null if its argument is.</summary>
-    public Typed Strict(string key, SqlType result, Func<object, object> body, Typed argument) =>
-        new(Call(key, args => args[0] is { } value ? body(value) : null, argument.Sql), result);
+    public TypedSql CallStrict(string key, SqlType result, Func<object, object> body, TypedSql argument) =>
+        new(CallCustom(key, args => args[0] is { } value ? body(value) : null, argument.Sql), result);
 
-    public Typed Strict(string key, SqlType result, Func<object, object, object> body, Typed left, Typed right) =>
-        new(Call(key, args => args is [{ } one, { } other] ? body(one, other) : null, left.Sql, right.Sql), result);
+    public TypedSql CallStrict(string key, SqlType result, Func<object, object, object> body, TypedSql left, TypedSql right) =>
+        new(CallCustom(key, args => args is [{ } one, { } other] ? body(one, other) : null, left.Sql, right.Sql), result);
 
     /// <summary>Returns the SQL of a table column's value, given the SQL of its raw stored value (its cell).</summary>
-    public string ValueOf(TableColumn column, string cell)
+    public string ColumnValueSql(TableColumn column, string cell)
     {
         SqlType type = column.Type;
-        if (StoredForm.Differs(type))
+        if (StoredForm.NeedsConversion(type))
         {
-            string value = Strict($"stored {KeyOf(type)}", type, stored =>
-                StoredForm.Read((string)stored, type), new Typed(cell, type)).Sql;
+            string value = CallStrict($"stored {CacheKeyOf(type)}", type, stored =>
+                StoredForm.Read((string)stored, type), new TypedSql(cell, type)).Sql;
             if (column.IsKey)
                 _unpaddedKeys[value] = cell;
             return value;
@@ -187,36 +187,36 @@ internal sealed class Translation(IBindingSession session, List<SqlType?> parame
         return type.Family is Family.Json or Family.Array ? $"(+{cell})" : cell;
     }
 
-    public static string KeyOf(params IEnumerable<SqlType> types) => string.Join(' ', types.Select(static type =>
+    public static string CacheKeyOf(params IEnumerable<SqlType> types) => string.Join(' ', types.Select(static type =>
         $"{type.Oid}/{type.Length}/{type.Scale}/{type.Element?.Length}/{type.Element?.Scale}"));
 
     /// <summary>Converts a <c>char(n)</c> to text, and leaves other values unchanged.</summary>
-    public Typed Unpadded(Typed value) => !value.Type.IsPadded ? value
-        : _unpaddedKeys.TryGetValue(value.Sql, out string? cell) ? new Typed(cell, SqlType.Text, value.At)
+    public TypedSql Unpadded(TypedSql value) => !value.Type.IsBlankPadded ? value
+        : _unpaddedKeys.TryGetValue(value.Sql, out string? cell) ? new TypedSql(cell, SqlType.Text, value.At)
         : Convert(value, SqlType.Text);
 
     /// <summary>Converts a value to a type. The caller must have checked that the conversion is allowed.</summary>
-    public Typed Convert(Typed value, SqlType to)
+    public TypedSql Convert(TypedSql value, SqlType to)
     {
         SqlType from = value.Type;
-        if (value.Parameter > 0)
-            parameters[value.Parameter - 1] ??= InferredType(to);
+        if (value.UntypedParameter > 0)
+            parameters[value.UntypedParameter - 1] ??= InferredType(to);
         if (from == to)
             return value;
         ISessionFacts facts = session;
-        Func<object?, object?>? convert = to.IsReference && from.Family is Family.Text or Family.Unknown
+        Func<object?, object?>? convert = to.IsOidAlias && from.Family is Family.Text or Family.Unknown
             ? name => name is null ? null : CatalogFunctions.OidOf(to, (string)name, facts)
-            : from.IsReference && to.Family == Family.Text ? oid => oid is null ? null : CatalogFunctions.NameOf(from, (long)oid, facts)
+            : from.IsOidAlias && to.Family == Family.Text ? oid => oid is null ? null : CatalogFunctions.NameOf(from, (long)oid, facts)
             : Casts.IsNoOp(from, to) ? null
             : any => Casts.Convert(any, from, to);
         if (convert is null)
-            return value with { Type = to, Parameter = 0 };
+            return value with { Type = to, UntypedParameter = 0 };
         if (!value.IsConstant && from.Family == Family.Integer && to == SqlType.Numeric)
-            return new Typed($"(+CAST({value.Sql} AS TEXT))", to, value.At);
+            return new TypedSql($"(+CAST({value.Sql} AS TEXT))", to, value.At);
         if (to.IsTime && value.Value is string word && Times.ParseRelative(word, facts.NowMicros) is long time)
             return Constant(Casts.Convert(time, SqlType.TimestampTz, to), to, value.At);
         if (!value.IsConstant)
-            return new Typed(Call($"cast {KeyOf(from, to)}", args => convert(args[0]), value.Sql), to, value.At);
+            return new TypedSql(CallCustom($"cast {CacheKeyOf(from, to)}", args => convert(args[0]), value.Sql), to, value.At);
         try
         {
             return Constant(convert(value.Value), to, value.At);
@@ -229,29 +229,29 @@ internal sealed class Translation(IBindingSession session, List<SqlType?> parame
     }
 
     /// <param name="context">The clause or function to name in the error message.</param>
-    public Typed Coerce(Typed value, SqlType to, string context) => Casts.IsImplicit(value.Type, to) || (value.Type.IsNumber && to.IsNumber)
+    public TypedSql Coerce(TypedSql value, SqlType to, string context) => Casts.IsImplicit(value.Type, to) || (value.Type.IsNumber && to.IsNumber)
         ? Convert(value, to)
         : throw new SqlException(SqlState.TypeMismatch, $"argument of {context} must be type {to.DisplayName}, not type {value.Type.DisplayName}", value.At);
 
     /// <summary>Resolves a value of unknown type to text.</summary>
-    public Typed ResolveUnknown(Typed value) => value.Type.Family == Family.Unknown ? Convert(value, SqlType.Text) : value;
+    public TypedSql ResolveUnknown(TypedSql value) => value.Type.Family == Family.Unknown ? Convert(value, SqlType.Text) : value;
 
-    public Typed[] Unify(IReadOnlyList<Typed> all, string context)
+    public TypedSql[] Unify(IReadOnlyList<TypedSql> all, string context)
     {
-        SqlType common = Casts.Common(all.Select(static value => value.Type)) ?? throw Mismatch(all, context);
+        SqlType common = Casts.CommonType(all.Select(static value => value.Type)) ?? throw Mismatch(all, context);
         if (all.Any(static value => value is { Type.Family: Family.Unknown } and not { IsConstant: true, Value: null }))
-            common = common.MayBeText ? common : common.Bare;
+            common = common.IsInferredFromText ? common : common.WithoutModifiers;
         return [.. all.Select(value => Convert(value, common))];
     }
 
     public void Dispose() => _virtualTables.ForEach(static table => table.Rows = null);
 
-    private static SqlType InferredType(SqlType wanted) => wanted.IsReference ? SqlType.Text
-        : wanted.Family == Family.Numeric ? SqlType.GuessedNumeric
-        : wanted.Element?.Family == Family.Numeric ? SqlType.GuessedNumeric.Array
-        : wanted.Bare;
+    private static SqlType InferredType(SqlType wanted) => wanted.IsOidAlias ? SqlType.Text
+        : wanted.Family == Family.Numeric ? SqlType.InferredNumeric
+        : wanted.Element?.Family == Family.Numeric ? SqlType.InferredNumeric.Array
+        : wanted.WithoutModifiers;
 
-    private static SqlException Mismatch(IReadOnlyList<Typed> all, string context) =>
+    private static SqlException Mismatch(IReadOnlyList<TypedSql> all, string context) =>
         new(SqlState.TypeMismatch,
             $"{context} types {string.Join(" and ", all.Where(static value => value.Type.Family != Family.Unknown)
                 .Select(static value => value.Type.DisplayName).Distinct())} cannot be matched", all[^1].At);

@@ -23,10 +23,10 @@ internal sealed class WindowBinder(Translation translation, Scope scope, Express
             Ordering[] order = window.Order.Length > 0 ? window.Order : baseWindow.Order;
             window = baseWindow with { Order = order, Frame = window.Frame ?? baseWindow.Frame };
         }
-        Typed[] keys = [.. window.Order.Select(by => expressions.BindResolved(by.Key))];
+        TypedSql[] keys = [.. window.Order.Select(by => expressions.BindResolved(by.Key))];
         string frame = window.Frame is null ? "" : FrameOf(window.Frame, keys);
         string[] partition =
-            [.. window.Partition.Select(key => ExpressionBinder.Key(expressions.BindResolved(key).AsKey.Collated))];
+            [.. window.Partition.Select(key => ExpressionBinder.NonPositionalKey(expressions.BindResolved(key).AsGroupingKey.Collated))];
         return (partition.Length == 0 ? "" : "PARTITION BY " + string.Join(", ", partition))
             + QueryBinder.OrderBy(keys.Select(static key => key.Collated), window.Order) + frame;
     }
@@ -38,12 +38,12 @@ internal sealed class WindowBinder(Translation translation, Scope scope, Express
     private static object ToRangeValue(object value, SqlType type, int scale)
     {
         if (type.Family == Family.Interval)
-            return checked((long)Interval.Of(value).Length);
+            return checked((long)Interval.Of(value).TotalMicros);
         if (type.Family != Family.Numeric)
             return value;
         BigDecimal number = Decimals.Of(value), scaled = number.Round(scale);
         // Stay below 62 bits, so that adding an offset to a key cannot overflow.
-        return (scaled - number).Sign == 0 && scaled.Units.GetBitLength() < 62 ? (long)scaled.Units
+        return (scaled - number).Sign == 0 && scaled.Unscaled.GetBitLength() < 62 ? (long)scaled.Unscaled
             : throw SqlException.NotSupported($"a RANGE frame with the number {value}",
                 hint: "Cast the ORDER BY key and the offset to the same numeric(p, s), with at most 18 digits.");
     }
@@ -51,7 +51,7 @@ internal sealed class WindowBinder(Translation translation, Scope scope, Express
     /// <param name="keys">
     /// The ORDER BY keys. For a RANGE frame with offsets, the key is converted in place by <see cref="ToRangeValue"/>.
     /// </param>
-    private string FrameOf(Frame frame, Typed[] keys)
+    private string FrameOf(Frame frame, TypedSql[] keys)
     {
         SqlType offsets = SqlType.Int8;
         int scale = 0;
@@ -75,14 +75,14 @@ internal sealed class WindowBinder(Translation translation, Scope scope, Express
             isTemporal = type.IsTime;
             // Types that need a collation are stored as text in SQLite, so convert them with a custom function.
             if (ValueOrder.NeedsCollation(type))
-                keys[0] = translation.Strict($"measure {type.Oid} {scale}", SqlType.Int8, value =>
+                keys[0] = translation.CallStrict($"measure {type.Oid} {scale}", SqlType.Int8, value =>
                     ToRangeValue(value, type, scale), keys[0]);
         }
         string Bound(FrameBound bound)
         {
             if (bound.Offset is null)
                 return bound.Keywords;
-            Typed given = new ExpressionBinder(translation, new Scope(null) { Clause = "a frame" }).Bind(bound.Offset);
+            TypedSql given = new ExpressionBinder(translation, new Scope(null) { RestrictedClause = "a frame" }).Bind(bound.Offset);
             if (offsets.Family == Family.Integer && frame.Unit == "range"
                 && given.Type.Family is Family.Numeric or Family.Real)
                 throw SqlException.NotSupported("a RANGE frame with a fractional offset for an integer key", given.At);

@@ -15,7 +15,7 @@ namespace Torc.Sql.Catalog;
 /// </remarks>
 internal static class CatalogFunctions
 {
-    private const int Utf8 = 6;
+    private const int Utf8EncodingId = 6;
 
     /// <summary>Types that no value has here, but that clients name in order to filter the catalog.</summary>
     private static readonly (long Oid, string Name)[] PseudoTypes =
@@ -24,7 +24,7 @@ internal static class CatalogFunctions
     public static IEnumerable<Scalar> All =>
     [
         new("version() text", static _ => "PostgreSQL 15.0 (Torc)"),
-        new("current_database current_catalog() name", static _ => Relation.Database),
+        new("current_database current_catalog() name", static _ => Relation.DatabaseName),
         new("current_schema() name", static _ => "public"),
         new("current_schemas(bool) name[]", static a => Arrays.Write(a.Integer(0) != 0 ? ["pg_catalog", "public"] : ["public"])),
         new("current_user session_user current_role() name", static a => a.Session.Host.User),
@@ -36,23 +36,23 @@ internal static class CatalogFunctions
         new("pg_is_in_recovery() bool", static _ => false),
         new("pg_my_temp_schema() oid", static _ => 0),
         new("pg_is_other_temp_schema pg_relation_is_publishable(oid) bool", static _ => false),
-        new("pg_encoding_to_char(int4) name", static a => a.Integer(0) == Utf8 ? "UTF8" : ""),
+        new("pg_encoding_to_char(int4) name", static a => a.Integer(0) == Utf8EncodingId ? "UTF8" : ""),
         new("pg_client_encoding getdatabaseencoding() name", static _ => "UTF8"),
         new("format_type(oid, int4) text", static a => a.Values[0] is long oid
             ? FindType(oid)?.WithModifier((int)(a.Values[1] as long? ?? -1)).ToString() ?? "???"
             : null) { TakesNulls = true },
         new("pg_get_expr(text, oid, bool?) text", static a => a[0]),
-        new("pg_get_userbyid(oid) name", static a => a.Integer(0) == Relation.User ? a.Session.Host.User : $"unknown (OID={a.Formatted(0)})"),
+        new("pg_get_userbyid(oid) name", static a => a.Integer(0) == Relation.UserOid ? a.Session.Host.User : $"unknown (OID={a.Formatted(0)})"),
         new("pg_table_is_visible(oid) bool", static a => Relation.Find(a.Integer(0), a.Session) is { } relation
-            ? relation.Namespace != Relation.Information
+            ? relation.Namespace != Relation.InformationSchemaOid
             : null),
         new("pg_type_is_visible pg_function_is_visible pg_collation_is_visible(oid) bool", static _ => true),
         new("pg_get_indexdef(oid, int4?, bool?) text", IndexDefinition),
         new("pg_get_constraintdef(oid, bool?) text", static a =>
-            Relation.Find(a.Integer(0) - Relation.KeyConstraint + Relation.KeyIndex, a.Session)
+            Relation.Find(a.Integer(0) - Relation.KeyConstraintOffset + Relation.KeyIndexOffset, a.Session)
                 is { IsKeyIndex: true } key ? $"PRIMARY KEY ({key.ColumnList})" : null),
         new("obj_description shobj_description(oid, text?) text", static a =>
-            Relation.Find(a.Integer(0), a.Session) is { IsIndex: false, Owner.Index: { } index }
+            Relation.Find(a.Integer(0), a.Session) is { IsIndex: false, UserTable.Index: { } index }
             ? $"keys that begin with {string.Join(" or ", index.Prefixes.Select(static prefix =>
                 TextFunctions.QuoteText(System.Text.Encoding.UTF8.GetString(prefix))).DefaultIfEmpty("''"))}" : null),
 
@@ -62,7 +62,7 @@ internal static class CatalogFunctions
         new("array_upper(array, int4) int4", static a => Subscripts(a).LastOrDefault()),
 
         // JDBC reads the columns of an index as records (x, n) of an item and its position. Here a record is text.
-        new("_pg_expandarray(int8[]) text[]", static a => Records(a.Items(0))) { ReturnsRows = true },
+        new("_pg_expandarray(int8[]) text[]", static a => Records(a.ArrayItems(0))) { ReturnsRows = true },
         new(".x(text) int4", static a => FieldOf(a.Text(0), 0)),
         new(".n(text) int4", static a => FieldOf(a.Text(0), 1)),
         new("col_description(oid, int4) text", static _ => null),
@@ -91,39 +91,39 @@ internal static class CatalogFunctions
     /// Returns the name of the object with this OID as it is written in SQL, or the OID itself if there is no such
     /// object.
     /// </summary>
-    public static string NameOf(SqlType reference, long oid, ISessionFacts session) => reference.Name switch
+    public static string NameOf(SqlType aliasType, long oid, ISessionFacts session) => aliasType.Name switch
     {
         "regtype" => FindType(oid)?.DisplayName ?? Array.Find(PseudoTypes, type => type.Oid == oid).Name,
-        "regnamespace" or "regproc" => Array.Find(ObjectsOf(reference.Name), entry => entry.Oid == oid).Name,
+        "regnamespace" or "regproc" => Array.Find(ObjectsOf(aliasType.Name), entry => entry.Oid == oid).Name,
         _ => Relation.Find(oid, session) is { } relation
-            ? (relation.Namespace == Relation.Information ? relation.Schema + "." : "")
+            ? (relation.Namespace == Relation.InformationSchemaOid ? relation.Schema + "." : "")
             + TextFunctions.QuoteName(relation.Name)
             : null,
     } ?? (oid == 0 ? "-" : oid.ToString(CultureInfo.InvariantCulture));
 
-    public static long OidOf(SqlType reference, string name, ISessionFacts session) =>
+    public static long OidOf(SqlType aliasType, string name, ISessionFacts session) =>
         long.TryParse(name, NumberStyles.None, CultureInfo.InvariantCulture, out long oid) ? oid
-        : Find(reference.Name, name, session) ?? throw reference.Name switch
+        : Find(aliasType.Name, name, session) ?? throw aliasType.Name switch
         {
             "regclass" => new SqlException(SqlState.NoTable, $"relation {SqlException.Quote(name)} does not exist"),
             _ => new SqlException(SqlState.NoObject,
-                $"{(reference.Name == "regtype" ? "type" : reference.Name == "regproc" ? "function" : "schema")} "
+                $"{(aliasType.Name == "regtype" ? "type" : aliasType.Name == "regproc" ? "function" : "schema")} "
                 + $"{SqlException.Quote(name)} does not exist"),
         };
 
-    private static long? Find(string reference, string text, ISessionFacts session) => reference == "regtype"
+    private static long? Find(string aliasType, string text, ISessionFacts session) => aliasType == "regtype"
         ? Read(text, static tokens => SqlType.Of(TypeNames.Read(tokens)))?.Oid
             ?? PseudoTypes.Where(type => type.Name == text).Select(static type => (long?)type.Oid).FirstOrDefault()
-        : (reference, Read(text, PartsOfName)) switch
+        : (aliasType, Read(text, PartsOfName)) switch
         {
             ("regclass", [var name]) => Relation.All(session).FirstOrDefault(
-                relation => relation.Name == name && relation.Namespace != Relation.Information)?.Oid,
+                relation => relation.Name == name && relation.Namespace != Relation.InformationSchemaOid)?.Oid,
             ("regclass", [var schema, var name]) => Relation.All(session).FirstOrDefault(relation => relation.Name == name && relation.Schema == schema)?.Oid,
-            (_, [.. [] or ["pg_catalog"], var name]) when Array.Find(ObjectsOf(reference), entry => entry.Name == name) is { Name: not null } found => found.Oid,
+            (_, [.. [] or ["pg_catalog"], var name]) when Array.Find(ObjectsOf(aliasType), entry => entry.Name == name) is { Name: not null } found => found.Oid,
             _ => null,
         };
 
-    private static (long Oid, string Name)[] ObjectsOf(string reference) => reference == "regproc" ? CatalogTables.Procedures : Relation.Namespaces;
+    private static (long Oid, string Name)[] ObjectsOf(string aliasType) => aliasType == "regproc" ? CatalogTables.Procedures : Relation.Namespaces;
 
     /// <summary>
     /// Parses the entire text, or returns null. A syntax error is not propagated, because its position would not refer
@@ -136,7 +136,7 @@ internal static class CatalogFunctions
         {
             var tokens = new Tokens(text);
             T parsed = read(tokens);
-            return tokens.Next.Kind == TokenKind.End ? parsed : null;
+            return tokens.Next.Kind == TokenKind.EndOfInput ? parsed : null;
         }
         catch (SqlException)
         {
@@ -146,9 +146,9 @@ internal static class CatalogFunctions
 
     private static string[] PartsOfName(Tokens tokens)
     {
-        List<string> parts = [tokens.Label("a name")];
+        List<string> parts = [tokens.ExpectNameOrKeyword("a name")];
         while (tokens.Take("."))
-            parts.Add(tokens.Label("a name"));
+            parts.Add(tokens.ExpectNameOrKeyword("a name"));
         return [.. parts];
     }
 
@@ -157,7 +157,7 @@ internal static class CatalogFunctions
         : null;
 
     private static IEnumerable<object> Subscripts(Arguments a) => Enumerable
-        .Range(a.Types[0].IsVector ? 0 : 1, a.Integer(1) == 1 ? a.Items(0).Length : 0)
+        .Range(a.Types[0].IsCatalogVector ? 0 : 1, a.Integer(1) == 1 ? a.ArrayItems(0).Length : 0)
         .Select(static subscript => (object)(long)subscript);
 
     private static string Records(object?[] items) =>

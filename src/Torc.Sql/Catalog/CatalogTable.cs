@@ -57,13 +57,13 @@ internal sealed class CatalogTable
         public int Width => table.Columns.Count;
 
         /// <summary>A rough row count for the query planner.</summary>
-        public double Rows => table._rows is null ? 0 : 100;
+        public double EstimatedRows => table._rows is null ? 0 : 100;
 
         public Lookup LookupBy(int[] columns) => Lookup.Scan;
 
         public IEnumerable<ReadOnlyMemory<byte>> Read(int[] columns, byte[][] values) =>
             (table._rows?.Invoke(session) ?? []).Select(table.Encode).Where(row => columns.Index().All(
-                column => AreEqual(Cell.At(row.Span, column.Item), Cell.At(values[column.Index]))));
+                column => AreEqual(Cell.Decode(row.Span, column.Item), Cell.Decode(values[column.Index]))));
 
         private static bool AreEqual(Cell actual, Cell wanted) => actual.IsNumber
             ? wanted.IsNumber && actual.Real == wanted.Real

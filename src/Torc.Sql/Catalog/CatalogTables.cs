@@ -15,11 +15,11 @@ namespace Torc.Sql.Catalog;
 /// </remarks>
 internal static class CatalogTables
 {
-    private const long FirstOid = 12_000, SearchMethod = 4_000, ArrayInput = 750, ArrayReceive = 2_400;
-    private const long KeyOperators = 10_001, SearchOperators = 10_002;
+    private const long FirstOid = 12_000, SearchMethodOid = 4_000, ArrayInOid = 750, ArrayRecvOid = 2_400;
+    private const long KeyOpClassOid = 10_001, SearchOpClassOid = 10_002;
 
     /// <summary>The only functions in pg_proc. Drivers recognize an array type by these input functions.</summary>
-    public static readonly (long Oid, string Name)[] Procedures = [(ArrayInput, "array_in"), (ArrayReceive, "array_recv")];
+    public static readonly (long Oid, string Name)[] Procedures = [(ArrayInOid, "array_in"), (ArrayRecvOid, "array_recv")];
 
     /// <summary>The rows of the function <c>pg_get_keywords()</c>. Only reserved words are listed.</summary>
     public static readonly CatalogTable Keywords = new(
@@ -40,8 +40,8 @@ internal static class CatalogTables
             text[]: relacl? reloptions?; text: relpartbound?
             """,
             static session => Relation.All(session).Select(static relation => Row(
-                relation.Oid, relation.Name, relation.Namespace, !relation.IsIndex ? Relation.Heap : relation.IsKeyIndex ? Relation.Btree : SearchMethod,
-                relation.Oid == relation.Owner?.Oid, relation.Owner is null ? "v" : relation.IsIndex ? "i" : "r", relation.Columns.Count))),
+                relation.Oid, relation.Name, relation.Namespace, !relation.IsIndex ? Relation.HeapOid : relation.IsKeyIndex ? Relation.BtreeOid : SearchMethodOid,
+                relation.Oid == relation.UserTable?.Oid, relation.UserTable is null ? "v" : relation.IsIndex ? "i" : "r", relation.Columns.Count))),
         new(
             "pg_attribute",
             """
@@ -70,7 +70,7 @@ internal static class CatalogTables
             """,
             static session => Relation.Indexes(session).Where(static index => index.IsKeyIndex)
                 .Select(static key => Row(
-                key.Owner!.Oid + Relation.KeyConstraint, key.Name, key.Owner.Oid, key.Oid, key.ColumnPositions))),
+                key.UserTable!.Oid + Relation.KeyConstraintOffset, key.Name, key.UserTable.Oid, key.Oid, key.ColumnPositions))),
         new(
             "pg_type",
             """
@@ -80,7 +80,7 @@ internal static class CatalogTables
             """,
             static _ => SqlType.All.Select(static type => Row(
                 type.Oid, type.Name, (int)type.Size, CategoryOf(type), type.Element?.Oid ?? 0, type.ArrayOid,
-                type.Element is null ? 0 : ArrayInput, type.Element is null ? 0 : ArrayReceive))),
+                type.Element is null ? 0 : ArrayInOid, type.Element is null ? 0 : ArrayRecvOid))),
         new(
             "pg_proc",
             """
@@ -90,21 +90,21 @@ internal static class CatalogTables
             """,
             static _ => Procedures.Select(static procedure => Row(procedure.Oid, procedure.Name))),
         new("pg_am", "oid: oid; name: amname; char: amtype", static _ =>
-            [Row(Relation.Heap, "heap", "t"), Row(Relation.Btree, "btree", "i"), Row(SearchMethod, "search", "i")]),
+            [Row(Relation.HeapOid, "heap", "t"), Row(Relation.BtreeOid, "btree", "i"), Row(SearchMethodOid, "search", "i")]),
         new(
             "pg_opclass",
             """
             oid: oid opcmethod; name: opcname=default_ops; oid: opcnamespace=11 opcowner=10 opcfamily=0 opcintype=0;
             bool: opcdefault=t; oid: opckeytype=0
             """,
-            static _ => [Row(KeyOperators, Relation.Btree), Row(SearchOperators, SearchMethod)]),
+            static _ => [Row(KeyOpClassOid, Relation.BtreeOid), Row(SearchOpClassOid, SearchMethodOid)]),
         new(
             "pg_database",
             """
             oid: oid=5; name: datname; oid: datdba=10; int4: encoding=6; char: datlocprovider=c; bool: datistemplate=f datallowconn=t; int4: datconnlimit=-1; oid: dattablespace=1663;
             text: datcollate=C datctype=C daticulocale?; text[]: datacl?
             """,
-            static _ => [Row(Relation.Database)]),
+            static _ => [Row(Relation.DatabaseName)]),
         new("pg_tablespace", "oid: oid=1663; name: spcname=pg_default; oid: spcowner=10; text[]: spcacl? spcoptions?", static _ => [Row()]),
         new(
             "pg_roles",
@@ -125,7 +125,7 @@ internal static class CatalogTables
             static session => session.Tables.Select(table => Row(table.Name, session.Host.User))),
         new("pg_indexes", "name: schemaname=public tablename indexname tablespace?; text: indexdef",
             static session => Relation.Indexes(session)
-            .Select(static index => Row(index.Owner!.Name, index.Name, index.Definition))),
+            .Select(static index => Row(index.UserTable!.Name, index.Name, index.Definition))),
         new("pg_stat_user_tables", "oid: relid; name: schemaname=public relname; int8: n_live_tup?",
             static session => session.Tables.Select(static table => Row(table.Oid, table.Name))),
         new("pg_timezone_names", "text: name=UTC abbrev=UTC; interval: utc_offset=00:00:00; bool: is_dst=f", static _ => [Row()]),
@@ -159,8 +159,8 @@ internal static class CatalogTables
         new("pg_views", "name: schemaname viewname viewowner; text: definition"),
     ];
 
-    public static readonly IReadOnlyList<Relation> Relations = [.. Filled.Concat(Empty).Select(static table => (table, Schema: Relation.Catalog))
-        .Concat(InformationSchema.Tables.Select(static table => (table, Schema: Relation.Information)))
+    public static readonly IReadOnlyList<Relation> Relations = [.. Filled.Concat(Empty).Select(static table => (table, Schema: Relation.CatalogSchemaOid))
+        .Concat(InformationSchema.Tables.Select(static table => (table, Schema: Relation.InformationSchemaOid)))
         .Select(static (entry, position) => new Relation(FirstOid + position, entry.table.Name, entry.Schema, entry.table.Columns, null))];
 
     /// <summary>Finds a catalog table. An unqualified name is looked up in <c>pg_catalog</c>.</summary>
@@ -179,8 +179,8 @@ internal static class CatalogTables
 
         int count = index.Columns.Count;
         return Row(
-            index.Oid, index.Owner!.Oid, count, count, index.IsKeyIndex, index.IsKeyIndex, index.ColumnPositions,
-            ForEachColumn(0), ForEachColumn(0), ForEachColumn(index.IsKeyIndex ? KeyOperators : SearchOperators));
+            index.Oid, index.UserTable!.Oid, count, count, index.IsKeyIndex, index.IsKeyIndex, index.ColumnPositions,
+            ForEachColumn(0), ForEachColumn(0), ForEachColumn(index.IsKeyIndex ? KeyOpClassOid : SearchOpClassOid));
     }
 
     private static object?[] Attribute(Relation relation, string name, SqlType type, int position)

@@ -35,7 +35,7 @@ internal static class InformationSchema
         new(
             "table_constraints",
             $"name: {ConstraintNameColumns} {TableNameColumns}; varchar: constraint_type is_deferrable=NO initially_deferred=NO enforced=YES",
-            static session => Keys(session).Select(static key => Row(key.Name, key.Owner!.Name, "PRIMARY KEY"))),
+            static session => Keys(session).Select(static key => Row(key.Name, key.UserTable!.Name, "PRIMARY KEY"))),
         new("key_column_usage", $"name: {ConstraintNameColumns} {TableNameColumns} column_name; int4: ordinal_position=1 position_in_unique_constraint?", KeyColumns),
         new("constraint_column_usage", $"name: {ConstraintNameColumns} {TableNameColumns} column_name", KeyColumns),
         new("referential_constraints",
@@ -55,7 +55,7 @@ internal static class InformationSchema
     private static IEnumerable<Relation> Keys(ISessionFacts session) => Relation.Indexes(session).Where(static index => index.IsKeyIndex);
 
     private static IEnumerable<object?[]> KeyColumns(ISessionFacts session) =>
-        Keys(session).Select(static key => Row(key.Name, key.Owner!.Name, key.Columns[0].Name));
+        Keys(session).Select(static key => Row(key.Name, key.UserTable!.Name, key.Columns[0].Name));
 
     private static object?[] Column(Table table, TableColumn column, int position)
     {

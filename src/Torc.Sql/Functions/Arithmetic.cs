@@ -12,7 +12,7 @@ internal static class Arithmetic
     {
         Family.Integer => OfIntegers(op, (long)left, (long)right, type),
         Family.Numeric => Decimals.Text(OfDecimals(op, Decimals.Of(left), Decimals.Of(right))),
-        _ => OfReals(op, Numbers.Real(left), Numbers.Real(right), type),
+        _ => OfReals(op, Numbers.ToDouble(left), Numbers.ToDouble(right), type),
     };
 
     public static object Negate(object value, SqlType type) => type.Family switch
@@ -20,8 +20,8 @@ internal static class Arithmetic
         Family.Integer => OfIntegers("-", 0, (long)value, type),
         Family.Numeric when Decimals.IsInfinite(value) => value is "Infinity" ? "-Infinity" : "Infinity",
         Family.Numeric => Decimals.Text(-Decimals.Of(value)),
-        Family.Interval => (-Interval.Of(value)).Value,
-        _ => -Numbers.Real(value),
+        Family.Interval => (-Interval.Of(value)).Encoded,
+        _ => -Numbers.ToDouble(value),
     };
 
     /// <summary>Shifts wrap around, as they do in PostgreSQL. All other results are checked.</summary>
@@ -38,7 +38,7 @@ internal static class Arithmetic
             "<<" => type.Size == 4 ? (int)left << (int)right : (short)((int)left << (int)right),
             _ => type.Size == 8 ? left >> (int)right : (int)left >> (int)right,
         };
-        return result == (long)result ? Numbers.Fit((long)result, type) : throw Numbers.OutOfRange(type);
+        return result == (long)result ? Numbers.CoerceTo((long)result, type) : throw Numbers.OutOfRange(type);
     }
 
     private static BigDecimal OfDecimals(string op, BigDecimal left, BigDecimal right) => op switch
@@ -59,6 +59,6 @@ internal static class Arithmetic
             "*" => (left * right, left == 0 || right == 0),
             _ => (right == 0 ? throw Numbers.DivisionByZero() : left / right, left == 0 || double.IsInfinity(right)),
         };
-        return Numbers.Checked(result, type, double.IsInfinity(left) || double.IsInfinity(right), mayBeZero);
+        return Numbers.CheckFloatRange(result, type, double.IsInfinity(left) || double.IsInfinity(right), mayBeZero);
     }
 }

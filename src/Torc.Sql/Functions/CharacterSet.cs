@@ -5,7 +5,7 @@ namespace Torc.Sql.Functions;
 /// <summary>
 /// The characters that one atom of a regular expression matches. A .NET character class matches a single UTF-16 code
 /// unit, so <see cref="Contains"/> answers for the supplementary characters (those above U+FFFF).
-/// <see cref="Translation"/> treats all of them like an emoji, and never matches half of a surrogate pair.
+/// <see cref="DotNetPattern"/> treats all of them like an emoji, and never matches half of a surrogate pair.
 /// </summary>
 internal sealed class CharacterSet(bool isNegated, bool ignoresCase)
 {
@@ -28,14 +28,14 @@ internal sealed class CharacterSet(bool isNegated, bool ignoresCase)
     /// </summary>
     public bool IsApproximate { get; private set; }
 
-    public string Translation => $"(?{(ignoresCase ? "i" : "")}:{_literal switch
+    public string DotNetPattern => $"(?{(ignoresCase ? "i" : "")}:{_literal switch
     {
         { } literal => string.Concat(literal.ToString().Select(static unit => Escaped(unit))),
-        _ when Contains(Emoji) => $"{SurrogatePair}|{BasicClass}",
-        _ => BasicClass,
+        _ when Contains(Emoji) => $"{SurrogatePair}|{BmpClass}",
+        _ => BmpClass,
     }})";
 
-    private string BasicClass => $"[{(isNegated ? "^" : "")}{_members}{Surrogates}-[{Surrogates}]]";
+    private string BmpClass => $"[{(isNegated ? "^" : "")}{_members}{Surrogates}-[{Surrogates}]]";
 
     public static CharacterSet Of(int codePoint, bool ignoresCase)
     {

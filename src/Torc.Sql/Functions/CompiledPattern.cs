@@ -36,7 +36,7 @@ internal sealed partial class CompiledPattern
 
     private CompiledPattern(string pattern, string flags)
     {
-        var parser = new PatternParser(pattern, new PatternOptions().With(flags));
+        var parser = new PatternParser(pattern, new PatternOptions().WithFlags(flags));
         _source = (pattern, flags);
         _root = parser.Parse();
         if (QuantifierDepth(_root) > NestedQuantifiersMax)
@@ -61,12 +61,12 @@ internal sealed partial class CompiledPattern
     {
         if (_last is { } last && last._source == (pattern, flags))
             return last;
-        if (flags.AsSpan().ContainsAnyExcept("g" + PatternOptions.Letters) || pattern.Length > PatternLengthMax
+        if (flags.AsSpan().ContainsAnyExcept("g" + PatternOptions.FlagLetters) || pattern.Length > PatternLengthMax
             || pattern.Distinct().Count() + WideEscape().Count(pattern) > DistinctCharsMax)
         {
             throw new SqlException(SqlState.BadRegex,
                 $"a regular expression is limited to {PatternLengthMax} characters, {DistinctCharsMax} distinct "
-                    + $"characters, and the flags g, {string.Join(", ", PatternOptions.Letters.AsEnumerable())}");
+                    + $"characters, and the flags g, {string.Join(", ", PatternOptions.FlagLetters.AsEnumerable())}");
         }
         try
         {
@@ -92,7 +92,7 @@ internal sealed partial class CompiledPattern
         for (int from = 0; from <= text.Length && FirstMatch(text, from, starts, budget) is { } groups;)
         {
             yield return groups;
-            budget.Check();
+            budget.CheckTimeout();
             Range matchRange = groups[0]!.Value;
             from = matchRange.End.Value;
             if (from == matchRange.Start.Value)

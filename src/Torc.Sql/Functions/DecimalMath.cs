@@ -20,13 +20,13 @@ internal static class DecimalMath
 
     public static BigDecimal Sqrt(BigDecimal number) =>
         Sqrt(number,
-            Decimals.ResultScale((Decimals.FirstGroup(number).Weight * Decimals.GroupDigits / 2) + 1, number.Scale));
+            Decimals.ResultScale((Decimals.LeadingDigitGroup(number).Weight * Decimals.GroupDigits / 2) + 1, number.Scale));
 
     public static BigDecimal Sqrt(BigDecimal number, int scale)
     {
         if (number.Sign < 0)
             throw NegativeRoot();
-        BigInteger square = number.Round(2 * (scale + 1), MidpointRounding.ToZero).Units;
+        BigInteger square = number.Round(2 * (scale + 1), MidpointRounding.ToZero).Unscaled;
         BigInteger root = square.IsZero ? 0 : BigInteger.One << (int)((square.GetBitLength() + 1) / 2);
         while (!root.IsZero && (root + (square / root)) / 2 is var next && next < root)
             root = next;
@@ -58,11 +58,11 @@ internal static class DecimalMath
             throw UndefinedPower();
         int integerPowerScale = Decimals.ResultScale(0, number.Scale);
         if (isInteger
-            && BigInteger.Abs(rounded.Units) * (Decimals.Magnitude(number) + number.Scale + 1) <= ExactPowerDigitsMax
-            && BigInteger.Abs(rounded.Units) * number.Scale <= ExactPowerDigitsMax)
+            && BigInteger.Abs(rounded.Unscaled) * (Decimals.Magnitude(number) + number.Scale + 1) <= ExactPowerDigitsMax
+            && BigInteger.Abs(rounded.Unscaled) * number.Scale <= ExactPowerDigitsMax)
         {
-            int times = (int)BigInteger.Abs(rounded.Units);
-            var power = new BigDecimal(BigInteger.Pow(number.Units, times), number.Scale * times);
+            int times = (int)BigInteger.Abs(rounded.Unscaled);
+            var power = new BigDecimal(BigInteger.Pow(number.Unscaled, times), number.Scale * times);
             return rounded.Sign < 0 ? One.Divide(power, integerPowerScale) : power.Round(integerPowerScale);
         }
         if (isInteger)
@@ -86,7 +86,7 @@ internal static class DecimalMath
         new("2201E", "cannot take logarithm of zero or a negative number");
 
     private static int MagnitudeOfExp(BigDecimal exponent) =>
-        Numbers.Real(exponent.Round(GuardDigits).ToString()) * Math.Log10(Math.E) is var magnitude
+        Numbers.ToDouble(exponent.Round(GuardDigits).ToString()) * Math.Log10(Math.E) is var magnitude
             && Math.Abs(magnitude) < Decimals.ResultScaleMax ? (int)magnitude : throw Decimals.Overflow();
 
     private static int MagnitudeOfLn(BigDecimal number)
@@ -94,13 +94,13 @@ internal static class DecimalMath
         if (number.Sign <= 0)
             throw UndefinedLogarithm();
         BigDecimal distance = number - One;
-        if (BigInteger.Abs(distance.Units) * 10 <= BigDecimal.PowerOfTen(distance.Scale))
+        if (BigInteger.Abs(distance.Unscaled) * 10 <= BigDecimal.PowerOfTen(distance.Scale))
             return Decimals.Magnitude(distance);
 
         // PostgreSQL estimates from the first two groups of digits, which matters next to a power of ten.
-        int scale = (1 - Decimals.FirstGroup(number).Weight) * Decimals.GroupDigits;
+        int scale = (1 - Decimals.LeadingDigitGroup(number).Weight) * Decimals.GroupDigits;
         BigDecimal leading = number.Round(scale, MidpointRounding.ToZero);
-        return (int)Math.Log10(Math.Abs(BigInteger.Log(leading.Units) - (leading.Scale * Math.Log(10))));
+        return (int)Math.Log10(Math.Abs(BigInteger.Log(leading.Unscaled) - (leading.Scale * Math.Log(10))));
     }
 
     /// <summary>
@@ -112,7 +112,7 @@ internal static class DecimalMath
         const int Halvings = 24;
         int magnitude = MagnitudeOfExp(exponent), scale = Decimals.ResultScale(magnitude, inputScale);
         int digits = scale + Math.Max(magnitude, 0) + GuardDigits;
-        BigInteger unit = BigDecimal.PowerOfTen(digits), small = exponent.Round(digits).Units >> Halvings, sum = 0;
+        BigInteger unit = BigDecimal.PowerOfTen(digits), small = exponent.Round(digits).Unscaled >> Halvings, sum = 0;
         for ((BigInteger term, int n) = (unit, 1); !term.IsZero; term = term * small / unit / n++)
             sum += term;
         for (int left = Halvings; left > 0; left--)
@@ -123,7 +123,7 @@ internal static class DecimalMath
     /// <summary>Splits the number into a power of two and a factor near one, whose series converges quickly.</summary>
     private static BigDecimal Ln(BigDecimal number, int digits)
     {
-        BigInteger numerator = number.Units, denominator = BigDecimal.PowerOfTen(number.Scale);
+        BigInteger numerator = number.Unscaled, denominator = BigDecimal.PowerOfTen(number.Scale);
         int twos = (int)(numerator.GetBitLength() - denominator.GetBitLength());
         BigInteger rest = LnOfRatio(numerator << Math.Max(-twos, 0), denominator << Math.Max(twos, 0), digits);
         return new BigDecimal(rest + (twos * LnOfRatio(2, 1, digits)), digits);

@@ -14,10 +14,10 @@ internal static class JsonEdits
     public static IEnumerable<Scalar> All =>
     [
         new("jsonb_set(jsonb, text[], jsonb, bool?) jsonb", static a =>
-            Edited(Container(a), a.Items(1), a.Text(2), mayAdd: a.Count < 4 || a.Integer(3) != 0)),
-        new("#-(jsonb, text[]) jsonb", static a => Edited(Container(a), a.Items(1), null, mayAdd: false)),
+            Edited(Container(a), a.ArrayItems(1), a.Text(2), mayAdd: a.Count < 4 || a.Integer(3) != 0)),
+        new("#-(jsonb, text[]) jsonb", static a => Edited(Container(a), a.ArrayItems(1), null, mayAdd: false)),
         new("-(jsonb, text) jsonb", static a => Without(Container(a), [a[1]])),
-        new("-(jsonb, text[]) jsonb", static a => Without(Container(a), [.. a.Items(1)])),
+        new("-(jsonb, text[]) jsonb", static a => Without(Container(a), [.. a.ArrayItems(1)])),
         new("-(jsonb, int4) jsonb", static a => Container(a) is { ValueKind: JsonValueKind.Array } items
             ? Edited(items, [a.Formatted(1)], null, mayAdd: false)
             : throw Scalar.InvalidArgument("cannot delete from an object using an integer index")),

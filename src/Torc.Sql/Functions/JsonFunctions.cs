@@ -21,8 +21,8 @@ internal static class JsonFunctions
         new("@>(jsonb, jsonb) bool", static a => Contains(Root(a), JsonValues.Parse(a.Text(1)), a.Session, isRoot: true)),
         new("<@(jsonb, jsonb) bool", static a => Contains(JsonValues.Parse(a.Text(1)), Root(a), a.Session, isRoot: true)),
         new("||(jsonb, jsonb) jsonb", static a => Merged(Root(a), JsonValues.Parse(a.Text(1)))),
-        new("to_json array_to_json row_to_json(any) json", static a => JsonValues.Of(a[0], a.Types[0])),
-        new("to_jsonb(any) jsonb", static a => JsonValues.Of(a[0], a.Types[0])),
+        new("to_json array_to_json row_to_json(any) json", static a => JsonValues.ToJson(a[0], a.Types[0])),
+        new("to_jsonb(any) jsonb", static a => JsonValues.ToJson(a[0], a.Types[0])),
         new("json_build_array(any...) json", static a => BuildArray(a)) { TakesNulls = true },
         new("jsonb_build_array(any...) jsonb", static a => BuildArray(a)) { TakesNulls = true },
         new("json_build_object(any...) json", static a => BuildObject(a)) { TakesNulls = true },
@@ -47,22 +47,22 @@ internal static class JsonFunctions
             Arrays.Write(Members(a).Select(member => Arrays.Write([member.Name, format(member.Value)])));
         return
         [
-            new($"->({type}, text) {type}", a => Json(At(a, [a[1]]))),
-            new($"->({type}, int4) {type}", a => Json(At(a, [a[1]]))),
-            new($"->>({type}, text) text", a => Text(At(a, [a[1]]))),
-            new($"->>({type}, int4) text", a => Text(At(a, [a[1]]))),
-            new($"#>({type}, text[]) {type}", a => Json(At(a, a.Items(1), isPath: true))),
-            new($"#>>({type}, text[]) text", a => Text(At(a, a.Items(1), isPath: true))),
-            new($"{type}_extract_path({type}, text...) {type}", a => Json(At(a, a.Values[1..], isPath: true))),
-            new($"{type}_extract_path_text({type}, text...) text", a => Text(At(a, a.Values[1..], isPath: true))),
+            new($"->({type}, text) {type}", a => Json(ValueAt(a, [a[1]]))),
+            new($"->({type}, int4) {type}", a => Json(ValueAt(a, [a[1]]))),
+            new($"->>({type}, text) text", a => Text(ValueAt(a, [a[1]]))),
+            new($"->>({type}, int4) text", a => Text(ValueAt(a, [a[1]]))),
+            new($"#>({type}, text[]) {type}", a => Json(ValueAt(a, a.ArrayItems(1), isPath: true))),
+            new($"#>>({type}, text[]) text", a => Text(ValueAt(a, a.ArrayItems(1), isPath: true))),
+            new($"{type}_extract_path({type}, text...) {type}", a => Json(ValueAt(a, a.Values[1..], isPath: true))),
+            new($"{type}_extract_path_text({type}, text...) text", a => Text(ValueAt(a, a.Values[1..], isPath: true))),
             new($"{type}_typeof({type}) text", static a => KindOf(Root(a))),
             new($"{type}_array_length({type}) int4", static a => RequireKind(Root(a), JsonValueKind.Array).GetArrayLength()),
             new($"{type}_array_elements({type}) {type}[]", a => Items(a, Json)) { ReturnsRows = true },
             new($"{type}_array_elements_text({type}) text[]", a => Items(a, Text)) { ReturnsRows = true },
             new($"{type}_object_keys({type}) text[]", a =>
                 Arrays.Write(Members(a).Select(static member => member.Name))) { ReturnsRows = true },
-            new($"{type}_each({type}) {type}[]", a => Pairs(a, Json)) { ReturnsRows = true, ReturnsPairs = true },
-            new($"{type}_each_text({type}) text[]", a => Pairs(a, Text)) { ReturnsRows = true, ReturnsPairs = true },
+            new($"{type}_each({type}) {type}[]", a => Pairs(a, Json)) { ReturnsRows = true, ReturnsKeyValueRows = true },
+            new($"{type}_each_text({type}) text[]", a => Pairs(a, Text)) { ReturnsRows = true, ReturnsKeyValueRows = true },
         ];
     }
 
@@ -75,7 +75,7 @@ internal static class JsonFunctions
         : throw Scalar.InvalidArgument($"the value is not a JSON {kind.ToString().ToLowerInvariant()}");
 
     /// <param name="isPath">Whether a text step such as "0" may also be an array index, as with <c>#></c>.</param>
-    private static JsonElement? At(in Arguments a, object?[] steps, bool isPath = false)
+    private static JsonElement? ValueAt(in Arguments a, object?[] steps, bool isPath = false)
     {
         JsonElement value = Root(a);
         if (steps is [0L or -1L] && a.Types[0] == SqlType.Jsonb
@@ -101,7 +101,7 @@ internal static class JsonFunctions
 
     private static bool Contains(JsonElement container, JsonElement part, ISessionFacts session, bool isRoot = false)
     {
-        session.Budget.Check();
+        session.Budget.CheckTimeout();
         return (container.ValueKind, part.ValueKind) switch
         {
             (JsonValueKind.Object, JsonValueKind.Object) => part.EnumerateObject().All(member =>
@@ -127,10 +127,10 @@ internal static class JsonFunctions
         return areObjects ? JsonValues.Normalize(JsonValues.Parse($"{{{inner}}}")) : $"[{inner}]";
     }
 
-    private static string BuildArray(Arguments a) => $"[{TextFunctions.Joined(", ", a.Values.Select((value, index) => JsonValues.Of(value, a.Types[index])))}]";
+    private static string BuildArray(Arguments a) => $"[{TextFunctions.Joined(", ", a.Values.Select((value, index) => JsonValues.ToJson(value, a.Types[index])))}]";
 
     private static string BuildObject(Arguments a) => a.Count % 2 != 0 ? throw Scalar.InvalidArgument("argument list must have even number of elements")
         : $"{{{TextFunctions.Joined(", ", Enumerable.Range(0, a.Count / 2).Select(pair =>
             $"{JsonValues.Quote(a.Formatted(2 * pair) ?? throw Scalar.InvalidArgument("a key must not be null"))} : "
-            + $"{JsonValues.Of(a.Values[(2 * pair) + 1], a.Types[(2 * pair) + 1])}"))}}}";
+            + $"{JsonValues.ToJson(a.Values[(2 * pair) + 1], a.Types[(2 * pair) + 1])}"))}}}";
 }

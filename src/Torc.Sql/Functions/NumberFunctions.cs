@@ -59,7 +59,7 @@ internal static class NumberFunctions
         new("degrees(float8) float8", static a => Arithmetic.Apply("/", a[0], Math.PI / 180, SqlType.Float8)),
         new("random() float8", static a => RandomFraction(a.Session.Host)) { IsVolatile = true },
         new("to_char(number, text) text", static a => NumberTemplate.Format(a[0], a.Text(1))),
-        new("generate_series(int8, int8, int8?) int8[]", static a => Series(a, static item => (long)item.Units))
+        new("generate_series(int8, int8, int8?) int8[]", static a => Series(a, static item => (long)item.Unscaled))
         {
             ReturnsRows = true,
         },
@@ -88,7 +88,7 @@ internal static class NumberFunctions
         BigDecimal first = a.Decimal(0), step = a.Count > 2 ? a.Decimal(2) : new BigDecimal(1);
         if (step.Sign == 0)
             throw ZeroStep();
-        BigInteger steps = (a.Decimal(1) - first).Divide(step, 0, MidpointRounding.ToNegativeInfinity).Units;
+        BigInteger steps = (a.Decimal(1) - first).Divide(step, 0, MidpointRounding.ToNegativeInfinity).Unscaled;
         RequireShortSeries((double)steps);
         int rows = (int)BigInteger.Max(steps + 1, 0);
         Scalar.CheckLength((double)rows * a.Values.Max(static bound => (bound as string)?.Length ?? 0));
@@ -97,7 +97,7 @@ internal static class NumberFunctions
     }
 
     private static object Absolute(object number, SqlType type) =>
-        type.Family == Family.Real ? Math.Abs(Numbers.Real(number))
+        type.Family == Family.Real ? Math.Abs(Numbers.ToDouble(number))
         : number is < 0L or string and ['-', ..] ? Arithmetic.Negate(number, type)
         : number;
 
@@ -115,7 +115,7 @@ internal static class NumberFunctions
     /// Throws on overflow or underflow: the result may be infinite or zero only if the argument is infinite.
     /// </summary>
     private static double Checked(double result, double argument) =>
-        Numbers.Checked(result, SqlType.Float8, double.IsInfinity(argument), double.IsInfinity(argument));
+        Numbers.CheckFloatRange(result, SqlType.Float8, double.IsInfinity(argument), double.IsInfinity(argument));
 
     private static double RandomFraction(ISqlHost host)
     {

@@ -18,7 +18,7 @@ internal sealed class PatternMatcher(string text, int groupCount, Budget budget)
     /// <summary>Returns the match that starts at this position, followed by its groups.</summary>
     public Range?[] Match(PatternNode root, int start)
     {
-        int end = Preferred(root, Move(root, [start], text.Length, isForward: true));
+        int end = PreferredEnd(root, Move(root, [start], text.Length, isForward: true));
         _groups[0] = start..end;
         Capture(root, start, end);
         return _groups;
@@ -37,7 +37,7 @@ internal sealed class PatternMatcher(string text, int groupCount, Budget budget)
         return [.. Move(root, ends, 0, isForward: false).Order()];
     }
 
-    private static int Preferred(PatternNode node, IEnumerable<int> ends) =>
+    private static int PreferredEnd(PatternNode node, IEnumerable<int> ends) =>
         node.Greed == Greed.Shortest ? ends.Min() : ends.Max();
 
     /// <summary>Records the groups of a node that is known to match exactly this part of the text.</summary>
@@ -57,10 +57,10 @@ internal sealed class PatternMatcher(string text, int groupCount, Budget budget)
                 break;
             case PatternNode.Repeat { Min: > 0 } repeat:
                 var earlier = new PatternNode.Repeat(first, repeat.Min - 1, repeat.Max - 1, repeat.Greed);
-                Capture(first, Boundary(earlier, first, start, end), end);
+                Capture(first, SplitPoint(earlier, first, start, end), end);
                 break;
             case PatternNode.Repeat repeat:
-                CaptureLastRound(repeat, start, end);
+                CaptureLastIteration(repeat, start, end);
                 break;
             default:
                 CaptureItems(node.Parts, start, end);
@@ -77,19 +77,19 @@ internal sealed class PatternMatcher(string text, int groupCount, Budget budget)
         while (Array.Exists(items, static item => item.HasGroups))
         {
             int plain = 0;
-            while (new PatternNode.Sequence(items[..(plain + 1)]) is { HasGroups: false, IsMixed: false })
+            while (new PatternNode.Sequence(items[..(plain + 1)]) is { HasGroups: false, HasMixedGreed: false })
                 plain++;
-            start = Boundary(
+            start = SplitPoint(
                 new PatternNode.Sequence(items[..plain]), new PatternNode.Sequence(items[plain..]), start, end);
             PatternNode item = items[plain];
             items = items[(plain + 1)..];
-            int next = Boundary(item, new PatternNode.Sequence(items), start, end);
+            int next = SplitPoint(item, new PatternNode.Sequence(items), start, end);
             Capture(item, start, next);
             start = next;
         }
     }
 
-    private void CaptureLastRound(PatternNode.Repeat repeat, int start, int end)
+    private void CaptureLastIteration(PatternNode.Repeat repeat, int start, int end)
     {
         PatternNode item = repeat.Parts[0];
         if (start == end && (item.Greed == Greed.Shortest || !Matches(item, start, end)))
@@ -103,7 +103,7 @@ internal sealed class PatternMatcher(string text, int groupCount, Budget budget)
                 var rest = new PatternNode.Repeat(item, 0, repeat.Max - round, repeat.Greed);
                 restStarts = [.. Move(rest, [end], start, isForward: false)];
             }
-            next = Preferred(item, Move(item, [start], end, isForward: true)
+            next = PreferredEnd(item, Move(item, [start], end, isForward: true)
                 .Where(position => position > start && restStarts.Contains(position)));
         }
         Capture(item, start, end);
@@ -112,7 +112,7 @@ internal sealed class PatternMatcher(string text, int groupCount, Budget budget)
     private bool Matches(PatternNode node, int start, int end) =>
         Move(node, [start], end, isForward: true).Contains(end);
 
-    private int Boundary(PatternNode left, PatternNode right, int start, int end) => Preferred(
+    private int SplitPoint(PatternNode left, PatternNode right, int start, int end) => PreferredEnd(
         left, Move(left, [start], end, isForward: true).Intersect(Move(right, [end], start, isForward: false)));
 
     /// <summary>Returns the positions that a match of the node leads to, without passing the limit.</summary>
@@ -154,17 +154,17 @@ internal sealed class PatternMatcher(string text, int groupCount, Budget budget)
     {
         CountStep();
         if (atom is PatternNode.Anchor)
-            return atom.IsAt(text, at) ? at : -1;
+            return atom.MatchesAt(text, at) ? at : -1;
         if (isForward ? at >= limit : at <= limit)
             return -1;
         int width = char.IsSurrogate(text[isForward ? at : at - 1]) ? 2 : 1;
         int next = isForward ? at + width : at - width;
-        return atom.IsAt(text, Math.Min(at, next)) ? next : -1;
+        return atom.MatchesAt(text, Math.Min(at, next)) ? next : -1;
     }
 
     private void CountStep()
     {
         if (++_steps % StepsBetweenChecks == 0)
-            budget.Check();
+            budget.CheckTimeout();
     }
 }

@@ -21,7 +21,7 @@ internal abstract class PatternNode(Greed ownGreed, PatternNode[] parts)
         parts.Select(static part => part.Greed).Prepend(ownGreed).FirstOrDefault(static greed => greed != Greed.None);
 
     /// <summary>Whether the node contains both greedy and non-greedy parts.</summary>
-    public bool IsMixed { get; } = parts.Any(static part => part.IsMixed)
+    public bool HasMixedGreed { get; } = parts.Any(static part => part.HasMixedGreed)
         || parts.Select(static part => part.Greed).Append(ownGreed).Except([Greed.None]).Count() > 1;
 
     public bool HasGroups { get; protected init; } = parts.Any(static part => part.HasGroups);
@@ -38,18 +38,18 @@ internal abstract class PatternNode(Greed ownGreed, PatternNode[] parts)
         /// <summary>Whether the translation may be wrong for any text that contains a surrogate pair.</summary>
         public abstract bool IsApproximate { get; }
 
-        protected Regex Test => field ??= new Regex(@"\G" + translation, RegexOptions.CultureInvariant);
+        protected Regex AnchoredRegex => field ??= new Regex(@"\G" + translation, RegexOptions.CultureInvariant);
 
-        public abstract bool IsAt(string text, int at);
+        public abstract bool MatchesAt(string text, int at);
     }
 
     /// <summary>One character out of a set.</summary>
-    public sealed class Letter(CharacterSet set) : Atom(set.Translation)
+    public sealed class CharacterClass(CharacterSet set) : Atom(set.DotNetPattern)
     {
         public override bool IsApproximate => set.IsApproximate;
 
-        public override bool IsAt(string text, int at) =>
-            char.IsSurrogate(text[at]) ? set.Contains(Rune.GetRuneAt(text, at)) : Test.IsMatch(text, at);
+        public override bool MatchesAt(string text, int at) =>
+            char.IsSurrogate(text[at]) ? set.Contains(Rune.GetRuneAt(text, at)) : AnchoredRegex.IsMatch(text, at);
     }
 
     public sealed class Anchor(string translation) : Atom(translation)
@@ -59,12 +59,12 @@ internal abstract class PatternNode(Greed ownGreed, PatternNode[] parts)
         /// <summary>.NET also finds a non-boundary between the halves of a surrogate pair.</summary>
         public override bool IsApproximate => Translation == NonBoundary;
 
-        public override bool IsAt(string text, int at) => Translation is Boundary or NonBoundary
-            ? Test.IsMatch($"{StandIn(text, at - 1)}{StandIn(text, at)}", 1)
-            : Test.IsMatch(text, at);
+        public override bool MatchesAt(string text, int at) => Translation is Boundary or NonBoundary
+            ? AnchoredRegex.IsMatch($"{WordCharSubstitute(text, at - 1)}{WordCharSubstitute(text, at)}", 1)
+            : AnchoredRegex.IsMatch(text, at);
 
         /// <summary>A code unit that is a word character exactly if the character at this position is.</summary>
-        private static char StandIn(string text, int at) => at < 0 || at == text.Length ? ' '
+        private static char WordCharSubstitute(string text, int at) => at < 0 || at == text.Length ? ' '
             : !char.IsSurrogate(text[at]) ? text[at]
             : CharacterSet.IsWord(Rune.GetRuneAt(text, char.IsLowSurrogate(text[at]) ? at - 1 : at)) ? 'a'
             : ' ';

@@ -3,7 +3,7 @@ namespace Torc.Sql.Functions;
 /// <summary>The options of a regular expression, from a function's flags or from a leading <c>(?letters)</c>.</summary>
 internal readonly record struct PatternOptions
 {
-    public const string Letters = "cimnpqstwx";
+    public const string FlagLetters = "cimnpqstwx";
 
     public bool IgnoresCase { get; init; }
 
@@ -14,16 +14,16 @@ internal readonly record struct PatternOptions
     public bool AnchorsLines { get; init; }
 
     /// <summary>White space and <c>#</c> comments are ignored.</summary>
-    public bool IsExpanded { get; init; }
+    public bool IgnoresWhitespace { get; init; }
 
     /// <summary>No character is an operator.</summary>
     public bool IsLiteral { get; init; }
 
     /// <summary>A later letter overrides an earlier one. Letters that are not options are skipped.</summary>
-    public PatternOptions With(string letters) => letters.Aggregate(this, static (options, letter) => letter switch
+    public PatternOptions WithFlags(string letters) => letters.Aggregate(this, static (options, letter) => letter switch
     {
         'i' or 'c' => options with { IgnoresCase = letter == 'i' },
-        'x' or 't' => options with { IsExpanded = letter == 'x' },
+        'x' or 't' => options with { IgnoresWhitespace = letter == 'x' },
         'q' => options with { IsLiteral = true },
         'm' or 'n' => options with { StopsAtNewline = true, AnchorsLines = true },
         'p' => options with { StopsAtNewline = true, AnchorsLines = false },

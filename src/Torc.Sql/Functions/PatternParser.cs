@@ -27,7 +27,7 @@ internal sealed partial class PatternParser(string pattern, PatternOptions optio
     public PatternNode Parse()
     {
         if (!_options.IsLiteral && Take(EmbeddedOptions()) is { } embedded)
-            _options = _options.With(embedded.Value);
+            _options = _options.WithFlags(embedded.Value);
         if (_options.IsLiteral)
             return new PatternNode.Sequence([.. pattern[_at..].EnumerateRunes().Select(rune => Literal(rune.Value))]);
         PatternNode root = Alternatives(0);
@@ -80,14 +80,14 @@ internal sealed partial class PatternParser(string pattern, PatternOptions optio
         if (Take(AnchorForm()) is { } anchor)
             return Anchor(anchor.Value);
         if (Take("."))
-            return new PatternNode.Letter(NewSet(isNegated: true));
+            return new PatternNode.CharacterClass(NewSet(isNegated: true));
         if (Take("["))
-            return new PatternNode.Letter(Bracketed());
+            return new PatternNode.CharacterClass(Bracketed());
         if (Take(ClassEscape()) is { } escape)
         {
             CharacterSet set = NewSet(isNegated: false);
             set.AddClass(escape.Value);
-            return new PatternNode.Letter(set);
+            return new PatternNode.CharacterClass(set);
         }
         return pattern.AsSpan(_at) is ['*' or '+' or '?', ..] or ['{', >= '0' and <= '9', ..]
             ? throw new NotSupportedException()
@@ -103,7 +103,7 @@ internal sealed partial class PatternParser(string pattern, PatternOptions optio
         _ => @"\z",
     });
 
-    private PatternNode.Letter Literal(int codePoint) => new(CharacterSet.Of(codePoint, _options.IgnoresCase));
+    private PatternNode.CharacterClass Literal(int codePoint) => new(CharacterSet.Of(codePoint, _options.IgnoresCase));
 
     private CharacterSet NewSet(bool isNegated)
     {
@@ -192,7 +192,7 @@ internal sealed partial class PatternParser(string pattern, PatternOptions optio
             : new PatternNode.Repeat(item, min, max, isExact ? Greed.None : greed);
     }
 
-    private void SkipComments() => Take(_options.IsExpanded ? CommentsAndSpaces() : Comments());
+    private void SkipComments() => Take(_options.IgnoresWhitespace ? CommentsAndSpaces() : Comments());
 
     private bool Take(string expected)
     {
@@ -208,7 +208,7 @@ internal sealed partial class PatternParser(string pattern, PatternOptions optio
         return found.Success ? found : null;
     }
 
-    [GeneratedRegex($@"\G\(\?[{PatternOptions.Letters}]+\)")]
+    [GeneratedRegex($@"\G\(\?[{PatternOptions.FlagLetters}]+\)")]
     private static partial Regex EmbeddedOptions();
 
     [GeneratedRegex(@"\G(?:\(\?#[^)]*\)?)*")]

@@ -16,7 +16,7 @@ internal static partial class Patterns
     [
         new("~~(text, text) bool", static a => IsLike(a.Text(0), a.Text(1), a.Session.Budget)),
         new("~~*(text, text) bool", static a => IsLike(a.Text(0).ToLowerInvariant(), a.Text(1).ToLowerInvariant(), a.Session.Budget)),
-        new("like_escape(text, text) text", static a => WithBackslashes(a.Text(0), a.Text(1))),
+        new("like_escape(text, text) text", static a => ToBackslashEscapes(a.Text(0), a.Text(1))),
         new("~ regexp_like(text, text, text?) bool", static a =>
             CompiledPattern.Of(a.Text(1), FlagsOfOneMatch(a)).IsMatch(a.Text(0), a.Session.Budget)),
         new("~*(text, text) bool", static a =>
@@ -53,7 +53,7 @@ internal static partial class Patterns
     private static string Replace(in Arguments a, string flags)
     {
         string text = a.Text(0);
-        string[] replacement = Reference().Split(a.Text(2));
+        string[] replacement = BackreferenceRegex().Split(a.Text(2));
         var result = new StringBuilder();
         Index copied = 0;
         foreach (Range?[] found in Matches(a, flags))
@@ -76,7 +76,7 @@ internal static partial class Patterns
         return result.Append(text.AsSpan(copied)).ToString();
     }
 
-    private static string WithBackslashes(string pattern, string escape)
+    private static string ToBackslashEscapes(string pattern, string escape)
     {
         if (TextForm.OffsetOf(escape, 1) < escape.Length)
             throw new SqlException("22025", "invalid escape string")
@@ -124,10 +124,10 @@ internal static partial class Patterns
     {
         // Check the timeout about every 256 characters. Two positions qualify, as a surrogate pair may skip one.
         if (at % 256 >= 254)
-            budget.Check();
+            budget.CheckTimeout();
         return at + (char.IsHighSurrogate(text[at]) ? 2 : 1);
     }
 
     [GeneratedRegex(@"(\\[1-9&\\])")]
-    private static partial Regex Reference();
+    private static partial Regex BackreferenceRegex();
 }

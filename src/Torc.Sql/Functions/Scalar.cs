@@ -35,9 +35,9 @@ internal readonly record struct Arguments(object?[] Values, SqlType[] Types, ISe
 
     public string Text(int index) => (string)this[index];
 
-    public long Integer(int index) => (long)Numbers.Fit(this[index], SqlType.Int8);
+    public long Integer(int index) => (long)Numbers.CoerceTo(this[index], SqlType.Int8);
 
-    public double Real(int index) => Numbers.Real(this[index]);
+    public double Real(int index) => Numbers.ToDouble(this[index]);
 
     public long Micros(int index) => (long)this[index];
 
@@ -45,7 +45,7 @@ internal readonly record struct Arguments(object?[] Values, SqlType[] Types, ISe
 
     public Interval Interval(int index) => Sql.Values.Interval.Of(this[index]);
 
-    public object?[] Items(int index) => Arrays.Read(Text(index));
+    public object?[] ArrayItems(int index) => Arrays.Read(Text(index));
 
     /// <summary>Returns an argument in PostgreSQL's text format, or null if the argument is null.</summary>
     public string? Formatted(int index) => Values[index] is { } value ? TextForm.Format(value, Types[index]) : null;
@@ -91,13 +91,13 @@ internal sealed class Scalar
     /// Whether the function searches its first argument for its second. The input size is then limited, because the
     /// search cannot be interrupted and its worst-case time is the product of the two lengths.
     /// </summary>
-    public bool Searches { get; init; }
+    public bool IsSubstringSearch { get; init; }
 
     /// <summary>Whether this is a set-returning function. Its body returns an array with one item per row.</summary>
     public bool ReturnsRows { get; init; }
 
     /// <summary>Whether each returned row is an array of two columns, <c>key</c> and <c>value</c>.</summary>
-    public bool ReturnsPairs { get; init; }
+    public bool ReturnsKeyValueRows { get; init; }
 
     public static SqlException InvalidArgument(string message) => new(SqlState.BadParameter, message);
 
@@ -122,8 +122,8 @@ internal sealed class Scalar
         ? types.Where((_, index) => ParameterAt(index) is "any" or "number" or "time" or "array").First() switch
         {
             var same when Result == "item" => same.Element!,
-            var same when Result == "same[]" => same.Bare.Array,
-            var same => same.Bare,
+            var same when Result == "same[]" => same.WithoutModifiers.Array,
+            var same => same.WithoutModifiers,
         }
         : SqlType.Named(Result);
 
@@ -132,7 +132,7 @@ internal sealed class Scalar
         bool truth => truth ? 1L : 0L,
         int number => (long)number,
         BigDecimal exact => Decimals.Text(exact),
-        Interval interval => interval.Value,
+        Interval interval => interval.Encoded,
         var value => value,
     };
 
@@ -153,7 +153,7 @@ internal sealed class Scalar
             [.. Enumerable.Range(0, types.Length).Where(index => ParameterAt(index) is "array" or "element")];
         if (indexes.Length < 2)
             return types;
-        if (Casts.Common(indexes.Select(index => types[index].Element ?? types[index])) is not { } item)
+        if (Casts.CommonType(indexes.Select(index => types[index].Element ?? types[index])) is not { } item)
             return null;
         foreach (int index in indexes)
             types[index] = types[index].Element is null ? item : item.Array;
@@ -161,7 +161,7 @@ internal sealed class Scalar
     }
 
     private object? Compute(in Arguments arguments) =>
-        Searches && arguments.Values is [string text, string sought, ..]
+        IsSubstringSearch && arguments.Values is [string text, string sought, ..]
         && (double)text.Length * sought.Length > SearchStepsMax
         ? throw new SqlException(SqlState.LimitExceeded,
             $"{Names[0]} would take too long: the product of the lengths of its two strings exceeds {SearchStepsMax:0}")

@@ -7,7 +7,7 @@ namespace Torc.Sql.Functions;
 internal static class Statistics
 {
     /// <summary>Computes the variance or the standard deviation. Returns null if there are too few numbers.</summary>
-    public static object? Spread(string function, object?[] items, SqlType type)
+    public static object? VarianceOrStdDev(string function, object?[] items, SqlType type)
     {
         object[] numbers = [.. items.OfType<object>()];
         int degreesOfFreedom = numbers.Length - (function.EndsWith("_pop", StringComparison.Ordinal) ? 0 : 1);
@@ -25,16 +25,16 @@ internal static class Statistics
             throw new SqlException(SqlState.OutOfRange, $"percentile value {fraction} is not between 0 and 1");
         if (values.Length == 0 || !isContinuous)
             return values.ElementAtOrDefault(Math.Max((int)Math.Ceiling(fraction * values.Length) - 1, 0));
-        double position = fraction * (values.Length - 1), below = Numbers.Real(values[(int)position]);
-        return below + ((Numbers.Real(values[(int)Math.Ceiling(position)]) - below) * (position - Math.Floor(position)));
+        double position = fraction * (values.Length - 1), below = Numbers.ToDouble(values[(int)position]);
+        return below + ((Numbers.ToDouble(values[(int)Math.Ceiling(position)]) - below) * (position - Math.Floor(position)));
     }
 
     private static double OfReals(object[] values, int degreesOfFreedom, bool isStdDev)
     {
-        double first = Numbers.Real(values[0]);
-        double[] numbers = [.. values.Select(value => Numbers.Real(value) - first)]; // so equal numbers give exactly 0
+        double first = Numbers.ToDouble(values[0]);
+        double[] numbers = [.. values.Select(value => Numbers.ToDouble(value) - first)]; // so equal numbers give exactly 0
         double mean = numbers.Average(), variance = numbers.Sum(number => (number - mean) * (number - mean)) / degreesOfFreedom;
-        variance = Numbers.Checked(variance, SqlType.Float8, mayBeInfinite: false, mayBeZero: true);
+        variance = Numbers.CheckFloatRange(variance, SqlType.Float8, mayBeInfinite: false, mayBeZero: true);
         return isStdDev ? Math.Sqrt(variance) : variance;
     }
 

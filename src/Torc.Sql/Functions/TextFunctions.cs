@@ -32,14 +32,14 @@ internal static partial class TextFunctions
         new("btrim(text, text?) text", static a => Trim(a, start: true, end: true)),
         new("ltrim(text, text?) text", static a => Trim(a, start: true, end: false)),
         new("rtrim(text, text?) text", static a => Trim(a, start: false, end: true)),
-        new("replace(text, text, text) text", static a => Replace(a.Text(0), a.Text(1), a.Text(2))) { Searches = true },
+        new("replace(text, text, text) text", static a => Replace(a.Text(0), a.Text(1), a.Text(2))) { IsSubstringSearch = true },
         new("translate(text, text, text) text", static a => Translate(a.Text(0), a.Text(1), a.Text(2))),
         new("strpos position(text, text) int4", static a =>
             a.Text(0).IndexOf(a.Text(1), StringComparison.Ordinal) is >= 0 and var at
                 ? CodePoints(a.Text(0)[..at]) + 1
-                : 0) { Searches = true },
+                : 0) { IsSubstringSearch = true },
         new("starts_with ^@(text, text) bool", static a => a.Text(0).StartsWith(a.Text(1), StringComparison.Ordinal)),
-        new("split_part(text, text, int4) text", static a => SplitPart(a.Text(0).Split(a.Text(1)), a.Integer(2))) { Searches = true },
+        new("split_part(text, text, int4) text", static a => SplitPart(a.Text(0).Split(a.Text(1)), a.Integer(2))) { IsSubstringSearch = true },
         new("concat(any...) text", static a => Joined("", Enumerable.Range(0, a.Count).Select(a.Formatted))) { TakesNulls = true },
         new("concat_ws(text, any...) text", static a => a.Values[0] is string separator
             ? Joined(separator, Enumerable.Range(1, a.Count - 1).Select(a.Formatted))

@@ -7,12 +7,12 @@ namespace Torc.Sql.Functions;
 /// <summary>Extracts and truncates the calendar fields of times and intervals.</summary>
 internal static class TimeFields
 {
-    private const long Week = 7 * Times.Day, FirstMonday = 4 * Times.Day,
+    private const long Week = 7 * Times.Day, FirstMondayOf1970 = 4 * Times.Day,
         AverageYear = (365 * Times.Day) + (6 * Times.Hour);
 
     public static int IsoWeekday(DateTime time) => (((int)time.DayOfWeek + 6) % 7) + 1;
 
-    public static BigDecimal Of(string field, long micros)
+    public static BigDecimal Extract(string field, long micros)
     {
         DateTime time = Times.ToDateTime(micros);
         return field.ToLowerInvariant() switch
@@ -32,24 +32,24 @@ internal static class TimeFields
                 TimeUnit.Month => new(time.Month),
                 TimeUnit.Week => new(ISOWeek.GetWeekOfYear(time)),
                 TimeUnit.Day => new(time.Day),
-                _ => Of(field, new Interval(0, 0, micros - Times.DateOf(micros))),
+                _ => Extract(field, new Interval(0, 0, micros - Times.DateOf(micros))),
             },
         };
     }
 
-    public static BigDecimal OfDate(string field, long micros) => TimeUnits.Find(field) < TimeUnit.Day
+    public static BigDecimal ExtractFromDate(string field, long micros) => TimeUnits.Find(field) < TimeUnit.Day
         ? throw Unsupported(field, SqlType.Date)
-        : Of(field, micros).Round(0);
+        : Extract(field, micros).Round(0);
 
-    public static BigDecimal Of(string field, Interval interval)
+    public static BigDecimal Extract(string field, Interval interval)
     {
         (int years, int months) = Math.DivRem(interval.Months, Interval.MonthsPerYear);
         if (field.Equals("epoch", StringComparison.OrdinalIgnoreCase))
-            return new(((Int128)years * AverageYear) + (interval with { Months = months }).Length,
+            return new(((Int128)years * AverageYear) + (interval with { Months = months }).TotalMicros,
                 Times.FractionDigits);
         return TimeUnits.Of(field) switch
         {
-            >= TimeUnit.Year and var unit => new(interval.Months / unit.Length().Months),
+            >= TimeUnit.Year and var unit => new(interval.Months / unit.ToInterval().Months),
             TimeUnit.Quarter => new((months / 3) + 1),
             TimeUnit.Month => new(months),
             TimeUnit.Day => new(interval.Days),
@@ -67,22 +67,22 @@ internal static class TimeFields
         if (Times.IsInfinite(micros))
             return micros;
         if (unit == TimeUnit.Week)
-            return Times.Floor(micros - FirstMonday, Week) + FirstMonday;
+            return Times.Floor(micros - FirstMondayOf1970, Week) + FirstMondayOf1970;
         if (unit < TimeUnit.Month)
-            return Times.Floor(micros, (long)unit.Length().Length);
+            return Times.Floor(micros, (long)unit.ToInterval().TotalMicros);
         DateTime time = Times.ToDateTime(micros);
         long start = unit >= TimeUnit.Century ? Interval.MonthsPerYear : 0; // centuries begin in the year 1
         long month = (time.Year * Interval.MonthsPerYear) + time.Month - 1;
-        long first = Times.Floor(month - start, unit.Length().Months) + start;
+        long first = Times.Floor(month - start, unit.ToInterval().Months) + start;
         return Times.AddMonths(Times.Of(new DateTime(time.Year, time.Month, 1)), first - month);
     }
 
     public static Interval Truncate(string field, Interval interval) => TimeUnits.Of(field) switch
     {
         TimeUnit.Week => throw Unsupported(field, SqlType.Interval),
-        >= TimeUnit.Month and var unit => new(interval.Months - (interval.Months % unit.Length().Months), 0, 0),
+        >= TimeUnit.Month and var unit => new(interval.Months - (interval.Months % unit.ToInterval().Months), 0, 0),
         TimeUnit.Day => interval with { Micros = 0 },
-        var unit => interval with { Micros = interval.Micros - (interval.Micros % unit.Length().Micros) },
+        var unit => interval with { Micros = interval.Micros - (interval.Micros % unit.ToInterval().Micros) },
     };
 
     /// <summary>Subtracts field by field. A borrowed month has the length of the earlier time's month.</summary>

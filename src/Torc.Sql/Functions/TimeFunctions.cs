@@ -36,11 +36,11 @@ internal static class TimeFunctions
             TimeZones.Truncate(TimeUnits.Of(a.Text(0)), a.Micros(1), Zone(a, 2))),
         new("date_trunc(text, interval) interval", static a => TimeFields.Truncate(a.Text(0), a.Interval(1))),
         new("date_bin(interval, time, time) same", static a => Bin(a.Interval(0), a.Micros(1), a.Micros(2))),
-        new("extract(text, time) numeric", static a => TimeFields.Of(a.Text(0), a.Micros(1))),
-        new("extract(text, date) numeric", static a => TimeFields.OfDate(a.Text(0), a.Micros(1))),
-        new("extract(text, interval) numeric", static a => TimeFields.Of(a.Text(0), a.Interval(1))),
-        new("date_part(text, time) float8", static a => RealOf(TimeFields.Of(a.Text(0), a.Micros(1)))),
-        new("date_part(text, interval) float8", static a => RealOf(TimeFields.Of(a.Text(0), a.Interval(1)))),
+        new("extract(text, time) numeric", static a => TimeFields.Extract(a.Text(0), a.Micros(1))),
+        new("extract(text, date) numeric", static a => TimeFields.ExtractFromDate(a.Text(0), a.Micros(1))),
+        new("extract(text, interval) numeric", static a => TimeFields.Extract(a.Text(0), a.Interval(1))),
+        new("date_part(text, time) float8", static a => RealOf(TimeFields.Extract(a.Text(0), a.Micros(1)))),
+        new("date_part(text, interval) float8", static a => RealOf(TimeFields.Extract(a.Text(0), a.Interval(1)))),
         new("timezone(text, time) same", static a => a.Types[1].Oid == SqlType.Timestamp.Oid
             ? TimeZones.ToUtc(Zone(a, 0), a.Micros(1))
             : TimeZones.ToLocal(Zone(a, 0), a.Micros(1))),
@@ -51,7 +51,7 @@ internal static class TimeFunctions
 
     private static ZoneOffsets Zone(in Arguments a, int index) => TimeZones.Find(a.Text(index), a.Session.Host);
 
-    private static double RealOf(BigDecimal number) => Numbers.Real(number.ToString());
+    private static double RealOf(BigDecimal number) => Numbers.ToDouble(number.ToString());
 
     /// <summary>
     /// Converts Unix seconds to a timestamp. It computes relative to PostgreSQL's epoch (the year 2000), so that the
@@ -59,7 +59,7 @@ internal static class TimeFunctions
     /// </summary>
     private static long OfUnixSeconds(double seconds) =>
         double.IsInfinity(seconds) ? (seconds > 0 ? long.MaxValue : long.MinValue)
-        : Times.Checked((Int128)(long)Math.Round((seconds - (Times.PostgresEpoch / Times.Second)) * Times.Second)
+        : Times.CheckRange((Int128)(long)Math.Round((seconds - (Times.PostgresEpoch / Times.Second)) * Times.Second)
             + Times.PostgresEpoch);
 
     private static long MakeTime(Arguments a)
@@ -74,7 +74,7 @@ internal static class TimeFunctions
     private static Interval MakeInterval(Arguments a)
     {
         Int128 Part(int index) => index < a.Count ? a.Integer(index) : 0;
-        long seconds = a.Count > 6 ? (long)Numbers.Fit(a.Real(6) * Times.Second, SqlType.Int8) : 0;
+        long seconds = a.Count > 6 ? (long)Numbers.CoerceTo(a.Real(6) * Times.Second, SqlType.Int8) : 0;
         return Interval.Checked(
             (Part(0) * Interval.MonthsPerYear) + Part(1),
             (Part(2) * 7) + Part(3),
@@ -85,24 +85,24 @@ internal static class TimeFunctions
     {
         if (stride.Months != 0)
             throw SqlException.NotSupported("binning timestamps into intervals that contain months or years");
-        if (stride.Length <= 0)
+        if (stride.TotalMicros <= 0)
             throw new SqlException(SqlState.TimeOutOfRange, "stride must be greater than zero");
         return Times.IsInfinite(time) ? time
-            : Times.Checked(origin + Times.Floor(time - Times.Checked(origin), checked((long)stride.Length)));
+            : Times.CheckRange(origin + Times.Floor(time - Times.CheckRange(origin), checked((long)stride.TotalMicros)));
     }
 
     private static IEnumerable<object?> Series(Arguments a)
     {
         Interval step = a.Interval(2);
-        long first = Times.Checked(a.Micros(0)), last = Times.Checked(a.Micros(1));
-        if (step.Length == 0)
+        long first = Times.CheckRange(a.Micros(0)), last = Times.CheckRange(a.Micros(1));
+        if (step.TotalMicros == 0)
             throw NumberFunctions.ZeroStep();
-        NumberFunctions.RequireShortSeries((last - first) / (double)step.Length);
+        NumberFunctions.RequireShortSeries((last - first) / (double)step.TotalMicros);
         int rows = 0;
-        for (long time = first; step.Length > 0 ? time <= last : time >= last; time = step.AddTo(time))
+        for (long time = first; step.TotalMicros > 0 ? time <= last : time >= last; time = step.AddTo(time))
         {
             NumberFunctions.RequireShortSeries(rows++); // a step such as 1 month -29 days may never reach the end
-            a.Session.Budget.Check();
+            a.Session.Budget.CheckTimeout();
             yield return time;
         }
     }
@@ -110,7 +110,7 @@ internal static class TimeFunctions
     private static string Sleep(ISessionFacts session, double seconds)
     {
         double end = session.Host.MonotonicMicros + (seconds * Times.Second);
-        for (; session.Host.MonotonicMicros < end; session.Budget.Check())
+        for (; session.Host.MonotonicMicros < end; session.Budget.CheckTimeout())
             session.Host.Sleep(SleepStepMs);
         return "";
     }

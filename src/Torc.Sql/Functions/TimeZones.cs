@@ -23,7 +23,7 @@ internal static partial class TimeZones
     public static ZoneOffsets Find(string name, ISqlHost host) => Known.GetOrAdd(name, Load, host);
 
     public static long ToLocal(ZoneOffsets zone, long utc) =>
-        Times.IsInfinite(utc) ? utc : Times.Checked(utc + zone.At(utc));
+        Times.IsInfinite(utc) ? utc : Times.CheckRange(utc + zone.OffsetAt(utc));
 
     /// <summary>
     /// Converts a local time to UTC. An ambiguous time (when clocks go back) means its later occurrence, and a
@@ -33,8 +33,8 @@ internal static partial class TimeZones
     {
         if (Times.IsInfinite(local))
             return local;
-        long after = zone.At(local + Times.Day);
-        return Times.Checked(local - (zone.At(local - after) == after ? after : zone.At(local - Times.Day)));
+        long after = zone.OffsetAt(local + Times.Day);
+        return Times.CheckRange(local - (zone.OffsetAt(local - after) == after ? after : zone.OffsetAt(local - Times.Day)));
     }
 
     /// <summary>

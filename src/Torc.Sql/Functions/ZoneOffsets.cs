@@ -45,11 +45,11 @@ internal sealed partial class ZoneOffsets(long[] changes, int[] offsets, ZoneOff
     }
 
     /// <summary>Returns the UTC offset at a point in time. Both values are in microseconds.</summary>
-    public long At(long utc)
+    public long OffsetAt(long utc)
     {
         long seconds = Times.Floor(utc, Times.Second) / Times.Second;
         int found = Array.BinarySearch(changes, seconds), passed = found >= 0 ? found + 1 : ~found;
-        return Times.Second * (passed == changes.Length && summer is not null ? summer.At(seconds) : offsets[passed]);
+        return Times.Second * (passed == changes.Length && summer is not null ? summer.OffsetAt(seconds) : offsets[passed]);
     }
 
     /// <summary>A POSIX TZ string such as <c>CET-1CEST,M3.5.0,M10.5.0/3</c>.</summary>
@@ -65,7 +65,7 @@ internal sealed partial class ZoneOffsets(long[] changes, int[] offsets, ZoneOff
     /// </summary>
     internal sealed record YearlyChange(int Month, int Week, int Weekday, int Seconds)
     {
-        public long In(int year)
+        public long LocalSecondsIn(int year)
         {
             var first = new DateTime(year, Month, 1);
             int days = ((Weekday - (int)first.DayOfWeek + 7) % 7) + (7 * (Week - 1));
@@ -89,10 +89,10 @@ internal sealed partial class ZoneOffsets(long[] changes, int[] offsets, ZoneOff
             return new SummerTime(standard, -Seconds(Field("summer", 0)) ?? standard + 3_600, Change(0), Change(1));
         }
 
-        public int At(long seconds)
+        public int OffsetAt(long seconds)
         {
             int year = Times.ToDateTime(Math.Min(seconds * Times.Second, Times.Of(DateTime.MaxValue))).Year;
-            long start = Start.In(year) - Standard, end = End.In(year) - Summer;
+            long start = Start.LocalSecondsIn(year) - Standard, end = End.LocalSecondsIn(year) - Summer;
             bool isSummer = start < end ? seconds >= start && seconds < end : seconds >= start || seconds < end;
             return isSummer ? Summer : Standard;
         }

@@ -28,7 +28,7 @@ internal sealed class ChangeRun(SqlSession session, Change change)
     /// <summary>
     /// Whether the statement changes a primary key, which takes a delete and an insert that must commit together.
     /// </summary>
-    private bool _movesRows;
+    private bool _changesPrimaryKey;
 
     private string Verb => change switch { Insert => "INSERT", Update => "UPDATE", _ => "DELETE" };
 
@@ -47,7 +47,7 @@ internal sealed class ChangeRun(SqlSession session, Change change)
         try
         {
             TableReader changed = session.NewReader(_table);
-            changed.FixedRows = _changed;
+            changed.SuppliedRows = _changed;
             (string Sql, ResultColumn[] Columns, IReadOnlyList<TableReader>)? returning = change.Returning is null
                 ? null
                 : Queries.ForClient(
@@ -55,7 +55,7 @@ internal sealed class ChangeRun(SqlSession session, Change change)
             Execute(translate, null);
             // PostgreSQL's command tag for INSERT includes an OID, which is always 0.
             string tag = $"{Verb} {(change is Insert ? "0 " : "")}{_changed.Count}";
-            IEnumerable<object?[]>? rows = returning is null ? null : session.Database.Rows(returning.Value.Sql);
+            IEnumerable<object?[]>? rows = returning is null ? null : session.Database.QueryRows(returning.Value.Sql);
             return new Result(_ => tag, returning?.Columns, rows) { Translation = translation };
         }
         catch
@@ -69,7 +69,7 @@ internal sealed class ChangeRun(SqlSession session, Change change)
     public void Execute(Func<Translation> translate, Action<Translation>? onPlanned)
     {
         session.RequireWritable(Verb);
-        session.Paused.ReadAhead(query => query.Reads(_table));
+        session.PausedResults.BufferRemainingRows(query => query.Reads(_table));
         try
         {
             Attempt(translate, onPlanned);
@@ -85,18 +85,18 @@ internal sealed class ChangeRun(SqlSession session, Change change)
         List<PendingRow>? conflicts = null;
         for (int attempt = 0; ; attempt++)
         {
-            session.Budget.Release();
+            session.Budget.ReleaseMemory();
             List<PendingRow> rows = Plan(translate, conflicts, onPlanned);
-            if (session.Block.IsOpen)
+            if (session.TransactionBlock.IsOpen)
             {
-                session.Block.Add(rows);
+                session.TransactionBlock.Add(rows);
                 RecordChanges(rows);
                 return;
             }
-            if (conflicts is null && (rows.Count <= BatchRowsMax || (_movesRows && rows.Count <= Transaction.RowsMax)))
+            if (conflicts is null && (rows.Count <= BatchRowsMax || (_changesPrimaryKey && rows.Count <= Transaction.RowsMax)))
             {
                 // TryWrite returns null on success, and otherwise the conflicting rows.
-                if (session.Pending.TryWrite(rows) is null)
+                if (session.WriteBuffer.TryWrite(rows) is null)
                 {
                     RecordChanges(rows);
                     return;
@@ -142,18 +142,18 @@ internal sealed class ChangeRun(SqlSession session, Change change)
         List<PendingRow> rows = [];
         // For ON CONFLICT DO UPDATE: the stored rows, and the proposed rows, which SQL calls EXCLUDED.
         List<(byte[] Key, byte[] Document)> existing = [], excluded = [];
-        foreach ((PendingRow row, Stored found, bool isRepeated) in new NewRows(session, _table, bound.Columns).Make(session.Database.Rows(bound.Sql)))
+        foreach ((PendingRow row, StoredDocument found, bool isRepeated) in new NewRows(session, _table, bound.Columns).Make(session.Database.QueryRows(bound.Sql)))
         {
-            if (found.Is(null) && !isRepeated)
+            if (found.HasContent(null) && !isRepeated)
             {
                 rows.Add(row);
             }
             else if (insert.OnConflict is not { Assignments: null })
             {
                 if (insert.OnConflict is null || found.IsWrongType)
-                    throw NewRows.Duplicate(_table, row.Key);
+                    throw NewRows.DuplicateKeyError(_table, row.Key);
                 existing.Add((row.Key, isRepeated
-                    ? throw new SqlException(SqlState.Cardinality,
+                    ? throw new SqlException(SqlState.CardinalityViolation,
                         "ON CONFLICT DO UPDATE command cannot affect row a second time")
                     : found.Bytes!));
                 excluded.Add((row.Key, row.After!));
@@ -163,8 +163,8 @@ internal sealed class ChangeRun(SqlSession session, Change change)
             return rows;
         TableReader excludedReader = session.NewReader(_table);
         BoundChange upsert = binder.Upsert(conflict, excludedReader);
-        (excludedReader.FixedRows, upsert.Target!.FixedRows) = (excluded, existing);
-        existing.ForEach(row => upsert.Target.Documents![row.Key] = row.Document);
+        (excludedReader.SuppliedRows, upsert.Target!.SuppliedRows) = (excluded, existing);
+        existing.ForEach(row => upsert.Target.DocumentsByKey![row.Key] = row.Document);
         return [.. rows, .. PlanUpdateOrDelete(upsert)];
     }
 
@@ -174,35 +174,35 @@ internal sealed class ChangeRun(SqlSession session, Change change)
         List<PendingRow> rows = [], moved = [];
         HashSet<byte[]> keys = new(BytesComparer.Instance);
         int keyIndex = Array.IndexOf(bound.Columns, _table.Key);
-        foreach (object?[] values in session.Database.Rows(bound.Sql).Where(values => keys.Add((byte[])values[0]!)))
+        foreach (object?[] values in session.Database.QueryRows(bound.Sql).Where(values => keys.Add((byte[])values[0]!)))
         {
-            byte[] key = (byte[])values[0]!, before = bound.Target!.Documents![key], newKey = keyIndex < 0 ? key : NewRows.KeyOf(_table, values[1 + keyIndex]);
+            byte[] key = (byte[])values[0]!, before = bound.Target!.DocumentsByKey![key], newKey = keyIndex < 0 ? key : NewRows.KeyOf(_table, values[1 + keyIndex]);
             byte[]? after = change is Delete ? null : RowEditor.Edit(_table, newKey, before, [.. bound.Columns.Zip(values.Skip(1))]);
-            session.Budget.Hold((after?.Length ?? 0) + EntryOverheadBytes);
+            session.Budget.ChargeMemory((after?.Length ?? 0) + EntryOverheadBytes);
             bool keepsKey = newKey.AsSpan().SequenceEqual(key);
             rows.Add(new PendingRow(key, _table.Kind, before, keepsKey ? after : null));
             if (!keepsKey)
                 moved.Add(new PendingRow(newKey, _table.Kind, null, after));
         }
-        _movesRows = moved.Count > 0;
+        _changesPrimaryKey = moved.Count > 0;
         keys.Clear();
-        foreach ((PendingRow row, Stored found) in moved.Zip(session.Pending.Read(_table.Kind, [.. moved.Select(static row => row.Key)])))
-            rows.Add(found.Is(null) && keys.Add(row.Key) ? row : throw NewRows.Duplicate(_table, row.Key));
+        foreach ((PendingRow row, StoredDocument found) in moved.Zip(session.WriteBuffer.Read(_table.Kind, [.. moved.Select(static row => row.Key)])))
+            rows.Add(found.HasContent(null) && keys.Add(row.Key) ? row : throw NewRows.DuplicateKeyError(_table, row.Key));
         return rows;
     }
 
     /// <summary>Writes rows in batches. Returns the rows that were skipped because of concurrent updates.</summary>
     private List<PendingRow> WriteInBatches(List<PendingRow> rows)
     {
-        if (_movesRows)
+        if (_changesPrimaryKey)
             throw new SqlException(SqlState.LimitExceeded,
                 $"a statement can change the keys of at most {Transaction.RowsMax / 2} rows");
         List<PendingRow> conflicts = [];
         var batches = new Stack<PendingRow[]>(rows.Chunk(BatchRowsMax).Reverse());
         while (batches.TryPop(out PendingRow[]? batch))
         {
-            session.Budget.Check();
-            if (session.Pending.TryWrite(batch) is not { } changed)
+            session.Budget.CheckTimeout();
+            if (session.WriteBuffer.TryWrite(batch) is not { } changed)
             {
                 RecordChanges(batch);
                 continue;
@@ -234,6 +234,6 @@ internal sealed class ChangeRun(SqlSession session, Change change)
         Span<byte> random = stackalloc byte[1];
         session.Host.FillRandom(random);
         session.Host.Sleep(random[0] % Math.Min(1 + attempt, BackoffMsMax));
-        session.Budget.Check();
+        session.Budget.CheckTimeout();
     }
 }

@@ -11,12 +11,12 @@ internal sealed class Cursors
     private const int OpenMax = 100;
 
     /// <param name="Number">The number of cursors that the session declared before this one.</param>
-    private sealed record Cursor(string Name, Result Rows, bool IsHeld, long Number);
+    private sealed record Cursor(string Name, Result Rows, bool IsWithHold, long Number);
 
     private readonly List<Cursor> _open = [];
 
     /// <summary>How many cursors the session has declared so far.</summary>
-    public long Declared { get; private set; }
+    public long DeclaredCount { get; private set; }
 
     /// <summary>Returns the columns of a cursor, or null if the cursor does not exist.</summary>
     public ResultColumn[]? ColumnsOf(string name) => Find(name)?.Rows.Columns;
@@ -31,7 +31,7 @@ internal sealed class Cursors
             {
                 Hint = "Close the cursors that you no longer need.",
             };
-        _open.Add(new Cursor(declare.Cursor, run(), declare.IsHeld, Declared++));
+        _open.Add(new Cursor(declare.Cursor, run(), declare.IsWithHold, DeclaredCount++));
         return _open[^1].Rows;
     }
 
@@ -41,7 +41,7 @@ internal sealed class Cursors
         cursor.Rows.Resume();
         IEnumerable<object?[]> rows = Read(cursor, fetch.Count);
         return fetch.IsMove
-            ? Result.Done($"MOVE {rows.LongCount()}")
+            ? Result.WithoutRows($"MOVE {rows.LongCount()}")
             : new Result(static count => $"FETCH {count}", cursor.Rows.Columns, rows) { OnResume = cursor.Rows.Resume };
     }
 
@@ -55,10 +55,10 @@ internal sealed class Cursors
 
     public void CloseAll() => CloseSince(0);
 
-    /// <param name="declared">An earlier value of <see cref="Declared"/>.</param>
+    /// <param name="declared">An earlier value of <see cref="DeclaredCount"/>.</param>
     public void CloseSince(long declared) => CloseWhere(cursor => cursor.Number >= declared);
 
-    public void CloseUnlessHeld() => CloseWhere(static cursor => !cursor.IsHeld);
+    public void CloseUnlessWithHold() => CloseWhere(static cursor => !cursor.IsWithHold);
 
     private Cursor? Find(string name) => _open.Find(cursor => cursor.Name == name);
 

@@ -27,7 +27,7 @@ internal sealed class Definitions(SqlSession session)
             _ => "TRUNCATE TABLE"
         };
         session.RequireWritable(tag);
-        session.Paused.ReadAhead(static query => query.ReadsCatalog);
+        session.PausedResults.BufferRemainingRows(static query => query.ReadsCatalog);
         if (statement is CreateTable create)
             Create(create);
         else if (statement is AddColumn addition)
@@ -45,7 +45,7 @@ internal sealed class Definitions(SqlSession session)
     public void Undeclare(Table table)
     {
         if (table.Key.Declaration is { IsSerial: true })
-            session.Store.Call("DEL", table.Counter);
+            session.Store.Call("DEL", table.SerialCounterKey);
         session.Store.Call("FT.DROPINDEX", Store.Utf8(table.Name));
     }
 
@@ -84,8 +84,8 @@ internal sealed class Definitions(SqlSession session)
         if (create.Columns.GroupBy(static column => column.Name).SelectMany(static same => same.Skip(1)).FirstOrDefault() is { } duplicate)
             throw new SqlException(SqlState.DuplicateColumn, $"column {SqlException.Quote(duplicate.Name)} specified more than once", duplicate.At);
         string[] arguments = [create.Table.Name, "ON", $"{kind}", "PREFIX", "1", prefix, "SCHEMA", .. create.Columns.SelectMany(column => FieldOf(column, kind))];
-        if (session.Block.IsOpen)
-            session.Block.Tables.Create([.. arguments.Select(Store.Utf8)]);
+        if (session.TransactionBlock.IsOpen)
+            session.TransactionBlock.Tables.Create([.. arguments.Select(Store.Utf8)]);
         else
             session.Store.Call("FT.CREATE", arguments.Select(Store.Utf8));
     }
@@ -98,13 +98,13 @@ internal sealed class Definitions(SqlSession session)
         if (table.Columns.Any(other => other.Name == column.Name) && SkipOrThrow(addition.IfNotExists,
             SqlState.DuplicateColumn, $"column {SqlException.Quote(column.Name)} already exists", column.At))
             return;
-        if (column.Declaration is { IsKey: true } or { IsNotNull: true } or { Default: not null } || !table.IsDeclared)
+        if (column.Declaration is { IsKey: true } or { IsNotNull: true } or { Default: not null } || !table.IsFromCreateTable)
             throw SqlException.NotSupported(
                 "adding a column with PRIMARY KEY, NOT NULL or DEFAULT, or adding one to an FT.CREATE index,",
                 column.At, "Existing rows have no value for the column.");
         string[] arguments = [table.Name, "SCHEMA", "ADD", .. FieldOf(column, table.Kind)];
-        if (session.Block.IsOpen)
-            session.Block.Tables.Alter(table, [.. arguments.Select(Store.Utf8)]);
+        if (session.TransactionBlock.IsOpen)
+            session.TransactionBlock.Tables.Alter(table, [.. arguments.Select(Store.Utf8)]);
         else
             session.Store.Call("FT.ALTER", arguments.Select(Store.Utf8));
     }
@@ -121,7 +121,7 @@ internal sealed class Definitions(SqlSession session)
         string? refused = declaration.IsKey && family is not (Family.Integer or Family.Text or Family.Uuid) ? $"a primary key of type {column.Type.DisplayName}"
             : declaration.IsSerial && !(declaration.IsKey && family == Family.Integer) ? "a serial column that is not the primary key"
             : family == Family.Bytes && kind != DocumentKind.Hash ? "bytea in JSON"
-            : column.Type.IsReference ? $"a column of type {column.Type.DisplayName}"
+            : column.Type.IsOidAlias ? $"a column of type {column.Type.DisplayName}"
             : null;
         if (refused is not null)
             throw SqlException.NotSupported(refused, definition.At);
@@ -132,13 +132,13 @@ internal sealed class Definitions(SqlSession session)
             : family is Family.Text or Family.Uuid or Family.Boolean or Family.Interval
                 ? ["TAG", "CASESENSITIVE", .. kind == DocumentKind.Hash ? ["SEPARATOR", "\u001f"] : (string[])[]]
             : ["NUMERIC"];
-        return [kind == DocumentKind.Hash ? definition.Name : Sample.PathOf(definition.Name), "AS", definition.Name, .. type, "SQLTYPE", definition.Text];
+        return [kind == DocumentKind.Hash ? definition.Name : SchemaInference.JsonPathOf(definition.Name), "AS", definition.Name, .. type, "SQLTYPE", definition.Text];
     }
 
     private void RequireIndexed(CreateIndex index)
     {
         Table table = session.FindTable(index.Table);
-        if (index.Columns.Select(name => table.Find(name, index.Table.At)).FirstOrDefault(column =>
+        if (index.Columns.Select(name => table.FindColumn(name, index.Table.At)).FirstOrDefault(column =>
             !column.IsKey && (table.Index is null || IndexedFilters.StoredField(table.Index, column.Source) is null))
             is { } unindexed)
             throw SqlException.NotSupported($"adding an index on column {SqlException.Quote(unindexed.Name)}",
@@ -155,7 +155,7 @@ internal sealed class Definitions(SqlSession session)
             if (FindDeclared(name) is not { } table)
                 SkipOrThrow(drop.IfExists, SqlState.NoTable, $"table {SqlException.Quote(name.Name)} does not exist", name.At);
             else
-                tables.Add(table.IsDeclared ? table : throw new SqlException("42809",
+                tables.Add(table.IsFromCreateTable ? table : throw new SqlException("42809",
                     $"{SqlException.Quote(name.Name)} is an index created by FT.CREATE", name.At)
                 {
                     Hint = "Use FT.DROPINDEX to drop it.",
@@ -166,13 +166,13 @@ internal sealed class Definitions(SqlSession session)
             // Check permissions up front, so that the drop cannot be denied after the rows have been deleted.
             session.Store.RequirePermission("FT.DROPINDEX", Store.Utf8(table.Name));
             if (table.Key.Declaration is { IsSerial: true })
-                session.Store.RequirePermission("DEL", table.Counter);
+                session.Store.RequirePermission("DEL", table.SerialCounterKey);
         }
         foreach (Table table in tables.Distinct())
         {
             DeleteAllRows(table);
-            if (session.Block.IsOpen)
-                session.Block.Tables.Drop(table);
+            if (session.TransactionBlock.IsOpen)
+                session.TransactionBlock.Tables.Drop(table);
             else
                 Undeclare(table);
         }
@@ -180,15 +180,15 @@ internal sealed class Definitions(SqlSession session)
 
     private void DeleteAllRows(Table table)
     {
-        session.Paused.ReadAhead(query => query.Reads(table));
-        if (session.Block.IsOpen)
+        session.PausedResults.BufferRemainingRows(query => query.Reads(table));
+        if (session.TransactionBlock.IsOpen)
         {
             DeleteAtCommit(table);
             return;
         }
         foreach (byte[][] keys in session.NewReader(table).Keys([]).Chunk(KeysPerBatch))
         {
-            session.Budget.Check();
+            session.Budget.CheckTimeout();
             session.Store.Call("UNLINK", keys);
         }
     }
@@ -199,6 +199,6 @@ internal sealed class Definitions(SqlSession session)
         reader.KeepDocuments();
         reader.AddOutput(Table.FullKey);
         foreach (byte[][] keys in reader.Read([], []).Select(TableReader.KeysIn))
-            session.Block.Add(keys.Select(key => new PendingRow(key, table.Kind, reader.Documents![key], null)));
+            session.TransactionBlock.Add(keys.Select(key => new PendingRow(key, table.Kind, reader.DocumentsByKey![key], null)));
     }
 }

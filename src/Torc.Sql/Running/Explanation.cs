@@ -26,13 +26,13 @@ internal static class Explanation
     public static Result Run(SqlSession session, Func<Translation> translate, Explain explain)
     {
         List<string> lines = [];
-        void CollectLines(Translation translation) => lines = [.. translation.Readers.SelectMany(use =>
-            LinesOf(use.Alias, use.Reader, use.Rows, hasRun: explain.Analyzes != false))];
+        void CollectLines(Translation translation) => lines = [.. translation.Readers.SelectMany(source =>
+            LinesOf(source.Alias, source.Reader, source.Rows, hasRun: explain.Analyzes != false))];
         if (explain.Statement is not Change change)
         {
             using Translation translation = translate();
             string sql = Queries.Bind(translation, ((QueryStatement)explain.Statement).Query).Sql;
-            long rows = explain.Analyzes == false ? 0 : session.Database.Rows(sql).LongCount();
+            long rows = explain.Analyzes == false ? 0 : session.Database.QueryRows(sql).LongCount();
             CollectLines(translation);
             lines.AddRange(explain.Analyzes == false ? [] : [$"Rows returned: {rows}"]);
         }
@@ -57,8 +57,8 @@ internal static class Explanation
             yield return "  Filter: " + string.Join(" AND ", reader.Conditions.Select(static condition => $"{condition.Column.Name} {FormatComparison(condition)}"));
         if (reader.Aggregates.Count > 0)
         {
-            yield return $"  Aggregated on each shard: {string.Join(", ", reader.Aggregates.Select(static sum =>
-                sum.Column is null ? "count(*)" : $"{sum.Summing.ToString().ToLowerInvariant()}({sum.Column.Name})"))}"
+            yield return $"  Aggregated on each shard: {string.Join(", ", reader.Aggregates.Select(static aggregate =>
+                aggregate.Column is null ? "count(*)" : $"{aggregate.Function.ToString().ToLowerInvariant()}({aggregate.Column.Name})"))}"
                 + (reader.OutputColumns.Count == 0 ? "" : $" by {string.Join(", ", reader.OutputColumns.Select(static column => column.Name))}");
         }
         if (reader.Limit < long.MaxValue)

@@ -12,8 +12,8 @@ internal sealed class NewRows(SqlSession session, Table table, TableColumn[] col
 {
     private const int KeysPerBatch = 500, EntryOverheadBytes = 200;
 
-    public static SqlException Duplicate(Table table, byte[] key) =>
-        new(SqlState.Unique, "duplicate key value violates unique constraint "
+    public static SqlException DuplicateKeyError(Table table, byte[] key) =>
+        new(SqlState.UniqueViolation, "duplicate key value violates unique constraint "
             + $"{SqlException.Quote(table.Name + "_pkey")}")
         {
             Hint = $"The key {SqlException.Quote(Encoding.UTF8.GetString(key))} already exists.",
@@ -22,13 +22,13 @@ internal sealed class NewRows(SqlSession session, Table table, TableColumn[] col
     /// <summary>
     /// Builds the rows, and returns each with the current value of its key and whether an earlier row has the same key.
     /// </summary>
-    public IEnumerable<(PendingRow Row, Stored Found, bool IsRepeated)> Make(IEnumerable<object?[]> rows)
+    public IEnumerable<(PendingRow Row, StoredDocument Found, bool IsRepeated)> Make(IEnumerable<object?[]> rows)
     {
         HashSet<byte[]> keys = new(BytesComparer.Instance);
         foreach (PendingRow[] batch in Batches(rows))
         {
-            Stored[] stored = session.Pending.Read(table.Kind, [.. batch.Select(static row => row.Key)]);
-            foreach ((PendingRow row, Stored found) in batch.Zip(stored))
+            StoredDocument[] stored = session.WriteBuffer.Read(table.Kind, [.. batch.Select(static row => row.Key)]);
+            foreach ((PendingRow row, StoredDocument found) in batch.Zip(stored))
                 yield return (row, found, !keys.Add(row.Key));
         }
     }
@@ -41,14 +41,14 @@ internal sealed class NewRows(SqlSession session, Table table, TableColumn[] col
     {
         HashSet<byte[]> keys = new(BytesComparer.Instance);
         return [.. Batches(rows).SelectMany(static batch => batch)
-            .Select(row => keys.Add(row.Key) ? row : throw Duplicate(table, row.Key))];
+            .Select(row => keys.Add(row.Key) ? row : throw DuplicateKeyError(table, row.Key))];
     }
 
     public static byte[] KeyOf(Table table, object? value)
     {
         RowEditor.Check(table, table.Key, value);
         byte[] key = table.KeyOf(Casts.CellOf(value is string text ? TextForm.Unpadded(text, table.Key.Type) : value))!;
-        return table.Covers(key)
+        return table.IncludesKey(key)
             ? key
             : throw new SqlException(SqlState.DataException,
                 $"the key {SqlException.Quote(Encoding.UTF8.GetString(key))} does not start with any prefix of "
@@ -60,11 +60,11 @@ internal sealed class NewRows(SqlSession session, Table table, TableColumn[] col
         int keyIndex = Array.IndexOf(columns, table.Key);
         foreach (object?[][] batch in rows.Chunk(KeysPerBatch))
         {
-            session.Budget.Check();
+            session.Budget.CheckTimeout();
             int missingKeys = batch.Count(values => keyIndex < 0 || values[keyIndex] is null);
             bool isSerial = table.Key.Declaration is { IsSerial: true };
             long lastSerial = missingKeys > 0 && isSerial ? TakeSerials(missingKeys) : 0;
-            object? NewKey() => isSerial ? Numbers.Fit(++lastSerial, table.Key.Type)
+            object? NewKey() => isSerial ? Numbers.CoerceTo(++lastSerial, table.Key.Type)
                 : table.Key.Declaration is null && keyIndex < 0 ? TextFunctions.NewUuid(session.Host)
                 : null;
             yield return
@@ -74,13 +74,13 @@ internal sealed class NewRows(SqlSession session, Table table, TableColumn[] col
 
     /// <summary>Reserves a range of serial numbers, and returns the number just before the range.</summary>
     private long TakeSerials(int count) => table.IsUncommitted
-        ? session.Block.Tables.TakeSerials(table, count)
-        : session.Store.Call("INCRBY", table.Counter, Store.Utf8($"{count}")).Integer - count;
+        ? session.TransactionBlock.Tables.TakeSerials(table, count)
+        : session.Store.Call("INCRBY", table.SerialCounterKey, Store.Utf8($"{count}")).Integer - count;
 
     private PendingRow Make(object? keyValue, object?[] values)
     {
         byte[] key = KeyOf(table, keyValue), document = RowEditor.Edit(table, key, null, [.. columns.Zip(values).Where(static value => !value.First.IsKey)]);
-        session.Budget.Hold(key.Length + document.Length + EntryOverheadBytes);
+        session.Budget.ChargeMemory(key.Length + document.Length + EntryOverheadBytes);
         return new PendingRow(key, table.Kind, null, document);
     }
 }

@@ -12,18 +12,18 @@ internal sealed class PausedResults(SqlSession session)
     private readonly List<(Result Result, long Number)> _results = [];
 
     /// <summary>How many results the session has paused so far.</summary>
-    public long Count { get; private set; }
+    public long PausedTotal { get; private set; }
 
     public void Add(Result result)
     {
         _results.RemoveAll(static paused => paused.Result.IsFinished);
         if (_results.Exists(paused => paused.Result == result))
             return;
-        _results.Add((result, Count++));
+        _results.Add((result, PausedTotal++));
         if (result.HeldBytes == 0)
             return;
-        result.Context!.Budget.ShareWith(BytesExcluding(result));
-        result.Context.Budget.CheckShared();
+        result.Context!.Budget.SetOtherResultsBytes(BytesExcluding(result));
+        result.Context.Budget.CheckSharedMemoryLimit();
     }
 
     /// <summary>The memory that all other paused results hold.</summary>
@@ -35,7 +35,7 @@ internal sealed class PausedResults(SqlSession session)
 
     /// <summary>Buffers the remaining rows of the affected results. Call it before a write or a savepoint.</summary>
     /// <param name="isAffected">Selects the queries that must run to their end first.</param>
-    public void ReadAhead(Predicate<Translation> isAffected)
+    public void BufferRemainingRows(Predicate<Translation> isAffected)
     {
         StatementContext writer = session.Context;
         foreach ((Result result, _) in _results)
@@ -45,14 +45,14 @@ internal sealed class PausedResults(SqlSession session)
             result.Resume();
             bool fits = result.TryReadAhead(session.Host.Limits.MemoryBytesMax - BytesExcluding(result));
             session.Context = writer;
-            writer.Budget.Check();
+            writer.Budget.CheckTimeout();
             if (!fits)
                 throw TooManyRows();
         }
     }
 
     /// <summary>Ends the results that may have seen changes which are being rolled back.</summary>
-    /// <param name="count">An earlier value of <see cref="Count"/>.</param>
+    /// <param name="count">An earlier value of <see cref="PausedTotal"/>.</param>
     public void AbortSince(long count)
     {
         foreach ((Result result, _) in _results.Where(paused => paused.Number >= count))

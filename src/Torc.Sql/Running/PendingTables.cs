@@ -64,7 +64,7 @@ internal sealed class PendingTables(SqlSession session)
             throw Store.ErrorOf(error);
         Store.RequirePermission("FT.CREATE", arguments);
         Table table = Table.Of(index, FirstIndexId + _createdCount++, isUncommitted: true);
-        table.HasOldReaders = !Store.HasLevel7;
+        table.MayBeReadByOldRelease = !Store.SupportsTypeChecks;
         Changes = Changes.Add(new TableChange(null, table, []));
     }
 
@@ -91,10 +91,10 @@ internal sealed class PendingTables(SqlSession session)
     {
         bool isFirst = !_serials.TryGetValue(table.Oid, out (long Start, long Taken) serials);
         if (isFirst)
-            Store.RequirePermission("INCRBY", table.Counter, Store.Utf8($"{count}"));
+            Store.RequirePermission("INCRBY", table.SerialCounterKey, Store.Utf8($"{count}"));
         if (isFirst && !RestartsCounter(table))
         {
-            RespValue stored = Store.Call("GET", table.Counter);
+            RespValue stored = Store.Call("GET", table.SerialCounterKey);
             serials.Start = stored.IsNull ? 0 : long.Parse(stored.Text, CultureInfo.InvariantCulture);
         }
         _serials[table.Oid] = (serials.Start, serials.Taken + count);
@@ -200,7 +200,7 @@ internal sealed class PendingTables(SqlSession session)
             foreach (Table table in Dropped)
                 new Definitions(session).Undeclare(table);
             foreach (Table table in Created.Where(table => _serials.ContainsKey(table.Oid)))
-                Store.Call("INCRBY", table.Counter, Store.Utf8($"{_serials[table.Oid].Taken}"));
+                Store.Call("INCRBY", table.SerialCounterKey, Store.Utf8($"{_serials[table.Oid].Taken}"));
             foreach (Table table in replacements)
                 Declare(table);
             foreach (TableChange change in Changes.Where(static change => change.Before is not null))

@@ -21,16 +21,16 @@ internal static class Queries
     /// </summary>
     public static (string Sql, ResultColumn[] Columns, IReadOnlyList<TableReader> Locked) ForClient(Translation translation, BoundQuery query)
     {
-        Typed[] columns = [.. query.Columns.Select((_, index) => query.Column(index) is var column
-            && (column.Type.IsReference || column.Type.Family == Family.Unknown)
+        TypedSql[] columns = [.. query.Columns.Select((_, index) => query.Column(index) is var column
+            && (column.Type.IsOidAlias || column.Type.Family == Family.Unknown)
             ? translation.Convert(column, SqlType.Text) : column)];
-        string sql = query.Columns.Any(static column => column.Value.Type.IsReference)
+        string sql = query.Columns.Any(static column => column.Value.Type.IsOidAlias)
             ? $"SELECT {string.Join(", ", [.. columns.Select(static column => column.Sql),
-                .. query.Locked.Select((_, index) => $"c{columns.Length + index}")])} FROM ({query.Sql})"
+                .. query.LockedTables.Select((_, index) => $"c{columns.Length + index}")])} FROM ({query.Sql})"
             : query.Sql;
         ResultColumn[] resultColumns = [.. columns.Select((column, index) =>
             new ResultColumn(query.Columns[index].Name, column.Type) { Origin = OriginOf(query, index) })];
-        return (sql, resultColumns, query.Locked);
+        return (sql, resultColumns, query.LockedTables);
     }
 
     /// <summary>Starts a query. The result takes ownership of the translation and disposes it.</summary>
@@ -39,8 +39,8 @@ internal static class Queries
         try
         {
             (string sql, ResultColumn[] columns, IReadOnlyList<TableReader> locked) = Bind(translation, query);
-            IEnumerable<object?[]> rows = session.Database.Rows(sql);
-            return new Result(TagOf(tag), columns, locked.Count == 0 ? rows : Watched(session, rows, locked))
+            IEnumerable<object?[]> rows = session.Database.QueryRows(sql);
+            return new Result(TagOf(tag), columns, locked.Count == 0 ? rows : WatchRows(session, rows, locked))
             {
                 Translation = translation,
             };
@@ -59,7 +59,7 @@ internal static class Queries
     private static Func<long, string> TagOf(string tag) => count => $"{tag} {count}";
 
     private static (long Table, int Column) OriginOf(BoundQuery query, int index) =>
-        query.Origins.ElementAtOrDefault(index) is { Column: { IsHidden: false } column } origin
+        query.SourceColumns.ElementAtOrDefault(index) is { Column: { IsHidden: false } column } origin
         && origin.Relation!.Reader!.Table is { Index: not null } table
             ? (table.Oid, 1 + table.VisibleColumns.TakeWhile(other => other != column).Count())
             : default;
@@ -68,15 +68,15 @@ internal static class Queries
     /// Implements FOR UPDATE without locks: each returned row is added to the transaction, whose commit fails if
     /// another client has modified the row.
     /// </summary>
-    private static IEnumerable<object?[]> Watched(
+    private static IEnumerable<object?[]> WatchRows(
         SqlSession session, IEnumerable<object?[]> rows, IReadOnlyList<TableReader> locked)
     {
         foreach (object?[] row in rows)
         {
             foreach ((TableReader reader, object? cell) in locked.Zip(row[^locked.Count..]))
             {
-                if (session.Block.IsOpen && cell is byte[] key && reader.Documents![key] is var document)
-                    session.Block.Add([new PendingRow(key, reader.Table.Kind, document, document)]);
+                if (session.TransactionBlock.IsOpen && cell is byte[] key && reader.DocumentsByKey![key] is var document)
+                    session.TransactionBlock.Add([new PendingRow(key, reader.Table.Kind, document, document)]);
             }
             yield return row[..^locked.Count];
         }

@@ -36,7 +36,7 @@ internal sealed class Result(Func<long, string> tag, ResultColumn[]? columns = n
     public Copy? Copy { get; set; }
 
     /// <summary>The loader that receives the rows of a COPY FROM.</summary>
-    public RowLoad? Load { get; init; }
+    public RowLoad? CopyLoader { get; init; }
 
     internal Action? OnResume { get; set; }
 
@@ -46,11 +46,11 @@ internal sealed class Result(Func<long, string> tag, ResultColumn[]? columns = n
     internal Translation? Translation { get; set; }
 
     /// <summary>The memory that the result holds outside of SQLite.</summary>
-    internal long HeldBytes => _readAheadBytes + (Translation is null ? 0 : Context!.Budget.PausedBytes);
+    internal long HeldBytes => _readAheadBytes + (Translation is null ? 0 : Context!.Budget.BytesWhilePaused);
 
     internal bool IsFinished => _rows is null && _readAhead.Count == 0;
 
-    public static Result Done(string tag) => new(_ => tag);
+    public static Result WithoutRows(string tag) => new(_ => tag);
 
     /// <summary>Returns the next row, or null if there are no more rows.</summary>
     public object?[]? Read()

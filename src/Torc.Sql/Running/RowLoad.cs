@@ -25,12 +25,12 @@ internal sealed class RowLoad
         session.RequireWritable("COPY FROM");
         (_session, _table) = (session, session.FindTable(copy.Table!));
         _columns = ChangeBinder.ColumnsOf(_table, copy.Columns, copy.Table!.At);
-        session.Paused.ReadAhead(query => query.Reads(_table));
+        session.PausedResults.BufferRemainingRows(query => query.Reads(_table));
         using var translation = new Translation(session, [], []);
         _defaults = ChangeBinder.Defaults(translation, _table, _columns);
     }
 
-    public int Width => _columns.Length;
+    public int ColumnCount => _columns.Length;
 
     public void Add(string?[] fields)
     {
@@ -48,29 +48,29 @@ internal sealed class RowLoad
     }
 
     /// <summary>Adds the number of rows that are already committed, if any, to an error message.</summary>
-    public SqlException WithRowsWritten(SqlException failure) => _written > 0 && !_session.Block.IsOpen ? ChangeRun.PartialFailure(failure, _written) : failure;
+    public SqlException WithRowsWritten(SqlException failure) => _written > 0 && !_session.TransactionBlock.IsOpen ? ChangeRun.PartialFailure(failure, _written) : failure;
 
     private void Write()
     {
-        _session.Budget.Resume();
-        _session.Budget.Release();
+        _session.Budget.RestartTimeout();
+        _session.Budget.ReleaseMemory();
         // Evaluate the defaults of the omitted columns once per row. json_each only supplies that number of rows.
         IEnumerable<object?[]> rows = _defaults.Columns.Length == 0 || _rows.Count == 0 ? _rows
             : _rows.Zip(
-                _session.Database.Rows(
+                _session.Database.QueryRows(
                     $"SELECT {_defaults.Sql} FROM json_each('{Arrays.Write(new object?[_rows.Count])}')"),
                 static (given, rest) => (object?[])[.. given, .. rest]);
         var newRows = new NewRows(_session, _table, [.. _columns, .. _defaults.Columns]);
-        PendingRow[] built = !_session.Block.IsOpen ? newRows.MakeUnchecked(rows) : [.. newRows.Make(rows).Select(built =>
-            built.Found.Is(null) && !built.IsRepeated ? built.Row : throw NewRows.Duplicate(_table, built.Row.Key))];
-        if (_session.Block.IsOpen)
-            _session.Block.Add(built);
+        PendingRow[] built = !_session.TransactionBlock.IsOpen ? newRows.MakeUnchecked(rows) : [.. newRows.Make(rows).Select(built =>
+            built.Found.HasContent(null) && !built.IsRepeated ? built.Row : throw NewRows.DuplicateKeyError(_table, built.Row.Key))];
+        if (_session.TransactionBlock.IsOpen)
+            _session.TransactionBlock.Add(built);
         // TryWrite returns null on success, and otherwise the conflicting rows (none if they are unknown).
-        while (!_session.Block.IsOpen && _session.Pending.TryWrite(built) is { } changed)
+        while (!_session.TransactionBlock.IsOpen && _session.WriteBuffer.TryWrite(built) is { } changed)
         {
             if (changed.Count > 0)
-                throw NewRows.Duplicate(_table, changed[0].Key);
-            _session.Budget.Check();
+                throw NewRows.DuplicateKeyError(_table, changed[0].Key);
+            _session.Budget.CheckTimeout();
         }
         (_written, _bytes) = (_written + built.Length, 0);
         _rows.Clear();

@@ -38,12 +38,12 @@ internal sealed class SessionSettings(string user)
         new("torc.read_consistency", ""), new("torc.write_consistency", ""),
     ];
 
-    private readonly Dictionary<string, string> _start = new(StringComparer.OrdinalIgnoreCase) { ["session_authorization"] = user };
-    private readonly Dictionary<string, string> _local = new(StringComparer.OrdinalIgnoreCase), _set = new(StringComparer.OrdinalIgnoreCase);
+    private readonly Dictionary<string, string> _startupValues = new(StringComparer.OrdinalIgnoreCase) { ["session_authorization"] = user };
+    private readonly Dictionary<string, string> _transactionValues = new(StringComparer.OrdinalIgnoreCase), _sessionValues = new(StringComparer.OrdinalIgnoreCase);
 
     public IEnumerable<(string Name, string Value)> Values => All.Select(known => (known.Name, Find(known.Name)!));
 
-    public IEnumerable<(string Name, string Value)> Reported => All.Where(static known => known.IsReported).Select(known => (known.Name, Find(known.Name)!));
+    public IEnumerable<(string Name, string Value)> ReportedSettings => All.Where(static known => known.IsReported).Select(known => (known.Name, Find(known.Name)!));
 
     /// <summary>The session's statement timeout, or 0 if only the server's limit applies.</summary>
     public long TimeoutMs => MillisecondsOf(Find("statement_timeout")!);
@@ -52,28 +52,28 @@ internal sealed class SessionSettings(string user)
 
     public static string NameOf(string name) => FindKnown(name)?.Name ?? name;
 
-    public static SqlException Unknown(string name, int at = -1) =>
+    public static SqlException UnknownSettingError(string name, int at = -1) =>
         new(SqlState.NoObject, $"unrecognized configuration parameter {SqlException.Quote(name)}", at);
 
-    public string? Find(string name) => _local.GetValueOrDefault(name) ?? _set.GetValueOrDefault(name)
-        ?? _start.GetValueOrDefault(name) ?? FindKnown(name)?.Default;
+    public string? Find(string name) => _transactionValues.GetValueOrDefault(name) ?? _sessionValues.GetValueOrDefault(name)
+        ?? _startupValues.GetValueOrDefault(name) ?? FindKnown(name)?.Default;
 
     /// <summary>
     /// Applies a parameter from the startup message. Fixed parameters are ignored instead of rejected, because drivers
     /// send their local time zone there. The server then reports the value that is in effect.
     /// </summary>
-    public void Start(string name, string value)
+    public void ApplyStartupSetting(string name, string value)
     {
         if (FindKnown(name) is { Allowed: null } && !name.StartsWith("torc.", StringComparison.OrdinalIgnoreCase))
-            _start[name] = Checked(name, value);
+            _startupValues[name] = Checked(name, value);
     }
 
     /// <param name="value">The new value, or null to restore the value from the start of the session.</param>
     public void Set(string name, string? value, bool isLocal)
     {
         KnownSetting? known = FindKnown(name);
-        if (known is null && (!name.Contains('.', StringComparison.Ordinal) || _set.Count + _local.Count > CustomSettingsMax))
-            throw Unknown(name);
+        if (known is null && (!name.Contains('.', StringComparison.Ordinal) || _sessionValues.Count + _transactionValues.Count > CustomSettingsMax))
+            throw UnknownSettingError(name);
         if (value is not null && known?.Allowed is { } allowed)
         {
             if (!allowed.Contains(value, StringComparer.OrdinalIgnoreCase))
@@ -85,22 +85,22 @@ internal sealed class SessionSettings(string user)
             return;
         }
         string? validated = value is null ? null : Checked(name, value);
-        _local.Remove(name);
+        _transactionValues.Remove(name);
         if (validated is not null)
-            (isLocal ? _local : _set)[name] = validated;
+            (isLocal ? _transactionValues : _sessionValues)[name] = validated;
         else
-            _set.Remove(name);
+            _sessionValues.Remove(name);
     }
 
-    public void EndTransaction() => _local.Clear();
+    public void EndTransaction() => _transactionValues.Clear();
 
-    public void Reset() => _set.Clear();
+    public void Reset() => _sessionValues.Clear();
 
     private static KnownSetting? FindKnown(string name) => Array.Find(All, known => known.Name.Equals(name, StringComparison.OrdinalIgnoreCase));
 
     private static long MillisecondsOf(string value) => long.TryParse(value, out long milliseconds)
         ? milliseconds
-        : (long)(IntervalText.Parse(value).Length / 1_000);
+        : (long)(IntervalText.Parse(value).TotalMicros / 1_000);
 
     private static string Checked(string name, string value) => name.ToLowerInvariant() switch
     {

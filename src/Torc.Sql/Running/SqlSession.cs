@@ -25,9 +25,9 @@ internal sealed class SqlSession : IBindingSession, IDisposable
     {
         (Host, Store, _settings) = (host, new Store(host), new SessionSettings(host.User));
         Context = new StatementContext(new Budget(host, host.Limits.TimeoutMs), NowMicros: 0);
-        (_schema, Pending) = (new Schema(host, Store), new Transaction(Store));
-        Block = new TransactionBlock(this);
-        Paused = new PausedResults(this);
+        (_schema, WriteBuffer) = (new Schema(host, Store), new Transaction(Store));
+        TransactionBlock = new TransactionBlock(this);
+        PausedResults = new PausedResults(this);
     }
 
     public ISqlHost Host { get; }
@@ -35,14 +35,14 @@ internal sealed class SqlSession : IBindingSession, IDisposable
     public Store Store { get; }
 
     /// <summary>The modified rows that have not been committed yet.</summary>
-    public Transaction Pending { get; }
+    public Transaction WriteBuffer { get; }
 
-    public TransactionBlock Block { get; }
+    public TransactionBlock TransactionBlock { get; }
 
     public Cursors Cursors { get; } = new();
 
     /// <summary>The results of open cursors and suspended portals, whose rows have not all been fetched.</summary>
-    public PausedResults Paused { get; }
+    public PausedResults PausedResults { get; }
 
     public StatementContext Context { get; set; }
 
@@ -50,21 +50,21 @@ internal sealed class SqlSession : IBindingSession, IDisposable
     public Budget Budget => Context.Budget;
 
     /// <summary>The SQLite connection that executes statements after they are translated to its dialect.</summary>
-    public Database Database => Context.Database ??= _database ??= new Database(() => Budget.Check());
+    public Database Database => Context.Database ??= _database ??= new Database(() => Budget.CheckTimeout());
 
     public long NowMicros => Context.NowMicros;
 
-    public IReadOnlyList<Table> Tables => Block.Tables.Apply(_schema.Tables);
+    public IReadOnlyList<Table> Tables => TransactionBlock.Tables.Apply(_schema.Tables);
 
     /// <summary>The tables as other sessions see them, without the changes of the open transaction.</summary>
     public IReadOnlyList<Table> StoredTables => _schema.Tables;
 
     public IEnumerable<(string Name, string Value)> Settings => _settings.Values;
 
-    public IEnumerable<(string Name, string Value)> Reported => _settings.Reported;
+    public IEnumerable<(string Name, string Value)> ReportedSettings => _settings.ReportedSettings;
 
     /// <summary>The ReadyForQuery status: I (idle), T (in a transaction) or E (in a failed transaction).</summary>
-    public char Status => Block.Status;
+    public char Status => TransactionBlock.Status;
 
     public Queue<Notice> Notices { get; } = [];
 
@@ -74,12 +74,12 @@ internal sealed class SqlSession : IBindingSession, IDisposable
     /// <summary>The number of rows that the running statement has read. Any thread may read it.</summary>
     public long RowsRead => Budget.RowsRead;
 
-    public void Start(string name, string value) => _settings.Start(name, value);
+    public void ApplyStartupSetting(string name, string value) => _settings.ApplyStartupSetting(name, value);
 
     /// <param name="given">The parameter types that the client specified. The others are inferred from context.</param>
     public Prepared Prepare(Statement? statement, SqlType?[] given)
     {
-        Begin(statement);
+        BeginStatement(statement);
         List<SqlType?> parameters = [.. given.Select(static type => type?.Family == Family.Unknown ? null : type)];
         ResultColumn[]? Describe()
         {
@@ -123,7 +123,7 @@ internal sealed class SqlSession : IBindingSession, IDisposable
     /// <summary>Marks the open transaction, if any, as failed, and converts the exception to an SQL error.</summary>
     public SqlException Fail(Exception error)
     {
-        Block.Fail();
+        TransactionBlock.Fail();
         return error switch
         {
             SqlException known => known,
@@ -153,9 +153,9 @@ internal sealed class SqlSession : IBindingSession, IDisposable
                 + "both user and \"user:\" select the keys user:*.",
         };
 
-    public TableReader NewReader(Table table) => new(table, _schema, Store, Pending, Budget)
+    public TableReader NewReader(Table table) => new(table, _schema, Store, WriteBuffer, Budget)
     {
-        IsForChange = _modifiesData,
+        StatementModifiesData = _modifiesData,
     };
 
     public string? FindSetting(string name) => _settings.Find(name);
@@ -174,7 +174,7 @@ internal sealed class SqlSession : IBindingSession, IDisposable
     /// <summary>Throws if the transaction is read-only. Call it before a statement that writes.</summary>
     public void RequireWritable(string command)
     {
-        if (Block.IsReadOnly ?? _settings.IsReadOnly)
+        if (TransactionBlock.IsReadOnly ?? _settings.IsReadOnly)
             throw new SqlException(SqlState.ReadOnly, $"cannot execute {command} in a read-only transaction");
     }
 
@@ -186,7 +186,7 @@ internal sealed class SqlSession : IBindingSession, IDisposable
     }
 
     private Table? FindPublic(string name) =>
-        Block.Tables.TryFind(name, out Table? changed) ? changed : _schema.Find(name, Budget);
+        TransactionBlock.Tables.TryFind(name, out Table? changed) ? changed : _schema.Find(name, Budget);
 
     /// <summary>
     /// Sets the read or write consistency level, or resets it if the level is null. The store can only reset both
@@ -205,9 +205,9 @@ internal sealed class SqlSession : IBindingSession, IDisposable
         Store.Call("TORC.CONSISTENCY", Store.Utf8(access), Store.Utf8(level));
     }
 
-    private void Begin(Statement? statement)
+    private void BeginStatement(Statement? statement)
     {
-        if (Status == 'E' && statement is not (null or Control { Step: TransactionStep.Commit or TransactionStep.Rollback or TransactionStep.RollbackTo }))
+        if (Status == 'E' && statement is not (null or TransactionControl { Step: TransactionStep.Commit or TransactionStep.Rollback or TransactionStep.RollbackTo }))
             throw new SqlException(SqlState.Aborted, "current transaction is aborted, commands ignored until end of transaction block");
         if (Status == 'I')
             _settings.EndTransaction();
@@ -215,7 +215,7 @@ internal sealed class SqlSession : IBindingSession, IDisposable
         _schema.Refresh();
         _modifiesData = statement is Change or Explain { Statement: Change };
         long timeoutMs = Math.Min(_settings.TimeoutMs is > 0 and long timeout ? timeout : long.MaxValue, Host.Limits.TimeoutMs);
-        Context = new StatementContext(new Budget(Host, timeoutMs), Block.BeganMicros ?? Host.WallMicros);
+        Context = new StatementContext(new Budget(Host, timeoutMs), TransactionBlock.BeganMicros ?? Host.WallMicros);
     }
 
     /// <summary>
@@ -231,7 +231,7 @@ internal sealed class SqlSession : IBindingSession, IDisposable
         }
         for (int index = _retired.Count - 1; index >= 0; index--)
         {
-            if (Paused.AnyUses(_retired[index]))
+            if (PausedResults.AnyUses(_retired[index]))
                 continue;
             _retired[index].Dispose();
             _retired.RemoveAt(index);
@@ -240,24 +240,24 @@ internal sealed class SqlSession : IBindingSession, IDisposable
 
     private Result Execute(Statement? statement, SqlType[] types, object?[] values)
     {
-        Begin(statement);
+        BeginStatement(statement);
         Translation Translate() => new(this, [.. types], values);
         Result result = statement switch
         {
-            null => Result.Done(""),
+            null => Result.WithoutRows(""),
             QueryStatement query => Queries.Run(this, Translate(), query.Query, "SELECT"),
             Change change => new ChangeRun(this, change).Run(Translate),
             Explain explain => Explanation.Run(this, Translate, explain),
             Copy { Rows: { } rows } => Queries.Run(this, Translate(), rows, "COPY"),
-            Copy copy => new Result(static _ => "COPY") { Load = new RowLoad(this, copy) },
-            Control control => Result.Done(Block.Run(control)),
-            SetSetting or DiscardAll or Deallocate => Result.Done(RunSessionCommand(statement)),
+            Copy copy => new Result(static _ => "COPY") { CopyLoader = new RowLoad(this, copy) },
+            TransactionControl control => Result.WithoutRows(TransactionBlock.Run(control)),
+            SetSetting or DiscardAll or Deallocate => Result.WithoutRows(RunSessionCommand(statement)),
             ShowSetting show => Show(show),
             DeclareCursor declare => Declare(declare, Translate),
             FetchRows fetch => Cursors.Fetch(fetch),
-            CloseCursor close => Result.Done(Cursors.Close(close.Cursor)),
-            NoOpStatement idle => Result.Done(idle.Tag),
-            _ => Result.Done(new Definitions(this).Run(statement)),
+            CloseCursor close => Result.WithoutRows(Cursors.Close(close.Cursor)),
+            NoOpStatement noOp => Result.WithoutRows(noOp.CommandTag),
+            _ => Result.WithoutRows(new Definitions(this).Run(statement)),
         };
         result.Copy = statement as Copy;
         return Resumable(result);
@@ -269,21 +269,21 @@ internal sealed class SqlSession : IBindingSession, IDisposable
         result.OnResume ??= () =>
         {
             Context = context;
-            Budget.Resume();
-            Budget.ShareWith(Paused.BytesExcluding(result));
+            Budget.RestartTimeout();
+            Budget.SetOtherResultsBytes(PausedResults.BytesExcluding(result));
         };
         return result;
     }
 
     private Result Declare(DeclareCursor declare, Func<Translation> translate)
     {
-        if (!Block.IsOpen && !declare.IsHeld)
+        if (!TransactionBlock.IsOpen && !declare.IsWithHold)
             throw new SqlException(SqlState.NoTransaction, "DECLARE CURSOR can only be used in transaction blocks")
             {
                 Hint = "Send BEGIN first, or declare the cursor WITH HOLD.",
             };
-        Paused.Add(Cursors.Open(declare, () => Resumable(Queries.Run(this, translate(), declare.Query, "SELECT"))));
-        return Result.Done("DECLARE CURSOR");
+        PausedResults.Add(Cursors.Open(declare, () => Resumable(Queries.Run(this, translate(), declare.Query, "SELECT"))));
+        return Result.WithoutRows("DECLARE CURSOR");
     }
 
     private string RunSessionCommand(Statement statement)
@@ -291,7 +291,7 @@ internal sealed class SqlSession : IBindingSession, IDisposable
         if (statement is SetSetting { Name: { } name } set)
         {
             Set(name, set.Value, set.IsLocal);
-            return set.Tag;
+            return set.CommandTag;
         }
         if (statement is Deallocate { Name: { } prepared })
             return Statements.Remove(prepared) ? "DEALLOCATE"
@@ -314,8 +314,8 @@ internal sealed class SqlSession : IBindingSession, IDisposable
     {
         "all" => new Result(static _ => "SHOW", [new("name", SqlType.Text), new("setting", SqlType.Text)],
             Settings.Select(static setting => (object?[])[setting.Name, setting.Value])),
-        "transaction_read_only" => new Result(static _ => "SHOW", [new(show.Name, SqlType.Text)], [[Block.IsReadOnly ?? _settings.IsReadOnly ? "on" : "off"]]),
+        "transaction_read_only" => new Result(static _ => "SHOW", [new(show.Name, SqlType.Text)], [[TransactionBlock.IsReadOnly ?? _settings.IsReadOnly ? "on" : "off"]]),
         _ => new Result(static _ => "SHOW", [new(SessionSettings.NameOf(show.Name), SqlType.Text)],
-            [[FindSetting(show.Name) ?? throw SessionSettings.Unknown(show.Name, show.At)]]),
+            [[FindSetting(show.Name) ?? throw SessionSettings.UnknownSettingError(show.Name, show.At)]]),
     };
 }

@@ -10,7 +10,7 @@ internal sealed class TransactionBlock(SqlSession session)
     private const int SavepointsMax = 1_000;
 
     private sealed record Savepoint(
-        string Name, PendingRow[] Rows, ImmutableList<TableChange> Tables, long Cursors, long Paused);
+        string Name, PendingRow[] Rows, ImmutableList<TableChange> Tables, long CursorsDeclared, long ResultsPaused);
 
     private readonly List<Savepoint> _savepoints = [];
     private long _cursorsAtBegin;
@@ -37,15 +37,15 @@ internal sealed class TransactionBlock(SqlSession session)
     {
         foreach (PendingRow row in rows)
         {
-            session.Pending.Add(row);
-            if (session.Pending.Rows.Count > Transaction.RowsMax)
+            session.WriteBuffer.Add(row);
+            if (session.WriteBuffer.Rows.Count > Transaction.RowsMax)
                 throw new SqlException(SqlState.LimitExceeded,
                     $"a transaction can change at most {Transaction.RowsMax} rows")
                 {
                     Hint = "Commit more often, or run the statement outside of BEGIN.",
                 };
         }
-        if (session.Pending.Bytes > session.Host.Limits.MemoryBytesMax)
+        if (session.WriteBuffer.Bytes > session.Host.Limits.MemoryBytesMax)
             throw new SqlException(SqlState.OutOfMemory,
                 $"the transaction holds more than {session.Host.Limits.MemoryBytesMax} bytes of rows (sql-memory-max)")
             {
@@ -54,7 +54,7 @@ internal sealed class TransactionBlock(SqlSession session)
     }
 
     /// <summary>Executes a transaction control statement and returns its command tag.</summary>
-    public string Run(Control control)
+    public string Run(TransactionControl control)
     {
         if (control.Step is TransactionStep.Commit or TransactionStep.Rollback)
             return End(commits: control.Step == TransactionStep.Commit && !_hasFailed);
@@ -63,7 +63,7 @@ internal sealed class TransactionBlock(SqlSession session)
             if (IsOpen)
                 session.AddNotice("25001", "there is already a transaction in progress", "WARNING");
             else
-                (_cursorsAtBegin, _pausedAtBegin) = (session.Cursors.Declared, session.Paused.Count);
+                (_cursorsAtBegin, _pausedAtBegin) = (session.Cursors.DeclaredCount, session.PausedResults.PausedTotal);
             BeganMicros ??= session.NowMicros;
         }
         if (!IsOpen)
@@ -75,15 +75,15 @@ internal sealed class TransactionBlock(SqlSession session)
         return control.Step switch { TransactionStep.Begin => "BEGIN", TransactionStep.SetMode => "SET", _ => RunSavepointCommand(control) };
     }
 
-    private string RunSavepointCommand(Control control)
+    private string RunSavepointCommand(TransactionControl control)
     {
         if (control.Step == TransactionStep.Savepoint)
         {
             // A rollback to this savepoint must keep watching the rows of earlier FOR UPDATE cursors.
-            session.Paused.ReadAhead(static query => query.Readers.Exists(use => use.Reader.Documents is not null));
+            session.PausedResults.BufferRemainingRows(static query => query.Readers.Exists(source => source.Reader.DocumentsByKey is not null));
             _savepoints.Add(_savepoints.Count < SavepointsMax
-                ? new Savepoint(control.Savepoint, [.. session.Pending.Rows], Tables.Changes,
-                    session.Cursors.Declared, session.Paused.Count)
+                ? new Savepoint(control.Savepoint, [.. session.WriteBuffer.Rows], Tables.Changes,
+                    session.Cursors.DeclaredCount, session.PausedResults.PausedTotal)
                 : throw new SqlException(SqlState.LimitExceeded,
                     $"a transaction can have at most {SavepointsMax} savepoints"));
             return "SAVEPOINT";
@@ -94,9 +94,9 @@ internal sealed class TransactionBlock(SqlSession session)
         if (control.Step == TransactionStep.RollbackTo)
         {
             Savepoint target = _savepoints[index++];
-            session.Pending.Restore(target.Rows);
-            session.Cursors.CloseSince(target.Cursors);
-            session.Paused.AbortSince(target.Paused);
+            session.WriteBuffer.Restore(target.Rows);
+            session.Cursors.CloseSince(target.CursorsDeclared);
+            session.PausedResults.AbortSince(target.ResultsPaused);
             Tables.Changes = target.Tables;
         }
         _savepoints.RemoveRange(index, _savepoints.Count - index);
@@ -125,7 +125,7 @@ internal sealed class TransactionBlock(SqlSession session)
     private void WriteRows()
     {
         // TryWrite returns null on success, and otherwise the conflicting rows.
-        if (session.Pending.TryWrite(session.Pending.Rows) is not null)
+        if (session.WriteBuffer.TryWrite(session.WriteBuffer.Rows) is not null)
             throw new SqlException(SqlState.Conflict, "could not serialize access due to concurrent update")
             {
                 Hint = "Nothing was written. Run the transaction again.",
@@ -137,10 +137,10 @@ internal sealed class TransactionBlock(SqlSession session)
         if (IsOpen && !isCommitted)
         {
             session.Cursors.CloseSince(_cursorsAtBegin);
-            session.Paused.AbortSince(_pausedAtBegin);
+            session.PausedResults.AbortSince(_pausedAtBegin);
         }
-        session.Cursors.CloseUnlessHeld();
-        session.Pending.Restore([]);
+        session.Cursors.CloseUnlessWithHold();
+        session.WriteBuffer.Restore([]);
         Tables.Clear();
         _savepoints.Clear();
         (BeganMicros, IsReadOnly, _hasFailed) = (null, null, false);

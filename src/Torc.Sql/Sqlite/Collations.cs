@@ -12,7 +12,7 @@ internal sealed unsafe class Collations : IDisposable
     /// The numeric collation for columns whose type was guessed from text. Comparing 1.1 with 1.10 is an error, because
     /// they may be different version numbers. 10 and 10.0 are equal, both as amounts and as version numbers.
     /// </summary>
-    public const string BySpelling = "by_spelling";
+    public const string InferredNumeric = "by_spelling";
 
     private readonly List<GCHandle> _states = [];
 
@@ -28,7 +28,7 @@ internal sealed unsafe class Collations : IDisposable
         }
         _states.Add(GCHandle.Alloc(database));
         database.CheckResult(Native.sqlite3_create_collation(
-            database.Handle, BySpelling, Native.Utf8, (nint)_states[^1], &OnCompareSpellings));
+            database.Handle, InferredNumeric, Native.Utf8, (nint)_states[^1], &OnCompareInferredNumerics));
     }
 
     /// <summary>Call this after the connection was closed.</summary>
@@ -43,7 +43,7 @@ internal sealed unsafe class Collations : IDisposable
         DecimalText.Compare(new ReadOnlySpan<byte>(left, leftLength), new ReadOnlySpan<byte>(right, rightLength));
 
     [UnmanagedCallersOnly]
-    private static int OnCompareSpellings(nint state, int leftLength, byte* left, int rightLength, byte* right)
+    private static int OnCompareInferredNumerics(nint state, int leftLength, byte* left, int rightLength, byte* right)
     {
         ReadOnlySpan<byte> one = new(left, leftLength), other = new(right, rightLength);
         int order = DecimalText.Compare(one, other);

@@ -21,8 +21,8 @@ internal sealed unsafe class Database : IDisposable
     /// <summary>The maximum size of one string or array.</summary>
     public const int ValueBytesMax = 64 << 20;
 
-    private const int ReadWriteInMemoryWithoutLocks = 0x2 | 0x80 | 0x8000, LimitOfLength = 0;
-    private const int StepsBetweenChecks = 10_000, UncheckedCharsMax = 200, NamesMax = 2_000;
+    private const int ReadWriteInMemoryWithoutLocks = 0x2 | 0x80 | 0x8000, SqliteLimitLength = 0;
+    private const int StepsBetweenChecks = 10_000, UncheckedCharsMax = 200, RegistrationsMax = 2_000;
 
     private readonly Action _check;
     private readonly List<Func<object?[], object?>> _functions = [];
@@ -42,13 +42,13 @@ internal sealed unsafe class Database : IDisposable
             int opened = Native.sqlite3_open_v2(":memory:", out nint handle, ReadWriteInMemoryWithoutLocks, 0);
             Handle = handle;
             CheckResult(opened);
-            _ = Native.sqlite3_limit(Handle, LimitOfLength, ValueBytesMax);
+            _ = Native.sqlite3_limit(Handle, SqliteLimitLength, ValueBytesMax);
             CheckResult(Native.sqlite3_create_function(Handle, "steady", -1,
                 Native.Utf8 | Native.Deterministic, (nint)_self, &OnCall, 0, 0));
             CheckResult(Native.sqlite3_create_function(Handle, "changing", -1, Native.Utf8, (nint)_self, &OnCall, 0, 0));
             ExactArithmetic.Register(this, (nint)_self);
             _collations.Register(this);
-            _ = Rows("PRAGMA temp_store = MEMORY").Count();
+            _ = QueryRows("PRAGMA temp_store = MEMORY").Count();
             Native.sqlite3_progress_handler(Handle, StepsBetweenChecks, &OnProgress, (nint)_self);
         }
         catch
@@ -63,7 +63,7 @@ internal sealed unsafe class Database : IDisposable
     /// <summary>
     /// Whether too many functions and tables are registered, so new statements need a new connection.
     /// </summary>
-    public bool NeedsRecycling => _functions.Count + _tables.Count > NamesMax;
+    public bool NeedsRecycling => _functions.Count + _tables.Count > RegistrationsMax;
 
     /// <summary>Whether a callback has failed during the current sqlite3_step call.</summary>
     public bool HasFailed => _failure is not null;
@@ -111,7 +111,7 @@ internal sealed unsafe class Database : IDisposable
         return table;
     }
 
-    public IEnumerable<object?[]> Rows(string sql)
+    public IEnumerable<object?[]> QueryRows(string sql)
     {
         nint statement = Prepare(sql);
         try

@@ -15,7 +15,7 @@ namespace Torc.Sql.Sqlite;
 internal static unsafe class ExactArithmetic
 {
     /// <summary>Takes an integer and a size in bytes, and returns the integer if it fits.</summary>
-    public const string Fits = "fits";
+    public const string CheckIntegerRange = "fits";
 
     /// <summary>
     /// The names of the sums, for both aggregates and windows. The numeric sum also accepts integers.
@@ -25,13 +25,13 @@ internal static unsafe class ExactArithmetic
     /// <summary>
     /// The names of the floating-point sums, and the suffix of their window variants, which store the frame's values.
     /// </summary>
-    public const string SumOfDoubles = "sum_doubles", SumOfSingles = "sum_singles", InFrame = "_in_frame";
+    public const string SumOfDoubles = "sum_doubles", SumOfSingles = "sum_singles", WindowSuffix = "_in_frame";
 
     /// <param name="self">The handle of the database, which the callbacks get as their user data.</param>
     public static void Register(Database database, nint self)
     {
         const int Flags = Native.Utf8 | Native.Deterministic;
-        database.CheckResult(Native.sqlite3_create_function(database.Handle, Fits, 2, Flags, self, &OnFits, 0, 0));
+        database.CheckResult(Native.sqlite3_create_function(database.Handle, CheckIntegerRange, 2, Flags, self, &OnCheckIntegerRange, 0, 0));
         void Add(string name, delegate* unmanaged<nint, int, nint*, void> add) => database.CheckResult(
             Native.sqlite3_create_window_function(
                 database.Handle, name, 1, Flags, self, add, &OnFinal, &OnValue, &OnRemove, 0));
@@ -39,15 +39,15 @@ internal static unsafe class ExactArithmetic
         Add(SumOfIntervals, &OnAddInterval);
         Add(SumOfDoubles, &OnAddDouble);
         Add(SumOfSingles, &OnAddSingle);
-        Add(SumOfDoubles + InFrame, &OnAddDoubleInFrame);
-        Add(SumOfSingles + InFrame, &OnAddSingleInFrame);
+        Add(SumOfDoubles + WindowSuffix, &OnAddDoubleInFrame);
+        Add(SumOfSingles + WindowSuffix, &OnAddSingleInFrame);
     }
 
     /// <summary>
     /// Checks an integer's range. A double is out of range, as SQLite uses one after a 64-bit overflow.
     /// </summary>
     [UnmanagedCallersOnly]
-    private static void OnFits(nint context, int count, nint* values)
+    private static void OnCheckIntegerRange(nint context, int count, nint* values)
     {
         Cell value = NativeValues.CellOf(values[0]);
         long size = Native.sqlite3_value_int64(values[1]);
@@ -162,9 +162,9 @@ internal static unsafe class ExactArithmetic
             {
                 _sum.Add(term.Integer, scale);
             }
-            else if (DecimalText.TrySplit(term.Bytes, out long units, out scale))
+            else if (DecimalText.TryParseSmall(term.Bytes, out long unscaled, out scale))
             {
-                _sum.Add(sign * units, scale);
+                _sum.Add(sign * unscaled, scale);
             }
             else
             {
@@ -195,7 +195,7 @@ internal static unsafe class ExactArithmetic
         }
 
         public override object Total() =>
-            Numbers.Checked(double.CreateChecked(_sum), SqlType.Float8, !_hasOverflowed, mayBeZero: true);
+            Numbers.CheckFloatRange(double.CreateChecked(_sum), SqlType.Float8, !_hasOverflowed, mayBeZero: true);
     }
 
     /// <summary>Subtraction cannot undo a rounding or an infinity, so a frame that loses a row is recomputed.</summary>
@@ -241,6 +241,6 @@ internal static unsafe class ExactArithmetic
             _sum += sign > 0 ? interval : -interval;
         }
 
-        public override object Total() => _sum.Value;
+        public override object Total() => _sum.Encoded;
     }
 }

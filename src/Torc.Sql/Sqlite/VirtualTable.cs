@@ -28,7 +28,7 @@ internal interface IRowTable
 /// </summary>
 internal sealed unsafe class VirtualTable : IDisposable
 {
-    private const byte Equal = 2;
+    private const byte IndexConstraintEq = 2;
     private const int ModuleSlots = 25;
 
     private static readonly nint* Module = MakeModule();
@@ -116,13 +116,13 @@ internal sealed unsafe class VirtualTable : IDisposable
             List<int> columns = [];
             for (int index = 0; index < info->ConstraintCount; index++)
             {
-                if (info->Constraints[index] is not { Operator: Equal, IsUsable: not 0, Column: >= 0 and var column })
+                if (info->Constraints[index] is not { Operator: IndexConstraintEq, IsUsable: not 0, Column: >= 0 and var column })
                     continue;
                 columns.Add(column);
 
                 // Let SQLite recheck decimals, because their collation may reject ambiguous pairs such as 1.1 and 1.10.
-                byte isOmitted = table.DecimalColumns.Contains(column) ? (byte)0 : (byte)1;
-                info->Uses[index] = new ConstraintUse { Argument = columns.Count, IsOmitted = isOmitted };
+                byte omitsCheck = table.DecimalColumns.Contains(column) ? (byte)0 : (byte)1;
+                info->ConstraintUsages[index] = new ConstraintUse { Argument = columns.Count, OmitsCheck = omitsCheck };
             }
             info->Plan = table._plans.Count;
             table._plans.Add([.. columns]);
@@ -165,7 +165,7 @@ internal sealed unsafe class VirtualTable : IDisposable
                 bool isDecimal = !value.IsNull && table.DecimalColumns.Contains(table._plans[plan][index]);
                 values[index] = (isDecimal ? Cell.OfDecimal(value.Bytes) : value).Encode();
             }
-            Of(cursor).Begin(Array.Exists(values, static value => Cell.At(value).IsNull) ? [] : table.Rows!.Read(table._plans[plan], values));
+            Of(cursor).Begin(Array.Exists(values, static value => Cell.Decode(value).IsNull) ? [] : table.Rows!.Read(table._plans[plan], values));
             return Native.Ok;
         }
         catch (Exception failure)
@@ -210,7 +210,7 @@ internal sealed unsafe class VirtualTable : IDisposable
 
         public bool IsAtEnd { get; private set; }
 
-        public Cell this[int column] => Cell.At(_buffer.Span[_starts[column]..]);
+        public Cell this[int column] => Cell.Decode(_buffer.Span[_starts[column]..]);
 
         public void Begin(IEnumerable<ReadOnlyMemory<byte>> buffers)
         {
@@ -237,7 +237,7 @@ internal sealed unsafe class VirtualTable : IDisposable
     /// <summary>A sqlite3_vtab, followed by the handle of the managed table.</summary>
     private struct NativeTable
     {
-        public nint Module, References, Error, State;
+        public nint Module, ReferenceCount, Error, State;
     }
 
     private struct NativeCursor
@@ -253,7 +253,7 @@ internal sealed unsafe class VirtualTable : IDisposable
         public Constraint* Constraints;
         public int OrderCount;
         public nint Order;
-        public ConstraintUse* Uses;
+        public ConstraintUse* ConstraintUsages;
         public int Plan;
         public nint PlanText;
         public int FreesPlanText, IsOrdered;
@@ -265,13 +265,13 @@ internal sealed unsafe class VirtualTable : IDisposable
     {
         public int Column;
         public byte Operator, IsUsable;
-        public int Term;
+        public int TermOffset;
     }
 
     private struct ConstraintUse
     {
         public int Argument;
-        public byte IsOmitted;
+        public byte OmitsCheck;
     }
 #pragma warning restore CS0649
 }

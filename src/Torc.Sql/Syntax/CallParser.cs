@@ -8,21 +8,21 @@ internal sealed class CallParser(Tokens tokens, ExpressionParser expressions)
 {
     public Call Read(int at, string name)
     {
-        Call call = tokens.InParentheses(() => WithKeywords(at, name) ?? Plain(at, name));
+        Call call = tokens.InParentheses(() => ReadKeywordArguments(at, name) ?? ReadPlainArguments(at, name));
         if (tokens.Take("within", "group"))
-            call = call with { IsWithinGroup = true, Order = tokens.InParentheses(Order) };
+            call = call with { IsWithinGroup = true, Order = tokens.InParentheses(ReadOrderBy) };
         if (tokens.Take("filter", "(", "where"))
         {
             call = call with { Filter = expressions.Read() };
             tokens.Expect(")");
         }
         if (tokens.Take("over"))
-            call = call with { Over = tokens.Is("(") ? ReadWindow() : new Window(tokens.At, tokens.Name("a window"), [], [], null) };
+            call = call with { Over = tokens.Is("(") ? ReadWindow() : new Window(tokens.Offset, tokens.ExpectName("a window"), [], [], null) };
         return call;
     }
 
     /// <summary>Parses an optional ORDER BY clause. Returns an empty array if it is absent.</summary>
-    public Ordering[] Order() => !tokens.Take("order", "by") ? [] : tokens.List(() =>
+    public Ordering[] ReadOrderBy() => !tokens.Take("order", "by") ? [] : tokens.ReadList(() =>
     {
         Expression key = expressions.Read();
         bool isDescending = tokens.TakeAny("asc", "desc") == "desc";
@@ -30,27 +30,27 @@ internal sealed class CallParser(Tokens tokens, ExpressionParser expressions)
     });
 
     public Window ReadWindow() => tokens.InParentheses(() => new Window(
-        tokens.At,
+        tokens.Offset,
         tokens.IsName && tokens.Next is not { Kind: TokenKind.Word, Text: "partition" or "rows" or "range" or "groups" } ? tokens.Take().Text : null,
-        tokens.Take("partition", "by") ? expressions.List() : [],
-        Order(),
+        tokens.Take("partition", "by") ? expressions.ReadList() : [],
+        ReadOrderBy(),
         tokens.TakeAny("rows", "range", "groups") is { } unit ? ReadFrame(unit) : null));
 
-    private Call Plain(int at, string name)
+    private Call ReadPlainArguments(int at, string name)
     {
         if (tokens.Is(")") || (name == "count" && tokens.Take("*")))
             return new Call(at, name);
         bool isDistinct = tokens.TakeAny("distinct", "all") == "distinct";
-        return new Call(at, name, expressions.List()) { IsDistinct = isDistinct, Order = Order() };
+        return new Call(at, name, expressions.ReadList()) { IsDistinct = isDistinct, Order = ReadOrderBy() };
     }
 
-    private Call? WithKeywords(int at, string name) => name switch
+    private Call? ReadKeywordArguments(int at, string name) => name switch
     {
         "extract" => new Call(at, name,
-            new Literal(tokens.At, LiteralKind.Text,
-                tokens.Next.Kind == TokenKind.Text ? tokens.Take().Text : tokens.Label("a part of a time")),
+            new Literal(tokens.Offset, LiteralKind.Text,
+                tokens.Next.Kind == TokenKind.Text ? tokens.Take().Text : tokens.ExpectNameOrKeyword("a part of a time")),
             ReadAfter("from")),
-        "position" => Position(at, expressions.ReadRestricted()),
+        "position" => Position(at, expressions.ReadWithoutComparisons()),
         "substring" => Substring(at),
         "trim" => Trim(at),
         "make_interval" when tokens.Is("=>", 1) => NamedInterval(at),
@@ -83,7 +83,7 @@ internal sealed class CallParser(Tokens tokens, ExpressionParser expressions)
 
     private Call Substring(int at)
     {
-        Expression[] arguments = expressions.List();
+        Expression[] arguments = expressions.ReadList();
         if (arguments.Length == 1)
             arguments = [arguments[0], tokens.Is("for") ? new Literal(at, LiteralKind.Number, "1") : ReadAfter("from")];
         return new Call(at, "substring", tokens.Take("for") ? [.. arguments, expressions.Read()] : arguments);
@@ -92,17 +92,17 @@ internal sealed class CallParser(Tokens tokens, ExpressionParser expressions)
     private Call Trim(int at)
     {
         string name = tokens.TakeAny("leading", "trailing", "both") switch { "leading" => "ltrim", "trailing" => "rtrim", _ => "btrim" };
-        Expression[] first = tokens.Is("from") ? [] : expressions.List();
-        return new Call(at, name, tokens.Take("from") ? [.. expressions.List(), .. first] : first);
+        Expression[] first = tokens.Is("from") ? [] : expressions.ReadList();
+        return new Call(at, name, tokens.Take("from") ? [.. expressions.ReadList(), .. first] : first);
     }
 
     private Frame ReadFrame(string unit)
     {
         bool hasEnd = tokens.Take("between");
-        FrameBound start = Bound();
+        FrameBound start = ReadFrameBound();
         if (hasEnd)
             tokens.Expect("and");
-        FrameBound end = hasEnd ? Bound() : new FrameBound(null, "current row");
+        FrameBound end = hasEnd ? ReadFrameBound() : new FrameBound(null, "current row");
         string? exclusion = !tokens.Take("exclude") ? null
             : tokens.Take("current", "row") ? "current row"
             : tokens.Take("no", "others") ? "no others"
@@ -110,11 +110,11 @@ internal sealed class CallParser(Tokens tokens, ExpressionParser expressions)
         return new Frame(unit, start, end, exclusion);
     }
 
-    private FrameBound Bound()
+    private FrameBound ReadFrameBound()
     {
         if (tokens.Take("current", "row"))
             return new FrameBound(null, "current row");
-        Expression? offset = tokens.Take("unbounded") ? null : expressions.ReadRestricted();
+        Expression? offset = tokens.Take("unbounded") ? null : expressions.ReadWithoutComparisons();
         string side = tokens.TakeAny("preceding", "following") ?? throw tokens.Expected("PRECEDING or FOLLOWING");
         return new FrameBound(offset, offset is null ? "unbounded " + side : side);
     }

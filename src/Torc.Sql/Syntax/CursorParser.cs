@@ -8,37 +8,37 @@ internal sealed class CursorParser(Tokens tokens, QueryParser queries)
     public Statement Read(string word) => word switch
     {
         "declare" => Declare(),
-        "close" => new CloseCursor(tokens.Take("all") ? null : tokens.Name("a cursor")),
+        "close" => new CloseCursor(tokens.Take("all") ? null : tokens.ExpectName("a cursor")),
         _ => Fetch(isMove: word == "move"),
     };
 
     private DeclareCursor Declare()
     {
-        string name = tokens.Name("a cursor");
+        string name = tokens.ExpectName("a cursor");
         while (tokens.Take("no", "scroll") || tokens.Take("asensitive"))
         {
             // These options are ignored, because every cursor already behaves this way.
         }
-        int at = tokens.At;
+        int at = tokens.Offset;
         if (tokens.TakeAny("scroll", "binary", "insensitive") is { } option)
             throw SqlException.NotSupported($"the cursor option {option.ToUpperInvariant()}", at, "Leave it out.");
         tokens.Expect("cursor");
-        bool isHeld = !tokens.Take("without", "hold") && tokens.Take("with", "hold");
+        bool isWithHold = !tokens.Take("without", "hold") && tokens.Take("with", "hold");
         tokens.Expect("for");
-        return new DeclareCursor(name, isHeld, queries.Read());
+        return new DeclareCursor(name, isWithHold, queries.Read());
     }
 
     private FetchRows Fetch(bool isMove)
     {
-        int at = tokens.At;
-        string? direction = tokens.Peek(1).Kind == TokenKind.End || tokens.Is(";", 1) ? null
+        int at = tokens.Offset;
+        string? direction = tokens.Peek(1).Kind == TokenKind.EndOfInput || tokens.Is(";", 1) ? null
             : tokens.TakeAny("next", "forward", "prior", "first", "last", "absolute", "relative", "backward");
         long count = tokens.Take("all") ? long.MaxValue
-            : tokens.Next.Kind == TokenKind.Number ? tokens.Integer("a number of rows")
+            : tokens.Next.Kind == TokenKind.Number ? tokens.ExpectInteger("a number of rows")
             : 1;
         if (direction is not (null or "next" or "forward") || count == 0 || tokens.Is("-"))
             throw SqlException.NotSupported("this direction of FETCH or MOVE", at, OnlyForward);
         tokens.TakeAny("from", "in");
-        return new FetchRows(tokens.Name("a cursor"), count, isMove);
+        return new FetchRows(tokens.ExpectName("a cursor"), count, isMove);
     }
 }

@@ -13,7 +13,7 @@ internal sealed class DefinitionParser(Tokens tokens, QueryParser queries)
     {
         var tokens = new Tokens(declaration);
         ColumnDeclaration read = new DefinitionParser(tokens, new QueryParser(tokens)).Declaration();
-        return tokens.Next.Kind == TokenKind.End ? read : throw tokens.Expected("the end");
+        return tokens.Next.Kind == TokenKind.EndOfInput ? read : throw tokens.Expected("the end");
     }
 
     public Statement Read(int at, string word)
@@ -26,26 +26,26 @@ internal sealed class DefinitionParser(Tokens tokens, QueryParser queries)
         if (word == "create" && tokens.Take("index"))
             return ReadIndex();
         if (!tokens.Take("table"))
-            throw SqlException.NotSupported($"{word} {tokens.Label("TABLE")}".ToUpperInvariant(), at, tokens.Is("index") ? ConstraintsHint : null);
+            throw SqlException.NotSupported($"{word} {tokens.ExpectNameOrKeyword("TABLE")}".ToUpperInvariant(), at, tokens.Is("index") ? ConstraintsHint : null);
         return word switch
         {
             "create" => ReadTable(tokens.Take("if", "not", "exists")),
-            "alter" => ReadAddColumn(queries.Table()),
+            "alter" => ReadAddColumn(queries.ReadTableName()),
             _ => new DropTables(IfExists: tokens.Take("if", "exists"), Tables: Tables()),
         };
     }
 
     /// <summary>Parses a parenthesized list of options, each of the form <c>name [=] [value]</c>.</summary>
-    public Option[] Options() => tokens.InParentheses(() => tokens.List(() =>
+    public Option[] Options() => tokens.InParentheses(() => tokens.ReadList(() =>
     {
-        (int at, string name) = (tokens.At, tokens.Label("the name of an option"));
+        (int at, string name) = (tokens.Offset, tokens.ExpectNameOrKeyword("the name of an option"));
         tokens.Take("=");
-        return new Option(at, name, tokens.Next.Kind is TokenKind.Symbol or TokenKind.End ? "true" : tokens.Take().Text);
+        return new Option(at, name, tokens.Next.Kind is TokenKind.Symbol or TokenKind.EndOfInput ? "true" : tokens.Take().Text);
     }));
 
     private TableName[] Tables()
     {
-        TableName[] tables = tokens.List(queries.Table);
+        TableName[] tables = tokens.ReadList(queries.ReadTableName);
         tokens.TakeAny("cascade", "restrict");
         return tables;
     }
@@ -57,11 +57,11 @@ internal sealed class DefinitionParser(Tokens tokens, QueryParser queries)
         if (tokens.IsName)
             tokens.Take();
         tokens.Expect("on");
-        TableName table = queries.Table();
+        TableName table = queries.ReadTableName();
         tokens.Take("using", "btree");
-        return new CreateIndex(table, tokens.InParentheses(() => tokens.List(() =>
+        return new CreateIndex(table, tokens.InParentheses(() => tokens.ReadList(() =>
         {
-            string column = tokens.Name("a column");
+            string column = tokens.ExpectName("a column");
             tokens.TakeAny("asc", "desc");
             return column;
         })));
@@ -70,26 +70,26 @@ internal sealed class DefinitionParser(Tokens tokens, QueryParser queries)
     private AddColumn ReadAddColumn(TableName table)
     {
         if (!tokens.Take("add"))
-            throw SqlException.NotSupported("ALTER TABLE with anything but ADD COLUMN", tokens.At,
+            throw SqlException.NotSupported("ALTER TABLE with anything but ADD COLUMN", tokens.Offset,
                 "FT.DROPINDEX drops the definition and keeps the rows; "
                     + "you can then define the table again with CREATE TABLE.");
         if (tokens.Take("constraint"))
-            tokens.Name("a name");
+            tokens.ExpectName("a name");
         RefuseOtherConstraints();
         if (tokens.Is("primary"))
-            throw SqlException.NotSupported("adding a primary key", tokens.At, "Declare it in CREATE TABLE.");
+            throw SqlException.NotSupported("adding a primary key", tokens.Offset, "Declare it in CREATE TABLE.");
         tokens.Take("column");
         return new AddColumn(table, tokens.Take("if", "not", "exists"), Column());
     }
 
     private CreateTable ReadTable(bool ifNotExists)
     {
-        TableName table = queries.Table();
+        TableName table = queries.ReadTableName();
         if (tokens.Is("as"))
-            throw SqlException.NotSupported("CREATE TABLE AS", tokens.At, "Create the table, then INSERT INTO it SELECT.");
+            throw SqlException.NotSupported("CREATE TABLE AS", tokens.Offset, "Create the table, then INSERT INTO it SELECT.");
         List<(int At, string Name)> keys = [];
         ColumnDefinition[] columns = [.. tokens.InParentheses(() =>
-            tokens.List(() => tokens.IsName ? Column() : TableConstraint(keys))).OfType<ColumnDefinition>()];
+            tokens.ReadList(() => tokens.IsName ? Column() : TableConstraint(keys))).OfType<ColumnDefinition>()];
         foreach ((int at, string name) in keys)
         {
             int index = Array.FindIndex(columns, column => column.Name == name);
@@ -107,20 +107,20 @@ internal sealed class DefinitionParser(Tokens tokens, QueryParser queries)
     private ColumnDefinition? TableConstraint(List<(int At, string Name)> keys)
     {
         if (tokens.Take("constraint"))
-            tokens.Name("a name");
+            tokens.ExpectName("a name");
         RefuseOtherConstraints();
-        int at = tokens.At;
+        int at = tokens.Offset;
         if (!tokens.Take("primary", "key"))
             throw tokens.Expected("the name of a column");
-        keys.Add((at, tokens.Names() is [var only] ? only : throw SqlException.NotSupported(
+        keys.Add((at, tokens.ReadOptionalColumnList() is [var only] ? only : throw SqlException.NotSupported(
             "a primary key of several columns", at, "Combine them into one text column.")));
         return null;
     }
 
     private ColumnDefinition Column()
     {
-        (int at, string name, int start) = (tokens.At, tokens.Name("the name of a column"), tokens.At);
-        return new ColumnDefinition(at, name, Declaration(), tokens.Since(start));
+        (int at, string name, int start) = (tokens.Offset, tokens.ExpectName("the name of a column"), tokens.Offset);
+        return new ColumnDefinition(at, name, Declaration(), tokens.TextSince(start));
     }
 
     private ColumnDeclaration Declaration()
@@ -136,7 +136,7 @@ internal sealed class DefinitionParser(Tokens tokens, QueryParser queries)
     private ColumnDeclaration? WithConstraint(ColumnDeclaration declaration)
     {
         if (tokens.Take("constraint"))
-            tokens.Name("a name");
+            tokens.ExpectName("a name");
         if (tokens.Take("collate"))
             OperandParser.SkipCollation(tokens);
         RefuseOtherConstraints();
@@ -147,7 +147,7 @@ internal sealed class DefinitionParser(Tokens tokens, QueryParser queries)
             : tokens.Take("noindex") ? declaration with { IsIndexed = false }
             : tokens.Take("generated", "by", "default", "as", "identity")
                 || tokens.Take("generated", "always", "as", "identity") ? declaration with { IsSerial = true }
-            : tokens.Take("default") ? declaration with { Default = Default(start), DefaultText = tokens.Since(start) }
+            : tokens.Take("default") ? declaration with { Default = Default(start), DefaultText = tokens.TextSince(start) }
             : null;
     }
 
@@ -157,8 +157,8 @@ internal sealed class DefinitionParser(Tokens tokens, QueryParser queries)
     /// </summary>
     private Expression Default(int at)
     {
-        (int terms, Expression value) = (queries.Terms, queries.Expressions.ReadRestricted());
-        return queries.Terms == terms ? value : throw SqlException.NotSupported("a subquery in DEFAULT", at);
+        (int terms, Expression value) = (queries.QueriesParsed, queries.Expressions.ReadWithoutComparisons());
+        return queries.QueriesParsed == terms ? value : throw SqlException.NotSupported("a subquery in DEFAULT", at);
     }
 
     private void RefuseOtherConstraints()

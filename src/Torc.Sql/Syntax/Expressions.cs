@@ -31,7 +31,7 @@ internal sealed record Unary(int At, string Operator, Expression Operand) : Expr
 /// </param>
 internal sealed record Binary(int At, string Operator, Expression Left, Expression Right) : Expression(At);
 
-internal sealed record Logic(int At, bool IsAnd, Expression[] Operands) : Expression(At);
+internal sealed record LogicalOperation(int At, bool IsAnd, Expression[] Operands) : Expression(At);
 
 internal sealed record InList(int At, Expression Operand, Expression[] Items) : Expression(At);
 
@@ -53,11 +53,11 @@ internal sealed record TypeName(int At, string Name, int[] Modifiers, bool IsArr
 
 internal sealed record Cast(int At, Expression Operand, TypeName Type) : Expression(At);
 
-internal sealed record ArrayOf(int At, Expression[] Items) : Expression(At);
+internal sealed record ArrayConstructor(int At, Expression[] Items) : Expression(At);
 
 internal sealed record Subscript(int At, Expression Operand, Expression Index) : Expression(At);
 
-internal sealed record RowOf(int At, Expression[] Items) : Expression(At);
+internal sealed record RowConstructor(int At, Expression[] Items) : Expression(At);
 
 internal sealed record Call(int At, string Name, params Expression[] Arguments) : Expression(At)
 {

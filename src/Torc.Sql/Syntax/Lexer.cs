@@ -6,7 +6,7 @@ namespace Torc.Sql.Syntax;
 
 internal enum TokenKind
 {
-    End,
+    EndOfInput,
 
     /// <summary>A keyword or a name without quotes, in lower case.</summary>
     Word,
@@ -31,13 +31,13 @@ internal sealed class Lexer(string text, int at = 0)
     private int _at = at;
 
     /// <summary>Whether to decode numeric escapes in strings. If false, they are skipped without validation.</summary>
-    public bool ReadsEscapes { get; init; } = true;
+    public bool DecodesNumericEscapes { get; init; } = true;
 
     public Token Next()
     {
         SkipBlanks();
         int start = _at;
-        (TokenKind kind, string value) = _at >= text.Length ? (TokenKind.End, "") : Read(text[_at]);
+        (TokenKind kind, string value) = _at >= text.Length ? (TokenKind.EndOfInput, "") : Read(text[_at]);
         return new Token(kind, value, start, _at);
     }
 
@@ -52,10 +52,10 @@ internal sealed class Lexer(string text, int at = 0)
             ? name
             : throw SyntaxError("zero-length delimited identifier", _at - 2)),
         'e' or 'E' or 'n' or 'N' when Ahead(1) == '\'' => (TokenKind.Text, Quoted(text[++_at], hasEscapes: first is 'e' or 'E')),
-        '$' when char.IsAsciiDigit(Ahead(1)) => (TokenKind.Parameter, While(_at + 1, char.IsAsciiDigit)),
+        '$' when char.IsAsciiDigit(Ahead(1)) => (TokenKind.Parameter, ReadWhile(_at + 1, char.IsAsciiDigit)),
         '$' => (TokenKind.Text, DollarQuoted()),
         _ when char.IsAsciiDigit(first) || (first == '.' && char.IsAsciiDigit(Ahead(1))) => (TokenKind.Number, Number()),
-        _ when IsLetter(first) => (TokenKind.Word, FoldCase(While(_at, static letter => IsLetter(letter) || char.IsAsciiDigit(letter) || letter == '$'))),
+        _ when IsLetter(first) => (TokenKind.Word, FoldCase(ReadWhile(_at, static letter => IsLetter(letter) || char.IsAsciiDigit(letter) || letter == '$'))),
         _ => (TokenKind.Symbol, ReadSymbol(first)),
     };
 
@@ -63,7 +63,7 @@ internal sealed class Lexer(string text, int at = 0)
         ? new([.. word.Select(static letter => char.IsAsciiLetterUpper(letter) ? (char)(letter | 0x20) : letter)])
         : word;
 
-    private string While(int start, Func<char, bool> predicate)
+    private string ReadWhile(int start, Func<char, bool> predicate)
     {
         for (_at = start; _at < text.Length && predicate(text[_at]);)
             _at++;
@@ -77,7 +77,7 @@ internal sealed class Lexer(string text, int at = 0)
             if (text[_at] is ' ' or (>= '\t' and <= '\r') or '\uFEFF')
                 _at++;
             else if (text[_at] == '-' && Ahead(1) == '-')
-                While(_at, static letter => letter is not ('\n' or '\r'));
+                ReadWhile(_at, static letter => letter is not ('\n' or '\r'));
             else if (text[_at] == '/' && Ahead(1) == '*')
                 SkipComment();
             else
@@ -102,11 +102,11 @@ internal sealed class Lexer(string text, int at = 0)
     private string Number()
     {
         int start = _at;
-        While(_at, char.IsAsciiDigit);
+        ReadWhile(_at, char.IsAsciiDigit);
         if (Ahead(0) == '.')
-            While(_at + 1, char.IsAsciiDigit);
+            ReadWhile(_at + 1, char.IsAsciiDigit);
         if (Ahead(0) is 'e' or 'E' && char.IsAsciiDigit(Ahead(Ahead(1) is '+' or '-' ? 2 : 1)))
-            While(_at + 2, char.IsAsciiDigit);
+            ReadWhile(_at + 2, char.IsAsciiDigit);
         return IsLetter(Ahead(0)) ? throw SyntaxError("trailing junk after numeric literal", start) : text[start.._at];
     }
 
@@ -172,7 +172,7 @@ internal sealed class Lexer(string text, int at = 0)
         int digits = 0;
         while (digits < maxDigits && (radix == 16 ? char.IsAsciiHexDigit(Ahead(skip + digits)) : Ahead(skip + digits) is >= '0' and <= '7'))
             digits++;
-        if (digits == 0 || !ReadsEscapes)
+        if (digits == 0 || !DecodesNumericEscapes)
         {
             value.Append(kind switch { 'b' => '\b', 'f' => '\f', 'n' => '\n', 'r' => '\r', 't' => '\t', _ => kind });
             _at++;
@@ -190,7 +190,7 @@ internal sealed class Lexer(string text, int at = 0)
     private string DollarQuoted()
     {
         int start = _at;
-        string tag = $"${While(_at + 1, static letter => IsLetter(letter) || char.IsAsciiDigit(letter))}$";
+        string tag = $"${ReadWhile(_at + 1, static letter => IsLetter(letter) || char.IsAsciiDigit(letter))}$";
         if (Ahead(0) != '$')
             throw SyntaxError("syntax error at or near \"$\"", start);
         int first = _at + 1, end = text.IndexOf(tag, first, StringComparison.Ordinal);

@@ -17,7 +17,7 @@ internal sealed class OperandParser(Tokens tokens, ExpressionParser expressions,
     public Expression Read()
     {
         Expression operand = ReadPrimary();
-        for (int at = tokens.At; ; at = tokens.At)
+        for (int at = tokens.Offset; ; at = tokens.Offset)
         {
             if (tokens.Take("::"))
             {
@@ -42,7 +42,7 @@ internal sealed class OperandParser(Tokens tokens, ExpressionParser expressions,
             {
                 return operand;
             }
-            tokens.Deepen();
+            tokens.IncreaseDepth();
         }
     }
 
@@ -50,8 +50,8 @@ internal sealed class OperandParser(Tokens tokens, ExpressionParser expressions,
     public static void SkipCollation(Tokens tokens)
     {
         tokens.Take("pg_catalog", ".");
-        int at = tokens.At;
-        if (tokens.Label("a collation") is not ("default" or "C" or "POSIX" or "ucs_basic") and var name)
+        int at = tokens.Offset;
+        if (tokens.ExpectNameOrKeyword("a collation") is not ("default" or "C" or "POSIX" or "ucs_basic") and var name)
             throw new SqlException(SqlState.NoObject, $"collation {SqlException.Quote(name)} does not exist", at)
             {
                 Hint = "Strings are ordered by their bytes, as with COLLATE \"C\".",
@@ -59,17 +59,17 @@ internal sealed class OperandParser(Tokens tokens, ExpressionParser expressions,
     }
 
     /// <summary>Parses a parenthesized subquery, expression or row.</summary>
-    public Expression Enclosed()
+    public Expression ReadParenthesized()
     {
-        int at = tokens.At;
+        int at = tokens.Offset;
         return tokens.InParentheses(() =>
         {
-            if (queries.IsQuery)
+            if (queries.IsAtQuery)
                 return new Subquery(at, SubqueryKind.Value, queries.Read());
-            Expression[] items = expressions.List();
+            Expression[] items = expressions.ReadList();
             if (items is [Subquery { Kind: SubqueryKind.Value } first] && !tokens.Is(")"))
                 return first with { Query = queries.ReadRest(first.Query) };
-            return items.Length == 1 ? items[0] : new RowOf(at, items);
+            return items.Length == 1 ? items[0] : new RowConstructor(at, items);
         });
     }
 
@@ -84,9 +84,9 @@ internal sealed class OperandParser(Tokens tokens, ExpressionParser expressions,
                 ? new Parameter(next.At, number)
                 : throw new SqlException(SqlState.NoParameter,
                     $"parameters must be numbered from $1 to ${ParametersMax}", next.At),
-            TokenKind.Symbol when next.Text == "(" => Enclosed(),
+            TokenKind.Symbol when next.Text == "(" => ReadParenthesized(),
             TokenKind.Word when Keyword(next.At, next.Text) is { } form => form,
-            _ => Named(next.At),
+            _ => ReadColumnOrCall(next.At),
         };
     }
 
@@ -104,7 +104,7 @@ internal sealed class OperandParser(Tokens tokens, ExpressionParser expressions,
             "cast" => () => tokens.InParentheses(() => CastOf(at, expressions.Read())),
             "array" => () => tokens.Is("(") ? new Subquery(at, SubqueryKind.Array, tokens.InParentheses(queries.Read)) : ReadArray(at),
             "exists" when isCalled => () => new Subquery(at, SubqueryKind.Exists, tokens.InParentheses(queries.Read)),
-            "row" when isCalled => () => new RowOf(at, tokens.InParentheses(expressions.List)),
+            "row" when isCalled => () => new RowConstructor(at, tokens.InParentheses(expressions.ReadList)),
             "current_date" or "current_timestamp" or "localtimestamp" or "current_user" or "session_user"
                 or "current_role" or "current_catalog" or "current_schema" when !isCalled => () => new Call(at, word),
             "left" or "right" or "current_schema" when isCalled => () => _calls.Read(at, word),
@@ -118,8 +118,8 @@ internal sealed class OperandParser(Tokens tokens, ExpressionParser expressions,
     private Cast TypedLiteral(int at)
     {
         TypeName type = TypeNames.Read(tokens);
-        int textAt = tokens.At;
-        string text = tokens.Text("a quoted string");
+        int textAt = tokens.Offset;
+        string text = tokens.ExpectString("a quoted string");
         if (type.Name == "interval" && tokens.TakeAny("year", "month", "day", "hour", "minute", "second") is { } unit)
         {
             // Only a plain number is supported. After other text, PostgreSQL would truncate the interval to the unit.
@@ -138,12 +138,12 @@ internal sealed class OperandParser(Tokens tokens, ExpressionParser expressions,
         return new Cast(at, operand, TypeNames.ReadCastType(tokens));
     }
 
-    private ArrayOf ReadArray(int at)
+    private ArrayConstructor ReadArray(int at)
     {
         tokens.Expect("[");
-        Expression[] items = tokens.Is("]") ? [] : expressions.List();
+        Expression[] items = tokens.Is("]") ? [] : expressions.ReadList();
         tokens.Expect("]");
-        return new ArrayOf(at, items);
+        return new ArrayConstructor(at, items);
     }
 
     private Case ReadCase(int at)
@@ -164,14 +164,14 @@ internal sealed class OperandParser(Tokens tokens, ExpressionParser expressions,
     }
 
     /// <summary>Parses a column reference or a function call. Schema qualifiers are ignored.</summary>
-    private Expression Named(int at)
+    private Expression ReadColumnOrCall(int at)
     {
-        (string? table, string name) = (null, tokens.Name("an expression"));
+        (string? table, string name) = (null, tokens.ExpectName("an expression"));
         while (tokens.Take("."))
         {
             if (tokens.Take("*"))
                 return new Star(at, name);
-            (table, name) = (name, tokens.Label("a name"));
+            (table, name) = (name, tokens.ExpectNameOrKeyword("a name"));
         }
         return tokens.Is("(") ? _calls.Read(at, name) : new ColumnName(at, table, name);
     }

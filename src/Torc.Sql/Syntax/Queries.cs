@@ -14,7 +14,7 @@ internal sealed record Query(int At, QueryBody Body)
     public Expression? Offset { get; init; }
 
     /// <summary>Whether the query has a locking clause, such as FOR UPDATE or FOR SHARE.</summary>
-    public bool Locks { get; init; }
+    public bool HasLockingClause { get; init; }
 }
 
 /// <summary>A common table expression, which is one item of a WITH clause.</summary>
@@ -48,7 +48,7 @@ internal sealed record ValueRows(int At, Expression[][] Rows) : QueryBody(At);
 internal sealed record SetOperation(int At, string Operator, bool IsAll, Query Left, Query Right) : QueryBody(At);
 
 /// <summary>A parenthesized query that has further clauses, such as ORDER BY, outside the parentheses.</summary>
-internal sealed record Enclosed(int At, Query Query) : QueryBody(At);
+internal sealed record ParenthesizedQuery(int At, Query Query) : QueryBody(At);
 
 internal sealed record TableName(int At, string? Schema, string Name);
 

@@ -14,14 +14,14 @@ public readonly record struct StatementBounds(int Start, int End, bool IsTermina
     /// </summary>
     public static StatementBounds Of(string text, int from)
     {
-        var lexer = new Lexer(text, from) { ReadsEscapes = false };
+        var lexer = new Lexer(text, from) { DecodesNumericEscapes = false };
         for (int start = text.Length, lastEnd = from; ;)
         {
             try
             {
                 Token token = lexer.Next();
                 (start, lastEnd) = (Math.Min(start, token.At), token.End);
-                if (token is { Kind: TokenKind.End } or { Kind: TokenKind.Symbol, Text: ";" })
+                if (token is { Kind: TokenKind.EndOfInput } or { Kind: TokenKind.Symbol, Text: ";" })
                     return new StatementBounds(start, token.At, token.Kind == TokenKind.Symbol);
             }
             catch (SqlException unclosed) when (unclosed.IsUnterminated)

@@ -19,11 +19,11 @@ internal sealed class StatementParser
     {
         var parser = new StatementParser(text);
         List<Statement> statements = [];
-        while (parser._tokens.Next.Kind != TokenKind.End)
+        while (parser._tokens.Next.Kind != TokenKind.EndOfInput)
         {
             if (!parser._tokens.Is(";"))
                 statements.Add(parser._tokens.Nested(parser.Read));
-            if (!parser._tokens.Take(";") && parser._tokens.Next.Kind != TokenKind.End)
+            if (!parser._tokens.Take(";") && parser._tokens.Next.Kind != TokenKind.EndOfInput)
                 throw parser._tokens.Expected("the end of the statement");
         }
         return statements;
@@ -31,8 +31,8 @@ internal sealed class StatementParser
 
     private Statement Read()
     {
-        int at = _tokens.At;
-        if (_queries.IsQuery || _tokens.Is("(") || _tokens.Is("insert") || _tokens.Is("update") || _tokens.Is("delete"))
+        int at = _tokens.Offset;
+        if (_queries.IsAtQuery || _tokens.Is("(") || _tokens.Is("insert") || _tokens.Is("update") || _tokens.Is("delete"))
             return QueryOrChange();
         if (_tokens.Next.Kind != TokenKind.Word)
             throw _tokens.Expected("a statement");
@@ -44,7 +44,7 @@ internal sealed class StatementParser
             "begin" or "start" or "commit" or "end" or "rollback" or "abort" or "savepoint" or "release" => Transaction(word),
             "set" => Set(at),
             "reset" => new SetSetting(at, "RESET", _tokens.Take("all") ? null : SettingName(), null),
-            "show" => new ShowSetting(_tokens.At, SettingName()),
+            "show" => new ShowSetting(_tokens.Offset, SettingName()),
             "explain" => ReadExplain(),
             "copy" => ReadCopy(),
             "discard" => _tokens.Take("all") ? new DiscardAll() : SkipStatement(word),
@@ -62,50 +62,50 @@ internal sealed class StatementParser
     private Deallocate ReadDeallocate()
     {
         _tokens.Take("prepare");
-        return new Deallocate(_tokens.Take("all") ? null : _tokens.Name("a name"));
+        return new Deallocate(_tokens.Take("all") ? null : _tokens.ExpectName("a name"));
     }
 
     private NoOpStatement SkipStatement(string word)
     {
-        while (!_tokens.Is(";") && _tokens.Next.Kind != TokenKind.End)
+        while (!_tokens.Is(";") && _tokens.Next.Kind != TokenKind.EndOfInput)
             _tokens.Take();
         return new NoOpStatement(word.ToUpperInvariant());
     }
 
     private Statement QueryOrChange()
     {
-        CommonTable[] with = _queries.With();
+        CommonTable[] with = _queries.ReadWithClause();
         Change? change = _tokens.TakeAny("insert", "update", "delete") switch
         {
             "insert" => ReadInsert(),
-            "update" => new Update(Target(), Assignments(), _tokens.Take("from") ? _queries.From() : null, _queries.ReadClause("where")),
+            "update" => new Update(Target(), Assignments(), _tokens.Take("from") ? _queries.ReadFromClause() : null, _queries.ReadClause("where")),
             "delete" => new Delete(_tokens.Take("from") ? Target() : throw _tokens.Expected("FROM"),
-                _tokens.Take("using") ? _queries.From() : null, _queries.ReadClause("where")),
+                _tokens.Take("using") ? _queries.ReadFromClause() : null, _queries.ReadClause("where")),
             _ => null,
         };
         return change is null
             ? new QueryStatement(_queries.Read(with))
-            : change with { With = with, Returning = _tokens.Take("returning") ? _queries.Items() : null };
+            : change with { With = with, Returning = _tokens.Take("returning") ? _queries.ReadSelectItems() : null };
     }
 
-    private NamedSource Target() => new(_queries.Table(), _tokens.Is("set") ? null : _queries.ReadAlias());
+    private NamedSource Target() => new(_queries.ReadTableName(), _tokens.Is("set") ? null : _queries.ReadAlias());
 
     private Assignment[] Assignments()
     {
         _tokens.Expect("set");
-        return _tokens.List(() => new Assignment(_tokens.At, _tokens.Name("a column"), _queries.ReadClause("=") ?? throw _tokens.Expected("\"=\"")));
+        return _tokens.ReadList(() => new Assignment(_tokens.Offset, _tokens.ExpectName("a column"), _queries.ReadClause("=") ?? throw _tokens.Expected("\"=\"")));
     }
 
     private Insert ReadInsert()
     {
         _tokens.Expect("into");
-        var target = new NamedSource(_queries.Table(), _tokens.Take("as") ? new Alias(_tokens.Name("a name")) : null);
-        string[]? columns = _tokens.Is("select", 1) || _tokens.Is("with", 1) ? null : _tokens.Names();
+        var target = new NamedSource(_queries.ReadTableName(), _tokens.Take("as") ? new Alias(_tokens.ExpectName("a name")) : null);
+        string[]? columns = _tokens.Is("select", 1) || _tokens.Is("with", 1) ? null : _tokens.ReadOptionalColumnList();
         Query? rows = _tokens.Take("default", "values") ? null : _queries.Read();
-        int at = _tokens.At;
+        int at = _tokens.Offset;
         if (!_tokens.Take("on", "conflict"))
             return new Insert(target, columns, rows, null);
-        string[]? conflicting = _tokens.Names();
+        string[]? conflicting = _tokens.ReadOptionalColumnList();
         _tokens.Expect("do");
         if (_tokens.Take("nothing"))
             return new Insert(target, columns, rows, new OnConflict(at, conflicting, null, null));
@@ -113,24 +113,24 @@ internal sealed class StatementParser
         return new Insert(target, columns, rows, new OnConflict(at, conflicting, Assignments(), _queries.ReadClause("where")));
     }
 
-    private Control Transaction(string word)
+    private TransactionControl Transaction(string word)
     {
         _tokens.TakeAny("transaction", "work");
         if (word is "begin" or "start")
-            return new Control(TransactionStep.Begin, IsReadOnly: Mode());
+            return new TransactionControl(TransactionStep.Begin, IsReadOnly: Mode());
         if (word is "commit" or "end")
-            return new Control(TransactionStep.Commit);
+            return new TransactionControl(TransactionStep.Commit);
         if (word is "rollback" or "abort" && !_tokens.Take("to"))
-            return new Control(TransactionStep.Rollback);
+            return new TransactionControl(TransactionStep.Rollback);
         _tokens.Take("savepoint");
-        return new Control(
+        return new TransactionControl(
             word switch
             {
                 "savepoint" => TransactionStep.Savepoint,
                 "release" => TransactionStep.Release,
                 _ => TransactionStep.RollbackTo
             },
-            _tokens.Name("a savepoint"));
+            _tokens.ExpectName("a savepoint"));
     }
 
     /// <summary>
@@ -141,14 +141,14 @@ internal sealed class StatementParser
         bool? isReadOnly = null;
         while (true)
         {
-            int at = _tokens.At;
+            int at = _tokens.Offset;
             if (_tokens.Take("isolation", "level") && !_tokens.Take("read", "committed") && !_tokens.Take("read", "uncommitted"))
                 throw SqlException.NotSupported("an isolation level above READ COMMITTED", at,
                     "Read with SELECT … FOR UPDATE: COMMIT then fails if one of these rows was changed.");
             if (_tokens.Take("read"))
                 isReadOnly = (_tokens.TakeAny("only", "write") ?? throw _tokens.Expected("ONLY or WRITE")) == "only";
             _ = _tokens.Take("not", "deferrable") || _tokens.Take("deferrable") || _tokens.Take(",");
-            if (_tokens.At == at)
+            if (_tokens.Offset == at)
                 return isReadOnly;
         }
     }
@@ -161,10 +161,10 @@ internal sealed class StatementParser
             return new NoOpStatement("SET");
         bool isLocal = _tokens.TakeAny("session", "local") == "local";
         if (_tokens.Take("transaction"))
-            return new Control(TransactionStep.SetMode, IsReadOnly: Mode());
-        (int nameAt, string name) = (_tokens.At, _tokens.Take("names") ? "client_encoding" : SettingName());
+            return new TransactionControl(TransactionStep.SetMode, IsReadOnly: Mode());
+        (int nameAt, string name) = (_tokens.Offset, _tokens.Take("names") ? "client_encoding" : SettingName());
         _tokens.TakeAny("to", "=");
-        return new SetSetting(nameAt, "SET", name, _tokens.Take("default") ? null : string.Join(", ", _tokens.List(SettingValue)), isLocal);
+        return new SetSetting(nameAt, "SET", name, _tokens.Take("default") ? null : string.Join(", ", _tokens.ReadList(SettingValue)), isLocal);
     }
 
     private string SettingName()
@@ -173,12 +173,12 @@ internal sealed class StatementParser
             return "timezone";
         if (_tokens.Take("transaction", "isolation", "level"))
             return "transaction_isolation";
-        string name = _tokens.Label("the name of a setting");
-        return _tokens.Take(".") ? $"{name}.{_tokens.Label("the name of a setting")}" : name;
+        string name = _tokens.ExpectNameOrKeyword("the name of a setting");
+        return _tokens.Take(".") ? $"{name}.{_tokens.ExpectNameOrKeyword("the name of a setting")}" : name;
     }
 
     private string SettingValue() => (_tokens.TakeAny("-", "+") ?? "")
-        + (_tokens.Next.Kind is TokenKind.Text or TokenKind.Number ? _tokens.Take().Text : _tokens.Label("a value"));
+        + (_tokens.Next.Kind is TokenKind.Text or TokenKind.Number ? _tokens.Take().Text : _tokens.ExpectNameOrKeyword("a value"));
 
     private Explain ReadExplain()
     {
@@ -195,15 +195,15 @@ internal sealed class StatementParser
 
     private Copy ReadCopy()
     {
-        int at = _tokens.At;
+        int at = _tokens.Offset;
         Query? rows = _tokens.Is("(") ? _tokens.InParentheses(_queries.Read) : null;
-        TableName? table = rows is null ? _queries.Table() : null;
-        string[]? columns = rows is null ? _tokens.Names() : null;
+        TableName? table = rows is null ? _queries.ReadTableName() : null;
+        string[]? columns = rows is null ? _tokens.ReadOptionalColumnList() : null;
         bool isCopyFrom = table is not null && _tokens.Take("from");
         if (!isCopyFrom)
             _tokens.Expect("to");
         if (!_tokens.Take(isCopyFrom ? "stdin" : "stdout"))
-            throw SqlException.NotSupported("COPY with a server-side file or program", _tokens.At,
+            throw SqlException.NotSupported("COPY with a server-side file or program", _tokens.Offset,
                 "Use STDIN or STDOUT, or psql's \\copy.");
         if (!isCopyFrom && table is not null)
             rows = new Query(at, new Select(at, columns is null
@@ -219,11 +219,11 @@ internal sealed class StatementParser
     private Option[] LegacyCopyOptions()
     {
         List<Option> options = [];
-        for (int at = _tokens.At; _tokens.TakeAny("csv", "binary", "header", "delimiter", "null", "quote", "escape") is { } word; at = _tokens.At)
+        for (int at = _tokens.Offset; _tokens.TakeAny("csv", "binary", "header", "delimiter", "null", "quote", "escape") is { } word; at = _tokens.Offset)
         {
             _tokens.Take("as");
             options.Add(word is "csv" or "binary" ? new Option(at, "format", word)
-                : new Option(at, word, word == "header" ? "true" : _tokens.Text("a quoted string")));
+                : new Option(at, word, word == "header" ? "true" : _tokens.ExpectString("a quoted string")));
         }
         return [.. options];
     }

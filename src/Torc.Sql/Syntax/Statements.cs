@@ -77,16 +77,16 @@ internal enum TransactionStep
     RollbackTo,
 }
 
-internal sealed record Control(TransactionStep Step, string Savepoint = "", bool? IsReadOnly = null) : Statement;
+internal sealed record TransactionControl(TransactionStep Step, string Savepoint = "", bool? IsReadOnly = null) : Statement;
 
 /// <param name="Name">The name of the setting, or null for RESET ALL.</param>
 /// <param name="Value">The new value, or null to restore the default.</param>
-internal sealed record SetSetting(int At, string Tag, string? Name, string? Value, bool IsLocal = false) : Statement;
+internal sealed record SetSetting(int At, string CommandTag, string? Name, string? Value, bool IsLocal = false) : Statement;
 
 internal sealed record ShowSetting(int At, string Name) : Statement;
 
-/// <param name="IsHeld">Whether the cursor is declared WITH HOLD, so that it outlives the commit.</param>
-internal sealed record DeclareCursor(string Cursor, bool IsHeld, Query Query) : Statement;
+/// <param name="IsWithHold">Whether the cursor is declared WITH HOLD, so that it outlives the commit.</param>
+internal sealed record DeclareCursor(string Cursor, bool IsWithHold, Query Query) : Statement;
 
 /// <param name="IsMove">Whether this is MOVE, which skips the rows instead of returning them.</param>
 internal sealed record FetchRows(string Cursor, long Count, bool IsMove) : Statement;
@@ -100,4 +100,4 @@ internal sealed record DiscardAll : Statement;
 internal sealed record Deallocate(string? Name) : Statement;
 
 /// <summary>A statement that is accepted but has no effect, such as VACUUM, ANALYZE or UNLISTEN.</summary>
-internal sealed record NoOpStatement(string Tag) : Statement;
+internal sealed record NoOpStatement(string CommandTag) : Statement;

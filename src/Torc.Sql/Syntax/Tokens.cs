@@ -25,7 +25,7 @@ internal sealed class Tokens(string text)
 
     public Token Next => Peek(0);
 
-    public int At => Next.At;
+    public int Offset => Next.At;
 
     /// <summary>The end offset of the last consumed token.</summary>
     public int End { get; private set; }
@@ -44,7 +44,7 @@ internal sealed class Tokens(string text)
     }
 
     /// <summary>Returns the source text from an offset to the end of the last consumed token.</summary>
-    public string Since(int at) => text[at..End];
+    public string TextSince(int at) => text[at..End];
 
     /// <summary>Whether the token at the given lookahead distance is this keyword or symbol.</summary>
     public bool Is(string word, int distance = 0) => Peek(distance) is { Kind: TokenKind.Word or TokenKind.Symbol } token && token.Text == word;
@@ -83,17 +83,17 @@ internal sealed class Tokens(string text)
         }
     }
 
-    public string Name(string description) => IsName ? Take().Text : throw Expected(description);
+    public string ExpectName(string description) => IsName ? Take().Text : throw Expected(description);
 
     /// <summary>Consumes a name in a position where reserved words are also allowed.</summary>
-    public string Label(string description) => Next.Kind is TokenKind.Word or TokenKind.QuotedName ? Take().Text : throw Expected(description);
+    public string ExpectNameOrKeyword(string description) => Next.Kind is TokenKind.Word or TokenKind.QuotedName ? Take().Text : throw Expected(description);
 
-    public string Text(string description) => Next.Kind == TokenKind.Text ? Take().Text : throw Expected(description);
+    public string ExpectString(string description) => Next.Kind == TokenKind.Text ? Take().Text : throw Expected(description);
 
-    public int Integer(string description) => Next.Kind == TokenKind.Number && int.TryParse(Next.Text, out _) ? int.Parse(Take().Text) : throw Expected(description);
+    public int ExpectInteger(string description) => Next.Kind == TokenKind.Number && int.TryParse(Next.Text, out _) ? int.Parse(Take().Text) : throw Expected(description);
 
     /// <summary>Parses a comma-separated list of one or more items.</summary>
-    public T[] List<T>(Func<T> read)
+    public T[] ReadList<T>(Func<T> read)
     {
         List<T> items = [];
         do
@@ -111,12 +111,12 @@ internal sealed class Tokens(string text)
     }
 
     /// <summary>Parses a parenthesized list of column names. Returns null if no parenthesis follows.</summary>
-    public string[]? Names() => Is("(") ? InParentheses(() => List(() => Name("the name of a column"))) : null;
+    public string[]? ReadOptionalColumnList() => Is("(") ? InParentheses(() => ReadList(() => ExpectName("the name of a column"))) : null;
 
     public T Nested<T>(Func<T> read)
     {
         int depth = _depth;
-        Deepen();
+        IncreaseDepth();
         T inner = read();
         _depth = depth;
         return inner;
@@ -126,16 +126,16 @@ internal sealed class Tokens(string text)
     /// Counts one more nesting level, for when a parsed node becomes the child of a new node. The level counts until
     /// the enclosing <see cref="Nested"/> call returns.
     /// </summary>
-    public void Deepen()
+    public void IncreaseDepth()
     {
         if (++_depth > DepthMax)
-            throw new SqlException(SqlState.TooComplex, $"the statement is nested more than {DepthMax} deep", At);
+            throw new SqlException(SqlState.TooComplex, $"the statement is nested more than {DepthMax} deep", Offset);
     }
 
     public SqlException Expected(string description) =>
-        new(SqlState.Syntax, Next.Kind == TokenKind.End
+        new(SqlState.Syntax, Next.Kind == TokenKind.EndOfInput
             ? "syntax error at end of input"
-            : $"syntax error at or near {SqlException.Quote(text[At..Next.End])}", At)
+            : $"syntax error at or near {SqlException.Quote(text[Offset..Next.End])}", Offset)
         {
             Hint = $"Expected {description}."
         };

@@ -22,13 +22,13 @@ internal static class TypeNames
 
     public static TypeName Read(Tokens tokens)
     {
-        int at = tokens.At;
+        int at = tokens.Offset;
         tokens.Take("pg_catalog", ".");
         string name = tokens.Take("double", "precision") ? "float8"
             : tokens.Take("character", "varying") || tokens.Take("char", "varying") ? "varchar"
             : tokens.TakeAny("character", "char") is not null ? "bpchar"
-            : tokens.Name("a type");
-        int[] modifiers = tokens.Is("(") ? tokens.InParentheses(() => tokens.List(() => tokens.Integer("a number"))) : [];
+            : tokens.ExpectName("a type");
+        int[] modifiers = tokens.Is("(") ? tokens.InParentheses(() => tokens.ReadList(() => tokens.ExpectInteger("a number"))) : [];
         if (!tokens.Take("without", "time", "zone") && tokens.Take("with", "time", "zone"))
             name += "tz";
         return new TypeName(at, name, modifiers, tokens.Take("[", "]"));

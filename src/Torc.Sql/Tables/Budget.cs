@@ -19,19 +19,19 @@ internal sealed class Budget(ISqlHost host, long timeoutMs)
     public long BytesLeft => host.Limits.MemoryBytesMax - _heldBytes - _othersBytes;
 
     /// <summary>The memory that the statement holds while it waits for its client.</summary>
-    public long PausedBytes => _heldBytes + _replyBytes;
+    public long BytesWhilePaused => _heldBytes + _replyBytes;
 
     /// <summary>Restarts the timeout after a wait for the client, because that wait does not count.</summary>
-    public void Resume() => _startMicros = host.MonotonicMicros;
+    public void RestartTimeout() => _startMicros = host.MonotonicMicros;
 
     /// <summary>
     /// Sets the memory of the session's other paused results (open cursors and portals), which share this statement's
     /// limit.
     /// </summary>
-    public void ShareWith(long othersBytes) => _othersBytes = othersBytes;
+    public void SetOtherResultsBytes(long othersBytes) => _othersBytes = othersBytes;
 
     /// <summary>Throws if the statement was canceled or has timed out.</summary>
-    public void Check()
+    public void CheckTimeout()
     {
         if (host.IsCancelled)
             throw new SqlException(SqlState.Cancelled, "canceling statement due to user request");
@@ -51,7 +51,7 @@ internal sealed class Budget(ISqlHost host, long timeoutMs)
             };
     }
 
-    public void Hold(long bytes)
+    public void ChargeMemory(long bytes)
     {
         if ((_heldBytes += bytes) > host.Limits.MemoryBytesMax)
             throw new SqlException(SqlState.OutOfMemory,
@@ -59,25 +59,25 @@ internal sealed class Budget(ISqlHost host, long timeoutMs)
             {
                 Hint = "Narrow the query with WHERE or LIMIT, or select fewer columns.",
             };
-        CheckShared();
+        CheckSharedMemoryLimit();
     }
 
     /// <summary>
     /// Records the size of a reply from the store, of which a scan holds one at a time. Replies have their own size
     /// limit, so they count only toward the total of several paused results (open cursors and portals).
     /// </summary>
-    public void HoldReply(long bytes)
+    public void ChargeReplyMemory(long bytes)
     {
         _replyBytes = Math.Max(_replyBytes, bytes);
-        CheckShared();
+        CheckSharedMemoryLimit();
     }
 
     /// <summary>Records that the statement has released all rows that it held.</summary>
-    public void Release() => _heldBytes = 0;
+    public void ReleaseMemory() => _heldBytes = 0;
 
-    public void CheckShared()
+    public void CheckSharedMemoryLimit()
     {
-        if (_othersBytes > 0 && PausedBytes > 0 && _othersBytes + PausedBytes > host.Limits.MemoryBytesMax)
+        if (_othersBytes > 0 && BytesWhilePaused > 0 && _othersBytes + BytesWhilePaused > host.Limits.MemoryBytesMax)
             throw new SqlException(SqlState.OutOfMemory,
                 $"the open cursors of this connection hold more than {host.Limits.MemoryBytesMax} bytes of rows "
                     + "(sql-memory-max)")

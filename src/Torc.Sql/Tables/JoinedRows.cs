@@ -20,7 +20,7 @@ internal interface IRowSource
     int Width { get; }
 
     /// <summary>The estimated number of rows. Reading this property may send a request to the store.</summary>
-    double Rows { get; }
+    double EstimatedRows { get; }
 
     Lookup LookupBy(int[] columns);
 
@@ -38,7 +38,7 @@ internal sealed class JoinedRows(IRowSource source, Budget budget, Func<bool> is
     /// <summary>The cost of one request to the store, expressed as a number of scanned rows.</summary>
     private const double RequestCost = 500;
 
-    private const double SmallRowsMax = 20_000, UnknownRows = 1_000;
+    private const double SmallTableRowsMax = 20_000, DefaultRowEstimate = 1_000;
     private const int BytesPerRow = 100;
 
     private readonly Dictionary<string, Dictionary<byte[], List<ReadOnlyMemory<byte>>>> _hashed = [];
@@ -56,12 +56,12 @@ internal sealed class JoinedRows(IRowSource source, Budget budget, Func<bool> is
     /// </summary>
     public (double Cost, double Rows) Estimate(int[] columns)
     {
-        double rows = Math.Max(isOnlyTable() ? UnknownRows : source.Rows, 1);
+        double rows = Math.Max(isOnlyTable() ? DefaultRowEstimate : source.EstimatedRows, 1);
         if (columns.Length == 0)
             return (rows + 1, rows);
         Lookup lookup = source.LookupBy(columns);
         double found = lookup == Lookup.Key ? 1 : Math.Sqrt(rows) / 4;
-        return (rows <= SmallRowsMax ? 1 + (rows / SmallRowsMax) : lookup == Lookup.Scan ? rows / 10 : RequestCost + found, Math.Max(found, 1));
+        return (rows <= SmallTableRowsMax ? 1 + (rows / SmallTableRowsMax) : lookup == Lookup.Scan ? rows / 10 : RequestCost + found, Math.Max(found, 1));
     }
 
     public IEnumerable<ReadOnlyMemory<byte>> Read(int[] columns, byte[][] values)
@@ -75,17 +75,17 @@ internal sealed class JoinedRows(IRowSource source, Budget budget, Func<bool> is
             _last = (columns, GetHashTable(columns));
         _key.Clear();
         foreach (byte[] value in values)
-            AddToKey(Cell.At(value));
+            AddToKey(Cell.Decode(value));
         return _last.Value.Rows.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(_key.Written, out List<ReadOnlyMemory<byte>>? rows) ? rows : [];
     }
 
     private bool ShouldQueryStore(int[] columns) => ++_reads == 1
         || (columns.Length > 0 && source.LookupBy(columns) != Lookup.Scan
-            && (_reads * RequestCost < source.Rows || source.Rows * 2 * BytesPerRow > budget.BytesLeft));
+            && (_reads * RequestCost < source.EstimatedRows || source.EstimatedRows * 2 * BytesPerRow > budget.BytesLeft));
 
     private ReadOnlyMemory<byte> ChargeToBudget(ReadOnlyMemory<byte> buffer)
     {
-        budget.Hold(buffer.Length);
+        budget.ChargeMemory(buffer.Length);
         return buffer;
     }
 
@@ -104,7 +104,7 @@ internal sealed class JoinedRows(IRowSource source, Budget budget, Func<bool> is
         Dictionary<byte[], List<ReadOnlyMemory<byte>>> hashed = _hashed[name] = new(BytesComparer.Instance);
         foreach (ReadOnlyMemory<byte> buffer in _buffers!)
         {
-            budget.Check();
+            budget.CheckTimeout();
             for (var cells = new ByteReader(buffer.Span); cells.Remaining > 0;)
             {
                 int start = buffer.Length - cells.Remaining;
@@ -113,11 +113,11 @@ internal sealed class JoinedRows(IRowSource source, Budget budget, Func<bool> is
                 ReadOnlyMemory<byte> row = buffer[start..^cells.Remaining];
                 _key.Clear();
                 foreach (int column in columns)
-                    AddToKey(Cell.At(row.Span, column));
+                    AddToKey(Cell.Decode(row.Span, column));
                 if (!hashed.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(_key.Written, out List<ReadOnlyMemory<byte>>? rows))
                     hashed[_key.Written.ToArray()] = rows = new(1);
                 rows.Add(row);
-                budget.Hold(rows.Count == 1 ? BytesPerRow + _key.Length : BytesPerRow / 4);
+                budget.ChargeMemory(rows.Count == 1 ? BytesPerRow + _key.Length : BytesPerRow / 4);
             }
         }
         return hashed;

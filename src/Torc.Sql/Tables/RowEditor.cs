@@ -45,7 +45,7 @@ internal static partial class RowEditor
     public static void Check(Table table, TableColumn column, object? value)
     {
         if (value is null && column.IsNotNull)
-            throw new SqlException(SqlState.NotNull,
+            throw new SqlException(SqlState.NotNullViolation,
                 $"null value in column {SqlException.Quote(column.Name)} of relation {SqlException.Quote(table.Name)} "
                 + "violates not-null constraint");
         SqlType item = column.Type.Element ?? column.Type;
@@ -55,7 +55,7 @@ internal static partial class RowEditor
             throw new SqlException(SqlState.TooLong, $"value too long for type {item}");
         }
         if (value is not null && column.Type.IsTime)
-            Times.Checked((long)value);
+            Times.CheckRange((long)value);
         bool isInfinite = value is double real ? double.IsInfinity(real)
             : value is not null && column.Type.Family == Family.Numeric && Decimals.IsInfinite(value);
         if (isInfinite && table.Kind != DocumentKind.Hash)
@@ -135,9 +135,9 @@ internal static partial class RowEditor
         {
             _ when isIso => Times.FormatIso((long)value, type),
             Family.Date or Family.Timestamp => ((decimal)(long)value / Times.Second).ToString(CultureInfo.InvariantCulture),
-            _ when StoredForm.Differs(type) => StoredForm.Write((string)value, type, out isString),
-            Family.Boolean => JsonValues.Of(value, type),
-            Family.Real => Numbers.Real(value).ToString("R", CultureInfo.InvariantCulture).Replace("Infinity", "inf", StringComparison.Ordinal),
+            _ when StoredForm.NeedsConversion(type) => StoredForm.Write((string)value, type, out isString),
+            Family.Boolean => JsonValues.ToJson(value, type),
+            Family.Real => Numbers.ToDouble(value).ToString("R", CultureInfo.InvariantCulture).Replace("Infinity", "inf", StringComparison.Ordinal),
             Family.Integer or Family.Numeric => Numbers.Format(value, type).Replace("Infinity", "inf", StringComparison.Ordinal),
             _ => (string)value,
         };

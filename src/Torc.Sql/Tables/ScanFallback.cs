@@ -20,7 +20,7 @@ internal sealed class ScanFallback(RowScan scan)
     /// <summary>
     /// The columns that shards return after the key: a JSON document, or the needed fields of a hash.
     /// </summary>
-    private readonly RowColumn[] _stored = scan.Kind != DocumentKind.Hash ? [WholeDocument] :
+    private readonly RowColumn[] _stored = scan.KeyType != DocumentKind.Hash ? [WholeDocument] :
     [
         .. scan.Columns.Where(static column => column.Origin is Origin.Field or Origin.Document)
             .Select(static column => new RowColumn(column.Origin, ReadType.Text, column.Path)).Distinct(),
@@ -47,16 +47,16 @@ internal sealed class ScanFallback(RowScan scan)
 
     public static bool IsNeeded(RowScan scan) =>
         scan.Columns.Any(column => column.ReadType == ReadType.Decimal || IsChecked(scan, column))
-        || scan.Aggregates.Any(sum => sum.AggregateKind == AggregateKind.Sum && scan.Columns[sum.Column].ReadType == ReadType.Real);
+        || scan.Aggregates.Any(aggregate => aggregate.AggregateKind == AggregateKind.Sum && scan.Columns[aggregate.Column].ReadType == ReadType.Real);
 
-    public ReadOnlyMemory<byte> Finish(ReadOnlySpan<byte> rows)
+    public ReadOnlyMemory<byte> ScanReply(ReadOnlySpan<byte> rows)
     {
         List<(byte[] Key, byte[] Document)> documents = [];
         for (var cells = new ByteReader(rows); cells.Remaining > 0;)
         {
             byte[] key = Cell.Read(ref cells).Bytes.ToArray();
             documents.Add(
-                (key, scan.Kind == DocumentKind.Hash ? ReadHash(ref cells) : Cell.Read(ref cells).Bytes.ToArray()));
+                (key, scan.KeyType == DocumentKind.Hash ? ReadHash(ref cells) : Cell.Read(ref cells).Bytes.ToArray()));
         }
         return TableReader.ScanLocally(scan, documents);
     }
@@ -68,14 +68,14 @@ internal sealed class ScanFallback(RowScan scan)
     private static bool IsChecked(RowScan scan, RowColumn column) =>
         scan.Checks != TypeChecks.None && column.Origin == Origin.Field
         && (column.ReadType is not (ReadType.Text or ReadType.Json or ReadType.Bytes)
-            || (scan.Kind != DocumentKind.Hash && scan.Checks.HasFlag(TypeChecks.ForChange)));
+            || (scan.KeyType != DocumentKind.Hash && scan.Checks.HasFlag(TypeChecks.ForWrite)));
 
     /// <summary>
     /// Whether older shards may filter on a column. They silently skip a value of the wrong type, which must be an
     /// error if the column's type was inferred, or if the rows affect the outcome for other rows, as in NOT IN.
     /// </summary>
     private bool ShardsCanFilter(RowColumn column) => column.ReadType != ReadType.Decimal
-        && (!IsChecked(scan, column) || (scan.Checks & (TypeChecks.Guessed | TypeChecks.Deciding)) == 0);
+        && (!IsChecked(scan, column) || (scan.Checks & (TypeChecks.InferredTypes | TypeChecks.StrictFilters)) == 0);
 
     private byte[] ReadHash(ref ByteReader cells)
     {

@@ -26,7 +26,7 @@ internal sealed class Schema(ISqlHost host, Store store)
     /// <summary>The tables that are backed by an index and that the user may read.</summary>
     public IReadOnlyList<Table> Tables => _indexed ?? Load();
 
-    public int Partitions
+    public int PartitionCount
     {
         get
         {
@@ -66,7 +66,7 @@ internal sealed class Schema(ISqlHost host, Store store)
     /// </summary>
     public IEnumerable<ReadOnlyMemory<byte>> Scan(IndexDefinition? index, byte[] prefix, RowScan scan, Budget budget, Action<long> onRead)
     {
-        for (int first = 0, end = Partitions, range = end; first < end;)
+        for (int first = 0, end = PartitionCount, range = end; first < end;)
         {
             range = Math.Min(range, end - first);
             RowScan sent = scan with { BytesMax = range == 1 ? PartitionBytesMax : ReplyBytesMax };
@@ -84,7 +84,7 @@ internal sealed class Schema(ISqlHost host, Store store)
             long read = partials.Sum(static partial => partial.Read);
             onRead(read);
             budget.CountRows(read);
-            budget.HoldReply(partials.Sum(static partial => (long)partial.Rows.Length));
+            budget.ChargeReplyMemory(partials.Sum(static partial => (long)partial.Rows.Length));
             foreach ((_, ReadOnlyMemory<byte> rows) in partials)
                 yield return rows;
         }
@@ -95,7 +95,7 @@ internal sealed class Schema(ISqlHost host, Store store)
         byte[] prefix = TableNames.PrefixOf(name);
         try
         {
-            return Sample.InferTable(name, prefix, Scan(null, prefix, Sample.Scan, budget, static _ => { }))
+            return SchemaInference.InferTable(name, prefix, Scan(null, prefix, SchemaInference.SampleScan, budget, static _ => { }))
                 ?? SeriesRows.InferTable(name, prefix, store);
         }
         catch (SqlException denied) when (denied.Code == SqlState.NoPrivilege)
@@ -117,14 +117,14 @@ internal sealed class Schema(ISqlHost host, Store store)
         // The reply has the partition count, then the ID and definition of each index, and finally a flag that says
         // whether all nodes are recent enough to support type checks.
         IReadOnlyList<RespValue> reply = store.Call("TORC.ROWS", Store.Utf8("INDEXES")).Items;
-        Partitions = (int)reply[0].Integer;
-        store.HasLevel7 = reply[^1].Integer != 0;
+        PartitionCount = (int)reply[0].Integer;
+        store.SupportsTypeChecks = reply[^1].Integer != 0;
         _decoded = reply.Skip(1).SkipLast(1).Chunk(2).ToDictionary(
             static index => (index[0].Integer, index[1].Bytes.Length),
             index => _decoded.GetValueOrDefault((index[0].Integer, index[1].Bytes.Length))
                 ?? Table.Of(IndexDefinition.Decode(index[1].Bytes.Span)!, index[0].Integer));
         foreach (Table table in _decoded.Values)
-            table.HasOldReaders = !store.HasLevel7;
+            table.MayBeReadByOldRelease = !store.SupportsTypeChecks;
         return _indexed = [.. _decoded.Values];
     }
 }

@@ -28,13 +28,13 @@ internal sealed class SeriesRows(Table table, RowScan scan, Store store, Budget 
     public static Table? InferTable(string name, byte[] prefix, Store store)
     {
         byte[] exactKey = Store.Utf8(name);
-        RespValue[] candidates = List(store, prefix.Length < exactKey.Length ? prefix : exactKey), exact = Array.FindAll(candidates, series => KeyOf(series).SequenceEqual(exactKey));
+        RespValue[] candidates = ListSeries(store, prefix.Length < exactKey.Length ? prefix : exactKey), exact = Array.FindAll(candidates, series => KeyOf(series).SequenceEqual(exactKey));
         RespValue[] all = exact.Length > 0 ? exact : Array.FindAll(candidates, series => KeyOf(series).StartsWith(prefix));
         string[] labels = [.. all.SelectMany(static series => series.Items[1].Items).CountBy(static label => label.Items[0].Text)
             .OrderByDescending(static label => label.Value).Take(IndexDefinition.FieldsMax).Select(static label => label.Key).Order(StringComparer.Ordinal)];
         return all.Length == 0 ? null : Table.OfSeries(name, exact.Length > 0 ? exactKey : prefix, exact.Length > 0 ? SeriesScope.One : SeriesScope.Prefix,
             [Key, Time, Value, .. labels.Select(label => TableColumn.Of(
-                label is "key" or "time" or "value" ? Renamed(label, labels) : label,
+                label is "key" or "time" or "value" ? UniqueColumnName(label, labels) : label,
                 SqlType.Text, Origin.Field, LabelPrefix + label))]);
     }
 
@@ -42,14 +42,14 @@ internal sealed class SeriesRows(Table table, RowScan scan, Store store, Budget 
     public IEnumerable<ReadOnlyMemory<byte>> Read(Action<long> onRead)
     {
         (long from, long to) = Range();
-        bool pushesLimit = scan is { Order: [var order], Aggregates: [] } && Is(order.Column, Time)
-            && !scan.Filters.Any(filter => Is(filter.Column, Value) || (Is(filter.Column, Time) && filter.Comparison is Comparison.In or Comparison.NotIn));
+        bool pushesLimit = scan is { Order: [var order], Aggregates: [] } && IsColumn(order.Column, Time)
+            && !scan.Filters.Any(filter => IsColumn(filter.Column, Value) || (IsColumn(filter.Column, Time) && filter.Comparison is Comparison.In or Comparison.NotIn));
         bool isBackwards = pushesLimit && scan.Order[0].IsDescending;
-        foreach (RespValue series in List(store, table.Prefix)
+        foreach (RespValue series in ListSeries(store, table.Prefix)
             .Where(series => table.Series == SeriesScope.Prefix || KeyOf(series).Length == table.Prefix.Length))
         {
             byte[][] cells = [.. scan.Columns.Select(column => CellOf(series, column))];
-            bool isChosen = scan.Filters.All(filter => Is(filter.Column, Time) || Is(filter.Column, Value) || filter.Accepts(Cell.At(cells[filter.Column])));
+            bool isChosen = scan.Filters.All(filter => IsColumn(filter.Column, Time) || IsColumn(filter.Column, Value) || filter.Accepts(Cell.Decode(cells[filter.Column])));
             for ((long first, long last, long left) = (from, to, pushesLimit ? scan.Limit : long.MaxValue); isChosen && first <= last && left > 0;)
             {
                 long wanted = Math.Min(left, SamplesPerBatch);
@@ -65,16 +65,16 @@ internal sealed class SeriesRows(Table table, RowScan scan, Store store, Budget 
         }
     }
 
-    private static string Renamed(string name, string[] labels) => labels.Contains(name) ? Renamed(name + "_label", labels) : name;
+    private static string UniqueColumnName(string name, string[] labels) => labels.Contains(name) ? UniqueColumnName(name + "_label", labels) : name;
 
     /// <summary>
     /// Lists the series with a prefix. Each item consists of a key and its (name, value) label pairs.
     /// </summary>
-    private static RespValue[] List(Store store, byte[] prefix) => [.. store.Call("TORC.ROWS", Store.Utf8("SERIES"), prefix).Items];
+    private static RespValue[] ListSeries(Store store, byte[] prefix) => [.. store.Call("TORC.ROWS", Store.Utf8("SERIES"), prefix).Items];
 
     private static ReadOnlySpan<byte> KeyOf(RespValue series) => series.Items[0].Bytes.Span;
 
-    private bool Is(int index, TableColumn column) => scan.Columns[index] == column.Source;
+    private bool IsColumn(int index, TableColumn column) => scan.Columns[index] == column.Source;
 
     /// <summary>Returns the cell (encoded value) of a key or label column, and a null cell for other columns.</summary>
     private byte[] CellOf(RespValue series, RowColumn column) => (column == Key.Source
@@ -89,10 +89,10 @@ internal sealed class SeriesRows(Table table, RowScan scan, Store store, Budget 
     private (long From, long To) Range()
     {
         (long from, long to) = (0, LastMs);
-        foreach (RowFilter filter in scan.Filters.Where(filter => Is(filter.Column, Time) && filter.Values.Length > 0))
+        foreach (RowFilter filter in scan.Filters.Where(filter => IsColumn(filter.Column, Time) && filter.Values.Length > 0))
         {
             static long MsOf(byte[] bound, long offsetMicros) => Times.Floor(
-                Math.Clamp(Cell.At(bound).Integer, -MicrosPerMs, (LastMs + 1) * MicrosPerMs) + offsetMicros,
+                Math.Clamp(Cell.Decode(bound).Integer, -MicrosPerMs, (LastMs + 1) * MicrosPerMs) + offsetMicros,
                 MicrosPerMs) / MicrosPerMs;
             if (filter.Comparison is Comparison.In or Comparison.Greater or Comparison.GreaterOrEqual)
                 from = Math.Max(from, MsOf(filter.Values[0], filter.Comparison == Comparison.Greater ? 0 : -1) + 1);
@@ -107,14 +107,14 @@ internal sealed class SeriesRows(Table table, RowScan scan, Store store, Budget 
     /// </summary>
     private IReadOnlyList<RespValue> Fetch(RespValue series, bool isBackwards, long from, long to, long count)
     {
-        budget.Check();
+        budget.CheckTimeout();
         store.Add(isBackwards ? "TS.REVRANGE" : "TS.RANGE", KeyOf(series).ToArray(),
             Store.Utf8($"{from}"), Store.Utf8($"{to}"), Store.Utf8("COUNT"), Store.Utf8($"{count}"));
         RespValue reply = store.Send()[0];
         return reply.IsError && (reply.Text.StartsWith("WRONGTYPE", StringComparison.Ordinal)
             || reply.Text.EndsWith("key does not exist", StringComparison.Ordinal))
             ? []
-            : Store.Checked(reply).Items;
+            : Store.ThrowIfError(reply).Items;
     }
 
     private byte[] ApplyScan(byte[][] cells, IReadOnlyList<RespValue> samples)
@@ -127,7 +127,7 @@ internal sealed class SeriesRows(Table table, RowScan scan, Store store, Budget 
             for (int index = 0; index < cells.Length; index++)
             {
                 processor.Add(index == time ? Cell.Of(sample.Items[0].Integer * MicrosPerMs)
-                    : index == value && RespDouble.TryParse(sample.Items[1].Bytes.Span, out double number) ? Cell.Of(number) : Cell.At(cells[index]));
+                    : index == value && RespDouble.TryParse(sample.Items[1].Bytes.Span, out double number) ? Cell.Of(number) : Cell.Decode(cells[index]));
             }
             processor.EndRow();
         }

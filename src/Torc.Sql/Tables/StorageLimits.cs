@@ -17,13 +17,13 @@ internal static class StorageLimits
     public static object? Normalize(Table table, TableColumn column, object? value)
     {
         if (value is null || (column.Type.Element ?? column.Type).Family != Family.Interval
-            || !(table.HasOldReaders || column.IsIndexedAsNumber))
+            || !(table.MayBeReadByOldRelease || column.IsIndexedAsNumber))
         {
             return value;
         }
         object? AsNumber(object? item) => item is null ? null
-            : Interval.Of(item) is { Months: 0 } interval && interval.Length == (long)interval.Length
-                ? Interval.OfMicros(interval.Length).Value
+            : Interval.Of(item) is { Months: 0 } interval && interval.TotalMicros == (long)interval.TotalMicros
+                ? Interval.OfMicros(interval.TotalMicros).Encoded
                 : throw UnsupportedInterval(table, column, item);
         return column.Type.Element is null
             ? AsNumber(value)
@@ -56,7 +56,7 @@ internal static class StorageLimits
         SqlException.NotSupported(
             $"storing the interval {SqlException.Quote(TextForm.Format(interval, SqlType.Interval))} "
                 + $"in column {SqlException.Quote(column.Name)}",
-            hint: table.HasOldReaders
+            hint: table.MayBeReadByOldRelease
                 ? "Months and years need cluster level 7. Finish the upgrade, or give the interval in days."
                 : "An earlier release declared this column, which cannot hold months or years. "
                     + "Remove the declaration with FT.DROPINDEX, and run CREATE TABLE again.");
@@ -77,7 +77,7 @@ internal static class StorageLimits
         if (long.TryParse(number, CultureInfo.InvariantCulture, out _)
             || ulong.TryParse(number, CultureInfo.InvariantCulture, out _))
             return false;
-        BigDecimal kept = Decimals.Of(Numbers.Real(number).ToString("R", CultureInfo.InvariantCulture));
+        BigDecimal kept = Decimals.Of(Numbers.ToDouble(number).ToString("R", CultureInfo.InvariantCulture));
         return (kept - Decimals.Of(number)).Sign != 0;
     }
 }

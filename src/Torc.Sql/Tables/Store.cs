@@ -12,11 +12,11 @@ namespace Torc.Sql.Tables;
 /// The encoded <see cref="Document"/>, or null if there is none. A hash's fields are sorted.
 /// </param>
 /// <param name="IsWrongType">Whether the key holds a value of a different type.</param>
-internal readonly record struct Stored(byte[]? Bytes, bool IsWrongType = false)
+internal readonly record struct StoredDocument(byte[]? Bytes, bool IsWrongType = false)
 {
     public static Document View(DocumentKind kind, byte[] bytes) => kind == DocumentKind.Hash ? Document.OfPairs(bytes) : Document.OfJson(bytes);
 
-    public bool Is(byte[]? other) => !IsWrongType && (Bytes is null ? other is null : other is not null && Bytes.AsSpan().SequenceEqual(other));
+    public bool HasContent(byte[]? other) => !IsWrongType && (Bytes is null ? other is null : other is not null && Bytes.AsSpan().SequenceEqual(other));
 }
 
 /// <summary>
@@ -25,7 +25,7 @@ internal readonly record struct Stored(byte[]? Bytes, bool IsWrongType = false)
 /// </summary>
 internal sealed class Store(ISqlHost host)
 {
-    private const int KeptBytesMax = 64 << 10;
+    private const int RetainedBufferBytesMax = 64 << 10;
 
     private readonly ByteWriter _commands = new();
     private int _count;
@@ -34,11 +34,11 @@ internal sealed class Store(ISqlHost host)
     /// Whether the cluster is at feature level 7, at which all shards support decimals and type checks. The schema sets
     /// this for each statement.
     /// </summary>
-    public bool HasLevel7 { get; set; }
+    public bool SupportsTypeChecks { get; set; }
 
     public static byte[] Utf8(string text) => Encoding.UTF8.GetBytes(text);
 
-    public static RespValue Checked(RespValue reply) => !reply.IsError ? reply : throw ErrorOf(reply.Text);
+    public static RespValue ThrowIfError(RespValue reply) => !reply.IsError ? reply : throw ErrorOf(reply.Text);
 
     public static SqlException ErrorOf(string error) => new(
         SqlState.OfStoreError(error)
@@ -55,13 +55,13 @@ internal sealed class Store(ISqlHost host)
             + "or declare a table in which the column is text.",
     };
 
-    public static Stored DocumentOf(RespValue reply)
+    public static StoredDocument DocumentOf(RespValue reply)
     {
         if (reply.IsError && reply.Text.StartsWith("WRONGTYPE", StringComparison.Ordinal))
-            return new Stored(null, IsWrongType: true);
-        if (Checked(reply).Kind != RespKind.Array)
-            return new Stored(reply.IsNull ? null : reply.Bytes.ToArray());
-        return new Stored(reply.Items.Count == 0 ? null : HashFields.Write(HashFields.Of(
+            return new StoredDocument(null, IsWrongType: true);
+        if (ThrowIfError(reply).Kind != RespKind.Array)
+            return new StoredDocument(reply.IsNull ? null : reply.Bytes.ToArray());
+        return new StoredDocument(reply.Items.Count == 0 ? null : HashFields.Write(HashFields.Of(
             reply.Items.Chunk(2).Select(static pair => (pair[0].Bytes.ToArray(), pair[1].Bytes.ToArray())))));
     }
 
@@ -87,14 +87,14 @@ internal sealed class Store(ISqlHost host)
         finally
         {
             _count = 0;
-            _commands.ClearAndKeep(KeptBytesMax);
+            _commands.ClearAndTrim(RetainedBufferBytesMax);
         }
     }
 
     public RespValue Call(string command, params IEnumerable<byte[]> arguments)
     {
         Add(command, arguments);
-        return Checked(Send()[0]);
+        return ThrowIfError(Send()[0]);
     }
 
     /// <summary>
@@ -125,22 +125,22 @@ internal sealed class Store(ISqlHost host)
     public List<(long Read, ReadOnlyMemory<byte> Rows)>? Scan(IndexDefinition? index, byte[] prefix, RowScan scan, int first, int count, Budget budget)
     {
         // Shards of an older release cannot run every scan, so this node does the rest of the work on their rows.
-        if (!HasLevel7 && ScanFallback.IsNeeded(scan))
+        if (!SupportsTypeChecks && ScanFallback.IsNeeded(scan))
         {
             var fallback = new ScanFallback(scan);
             return Scan(index, prefix, fallback.ShardScan, first, count, budget)?
-                .ConvertAll(partial => (partial.Read, fallback.Finish(partial.Rows.Span)));
+                .ConvertAll(partial => (partial.Read, fallback.ScanReply(partial.Rows.Span)));
         }
-        scan = HasLevel7 ? scan : scan with { Checks = TypeChecks.None };
-        budget.Check();
+        scan = SupportsTypeChecks ? scan : scan with { Checks = TypeChecks.None };
+        budget.CheckTimeout();
         Add("TORC.ROWS", Utf8(index is null ? "PREFIX" : "INDEX"), index is null ? prefix : Utf8(index.Name),
             scan.Encode(), Utf8($"{first}"), Utf8($"{count}"), Utf8($"{budget.MsLeft + 1}"));
         RespValue reply = Send()[0];
-        budget.Check();
+        budget.CheckTimeout();
         if (reply.IsError && reply.Text == RowScan.TooLargeError)
             return null;
         if (reply.IsError && reply.Text.StartsWith(TypeMismatches.ErrorStart, StringComparison.Ordinal))
             throw TypeMismatch(reply.Text);
-        return [.. Checked(reply).Items.Select(static partial => (new ByteReader(partial.Bytes.Span).ReadInt64(), partial.Bytes[sizeof(long)..]))];
+        return [.. ThrowIfError(reply).Items.Select(static partial => (new ByteReader(partial.Bytes.Span).ReadInt64(), partial.Bytes[sizeof(long)..]))];
     }
 }

@@ -27,7 +27,7 @@ internal sealed record TableColumn(string Name, SqlType Type, RowColumn Source)
     /// <summary>Whether the sampled values were all integers, or all padded to the same scale, as prices are.</summary>
     public bool HasFixedFormat { get; init; }
 
-    public bool IsKey => Source.Origin == Origin.Key;
+    public bool IsKey => Source.Origin == Origin.KeyWithoutPrefix;
 
     public bool IsNotNull => IsKey || Declaration is { IsNotNull: true };
 
@@ -74,14 +74,14 @@ internal sealed class Table
     public Table(string name, byte[] prefix, DocumentKind kind, IReadOnlyList<TableColumn> fields)
     {
         (Name, Prefix, Kind) = (name, prefix, kind);
-        IsDeclared = fields.Any(static column => column.Declaration is not null);
+        IsFromCreateTable = fields.Any(static column => column.Declaration is not null);
         HasIntervals = fields.Any(static column => (column.Type.Element ?? column.Type).Family == Family.Interval);
         List<TableColumn> columns = [.. fields];
         if (!columns.Exists(static column => column.IsKey))
             columns.Insert(0, TableColumn.Of(
-                columns.Exists(static column => column.Name == "key") ? "_key" : "key", SqlType.Text, Origin.Key) with
+                columns.Exists(static column => column.Name == "key") ? "_key" : "key", SqlType.Text, Origin.KeyWithoutPrefix) with
             {
-                IsHidden = IsDeclared
+                IsHidden = IsFromCreateTable
             });
         if (!columns.Exists(static column => column.Name == DocumentColumn || column.Source.Origin == Origin.Document))
             columns.Add(TableColumn.Of(DocumentColumn, SqlType.Jsonb, Origin.Document) with { IsHidden = true });
@@ -108,7 +108,7 @@ internal sealed class Table
 
     public TableColumn Key { get; }
 
-    public bool IsDeclared { get; }
+    public bool IsFromCreateTable { get; }
 
     public bool HasIntervals { get; }
 
@@ -125,7 +125,7 @@ internal sealed class Table
     /// <summary>
     /// Whether the cluster's feature level is below 7, so that nodes of an earlier release may read the rows.
     /// </summary>
-    public bool HasOldReaders { get; set; }
+    public bool MayBeReadByOldRelease { get; set; }
 
     /// <summary>The index that scans use, or null if they must read all keys with the prefix.</summary>
     public IndexDefinition? StoredIndex => IsUncommitted ? null : Index;
@@ -133,11 +133,11 @@ internal sealed class Table
     public long Oid { get; private init; }
 
     /// <summary>The key of the counter that generates the values of a serial column.</summary>
-    public byte[] Counter => [.. Prefix, .. "#serial"u8];
+    public byte[] SerialCounterKey => [.. Prefix, .. "#serial"u8];
 
     /// <param name="indexId">The unique ID that the index received when it was created. It is never reused.</param>
     public static Table Of(IndexDefinition index, long indexId, bool isUncommitted = false) =>
-        new(index.Name, index.Prefixes is [var only] ? only : [], index.On, ColumnsOf(index))
+        new(index.Name, index.Prefixes is [var only] ? only : [], index.KeyType, ColumnsOf(index))
         {
             Index = index,
             Oid = FirstOid + (indexId * OidsPerTable),
@@ -148,16 +148,16 @@ internal sealed class Table
     public Table Altered(IndexDefinition index)
     {
         Table altered = Of(index, (Oid - FirstOid) / OidsPerTable, IsUncommitted);
-        altered.HasOldReaders = HasOldReaders;
+        altered.MayBeReadByOldRelease = MayBeReadByOldRelease;
         return altered;
     }
 
     public static Table OfSeries(string name, byte[] prefix, SeriesScope series, IReadOnlyList<TableColumn> columns) => new(name, prefix, series, columns);
 
-    public TableColumn Find(string column, int at) => Columns.FirstOrDefault(candidate => candidate.Name == column)
+    public TableColumn FindColumn(string column, int at) => Columns.FirstOrDefault(candidate => candidate.Name == column)
         ?? throw new SqlException(SqlState.NoColumn, $"column {SqlException.Quote(column)} of relation {SqlException.Quote(Name)} does not exist", at);
 
-    public bool Covers(ReadOnlySpan<byte> key) => Index?.Covers(key) ?? key.StartsWith(Prefix);
+    public bool IncludesKey(ReadOnlySpan<byte> key) => Index?.Covers(key) ?? key.StartsWith(Prefix);
 
     /// <summary>Whether a key can be a row of both tables.</summary>
     public bool Overlaps(Table other) => Prefix.StartsWith(other.Prefix) || other.Prefix.StartsWith(Prefix);
@@ -180,9 +180,9 @@ internal sealed class Table
     {
         try
         {
-            if (field.Declaration is { } text && DefinitionParser.Parse(text) is var declared)
+            if (field.SqlDeclaration is { } text && DefinitionParser.Parse(text) is var declared)
                 return TableColumn.Of(field.Name, SqlType.Of(declared.Type),
-                    declared.IsKey ? Origin.Key : Origin.Field, declared.IsKey ? "" : field.Path.Text) with
+                    declared.IsKey ? Origin.KeyWithoutPrefix : Origin.Field, declared.IsKey ? "" : field.Path.Text) with
                 {
                     Declaration = declared
                 };

@@ -15,7 +15,7 @@ internal sealed record Condition(TableColumn Column, Comparison Comparison, IRea
 /// </summary>
 internal sealed class TableReader(Table table, Schema schema, Store store, Transaction transaction, Budget budget) : IRowSource
 {
-    private const int KeysPerBatch = 500, EntryOverheadBytes = 100, SamplesAssumed = 1_000_000;
+    private const int KeysPerBatch = 500, EntryOverheadBytes = 100, SeriesRowEstimate = 1_000_000;
 
     /// <summary>Row estimates count the rows in one out of this many partitions.</summary>
     private const int EstimateDivisor = 32;
@@ -24,7 +24,7 @@ internal sealed class TableReader(Table table, Schema schema, Store store, Trans
     /// A placeholder for a statement that needs no columns, because a row must have at least one cell. It reads the
     /// key's data type, which is cheap.
     /// </summary>
-    private static readonly TableColumn DummyColumn = TableColumn.Of("", Values.SqlType.Int4, Origin.Kind);
+    private static readonly TableColumn DummyColumn = TableColumn.Of("", Values.SqlType.Int4, Origin.KeyType);
 
     private readonly List<TableColumn> _output = [];
     private double? _rows;
@@ -36,10 +36,10 @@ internal sealed class TableReader(Table table, Schema schema, Store store, Trans
     public List<Condition> Conditions { get; } = [];
 
     /// <summary>
-    /// The pushed-down aggregates, each with its function (<c>Summing</c>) and its input column. If there are any, each
+    /// The pushed-down aggregates, each with its function and its input column. If there are any, each
     /// row represents a group, and the aggregates follow its output columns.
     /// </summary>
-    public List<(AggregateKind Summing, TableColumn? Column)> Aggregates { get; } = [];
+    public List<(AggregateKind Function, TableColumn? Column)> Aggregates { get; } = [];
 
     public List<RowOrder> Order { get; } = [];
 
@@ -48,15 +48,15 @@ internal sealed class TableReader(Table table, Schema schema, Store store, Trans
     /// <summary>
     /// The full documents read so far, by key, if the statement modifies or locks them. Otherwise null.
     /// </summary>
-    public Dictionary<byte[], byte[]>? Documents { get; private set; }
+    public Dictionary<byte[], byte[]>? DocumentsByKey { get; private set; }
 
     /// <summary>If set, the reader returns these documents instead of reading the store.</summary>
-    public IEnumerable<(byte[] Key, byte[] Document)>? FixedRows { get; set; }
+    public IEnumerable<(byte[] Key, byte[] Document)>? SuppliedRows { get; set; }
 
     /// <summary>
     /// Whether the statement modifies data, so that a value of the wrong type must not be read as null.
     /// </summary>
-    public bool IsForChange { get; init; }
+    public bool StatementModifiesData { get; init; }
 
     public long RowsRead { get; private set; }
 
@@ -66,7 +66,7 @@ internal sealed class TableReader(Table table, Schema schema, Store store, Trans
     public int Width => Math.Max(_output.Count + Aggregates.Count, 1);
 
     /// <summary>The estimated number of rows, which is also an upper estimate of the number of groups.</summary>
-    public double Rows => _rows ??= EstimateRows();
+    public double EstimatedRows => _rows ??= EstimateRows();
 
     /// <summary>Adds a column to the output if it is not there yet, and returns its position in the rows.</summary>
     public int AddOutput(TableColumn column)
@@ -76,12 +76,12 @@ internal sealed class TableReader(Table table, Schema schema, Store store, Trans
         return _output.IndexOf(column);
     }
 
-    public void KeepDocuments() => Documents = new(BytesComparer.Instance);
+    public void KeepDocuments() => DocumentsByKey = new(BytesComparer.Instance);
 
     /// <summary>
     /// Returns how rows would be found by these output columns. It tests the index with dummy values.
     /// </summary>
-    public Lookup LookupBy(int[] columns) => FixedRows is not null || Aggregates.Count > 0 ? Lookup.Scan
+    public Lookup LookupBy(int[] columns) => SuppliedRows is not null || Aggregates.Count > 0 ? Lookup.Scan
         : columns.Any(position => IsKey(_output[position])) ? Lookup.Key
         : columns.Any(position => IsIndexed(new Condition(_output[position], Comparison.In,
             [_output[position].Type.Family == Values.Family.Text ? Cell.OfText("x"u8).Encode() : Cell.Of(0L).Encode()])))
@@ -92,17 +92,17 @@ internal sealed class TableReader(Table table, Schema schema, Store store, Trans
     {
         List<Condition> conditions = [.. Conditions, .. columns.Zip(values, (position, value) => new Condition(_output[position], Comparison.In, [value]))];
         RowScan scan = ScanOf(_output.Count + Aggregates.Count == 0 ? [DummyColumn] : _output, conditions, includeAll: true);
-        if (FixedRows is not null)
-            return [ScanLocally(scan, FixedRows)];
+        if (SuppliedRows is not null)
+            return [ScanLocally(scan, SuppliedRows)];
         AccessPaths.Add(AccessPathOf(conditions));
         if (table.Series != SeriesScope.None)
             return new SeriesRows(table, scan, store, budget).Read(read => RowsRead += read);
         if (KeysOf(conditions) is { } keys)
             return Fetch(scan, keys);
-        PendingRow[] pending = [.. transaction.Rows.Where(row => table.Covers(row.Key))];
+        PendingRow[] pending = [.. transaction.Rows.Where(row => table.IncludesKey(row.Key))];
         if (pending.Length > 0)
             conditions.Add(new Condition(Table.FullKey, Comparison.NotIn, [.. pending.Select(static row => Cell.OfBytes(row.Key).Encode())]));
-        IEnumerable<ReadOnlyMemory<byte>> stored = Documents is not null
+        IEnumerable<ReadOnlyMemory<byte>> stored = DocumentsByKey is not null
             ? Fetch(scan, Keys(conditions))
             : Scan(pending.Length == 0
                 ? scan
@@ -145,8 +145,8 @@ internal sealed class TableReader(Table table, Schema schema, Store store, Trans
 
     private IEnumerable<byte[]>? KeysOf(List<Condition> conditions) => conditions.Where(IsByKey).MinBy(static condition => condition.Values.Count) is { } byKey
         ? byKey.Values
-            .Select(value => byKey.Column.IsKey ? table.KeyOf(Cell.At(value)) : Cell.At(value).Bytes.ToArray())
-            .OfType<byte[]>().Where(key => table.Covers(key)).Distinct(BytesComparer.Instance)
+            .Select(value => byKey.Column.IsKey ? table.KeyOf(Cell.Decode(value)) : Cell.Decode(value).Bytes.ToArray())
+            .OfType<byte[]>().Where(key => table.IncludesKey(key)).Distinct(BytesComparer.Instance)
         : null;
 
     /// <param name="includeAll">Whether to include the aggregates, order and limit as well as the filters.</param>
@@ -162,14 +162,14 @@ internal sealed class TableReader(Table table, Schema schema, Store store, Trans
         List<RowFilter> filters = [.. conditions.Select(condition => RowFilter.Of(PositionOf(condition.Column), condition.Comparison, condition.Values))];
         if (table.Key.Source.ReadType != ReadType.Text) // a table with integer keys excludes keys such as user:7:cart
             filters.Add(new RowFilter(PositionOf(table.Key), Comparison.IsNotNull, []));
-        RowAggregate[] sums = includeAll ? [.. Aggregates.Select(sum => new RowAggregate(sum.Summing, sum.Column is null ? 0 : PositionOf(sum.Column)))] : [];
+        RowAggregate[] aggregates = includeAll ? [.. Aggregates.Select(aggregate => new RowAggregate(aggregate.Function, aggregate.Column is null ? 0 : PositionOf(aggregate.Column)))] : [];
         return new RowScan([.. columns.Select(static column => column.Source)], output.Count)
         {
-            Kind = table.Kind,
+            KeyType = table.Kind,
             PrefixLength = table.Prefix.Length,
-            Checks = ChecksOfScan(),
+            Checks = TypeChecksOfScan(),
             Filters = filters,
-            Aggregates = sums,
+            Aggregates = aggregates,
             Order = includeAll ? Order : [],
             Limit = includeAll ? Limit : long.MaxValue,
         };
@@ -179,13 +179,13 @@ internal sealed class TableReader(Table table, Schema schema, Store store, Trans
     /// Returns the reasons for which a stored value of the wrong type must be an error instead of reading as null: the
     /// types were inferred, the statement modifies data, or these rows determine which other rows it modifies.
     /// </summary>
-    private TypeChecks ChecksOfScan()
+    private TypeChecks TypeChecksOfScan()
     {
-        bool isTarget = Documents is not null;
-        if (FixedRows is not null && !isTarget) // RETURNING reads rows that are already written
+        bool isTarget = DocumentsByKey is not null;
+        if (SuppliedRows is not null && !isTarget) // RETURNING reads rows that are already written
             return TypeChecks.None;
-        TypeChecks checks = table.Index is null ? TypeChecks.Guessed : TypeChecks.None;
-        return IsForChange ? checks | TypeChecks.ForChange | (isTarget ? 0 : TypeChecks.Deciding) : checks;
+        TypeChecks checks = table.Index is null ? TypeChecks.InferredTypes : TypeChecks.None;
+        return StatementModifiesData ? checks | TypeChecks.ForWrite | (isTarget ? 0 : TypeChecks.StrictFilters) : checks;
     }
 
     private IEnumerable<ReadOnlyMemory<byte>> Scan(RowScan scan) =>
@@ -195,18 +195,18 @@ internal sealed class TableReader(Table table, Schema schema, Store store, Trans
     {
         foreach (byte[][] batch in keys.Chunk(KeysPerBatch))
         {
-            budget.Check();
+            budget.CheckTimeout();
             List<(byte[] Key, byte[] Document)> found = [];
-            foreach ((byte[] key, Stored stored) in batch.Zip(transaction.Read(table.Kind, batch)))
+            foreach ((byte[] key, StoredDocument stored) in batch.Zip(transaction.Read(table.Kind, batch)))
             {
-                if (stored.Bytes is { } document && Documents?.TryAdd(key, document) == true)
-                    budget.Hold(key.Length + document.Length + EntryOverheadBytes);
-                if ((Documents is null ? stored.Bytes : Documents.GetValueOrDefault(key)) is { } seen)
+                if (stored.Bytes is { } document && DocumentsByKey?.TryAdd(key, document) == true)
+                    budget.ChargeMemory(key.Length + document.Length + EntryOverheadBytes);
+                if ((DocumentsByKey is null ? stored.Bytes : DocumentsByKey.GetValueOrDefault(key)) is { } seen)
                     found.Add((key, seen));
             }
             RowsRead += found.Count;
             budget.CountRows(found.Count);
-            budget.HoldReply(found.Sum(static row => (long)row.Document.Length));
+            budget.ChargeReplyMemory(found.Sum(static row => (long)row.Document.Length));
             yield return ScanLocally(scan, found);
         }
     }
@@ -214,12 +214,12 @@ internal sealed class TableReader(Table table, Schema schema, Store store, Trans
     /// <summary>Runs a scan on this node, and returns its rows.</summary>
     public static byte[] ScanLocally(RowScan scan, IEnumerable<(byte[] Key, byte[] Document)> documents)
     {
-        DocumentKind kind = scan.Kind!.Value;
+        DocumentKind kind = scan.KeyType!.Value;
         var processor = new RowProcessor(scan);
         try
         {
             foreach ((byte[] key, byte[] document) in documents)
-                processor.Add(key, kind, Stored.View(kind, document));
+                processor.Add(key, kind, StoredDocument.View(kind, document));
         }
         catch (SearchException error) when (error.Message.StartsWith(TypeMismatches.ErrorStart, StringComparison.Ordinal))
         {
@@ -233,18 +233,18 @@ internal sealed class TableReader(Table table, Schema schema, Store store, Trans
     /// <summary>Estimates the row count from a few partitions, which works because keys are spread evenly.</summary>
     private double EstimateRows()
     {
-        if (FixedRows is not null || KeysOf(Conditions) is not null)
-            return FixedRows?.Count() ?? KeysOf(Conditions)!.Count();
+        if (SuppliedRows is not null || KeysOf(Conditions) is not null)
+            return SuppliedRows?.Count() ?? KeysOf(Conditions)!.Count();
         if (table.Series != SeriesScope.None)
-            return Math.Min(SamplesAssumed, Limit);
-        int partitions = Math.Max(schema.Partitions / EstimateDivisor, 1);
+            return Math.Min(SeriesRowEstimate, Limit);
+        int partitions = Math.Max(schema.PartitionCount / EstimateDivisor, 1);
         RowScan counting = ScanOf([], Conditions, includeAll: false) with
         {
             Aggregates = [new RowAggregate(AggregateKind.Rows, 0)],
             Checks = TypeChecks.None,
         };
         long counted = store.Scan(table.StoredIndex, table.Prefix, counting, 0, partitions, budget)?
-            .Sum(static partial => Cell.At(partial.Rows.Span).Integer) ?? 0;
-        return Math.Min((counted + 0.5) * schema.Partitions / partitions, Limit);
+            .Sum(static partial => Cell.Decode(partial.Rows.Span).Integer) ?? 0;
+        return Math.Min((counted + 0.5) * schema.PartitionCount / partitions, Limit);
     }
 }

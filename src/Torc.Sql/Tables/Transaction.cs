@@ -37,15 +37,15 @@ internal sealed class Transaction(Store store)
     public long Bytes { get; private set; }
 
     /// <summary>Reads keys as this session sees them, including its uncommitted changes.</summary>
-    public Stored[] Read(DocumentKind kind, IReadOnlyList<byte[]> keys)
+    public StoredDocument[] Read(DocumentKind kind, IReadOnlyList<byte[]> keys)
     {
         foreach (byte[] key in keys.Where(key => !_rows.ContainsKey(key)))
             store.AddRead(kind, key);
         var replies = new Queue<RespValue>(store.Send());
         return [.. keys.Select(key =>
             !_rows.TryGetValue(key, out PendingRow? row) ? Store.DocumentOf(replies.Dequeue())
-            : row.Kind == kind || row.After is null ? new Stored(row.After)
-            : new Stored(null, IsWrongType: true))];
+            : row.Kind == kind || row.After is null ? new StoredDocument(row.After)
+            : new StoredDocument(null, IsWrongType: true))];
     }
 
     public void Add(PendingRow row)
@@ -80,8 +80,8 @@ internal sealed class Transaction(Store store)
         foreach (PendingRow row in rows)
             store.AddRead(row.KindBefore, row.Key);
         RespValue[] replies = store.Send();
-        Store.Checked(replies[1]);
-        List<PendingRow> changed = [.. rows.Where((row, index) => !Store.DocumentOf(replies[2 + index]).Is(row.Before))];
+        Store.ThrowIfError(replies[1]);
+        List<PendingRow> changed = [.. rows.Where((row, index) => !Store.DocumentOf(replies[2 + index]).HasContent(row.Before))];
         if (changed.Count > 0)
             return changed;
 
@@ -98,7 +98,7 @@ internal sealed class Transaction(Store store)
                 Hint = "Read the rows before you retry.",
             };
         foreach (RespValue reply in replies.Concat(replies[^1].Items))
-            Store.Checked(reply);
+            Store.ThrowIfError(reply);
         return replies[^1].IsNull ? [] : null;
     }
 
@@ -121,7 +121,7 @@ internal sealed class Transaction(Store store)
 
     private void AddFields(byte[] key, SortedDictionary<byte[], byte[]> before, SortedDictionary<byte[], byte[]> after)
     {
-        byte[][] set = [.. after.Where(field => !new Stored(field.Value).Is(before.GetValueOrDefault(field.Key)))
+        byte[][] set = [.. after.Where(field => !new StoredDocument(field.Value).HasContent(before.GetValueOrDefault(field.Key)))
             .SelectMany(static field => (byte[][])[field.Key, field.Value])];
         byte[][] removed = [.. before.Keys.Where(name => !after.ContainsKey(name))];
         if (set.Length > 0)

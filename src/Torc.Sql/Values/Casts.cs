@@ -28,8 +28,8 @@ internal static class Casts
     /// <summary>Whether the cast leaves every value unchanged, so that no conversion is needed.</summary>
     public static bool IsNoOp(SqlType from, SqlType to) => (from.Family, to.Family) switch
     {
-        _ when to is { IsPadded: true, Length: > 0 } => from == to,
-        _ when from.IsPadded && !to.IsPadded => false,
+        _ when to is { IsBlankPadded: true, Length: > 0 } => from == to,
+        _ when from.IsBlankPadded && !to.IsBlankPadded => false,
         (Family.Unknown or Family.Text or Family.Uuid, Family.Text) => to.Length == 0 || (from.Length > 0 && from.Length <= to.Length),
         (Family.Integer, Family.Integer) => to.Size > from.Size || (to.Size == from.Size && to.Oid != SqlType.Int4.Oid),
         (Family.Numeric, Family.Numeric) or (Family.Interval, Family.Interval) => to.Scale is null,
@@ -40,35 +40,35 @@ internal static class Casts
     };
 
     /// <summary>Returns the type to which all given types convert implicitly, or null if there is none.</summary>
-    public static SqlType? Common(IEnumerable<SqlType> types)
+    public static SqlType? CommonType(IEnumerable<SqlType> types)
     {
         SqlType? common = null;
         foreach (SqlType type in types.Where(static type => type.Family != Family.Unknown))
         {
             if (common is not null && !IsImplicit(type, common) && !IsImplicit(common, type))
                 return null;
-            common = common is null || common == type ? type : Wider(common, type).Bare;
+            common = common is null || common == type ? type : Wider(common, type).WithoutModifiers;
         }
-        return common is null ? SqlType.Text : common.IsPadded || common.MayBeText ? common : common.Bare;
+        return common is null ? SqlType.Text : common.IsBlankPadded || common.IsInferredFromText ? common : common.WithoutModifiers;
     }
 
     public static object? Convert(object? value, SqlType from, SqlType to) => value is null ? null : (from.Family, to.Family) switch
     {
         (Family.Text, Family.Text) =>
-            FitLength(from.IsPadded && !to.IsPadded ? ((string)value).TrimEnd(' ') : (string)value, to),
-        (_, Family.Text) => FitLength(from.Family == Family.Boolean ? JsonValues.Of(value, from) : TextForm.Format(value, from), to),
-        (Family.Json, Family.Integer) when Decimals.Parse((string)value) is { } number => Numbers.Fit(number, to),
+            FitLength(from.IsBlankPadded && !to.IsBlankPadded ? ((string)value).TrimEnd(' ') : (string)value, to),
+        (_, Family.Text) => FitLength(from.Family == Family.Boolean ? JsonValues.ToJson(value, from) : TextForm.Format(value, from), to),
+        (Family.Json, Family.Integer) when Decimals.Parse((string)value) is { } number => Numbers.CoerceTo(number, to),
         (Family.Json, Family.Json) => TextForm.Parse(TextForm.Format(value, from), to),
         (Family.Unknown or Family.Text, Family.Array) when to.Element!.Length > 0 =>
-            Convert(TextForm.Parse((string)value, to.Bare), to.Bare, to),
+            Convert(TextForm.Parse((string)value, to.WithoutModifiers), to.WithoutModifiers, to),
         (Family.Unknown or Family.Text or Family.Json, _) => TextForm.Parse((string)value, to),
         (Family.Array, _) => Arrays.Write(Arrays.Read((string)value).Select(item => Convert(item, from.Element!, to.Element!))),
-        (_, Family.Boolean) => Numbers.Real(value) != 0 ? 1L : 0L,
+        (_, Family.Boolean) => Numbers.ToDouble(value) != 0 ? 1L : 0L,
         (_, Family.Date) => Times.DateOf((long)value),
-        (_, Family.Timestamp) => Times.Fit((long)value, to),
-        (_, Family.Interval) => Times.Fit(Interval.Of(value), to).Value,
-        (Family.Real, Family.Numeric) => Decimals.Fit(Decimals.OfReal(Numbers.Real(value), from), to),
-        _ => to.IsNumber ? Numbers.Fit(value, to) : value,
+        (_, Family.Timestamp) => Times.RoundToPrecision((long)value, to),
+        (_, Family.Interval) => Times.RoundToPrecision(Interval.Of(value), to).Encoded,
+        (Family.Real, Family.Numeric) => Decimals.CoerceTo(Decimals.OfReal(Numbers.ToDouble(value), from), to),
+        _ => to.IsNumber ? Numbers.CoerceTo(value, to) : value,
     };
 
     /// <summary>Converts a value to a cell, which is the form in which scans handle column values.</summary>
@@ -91,6 +91,6 @@ internal static class Casts
     private static string FitLength(string text, SqlType type)
     {
         string cut = type.Length == 0 ? text : text[..TextForm.OffsetOf(text, type.Length)];
-        return type.IsPadded ? TextForm.Padded(cut, type) : cut;
+        return type.IsBlankPadded ? TextForm.Padded(cut, type) : cut;
     }
 }

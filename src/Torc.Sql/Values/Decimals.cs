@@ -53,13 +53,13 @@ internal static class Decimals
         Parse(real.ToString(type.Size == sizeof(float) ? "G6" : "G15", CultureInfo.InvariantCulture))!;
 
     /// <summary>Applies the precision and scale of a type such as <c>numeric(8, 2)</c>.</summary>
-    public static string Fit(object value, SqlType type)
+    public static string CoerceTo(object value, SqlType type)
     {
         if (type.Scale is not int scale)
             return value as string ?? ((long)value).ToString(CultureInfo.InvariantCulture);
         BigDecimal? rounded = IsInfinite(value) ? null : Of(value).Round(scale);
         return rounded is { } finite
-            && (type.Length == 0 || BigInteger.Abs(finite.Units) < BigDecimal.PowerOfTen(type.Length))
+            && (type.Length == 0 || BigInteger.Abs(finite.Unscaled) < BigDecimal.PowerOfTen(type.Length))
             ? Text(finite)
             : throw new SqlException(SqlState.OutOfRange, $"numeric field overflow: the value does not fit {type}");
     }
@@ -72,8 +72,8 @@ internal static class Decimals
 
     public static int QuotientScale(BigDecimal dividend, BigDecimal divisor)
     {
-        (int weight, int group) = FirstGroup(dividend);
-        (int divisorWeight, int divisorGroup) = FirstGroup(divisor);
+        (int weight, int group) = LeadingDigitGroup(dividend);
+        (int divisorWeight, int divisorGroup) = LeadingDigitGroup(divisor);
         int quotientWeight = weight - divisorWeight - (group <= divisorGroup ? 1 : 0);
         return ResultScale(quotientWeight * GroupDigits, Math.Max(dividend.Scale, divisor.Scale));
     }
@@ -85,14 +85,14 @@ internal static class Decimals
 
     /// <summary>The power of ten of the first digit that is not zero; 0 for zero.</summary>
     public static int Magnitude(BigDecimal number) => number.Sign == 0 ? 0
-        : BigInteger.Abs(number.Units).ToString(CultureInfo.InvariantCulture).Length - 1 - number.Scale;
+        : BigInteger.Abs(number.Unscaled).ToString(CultureInfo.InvariantCulture).Length - 1 - number.Scale;
 
     /// <summary>The first digit in base 10,000 that is not zero, and its power of 10,000.</summary>
-    public static (int Weight, int Group) FirstGroup(BigDecimal number)
+    public static (int Weight, int Group) LeadingDigitGroup(BigDecimal number)
     {
         int weight = (int)Math.Floor(Magnitude(number) / (double)GroupDigits);
         int shift = number.Scale + (weight * GroupDigits);
-        var units = BigInteger.Abs(number.Units);
+        var units = BigInteger.Abs(number.Unscaled);
         return (weight,
             (int)(shift >= 0 ? units / BigDecimal.PowerOfTen(shift) : units * BigDecimal.PowerOfTen(-shift)));
     }

@@ -11,9 +11,9 @@ internal readonly record struct Interval(int Months, int Days, long Micros)
     public const int DaysPerMonth = 30, MonthsPerYear = 12;
 
     /// <summary>Intervals are compared by this length in microseconds, in which a month has 30 days.</summary>
-    public Int128 Length => ((((Int128)Months * DaysPerMonth) + Days) * Times.Day) + Micros;
+    public Int128 TotalMicros => ((((Int128)Months * DaysPerMonth) + Days) * Times.Day) + Micros;
 
-    public string Value => string.Create(CultureInfo.InvariantCulture, $"{Months} {Days} {Micros}");
+    public string Encoded => string.Create(CultureInfo.InvariantCulture, $"{Months} {Days} {Micros}");
 
     public static Interval operator -(Interval value) =>
         Checked(-(Int128)value.Months, -(Int128)value.Days, -(Int128)value.Micros);
@@ -46,7 +46,7 @@ internal readonly record struct Interval(int Months, int Days, long Micros)
 
     /// <summary>Adds the months first, so January 31 plus one month and one day is the first of March.</summary>
     public long AddTo(long time) => Times.IsInfinite(time) ? time
-        : Times.Checked((Months == 0 ? time : Times.AddMonths(time, Months)) + ((Int128)Days * Times.Day) + Micros);
+        : Times.CheckRange((Months == 0 ? time : Times.AddMonths(time, Months)) + ((Int128)Days * Times.Day) + Micros);
 
     /// <summary>A fraction of a month becomes days, and a fraction of a day becomes time.</summary>
     private Interval Scaled(Func<double, double> scale)

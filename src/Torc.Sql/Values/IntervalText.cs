@@ -84,7 +84,7 @@ internal static partial class IntervalText
         decimal count = decimal.Parse(number, NumberStyles.Float, CultureInfo.InvariantCulture);
         var whole = (Int128)decimal.Truncate(count);
         double fraction = double.Parse($"{count % 1}", CultureInfo.InvariantCulture);
-        (int months, int days, long micros) = unit.Length();
+        (int months, int days, long micros) = unit.ToInterval();
         if (months > 1)
             return Interval.Checked((whole * months) + (long)Math.Round(fraction * months), 0, 0);
         if (micros > 0)

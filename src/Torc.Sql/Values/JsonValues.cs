@@ -70,11 +70,11 @@ internal static class JsonValues
         _ => Normalize(value)
     };
 
-    public static string Of(object? value, SqlType type) => value is null ? "null" : type.Family switch
+    public static string ToJson(object? value, SqlType type) => value is null ? "null" : type.Family switch
     {
         Family.Json => TextForm.Format(value, type),
         Family.Boolean => (long)value != 0 ? "true" : "false",
-        Family.Array => $"[{string.Join(',', Arrays.Read((string)value).Select(item => Of(item, type.Element!)))}]",
+        Family.Array => $"[{string.Join(',', Arrays.Read((string)value).Select(item => ToJson(item, type.Element!)))}]",
         _ when type.IsNumber && Numbers.Format(value, type) is var number && !Decimals.IsInfinite(number) => number,
         _ => Quote(type.IsTime ? Times.FormatIso((long)value, type) : TextForm.Format(value, type)),
     };

@@ -11,7 +11,7 @@ internal static class Numbers
 {
     private const double TwoToThe63 = 9_223_372_036_854_775_808;
 
-    public static double Real(object number) => number switch
+    public static double ToDouble(object number) => number switch
     {
         long integer => integer,
         string exact => ParseReal(exact, SqlType.Float8)!.Value,
@@ -22,24 +22,24 @@ internal static class Numbers
     /// Converts a number to a type. When rounding to an integer, ties go to even for a double, and away from zero for a
     /// numeric.
     /// </summary>
-    public static object Fit(object number, SqlType type) => (type.Family, number) switch
+    public static object CoerceTo(object number, SqlType type) => (type.Family, number) switch
     {
         (Family.Integer, long integer) => Fits(integer, type) ? number : throw OutOfRange(type),
         (Family.Integer, double real) =>
-            real is >= -TwoToThe63 and < TwoToThe63 ? Fit((long)Math.Round(real), type) : throw OutOfRange(type),
-        (Family.Integer, _) => Decimals.Of(number).Round(0).Units is var units && units.GetBitLength() < 64
-            ? Fit((long)units, type)
+            real is >= -TwoToThe63 and < TwoToThe63 ? CoerceTo((long)Math.Round(real), type) : throw OutOfRange(type),
+        (Family.Integer, _) => Decimals.Of(number).Round(0).Unscaled is var units && units.GetBitLength() < 64
+            ? CoerceTo((long)units, type)
             : throw OutOfRange(type),
-        (Family.Numeric, _) => Decimals.Fit(number, type),
+        (Family.Numeric, _) => Decimals.CoerceTo(number, type),
         (_, string exact) => ParseReal(exact, type)!.Value,
         (_, long integer) => type.Size == sizeof(float) ? (float)integer : (double)integer,
-        _ => Checked((double)number, type, mayBeInfinite: double.IsInfinity((double)number), mayBeZero: number is 0.0),
+        _ => CheckFloatRange((double)number, type, mayBeInfinite: double.IsInfinity((double)number), mayBeZero: number is 0.0),
     };
 
     /// <summary>
     /// Rounds a result to its floating-point type, and refuses it if it has overflowed or underflowed.
     /// </summary>
-    public static double Checked(double result, SqlType type, bool mayBeInfinite, bool mayBeZero)
+    public static double CheckFloatRange(double result, SqlType type, bool mayBeInfinite, bool mayBeZero)
     {
         double rounded = type.Size == sizeof(float) ? (float)result : result;
         return (double.IsInfinity(rounded) && !mayBeInfinite) || (rounded == 0 && !mayBeZero)
@@ -54,12 +54,12 @@ internal static class Numbers
     /// <summary>Returns null if the text is not a number of the type.</summary>
     public static object? Parse(string text, SqlType type) => type.Family switch
     {
-        Family.Integer when long.TryParse(text, CultureInfo.InvariantCulture, out long integer) => Fit(integer, type),
+        Family.Integer when long.TryParse(text, CultureInfo.InvariantCulture, out long integer) => CoerceTo(integer, type),
         Family.Integer =>
             BigInteger.TryParse(text.AsSpan(0, Math.Min(text.Length, 100)), CultureInfo.InvariantCulture, out _)
             ? throw OutOfRange(type)
             : null,
-        Family.Numeric => Decimals.Parse(text) is { } exact ? Decimals.Fit(exact, type) : null,
+        Family.Numeric => Decimals.Parse(text) is { } exact ? Decimals.CoerceTo(exact, type) : null,
         _ => ParseReal(text, type),
     };
 
@@ -80,11 +80,11 @@ internal static class Numbers
 
     public static string Format(object number, SqlType type) => type.Family switch
     {
-        Family.Integer => ((long)Fit(number, type)).ToString(CultureInfo.InvariantCulture),
+        Family.Integer => ((long)CoerceTo(number, type)).ToString(CultureInfo.InvariantCulture),
         Family.Numeric => (string)number,
-        _ when double.IsInfinity(Real(number)) => Real(number) > 0 ? "Infinity" : "-Infinity",
-        _ when type.Size == sizeof(float) => FormatFloat(Shortest((float)Real(number)), 6),
-        _ => FormatFloat(Shortest(Real(number)), 15),
+        _ when double.IsInfinity(ToDouble(number)) => ToDouble(number) > 0 ? "Infinity" : "-Infinity",
+        _ when type.Size == sizeof(float) => FormatFloat(Shortest((float)ToDouble(number)), 6),
+        _ => FormatFloat(Shortest(ToDouble(number)), 15),
     };
 
     public static SqlException OutOfRange(SqlType type) => new(SqlState.OutOfRange, $"{type.DisplayName} out of range");
@@ -111,7 +111,7 @@ internal static class Numbers
         if (gap <= T.One)
             return text;
         BigInteger exact = BigInteger.CreateChecked(real), halfGap = BigInteger.CreateChecked(gap) / 2;
-        bool IsHalfway() => BigInteger.Abs(Decimals.Of(text).Round(0).Units - exact) == halfGap;
+        bool IsHalfway() => BigInteger.Abs(Decimals.Of(text).Round(0).Unscaled - exact) == halfGap;
         for (int digits = Split(text).Digits.Length; IsHalfway(); digits++)
             text = real.ToString($"E{digits}", CultureInfo.InvariantCulture);
         return text;

@@ -6,7 +6,7 @@ namespace Torc.Sql.Values;
 /// <summary>
 /// The types of one family have the same representation. A value is null, a long, a double, a string or bytes, as in
 /// SQLite: a boolean is 1 or 0, a time is microseconds since 1970 in UTC, a numeric is its digits, an interval is
-/// <see cref="Values.Interval.Value"/>, and an array is JSON text.
+/// <see cref="Values.Interval.Encoded"/>, and an array is JSON text.
 /// </summary>
 internal enum Family
 {
@@ -38,7 +38,7 @@ internal sealed record SqlType(string Name, string DisplayName, int Oid, int Arr
     public static readonly SqlType Int4 = new("int4", "integer", 23, 1007, Family.Integer, 4);
     public static readonly SqlType Int8 = new("int8", "bigint", 20, 1016, Family.Integer, 8);
     public static readonly SqlType Numeric = new("numeric", "numeric", 1700, 1231, Family.Numeric, -1);
-    public static readonly SqlType GuessedNumeric = Numeric with { MayBeText = true };
+    public static readonly SqlType InferredNumeric = Numeric with { IsInferredFromText = true };
     public static readonly SqlType Float4 = new("float4", "real", 700, 1021, Family.Real, 4);
     public static readonly SqlType Float8 = new("float8", "double precision", 701, 1022, Family.Real, 8);
     public static readonly SqlType Text = new("text", "text", 25, 1009, Family.Text, -1);
@@ -94,19 +94,19 @@ internal sealed record SqlType(string Name, string DisplayName, int Oid, int Arr
     /// <summary>
     /// A numeric that was read from text without a declared type, and so may be a label such as the version 1.10.
     /// </summary>
-    public bool MayBeText { get; init; }
+    public bool IsInferredFromText { get; init; }
 
     public SqlType Array => new("_" + Name, DisplayName + "[]", ArrayOid, 0, Family.Array, -1) { Element = this };
 
     /// <summary>The type without its declared length, precision and scale.</summary>
-    public SqlType Bare =>
-        Element is { } element && !IsVector ? element.Bare.Array
-        : this with { Length = 0, Scale = null, MayBeText = false };
+    public SqlType WithoutModifiers =>
+        Element is { } element && !IsCatalogVector ? element.WithoutModifiers.Array
+        : this with { Length = 0, Scale = null, IsInferredFromText = false };
 
     /// <summary><c>char(n)</c>, whose trailing spaces are ignored in comparisons and lost in a cast to text.</summary>
-    public bool IsPadded => Oid == Character.Oid;
+    public bool IsBlankPadded => Oid == Character.Oid;
 
-    public bool IsVector => Family == Family.Array && Name[0] != '_';
+    public bool IsCatalogVector => Family == Family.Array && Name[0] != '_';
 
     public bool IsNumber => Family is Family.Integer or Family.Numeric or Family.Real;
 
@@ -115,7 +115,7 @@ internal sealed record SqlType(string Name, string DisplayName, int Oid, int Arr
     /// <summary>
     /// Whether this is an OID alias such as <c>regclass</c>, which is read and displayed as an object name.
     /// </summary>
-    public bool IsReference => Family == Family.Integer && Name.StartsWith("reg", StringComparison.Ordinal);
+    public bool IsOidAlias => Family == Family.Integer && Name.StartsWith("reg", StringComparison.Ordinal);
 
     /// <summary>
     /// The length and scale, encoded as a PostgreSQL type modifier (<c>atttypmod</c>), which adds 4 for the header of a
@@ -137,7 +137,7 @@ internal sealed record SqlType(string Name, string DisplayName, int Oid, int Arr
             SqlState.NoObject, $"type {SqlException.Quote(name.Name)} does not exist", name.At)
         {
             Hint = "Supported types are "
-                + string.Join(", ", Scalars.Where(static scalar => !scalar.IsReference).Select(static scalar => scalar.Name))
+                + string.Join(", ", Scalars.Where(static scalar => !scalar.IsOidAlias).Select(static scalar => scalar.Name))
                 + ", and arrays of them.",
         };
         type = (type.Family, name.Modifiers) switch

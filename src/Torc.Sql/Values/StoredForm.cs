@@ -9,15 +9,15 @@ namespace Torc.Sql.Values;
 /// </summary>
 internal static class StoredForm
 {
-    public static bool Differs(SqlType type) =>
-        (type.Element ?? type) is { IsPadded: true } or { Family: Family.Interval }
+    public static bool NeedsConversion(SqlType type) =>
+        (type.Element ?? type) is { IsBlankPadded: true } or { Family: Family.Interval }
         || type.Element?.Family == Family.Numeric;
 
     public static string Read(string stored, SqlType type) => type.Family switch
     {
         Family.Interval => long.TryParse(stored, CultureInfo.InvariantCulture, out long micros)
-            ? Interval.OfMicros(micros).Value
-            : IntervalText.Parse(stored).Value,
+            ? Interval.OfMicros(micros).Encoded
+            : IntervalText.Parse(stored).Encoded,
         Family.Array => Arrays.Write(ItemsOf(stored).Select(item => item is null ? null : Read(item, type.Element!))),
         Family.Numeric => (string)TextForm.Parse(stored, type with { Length = 0 }), // only writes check the precision
         _ => (string)TextForm.Parse(stored, type),
@@ -29,14 +29,14 @@ internal static class StoredForm
     /// <param name="isString">Whether JSON needs quotes around the result.</param>
     public static string Write(string value, SqlType type, out bool isString)
     {
-        isString = type.IsPadded;
+        isString = type.IsBlankPadded;
         if (type.Element is { } element)
             return $"[{string.Join(',', Arrays.Read(value).Select(item => ItemText((string?)item, element)))}]";
         if (type.Family != Family.Interval)
             return TextForm.Unpadded(value, type);
         var interval = Interval.Of(value);
-        isString = interval.Length != (long)interval.Length || interval != Interval.OfMicros(interval.Length);
-        return isString ? IntervalText.Format(interval) : interval.Length.ToString(CultureInfo.InvariantCulture);
+        isString = interval.TotalMicros != (long)interval.TotalMicros || interval != Interval.OfMicros(interval.TotalMicros);
+        return isString ? IntervalText.Format(interval) : interval.TotalMicros.ToString(CultureInfo.InvariantCulture);
     }
 
     private static string ItemText(string? item, SqlType type) => item is null ? "null"

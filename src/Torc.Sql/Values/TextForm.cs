@@ -18,7 +18,7 @@ internal static class TextForm
         Family.Bytes => "\\x" + Convert.ToHexStringLower((byte[])value),
         Family.Date or Family.Timestamp => Times.Format((long)value, type),
         Family.Interval => IntervalText.Format(Interval.Of(value)),
-        Family.Array when type.IsVector => string.Join(' ', Arrays.Read((string)value)),
+        Family.Array when type.IsCatalogVector => string.Join(' ', Arrays.Read((string)value)),
         Family.Array => Arrays.Format((string)value, type.Element!),
         Family.Json when type.Oid == SqlType.Jsonb.Oid => JsonValues.Normalize(JsonValues.Parse((string)value)),
         _ => type.IsNumber ? Numbers.Format(value, type) : (string)value,
@@ -33,8 +33,8 @@ internal static class TextForm
         Family.Bytes => Bytes(text) ?? throw Invalid(text, type),
         Family.Json => JsonValues.Parse(text) is var json && type.Oid == SqlType.Jsonb.Oid ? JsonValues.Normalize(json) : text,
         Family.Date or Family.Timestamp => Times.Parse(text, type),
-        Family.Interval => Times.Fit(IntervalText.Parse(text), type).Value,
-        Family.Text when type.IsPadded => Padded(text, type),
+        Family.Interval => Times.RoundToPrecision(IntervalText.Parse(text), type).Encoded,
+        Family.Text when type.IsBlankPadded => Padded(text, type),
         Family.Array => Arrays.Parse(text, type.Element!),
         _ => text,
     };
@@ -66,7 +66,7 @@ internal static class TextForm
 
     /// <summary>Removes the trailing spaces that <see cref="Padded"/> restores.</summary>
     public static string Unpadded(string text, SqlType type) =>
-        type is { IsPadded: true, Length: > 0 } ? text.TrimEnd(' ') : text;
+        type is { IsBlankPadded: true, Length: > 0 } ? text.TrimEnd(' ') : text;
 
     private static byte[]? Bytes(string text)
     {

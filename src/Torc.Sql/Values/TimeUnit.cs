@@ -41,7 +41,7 @@ internal static class TimeUnits
     public static TimeUnit Of(string name) =>
         Find(name) ?? throw new SqlException(SqlState.BadParameter, $"unit {SqlException.Quote(name)} not recognized");
 
-    public static Interval Length(this TimeUnit unit) => unit switch
+    public static Interval ToInterval(this TimeUnit unit) => unit switch
     {
         TimeUnit.Microsecond => new(0, 0, 1),
         TimeUnit.Millisecond => new(0, 0, 1_000),

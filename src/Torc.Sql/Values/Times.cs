@@ -29,17 +29,17 @@ internal static partial class Times
             && day >= 1 && day <= DateTime.DaysInMonth((int)year, (int)month)
             && hour is >= 0 and <= 24 && minute is >= 0 and < 60
                 && secondMicros is >= 0 and < Minute + Second && clock <= Day
-            ? Checked(Of(new DateTime((int)year, (int)month, (int)day)) + clock)
+            ? CheckRange(Of(new DateTime((int)year, (int)month, (int)day)) + clock)
             : null;
     }
 
     public static bool IsInfinite(long micros) => micros is long.MaxValue or long.MinValue;
 
-    public static long Checked(Int128 micros) =>
+    public static long CheckRange(Int128 micros) =>
         micros >= Of(DateTime.MinValue) && micros <= Of(DateTime.MaxValue) ? (long)micros : throw OutOfRange();
 
     public static DateTime ToDateTime(long micros) =>
-        DateTime.UnixEpoch.AddTicks(Checked(micros) * TimeSpan.TicksPerMicrosecond);
+        DateTime.UnixEpoch.AddTicks(CheckRange(micros) * TimeSpan.TicksPerMicrosecond);
 
     /// <summary>Rounds down to a multiple of a unit, also before 1970.</summary>
     public static long Floor(long micros, long unit) => micros - (((micros % unit) + unit) % unit);
@@ -47,11 +47,11 @@ internal static partial class Times
     public static long DateOf(long micros) => IsInfinite(micros) ? micros : Floor(micros, Day);
 
     /// <summary>Applies the precision of a type such as <c>timestamp(3)</c>.</summary>
-    public static long Fit(long micros, SqlType type) => type.Scale is int digits && !IsInfinite(micros)
-        ? Checked(PostgresEpoch + Round(micros - PostgresEpoch, digits))
+    public static long RoundToPrecision(long micros, SqlType type) => type.Scale is int digits && !IsInfinite(micros)
+        ? CheckRange(PostgresEpoch + Round(micros - PostgresEpoch, digits))
         : micros;
 
-    public static Interval Fit(Interval interval, SqlType type) =>
+    public static Interval RoundToPrecision(Interval interval, SqlType type) =>
         type.Scale is int digits
             ? Interval.Checked(interval.Months, interval.Days, Round(interval.Micros, digits))
             : interval;
@@ -69,7 +69,7 @@ internal static partial class Times
     {
         Match match = text.Length <= TextLengthMax ? TimeForm().Match(text) : Match.Empty;
         if (!match.Success)
-            return Special(text, type);
+            return ParseSpecialValue(text, type);
         int Part(string name) =>
             match.Groups[name].Success ? int.Parse(match.Groups[name].ValueSpan, CultureInfo.InvariantCulture) : 0;
         long seconds = match.Groups["second"].Success ? ParseSeconds(match.Groups["second"].Value) : 0;
@@ -81,7 +81,7 @@ internal static partial class Times
             return Of(Part("year"), Part("month"), Part("day"))!.Value;
         long offset = (Part("offsetHours") * Hour) + (Part("offsetMinutes") * Minute);
         offset *= type.Oid != SqlType.TimestampTz.Oid ? 0 : match.Groups["sign"].Value == "-" ? -1 : 1;
-        return Fit(Checked(local - offset), type);
+        return RoundToPrecision(CheckRange(local - offset), type);
     }
 
     /// <summary>Reads seconds with an optional fraction, and returns microseconds.</summary>
@@ -126,7 +126,7 @@ internal static partial class Times
         return (micros + (Int128.Sign(micros) * (unit / 2))) / unit * unit;
     }
 
-    private static long Special(string text, SqlType type) => text.Trim().ToLowerInvariant() switch
+    private static long ParseSpecialValue(string text, SqlType type) => text.Trim().ToLowerInvariant() switch
     {
         "epoch" => 0,
         "infinity" => long.MaxValue,

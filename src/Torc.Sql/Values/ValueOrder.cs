@@ -9,35 +9,35 @@ namespace Torc.Sql.Values;
 /// text whose bytes are not in that order, so it compares them through the collations that are listed here.
 /// </summary>
 /// <param name="Element">For an array, the family of its items.</param>
-internal sealed record ValueOrder(Family Family, Family Element = Family.Unknown, bool IsPadded = false)
+internal sealed record ValueOrder(Family Family, Family Element = Family.Unknown, bool IsBlankPadded = false)
     : IComparer<object?>
 {
     public static IReadOnlyList<ValueOrder> Collations { get; } =
     [
         new(Family.Numeric), new(Family.Interval), new(Family.Json),
-        new(Family.Text, IsPadded: true), new(Family.Array, Family.Text, IsPadded: true),
+        new(Family.Text, IsBlankPadded: true), new(Family.Array, Family.Text, IsBlankPadded: true),
         .. Enum.GetValues<Family>().Select(static element => new ValueOrder(Family.Array, element)),
     ];
 
     public string Name =>
-        (Family == Family.Array ? $"by_{Element}_items" : $"by_{Family}") + (IsPadded ? "_unpadded" : "");
+        (Family == Family.Array ? $"by_{Element}_items" : $"by_{Family}") + (IsBlankPadded ? "_unpadded" : "");
 
     public static bool NeedsCollation(SqlType type) =>
-        type.Family is Family.Numeric or Family.Interval or Family.Json or Family.Array || type.IsPadded;
+        type.Family is Family.Numeric or Family.Interval or Family.Json or Family.Array || type.IsBlankPadded;
 
     public static ValueOrder Of(SqlType type) =>
-        new(type.Family, type.Element?.Family ?? Family.Unknown, (type.Element ?? type).IsPadded);
+        new(type.Family, type.Element?.Family ?? Family.Unknown, (type.Element ?? type).IsBlankPadded);
 
     /// <summary>A null equals a null, and is greater than all other values.</summary>
     public int Compare(object? x, object? y) => Family switch
     {
         _ when x is null || y is null => (x is null).CompareTo(y is null),
         Family.Numeric => DecimalText.Compare(Encoding.ASCII.GetBytes((string)x), Encoding.ASCII.GetBytes((string)y)),
-        Family.Interval => Interval.Of(x).Length.CompareTo(Interval.Of(y).Length),
+        Family.Interval => Interval.Of(x).TotalMicros.CompareTo(Interval.Of(y).TotalMicros),
         Family.Json => CompareDocuments(JsonValues.Parse((string)x), JsonValues.Parse((string)y)),
-        Family.Text when IsPadded => CompareText(((string)x).TrimEnd(' '), ((string)y).TrimEnd(' ')),
+        Family.Text when IsBlankPadded => CompareText(((string)x).TrimEnd(' '), ((string)y).TrimEnd(' ')),
         Family.Array => Arrays.Read((string)x)
-            .SequenceCompareTo(Arrays.Read((string)y), new ValueOrder(Element, IsPadded: IsPadded)),
+            .SequenceCompareTo(Arrays.Read((string)y), new ValueOrder(Element, IsBlankPadded: IsBlankPadded)),
         _ => Cell.Compare(Casts.CellOf(x), Casts.CellOf(y)),
     };
 

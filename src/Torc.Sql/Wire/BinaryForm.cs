@@ -16,7 +16,7 @@ internal static class BinaryForm
         NegativeInfinite = 0xF000, GroupsMax = 1_002;
 
     /// <summary>Decodes text from a client. As in PostgreSQL, NUL bytes are rejected.</summary>
-    public static string Text(ReadOnlySpan<byte> bytes) =>
+    public static string DecodeText(ReadOnlySpan<byte> bytes) =>
         bytes.Contains((byte)0) ? throw new SqlException(SqlState.BadEncoding, "invalid byte sequence for encoding \"UTF8\": 0x00") : TextForm.Decode(bytes);
 
     public static void Write(ByteWriter to, object value, SqlType type)
@@ -76,18 +76,18 @@ internal static class BinaryForm
             Family.Bytes => reader.Rest().ToArray(),
             Family.Date => Time(reader.Int32(), int.MaxValue, Times.Day),
             Family.Timestamp => Time(reader.Int64(), long.MaxValue, 1),
-            Family.Interval => new Interval(Micros: reader.Int64(), Days: reader.Int32(), Months: reader.Int32()).Value,
+            Family.Interval => new Interval(Micros: reader.Int64(), Days: reader.Int32(), Months: reader.Int32()).Encoded,
             Family.Array => ReadArray(ref reader, type.Element!),
-            _ => type.Oid == SqlType.Jsonb.Oid && reader.Byte() != 1 ? throw reader.Malformed() : TextForm.Parse(Text(reader.Rest()), type),
+            _ => type.Oid == SqlType.Jsonb.Oid && reader.Byte() != 1 ? throw reader.Malformed() : TextForm.Parse(DecodeText(reader.Rest()), type),
         };
-        reader.End();
+        reader.ExpectEnd();
         return value;
     }
 
     private static long Bits(object value, SqlType type) => type.Family switch
     {
-        Family.Integer => (long)Numbers.Fit(value, type),
-        Family.Real => type.Size == 4 ? BitConverter.SingleToInt32Bits((float)Numbers.Real(value)) : BitConverter.DoubleToInt64Bits(Numbers.Real(value)),
+        Family.Integer => (long)Numbers.CoerceTo(value, type),
+        Family.Real => type.Size == 4 ? BitConverter.SingleToInt32Bits((float)Numbers.ToDouble(value)) : BitConverter.DoubleToInt64Bits(Numbers.ToDouble(value)),
         _ when value is long.MaxValue or long.MinValue => (long)value >> (64 - (8 * type.Size)),
         Family.Date => (Times.Floor((long)value, Times.Day) - Times.PostgresEpoch) / Times.Day,
         _ => (long)value - Times.PostgresEpoch,
@@ -96,7 +96,7 @@ internal static class BinaryForm
     private static long Time(long units, long infinity, long unit) =>
         units == infinity ? long.MaxValue : units == -infinity - 1
             ? long.MinValue
-            : Times.Checked(((Int128)units * unit) + Times.PostgresEpoch);
+            : Times.CheckRange(((Int128)units * unit) + Times.PostgresEpoch);
 
     /// <summary>
     /// Writes a numeric: the number of four-digit groups, the weight of the first group as a power of 10,000, the sign,
@@ -123,14 +123,14 @@ internal static class BinaryForm
 
     private static string ReadNumeric(ref MessageReader reader)
     {
-        (int count, int weight, int sign, int scale) = (reader.Count(), reader.Int16(), reader.Count(), reader.Count());
+        (int count, int weight, int sign, int scale) = (reader.UInt16(), reader.Int16(), reader.UInt16(), reader.UInt16());
         if (sign is NaN or Infinite or NegativeInfinite)
             return sign == NaN ? "NaN" : sign == Infinite ? "Infinity" : "-Infinity";
         if (sign is not (0 or Negative) || count > GroupsMax || scale > BigDecimal.DigitsMax)
             throw reader.Malformed();
         var digits = new StringBuilder(sign == Negative ? "-0" : "0");
         for (int group = 0; group < count; group++)
-            digits.Append(CultureInfo.InvariantCulture, $"{(reader.Count() is < 10_000 and var value ? value : throw reader.Malformed()):D4}");
+            digits.Append(CultureInfo.InvariantCulture, $"{(reader.UInt16() is < 10_000 and var value ? value : throw reader.Malformed()):D4}");
         BigDecimal number = Decimals.Of($"{digits}e{(weight + 1 - count) * GroupDigits}");
         return number.Round(scale, MidpointRounding.ToZero).ToString();
     }

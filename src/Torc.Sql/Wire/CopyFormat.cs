@@ -10,11 +10,11 @@ internal sealed record CopyFormat(bool IsCsv, bool HasHeader, char Delimiter, st
 {
     /// <summary>
     /// The text format escapes each of these control characters as a backslash followed by the letter at the same index
-    /// in <see cref="Letters"/>.
+    /// in <see cref="EscapeLetters"/>.
     /// </summary>
-    public const string Controls = "\b\f\n\r\t\v", Letters = "bfnrtv";
+    public const string ControlCharacters = "\b\f\n\r\t\v", EscapeLetters = "bfnrtv";
 
-    private static readonly SearchValues<char> Escaped = SearchValues.Create(Controls + "\\");
+    private static readonly SearchValues<char> Escaped = SearchValues.Create(ControlCharacters + "\\");
 
     public static CopyFormat Of(Option[] options)
     {
@@ -39,7 +39,7 @@ internal sealed record CopyFormat(bool IsCsv, bool HasHeader, char Delimiter, st
         return new CopyFormat(isCsv, hasHeader, delimiter, Find("null")?.Value ?? (isCsv ? "" : "\\N"), quote, CharOption(Find("escape"), quote));
     }
 
-    public string Line(IEnumerable<string?> fields) => string.Join(Delimiter,
+    public string FormatLine(IEnumerable<string?> fields) => string.Join(Delimiter,
         fields.Select(field => field is null ? Null : IsCsv ? Quoted(field) : WithBackslashes(field))) + "\n";
 
     private static char CharOption(Option? option, char defaultValue) => option is null ? defaultValue
@@ -65,8 +65,8 @@ internal sealed record CopyFormat(bool IsCsv, bool HasHeader, char Delimiter, st
         var text = new StringBuilder();
         foreach (char letter in field)
         {
-            int control = Controls.IndexOf(letter, StringComparison.Ordinal);
-            (control >= 0 || letter == '\\' || letter == Delimiter ? text.Append('\\') : text).Append(control >= 0 ? Letters[control] : letter);
+            int control = ControlCharacters.IndexOf(letter, StringComparison.Ordinal);
+            (control >= 0 || letter == '\\' || letter == Delimiter ? text.Append('\\') : text).Append(control >= 0 ? EscapeLetters[control] : letter);
         }
         return text.ToString();
     }

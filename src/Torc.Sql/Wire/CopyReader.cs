@@ -4,7 +4,7 @@ using System.Text;
 namespace Torc.Sql.Wire;
 
 /// <summary>Parses the rows of a COPY FROM incrementally. The input may be split at any byte.</summary>
-internal sealed class CopyReader(CopyFormat format, int width, Action<string?[]> add)
+internal sealed class CopyReader(CopyFormat format, int columnCount, Action<string?[]> onRow)
 {
     private const int LineBytesMax = 64 << 20;
 
@@ -54,23 +54,23 @@ internal sealed class CopyReader(CopyFormat format, int width, Action<string?[]>
         // A line that consists of \. marks the end of the data.
         _isFinished = line.SequenceEqual("\\."u8);
         if (!_isFinished && (Line > 1 || !format.HasHeader))
-            add(Fields(line));
+            onRow(Fields(line));
         _line.Clear();
         Line++;
     }
 
     private string?[] Fields(ReadOnlySpan<byte> line)
     {
-        string?[] fields = new string?[width];
+        string?[] fields = new string?[columnCount];
         int at = 0;
-        for (int index = 0; index < width; index++, at++)
+        for (int index = 0; index < columnCount; index++, at++)
         {
             if (at > line.Length)
-                throw new SqlException(SqlState.BadCopy, $"missing data for column {index + 1} of {width}");
+                throw new SqlException(SqlState.BadCopy, $"missing data for column {index + 1} of {columnCount}");
             int start = at;
             _field.Clear();
             at = format.IsCsv ? ReadCsv(line, at) : ReadText(line, at);
-            fields[index] = line[start..at].SequenceEqual(_null) ? null : BinaryForm.Text(CollectionsMarshal.AsSpan(_field));
+            fields[index] = line[start..at].SequenceEqual(_null) ? null : BinaryForm.DecodeText(CollectionsMarshal.AsSpan(_field));
         }
         return at > line.Length ? fields : throw new SqlException(SqlState.BadCopy, "extra data after last expected column");
     }
@@ -117,6 +117,6 @@ internal sealed class CopyReader(CopyFormat format, int width, Action<string?[]>
             return (byte)value;
         }
         byte letter = line[at++];
-        return CopyFormat.Letters.IndexOf((char)letter, StringComparison.Ordinal) is >= 0 and var control ? (byte)CopyFormat.Controls[control] : letter;
+        return CopyFormat.EscapeLetters.IndexOf((char)letter, StringComparison.Ordinal) is >= 0 and var control ? (byte)CopyFormat.ControlCharacters[control] : letter;
     }
 }

@@ -13,14 +13,14 @@ internal ref struct MessageReader(ReadOnlySpan<byte> bytes, string code = SqlSta
 
     public short Int16() => BinaryPrimitives.ReadInt16BigEndian(Take(2));
 
-    public int Count() => (ushort)Int16();
+    public int UInt16() => (ushort)Int16();
 
     public int Int32() => BinaryPrimitives.ReadInt32BigEndian(Take(4));
 
     public long Int64() => BinaryPrimitives.ReadInt64BigEndian(Take(8));
 
     /// <summary>Reads a NUL-terminated string and skips the terminator.</summary>
-    public ReadOnlySpan<byte> Terminated()
+    public ReadOnlySpan<byte> NulTerminatedString()
     {
         ReadOnlySpan<byte> text = Take(_rest.IndexOf((byte)0));
         Take(1);
@@ -30,7 +30,7 @@ internal ref struct MessageReader(ReadOnlySpan<byte> bytes, string code = SqlSta
     /// <summary>Reads a name and, like PostgreSQL, truncates it to 63 bytes.</summary>
     public string Name()
     {
-        ReadOnlySpan<byte> name = Terminated();
+        ReadOnlySpan<byte> name = NulTerminatedString();
         return Encoding.UTF8.GetString(name[..Math.Min(name.Length, 63)]);
     }
 
@@ -45,7 +45,7 @@ internal ref struct MessageReader(ReadOnlySpan<byte> bytes, string code = SqlSta
 
     public ReadOnlySpan<byte> Rest() => Take(_rest.Length);
 
-    public readonly void End()
+    public readonly void ExpectEnd()
     {
         if (!_rest.IsEmpty)
             throw Malformed();

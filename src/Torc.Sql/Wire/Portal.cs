@@ -18,7 +18,7 @@ internal sealed record Portal(Prepared Prepared, string Text, object?[] Values, 
     public static Portal Read(ref MessageReader message, Prepared prepared, string text)
     {
         bool[] parameterFormats = ReadFormats(ref message, prepared.Parameters.Length);
-        object?[] values = new object?[message.Count()];
+        object?[] values = new object?[message.UInt16()];
         if (values.Length != prepared.Parameters.Length)
             throw new SqlException(SqlState.ProtocolViolation,
                 $"bind message supplies {values.Length} parameters, "
@@ -29,10 +29,10 @@ internal sealed record Portal(Prepared Prepared, string Text, object?[] Values, 
             if (message.Int32() is not -1 and var length)
                 values[index] = parameterFormats.IsBinary(index)
                     ? BinaryForm.Read(message.Take(length), type)
-                    : TextForm.Parse(BinaryForm.Text(message.Take(length)), type);
+                    : TextForm.Parse(BinaryForm.DecodeText(message.Take(length)), type);
         }
         bool[] resultFormats = ReadFormats(ref message, prepared.Columns?.Length);
-        message.End();
+        message.ExpectEnd();
         return new Portal(prepared, text, values, resultFormats);
     }
 
@@ -40,7 +40,7 @@ internal sealed record Portal(Prepared Prepared, string Text, object?[] Values, 
 
     private static bool[] ReadFormats(ref MessageReader message, int? values)
     {
-        bool[] formats = new bool[message.Count()];
+        bool[] formats = new bool[message.UInt16()];
         if (formats.Length > 1 && formats.Length != (values ?? formats.Length))
             throw new SqlException(SqlState.ProtocolViolation, $"bind message has {formats.Length} formats for {values} values");
         for (int index = 0; index < formats.Length; index++)

@@ -43,8 +43,8 @@ public sealed class PostgresSession(ISqlHost host, IPostgresClient client) : IDi
     private readonly ByteWriter _input = new(), _output = new();
     private readonly ConditionalWeakTable<Prepared, string> _texts = [];
     private readonly Dictionary<string, Portal> _portals = [];
-    private readonly Dictionary<string, string> _reported = [];
-    private Prepared? _unnamed;
+    private readonly Dictionary<string, string> _reportedSettings = [];
+    private Prepared? _unnamedStatement;
     private Queue<Statement>? _simpleQuery; // the remaining statements of a simple query
     private (Result Result, CopyReader Reader)? _copy;
     private string _text = ""; // the statement text that error positions refer to
@@ -60,15 +60,15 @@ public sealed class PostgresSession(ISqlHost host, IPostgresClient client) : IDi
     public void Open(Startup startup, CancelRequest key)
     {
         foreach ((string name, string value) in startup.AllSettings())
-            _session.Start(name, value);
+            _session.ApplyStartupSetting(name, value);
         int at = _output.Begin('R');
         _output.Int32(0);
         _output.End(at);
         at = _output.Begin('K');
-        _output.Int32(key.Process);
+        _output.Int32(key.ProcessId);
         _output.Int32(key.Secret);
         _output.End(at);
-        Ready();
+        WriteReadyForQuery();
         Flush();
     }
 
@@ -103,7 +103,7 @@ public sealed class PostgresSession(ISqlHost host, IPostgresClient client) : IDi
             taken += 1 + length;
         }
         if (taken == _input.Length)
-            _input.ClearAndKeep(2 * FlushBytes);
+            _input.ClearAndTrim(2 * FlushBytes);
         else if (taken > 0)
             _input.DropFirst(taken);
         if (_copy is null)
@@ -196,7 +196,7 @@ public sealed class PostgresSession(ISqlHost host, IPostgresClient client) : IDi
                 Execute(ref message);
                 break;
             case 'S':
-                Ready();
+                WriteReadyForQuery();
                 break;
             case 'H':
                 Flush();
@@ -211,10 +211,10 @@ public sealed class PostgresSession(ISqlHost host, IPostgresClient client) : IDi
 
     private void Query(ref MessageReader message)
     {
-        (_simpleQuery, _unnamed) = ([], null);
+        (_simpleQuery, _unnamedStatement) = ([], null);
         ClosePortal("");
-        Begin(TextForm.Decode(message.Terminated()));
-        message.End();
+        Begin(TextForm.Decode(message.NulTerminatedString()));
+        message.ExpectEnd();
         _simpleQuery = new Queue<Statement>(StatementParser.Parse(_text));
         if (_simpleQuery.Count == 0)
             _output.Message('I');
@@ -229,28 +229,28 @@ public sealed class PostgresSession(ISqlHost host, IPostgresClient client) : IDi
             var portal = new Portal(new Prepared(statement, [], null), _text, [], []) { Result = _session.Execute(statement) };
             _portals[""] = portal;
             if (portal.Result is { Copy: null, Columns: { } columns })
-                _output.Description(columns, []);
+                _output.RowDescription(columns, []);
             SendResult(portal, rowsMax: 0);
             if (_copy is not null)
                 return;
             ClosePortal("");
         }
-        Ready();
+        WriteReadyForQuery();
     }
 
     private void Parse(ref MessageReader message)
     {
         string name = message.Name();
-        _unnamed = name.Length == 0 ? null : _unnamed;
-        Begin(TextForm.Decode(message.Terminated()));
-        var types = new SqlType?[message.Count()];
+        _unnamedStatement = name.Length == 0 ? null : _unnamedStatement;
+        Begin(TextForm.Decode(message.NulTerminatedString()));
+        var types = new SqlType?[message.UInt16()];
         for (int index = 0; index < types.Length; index++)
         {
             if (message.Int32() is not 0 and var oid && oid != SqlType.Unknown.Oid)
                 types[index] = SqlType.Find(oid) ?? throw SqlException.NotSupported(
                     $"the type of parameter ${index + 1} (OID {oid})", hint: "Send it as text.");
         }
-        message.End();
+        message.ExpectEnd();
         if (name.Length > 0)
             CheckCanPrepare(name);
         List<Statement> statements = StatementParser.Parse(_text);
@@ -259,7 +259,7 @@ public sealed class PostgresSession(ISqlHost host, IPostgresClient client) : IDi
         Prepared prepared = _session.Prepare(statements.FirstOrDefault(), types);
         _texts.AddOrUpdate(prepared, _text);
         if (name.Length == 0)
-            _unnamed = prepared;
+            _unnamedStatement = prepared;
         else
             _session.Statements[name] = prepared;
         _output.Message('1');
@@ -297,7 +297,7 @@ public sealed class PostgresSession(ISqlHost host, IPostgresClient client) : IDi
     private void DescribeOrClose(char kind, ref MessageReader message)
     {
         (char target, string name) = ((char)message.Byte(), message.Name());
-        message.End();
+        message.ExpectEnd();
         if (target is not ('S' or 'P'))
             throw message.Malformed();
         if (kind == 'C')
@@ -305,7 +305,7 @@ public sealed class PostgresSession(ISqlHost host, IPostgresClient client) : IDi
             if (target == 'P')
                 ClosePortal(name);
             else if (name.Length == 0)
-                _unnamed = null;
+                _unnamedStatement = null;
             else
                 _session.Statements.Remove(name);
             _output.Message('3');
@@ -313,7 +313,7 @@ public sealed class PostgresSession(ISqlHost host, IPostgresClient client) : IDi
         }
         if (target == 'P' && !_portals.ContainsKey(name) && _session.Cursors.ColumnsOf(name) is { } cursorColumns)
         {
-            _output.Description(cursorColumns, []);
+            _output.RowDescription(cursorColumns, []);
             return;
         }
         Prepared prepared = target == 'S' ? StatementOf(name) : PortalOf(name).Prepared;
@@ -325,13 +325,13 @@ public sealed class PostgresSession(ISqlHost host, IPostgresClient client) : IDi
                 _output.Int32(type.Oid);
             _output.End(at);
         }
-        _output.Description(prepared.Statement is Copy ? null : prepared.Columns, target == 'S' ? [] : PortalOf(name).Formats);
+        _output.RowDescription(prepared.Statement is Copy ? null : prepared.Columns, target == 'S' ? [] : PortalOf(name).Formats);
     }
 
     private void Execute(ref MessageReader message)
     {
         (Portal portal, int rowsMax) = (PortalOf(message.Name()), message.Int32());
-        message.End();
+        message.ExpectEnd();
         Begin(portal.Text);
         if (portal.Prepared.Statement is null)
         {
@@ -359,10 +359,10 @@ public sealed class PostgresSession(ISqlHost host, IPostgresClient client) : IDi
         Result result = portal.Result!;
         CopyFormat? format = result.Copy is { } copy ? CopyFormat.Of(copy.Options) : null;
         portal.IsDone = true;
-        if (result.Load is { } load)
+        if (result.CopyLoader is { } load)
         {
-            _output.CopyResponse('G', load.Width);
-            _copy = (result, new CopyReader(format!, load.Width, load.Add));
+            _output.CopyResponse('G', load.ColumnCount);
+            _copy = (result, new CopyReader(format!, load.ColumnCount, load.Add));
             return;
         }
         WriteNotices();
@@ -371,7 +371,7 @@ public sealed class PostgresSession(ISqlHost host, IPostgresClient client) : IDi
         else
             portal.IsDone = SendRows(result, portal.Formats, rowsMax);
         if (!portal.IsDone)
-            _session.Paused.Add(result);
+            _session.PausedResults.Add(result);
         WriteNotices();
         _output.Message(portal.IsDone ? 'C' : 's', portal.IsDone ? [result.Tag] : []);
         _completeLength = _output.Length;
@@ -415,7 +415,7 @@ public sealed class PostgresSession(ISqlHost host, IPostgresClient client) : IDi
         void SendLine(IEnumerable<string?> fields)
         {
             int at = _output.Begin('d');
-            _output.Utf8(format.Line(fields));
+            _output.Utf8(format.FormatLine(fields));
             EndRow(at);
         }
     }
@@ -439,7 +439,7 @@ public sealed class PostgresSession(ISqlHost host, IPostgresClient client) : IDi
         if (kind != 'c')
             return;
         reader.Finish();
-        string tag = result.Load!.Finish();
+        string tag = result.CopyLoader!.Finish();
         _copy = null;
         WriteNotices();
         _output.Message('C', tag);
@@ -454,17 +454,17 @@ public sealed class PostgresSession(ISqlHost host, IPostgresClient client) : IDi
     {
         string? where = _copy is { } copy ? $"COPY, line {copy.Reader.Line}" : null;
         SqlException error = _session.Fail(thrown);
-        error = _copy?.Result.Load!.WithRowsWritten(error) ?? error;
+        error = _copy?.Result.CopyLoader!.WithRowsWritten(error) ?? error;
         CloseResults();
         _output.Truncate(_completeLength);
         WriteNotices();
-        _output.Report('E', "ERROR", error.Code, error.Message, error.Hint, _text.Length > 0 && where is null ? error.PositionIn(_text) : 0, where);
+        _output.ErrorOrNotice('E', "ERROR", error.Code, error.Message, error.Hint, _text.Length > 0 && where is null ? error.PositionIn(_text) : 0, where);
         _skipsToSync = _simpleQuery is null;
         if (!_skipsToSync)
-            Ready();
+            WriteReadyForQuery();
     }
 
-    private void Ready()
+    private void WriteReadyForQuery()
     {
         (_simpleQuery, _skipsToSync) = (null, false);
         // The status I (idle) means that no transaction is open.
@@ -472,10 +472,10 @@ public sealed class PostgresSession(ISqlHost host, IPostgresClient client) : IDi
             CloseResults();
         client.MarkIdle();
         WriteNotices();
-        foreach ((string name, string value) in _session.Reported)
+        foreach ((string name, string value) in _session.ReportedSettings)
         {
-            if (_reported.GetValueOrDefault(name) != value)
-                _output.Message('S', name, _reported[name] = value);
+            if (_reportedSettings.GetValueOrDefault(name) != value)
+                _output.Message('S', name, _reportedSettings[name] = value);
         }
         int at = _output.Begin('Z');
         _output.WriteByte((byte)_session.Status);
@@ -487,7 +487,7 @@ public sealed class PostgresSession(ISqlHost host, IPostgresClient client) : IDi
     private void WriteNotices()
     {
         while (_session.Notices.TryDequeue(out Notice? notice))
-            _output.Report('N', notice.Severity, notice.Code, notice.Message);
+            _output.ErrorOrNotice('N', notice.Severity, notice.Code, notice.Message);
         _completeLength = _output.Length;
     }
 
@@ -495,13 +495,13 @@ public sealed class PostgresSession(ISqlHost host, IPostgresClient client) : IDi
     {
         if (_output.Length > 0)
             client.Send(_output.WrittenMemory);
-        _output.ClearAndKeep(2 * FlushBytes);
+        _output.ClearAndTrim(2 * FlushBytes);
         _completeLength = 0;
     }
 
     private string TextOf(Prepared prepared) => _texts.TryGetValue(prepared, out string? text) ? text : "";
 
-    private Prepared StatementOf(string name) => (name.Length == 0 ? _unnamed : _session.Statements.GetValueOrDefault(name))
+    private Prepared StatementOf(string name) => (name.Length == 0 ? _unnamedStatement : _session.Statements.GetValueOrDefault(name))
         ?? throw new SqlException(SqlState.NoStatement, $"prepared statement {SqlException.Quote(name)} does not exist");
 
     private Portal PortalOf(string name) => _portals.GetValueOrDefault(name)

@@ -83,7 +83,7 @@ public sealed class RespSql(ISqlHost host) : IDisposable
         Prepared prepared = _session.Prepare(statement, []);
         if (prepared.Parameters.Length != parameters.Length)
             throw new SqlException(SqlState.NoParameter, $"the statement has {prepared.Parameters.Length} parameters, and {parameters.Length} were given");
-        return _session.Execute(prepared, [.. parameters.Select((bytes, index) => TextForm.Parse(BinaryForm.Text(bytes), prepared.Parameters[index]))]);
+        return _session.Execute(prepared, [.. parameters.Select((bytes, index) => TextForm.Parse(BinaryForm.DecodeText(bytes), prepared.Parameters[index]))]);
     }
 
     private byte[] ReplyOf(Result? result, RespProtocol protocol)
@@ -161,7 +161,7 @@ public sealed class RespSql(ISqlHost host) : IDisposable
         else if (type.Family == Family.Boolean)
             rows.Boolean((long)value != 0, protocol);
         else if (type.Family == Family.Integer)
-            rows.Integer((long)Numbers.Fit(value, type));
+            rows.Integer((long)Numbers.CoerceTo(value, type));
         else
             rows.Bulk(TextForm.Format(value, type));
     }

@@ -19,7 +19,7 @@ public static class ServerMessages
     public static byte[] Fatal(SqlException error)
     {
         using var to = new ByteWriter();
-        to.Report('E', "FATAL", error.Code, error.Message, error.Hint);
+        to.ErrorOrNotice('E', "FATAL", error.Code, error.Message, error.Hint);
         return to.Written.ToArray();
     }
 
@@ -37,7 +37,7 @@ public static class ServerMessages
     {
         int at = to.Begin(kind);
         foreach (string text in texts)
-            to.Terminated(text);
+            to.NulTerminatedString(text);
         to.End(at);
     }
 
@@ -49,7 +49,7 @@ public static class ServerMessages
 
     internal static void Utf8(this ByteWriter to, string text) => to.Advance(Encoding.UTF8.GetBytes(text, to.GetSpan(Encoding.UTF8.GetByteCount(text))));
 
-    internal static void Terminated(this ByteWriter to, string text)
+    internal static void NulTerminatedString(this ByteWriter to, string text)
     {
         to.Utf8(text.Replace('\0', '\uFFFD'));
         to.WriteByte(0);
@@ -59,7 +59,7 @@ public static class ServerMessages
     /// Writes an ErrorResponse or NoticeResponse. Each field starts with a letter that identifies it, and an empty
     /// string terminates the list of fields.
     /// </summary>
-    internal static void Report(
+    internal static void ErrorOrNotice(
         this ByteWriter to, char kind, string severity, string code, string message,
         string? hint = null, int position = 0, string? where = null) =>
         to.Message(kind, [.. new[]
@@ -75,7 +75,7 @@ public static class ServerMessages
     internal static bool IsBinary(this bool[] formats, int index) => formats.Length > 0 && formats[formats.Length == 1 ? 0 : index];
 
     /// <summary>Writes a RowDescription message, or NoData if there are no columns.</summary>
-    internal static void Description(this ByteWriter to, ResultColumn[]? columns, bool[] formats)
+    internal static void RowDescription(this ByteWriter to, ResultColumn[]? columns, bool[] formats)
     {
         int at = to.Begin(columns is null ? 'n' : 'T');
         if (columns is not null)
@@ -83,7 +83,7 @@ public static class ServerMessages
         for (int index = 0; index < columns?.Length; index++)
         {
             SqlType type = columns[index].Type;
-            to.Terminated(columns[index].Name);
+            to.NulTerminatedString(columns[index].Name);
             to.Int32((int)columns[index].Origin.Table);
             to.Int16(columns[index].Origin.Column);
             to.Int32(type.Oid);

@@ -10,7 +10,7 @@ public abstract record StartupPacket
     /// <summary>The maximum size of any message before authentication.</summary>
     public const int BytesMax = 10_000;
 
-    private const int Major = 3, CancelCode = 80877102, TlsCode = 80877103, GssCode = 80877104;
+    private const int MajorVersion = 3, CancelCode = 80877102, TlsCode = 80877103, GssCode = 80877104;
 
     /// <summary>Parses the message body, which follows the length field.</summary>
     public static StartupPacket Parse(ReadOnlySpan<byte> body)
@@ -21,10 +21,10 @@ public abstract record StartupPacket
         {
             CancelCode => new CancelRequest(reader.Int32(), reader.Int32()),
             TlsCode or GssCode => new EncryptionRequest(IsTls: code == TlsCode),
-            _ when code >> 16 == Major => new Startup(code & 0xffff, ReadSettings(ref reader)),
+            _ when code >> 16 == MajorVersion => new Startup(code & 0xffff, ReadSettings(ref reader)),
             _ => throw new SqlException(SqlState.NotSupported, $"unsupported frontend protocol {code >>> 16}.{code & 0xffff}: server supports 3.0"),
         };
-        reader.End();
+        reader.ExpectEnd();
         return packet;
     }
 
@@ -32,7 +32,7 @@ public abstract record StartupPacket
     {
         Dictionary<string, string> settings = [];
         while (reader.Name() is { Length: > 0 } name)
-            settings[name] = TextForm.Decode(reader.Terminated());
+            settings[name] = TextForm.Decode(reader.NulTerminatedString());
         return settings.GetValueOrDefault("user", "").Length > 0
             ? settings
             : throw new SqlException(SqlState.NotAuthorized, "no user name specified in startup packet");
@@ -42,9 +42,9 @@ public abstract record StartupPacket
 /// <summary>An SSLRequest or a GSSENCRequest.</summary>
 public sealed record EncryptionRequest(bool IsTls) : StartupPacket;
 
-public sealed record CancelRequest(int Process, int Secret) : StartupPacket;
+public sealed record CancelRequest(int ProcessId, int Secret) : StartupPacket;
 
-public sealed record Startup(int Minor, IReadOnlyDictionary<string, string> Settings) : StartupPacket
+public sealed record Startup(int MinorVersion, IReadOnlyDictionary<string, string> Settings) : StartupPacket
 {
     public string User => Settings["user"];
 
@@ -55,14 +55,14 @@ public sealed record Startup(int Minor, IReadOnlyDictionary<string, string> Sett
     public byte[] Negotiation()
     {
         string[] unknown = [.. Settings.Keys.Where(static name => name.StartsWith("_pq_.", StringComparison.Ordinal))];
-        if (Minor == 0 && unknown.Length == 0)
+        if (MinorVersion == 0 && unknown.Length == 0)
             return [];
         using var to = new Base.ByteWriter();
         int at = to.Begin('v');
         to.Int32(3 << 16);
         to.Int32(unknown.Length);
         foreach (string name in unknown)
-            to.Terminated(name);
+            to.NulTerminatedString(name);
         to.End(at);
         return to.Written.ToArray();
     }

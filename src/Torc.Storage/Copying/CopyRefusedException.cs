@@ -3,5 +3,5 @@ namespace Torc.Storage.Copying;
 /// <summary>A log cannot be copied. The message says why, and the original is unchanged.</summary>
 public sealed class CopyRefusedException(string message) : Exception(message)
 {
-    public bool IsDamage { get; init; }
+    public bool IsCausedByCorruption { get; init; }
 }

@@ -26,7 +26,7 @@ public sealed class LiveRecords
     }
 
     /// <summary>An estimate of the disk space for a copy, including its hint files (segment indexes).</summary>
-    public long CopyBytes
+    public long EstimatedCopyBytes
     {
         get
         {
@@ -45,7 +45,7 @@ public sealed class LiveRecords
     public bool TryCopy(Func<byte, ushort, LogBuilder?> targetOf)
     {
         long found = 0;
-        foreach (Segment segment in _segments.Ordered)
+        foreach (Segment segment in _segments.InLogOrder)
         {
             using var walker = new FileWalker(segment.File!, segment.End, _logId, segment.Sequence);
             for (WalkStep step = walker.Next(); step != WalkStep.End; step = walker.Next())
@@ -92,12 +92,12 @@ public sealed class LiveRecords
             return partition.Directory.Contains(hash, _segments.AddressOf(segment, walker.Offset));
         foreach (long address in partition.Directory.Candidates(hash))
         {
-            Segment holder = _segments.At(address, out int offset);
+            Segment holder = _segments.SegmentAt(address, out int offset);
             // An edited row is kept in a memory buffer, which also stores the log offset of the row's last edit.
-            if (!holder.IsOffLog || holder.LogEndOf(offset, size: 0) != segment.Base + walker.End)
+            if (!holder.IsOutsideLog || holder.LogEndOf(offset, size: 0) != segment.BaseOffset + walker.End)
                 continue;
             record = SegmentTable.RecordAt(holder, offset, out _);
-            large = holder.Large?.Row;
+            large = holder.LargeRecord?.Row;
             return true;
         }
         return false;

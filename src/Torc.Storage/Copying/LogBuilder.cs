@@ -74,7 +74,7 @@ public sealed class LogBuilder(IDisk disk, StorageOptions options, ulong logId, 
         var header = new SegmentHeader(
             sequence, options.SegmentBytes, options.ShardIndex, firstSequence, Durability.Always, _durableOffset, logId,
             // Edit records, which log only the changed part of a row, need the newer format.
-            options.HasEdits ? SegmentHeader.FormatMax : SegmentHeader.WithoutEdits);
+            options.SupportsEditRecords ? SegmentHeader.FormatMax : SegmentHeader.FormatWithoutEdits);
         header.Write(_buffer.GetSpan(SegmentHeader.Bytes));
         _buffer.Advance(SegmentHeader.Bytes);
         _end = SegmentHeader.Bytes;
@@ -84,7 +84,7 @@ public sealed class LogBuilder(IDisk disk, StorageOptions options, ulong logId, 
     {
         Span<byte> record = _buffer.GetSpan(header.Size)[..header.Size];
         RecordCodec.Write(record, header, key, row);
-        RecordCodec.WriteChecksum(record, RecordCodec.Seed(logId, _sequences[^1], _end));
+        RecordCodec.WriteChecksum(record, RecordCodec.ChecksumSeed(logId, _sequences[^1], _end));
         _buffer.Advance(record.Length);
         _end += record.Length;
     }
@@ -92,7 +92,7 @@ public sealed class LogBuilder(IDisk disk, StorageOptions options, ulong logId, 
     private void Flush()
     {
         Require(_file!.Write(_end - _buffer.Length, _buffer.Written));
-        _buffer.ClearAndKeep(2 * BufferBytes);
+        _buffer.ClearAndTrim(2 * BufferBytes);
     }
 
     private void Seal()

@@ -17,13 +17,13 @@ namespace Torc.Storage.Directory;
 /// </summary>
 internal static unsafe class Bucket
 {
-    public const int Entries = 7;
-    public const int Words = Entries + 1;
+    public const int EntriesPerBucket = 7;
+    public const int WordsPerBucket = EntriesPerBucket + 1;
     public const int AddressBits = 40;
     public const int TagBits = 24;
     public const ulong AddressMask = (1UL << AddressBits) - 1;
 
-    private const uint AllOccupied = (1 << Entries) - 1;
+    private const uint AllOccupied = (1 << EntriesPerBucket) - 1;
     private const ulong OneSpill = 1UL << 8;
 
     public static ulong EntryOf(uint tag, long address) => (ulong)tag << AddressBits | (ulong)address;
@@ -32,29 +32,29 @@ internal static unsafe class Bucket
 
     public static long AddressOf(ulong entry) => (long)(entry & AddressMask);
 
-    public static uint Occupied(ulong* bucket) => (uint)bucket[Entries] & AllOccupied;
+    public static uint OccupiedMask(ulong* bucket) => (uint)bucket[EntriesPerBucket] & AllOccupied;
 
-    public static bool IsFull(ulong* bucket) => Occupied(bucket) == AllOccupied;
+    public static bool IsFull(ulong* bucket) => OccupiedMask(bucket) == AllOccupied;
 
-    public static bool HasSpills(ulong* bucket) => (byte)(bucket[Entries] >> 8) != 0;
+    public static bool HasSpills(ulong* bucket) => (byte)(bucket[EntriesPerBucket] >> 8) != 0;
 
-    public static uint Overflow(ulong* bucket) => (uint)(bucket[Entries] >> 32);
+    public static uint OverflowLine(ulong* bucket) => (uint)(bucket[EntriesPerBucket] >> 32);
 
-    public static void SetOverflow(ulong* bucket, uint line) => bucket[Entries] = (uint)bucket[Entries] | (ulong)line << 32;
+    public static void SetOverflow(ulong* bucket, uint line) => bucket[EntriesPerBucket] = (uint)bucket[EntriesPerBucket] | (ulong)line << 32;
 
-    public static void AddSpill(ulong* bucket) => bucket[Entries] += OneSpill;
+    public static void AddSpill(ulong* bucket) => bucket[EntriesPerBucket] += OneSpill;
 
-    public static void RemoveSpill(ulong* bucket) => bucket[Entries] -= OneSpill;
+    public static void RemoveSpill(ulong* bucket) => bucket[EntriesPerBucket] -= OneSpill;
 
     /// <summary>Puts an entry into a bucket that is not full.</summary>
     public static void Add(ulong* bucket, ulong entry)
     {
-        int index = System.Numerics.BitOperations.TrailingZeroCount(~Occupied(bucket));
+        int index = System.Numerics.BitOperations.TrailingZeroCount(~OccupiedMask(bucket));
         bucket[index] = entry;
-        bucket[Entries] |= 1UL << index;
+        bucket[EntriesPerBucket] |= 1UL << index;
     }
 
-    public static void RemoveAt(ulong* bucket, int index) => bucket[Entries] &= ~(1UL << index);
+    public static void RemoveAt(ulong* bucket, int index) => bucket[EntriesPerBucket] &= ~(1UL << index);
 
     /// <summary>Returns a bit mask of the occupied entries that have this tag.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
@@ -63,7 +63,7 @@ internal static unsafe class Bucket
         Vector256<ulong> wanted = Vector256.Create((ulong)tag);
         uint low = Vector256.Equals(Vector256.ShiftRightLogical(Vector256.Load(bucket), AddressBits), wanted).ExtractMostSignificantBits();
         uint high = Vector256.Equals(Vector256.ShiftRightLogical(Vector256.Load(bucket + 4), AddressBits), wanted).ExtractMostSignificantBits();
-        return (low | high << 4) & Occupied(bucket);
+        return (low | high << 4) & OccupiedMask(bucket);
     }
 
     /// <summary>Returns a bit mask of the occupied entries that equal the given entry.</summary>
@@ -73,6 +73,6 @@ internal static unsafe class Bucket
         Vector256<ulong> wanted = Vector256.Create(entry);
         uint low = Vector256.Equals(Vector256.Load(bucket), wanted).ExtractMostSignificantBits();
         uint high = Vector256.Equals(Vector256.Load(bucket + 4), wanted).ExtractMostSignificantBits();
-        return (low | high << 4) & Occupied(bucket);
+        return (low | high << 4) & OccupiedMask(bucket);
     }
 }

@@ -19,7 +19,7 @@ internal unsafe struct BucketWalk
     private int _probed;
 
     public BucketWalk(scoped in Region region, ulong hash)
-        : this(region.At(0), region.Link, hash)
+        : this(region.BucketAt(0), region.Link, hash)
     {
     }
 
@@ -31,9 +31,9 @@ internal unsafe struct BucketWalk
     public void Begin(ulong* first, Link region, ulong hash)
     {
         _tag = Region.TagOf(hash, region);
-        _buckets = region.Buckets;
+        _buckets = region.BucketCount;
         _first = first;
-        _bucket = _home = first + Region.HomeOf(_tag, region) * Bucket.Words;
+        _bucket = _home = first + Region.HomeBucketOf(_tag, region) * Bucket.WordsPerBucket;
         _probed = 0;
     }
 
@@ -43,7 +43,7 @@ internal unsafe struct BucketWalk
     public readonly bool IsActive => _bucket != null;
 
     /// <summary>Whether the home bucket has overflow buckets.</summary>
-    public readonly bool HasOverflow => _home != null && Bucket.Overflow(_home) != 0;
+    public readonly bool HasOverflow => _home != null && Bucket.OverflowLine(_home) != 0;
 
     /// <summary>Prefetches the current bucket into the CPU cache.</summary>
     public readonly void Prefetch()
@@ -70,8 +70,8 @@ internal unsafe struct BucketWalk
             _bucket = null;
             return false;
         }
-        _bucket += Bucket.Words;
-        if (_bucket == _first + _buckets * Bucket.Words)
+        _bucket += Bucket.WordsPerBucket;
+        if (_bucket == _first + _buckets * Bucket.WordsPerBucket)
             _bucket = _first;
         return true;
     }

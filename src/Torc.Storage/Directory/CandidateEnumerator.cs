@@ -22,15 +22,15 @@ public unsafe ref struct CandidateEnumerator
     internal CandidateEnumerator(DirectoryLines lines, Link link, ulong hash)
     {
         _lines = lines;
-        if (link.Buckets == 0)
+        if (link.BucketCount == 0)
             return;
         var region = new Region(lines, link);
         _tag = region.TagOf(hash);
-        _first = region.At(0);
-        _last = region.At(link.Buckets - 1);
-        _home = region.At(region.HomeOf(_tag));
+        _first = region.BucketAt(0);
+        _last = region.BucketAt(link.BucketCount - 1);
+        _home = region.BucketAt(region.HomeBucketOf(_tag));
         _bucket = _home;
-        _bucketsLeft = link.Buckets;
+        _bucketsLeft = link.BucketCount;
         _matches = Bucket.MatchTag(_home, _tag);
     }
 
@@ -59,13 +59,13 @@ public unsafe ref struct CandidateEnumerator
         {
             if (--_bucketsLeft > 0 && Bucket.HasSpills(_bucket))
             {
-                _bucket = _bucket == _last ? _first : _bucket + Bucket.Words;
+                _bucket = _bucket == _last ? _first : _bucket + Bucket.WordsPerBucket;
                 return true;
             }
             _bucketsLeft = 0;
             _bucket = _home;
         }
-        uint overflow = Bucket.Overflow(_bucket);
+        uint overflow = Bucket.OverflowLine(_bucket);
         _bucket = overflow == 0 ? null : _lines.Pointer(overflow);
         return overflow != 0;
     }

@@ -22,8 +22,8 @@ internal unsafe struct DirectoryFill(DirectoryLines lines)
         if (IsOneRegion(sorted))
             return BuildRegion(sorted, depth);
         int fanoutBits = FanoutBitsOf(sorted, depth);
-        var branch = Link.Branch(lines.RentCleared(KeyDirectory.LinesOf(fanoutBits)), fanoutBits, depth);
-        FillLinks(sorted, depth, new Span<ulong>(lines.Pointer(branch.Line), 1 << fanoutBits));
+        var branch = Link.Branch(lines.RentCleared(KeyDirectory.CacheLinesOf(fanoutBits)), fanoutBits, depth);
+        FillLinks(sorted, depth, new Span<ulong>(lines.Pointer(branch.FirstCacheLine), 1 << fanoutBits));
         return branch;
     }
 
@@ -59,7 +59,7 @@ internal unsafe struct DirectoryFill(DirectoryLines lines)
     {
         int bits = KeyDirectory.FanoutBitsMin;
         while (bits < KeyDirectory.FanoutBitsMax && bits + 1 + depth <= RegionReshape.DepthMax
-            && CountRegions(sorted, depth, bits, out bool needsMore) * KeyDirectory.SparseLinksMax >= 2 << bits && needsMore)
+            && CountRegions(sorted, depth, bits, out bool needsMore) * KeyDirectory.LinksPerChildMax >= 2 << bits && needsMore)
             bits++;
         return bits;
     }

@@ -75,11 +75,11 @@ internal unsafe struct DirectoryPrefetch
     {
         var link = new Link(*_link);
         while (link.IsBranch) // branches below the root are rare, so they are not prefetched
-            link = new Link(((ulong*)lines.Pointer(link.Line))[link.IndexOf(Hash)]);
+            link = new Link(((ulong*)lines.Pointer(link.FirstCacheLine))[link.IndexOf(Hash)]);
         _link = null;
-        if (link.Buckets == 0)
+        if (link.BucketCount == 0)
             return;
-        _walk.Begin((ulong*)lines.Pointer(link.Line), link, Hash);
+        _walk.Begin((ulong*)lines.Pointer(link.FirstCacheLine), link, Hash);
         _walk.Prefetch();
     }
 }

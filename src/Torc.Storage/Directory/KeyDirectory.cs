@@ -40,7 +40,7 @@ public sealed unsafe class KeyDirectory : IDisposable
     /// A branch doubles only if it has at most this many links per distinct child. Otherwise skewed hashes would keep
     /// doubling it without benefit.
     /// </summary>
-    internal const int SparseLinksMax = 4;
+    internal const int LinksPerChildMax = 4;
 
     private readonly IHashSource _hashes;
     private readonly DirectoryLines _lines;
@@ -70,10 +70,10 @@ public sealed unsafe class KeyDirectory : IDisposable
     public void Prefetch(ulong hash)
     {
         Link link = RegionLinkOf(hash);
-        if (!Sse.IsSupported || link.Buckets == 0)
+        if (!Sse.IsSupported || link.BucketCount == 0)
             return;
         var region = new Region(_lines, link);
-        Sse.Prefetch0(region.At(region.HomeOf(region.TagOf(hash))));
+        Sse.Prefetch0(region.BucketAt(region.HomeBucketOf(region.TagOf(hash))));
     }
 
     /// <summary>
@@ -84,8 +84,8 @@ public sealed unsafe class KeyDirectory : IDisposable
         var root = new Link(_root);
         if (root.IsBranch)
             prefetch.Begin(LinksOf(root) + root.IndexOf(hash), hash);
-        else if (root.Buckets > 0)
-            prefetch.Begin(_lines.Pointer(root.Line), root, hash);
+        else if (root.BucketCount > 0)
+            prefetch.Begin(_lines.Pointer(root.FirstCacheLine), root, hash);
         else
             prefetch.End();
     }
@@ -123,7 +123,7 @@ public sealed unsafe class KeyDirectory : IDisposable
     }
 
     /// <summary>Fills an empty directory with entries in ascending order of hash.</summary>
-    public void Fill(ReadOnlySpan<DirectoryEntry> sorted)
+    public void BulkLoad(ReadOnlySpan<DirectoryEntry> sorted)
     {
         Check.That(_root == 0);
         if (sorted.IsEmpty)
@@ -162,7 +162,7 @@ public sealed unsafe class KeyDirectory : IDisposable
         }
         else
         {
-            bool shrink = region.Link.Count < RegionSizes.ShrinkBelow(region.Link.Buckets);
+            bool shrink = region.Link.Count < RegionSizes.ShrinkBelow(region.Link.BucketCount);
             if (shrink)
                 slot.SetAll(RegionReshape.Resize(_lines, region.Link, more: 0));
             else
@@ -224,13 +224,13 @@ public sealed unsafe class KeyDirectory : IDisposable
 
     public void Dispose() => Clear();
 
-    internal static int LinesOf(int fanoutBits) => 1 << (fanoutBits - FanoutBitsMin);
+    internal static int CacheLinesOf(int fanoutBits) => 1 << (fanoutBits - FanoutBitsMin);
 
     private bool TryWalk(ulong hash, out ulong* entry, out bool isAbsent)
     {
         isAbsent = false;
         Link link = RegionLinkOf(hash);
-        if (link.Buckets == 0)
+        if (link.BucketCount == 0)
         {
             entry = null;
             isAbsent = true;
@@ -247,7 +247,7 @@ public sealed unsafe class KeyDirectory : IDisposable
         return false;
     }
 
-    private ulong* LinksOf(Link branch) => _lines.Pointer(branch.Line);
+    private ulong* LinksOf(Link branch) => _lines.Pointer(branch.FirstCacheLine);
 
     private Link RegionLinkOf(ulong hash)
     {
@@ -269,7 +269,7 @@ public sealed unsafe class KeyDirectory : IDisposable
             Link branch = slot.Link;
             ulong* links = LinksOf(branch);
             int index = branch.IndexOf(hash);
-            int run = branch.RunOf(new Link(links[index]));
+            int run = branch.LinkCountTo(new Link(links[index]));
             parent = slot;
             slot = new LinkRun(ref links[index & -run], run);
         }
@@ -282,10 +282,10 @@ public sealed unsafe class KeyDirectory : IDisposable
     private bool TryMakeRoom(ulong hash, LinkRun slot, LinkRun parent)
     {
         Link link = slot.Link;
-        int growAt = RegionSizes.GrowAt(link.Buckets);
+        int growAt = RegionSizes.GrowAt(link.BucketCount);
         if (link.Count < growAt)
             return false;
-        if (link.Buckets < Region.BucketsMax)
+        if (link.BucketCount < Region.BucketsMax)
         {
             slot.SetAll(RegionReshape.Resize(_lines, link, more: 1));
             return true;
@@ -323,22 +323,22 @@ public sealed unsafe class KeyDirectory : IDisposable
     private bool IsDense(Link branch)
     {
         int links = 1 << branch.FanoutBits, distinct = 0;
-        for (int index = 0; index < links; index += branch.RunOf(new Link(LinksOf(branch)[index])))
+        for (int index = 0; index < links; index += branch.LinkCountTo(new Link(LinksOf(branch)[index])))
             distinct++;
-        return distinct * SparseLinksMax >= links;
+        return distinct * LinksPerChildMax >= links;
     }
 
     private Link Double(Link branch)
     {
-        var larger = Link.Branch(_lines.RentCleared(LinesOf(branch) * 2), branch.FanoutBits + 1, branch.Depth);
+        var larger = Link.Branch(_lines.RentCleared(CacheLinesOf(branch) * 2), branch.FanoutBits + 1, branch.Depth);
         ulong* from = LinksOf(branch), to = LinksOf(larger);
         for (int index = 0; index < 1 << branch.FanoutBits; index++)
             to[2 * index] = to[2 * index + 1] = from[index];
-        _lines.Return(branch.Line, LinesOf(branch));
+        _lines.Return(branch.FirstCacheLine, CacheLinesOf(branch));
         return larger;
     }
 
-    private static int LinesOf(Link branch) => LinesOf(branch.FanoutBits);
+    private static int CacheLinesOf(Link branch) => CacheLinesOf(branch.FanoutBits);
 
     private int Visit<TSink>(Link link, ulong prefix, ulong fromHash, ulong endHash, ref TSink sink)
         where TSink : IAddressSink, allows ref struct
@@ -370,9 +370,9 @@ public sealed unsafe class KeyDirectory : IDisposable
         for (int index = 0; index < 1 << link.FanoutBits; index += run)
         {
             var child = new Link(LinksOf(link)[index]);
-            run = link.RunOf(child);
+            run = link.LinkCountTo(child);
             Free(child);
         }
-        _lines.Return(link.Line, LinesOf(link));
+        _lines.Return(link.FirstCacheLine, CacheLinesOf(link));
     }
 }

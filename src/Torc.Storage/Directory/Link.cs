@@ -16,14 +16,14 @@ namespace Torc.Storage.Directory;
 /// </summary>
 internal readonly record struct Link(ulong Word)
 {
-    public uint Line => (uint)Word;
+    public uint FirstCacheLine => (uint)Word;
 
-    public int Buckets => (int)(Word >> 32) & 0x1F;
+    public int BucketCount => (int)(Word >> 32) & 0x1F;
 
     public int Depth => (int)(Word >> 37) & 0x7F;
 
     /// <summary>The <c>spent</c> field of the layout above.</summary>
-    public int SpentBits => (int)(Word >> 44) & 0x1F;
+    public int TagBitsInPrefix => (int)(Word >> 44) & 0x1F;
 
     public int Count => (int)(Word >> 49) & 0x7F;
 
@@ -32,7 +32,7 @@ internal readonly record struct Link(ulong Word)
     public bool IsBranch => Word >> 56 != 0;
 
     /// <summary>The first hash bit that the region's tags hold.</summary>
-    public int TagStart => Depth - SpentBits;
+    public int TagStart => Depth - TagBitsInPrefix;
 
     public static Link Region(uint line, int buckets, int depth, int spent, int count)
     {
@@ -55,5 +55,5 @@ internal readonly record struct Link(ulong Word)
     /// Returns how many adjacent links of this branch point to <paramref name="child"/>. There are several if the
     /// child's prefix is shorter than the hash bits that the branch resolves.
     /// </summary>
-    public int RunOf(Link child) => 1 << (Depth + FanoutBits - child.Depth);
+    public int LinkCountTo(Link child) => 1 << (Depth + FanoutBits - child.Depth);
 }

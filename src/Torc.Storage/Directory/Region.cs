@@ -18,7 +18,7 @@ namespace Torc.Storage.Directory;
 internal unsafe ref struct Region
 {
     public const int BucketsMax = 12;
-    public const int EntriesMax = BucketsMax * Bucket.Entries;
+    public const int EntriesMax = BucketsMax * Bucket.EntriesPerBucket;
 
     private readonly DirectoryLines _lines;
     private readonly ulong* _buckets;
@@ -27,7 +27,7 @@ internal unsafe ref struct Region
     {
         Check.Deep(!link.IsBranch);
         _lines = lines;
-        _buckets = lines.Pointer(link.Line);
+        _buckets = lines.Pointer(link.FirstCacheLine);
         Link = link;
     }
 
@@ -38,71 +38,71 @@ internal unsafe ref struct Region
     public Link Link { get; private set; }
 
     /// <summary>Allocates an empty region for <paramref name="entries"/> entries, up to the maximum size.</summary>
-    public static Region Rent(DirectoryLines lines, int entries, int depth, int spentBits)
+    public static Region Rent(DirectoryLines lines, int entries, int depth, int tagBitsInPrefix)
     {
-        int buckets = RegionSizes.For(entries);
+        int buckets = RegionSizes.BucketsFor(entries);
         uint line = buckets == 0 ? 0 : lines.RentCleared(buckets);
-        return new Region(lines, Link.Region(line, buckets, depth, spentBits, count: 0));
+        return new Region(lines, Link.Region(line, buckets, depth, tagBitsInPrefix, count: 0));
     }
 
     /// <summary>Frees the buckets, including overflow buckets.</summary>
     public void Return()
     {
-        for (int index = 0; index < Link.Buckets; index++)
+        for (int index = 0; index < Link.BucketCount; index++)
         {
-            uint line = Bucket.Overflow(At(index));
+            uint line = Bucket.OverflowLine(BucketAt(index));
             while (line != 0)
             {
-                uint next = Bucket.Overflow(_lines.Pointer(line));
+                uint next = Bucket.OverflowLine(_lines.Pointer(line));
                 _lines.Return(line, 1);
                 line = next;
             }
         }
-        if (Link.Buckets > 0)
-            _lines.Return(Link.Line, Link.Buckets);
-        Link = Link.Region(0, 0, Link.Depth, Link.SpentBits, 0);
+        if (Link.BucketCount > 0)
+            _lines.Return(Link.FirstCacheLine, Link.BucketCount);
+        Link = Link.Region(0, 0, Link.Depth, Link.TagBitsInPrefix, 0);
     }
 
     public readonly uint TagOf(ulong hash) => TagOf(hash, Link);
 
     public static uint TagOf(ulong hash, Link link) => (uint)(hash << link.TagStart >> Bucket.AddressBits);
 
-    public readonly ulong* At(int index) => _buckets + index * Bucket.Words;
+    public readonly ulong* BucketAt(int index) => _buckets + index * Bucket.WordsPerBucket;
 
     /// <summary>The bucket that a tag belongs to.</summary>
-    public readonly int HomeOf(uint tag) => HomeOf(tag, Link);
+    public readonly int HomeBucketOf(uint tag) => HomeBucketOf(tag, Link);
 
-    public static int HomeOf(uint tag, Link link)
+    public static int HomeBucketOf(uint tag, Link link)
     {
-        uint fraction = (tag << link.SpentBits) & ((1u << Bucket.TagBits) - 1);
-        return (int)(fraction * (uint)link.Buckets >> Bucket.TagBits);
+        uint fraction = (tag << link.TagBitsInPrefix) & ((1u << Bucket.TagBits) - 1);
+        return (int)(fraction * (uint)link.BucketCount >> Bucket.TagBits);
     }
 
     /// <summary>True when the next entry with this tag would take a new overflow bucket.</summary>
     public readonly bool NeedsOverflowLine(uint tag)
     {
-        if (Link.Count < Link.Buckets * Bucket.Entries)
+        if (Link.Count < Link.BucketCount * Bucket.EntriesPerBucket)
             return false;
-        uint overflow = Bucket.Overflow(At(HomeOf(tag)));
+        uint overflow = Bucket.OverflowLine(BucketAt(HomeBucketOf(tag)));
         return overflow == 0 || Bucket.IsFull(_lines.Pointer(overflow));
     }
 
     public void Add(uint tag, long address)
     {
-        Check.Deep(Link.Buckets > 0);
+        Check.Deep(Link.BucketCount > 0);
         ulong entry = Bucket.EntryOf(tag, address);
-        int index = HomeOf(tag);
-        if (Link.Count == Link.Buckets * Bucket.Entries)
+        int index = HomeBucketOf(tag);
+        if (Link.Count == Link.BucketCount * Bucket.EntriesPerBucket)
         {
-            AddOverflow(At(index), entry);
+            AddOverflow(BucketAt(index), entry);
             return;
         }
-        while (Bucket.IsFull(At(index)))
+        while (Bucket.IsFull(BucketAt(index)))
         {
-            Bucket.AddSpill(At(index));
+            Bucket.AddSpill(BucketAt(index));
             index = Next(index);
         }
-        Bucket.Add(At(index), entry);
+        Bucket.Add(BucketAt(index), entry);
         Link = Link.WithCount(Link.Count + 1);
     }
 
@@ -119,36 +119,36 @@ internal unsafe ref struct Region
 
     public bool Remove(uint tag, long address)
     {
-        if (Link.Buckets == 0)
+        if (Link.BucketCount == 0)
             return false;
         ulong entry = Bucket.EntryOf(tag, address);
-        int home = HomeOf(tag), index = home;
-        for (int probed = 0; probed < Link.Buckets; probed++)
+        int home = HomeBucketOf(tag), index = home;
+        for (int probed = 0; probed < Link.BucketCount; probed++)
         {
-            uint match = Bucket.MatchEntry(At(index), entry);
+            uint match = Bucket.MatchEntry(BucketAt(index), entry);
             if (match != 0)
             {
-                Bucket.RemoveAt(At(index), BitOperations.TrailingZeroCount(match));
+                Bucket.RemoveAt(BucketAt(index), BitOperations.TrailingZeroCount(match));
                 for (int walked = home; walked != index; walked = Next(walked))
-                    Bucket.RemoveSpill(At(walked));
+                    Bucket.RemoveSpill(BucketAt(walked));
                 Link = Link.WithCount(Link.Count - 1);
                 return true;
             }
-            if (!Bucket.HasSpills(At(index)))
+            if (!Bucket.HasSpills(BucketAt(index)))
                 break;
             index = Next(index);
         }
-        return RemoveOverflow(At(home), entry);
+        return RemoveOverflow(BucketAt(home), entry);
     }
 
     /// <summary>Counts the entries in overflow buckets.</summary>
     public readonly int CountOverflow()
     {
         int count = 0;
-        for (int index = 0; index < Link.Buckets; index++)
+        for (int index = 0; index < Link.BucketCount; index++)
         {
-            for (uint line = Bucket.Overflow(At(index)); line != 0; line = Bucket.Overflow(_lines.Pointer(line)))
-                count += BitOperations.PopCount(Bucket.Occupied(_lines.Pointer(line)));
+            for (uint line = Bucket.OverflowLine(BucketAt(index)); line != 0; line = Bucket.OverflowLine(_lines.Pointer(line)))
+                count += BitOperations.PopCount(Bucket.OccupiedMask(_lines.Pointer(line)));
         }
         return count;
     }
@@ -156,23 +156,23 @@ internal unsafe ref struct Region
     /// <summary>Enumerates all entries in no particular order. The region must not change during enumeration.</summary>
     public readonly RegionEntries Entries() => new(_lines, this);
 
-    private readonly int Next(int index) => index + 1 == Link.Buckets ? 0 : index + 1;
+    private readonly int Next(int index) => index + 1 == Link.BucketCount ? 0 : index + 1;
 
     private readonly ulong* Find(ulong entry)
     {
-        if (Link.Buckets == 0)
+        if (Link.BucketCount == 0)
             return null;
-        int home = HomeOf(Bucket.TagOf(entry)), index = home;
-        for (int probed = 0; probed < Link.Buckets; probed++)
+        int home = HomeBucketOf(Bucket.TagOf(entry)), index = home;
+        for (int probed = 0; probed < Link.BucketCount; probed++)
         {
-            uint match = Bucket.MatchEntry(At(index), entry);
+            uint match = Bucket.MatchEntry(BucketAt(index), entry);
             if (match != 0)
-                return At(index) + BitOperations.TrailingZeroCount(match);
-            if (!Bucket.HasSpills(At(index)))
+                return BucketAt(index) + BitOperations.TrailingZeroCount(match);
+            if (!Bucket.HasSpills(BucketAt(index)))
                 break;
             index = Next(index);
         }
-        for (uint line = Bucket.Overflow(At(home)); line != 0; line = Bucket.Overflow(_lines.Pointer(line)))
+        for (uint line = Bucket.OverflowLine(BucketAt(home)); line != 0; line = Bucket.OverflowLine(_lines.Pointer(line)))
         {
             uint match = Bucket.MatchEntry(_lines.Pointer(line), entry);
             if (match != 0)
@@ -184,7 +184,7 @@ internal unsafe ref struct Region
     // New overflow buckets go in front, so that adding never walks the chain.
     private readonly void AddOverflow(ulong* home, ulong entry)
     {
-        uint first = Bucket.Overflow(home);
+        uint first = Bucket.OverflowLine(home);
         if (first == 0 || Bucket.IsFull(_lines.Pointer(first)))
         {
             uint line = _lines.RentCleared(1);
@@ -197,16 +197,16 @@ internal unsafe ref struct Region
 
     private readonly bool RemoveOverflow(ulong* previous, ulong entry)
     {
-        for (uint line = Bucket.Overflow(previous); line != 0; line = Bucket.Overflow(previous))
+        for (uint line = Bucket.OverflowLine(previous); line != 0; line = Bucket.OverflowLine(previous))
         {
             ulong* bucket = _lines.Pointer(line);
             uint match = Bucket.MatchEntry(bucket, entry);
             if (match != 0)
             {
                 Bucket.RemoveAt(bucket, BitOperations.TrailingZeroCount(match));
-                if (Bucket.Occupied(bucket) == 0)
+                if (Bucket.OccupiedMask(bucket) == 0)
                 {
-                    Bucket.SetOverflow(previous, Bucket.Overflow(bucket));
+                    Bucket.SetOverflow(previous, Bucket.OverflowLine(bucket));
                     _lines.Return(line, 1);
                 }
                 return true;

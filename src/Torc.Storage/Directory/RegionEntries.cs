@@ -28,14 +28,14 @@ internal unsafe ref struct RegionEntries
     {
         while (_left == 0)
         {
-            uint overflow = _bucket == null ? 0 : Bucket.Overflow(_bucket);
+            uint overflow = _bucket == null ? 0 : Bucket.OverflowLine(_bucket);
             if (overflow != 0)
                 _bucket = _lines.Pointer(overflow);
-            else if (++_index < _region.Link.Buckets)
-                _bucket = _region.At(_index);
+            else if (++_index < _region.Link.BucketCount)
+                _bucket = _region.BucketAt(_index);
             else
                 return false;
-            _left = Bucket.Occupied(_bucket);
+            _left = Bucket.OccupiedMask(_bucket);
         }
         Current = _bucket[BitOperations.TrailingZeroCount(_left)];
         _left &= _left - 1;

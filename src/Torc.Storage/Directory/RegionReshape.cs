@@ -33,7 +33,7 @@ internal static class RegionReshape
     public static Link Resize(DirectoryLines lines, Link old, int more)
     {
         var from = new Region(lines, old);
-        Region to = Region.Rent(lines, old.Count + from.CountOverflow() + more, old.Depth, old.SpentBits);
+        Region to = Region.Rent(lines, old.Count + from.CountOverflow() + more, old.Depth, old.TagBitsInPrefix);
         foreach (ulong entry in from.Entries())
             to.Add(Bucket.TagOf(entry), Bucket.AddressOf(entry));
         from.Return();
@@ -51,8 +51,8 @@ internal static class RegionReshape
             return false;
         var from = new Region(lines, old);
         bool tagsDiffer = TagsDiffer(from, out int leftCount, out int rightCount);
-        bool refresh = (!tagsDiffer || old.SpentBits >= RefreshAtSpentBits) && HashesDiffer(from, hashes);
-        if (!refresh && (!tagsDiffer || old.SpentBits == SpentBitsMax))
+        bool refresh = (!tagsDiffer || old.TagBitsInPrefix >= RefreshAtSpentBits) && HashesDiffer(from, hashes);
+        if (!refresh && (!tagsDiffer || old.TagBitsInPrefix == SpentBitsMax))
             return false;
 
         int tagStart = refresh ? Math.Min(old.Depth, TagStartMax) : old.TagStart;
@@ -76,7 +76,7 @@ internal static class RegionReshape
         return true;
     }
 
-    private static bool IsHigh(uint tag, Link link) => (tag >> (Bucket.TagBits - 1 - link.SpentBits) & 1) != 0;
+    private static bool IsHigh(uint tag, Link link) => (tag >> (Bucket.TagBits - 1 - link.TagBitsInPrefix) & 1) != 0;
 
     /// <summary>
     /// Counts the entries on each side of the split, and returns whether this or a later split can separate them using

@@ -6,16 +6,16 @@ internal static class RegionSizes
     /// <summary>
     /// Returns the entry count at which a region grows: 7/8 of its capacity, or all of it if it is small.
     /// </summary>
-    public static int GrowAt(int buckets) => buckets <= 2 ? buckets * Bucket.Entries : buckets * Bucket.Entries * 7 / 8;
+    public static int GrowAt(int buckets) => buckets <= 2 ? buckets * Bucket.EntriesPerBucket : buckets * Bucket.EntriesPerBucket * 7 / 8;
 
     /// <summary>Returns the entry count below which a region shrinks: 3/8 of its capacity.</summary>
-    public static int ShrinkBelow(int buckets) => Math.Max(buckets * Bucket.Entries * 3 / 8, 1);
+    public static int ShrinkBelow(int buckets) => Math.Max(buckets * Bucket.EntriesPerBucket * 3 / 8, 1);
 
     /// <summary>
     /// Returns the smallest bucket count that holds the entries without being due to grow, up to the maximum. Zero
     /// entries need no buckets.
     /// </summary>
-    public static int For(int entries)
+    public static int BucketsFor(int entries)
     {
         if (entries == 0)
             return 0;

@@ -68,7 +68,7 @@ public interface IDisk
     /// a backup), in which case the store must delete it instead of reusing it.
     /// </summary>
     /// <param name="usedBytes">The end offset of the segment's last record.</param>
-    bool Retire(string name, int usedBytes) => true;
+    bool ReleaseForReuse(string name, int usedBytes) => true;
 
     /// <summary>Makes creations, renames and deletions so far durable.</summary>
     void SyncDirectory();

@@ -33,7 +33,7 @@ internal sealed unsafe class EditedRowBuffer : IDisposable
         _segments = segments;
         _memory = new NativeBuffer(bytes);
         OldestSequence = oldestSequence;
-        Segment = segments.AddOffLog(_memory.Pointer);
+        Segment = segments.AddPseudoSegment(_memory.Pointer);
         Segment.End = 0;
     }
 
@@ -43,13 +43,13 @@ internal sealed unsafe class EditedRowBuffer : IDisposable
     public long OldestSequence { get; }
 
     /// <summary>The offset of the next slot whose row is to be rewritten to the log in full.</summary>
-    public int Position { get; set; }
+    public int RewritePosition { get; set; }
 
     /// <summary>
     /// The log offset that must be durable before the buffer is freed. Negative until all rows have been rewritten in
     /// full.
     /// </summary>
-    public long RemovalBarrier { get; set; } = -1;
+    public long RemovableAtOffset { get; set; } = -1;
 
     /// <summary>
     /// Reuses a record's slot if it fits, or allocates a new slot. Returns false if the buffer is full.
@@ -88,7 +88,7 @@ internal sealed unsafe class EditedRowBuffer : IDisposable
 
     public void Dispose()
     {
-        _segments.RemoveOffLog(Segment);
+        _segments.RemovePseudoSegment(Segment);
         _memory.Dispose();
     }
 }

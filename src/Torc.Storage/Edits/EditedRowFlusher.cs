@@ -10,52 +10,52 @@ namespace Torc.Storage.Edits;
 /// Rewrites in full the rows whose latest log records are edits (diffs), in bounded steps, and frees their buffer once
 /// the new records are durable. The segments that the edits needed can then be compacted.
 /// </summary>
-internal sealed class EditedRowFlusher(StorageOptions options, EditedRows rows, SegmentSupply supply, RecordMover mover, LogTail log)
+internal sealed class EditedRowFlusher(StorageOptions options, EditedRows rows, SegmentSupply segmentSupply, RecordMover mover, LogTail log)
 {
-    private EditedRowBuffer? Oldest => rows.Retired.Count == 0 ? null : rows.Retired[0];
+    private EditedRowBuffer? Oldest => rows.ClosedBuffers.Count == 0 ? null : rows.ClosedBuffers[0];
 
     /// <summary>Whether a sync now would allow a buffer and its segments to be freed.</summary>
-    public bool WaitsForSync => Oldest is { RemovalBarrier: >= 0 } buffer && buffer.RemovalBarrier > log.DurableOffset && buffer.RemovalBarrier <= log.WrittenOffset;
+    public bool WaitsForSync => Oldest is { RemovableAtOffset: >= 0 } buffer && buffer.RemovableAtOffset > log.DurableOffset && buffer.RemovableAtOffset <= log.WrittenOffset;
 
     /// <param name="isIdle">Whether writes have paused, which is a good time to rewrite all edited rows.</param>
     public MaintenanceTask? Next(bool isIdle)
     {
-        if (isIdle || supply.IsDiskFull)
-            rows.Retire();
+        if (isIdle || segmentSupply.IsDiskFull)
+            rows.CloseCurrentBuffer();
         if (Oldest is not { } buffer)
             return null;
         // The offset is negative until all of the buffer's rows have been rewritten.
-        if (buffer.RemovalBarrier < 0)
+        if (buffer.RemovableAtOffset < 0)
             return HasRoom(buffer) ? new FlushTask(this, buffer) : null;
-        return buffer.RemovalBarrier <= log.DurableOffset ? new ReleaseTask(this, buffer) : null;
+        return buffer.RemovableAtOffset <= log.DurableOffset ? new ReleaseTask(this, buffer) : null;
     }
 
     private bool HasRoom(EditedRowBuffer buffer)
     {
-        if (buffer.Position == buffer.Segment.End)
+        if (buffer.RewritePosition == buffer.Segment.End)
             return true;
-        SegmentTable.RecordAt(buffer.Segment, buffer.Position + EditedRowBuffer.SlotHeaderBytes, out RecordHeader header);
+        SegmentTable.RecordAt(buffer.Segment, buffer.RewritePosition + EditedRowBuffer.SlotHeaderBytes, out RecordHeader header);
         return log.Reserve(header.Size, AppendPriority.Compaction) == PutOutcome.Done;
     }
 
     private void Flush(EditedRowBuffer buffer)
     {
-        for (int used = 0; buffer.Position < buffer.Segment.End && used < options.MaintenanceStepBytes;)
+        for (int used = 0; buffer.RewritePosition < buffer.Segment.End && used < options.MaintenanceStepBytes;)
         {
-            int offset = buffer.Position + EditedRowBuffer.SlotHeaderBytes;
+            int offset = buffer.RewritePosition + EditedRowBuffer.SlotHeaderBytes;
             ReadOnlySpan<byte> record = SegmentTable.RecordAt(buffer.Segment, offset, out RecordHeader header);
             if (mover.Move(buffer.Segment, offset, record, header, StableHash.Hash64(RecordCodec.Key(record)), AppendPriority.Compaction) == MoveOutcome.NoRoom)
                 return;
             used += record.Length;
-            buffer.Position = offset + buffer.CapacityAt(offset);
+            buffer.RewritePosition = offset + buffer.CapacityAt(offset);
         }
-        if (buffer.Position == buffer.Segment.End)
-            buffer.RemovalBarrier = log.AppendedOffset;
+        if (buffer.RewritePosition == buffer.Segment.End)
+            buffer.RemovableAtOffset = log.AppendedOffset;
     }
 
     private void Release(EditedRowBuffer buffer)
     {
-        rows.Retired.Remove(buffer);
+        rows.ClosedBuffers.Remove(buffer);
         buffer.Dispose();
     }
 

@@ -30,37 +30,37 @@ internal sealed class EditedRows(StorageOptions options, SegmentTable segments, 
     private EditedRowBuffer? _current;
 
     /// <summary>The rows that are too large to copy on each update.</summary>
-    public LargeRows Large => large;
+    public LargeRows LargeRows => large;
 
     /// <summary>The buffers that accept no more edits, oldest first.</summary>
-    public List<EditedRowBuffer> Retired { get; } = [];
+    public List<EditedRowBuffer> ClosedBuffers { get; } = [];
 
     /// <summary>The number of edits written since the store was opened.</summary>
-    public long Total { get; private set; }
+    public long EditsTotal { get; private set; }
 
-    public long LiveBytes => (_current?.Segment.LiveBytes ?? 0) + Retired.Sum(static buffer => buffer.Segment.LiveBytes);
+    public long LiveBytes => (_current?.Segment.LiveBytes ?? 0) + ClosedBuffers.Sum(static buffer => buffer.Segment.LiveBytes);
 
     private int BufferBytes => (int)Math.Min(options.EditedBytesMax, options.SegmentBytes);
 
     /// <summary>Whether recovery needs the segment to rebuild an edited row.</summary>
-    public bool Needs(Segment segment)
+    public bool PinsSegment(Segment segment)
     {
         if (segment.Sequence >= _current?.OldestSequence)
             return true;
-        foreach (EditedRowBuffer buffer in Retired)
+        foreach (EditedRowBuffer buffer in ClosedBuffers)
         {
             if (segment.Sequence >= buffer.OldestSequence)
                 return true;
         }
-        return large.Needs(segment);
+        return large.PinsSegment(segment);
     }
 
     /// <summary>
     /// Returns the sequence number of the oldest segment that recovery needs for a record in the given segment, which
     /// may be the pseudo-segment of a buffer.
     /// </summary>
-    public long NeededBy(Segment segment) =>
-        !segment.IsOffLog ? segment.Sequence : segment == _current?.Segment ? _current.OldestSequence : Retired.Find(buffer => buffer.Segment == segment)!.OldestSequence;
+    public long OldestSequenceNeededFor(Segment segment) =>
+        !segment.IsOutsideLog ? segment.Sequence : segment == _current?.Segment ? _current.OldestSequence : ClosedBuffers.Find(buffer => buffer.Segment == segment)!.OldestSequence;
 
     /// <summary>Stores a row by logging an edit. Returns false if the caller must write the full row instead.</summary>
     /// <param name="log">The log to append the edit to.</param>
@@ -77,8 +77,8 @@ internal sealed class EditedRows(StorageOptions options, SegmentTable segments, 
     {
         outcome = PutOutcome.Done;
         address = old.Address;
-        if (row.Length < options.EditedRowBytesMin || old.Segment is not { IsResident: true, Large: null } segment
-            || log.Active is not { SupportsEdits: true } || !IsRecent(segment, log.Active))
+        if (row.Length < options.EditedRowBytesMin || old.Segment is not { IsResident: true, LargeRecord: null } segment
+            || log.ActiveSegment is not { SupportsEdits: true } || !IsRecent(segment, log.ActiveSegment))
             return false;
         if (options.LargeRows?.IsManifest(row) == true || !segment.HasInMemory(segments.OffsetOf(old.Address)))
             // Recovery would apply the edit to the chunked value, not to its manifest (the list of its chunks).
@@ -90,19 +90,19 @@ internal sealed class EditedRows(StorageOptions options, SegmentTable segments, 
         outcome = log.Reserve((int)RecordCodec.SizeOf(key.Length, _edit.Length), priority);
         if (outcome != PutOutcome.Done)
             return true;
-        if (!log.Active.SupportsEdits)
+        if (!log.ActiveSegment.SupportsEdits)
             return false; // the segment was created before edits were enabled
         // Use the base record's segment, because Reserve may have just started a new active segment.
         EditedRowBuffer buffer = _current ??= new EditedRowBuffer(segments, BufferBytes, segment.Sequence);
         if (!buffer.TryAllocate(segment == buffer.Segment ? offset : 0, header.Size, out int slot))
         {
-            Retire();
+            CloseCurrentBuffer();
             return false;
         }
         log.Append(header with { Kind = RecordKind.Edit, RowLength = _edit.Length }, key, _edit.Written);
         buffer.Write(slot, header, key, row, log.AppendedOffset);
         address = segments.AddressOf(buffer.Segment, slot);
-        Total++;
+        EditsTotal++;
         return true;
     }
 
@@ -114,21 +114,21 @@ internal sealed class EditedRows(StorageOptions options, SegmentTable segments, 
     /// <param name="logEnd">The log offset after the last edit.</param>
     public long Restore(long oldestSequence, in RecordHeader header, ReadOnlySpan<byte> key, ReadOnlySpan<byte> row, long logEnd)
     {
-        if (Retired.Count == 0 || !Retired[^1].TryAllocate(0, header.Size, out int offset))
+        if (ClosedBuffers.Count == 0 || !ClosedBuffers[^1].TryAllocate(0, header.Size, out int offset))
         {
-            Retired.Add(new EditedRowBuffer(segments, Math.Max(BufferBytes, EditedRowBuffer.SlotHeaderBytes + (header.Size * 2)), oldestSequence));
-            Check.That(Retired[^1].TryAllocate(0, header.Size, out offset));
+            ClosedBuffers.Add(new EditedRowBuffer(segments, Math.Max(BufferBytes, EditedRowBuffer.SlotHeaderBytes + (header.Size * 2)), oldestSequence));
+            Check.That(ClosedBuffers[^1].TryAllocate(0, header.Size, out offset));
         }
-        Retired[^1].Write(offset, header, key, row, logEnd);
-        return segments.AddressOf(Retired[^1].Segment, offset);
+        ClosedBuffers[^1].Write(offset, header, key, row, logEnd);
+        return segments.AddressOf(ClosedBuffers[^1].Segment, offset);
     }
 
     /// <summary>Closes the current buffer to edits, so that its rows are rewritten and its segments released.</summary>
-    public void Retire()
+    public void CloseCurrentBuffer()
     {
-        if (_current == null || Retired.Count > 0)
+        if (_current == null || ClosedBuffers.Count > 0)
             return;
-        Retired.Add(_current);
+        ClosedBuffers.Add(_current);
         _current = null;
     }
 
@@ -136,9 +136,9 @@ internal sealed class EditedRows(StorageOptions options, SegmentTable segments, 
     {
         _current?.Dispose();
         _current = null;
-        foreach (EditedRowBuffer buffer in Retired)
+        foreach (EditedRowBuffer buffer in ClosedBuffers)
             buffer.Dispose();
-        Retired.Clear();
+        ClosedBuffers.Clear();
         large.Dispose();
         _edit.Dispose();
     }
@@ -147,9 +147,9 @@ internal sealed class EditedRows(StorageOptions options, SegmentTable segments, 
     private bool IsRecent(Segment segment, Segment active)
     {
         if (_current != null && active.Sequence - _current.OldestSequence >= SegmentsMax)
-            Retire();
+            CloseCurrentBuffer();
         if (_current == null)
-            return segment == active && Retired.Count == 0 && segments.HasFreeSlot;
-        return segment == _current.Segment || (!segment.IsOffLog && segment.Sequence >= _current.OldestSequence);
+            return segment == active && ClosedBuffers.Count == 0 && segments.HasFreeSlot;
+        return segment == _current.Segment || (!segment.IsOutsideLog && segment.Sequence >= _current.OldestSequence);
     }
 }

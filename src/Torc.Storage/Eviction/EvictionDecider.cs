@@ -10,7 +10,7 @@ internal enum EvictionDecision
     Evicted,
 
     /// <summary>The key is kept, but its record is dropped from memory and remains only on disk.</summary>
-    Cold,
+    KeepOnDiskOnly,
 }
 
 /// <summary>
@@ -24,7 +24,7 @@ internal sealed class EvictionDecider(bool hasFiles)
     /// The fraction of the swept bytes that may stay in memory. A higher fraction gains few cache hits but costs many
     /// more copies, and in a store with files each copy is also written to disk.
     /// </summary>
-    private const double KeptInMemory = 7.0 / 8, KeptWithFiles = 2.0 / 3, KeptWithoutEviction = 1.0 / 4;
+    private const double KeptShareWithoutFiles = 7.0 / 8, KeptShareWithFiles = 2.0 / 3, KeptShareWithoutEviction = 1.0 / 4;
 
     /// <summary>
     /// A record that cannot be evicted counts toward the threshold with only 1/4 of its size, so that the other records
@@ -63,16 +63,16 @@ internal sealed class EvictionDecider(bool hasFiles)
     /// <param name="meanRecordBytes">The average size of the store's records.</param>
     /// <param name="bytesMax">The store's memory limit.</param>
     /// <param name="deadBytes">The memory of dead records. No key is evicted while reclaiming it frees enough.</param>
-    public void Set(in EvictionRule rule, long meanRecordBytes, long bytesMax, long deadBytes)
+    public void Configure(in EvictionRule rule, long meanRecordBytes, long bytesMax, long deadBytes)
     {
         Rule = rule;
         bool evicts = rule.Order != EvictionOrder.Never;
-        double keptShare = !hasFiles ? KeptInMemory : evicts ? KeptWithFiles : KeptWithoutEviction;
+        double keptShare = !hasFiles ? KeptShareWithoutFiles : evicts ? KeptShareWithFiles : KeptShareWithoutEviction;
         _threshold.Set((rule.Order == EvictionOrder.Expiry ? TtlScoreMax : UseHistory.ScoreMax) + 1, keptShare, meanRecordBytes, bytesMax);
         _excessDeadBytes = evicts ? deadBytes - (long)(bytesMax * (1 - keptShare)) : 0;
     }
 
-    public void OnDead(long bytes)
+    public void OnDeadRecord(long bytes)
     {
         _excessDeadBytes -= bytes;
         OnFreed(bytes, score: 0);
@@ -88,7 +88,7 @@ internal sealed class EvictionDecider(bool hasFiles)
         BytesSinceFreed += bytes;
         if (_excessDeadBytes > 0)
             return EvictionDecision.Keep;
-        bool isUserKey = header.Keyspace < Rule.Keyspaces && (Rule.ExemptKeyspaces >> header.Keyspace & 1) == 0 && (header.Flags & RecordFlags.Tombstone) == 0;
+        bool isUserKey = header.Keyspace < Rule.EvictableKeyspaceCount && (Rule.ExemptKeyspaces >> header.Keyspace & 1) == 0 && (header.Flags & RecordFlags.Tombstone) == 0;
         bool evicts = Rule.Order != EvictionOrder.Never;
         long msToLive = evicts && isUserKey && (header.Flags & RecordFlags.HasDeadline) != 0
             ? owner.MsToLive(header.Version, RecordCodec.Row(record, header))
@@ -102,7 +102,7 @@ internal sealed class EvictionDecider(bool hasFiles)
             EvictionOrder.Expiry => (int)Math.Min(StepsPerDoubling * Math.Log2(msToLive), TtlScoreMax),
             _ => ScoreOf(hash),
         };
-        if (_threshold.Covers(score) && owner.TryEvict(new RecordKey(header.Keyspace, header.Partition, hash, RecordCodec.Key(record))))
+        if (_threshold.ShouldEvict(score) && owner.TryEvict(new RecordKey(header.Keyspace, header.Partition, hash, RecordCodec.Key(record))))
         {
             OnFreed(bytes, score);
             return EvictionDecision.Evicted;
@@ -115,10 +115,10 @@ internal sealed class EvictionDecider(bool hasFiles)
 
     private EvictionDecision DecideUnevictable(int score, long bytes)
     {
-        if (hasFiles && _threshold.Covers(score))
+        if (hasFiles && _threshold.ShouldEvict(score))
         {
             OnFreed(bytes, score);
-            return EvictionDecision.Cold;
+            return EvictionDecision.KeepOnDiskOnly;
         }
         _threshold.OnKept(hasFiles ? bytes : bytes / UnevictableDivisor);
         return EvictionDecision.Keep;

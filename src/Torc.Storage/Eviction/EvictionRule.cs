@@ -24,9 +24,9 @@ public enum EvictionOrder
 /// <summary>Specifies which keys a store may evict.</summary>
 /// <param name="Order">The order in which keys are evicted.</param>
 /// <param name="RequiresExpiry">Whether only keys with an expiry time may be evicted.</param>
-/// <param name="Keyspaces">Only keyspaces with a number below this value are subject to eviction.</param>
+/// <param name="EvictableKeyspaceCount">Only keyspaces with a number below this value are subject to eviction.</param>
 /// <param name="ExemptKeyspaces">A bit mask of further keyspaces that are exempt from eviction.</param>
-public readonly record struct EvictionRule(EvictionOrder Order, bool RequiresExpiry, int Keyspaces, uint ExemptKeyspaces = 0);
+public readonly record struct EvictionRule(EvictionOrder Order, bool RequiresExpiry, int EvictableKeyspaceCount, uint ExemptKeyspaces = 0);
 
 /// <summary>
 /// Eviction callbacks into the layer above the store, which can decode rows and notify other replicas.

@@ -47,7 +47,7 @@ internal sealed class LogHand(bool hasFiles, SegmentTable segments, SegmentSuppl
             return SweepLarge(owner);
         if (onlyLargeRows || segment == null)
             return 0;
-        long heldBytes = Math.Max(1, segments.HeldBytes - segments.LargeBytes);
+        long heldBytes = Math.Max(1, segments.ResidentBytes - segments.LargeRowBytes);
         int swept = SweepGroup(owner, segment);
         _largeLead = hasLarge ? _largeLead - (swept / (double)heldBytes) : 0;
         SweptTotal += swept;
@@ -62,7 +62,7 @@ internal sealed class LogHand(bool hasFiles, SegmentTable segments, SegmentSuppl
             return;
         int from = segment.ReleasedBytes;
         if (segments.ReleaseSwept(segment) > from)
-            segments.DiscardPart(segment.MemorySlot, from, segment.ReleasedBytes);
+            segments.DiscardPages(segment.MemorySlot, from, segment.ReleasedBytes);
     }
 
     private static bool HasRecords(Segment segment) => segment.IsResident && segment.FirstResidentOffset < segment.WrittenEnd;
@@ -71,10 +71,10 @@ internal sealed class LogHand(bool hasFiles, SegmentTable segments, SegmentSuppl
     {
         if (_segment != null && HasRecords(_segment))
             return _segment;
-        for (int index = 0; index < segments.Ordered.Count; index++)
+        for (int index = 0; index < segments.InLogOrder.Count; index++)
         {
-            if (HasRecords(segments.Ordered[index]))
-                return _segment = segments.Ordered[index];
+            if (HasRecords(segments.InLogOrder[index]))
+                return _segment = segments.InLogOrder[index];
         }
         return null;
     }
@@ -83,11 +83,11 @@ internal sealed class LogHand(bool hasFiles, SegmentTable segments, SegmentSuppl
     {
         _nextLarge = _nextLarge < large.All.Count ? _nextLarge : 0;
         LargeRecord row = large.All[_nextLarge];
-        long bytes = row.CountedBytes;
+        long bytes = row.AccountedMemoryBytes;
         _largeLead = Math.Min(1, _largeLead + (bytes / (double)Math.Max(1, large.Bytes)));
         SweptTotal += bytes;
         // copied, because evicting the row frees its memory
-        byte[] record = row.Bytes(out RecordHeader header).ToArray();
+        byte[] record = row.ReadRecord(out RecordHeader header).ToArray();
         if (decider.Decide(owner, record, header, StableHash.Hash64(RecordCodec.Key(record)), bytes) != EvictionDecision.Evicted)
             _nextLarge++;
         return LargeRowCostBytes;
@@ -101,11 +101,11 @@ internal sealed class LogHand(bool hasFiles, SegmentTable segments, SegmentSuppl
         while (count < GroupRecords && at < segment.WrittenEnd && at - begin < GroupBytes)
         {
             // Skip holes, which are ranges of unneeded records whose memory has been returned to the OS.
-            int next = segment.Unread?.EndOfHoleAt(at) ?? at;
+            int next = segment.RecoveryOnlyRecords?.EndOfHoleAt(at) ?? at;
             if (next == at)
             {
                 ReadOnlySpan<byte> record = SegmentTable.RecordAt(segment, at, out RecordHeader header);
-                next = at + (hasFiles ? header.Size : RecordCodec.SlotBytes(record));
+                next = at + (hasFiles ? header.Size : RecordCodec.SizeWithSlack(record));
                 if (header.Kind == RecordKind.Put)
                     (offsets[count], hashes[count++]) = (at, HashAndPrefetch(record, header));
             }
@@ -137,11 +137,11 @@ internal sealed class LogHand(bool hasFiles, SegmentTable segments, SegmentSuppl
         ReadOnlySpan<byte> record = SegmentTable.RecordAt(segment, offset, out RecordHeader header);
         if (!mover.IsLive(segment, offset, header, hash))
         {
-            decider.OnDead(header.Size);
+            decider.OnDeadRecord(header.Size);
             return true;
         }
         EvictionDecision decision = decider.Decide(owner, record, header, hash, header.Size);
-        if (decision == EvictionDecision.Cold)
+        if (decision == EvictionDecision.KeepOnDiskOnly)
             return true;
         if (decision == EvictionDecision.Evicted)
             record = SegmentTable.RecordAt(segment, offset, out header);

@@ -71,19 +71,19 @@ public sealed class StoreCache : IDisposable
     /// Whether the host chose the limit as a safeguard, as opposed to the user configuring it. A store with files then
     /// keeps all its keys, regardless of the eviction rule. Any thread may set it.
     /// </summary>
-    public bool IsLimitImplied
+    public bool IsLimitAutomatic
     {
         get => Volatile.Read(ref field);
         set => Volatile.Write(ref field, value);
     }
 
     /// <summary>Whether the hand is disabled, so that only the limit in the store's options applies.</summary>
-    public bool IsOff => !_limit.HasHand;
+    public bool IsSweepDisabled => !_limit.IsSweepEnabled;
 
     public long UsedBytes => _limit.UsedBytes;
 
     /// <summary>The portion of <see cref="UsedBytes"/> used by large rows, which are objects outside the log.</summary>
-    public long LargeBytes => _segments.LargeBytes;
+    public long LargeBytes => _segments.LargeRowBytes;
 
     public long BytesMax => _limit.BytesMax;
 
@@ -97,30 +97,30 @@ public sealed class StoreCache : IDisposable
     public bool IsBehind { get; private set; }
 
     /// <summary>Whether maintenance should run soon to prefault memory pages for the tail of the log.</summary>
-    public bool WantsPages => _limit.IsExplicit && _maintainer.IsPrefaultDue;
+    public bool NeedsPrefault => _limit.IsExplicit && _maintainer.IsPrefaultDue;
 
     /// <param name="bytesMax">The store's memory limit, or 0 to use the limit in its options.</param>
     /// <param name="rule">Specifies which keys may be evicted.</param>
     /// <param name="now">The current time.</param>
     public void Configure(long bytesMax, EvictionRule rule, Instant now)
     {
-        if (_hasFiles && bytesMax > 0 && IsLimitImplied)
+        if (_hasFiles && bytesMax > 0 && IsLimitAutomatic)
             rule = rule with { Order = EvictionOrder.Never };
         _now = now;
         bool wasExplicit = _limit.IsExplicit;
         _limit.Set(bytesMax, rule.Order != EvictionOrder.Never);
         if (_hasFiles && (_limit.IsExplicit || wasExplicit))
-            _segments.LimitMarks(_limit.IsExplicit);
+            _segments.KeepDeadMarksOnlyIfResident(_limit.IsExplicit);
         _segments.MinimizesPrefault = _limit.IsExplicit;
-        PartitionCounts counts = _limit.HasHand ? _partitions.Sum(rule.Keyspaces) : default;
+        PartitionCounts counts = _limit.IsSweepEnabled ? _partitions.Sum(rule.EvictableKeyspaceCount) : default;
         Tombstones = counts.Records - counts.Live;
         _evictable = rule.RequiresExpiry ? counts.WithExpiry : counts.Live;
-        long meanBytes = Math.Max(RecordCodec.HeaderBytes, (counts.Bytes + _segments.LargeBytes) / Math.Max(1, counts.Records));
-        _decider.Set(rule, meanBytes, BytesMax, _limit.HasHand ? _segments.CountDeadBytes() : 0);
-        bool needsHistory = _limit.HasHand && (_hasFiles || rule.Order is EvictionOrder.Recency or EvictionOrder.Frequency);
+        long meanBytes = Math.Max(RecordCodec.HeaderBytes, (counts.Bytes + _segments.LargeRowBytes) / Math.Max(1, counts.Records));
+        _decider.Configure(rule, meanBytes, BytesMax, _limit.IsSweepEnabled ? _segments.CountDeadBytes() : 0);
+        bool needsHistory = _limit.IsSweepEnabled && (_hasFiles || rule.Order is EvictionOrder.Recency or EvictionOrder.Frequency);
         SizeHistory(needsHistory || rule.Order == EvictionOrder.Frequency, counts.Records, meanBytes);
-        _limit.CanFree = _limit.HasHand && MayFindVictims();
-        IsBehind &= _limit.CanFree;
+        _limit.CanFreeMemory = _limit.IsSweepEnabled && MayFindVictims();
+        IsBehind &= _limit.CanFreeMemory;
     }
 
     /// <summary>Sets the limit for large rows on the managed heap (see <see cref="HeapLimit"/>).</summary>
@@ -131,13 +131,13 @@ public sealed class StoreCache : IDisposable
     /// other stores are not using, so after a restart they would otherwise all claim it at once. Any thread may call
     /// this.
     /// </summary>
-    public void LimitLoading(long bytesMax) => _limit.LoadedBytesMax = bytesMax;
+    public void LimitPreloading(long bytesMax) => _limit.PreloadBytesMax = bytesMax;
 
     /// <summary>Records that a client has read or written a key.</summary>
     public void CountUse(ulong hash) => _history?.CountUse(hash);
 
     /// <summary>Estimates the number of recent accesses to a key, up to 32.</summary>
-    public int UsesOf(ulong hash) => _history == null ? 0 : (int)Math.Round(Math.Pow(2, _history.ScoreOf(hash) / (double)UseHistory.StepsPerHalfLife));
+    public int RecentAccessesOf(ulong hash) => _history == null ? 0 : (int)Math.Round(Math.Pow(2, _history.ScoreOf(hash) / (double)UseHistory.StepsPerHalfLife));
 
     /// <summary>
     /// If memory is low, frees about as much as was written since the last call, or more if <see cref="IsBehind"/>.
@@ -149,10 +149,10 @@ public sealed class StoreCache : IDisposable
         Age(written);
         bool isStuck = _limit.ExcessBytes > 0 && !TrySweep(owner, Math.Min(TurnBytesMax, (IsBehind ? BehindBytes : TurnBytes) + (BytesPerWritten * written)));
         _usedBefore = UsedBytes;
-        _limit.LowerCeiling();
-        IsBehind = !isStuck && _limit.ExcessBytes > (_limit.WantedBytes > 0 ? 0 : _limit.HeadroomBytes / 4);
+        _limit.LowerWriteCeiling();
+        IsBehind = !isStuck && _limit.ExcessBytes > (_limit.StalledWriteBytes > 0 ? 0 : _limit.HeadroomBytes / 4);
         if (_limit.ExcessBytes <= 0)
-            _limit.WantedBytes = 0;
+            _limit.StalledWriteBytes = 0;
         return _usedBefore < used;
     }
 
@@ -168,7 +168,7 @@ public sealed class StoreCache : IDisposable
         {
             if (!_segments.TryHashOf(address, out ulong found) || found != hash)
                 continue;
-            key = RecordCodec.Key(SegmentTable.RecordAt(_segments.At(address, out int offset), offset, out _));
+            key = RecordCodec.Key(SegmentTable.RecordAt(_segments.SegmentAt(address, out int offset), offset, out _));
             return true;
         }
         return false;
@@ -183,16 +183,16 @@ public sealed class StoreCache : IDisposable
     /// <summary>Sweeps up to the given number of bytes. Returns false if the hand cannot make progress now.</summary>
     private bool TrySweep(IKeyOwner owner, long bytesMax)
     {
-        if (!_limit.CanFree && _evictable == 0 && _partitions.Sum(_decider.Rule.Keyspaces) is var counts)
+        if (!_limit.CanFreeMemory && _evictable == 0 && _partitions.Sum(_decider.Rule.EvictableKeyspaceCount) is var counts)
             _evictable = _decider.Rule.RequiresExpiry ? counts.WithExpiry : counts.Live;
-        _limit.CanFree = MayFindVictims();
-        if (!_limit.CanFree || _maintainer.IsDiscarding)
+        _limit.CanFreeMemory = MayFindVictims();
+        if (!_limit.CanFreeMemory || _maintainer.IsPunchingHoles)
             return false;
-        _decider.IsUnderPressure = _limit.WantedBytes > 0 || _limit.ExcessBytes > _limit.HeadroomBytes * 3 / 8 || _decider.BytesSinceFreed > UsedBytes;
+        _decider.IsUnderPressure = _limit.StalledWriteBytes > 0 || _limit.ExcessBytes > _limit.HeadroomBytes * 3 / 8 || _decider.BytesSinceFreed > UsedBytes;
         int cost = 1;
         while (cost > 0 && bytesMax > 0 && _limit.ExcessBytes > 0)
             bytesMax -= cost = _hand.Step(owner, onlyLargeRows: _limit.TotalExcessBytes <= 0);
-        _hand.ReleasePages(_maintainer.BeingRead);
+        _hand.ReleasePages(_maintainer.PinnedSegment);
         if (_history != null && _hand.SweptTotal > _keepOldTableUntil)
             _history.DropOldTable();
         if (_decider.BytesSinceFreed > FailedSweepsMax * UsedBytes)

@@ -24,7 +24,7 @@ internal sealed class Threshold
     /// </summary>
     private const int RecordsPerStep = 64, SweepDivisor = 2;
 
-    private double _score, _boost, _scoreMax, _slowPerByte, _fastPerByte, _keptPerFreed;
+    private double _score, _boost, _scoreMax, _scorePerByte, _boostPerByte, _keptPerFreed;
 
     /// <summary>Whether writers are about to block on memory.</summary>
     public bool IsUnderPressure { get; set; }
@@ -33,18 +33,18 @@ internal sealed class Threshold
     {
         _scoreMax = scoreMax;
         _score = Math.Min(_score, scoreMax);
-        _slowPerByte = StepsPerSweep / (double)bytesMax;
-        _fastPerByte = Math.Max(1.0 / (RecordsPerStep * meanRecordBytes), SweepDivisor * scoreMax / (double)bytesMax);
+        _scorePerByte = StepsPerSweep / (double)bytesMax;
+        _boostPerByte = Math.Max(1.0 / (RecordsPerStep * meanRecordBytes), SweepDivisor * scoreMax / (double)bytesMax);
         _keptPerFreed = keptShare / (1 - keptShare);
     }
 
-    public bool Covers(int score) => score <= _score + _boost;
+    public bool ShouldEvict(int score) => score <= _score + _boost;
 
     public void OnKept(long bytes)
     {
-        _score = Math.Min(_scoreMax, _score + (bytes * _slowPerByte));
+        _score = Math.Min(_scoreMax, _score + (bytes * _scorePerByte));
         if (IsUnderPressure)
-            _boost = Math.Min(_scoreMax - _score, _boost + (bytes * _fastPerByte));
+            _boost = Math.Min(_scoreMax - _score, _boost + (bytes * _boostPerByte));
     }
 
     /// <summary>
@@ -53,9 +53,9 @@ internal sealed class Threshold
     public void OnFreed(long bytes, int score)
     {
         if (score <= _score)
-            _score = Math.Max(0, _score - (bytes * _slowPerByte * _keptPerFreed));
+            _score = Math.Max(0, _score - (bytes * _scorePerByte * _keptPerFreed));
         else
-            _score = Math.Min(_scoreMax, _score + (bytes * _slowPerByte));
-        _boost = Math.Max(0, _boost - (bytes * _fastPerByte * _keptPerFreed));
+            _score = Math.Min(_scoreMax, _score + (bytes * _scorePerByte));
+        _boost = Math.Max(0, _boost - (bytes * _boostPerByte * _keptPerFreed));
     }
 }

@@ -209,7 +209,7 @@ public static class SegmentInspector
             if (step == WalkStep.Bad)
             {
                 string? description = Diagnose(bytes.AsSpan(walker.Offset, walker.End - walker.Offset), bytes.Length - walker.Offset,
-                    RecordCodec.Seed(logId, sequence, walker.Offset), isAtEnd: walker.End == bytes.Length);
+                    RecordCodec.ChecksumSeed(logId, sequence, walker.Offset), isAtEnd: walker.End == bytes.Length);
                 if (description != null)
                     inspection.Report(name, walker.Offset, description);
                 continue;

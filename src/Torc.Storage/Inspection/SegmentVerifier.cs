@@ -27,7 +27,7 @@ public sealed class SegmentVerifier(long sequence, int length)
     /// The offset of the first byte that belongs to neither a valid segment header nor an intact record, or null if the
     /// copy is intact. Read it after adding all input.
     /// </summary>
-    public int? Damage => _verifiedEnd == length && length > 0 ? null : _verifiedEnd;
+    public int? DamageOffset => _verifiedEnd == length && length > 0 ? null : _verifiedEnd;
 
     public void Add(ReadOnlySpan<byte> piece)
     {
@@ -64,7 +64,7 @@ public sealed class SegmentVerifier(long sequence, int length)
         _isStopped = !RecordCodec.TryReadHeader(_header, length - _verifiedEnd, out _record);
         if (_isStopped)
             return;
-        uint seed = RecordCodec.Seed(_logId, sequence, _verifiedEnd);
+        uint seed = RecordCodec.ChecksumSeed(_logId, sequence, _verifiedEnd);
         _checksum = Crc32C.Compute(_header.AsSpan(sizeof(uint)..RecordCodec.HeaderBytes), seed);
         _bodyBytesLeft = _record.Size - RecordCodec.HeaderBytes;
         if (_bodyBytesLeft == 0)

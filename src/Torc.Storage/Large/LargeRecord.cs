@@ -33,8 +33,8 @@ internal sealed unsafe class LargeRecord : IDisposable
         Row = row;
         OldestSequence = oldestSequence;
         _memory = new NativeBuffer(Offset + header.Size + SpareBytes);
-        Segment = segments.AddOffLog(_memory.Pointer);
-        Segment.Large = this;
+        Segment = segments.AddPseudoSegment(_memory.Pointer);
+        Segment.LargeRecord = this;
         Write(header, key, logEnd);
     }
 
@@ -57,21 +57,21 @@ internal sealed unsafe class LargeRecord : IDisposable
     public long EditedBytes { get; set; }
 
     /// <summary>Whether the row has been accessed since this flag was last cleared.</summary>
-    public bool IsUsed { get; set; } = true;
+    public bool IsRecentlyUsed { get; set; } = true;
 
     /// <summary>The row's memory usage when it was last measured.</summary>
-    public long CountedBytes { get; set; }
+    public long AccountedMemoryBytes { get; set; }
 
     /// <summary>The log offset after the last record of the key.</summary>
     public long LogEnd => BinaryPrimitives.ReadInt64LittleEndian(_memory.Span[(Offset - EditedRowBuffer.SlotHeaderBytes)..]);
 
-    public ILargeRow Use()
+    public ILargeRow MarkUsedAndGetRow()
     {
-        IsUsed = true;
+        IsRecentlyUsed = true;
         return Row;
     }
 
-    public ReadOnlySpan<byte> Bytes(out RecordHeader header) => SegmentTable.RecordAt(Segment, Offset, out header);
+    public ReadOnlySpan<byte> ReadRecord(out RecordHeader header) => SegmentTable.RecordAt(Segment, Offset, out header);
 
     public void Write(in RecordHeader header, ReadOnlySpan<byte> key, long logEnd)
     {
@@ -93,7 +93,7 @@ internal sealed unsafe class LargeRecord : IDisposable
 
     public void Dispose()
     {
-        _segments.RemoveOffLog(Segment);
+        _segments.RemovePseudoSegment(Segment);
         _memory.Dispose();
     }
 }

@@ -35,31 +35,31 @@ internal sealed class LargeRowFlusher(StorageOptions options, LargeRows rows, Se
     {
         rows.ReleaseDropped();
         if (isIdle)
-            rows.TrimNext();
-        if (options.Mode == StorageMode.Memory || supply.IsDiskFull || log.Active is not { } active)
+            rows.TrimNextRowBuffers();
+        if (options.Mode == StorageMode.Memory || supply.IsDiskFull || log.ActiveSegment is not { } active)
             return null;
-        long keptFrom = Math.Max(active.Sequence - rows.SegmentsMax, outdated + 1);
-        bool isBehind = rows.OldestSequence < keptFrom;
-        if ((isBehind || (isIdle && rows.EditsTotal != _editsSeen)) && FirstDue(keptFrom, isIdle) is { } due)
+        long oldestAllowedSequence = Math.Max(active.Sequence - rows.PinnedSegmentsMax, outdated + 1);
+        bool isBehind = rows.OldestSequence < oldestAllowedSequence;
+        if ((isBehind || (isIdle && rows.EditsTotal != _editsSeen)) && FirstDue(oldestAllowedSequence, isIdle) is { } due)
             return HasRoom(due) ? new FlushTask(this, due, unload: false) : null;
         if (isIdle)
             _editsSeen = rows.EditsTotal;
-        long bytesMax = rows.BytesMax + (rows.IsReleasing ? rows.BytesMax / HeadroomDivisor : 0);
+        long bytesMax = rows.BytesMax + (rows.IsPagingOut ? rows.BytesMax / HeadroomDivisor : 0);
         return rows.Bytes > bytesMax && LeastUsed() is { } unused && HasRoom(unused)
             ? new FlushTask(this, unused, unload: true)
             : null;
     }
 
-    private LargeRecord? FirstDue(long keptFrom, bool isIdle) =>
-        rows.All.Find(record => record.OldestSequence < keptFrom || (isIdle && record.EditedBytes > record.Row.Length / EditSizeDivisor));
+    private LargeRecord? FirstDue(long oldestAllowedSequence, bool isIdle) =>
+        rows.All.Find(record => record.OldestSequence < oldestAllowedSequence || (isIdle && record.EditedBytes > record.Row.Length / EditSizeDivisor));
 
     /// <summary>
     /// Called when the disk is full and compaction has nothing to do. Rewrites the rows that pin the oldest segment, so
     /// that it can be removed. Each row is rewritten only once, because together they may exceed the remaining space.
     /// </summary>
-    public MaintenanceTask? NextWhenFull()
+    public MaintenanceTask? NextWhenDiskFull()
     {
-        if (!supply.IsDiskFull || log.Active is not { } active)
+        if (!supply.IsDiskFull || log.ActiveSegment is not { } active)
         {
             _fullSince = 0;
             return null;
@@ -78,9 +78,9 @@ internal sealed class LargeRowFlusher(StorageOptions options, LargeRows rows, Se
         for (int step = 0; step <= rows.All.Count; step++)
         {
             _next = _next + 1 < rows.All.Count ? _next + 1 : 0;
-            if (rows.All[_next] is { IsUsed: false, Row.MustStayLoaded: false })
+            if (rows.All[_next] is { IsRecentlyUsed: false, Row.MustStayLoaded: false })
                 return rows.All[_next];
-            rows.All[_next].IsUsed = false;
+            rows.All[_next].IsRecentlyUsed = false;
         }
         return null;
     }

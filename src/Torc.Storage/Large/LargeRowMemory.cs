@@ -37,7 +37,7 @@ public sealed class LargeRowMemory
         get;
         set
         {
-            _segments.NoteLarge(value - field);
+            _segments.AddLargeRowBytes(value - field);
             field = value;
         }
     }
@@ -46,17 +46,17 @@ public sealed class LargeRowMemory
     /// Whether the owner is currently paging out parts of rows. The store then lets the rows exceed their limit a
     /// little before it unloads any, because an unloaded row has to be reloaded in full.
     /// </summary>
-    public bool IsReleasing
+    public bool IsPagingOut
     {
-        get => _rows.IsReleasing;
-        set => _rows.IsReleasing = value;
+        get => _rows.IsPagingOut;
+        set => _rows.IsPagingOut = value;
     }
 
     /// <summary>Returns the row at an index, and its key, which is valid until the row changes.</summary>
     public ILargeRow RowAt(int index, out RecordKey key)
     {
         LargeRecord record = _rows.All[index];
-        ReadOnlySpan<byte> name = RecordCodec.Key(record.Bytes(out RecordHeader header));
+        ReadOnlySpan<byte> name = RecordCodec.Key(record.ReadRecord(out RecordHeader header));
         key = new RecordKey(header.Keyspace, header.Partition, name);
         return record.Row;
     }
@@ -64,8 +64,8 @@ public sealed class LargeRowMemory
     /// <summary>Returns whether a row was accessed since the last call, and clears that flag.</summary>
     public bool TestAndClearUsed(int index)
     {
-        bool wasUsed = _rows.All[index].IsUsed;
-        _rows.All[index].IsUsed = false;
+        bool wasUsed = _rows.All[index].IsRecentlyUsed;
+        _rows.All[index].IsRecentlyUsed = false;
         return wasUsed;
     }
 
@@ -81,9 +81,9 @@ public sealed class LargeRowMemory
     }
 
     /// <summary>Measures a row's memory again, after its usage changed without a write.</summary>
-    public void Recount(in RecordLocation location)
+    public void UpdateMemoryUsage(in RecordLocation location)
     {
-        if (location.Segment?.Large is { } record)
+        if (location.Segment?.LargeRecord is { } record)
             _rows.UpdateMemoryUsage(record);
     }
 }

@@ -22,7 +22,7 @@ namespace Torc.Storage.Large;
 internal sealed class LargeRows(StorageOptions options, SegmentTable segments, PartitionTable partitions, MemoryLimit limit) : IDisposable
 {
     /// <summary>The minimum number of segments by which the log may advance before a row is rewritten.</summary>
-    private const int SegmentsMin = 4;
+    private const int PinnedSegmentsMin = 4;
 
     private const int LogBytesPerRowByte = 4;
 
@@ -51,7 +51,7 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
     public long BytesMax => limit.LargeBytesMax;
 
     /// <summary>Whether the layer above the store is currently paging out parts of rows.</summary>
-    public bool IsReleasing { get; set; }
+    public bool IsPagingOut { get; set; }
 
     /// <summary>The number of edits written since the store was opened.</summary>
     public long EditsTotal { get; private set; }
@@ -61,7 +61,7 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
     /// 1.5 times their size, because segments are not filled completely, so a lower limit would cause endless
     /// rewriting. The limit is well above that, to keep rewrites a small share of the log.
     /// </summary>
-    public long SegmentsMax => Math.Max(SegmentsMin, LogBytesPerRowByte * Bytes / options.SegmentBytes);
+    public long PinnedSegmentsMax => Math.Max(PinnedSegmentsMin, LogBytesPerRowByte * Bytes / options.SegmentBytes);
 
     private bool IsMemoryOnly => options.Mode == StorageMode.Memory;
 
@@ -80,7 +80,7 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
     }
 
     /// <summary>Whether recovery needs the segment to rebuild a large row.</summary>
-    public bool Needs(Segment segment) => !IsMemoryOnly && segment.Sequence >= OldestSequence;
+    public bool PinsSegment(Segment segment) => !IsMemoryOnly && segment.Sequence >= OldestSequence;
 
     /// <summary>Converts an ordinary row to a large row. Returns false if the row is left unchanged.</summary>
     /// <param name="log">The log that contains the row.</param>
@@ -94,21 +94,21 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
     public bool TryConvert(LogTail log, in RecordKey key, in RecordView found, EditedRows edited, bool isForPaging)
     {
         RecordLocation location = found.Location;
-        if (location.Segment is not { Large: null } segment || !segments.HasFreeSlot)
+        if (location.Segment is not { LargeRecord: null } segment || !segments.HasFreeSlot)
             return false;
         bool isWanted = isForPaging || segment.HasInMemory(segments.OffsetOf(location.Address));
         if (!options.LargeRows!.IsManifest(found.Row) && !(isWanted && Admits(found.Row.Length, isForPaging)))
             return false;
-        if ((!IsMemoryOnly && log.Active is not { SupportsEdits: true }) || !options.LargeRows.TryCreate(found.Version, found.Row, out ILargeRow? row))
+        if ((!IsMemoryOnly && log.ActiveSegment is not { SupportsEdits: true }) || !options.LargeRows.TryCreate(found.Version, found.Row, out ILargeRow? row))
             return false;
         int offset = segments.OffsetOf(location.Address);
         var header = new RecordHeader(RecordKind.Put, location.Flags, key.Keyspace, key.Partition, found.Version, key.Key.Length, row.Summary.Length);
-        LargeRecord record = Add(row, header, key.Key, segment.LogEndOf(offset, location.Size), edited.NeededBy(segment));
+        LargeRecord record = Add(row, header, key.Key, segment.LogEndOf(offset, location.Size), edited.OldestSequenceNeededFor(segment));
         location.Partition!.Remove(location.Flags, location.Size);
         location.Partition.Add(location.Flags, header.Size, found.Version);
         segment.RemoveLive(location.Size);
         segment.MarkDead(offset);
-        segment.AddUnread(location.Size);
+        segment.AddRecoveryOnlyBytes(location.Size);
         record.Segment.AddLive(header.Size);
         Check.That(location.Partition.Directory.Replace(key.Hash, location.Address, record.Address));
         return true;
@@ -145,17 +145,17 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
         LogTail log, in RecordLocation location, RecordFlags flags, Unsigned128 version, ReadOnlySpan<byte> difference,
         bool isReplicated)
     {
-        LargeRecord record = location.Segment!.Large!;
-        ReadOnlySpan<byte> old = record.Bytes(out RecordHeader header);
+        LargeRecord record = location.Segment!.LargeRecord!;
+        ReadOnlySpan<byte> old = record.ReadRecord(out RecordHeader header);
         ReadOnlySpan<byte> key = RecordCodec.Key(old);
         // A difference starts with the length of the resulting row.
         int length = record.Row.IsManifest ? record.Row.Length + difference.Length : BinaryPrimitives.ReadInt32LittleEndian(difference);
         long size = RecordCodec.SizeOf(key.Length, length);
         if (size > options.RecordBytesMax)
             return PutOutcome.TooLarge;
-        bool lacksHeap = isReplicated ? limit.Heap.IsOverrun : limit.Heap.IsFull;
-        if (lacksHeap && length > record.Row.Length && !log.Space.IsSpending)
-            return limit.HeapRefusal;
+        bool lacksHeap = isReplicated ? limit.Heap.IsOverHardLimit : limit.Heap.IsFull;
+        if (lacksHeap && length > record.Row.Length && !log.ReservedSpace.IsUsingReservation)
+            return limit.HeapFullOutcome;
         AppendPriority priority = IsMemoryOnly && (isReplicated || length <= record.Row.Length) ? AppendPriority.Delete : AppendPriority.Put;
         header = header with { Flags = flags, Version = version, RowLength = EditCodec.HeaderBytes + difference.Length };
         bool isEdit = !IsMemoryOnly && (record.Row.IsManifest || difference.Length < length / EditSizeDivisor);
@@ -164,7 +164,7 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
             return outcome;
         if (isEdit)
         {
-            Check.That(log.Active!.SupportsEdits); // true of every segment since the row became large
+            Check.That(log.ActiveSegment!.SupportsEdits); // true of every segment since the row became large
             _buffer.Clear();
             _buffer.WriteInt64(record.LogEnd);
             _buffer.Write(difference);
@@ -191,7 +191,7 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
     /// </summary>
     public PutOutcome Reserve(LogTail log, LargeRecord record, AppendPriority priority)
     {
-        record.Bytes(out RecordHeader header);
+        record.ReadRecord(out RecordHeader header);
         long size = RecordCodec.SizeOf(header.KeyLength, record.Row.Length);
         return size > options.RecordBytesMax ? PutOutcome.TooLarge : IsMemoryOnly ? PutOutcome.Done : log.Reserve((int)size, priority);
     }
@@ -203,7 +203,7 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
         PutOutcome outcome = Reserve(log, record, priority);
         if (outcome != PutOutcome.Done || IsMemoryOnly)
             return outcome;
-        ReadOnlySpan<byte> key = RecordCodec.Key(record.Bytes(out RecordHeader header));
+        ReadOnlySpan<byte> key = RecordCodec.Key(record.ReadRecord(out RecordHeader header));
         WriteFull(log, record, header, key, unload: false);
         record.Write(header, key, log.AppendedOffset);
         return outcome;
@@ -222,17 +222,17 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
         long address = log.AppendLarge(fullHeader, key, record.Row);
         if (!unload)
         {
-            log.Active!.MarkDead(segments.OffsetOf(address));
-            log.Active.AddUnread(fullHeader.Size);
+            log.ActiveSegment!.MarkDead(segments.OffsetOf(address));
+            log.ActiveSegment.AddRecoveryOnlyBytes(fullHeader.Size);
         }
         InvalidateOldest(record);
-        record.OldestSequence = log.Active!.Sequence;
+        record.OldestSequence = log.ActiveSegment!.Sequence;
         record.EditedBytes = 0;
         return address;
     }
 
     /// <summary>Calls <see cref="ILargeRow.TrimBuffers"/> on the next row, in round-robin order.</summary>
-    public void TrimNext()
+    public void TrimNextRowBuffers()
     {
         if (All.Count == 0)
             return;
@@ -245,8 +245,8 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
     public void Remove(LargeRecord record)
     {
         RemoveFromList(record);
-        Bytes -= record.CountedBytes;
-        segments.NoteLarge(-record.CountedBytes);
+        Bytes -= record.AccountedMemoryBytes;
+        segments.AddLargeRowBytes(-record.AccountedMemoryBytes);
         record.Dispose();
     }
 
@@ -259,7 +259,7 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
         for (int index = All.Count - 1; index >= 0; index--)
         {
             LargeRecord record = All[index];
-            record.Bytes(out RecordHeader header);
+            record.ReadRecord(out RecordHeader header);
             if (header.Keyspace != keyspace || header.Partition != partition)
                 continue;
             RemoveFromList(record);
@@ -283,14 +283,14 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
     /// <summary>Writes the full row to the log, which must have room, and drops it from memory.</summary>
     public void Unload(LogTail log, LargeRecord record)
     {
-        ReadOnlySpan<byte> key = RecordCodec.Key(record.Bytes(out RecordHeader header));
+        ReadOnlySpan<byte> key = RecordCodec.Key(record.ReadRecord(out RecordHeader header));
         long address = WriteFull(log, record, header, key, unload: true);
         PartitionState partition = partitions.Get(header.Keyspace, header.Partition)!;
         long size = RecordCodec.SizeOf(key.Length, record.Row.Length);
         Check.That(partition.Directory.Replace(StableHash.Hash64(key), record.Address, address));
         partition.Remove(header.Flags, header.Size);
         partition.Add(header.Flags, size, header.Version);
-        segments.At(address, out _).AddLive(size);
+        segments.SegmentAt(address, out _).AddLive(size);
         Remove(record);
     }
 
@@ -332,8 +332,8 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
     public void UpdateMemoryUsage(LargeRecord record)
     {
         long bytes = record.Row.MemoryBytes;
-        segments.NoteLarge(bytes - record.CountedBytes);
-        Bytes += bytes - record.CountedBytes;
-        record.CountedBytes = bytes;
+        segments.AddLargeRowBytes(bytes - record.AccountedMemoryBytes);
+        Bytes += bytes - record.AccountedMemoryBytes;
+        record.AccountedMemoryBytes = bytes;
     }
 }

@@ -50,7 +50,7 @@ internal sealed class ColdPromotion(StorageOptions options, MemoryLimit limit, R
         if (mover.Move(located.Segment!, located.Offset, located.Record, located.Header, key.Hash, AppendPriority.Put, out long to) != MoveOutcome.Moved)
             return false;
         located.Address = to;
-        located.Segment = log.Active;
+        located.Segment = log.ActiveSegment;
         PromotedTotal++;
         return true;
     }

@@ -31,13 +31,13 @@ internal sealed class HashScan(SegmentTable segments, ulong logId)
     private long[] _addresses = new long[256];
     private ulong[] _hashes = new ulong[256];
 
-    public ScanOutcome Scan(PartitionState partition, ulong fromHash, int budget, ColdRead? finished, IScanVisitor visitor, out ulong end, out ColdRead? cold)
+    public ScanOutcome Scan(PartitionState partition, ulong fromHash, int budget, ColdRead? completedRead, IScanVisitor visitor, out ulong end, out ColdRead? cold)
     {
         cold = null;
         end = Collect(partition, fromHash, Math.Clamp(budget, 1, BudgetMax));
         if (budget > ColdBudgetMax && HasCold())
             end = Collect(partition, fromHash, ColdBudgetMax);
-        cold = PrepareColdRead(finished);
+        cold = PrepareColdRead(completedRead);
         if (cold != null)
             return ScanOutcome.Cold;
         int count = 0;
@@ -48,7 +48,7 @@ internal sealed class HashScan(SegmentTable segments, ulong logId)
             if (next + PrefetchDistance < _collected.Count)
                 segments.PrefetchKey(_collected[next + PrefetchDistance]);
             long address = _collected[next];
-            ReadOnlySpan<byte> record = RecordAt(address, finished, out long logOffset);
+            ReadOnlySpan<byte> record = RecordAt(address, completedRead, out long logOffset);
             if (record.IsEmpty)
             {
                 sawDamage = true;
@@ -66,8 +66,8 @@ internal sealed class HashScan(SegmentTable segments, ulong logId)
         Array.Sort(_hashes, _addresses, 0, count);
         for (int index = 0; index < count; index++)
         {
-            ReadOnlySpan<byte> record = RecordAt(_addresses[index], finished, out long logOffset);
-            visitor.Visit(new RecordView(_hashes[index], record, logOffset + record.Length, segments.At(_addresses[index], out _)));
+            ReadOnlySpan<byte> record = RecordAt(_addresses[index], completedRead, out long logOffset);
+            visitor.Visit(new RecordView(_hashes[index], record, logOffset + record.Length, segments.SegmentAt(_addresses[index], out _)));
         }
         return sawDamage ? ScanOutcome.Damaged : ScanOutcome.Done;
     }
@@ -86,38 +86,38 @@ internal sealed class HashScan(SegmentTable segments, ulong logId)
     {
         foreach (long address in _collected)
         {
-            if (!segments.At(address, out int offset).HasInMemory(offset))
+            if (!segments.SegmentAt(address, out int offset).HasInMemory(offset))
                 return true;
         }
         return false;
     }
 
-    private ColdRead? PrepareColdRead(ColdRead? finished)
+    private ColdRead? PrepareColdRead(ColdRead? completedRead)
     {
         ColdRead? missing = null;
         foreach (long address in _collected)
         {
-            Segment segment = segments.At(address, out int offset);
-            if (segment.HasInMemory(offset) || finished?.Get(address, segment) != null)
+            Segment segment = segments.SegmentAt(address, out int offset);
+            if (segment.HasInMemory(offset) || completedRead?.Get(address, segment) != null)
                 continue;
-            missing ??= new ColdRead(logId, finished);
+            missing ??= new ColdRead(logId, completedRead);
             missing.Add(address, segment, offset);
         }
         return missing;
     }
 
     /// <summary>Returns the record at an address, or an empty span if it is unreadable.</summary>
-    private ReadOnlySpan<byte> RecordAt(long address, ColdRead? finished, out long logOffset)
+    private ReadOnlySpan<byte> RecordAt(long address, ColdRead? completedRead, out long logOffset)
     {
-        Segment segment = segments.At(address, out int offset);
-        logOffset = segment.Base + offset;
+        Segment segment = segments.SegmentAt(address, out int offset);
+        logOffset = segment.BaseOffset + offset;
         if (segment.HasInMemory(offset))
         {
             ReadOnlySpan<byte> record = SegmentTable.RecordAt(segment, offset, out _);
             logOffset = segment.LogEndOf(offset, record.Length) - record.Length;
             return record;
         }
-        ColdRecord cold = finished!.Get(address, segment)!;
+        ColdRecord cold = completedRead!.Get(address, segment)!;
         return cold.State == ColdState.Intact ? cold.Record : default;
     }
 

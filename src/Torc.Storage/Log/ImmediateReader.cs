@@ -12,7 +12,7 @@ namespace Torc.Storage.Log;
 /// </summary>
 internal sealed class ImmediateReader(SegmentTable segments, ulong logId)
 {
-    private const int KeptBytesMax = 64 << 10;
+    private const int RetainedBufferBytesMax = 64 << 10;
 
     private byte[] _buffer = [];
 
@@ -28,7 +28,7 @@ internal sealed class ImmediateReader(SegmentTable segments, ulong logId)
         located = default;
         foreach (long address in partition.Directory.Candidates(key.Hash))
         {
-            Segment segment = segments.At(address, out int offset);
+            Segment segment = segments.SegmentAt(address, out int offset);
             bool isResident = segment.HasInMemory(offset);
             if (size > segment.End - offset)
                 continue;
@@ -37,7 +37,7 @@ internal sealed class ImmediateReader(SegmentTable segments, ulong logId)
                 outcome = FindOutcome.Cold;
             if (!RecordCodec.TryReadHeader(record, size, out RecordHeader header) || header.Size != size
                 || !RecordCodec.Key(record).SequenceEqual(key.Key)
-                || (!isResident && !RecordCodec.IsIntact(record, RecordCodec.Seed(logId, segment.Sequence, offset))))
+                || (!isResident && !RecordCodec.IsIntact(record, RecordCodec.ChecksumSeed(logId, segment.Sequence, offset))))
                 continue;
             located =
                 new LocatedRecord { Address = address, Segment = segment, Offset = offset, Record = record, Header = header };
@@ -52,8 +52,8 @@ internal sealed class ImmediateReader(SegmentTable segments, ulong logId)
             return default;
         try
         {
-            if (_buffer.Length < size && size <= KeptBytesMax)
-                _buffer = new byte[Math.Min(2 * size, KeptBytesMax)];
+            if (_buffer.Length < size && size <= RetainedBufferBytesMax)
+                _buffer = new byte[Math.Min(2 * size, RetainedBufferBytesMax)];
             Span<byte> bytes = size <= _buffer.Length ? _buffer.AsSpan(0, size) : new byte[size];
             IDiskFile file = segment.File!;
             return (mayBlock ? file.Read(offset, bytes) == DiskOutcome.Done : file.TryReadCached(offset, bytes))

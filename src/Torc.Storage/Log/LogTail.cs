@@ -57,21 +57,21 @@ internal sealed class LogTail : IDisposable
         _supply = supply;
         _options = options;
         LogId = logId;
-        Run = run;
+        RunFirstSequence = run;
         _lastSync = now;
         AppendedOffset = WrittenOffset = DurableOffset = offset;
-        Space = new ReservedSpace(this, supply, limit, budget, options.SegmentBytes);
+        ReservedSpace = new ReservedSpace(this, supply, limit, budget, options.SegmentBytes);
     }
 
     /// <summary>Space that is held back for admitted writes, which must not be refused later.</summary>
-    public ReservedSpace Space { get; }
+    public ReservedSpace ReservedSpace { get; }
 
     public ulong LogId { get; }
 
     /// <summary>The sequence number of this run's first segment.</summary>
-    public long Run { get; }
+    public long RunFirstSequence { get; }
 
-    public Segment? Active { get; private set; }
+    public Segment? ActiveSegment { get; private set; }
 
     public long AppendedOffset { get; private set; }
 
@@ -100,10 +100,10 @@ internal sealed class LogTail : IDisposable
 
     /// <summary>The bytes that can be appended without allocating more disk space.</summary>
     public long RoomBytes =>
-        (Active == null ? 0 : Active.SegmentBytes - Active.End) + ((_supply.SpareCount + (_supply.Next == null ? 0 : 1)) * (long)_options.SegmentBytes);
+        (ActiveSegment == null ? 0 : ActiveSegment.SegmentBytes - ActiveSegment.End) + ((_supply.SpareCount + (_supply.NextSegment == null ? 0 : 1)) * (long)_options.SegmentBytes);
 
     /// <summary>Whether the log can accept optional background appends without delaying clients' writes.</summary>
-    public bool HasSpareCapacity => !_isStopped && UnwrittenBytes <= _options.UnflushedBytesMax / 4 && Active != null && _supply.Next != null && _supply.IsReserveFull;
+    public bool HasSpareCapacity => !_isStopped && UnwrittenBytes <= _options.UnflushedBytesMax / 4 && ActiveSegment != null && _supply.NextSegment != null && _supply.IsReserveFull;
 
     private bool IsMemoryOnly => _options.Mode == StorageMode.Memory;
 
@@ -112,8 +112,8 @@ internal sealed class LogTail : IDisposable
     /// </summary>
     public long RoomFor(AppendPriority priority)
     {
-        bool mayUseActive = Active != null && (priority >= _supply.MinPriority || priority >= Active.MinPriority);
-        long activeBytes = mayUseActive ? Active!.SegmentBytes - MarkBytes - Active.End : 0;
+        bool mayUseActive = ActiveSegment != null && (priority >= _supply.MinPriority || priority >= ActiveSegment.MinPriority);
+        long activeBytes = mayUseActive ? ActiveSegment!.SegmentBytes - MarkBytes - ActiveSegment.End : 0;
         long segmentBytes = _options.SegmentBytes - SegmentHeader.Bytes - MarkBytes;
         return activeBytes + (_supply.SegmentsFor(priority) * segmentBytes);
     }
@@ -121,7 +121,7 @@ internal sealed class LogTail : IDisposable
     /// <summary>Activates the first segment of the run, if it has been prepared.</summary>
     public void Start()
     {
-        if (_supply.Next != null)
+        if (_supply.NextSegment != null)
             Rotate();
     }
 
@@ -131,22 +131,22 @@ internal sealed class LogTail : IDisposable
     public PutOutcome Reserve(int bytes, AppendPriority priority)
     {
         Check.That(!_isStopped);
-        if (Space.IsSpending)
+        if (ReservedSpace.IsUsingReservation)
             priority = AppendPriority.Compaction;
-        if (UnwrittenBytes > _options.UnflushedBytesMax || (_budget == null && priority == AppendPriority.Put && _limit.IsHandBehind))
+        if (UnwrittenBytes > _options.UnflushedBytesMax || (_budget == null && priority == AppendPriority.Put && _limit.IsEvictionBehind))
             return PutOutcome.Stalled;
         if (_budget != null && !_budget.Admits(bytes, priority))
-            return _budget.Refusal;
-        if (_budget == null && Space.AdmitAppend(bytes, priority) is not PutOutcome.Done and var refusal)
+            return _budget.RefusalOutcome;
+        if (_budget == null && ReservedSpace.AdmitAppend(bytes, priority) is not PutOutcome.Done and var refusal)
             return refusal;
         bool mayRotate = priority >= _supply.MinPriority;
-        bool fits = Active != null && Fits(Active, bytes);
-        if (fits && (mayRotate || priority >= Active!.MinPriority))
+        bool fits = ActiveSegment != null && Fits(ActiveSegment, bytes);
+        if (fits && (mayRotate || priority >= ActiveSegment!.MinPriority))
             return PutOutcome.Done;
-        if (!mayRotate || _supply.Next == null)
+        if (!mayRotate || _supply.NextSegment == null)
         {
             bool isFull = _supply.IsDiskFull && (!mayRotate || _supply.SpareCount == 0);
-            return isFull && !Space.IsSpending ? PutOutcome.DiskFull : PutOutcome.Stalled;
+            return isFull && !ReservedSpace.IsUsingReservation ? PutOutcome.DiskFull : PutOutcome.Stalled;
         }
         Rotate();
         return PutOutcome.Done;
@@ -157,7 +157,7 @@ internal sealed class LogTail : IDisposable
     /// </summary>
     public bool TryRotate()
     {
-        if (Active == null || _supply.Next == null)
+        if (ActiveSegment == null || _supply.NextSegment == null)
             return false;
         Rotate();
         return true;
@@ -166,18 +166,18 @@ internal sealed class LogTail : IDisposable
     /// <summary>Appends a record for which <see cref="Reserve"/> has made room, and returns its address.</summary>
     public long Append(in RecordHeader header, ReadOnlySpan<byte> key, ReadOnlySpan<byte> row)
     {
-        Segment active = Active!;
+        Segment active = ActiveSegment!;
         int offset = active.End, size = (int)RecordCodec.SizeOf(key.Length, row.Length);
         Check.That(Fits(active, size));
         Span<byte> to = active.Writable(offset, size);
         RecordCodec.Write(to, header, key, row);
         Checksum(to, active, offset);
         Advance(active, size);
-        if (!RecordCodec.IsMark(header.Kind))
+        if (!RecordCodec.IsLogMarker(header.Kind))
             PutBytesTotal += size;
         // An edit record stores a diff of a row, which only recovery reads.
         if (header.Kind == RecordKind.Edit)
-            active.AddUnread(size);
+            active.AddRecoveryOnlyBytes(size);
         else if (HoldsChunks(header.Keyspace))
             active.SeldomReadBytes += size;
         return _segments.AddressOf(active, offset);
@@ -186,7 +186,7 @@ internal sealed class LogTail : IDisposable
     /// <summary>Like <see cref="Append"/>, but serializes a large row directly into the log.</summary>
     public long AppendLarge(in RecordHeader header, ReadOnlySpan<byte> key, ILargeRow row)
     {
-        Segment active = Active!;
+        Segment active = ActiveSegment!;
         Span<byte> destination = active.Writable(active.End, header.Size).Slice(RecordCodec.HeaderBytes + key.Length, row.Length);
         row.CopyTo(destination);
         return Append(header, key, destination);
@@ -196,7 +196,7 @@ internal sealed class LogTail : IDisposable
     /// Appends a record that cancels all earlier records of a key (Forget) or partition (Drop). Only recovery reads it,
     /// so a store without files appends nothing and always succeeds.
     /// </summary>
-    public PutOutcome AppendControl(RecordKind kind, byte keyspace, ushort partition, ReadOnlySpan<byte> key)
+    public PutOutcome AppendRemoval(RecordKind kind, byte keyspace, ushort partition, ReadOnlySpan<byte> key)
     {
         if (_budget != null)
         {
@@ -207,16 +207,16 @@ internal sealed class LogTail : IDisposable
         PutOutcome reserved = Reserve(size, AppendPriority.Delete);
         if (reserved != PutOutcome.Done)
             return reserved;
-        Segment active = Active!; // Reserve may have switched segments
+        Segment active = ActiveSegment!; // Reserve may have switched segments
         Append(new RecordHeader(kind, RecordFlags.None, keyspace, partition, (ulong)active.EndOffset, key.Length, 0), key, default);
-        active.AddControl(size);
+        active.AddControlRecord(size);
         return PutOutcome.Done;
     }
 
     /// <summary>Appends a copy of a record. Only its checksum changes, because that depends on the position.</summary>
     public long AppendCopy(ReadOnlySpan<byte> record)
     {
-        Segment active = Active!;
+        Segment active = ActiveSegment!;
         int offset = active.End;
         Check.That(Fits(active, record.Length));
         Span<byte> to = active.Writable(offset, record.Length);
@@ -236,7 +236,7 @@ internal sealed class LogTail : IDisposable
     public void AppendIdleMark()
     {
         if (!_isStopped && !_isWriting && !_isSyncing && UnwrittenBytes == 0 && DurableOffset - _markedOffset > 2 * MarkBytes
-            && Active != null && Fits(Active, MarkBytes))
+            && ActiveSegment != null && Fits(ActiveSegment, MarkBytes))
             AppendMark(RecordKind.FlushMark);
     }
 
@@ -245,8 +245,8 @@ internal sealed class LogTail : IDisposable
     {
         if (IsMemoryOnly || _isStopped)
             return PutOutcome.Done;
-        Space.Release(Space.Bytes);
-        PutOutcome reserved = Active == null && _supply.Next == null ? PutOutcome.DiskFull : Reserve(MarkBytes, AppendPriority.Compaction);
+        ReservedSpace.Release(ReservedSpace.Bytes);
+        PutOutcome reserved = ActiveSegment == null && _supply.NextSegment == null ? PutOutcome.DiskFull : Reserve(MarkBytes, AppendPriority.Compaction);
         if (reserved != PutOutcome.Done)
             return reserved;
         AppendMark(RecordKind.CleanStop);
@@ -333,7 +333,7 @@ internal sealed class LogTail : IDisposable
 
     private void PrepareWrite(bool syncs, Instant now)
     {
-        if (UnwrittenBytes > 0 && !_isStopped && _markedOffset != DurableOffset && Fits(Active!, MarkBytes))
+        if (UnwrittenBytes > 0 && !_isStopped && _markedOffset != DurableOffset && Fits(ActiveSegment!, MarkBytes))
             AppendMark(RecordKind.FlushMark);
         _writer.Prepare(AppendedOffset, syncs, now, _isStopped ? MarkBytes : 0);
         foreach (Segment segment in _unwritten)
@@ -367,7 +367,7 @@ internal sealed class LogTail : IDisposable
     private void Checksum(Span<byte> record, Segment segment, int offset)
     {
         if (!IsMemoryOnly)
-            RecordCodec.WriteChecksum(record, RecordCodec.Seed(LogId, segment.Sequence, offset));
+            RecordCodec.WriteChecksum(record, RecordCodec.ChecksumSeed(LogId, segment.Sequence, offset));
     }
 
     private void AppendMark(RecordKind kind)
@@ -396,23 +396,23 @@ internal sealed class LogTail : IDisposable
 
     private void Rotate()
     {
-        bool isFirst = Active == null;
-        if (Active != null)
+        bool isFirst = ActiveSegment == null;
+        if (ActiveSegment != null)
         {
-            int offset = Active.End;
+            int offset = ActiveSegment.End;
             var seal = new RecordHeader(RecordKind.Seal, RecordFlags.None, 0, 0, (ulong)DurableOffset, 0, 0);
-            Span<byte> to = Active.Writable(offset, MarkBytes);
+            Span<byte> to = ActiveSegment.Writable(offset, MarkBytes);
             RecordCodec.Write(to, seal, default, default);
-            Checksum(to, Active, offset);
-            Advance(Active, MarkBytes);
-            Active.IsSealed = true;
+            Checksum(to, ActiveSegment, offset);
+            Advance(ActiveSegment, MarkBytes);
+            ActiveSegment.IsSealed = true;
         }
-        Active = _supply.Next!;
-        _supply.Next = null;
-        Active.MinPriority = _supply.MinPriority;
+        ActiveSegment = _supply.NextSegment!;
+        _supply.NextSegment = null;
+        ActiveSegment.MinPriority = _supply.MinPriority;
         if (!IsMemoryOnly)
-            _unwritten.Add(Active);
-        AppendedOffset = Active.EndOffset;
+            _unwritten.Add(ActiveSegment);
+        AppendedOffset = ActiveSegment.EndOffset;
         if (isFirst || IsMemoryOnly)
             WrittenOffset = DurableOffset = AppendedOffset;
     }

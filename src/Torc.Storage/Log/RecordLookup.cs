@@ -32,7 +32,7 @@ internal sealed class RecordLookup(SegmentTable segments, Suspects suspects)
     {
         if (partition.Directory.TryFindFirst(key.Hash, out address, out isAbsent))
         {
-            segment = segments.At(address, out offset);
+            segment = segments.SegmentAt(address, out offset);
             if (segment.HasInMemory(offset))
             {
                 ReadOnlySpan<byte> rest = segment.Bytes(offset, segment.End - offset);
@@ -53,14 +53,14 @@ internal sealed class RecordLookup(SegmentTable segments, Suspects suspects)
     /// In that case <paramref name="located"/> identifies the damaged record if its key is still readable and matches,
     /// and has no segment otherwise.
     /// </summary>
-    public FindOutcome Find(PartitionState partition, scoped in RecordKey key, ColdRead? finished, out LocatedRecord located, out long missing)
+    public FindOutcome Find(PartitionState partition, scoped in RecordKey key, ColdRead? completedRead, out LocatedRecord located, out long missing)
     {
         located = default;
         missing = -1;
         bool sawDamage = false;
         foreach (long address in partition.Directory.Candidates(key.Hash))
         {
-            Segment segment = segments.At(address, out int offset);
+            Segment segment = segments.SegmentAt(address, out int offset);
             // Skip a once unreadable record (a suspect) if this key has since been overwritten or removed.
             if (!suspects.IsEmpty && suspects.ShouldSkip(address, segment, key.Key))
                 continue;
@@ -72,7 +72,7 @@ internal sealed class RecordLookup(SegmentTable segments, Suspects suspects)
                 Locate(ref located, address, segment, offset);
                 return FindOutcome.Found;
             }
-            if (finished?.Get(address, segment) is not { } cold)
+            if (completedRead?.Get(address, segment) is not { } cold)
             {
                 missing = address;
                 continue;

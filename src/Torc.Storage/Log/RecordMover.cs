@@ -41,7 +41,7 @@ internal sealed class RecordMover(SegmentTable segments, PartitionTable partitio
         to = log.AppendCopy(record);
         Check.That(partition!.Directory.Replace(hash, segments.AddressOf(source, offset), to));
         source.RemoveLive(record.Length);
-        log.Active!.AddLive(record.Length);
+        log.ActiveSegment!.AddLive(record.Length);
         return MoveOutcome.Moved;
     }
 
@@ -49,17 +49,17 @@ internal sealed class RecordMover(SegmentTable segments, PartitionTable partitio
     /// Copies a Forget or Drop record, which cancels the records of a key or partition before a log offset, if another
     /// segment may still contain such records. The copy keeps that offset. Returns false if the log has no room now.
     /// </summary>
-    public bool MoveControl(Segment source, ReadOnlySpan<byte> record, in RecordHeader header)
+    public bool MoveRemovalRecord(Segment source, ReadOnlySpan<byte> record, in RecordHeader header)
     {
         // These records store the log offset in their version field.
         var coversUpTo = (long)header.Version.Low;
-        int oldest = segments.Ordered[0] == source ? 1 : 0;
-        if (oldest == segments.Ordered.Count || segments.Ordered[oldest].Base >= coversUpTo)
+        int oldest = segments.InLogOrder[0] == source ? 1 : 0;
+        if (oldest == segments.InLogOrder.Count || segments.InLogOrder[oldest].BaseOffset >= coversUpTo)
             return true;
         if (log.Reserve(record.Length, AppendPriority.Compaction) != PutOutcome.Done)
             return false;
         log.AppendCopy(record);
-        log.Active!.AddControl(record.Length);
+        log.ActiveSegment!.AddControlRecord(record.Length);
         return true;
     }
 

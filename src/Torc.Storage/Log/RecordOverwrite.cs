@@ -14,7 +14,7 @@ internal static class RecordOverwrite
         SegmentTable segments, MemoryBudget budget, in RecordLocation old, in RecordHeader header,
         ReadOnlySpan<byte> key, ReadOnlySpan<byte> row)
     {
-        Segment segment = segments.At(old.Address, out int offset);
+        Segment segment = segments.SegmentAt(old.Address, out int offset);
         // Slack is the unused space that an earlier overwrite left after the record.
         int size = header.Size, slack = RecordCodec.SlackBytes(segment.Bytes(offset, old.Size));
         RecordCodec.WriteOver(segment.Overwritable(offset, old.Size + slack), header, key, row);

@@ -82,7 +82,7 @@ internal sealed class Suspects(SegmentTable segments, PartitionTable partitions)
     {
         foreach ((long address, Suspect suspect) in _byAddress)
         {
-            if (segments.At(address, out _) != suspect.Segment)
+            if (segments.SegmentAt(address, out _) != suspect.Segment)
                 _byAddress.Remove(address);
         }
         _cleanupThreshold = Math.Max(CleanupThresholdMin, _byAddress.Count * 2);

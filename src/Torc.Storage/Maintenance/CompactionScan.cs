@@ -25,7 +25,7 @@ internal sealed class CompactionScan
     /// </summary>
     private const int PrefetchBytes = 2_048;
 
-    private const int LineBytes = 64;
+    private const int CacheLineBytes = 64;
 
     private readonly List<Survivor> _survivors = [];
 
@@ -60,7 +60,7 @@ internal sealed class CompactionScan
             }
             if (header.Size > rest.Length)
                 return;
-            if (verifyLogId is { } log && !RecordCodec.IsIntact(rest[..header.Size], RecordCodec.Seed(log, source.Sequence, offset)))
+            if (verifyLogId is { } log && !RecordCodec.IsIntact(rest[..header.Size], RecordCodec.ChecksumSeed(log, source.Sequence, offset)))
             {
                 IsDamaged = true;
                 return;
@@ -70,7 +70,7 @@ internal sealed class CompactionScan
                 _survivors.Add(new Survivor(offset, header.Keyspace, header.Partition, StableHash.Hash64(RecordCodec.Key(rest))));
             PrefetchAhead(rest, header.Size);
             // Without a file, an in-place overwrite may have left unused space after the record.
-            Bytes += source.File == null ? RecordCodec.SlotBytes(rest) : header.Size;
+            Bytes += source.File == null ? RecordCodec.SizeWithSlack(rest) : header.Size;
         }
     }
 
@@ -80,7 +80,7 @@ internal sealed class CompactionScan
             return;
         fixed (byte* ahead = &chunk[PrefetchBytes])
         {
-            for (int line = 0; line < Math.Min(bytes, PrefetchBytes); line += LineBytes)
+            for (int line = 0; line < Math.Min(bytes, PrefetchBytes); line += CacheLineBytes)
                 Sse.Prefetch0(ahead + line);
         }
     }

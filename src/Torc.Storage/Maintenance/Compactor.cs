@@ -37,7 +37,7 @@ internal enum CompactionPace
 /// segment's swept part is the prefix that eviction or compaction has already processed. A removed segment's file may
 /// be kept as a spare for a future segment, and its hint file (its index) is deleted.
 /// </summary>
-internal sealed class Compactor(StorageOptions options, SegmentTable segments, SegmentSupply supply, LogTail log, RecordMover mover, EditedRows edited)
+internal sealed class Compactor(StorageOptions options, SegmentTable segments, SegmentSupply supply, LogTail log, RecordMover mover, EditedRows editedRows)
 {
     /// <summary>Control records may take up to 1/8 of the log.</summary>
     private const int ControlShareDivisor = 8;
@@ -60,7 +60,7 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
     /// </summary>
     private const int GroupRecords = 16;
 
-    private readonly List<Segment> _replaced = [];
+    private readonly List<Segment> _awaitingRemoval = [];
     private readonly CompactionScan _scan = new();
     private byte[] _chunk = [];
     private Segment? _source;
@@ -84,9 +84,9 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
     {
         get
         {
-            foreach (Segment segment in _replaced)
+            foreach (Segment segment in _awaitingRemoval)
             {
-                if (segment.RemovalBarrier > log.DurableOffset && segment.RemovalBarrier <= log.WrittenOffset)
+                if (segment.RemovableAtOffset > log.DurableOffset && segment.RemovableAtOffset <= log.WrittenOffset)
                     return true;
             }
             return false;
@@ -98,11 +98,11 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
     /// <summary>Returns a task that removes a compacted segment whose copies are durable, if there is one.</summary>
     public MaintenanceTask? NextRemoval()
     {
-        foreach (Segment segment in _replaced)
+        foreach (Segment segment in _awaitingRemoval)
         {
             if (IsMemoryOnly)
                 return new RemoveFromMemoryTask(this, segment);
-            if (segment.RemovalBarrier <= log.DurableOffset && segment.TryRetireFile())
+            if (segment.RemovableAtOffset <= log.DurableOffset && segment.TryRetireFile())
                 return new RemoveTask(this, segment, segment.FileBytes == options.SegmentBytes && supply.CanRecycle ? supply.NewSpareNumber() : 0);
         }
         return null;
@@ -115,11 +115,11 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
     /// <param name="ignoreOldestControls">
     /// Whether to ignore the control records in the oldest segment, which cannot affect any other segment.
     /// </param>
-    public MaintenanceTask? NextDead(bool ignoreOldestControls)
+    public MaintenanceTask? NextDeadSegmentTask(bool ignoreOldestControls)
     {
-        foreach (Segment segment in segments.Ordered)
+        foreach (Segment segment in segments.InLogOrder)
         {
-            if (segment.IsSealed && !segment.IsReplaced && segment.WrittenEnd == segment.End && IsUnneeded(segment, ignoreOldestControls) && !edited.Needs(segment))
+            if (segment.IsSealed && !segment.IsCompacted && segment.WrittenEnd == segment.End && IsUnneeded(segment, ignoreOldestControls) && !editedRows.PinsSegment(segment))
                 return new RetireTask(this, segment, ignoreOldestControls);
         }
         return null;
@@ -145,7 +145,7 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
     public bool IsDue(Instant now) => now.MonotonicMicros >= _notBefore.MonotonicMicros;
 
     /// <summary>Charges scanned bytes to the rate limit.</summary>
-    public void Charge(int bytes, Instant now)
+    public void ChargeRateLimit(int bytes, Instant now)
     {
         BytesTotal += bytes;
         long costMicros = bytes * 1_000_000L / Math.Max(1, options.CompactionBytesPerSecondMax);
@@ -153,27 +153,27 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
     }
 
     /// <summary>Copies a record if it is still needed. Returns false if the log has no room now.</summary>
-    public bool TryKeep(Segment source, int offset, ReadOnlySpan<byte> record, in RecordHeader header, ulong hash) => header.Kind switch
+    public bool TryCopyIfNeeded(Segment source, int offset, ReadOnlySpan<byte> record, in RecordHeader header, ulong hash) => header.Kind switch
     {
         RecordKind.Put => mover.Move(source, offset, record, header, hash, AppendPriority.Compaction) != MoveOutcome.NoRoom,
-        RecordKind.Forget or RecordKind.Drop => mover.MoveControl(source, record, header),
+        RecordKind.Forget or RecordKind.Drop => mover.MoveRemovalRecord(source, record, header),
         _ => true,
     };
 
     /// <summary>
     /// Schedules the removal of a segment whose live records have all been copied. If one of its records has since
-    /// become the base of an edit (a logged diff), recovery still needs the segment, and <see cref="NextDead"/> retires
+    /// become the base of an edit (a logged diff), recovery still needs the segment, and <see cref="NextDeadSegmentTask"/> retires
     /// it later.
     /// </summary>
-    public void Replace(Segment source)
+    public void ScheduleRemoval(Segment source)
     {
         _source = null;
-        if (edited.Needs(source))
+        if (editedRows.PinsSegment(source))
             return;
         SegmentsTotal++;
         segments.ReleaseMemory(source);
-        source.RemovalBarrier = log.AppendedOffset;
-        _replaced.Add(source);
+        source.RemovableAtOffset = log.AppendedOffset;
+        _awaitingRemoval.Add(source);
     }
 
     public static bool IsProvablyDead(Segment segment) => segment.LiveRecords == 0 && segment.ControlRecords == 0 && !segment.IsLiveEstimated;
@@ -186,7 +186,7 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
     }
 
     private bool IsUnneeded(Segment segment, bool ignoreOldestControls) => IsProvablyDead(segment) || (IsMemoryOnly && segment.SweptOffset == segment.End)
-        || (ignoreOldestControls && segment == segments.Ordered[0] && !segment.HasLive && !segment.IsDamaged);
+        || (ignoreOldestControls && segment == segments.InLogOrder[0] && !segment.HasLiveRecords && !segment.IsDamaged);
 
     /// <summary>Returns the highest live ratio at which a segment is compacted at this pace.</summary>
     private double LiveRatioMax(CompactionPace pace)
@@ -207,9 +207,9 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
     private double LiveRatio()
     {
         long live = 0, bytes = 0;
-        foreach (Segment segment in segments.Ordered)
+        foreach (Segment segment in segments.InLogOrder)
         {
-            if (!segment.IsSealed || segment.IsReplaced || edited.Needs(segment))
+            if (!segment.IsSealed || segment.IsCompacted || editedRows.PinsSegment(segment))
                 continue;
             live += segment.LiveBytes;
             bytes += ReclaimableBytes(segment);
@@ -239,15 +239,15 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
     {
         long controlBytes = 0, bytes = 0;
         bool isNeeded = false;
-        foreach (Segment segment in segments.Ordered)
+        foreach (Segment segment in segments.InLogOrder)
         {
-            isNeeded |= segment.IsDamaged && !segment.IsReplaced;
+            isNeeded |= segment.IsDamaged && !segment.IsCompacted;
             controlBytes += isNeeded ? 0 : segment.ControlBytes;
             bytes += segment.End;
         }
         if (controlBytes <= Math.Max(options.SegmentBytes, bytes / ControlShareDivisor))
             return null;
-        foreach (Segment segment in segments.Ordered)
+        foreach (Segment segment in segments.InLogOrder)
         {
             if (IsCandidate(segment) && !segment.IsDamaged)
                 return segment;
@@ -261,7 +261,7 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
     /// </summary>
     private bool TryChooseActive()
     {
-        if (!IsMemoryOnly || log.Active is not { } active || ReclaimableBytes(active) < options.MaintenanceStepBytes
+        if (!IsMemoryOnly || log.ActiveSegment is not { } active || ReclaimableBytes(active) < options.MaintenanceStepBytes
             || active.LiveBytes > ReclaimableBytes(active) * options.CompactionLiveRatioWhenFullMax || !log.TryRotate())
             return false;
         _source = active;
@@ -273,7 +273,7 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
         Segment? best = null;
         double bestRatio = double.MaxValue;
         bool isOldest = true;
-        foreach (Segment segment in segments.Ordered)
+        foreach (Segment segment in segments.InLogOrder)
         {
             double ratio = (segment.LiveBytes + (isOldest ? 0 : segment.ControlBytes)) / (double)ReclaimableBytes(segment);
             isOldest = false;
@@ -291,7 +291,7 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
     {
         Segment? smallest = null;
         int small = 0;
-        foreach (Segment segment in segments.Ordered)
+        foreach (Segment segment in segments.InLogOrder)
         {
             if (!IsCandidate(segment) || segment.IsDamaged || segment.End > options.SegmentBytes / SmallSegmentDivisor)
                 continue;
@@ -316,7 +316,7 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
         return null;
     }
 
-    private bool IsCandidate(Segment segment) => segment.IsSealed && !segment.IsReplaced && segment.WrittenEnd == segment.End && !edited.Needs(segment)
+    private bool IsCandidate(Segment segment) => segment.IsSealed && !segment.IsCompacted && segment.WrittenEnd == segment.End && !editedRows.PinsSegment(segment)
         && (!supply.IsDiskFull || segment.LiveBytes + segment.ControlBytes < log.RoomBytes);
 
     /// <summary>Reads the next chunk of the source from disk. Returns its length, or 0 if the read fails.</summary>
@@ -352,7 +352,7 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
                 Prefetch(survivors.Slice(index, Math.Min(GroupRecords, survivors.Length - index)));
             Survivor survivor = survivors[index];
             ReadOnlySpan<byte> record = RecordAt(chunk, survivor.Offset - begin, out RecordHeader header);
-            if (TryKeep(source, survivor.Offset, record, header, survivor.Hash))
+            if (TryCopyIfNeeded(source, survivor.Offset, record, header, survivor.Hash))
                 continue;
             end = survivor.Offset;
             break;
@@ -363,9 +363,9 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
             return;
         }
         _position = end;
-        Charge(end - begin, now);
+        ChargeRateLimit(end - begin, now);
         if (_position >= source.End)
-            Replace(source);
+            ScheduleRemoval(source);
     }
 
     private void Prefetch(ReadOnlySpan<Survivor> survivors)
@@ -388,13 +388,13 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
 
     private ulong LogId => log.LogId;
 
-    private void Discard(int memorySlot, int from, int to) => segments.DiscardPart(memorySlot, from, to);
+    private void Discard(int memorySlot, int from, int to) => segments.DiscardPages(memorySlot, from, to);
 
     private long[] ManifestWithout(Segment segment) => segments.ManifestSequences(without: segment);
 
     private void OnRemoved(Segment source, long spareNumber)
     {
-        _replaced.Remove(source);
+        _awaitingRemoval.Remove(source);
         source.File = null;
         segments.Remove(source);
         if (spareNumber > 0)
@@ -441,7 +441,7 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
             if (compactor._source != source)
                 return;
             if (source.IsDamaged || compactor._position >= source.End)
-                compactor.Replace(source);
+                compactor.ScheduleRemoval(source);
             else if (!_isResident && _length == 0)
                 compactor.MarkDamaged(source);
             else
@@ -465,8 +465,8 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
         internal override void End(Instant now)
         {
             compactor.Abandon(segment);
-            if (!segment.IsReplaced && compactor.IsUnneeded(segment, ignoreOldestControls))
-                compactor.Replace(segment);
+            if (!segment.IsCompacted && compactor.IsUnneeded(segment, ignoreOldestControls))
+                compactor.ScheduleRemoval(segment);
         }
     }
 
@@ -494,9 +494,9 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
             SegmentManifest.Write(disk, compactor.LogId, _manifest);
             segment.File!.Dispose();
             string name = FileNames.Segment(segment.Sequence);
-            if (segment.HasHint)
+            if (segment.HasHintFile)
                 disk.Delete(FileNames.Hint(segment.Sequence));
-            if (!disk.Retire(name, segment.End))
+            if (!disk.ReleaseForReuse(name, segment.End))
                 _spareNumber = 0;
             if (_spareNumber > 0)
                 disk.Rename(name, FileNames.Spare(_spareNumber));

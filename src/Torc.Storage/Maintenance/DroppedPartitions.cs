@@ -53,7 +53,7 @@ internal sealed class DroppedPartitions(SegmentTable segments) : IDisposable
     {
         public void Visit(long address)
         {
-            Segment segment = segments.At(address, out int offset);
+            Segment segment = segments.SegmentAt(address, out int offset);
             if (!segment.IsResident || offset < segment.ReleasedBytes)
             {
                 segment.RemoveLiveOfUnknownSize();

@@ -23,7 +23,7 @@ internal sealed class Evictor(StorageOptions options, SegmentTable segments, Rec
 
     public MaintenanceTask? Next(Segment? active)
     {
-        if (_victim is not { IsResident: true, IsReplaced: false })
+        if (_victim is not { IsResident: true, IsCompacted: false })
         {
             _victim = Choose(active);
             _position = SegmentHeader.Bytes;
@@ -34,11 +34,11 @@ internal sealed class Evictor(StorageOptions options, SegmentTable segments, Rec
 
     private Segment? Choose(Segment? active)
     {
-        foreach (Segment segment in segments.Ordered)
+        foreach (Segment segment in segments.InLogOrder)
         {
             // Wait for the segment's hint file (its on-disk index), which is cheaper to build from memory.
-            if (segment.IsResident && segment.IsSealed && segment != active && segment.WrittenEnd == segment.End && !segment.IsReplaced
-                && (segment.IsHintTried || segment.IsDamaged))
+            if (segment.IsResident && segment.IsSealed && segment != active && segment.WrittenEnd == segment.End && !segment.IsCompacted
+                && (segment.WasHintFileAttempted || segment.IsDamaged))
                 return segment;
         }
         return null;
@@ -54,7 +54,7 @@ internal sealed class Evictor(StorageOptions options, SegmentTable segments, Rec
         while (_position < stop)
         {
             // Skip holes, which are ranges of unneeded records whose memory has been returned to the OS.
-            if (victim.Unread?.EndOfHoleAt(_position) is { } end && end > _position)
+            if (victim.RecoveryOnlyRecords?.EndOfHoleAt(_position) is { } end && end > _position)
             {
                 _position = end;
                 continue;
@@ -74,7 +74,7 @@ internal sealed class Evictor(StorageOptions options, SegmentTable segments, Rec
 
     private void Promote(Segment victim, ReadOnlySpan<byte> record, in RecordHeader header)
     {
-        bool isPromoted = victim.IsTouched(_position)
+        bool isPromoted = victim.WasAccessed(_position)
             && _promotedBytes + record.Length <= options.PromotedShareMax * options.SegmentBytes
             && mover.Move(victim, _position, record, header, StableHash.Hash64(RecordCodec.Key(record)), AppendPriority.Put) == MoveOutcome.Moved;
         if (!isPromoted)

@@ -24,8 +24,8 @@ internal sealed class HintTask(ulong logId, Segment segment) : MaintenanceTask
 
     internal override void End(Instant now)
     {
-        segment.IsHintTried = true;
-        segment.HasHint = _outcome == HintOutcome.Written;
+        segment.WasHintFileAttempted = true;
+        segment.HasHintFile = _outcome == HintOutcome.Written;
         segment.IsDamaged |= _outcome == HintOutcome.SegmentDamaged;
     }
 

@@ -19,7 +19,7 @@ internal sealed class LoadTask(SegmentTable segments, Suspects suspects, ulong l
     /// </summary>
     public LoadTask ReserveMemory()
     {
-        segments.NoteLoading(segment.End);
+        segments.AddLoadingBytes(segment.End);
         return this;
     }
 
@@ -38,11 +38,11 @@ internal sealed class LoadTask(SegmentTable segments, Suspects suspects, ulong l
 
     internal override void End(Instant now)
     {
-        segments.NoteLoading(-segment.End);
+        segments.AddLoadingBytes(-segment.End);
         if (_isIntact)
         {
             segments.AttachMemory(segment, memorySlot);
-            segment.AddUnread(_unneededBytes);
+            segment.AddRecoveryOnlyBytes(_unneededBytes);
             // Records that were once unreadable (suspects) may turn out to be obsolete now that their keys are known.
             suspects.OnLoaded(segment);
             return;

@@ -43,14 +43,14 @@ internal sealed class Maintainer : IDisposable
     private readonly SegmentTable _segments;
     private readonly SegmentSupply _supply;
     private readonly MemoryLimit _limit;
-    private readonly MemoryBudget? _budget;
+    private readonly MemoryBudget? _memoryOnlyBudget;
     private readonly Suspects _suspects;
     private readonly LogTail _log;
     private readonly DroppedPartitions _droppedPartitions;
     private readonly Compactor _compactor;
     private readonly Salvager _salvager;
     private readonly Evictor _evictor;
-    private readonly EditedRows _edited;
+    private readonly EditedRows _editedRows;
     private readonly EditedRowFlusher _editFlusher;
     private readonly LargeRowFlusher _largeFlusher;
     private readonly IdleMemory _idleMemory;
@@ -64,10 +64,10 @@ internal sealed class Maintainer : IDisposable
         StorageOptions options, SegmentTable segments, SegmentSupply supply, MemoryLimit limit, MemoryBudget? budget,
         RecordMover mover, Suspects suspects, LogTail log, EditedRows edited)
     {
-        _edited = edited;
+        _editedRows = edited;
         _editFlusher = new EditedRowFlusher(options, edited, supply, mover, log);
-        _largeFlusher = new LargeRowFlusher(options, edited.Large, supply, log);
-        (_limit, _budget) = (limit, budget);
+        _largeFlusher = new LargeRowFlusher(options, edited.LargeRows, supply, log);
+        (_limit, _memoryOnlyBudget) = (limit, budget);
         _options = options;
         _segments = segments;
         _supply = supply;
@@ -86,25 +86,25 @@ internal sealed class Maintainer : IDisposable
     /// Whether memory is low enough to make tracking reads worthwhile. Records that were read stay in memory when their
     /// segment is evicted.
     /// </summary>
-    public bool TracksReads => _budget == null && _segments.MemorySlotsInUse > _memorySlots / 2 && !_limit.IsExplicit;
+    public bool TracksReads => _memoryOnlyBudget == null && _segments.MemorySlotsInUse > _memorySlots / 2 && !_limit.IsExplicit;
 
     /// <summary>The segment whose memory the running task reads outside the lock, if any.</summary>
-    public Segment? BeingRead => _running?.PinnedSegment;
+    public Segment? PinnedSegment => _running?.PinnedSegment;
 
     /// <summary>
     /// Whether the running task is releasing pages within a segment, so no other code may scan segments.
     /// </summary>
-    public bool IsDiscarding => _running is UnreadMemory.PunchHolesTask;
+    public bool IsPunchingHoles => _running is UnreadMemory.PunchHolesTask;
 
-    public bool IsPrefaultDue => _running == null && _log.Active is { } active && PopulateTask.IsDue(_segments, active);
+    public bool IsPrefaultDue => _running == null && _log.ActiveSegment is { } active && PopulateTask.IsDue(_segments, active);
 
     public bool HasDamage
     {
         get
         {
-            foreach (Segment segment in _segments.Ordered)
+            foreach (Segment segment in _segments.InLogOrder)
             {
-                if (segment.IsDamaged && !segment.IsReplaced)
+                if (segment.IsDamaged && !segment.IsCompacted)
                     return true;
             }
             return false;
@@ -126,7 +126,7 @@ internal sealed class Maintainer : IDisposable
         (int)Math.Clamp(options.ResidentBytesMax / options.SegmentBytes, MemorySlotsMin, MemorySlotsMax - MemorySlotsExtra);
 
     /// <summary>Takes ownership of a dropped partition, to update its segments' live totals incrementally.</summary>
-    public void Discard(PartitionState partition) => _droppedPartitions.Add(partition);
+    public void AddDroppedPartition(PartitionState partition) => _droppedPartitions.Add(partition);
 
     public MaintenanceTask? Begin(Instant now)
     {
@@ -150,9 +150,9 @@ internal sealed class Maintainer : IDisposable
 
     public StoreStatistics AddTo(StoreStatistics statistics)
     {
-        long liveBytes = _edited.LiveBytes + _edited.Large.Bytes, diskBytes = (long)_supply.SpareCount * _options.SegmentBytes;
+        long liveBytes = _editedRows.LiveBytes + _editedRows.LargeRows.Bytes, diskBytes = (long)_supply.SpareCount * _options.SegmentBytes;
         int resident = 0, damaged = 0;
-        foreach (Segment segment in _segments.Ordered)
+        foreach (Segment segment in _segments.InLogOrder)
         {
             liveBytes += segment.LiveBytes;
             diskBytes += segment.FileBytes;
@@ -162,17 +162,17 @@ internal sealed class Maintainer : IDisposable
         return statistics with
         {
             LiveBytes = liveBytes,
-            LargeRows = _edited.Large.All.Count,
+            LargeRows = _editedRows.LargeRows.All.Count,
             DiskBytes = IsMemoryOnly ? 0 : diskBytes,
-            Segments = _segments.Ordered.Count,
+            Segments = _segments.InLogOrder.Count,
             SegmentsResident = resident,
             SegmentsDamaged = damaged,
             SegmentsSpare = _supply.SpareCount,
-            ResidentBytes = IsMemoryOnly || _limit.IsExplicit ? _segments.HeldBytes : (long)_segments.MemorySlotsInUse * _options.SegmentBytes,
+            ResidentBytes = IsMemoryOnly || _limit.IsExplicit ? _segments.ResidentBytes : (long)_segments.MemorySlotsInUse * _options.SegmentBytes,
             MemoryBytesMax = IsMemoryOnly || _limit.IsExplicit ? _limit.BytesMax : 0,
-            IsMemoryFull = _budget is { IsFull: true } || (IsMemoryOnly && _limit.Heap.IsFull && !_limit.CanFree),
+            IsMemoryFull = _memoryOnlyBudget is { IsFull: true } || (IsMemoryOnly && _limit.Heap.IsFull && !_limit.CanFreeMemory),
             IsDiskFull = _supply.IsDiskFull,
-            EditsTotal = _edited.Total + _edited.Large.EditsTotal,
+            EditsTotal = _editedRows.EditsTotal + _editedRows.LargeRows.EditsTotal,
             CompactedSegmentsTotal = _compactor.SegmentsTotal,
             CompactedBytesTotal = _compactor.BytesTotal,
             PromotedRecordsTotal = statistics.PromotedRecordsTotal + _evictor.PromotedTotal,
@@ -183,7 +183,7 @@ internal sealed class Maintainer : IDisposable
     public void Dispose()
     {
         _droppedPartitions.Dispose();
-        _edited.Dispose();
+        _editedRows.Dispose();
         _salvager.Dispose();
     }
 
@@ -191,29 +191,29 @@ internal sealed class Maintainer : IDisposable
         NextPrefault()
         ?? _droppedPartitions.Next()
         ?? _compactor.NextRemoval()
-        ?? _compactor.NextDead(ignoreOldestControls: _limit.IsExplicit)
+        ?? _compactor.NextDeadSegmentTask(ignoreOldestControls: _limit.IsExplicit)
         ?? NextEviction()
         ?? NextDiscard()
         ?? _idleMemory.Next()
         ?? (IsMemoryOnly ? null : _unreadMemory.Next(IsIdle(now)))
         ?? NextPrepare(now)
         ?? _editFlusher.Next(IsIdle(now))
-        ?? _largeFlusher.Next(IsIdle(now), _compactor.Outdated.Newest)
+        ?? _largeFlusher.Next(IsIdle(now), _compactor.Outdated.NewestSequence)
         ?? NextUrgentCompaction(now)
         ?? NextManifest(now)
         ?? NextHint(now)
         ?? NextSpare(now)
         ?? _salvager.Next(now)
         ?? _compactor.Next(now, Pace(now))
-        ?? _largeFlusher.NextWhenFull()
+        ?? _largeFlusher.NextWhenDiskFull()
         ?? NextLoad()
         ?? (!IsMemoryOnly && IsIdle(now) && now.MsSince(_appendedSince) >= IdleAfterMs / 2 ? _unreadMemory.NextWhenIdle() : null);
 
     private CompactionPace Pace(Instant now)
     {
-        if (_supply.IsDiskFull || _supply.Next == null)
+        if (_supply.IsDiskFull || _supply.NextSegment == null)
             return CompactionPace.Urgent;
-        if (_budget != null && _segments.HeldBytes > _budget.BytesMax / 2)
+        if (_memoryOnlyBudget != null && _segments.ResidentBytes > _memoryOnlyBudget.BytesMax / 2)
             return CompactionPace.Eager;
         return TracksReads || (_limit.IsExplicit && !IsMemoryOnly) || IsIdle(now) ? CompactionPace.Eager : CompactionPace.Lazy;
     }
@@ -221,7 +221,7 @@ internal sealed class Maintainer : IDisposable
     private bool IsIdle(Instant now) => now.MsSince(_putSince) >= IdleAfterMs;
 
     private PopulateTask? NextPrefault() =>
-        _log.Active is { } active && PopulateTask.IsDue(_segments, active) ? new PopulateTask(_segments, active) : null;
+        _log.ActiveSegment is { } active && PopulateTask.IsDue(_segments, active) ? new PopulateTask(_segments, active) : null;
 
     /// <summary>
     /// Compacts urgently when a write did not fit into a store without files. If there is nothing to compact, the store
@@ -229,11 +229,11 @@ internal sealed class Maintainer : IDisposable
     /// </summary>
     private MaintenanceTask? NextUrgentCompaction(Instant now)
     {
-        _budget?.UpdatePressure();
-        if (_budget is not { IsUnderPressure: true })
+        _memoryOnlyBudget?.UpdatePressure();
+        if (_memoryOnlyBudget is not { IsUnderPressure: true })
             return null;
         MaintenanceTask? task = _compactor.Next(now, CompactionPace.Urgent);
-        _budget.UpdateFullState(canFree: task != null);
+        _memoryOnlyBudget.UpdateFullState(canFree: task != null);
         return task;
     }
 
@@ -242,28 +242,28 @@ internal sealed class Maintainer : IDisposable
     /// none is kept under an explicit limit from the host.
     /// </summary>
     private DiscardTask? NextDiscard() =>
-        _segments.IdleMemorySlots > 0 && (_limit.IsExplicit || _budget?.IsExceededWith((long)_segments.IdleMemorySlots * _options.SegmentBytes) == true)
+        _segments.IdleMemorySlots > 0 && (_limit.IsExplicit || _memoryOnlyBudget?.IsExceededWith((long)_segments.IdleMemorySlots * _options.SegmentBytes) == true)
         && _segments.TryRentIdleMemory(out int memorySlot) ? new DiscardTask(_segments, memorySlot) : null;
 
     private MaintenanceTask? NextEviction()
     {
         if (IsMemoryOnly || _limit.IsExplicit)
             return null;
-        int wanted = _supply.Next == null ? _memorySlots - 1 : _memorySlots;
-        return _segments.MemorySlotsInUse > wanted ? _evictor.Next(_log.Active) : null;
+        int wanted = _supply.NextSegment == null ? _memorySlots - 1 : _memorySlots;
+        return _segments.MemorySlotsInUse > wanted ? _evictor.Next(_log.ActiveSegment) : null;
     }
 
     private PrepareTask? NextPrepare(Instant now)
     {
-        if (_supply.Next != null || !_segments.HasFreeSlot)
+        if (_supply.NextSegment != null || !_segments.HasFreeSlot)
             return null;
-        if (!IsMemoryOnly && _supply.SpareCount == 0 && !MayTakeSpace(now))
+        if (!IsMemoryOnly && _supply.SpareCount == 0 && !MayAllocateDiskSpace(now))
             return null;
         if ((!IsMemoryOnly && !_limit.IsExplicit && _segments.MemorySlotsInUse >= _memorySlots + MemorySlotsExtra) || !_segments.TryRentMemory(out int memorySlot))
             return null;
-        long newest = _segments.Ordered.Count == 0 ? 0 : _segments.Ordered[^1].Sequence;
+        long newest = _segments.InLogOrder.Count == 0 ? 0 : _segments.InLogOrder[^1].Sequence;
         // This process run's first sequence number is above that of every earlier segment file.
-        long sequence = Math.Max(newest + 1, _log.Run);
+        long sequence = Math.Max(newest + 1, _log.RunFirstSequence);
         return new PrepareTask(_options, _segments, _supply, _log, sequence, memorySlot);
     }
 
@@ -277,9 +277,9 @@ internal sealed class Maintainer : IDisposable
             return null;
         // An evicting store soon empties every segment, and a hint file would delay tasks that its writers wait for.
         bool isEager = _limit.Evicts ? IsIdle(now) : Pace(now) != CompactionPace.Lazy;
-        foreach (Segment segment in _segments.Ordered)
+        foreach (Segment segment in _segments.InLogOrder)
         {
-            if (!segment.IsSealed || segment.IsHintTried || segment.IsDamaged || segment.IsReplaced || segment.WrittenEnd != segment.End)
+            if (!segment.IsSealed || segment.WasHintFileAttempted || segment.IsDamaged || segment.IsCompacted || segment.WrittenEnd != segment.End)
                 continue;
             segment.SealedSince ??= now;
             long delayMs = segment.LiveBytes > segment.End * _options.CompactionLiveRatioMax ? HintDelayMs : HalfDeadHintDelayMs;
@@ -290,20 +290,20 @@ internal sealed class Maintainer : IDisposable
     }
 
     private ManifestTask? NextManifest(Instant now) =>
-        _segments.Missing.Count > 0 && _log.SyncsTotal > 0 && MayTakeSpace(now) ? new ManifestTask(_segments, _supply, _log.LogId) : null;
+        _segments.MissingSequences.Count > 0 && _log.SyncsTotal > 0 && MayAllocateDiskSpace(now) ? new ManifestTask(_segments, _supply, _log.LogId) : null;
 
     private SpareTask? NextSpare(Instant now) =>
-        !IsMemoryOnly && _supply.WantsSpare && MayTakeSpace(now) ? new SpareTask(_options, _supply) : null;
+        !IsMemoryOnly && _supply.WantsSpare && MayAllocateDiskSpace(now) ? new SpareTask(_options, _supply) : null;
 
     private LoadTask? NextLoad()
     {
         if (IsMemoryOnly || (!_limit.IsExplicit && _segments.MemorySlotsInUse + MemorySlotsExtra >= _memorySlots))
             return null;
-        long loadedBytesMax = _limit.LoadedBytesMax - (_limit.LoadedBytesMax / FreeMemoryDivisor);
-        for (int index = _segments.Ordered.Count - 1; index >= 0; index--)
+        long loadedBytesMax = _limit.PreloadBytesMax - (_limit.PreloadBytesMax / FreeMemoryDivisor);
+        for (int index = _segments.InLogOrder.Count - 1; index >= 0; index--)
         {
-            Segment segment = _segments.Ordered[index];
-            if (!segment.IsResident && segment.HasLive && !segment.IsSeldomRead && segment.IsSealed && !segment.IsDamaged && !segment.IsReplaced
+            Segment segment = _segments.InLogOrder[index];
+            if (!segment.IsResident && segment.HasLiveRecords && !segment.IsSeldomRead && segment.IsSealed && !segment.IsDamaged && !segment.IsCompacted
                 && (!_limit.IsExplicit || _limit.UsedBytes + segment.End <= loadedBytesMax)
                 && _segments.TryRentMemory(out int memorySlot))
                 return new LoadTask(_segments, _suspects, _log.LogId, segment, memorySlot).ReserveMemory();
@@ -311,7 +311,7 @@ internal sealed class Maintainer : IDisposable
         return null;
     }
 
-    private bool MayTakeSpace(Instant now) => !_supply.IsDiskFull || now.MsSince(_diskFullSince) >= DiskFullRetryMs;
+    private bool MayAllocateDiskSpace(Instant now) => !_supply.IsDiskFull || now.MsSince(_diskFullSince) >= DiskFullRetryMs;
 
     private void NoteIdleness(Instant now)
     {

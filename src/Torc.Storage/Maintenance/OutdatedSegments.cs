@@ -9,7 +9,7 @@ namespace Torc.Storage.Maintenance;
 /// </summary>
 internal sealed class OutdatedSegments(SegmentTable segments)
 {
-    private readonly List<Segment> _remaining = [.. segments.Ordered.Where(static segment => segment.File is { IsOutdated: true })];
+    private readonly List<Segment> _remaining = [.. segments.InLogOrder.Where(static segment => segment.File is { IsOutdated: true })];
 
     /// <summary>The outdated segments that have not been compacted yet, oldest first.</summary>
     public List<Segment> Remaining
@@ -17,11 +17,11 @@ internal sealed class OutdatedSegments(SegmentTable segments)
         get
         {
             if (_remaining.Count > 0)
-                _remaining.RemoveAll(static segment => segment.IsReplaced);
+                _remaining.RemoveAll(static segment => segment.IsCompacted);
             return _remaining;
         }
     }
 
     /// <summary>The sequence number of the newest remaining segment, or 0 if there is none.</summary>
-    public long Newest => Remaining is [.., Segment newest] ? newest.Sequence : 0;
+    public long NewestSequence => Remaining is [.., Segment newest] ? newest.Sequence : 0;
 }

@@ -19,7 +19,7 @@ namespace Torc.Storage.Maintenance;
 /// An unreadable control record pins the segment too. The keys that it removed may reappear after the restart, but the
 /// replica is then not considered in sync.
 /// </remarks>
-internal sealed class Salvager(StorageOptions options, SegmentTable segments, LogTail log, Compactor compactor, EditedRows edited) : IDisposable
+internal sealed class Salvager(StorageOptions options, SegmentTable segments, LogTail log, Compactor compactor, EditedRows editedRows) : IDisposable
 {
     private readonly Queue<(int Offset, RecordHeader Header, byte[] Record)> _intact = []; // read and not yet copied
     private Segment? _source;
@@ -36,7 +36,7 @@ internal sealed class Salvager(StorageOptions options, SegmentTable segments, Lo
     /// <summary>Returns the next step, subject to the compaction rate limit.</summary>
     public MaintenanceTask? Next(Instant now)
     {
-        if (!IsAllowed || _source is { IsReplaced: true })
+        if (!IsAllowed || _source is { IsCompacted: true })
             Reset();
         if (!IsAllowed || !compactor.IsDue(now))
             return null;
@@ -50,10 +50,10 @@ internal sealed class Salvager(StorageOptions options, SegmentTable segments, Lo
 
     private Segment? Choose()
     {
-        foreach (Segment segment in segments.Ordered)
+        foreach (Segment segment in segments.InLogOrder)
         {
-            if (segment.IsDamaged && !segment.IsSalvaged && segment.IsSealed && !segment.IsReplaced
-                && segment.WrittenEnd == segment.End && segment.File != null && !edited.Needs(segment))
+            if (segment.IsDamaged && !segment.IsSalvaged && segment.IsSealed && !segment.IsCompacted
+                && segment.WrittenEnd == segment.End && segment.File != null && !editedRows.PinsSegment(segment))
                 return segment;
         }
         return null;
@@ -72,7 +72,7 @@ internal sealed class Salvager(StorageOptions options, SegmentTable segments, Lo
             _foundDamage |= step == WalkStep.Bad;
             _isAtEnd = step == WalkStep.End;
         }
-        if (_foundDamage && source.HasHint)
+        if (_foundDamage && source.HasHintFile)
         {
             disk.Delete(FileNames.Hint(source.Sequence));
             disk.SyncDirectory();
@@ -85,12 +85,12 @@ internal sealed class Salvager(StorageOptions options, SegmentTable segments, Lo
         for (; _intact.Count > 0; _intact.Dequeue())
         {
             (int offset, RecordHeader header, byte[] record) = _intact.Peek();
-            if (!compactor.TryKeep(source, offset, record, header, StableHash.Hash64(RecordCodec.Key(record))))
+            if (!compactor.TryCopyIfNeeded(source, offset, record, header, StableHash.Hash64(RecordCodec.Key(record))))
                 break;
             _controlsCopied += header.Kind is RecordKind.Forget or RecordKind.Drop ? 1 : 0;
             used += header.Size;
         }
-        compactor.Charge(used, now);
+        compactor.ChargeRateLimit(used, now);
         if (_isAtEnd && _intact.Count == 0)
             Finish(source);
     }
@@ -98,9 +98,9 @@ internal sealed class Salvager(StorageOptions options, SegmentTable segments, Lo
     private void Finish(Segment source)
     {
         source.IsSalvaged = true;
-        source.RemoveControls(_controlsCopied);
+        source.RemoveControlRecords(_controlsCopied);
         if (!_foundDamage || Compactor.IsProvablyDead(source))
-            compactor.Replace(source);
+            compactor.ScheduleRemoval(source);
         Reset();
     }
 
@@ -121,7 +121,7 @@ internal sealed class Salvager(StorageOptions options, SegmentTable segments, Lo
 
         internal override void End(Instant now)
         {
-            source.HasHint &= !salvager._foundDamage;
+            source.HasHintFile &= !salvager._foundDamage;
             salvager.Copy(source, now);
         }
     }

@@ -24,11 +24,11 @@ internal sealed class PrepareTask : MaintenanceTask
     {
         _segments = segments;
         _supply = supply;
-        (_memorySlot, _populatedBytes) = (memorySlot, segments.PopulatedBytes);
+        (_memorySlot, _populatedBytes) = (memorySlot, segments.PrefaultStepBytes);
         _isMemoryOnly = options.Mode == StorageMode.Memory;
         // A run is one lifetime of the process. Edit records (partial row updates) need the newer format.
-        _header = new SegmentHeader(sequence, options.SegmentBytes, options.ShardIndex, log.Run, options.Durability, log.DurableOffset, log.LogId,
-            supply.SupportsEdits ? SegmentHeader.FormatMax : SegmentHeader.WithoutEdits);
+        _header = new SegmentHeader(sequence, options.SegmentBytes, options.ShardIndex, log.RunFirstSequence, options.Durability, log.DurableOffset, log.LogId,
+            supply.SupportsEdits ? SegmentHeader.FormatMax : SegmentHeader.FormatWithoutEdits);
         _manifest = segments.ManifestSequences(with: sequence);
         _spare = supply.TakeSpare() is { } number ? FileNames.Spare(number) : null;
     }
@@ -53,12 +53,12 @@ internal sealed class PrepareTask : MaintenanceTask
         }
         Segment segment = _segments.Add(_header.Sequence);
         segment.File = _file;
-        segment.SupportsEdits = _header.Format > SegmentHeader.WithoutEdits;
+        segment.SupportsEdits = _header.Format > SegmentHeader.FormatWithoutEdits;
         segment.FileBytes = _header.SegmentBytes;
-        segment.PopulatedEnd = _populatedBytes;
+        segment.PrefaultedEnd = _populatedBytes;
         _segments.AttachMemory(segment, _memorySlot);
         _header.Write(segment.Writable(0, SegmentHeader.Bytes));
-        _supply.Next = segment;
+        _supply.NextSegment = segment;
         if (_supply.IsReserveFull)
             _supply.IsDiskFull = false;
     }
@@ -71,21 +71,21 @@ internal sealed class PrepareTask : MaintenanceTask
 internal sealed class PopulateTask(SegmentTable segments, Segment segment) : MaintenanceTask
 {
     private readonly int _from = StartOffset(segments, segment);
-    private readonly int _to = Math.Min(StartOffset(segments, segment) + segments.PopulatedBytes, segment.SegmentBytes);
+    private readonly int _to = Math.Min(StartOffset(segments, segment) + segments.PrefaultStepBytes, segment.SegmentBytes);
     private readonly int _memorySlot = segment.MemorySlot;
 
     public static bool IsDue(SegmentTable segments, Segment segment) =>
-        segment.PopulatedEnd < segment.SegmentBytes && segment.PopulatedEnd - segment.End < segments.PopulatedBytes;
+        segment.PrefaultedEnd < segment.SegmentBytes && segment.PrefaultedEnd - segment.End < segments.PrefaultStepBytes;
 
     public override void Run(IDisk disk) => segments.PopulateMemory(_memorySlot, _from, _to - _from);
 
-    internal override void End(Instant now) => segment.PopulatedEnd = _to;
+    internal override void End(Instant now) => segment.PrefaultedEnd = _to;
 
     /// <summary>
     /// Returns the offset to start at. If appends have overtaken prefaulting, it skips their pages, which may already
     /// have been released again.
     /// </summary>
-    private static int StartOffset(SegmentTable segments, Segment segment) => Math.Max(segment.PopulatedEnd, segment.End & -segments.PopulatedBytes);
+    private static int StartOffset(SegmentTable segments, Segment segment) => Math.Max(segment.PrefaultedEnd, segment.End & -segments.PrefaultStepBytes);
 }
 
 /// <summary>Returns the pages of an unused segment memory slot to the OS.</summary>
@@ -102,7 +102,7 @@ internal sealed class DiscardTask(SegmentTable segments, int memorySlot) : Maint
 /// </summary>
 internal sealed class ManifestTask(SegmentTable segments, SegmentSupply supply, ulong logId) : MaintenanceTask
 {
-    private readonly long[] _manifest = [.. segments.Ordered.Select(static segment => segment.Sequence)];
+    private readonly long[] _manifest = [.. segments.InLogOrder.Select(static segment => segment.Sequence)];
     private DiskOutcome _outcome;
 
     public override void Run(IDisk disk) => _outcome = SegmentManifest.Write(disk, logId, _manifest);
@@ -110,7 +110,7 @@ internal sealed class ManifestTask(SegmentTable segments, SegmentSupply supply, 
     internal override void End(Instant now)
     {
         if (_outcome == DiskOutcome.Done)
-            segments.Missing.Clear();
+            segments.MissingSequences.Clear();
         else
             supply.IsDiskFull = true;
     }

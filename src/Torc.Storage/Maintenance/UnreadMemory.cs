@@ -16,26 +16,26 @@ namespace Torc.Storage.Maintenance;
 /// </summary>
 internal sealed class UnreadMemory(SegmentTable segments, SegmentSupply supply, LogTail log, IdleMemory idle, MemoryLimit limit)
 {
-    private const int BlocksMin = 16;
+    private const int BlocksPerSegmentMin = 16;
 
     /// <summary>
     /// The granularity of holes. It is a huge page if segments are large enough, because the kernel would fill a partly
     /// released huge page again.
     /// </summary>
-    private readonly int _blockBytes = Math.Max(Environment.SystemPageSize, (int)Math.Min(NativeArena.HugePageBytes, segments.SegmentBytes / BlocksMin));
+    private readonly int _blockBytes = Math.Max(Environment.SystemPageSize, (int)Math.Min(NativeArena.HugePageBytes, segments.SegmentBytes / BlocksPerSegmentMin));
 
     public MaintenanceTask? Next(bool isIdle)
     {
-        foreach (Segment segment in segments.Ordered)
+        foreach (Segment segment in segments.InLogOrder)
         {
-            if (!segment.IsResident || segment.IsReplaced)
+            if (!segment.IsResident || segment.IsCompacted)
                 continue;
             if (segment.IsSealed
-                && (!segment.HasLive || segment.SweptOffset == segment.End
-                    || segment is { IsSeldomRead: true, IsHintTried: true })
+                && (!segment.HasLiveRecords || segment.SweptOffset == segment.End
+                    || segment is { IsSeldomRead: true, WasHintFileAttempted: true })
                 && segment.WrittenEnd == segment.End)
                 return new LockedTask(() => Release(segment, isIdle));
-            if (isIdle && !limit.IsExplicit && segment.SweptOffset == 0 && segment.Unread is { } unread && unread.NewBytes >= _blockBytes)
+            if (isIdle && !limit.IsExplicit && segment.SweptOffset == 0 && segment.RecoveryOnlyRecords is { } unread && unread.NewBytes >= _blockBytes)
                 return new PunchHolesTask(segments, segment, unread, _blockBytes);
         }
         return null;
@@ -46,9 +46,9 @@ internal sealed class UnreadMemory(SegmentTable segments, SegmentSupply supply, 
     /// can leave memory. A small segment is left open, because compaction would just copy it again.
     /// </summary>
     public MaintenanceTask? NextWhenIdle() =>
-        log.Active is { IsSeldomRead: true } active
+        log.ActiveSegment is { IsSeldomRead: true } active
             && active.SeldomReadBytes > segments.SegmentBytes / Compactor.SmallSegmentDivisor
-            && supply is { Next: not null, IsDiskFull: false }
+            && supply is { NextSegment: not null, IsDiskFull: false }
             ? new LockedTask(() => SealEarly(active))
             : null;
 
@@ -64,10 +64,10 @@ internal sealed class UnreadMemory(SegmentTable segments, SegmentSupply supply, 
     /// </summary>
     private void SealEarly(Segment active)
     {
-        if (log.Active != active || supply.Next is not { } next)
+        if (log.ActiveSegment != active || supply.NextSegment is not { } next)
             return;
-        if (next.PopulatedEnd < next.SegmentBytes)
-            segments.DiscardPart(next.MemorySlot, next.PopulatedEnd, next.SegmentBytes);
+        if (next.PrefaultedEnd < next.SegmentBytes)
+            segments.DiscardPages(next.MemorySlot, next.PrefaultedEnd, next.SegmentBytes);
         log.TryRotate();
         idle.ReleaseAll();
     }
@@ -122,7 +122,7 @@ internal sealed class UnreadMemory(SegmentTable segments, SegmentSupply supply, 
             int first = (from + blockBytes - 1) / blockBytes * blockBytes, last = to / blockBytes * blockBytes;
             if (first >= last)
                 return;
-            segments.DiscardPart(segment.MemorySlot, first, last);
+            segments.DiscardPages(segment.MemorySlot, first, last);
             _holes.Add((from, to));
         }
     }

@@ -22,7 +22,7 @@ public sealed unsafe class NativeArena : IDisposable
     private readonly SortedSet<int> _free = [];
     private readonly SortedSet<int> _idle = []; // the free slots that still have physical pages
     private byte*[] _slots = new byte*[4];
-    private int _slotsSeen; // every slot ever rented has a lower number
+    private int _slotHighWatermark; // every slot ever rented has a lower number
 
     /// <param name="slotBytes">
     /// The slot size, a multiple of the page size. Slots of <see cref="HugePageBytes"/> or more start on a huge page.
@@ -39,7 +39,7 @@ public sealed unsafe class NativeArena : IDisposable
 
     public int SlotsMax { get; }
 
-    public int SlotsInUse => _slotsSeen - _free.Count;
+    public int SlotsInUse => _slotHighWatermark - _free.Count;
 
     /// <summary>The size of the mapped address space, including free slots.</summary>
     public long MappedBytes { get; private set; }
@@ -54,7 +54,7 @@ public sealed unsafe class NativeArena : IDisposable
     /// </summary>
     public bool TryRent(out int slot)
     {
-        slot = _idle.Count > 0 ? _idle.Min : _free.Count > 0 ? _free.Min : _slotsSeen;
+        slot = _idle.Count > 0 ? _idle.Min : _free.Count > 0 ? _free.Min : _slotHighWatermark;
         if (slot >= SlotsMax)
             return false;
         if (slot >= _slots.Length)
@@ -65,10 +65,10 @@ public sealed unsafe class NativeArena : IDisposable
             if (_slots[slot] == null)
                 return false;
             MappedBytes += SlotBytes;
-            NativeBalance.Add(SlotBytes);
+            NativeMemoryCounter.Add(SlotBytes);
         }
         if (!_free.Remove(slot))
-            _slotsSeen++;
+            _slotHighWatermark++;
         _idle.Remove(slot);
         return true;
     }
@@ -141,14 +141,14 @@ public sealed unsafe class NativeArena : IDisposable
 
     public void Dispose()
     {
-        for (int slot = 0; slot < _slotsSeen; slot++)
+        for (int slot = 0; slot < _slotHighWatermark; slot++)
             Release(slot);
         _free.Clear();
         _idle.Clear();
-        _slotsSeen = 0;
+        _slotHighWatermark = 0;
     }
 
-    private bool IsRented(int slot) => slot >= 0 && slot < _slotsSeen && !_free.Contains(slot);
+    private bool IsRented(int slot) => slot >= 0 && slot < _slotHighWatermark && !_free.Contains(slot);
 
     private void Release(int slot)
     {
@@ -157,7 +157,7 @@ public sealed unsafe class NativeArena : IDisposable
         MemoryMap.Unmap(_slots[slot], SlotBytes);
         _slots[slot] = null;
         MappedBytes -= SlotBytes;
-        NativeBalance.Add(-SlotBytes);
+        NativeMemoryCounter.Add(-SlotBytes);
     }
 
     // The old table is left as it is: a Populate on another thread may still read it, and finds the same pointers.

@@ -19,7 +19,7 @@ internal sealed unsafe class NativeBuffer : IDisposable
         _start = IsMapped ? MemoryMap.Map(bytes, NativeArena.HugePageBytes) : (byte*)NativeMemory.AllocZeroed((nuint)Math.Max(bytes, 1));
         if (_start == null)
             throw new InsufficientMemoryException($"Cannot allocate {bytes} bytes: the system is out of memory.");
-        NativeBalance.Add(bytes);
+        NativeMemoryCounter.Add(bytes);
     }
 
     public long Length { get; }
@@ -48,6 +48,6 @@ internal sealed unsafe class NativeBuffer : IDisposable
         else
             NativeMemory.Free(_start);
         _start = null;
-        NativeBalance.Add(-Length);
+        NativeMemoryCounter.Add(-Length);
     }
 }

@@ -48,7 +48,7 @@ internal readonly record struct RecordHeader(
 ///   |  u32   |    u32    |   u24    |  u8  |  u8   |    u8    |    u16    | 16 bytes |     |     |         |
 ///   +--------+-----------+----------+------+-------+----------+-----------+----------+-----+-----+---------+
 /// </code>
-/// The checksum covers the rest of the record, including the zero padding, and its <see cref="Seed"/> depends on the
+/// The checksum covers the rest of the record, including the zero padding, and its <see cref="ChecksumSeed"/> depends on the
 /// log ID, the segment and the offset. A record is therefore valid only at its own position, which rules out old data
 /// in a recycled file, misdirected writes, and values that look like records. Each record's length leads to the next
 /// record. After corruption, <see cref="RecordWalker"/> tries every multiple of 8. Marks (FlushMark, CleanStop and
@@ -77,10 +77,10 @@ internal static class RecordCodec
         (HeaderBytes + keyLength + rowLength + AlignmentBytes - 1) & -AlignmentBytes;
 
     /// <summary>Whether the record describes the log itself instead of keys.</summary>
-    public static bool IsMark(RecordKind kind) => kind is RecordKind.FlushMark or RecordKind.CleanStop or RecordKind.Seal;
+    public static bool IsLogMarker(RecordKind kind) => kind is RecordKind.FlushMark or RecordKind.CleanStop or RecordKind.Seal;
 
     /// <summary>Returns the initial checksum value for a record at this position.</summary>
-    public static uint Seed(ulong logId, long sequence, int offset) =>
+    public static uint ChecksumSeed(ulong logId, long sequence, int offset) =>
         Crc32C.Compute((ulong)offset, Crc32C.Compute((ulong)sequence, Crc32C.Compute(logId, seed: 0)));
 
     /// <summary>
@@ -114,7 +114,7 @@ internal static class RecordCodec
     /// Returns the distance to the next record, in a store without files. The record may be overwritten concurrently,
     /// so its length and slack are read with one atomic load.
     /// </summary>
-    public static int SlotBytes(ReadOnlySpan<byte> record)
+    public static int SizeWithSlack(ReadOnlySpan<byte> record)
     {
         ulong firstWord = Volatile.Read(in MemoryMarshal.AsRef<ulong>(record));
         return (int)SizeOf(KeyLength(record), (long)(firstWord >> 32)) + (int)((uint)firstWord & SlackMask) * AlignmentBytes;

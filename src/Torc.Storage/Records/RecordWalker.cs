@@ -63,7 +63,7 @@ internal ref struct RecordWalker(ReadOnlySpan<byte> segment, int offset, ulong l
     {
         ReadOnlySpan<byte> rest = _segment[offset..];
         return RecordCodec.TryReadHeader(rest, rest.Length, out header)
-            && (RecordCodec.IsIntact(rest[..header.Size], RecordCodec.Seed(logId, sequence, offset)) || (isResident && IsChecksumReplaced(rest)));
+            && (RecordCodec.IsIntact(rest[..header.Size], RecordCodec.ChecksumSeed(logId, sequence, offset)) || (isResident && IsChecksumReplaced(rest)));
     }
 
     /// <summary>

@@ -37,8 +37,8 @@ internal sealed unsafe class DirectoryReplay(SegmentTable segments, PartitionTab
     private const int PrefetchAhead = 12;
 
     private readonly List<(Segment Segment, SegmentIndex? Kept, Func<SegmentIndex>? Read)> _sources = [];
-    private readonly PartitionRun?[]?[] _runs = new PartitionRun?[byte.MaxValue + 1][];
-    private readonly List<PartitionRun> _ordered = [];
+    private readonly PartitionReplay?[]?[] _replays = new PartitionReplay?[byte.MaxValue + 1][];
+    private readonly List<PartitionReplay> _ordered = [];
     private readonly List<ReplayEntry> _alive = []; // the surviving puts with the current hash
     private readonly List<long> _lastEdits = []; // the address of each survivor's last edit, or -1
     private readonly ReplaySort _sort = new(segments);
@@ -103,74 +103,74 @@ internal sealed unsafe class DirectoryReplay(SegmentTable segments, PartitionTab
         _sources.Clear();
     }
 
-    private long BatchBytesOf(PartitionRun run) => ReplayBatch.BytesFor(run, _copiesKeys);
+    private long BatchBytesOf(PartitionReplay replay) => ReplayBatch.BytesFor(replay, _copiesKeys);
 
-    private static long SortBytesOf(PartitionRun run) =>
-        (long)run.Records * (sizeof(ReplayEntry) + sizeof(DirectoryEntry));
+    private static long SortBytesOf(PartitionReplay replay) =>
+        (long)replay.Records * (sizeof(ReplayEntry) + sizeof(DirectoryEntry));
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)] // Recovery ends before tiered JIT would optimize this.
     private void Count(Segment segment, SegmentIndex index)
     {
         foreach (ref readonly IndexRecord record in index.Records)
         {
-            PartitionRun run = RunOf(record.Keyspace, record.Partition);
+            PartitionReplay replay = ReplayOf(record.Keyspace, record.Partition);
             if (record.Kind is RecordKind.Forget or RecordKind.Drop)
-                segment.AddControl(record.Size);
+                segment.AddControlRecord(record.Size);
             if (record.Kind == RecordKind.Drop)
             {
                 // A Drop record stores its log offset in the version field.
-                run.DropOffset = Math.Max(run.DropOffset, (long)record.Version.Low);
+                replay.DropOffset = Math.Max(replay.DropOffset, (long)record.Version.Low);
                 continue;
             }
-            run.Records++;
-            run.KeyBytes += record.KeyLength;
-            run.Forgets += record.Kind == RecordKind.Forget ? 1 : 0;
+            replay.Records++;
+            replay.KeyBytes += record.KeyLength;
+            replay.ForgetRecords += record.Kind == RecordKind.Forget ? 1 : 0;
         }
     }
 
-    private PartitionRun RunOf(byte keyspace, ushort partition)
+    private PartitionReplay ReplayOf(byte keyspace, ushort partition)
     {
-        PartitionRun?[]? runs = _runs[keyspace];
-        return runs != null && partition < runs.Length && runs[partition] is { } run ? run : MakeRun(keyspace, partition);
+        PartitionReplay?[]? replays = _replays[keyspace];
+        return replays != null && partition < replays.Length && replays[partition] is { } replay ? replay : AddReplay(keyspace, partition);
     }
 
-    private PartitionRun MakeRun(byte keyspace, ushort partition)
+    private PartitionReplay AddReplay(byte keyspace, ushort partition)
     {
-        ref PartitionRun?[]? runs = ref _runs[keyspace];
-        if (runs == null || partition >= runs.Length)
-            Array.Resize(ref runs, Math.Max(16, (partition + 1) * 2));
-        var run = new PartitionRun(keyspace, partition);
-        _ordered.Add(run);
-        return runs[partition] = run;
+        ref PartitionReplay?[]? replays = ref _replays[keyspace];
+        if (replays == null || partition >= replays.Length)
+            Array.Resize(ref replays, Math.Max(16, (partition + 1) * 2));
+        var replay = new PartitionReplay(keyspace, partition);
+        _ordered.Add(replay);
+        return replays[partition] = replay;
     }
 
-    private void Replay(List<PartitionRun> runs)
+    private void Replay(List<PartitionReplay> replays)
     {
-        int longest = runs.Max(static run => run.Records);
-        using var batch = new ReplayBatch(runs, _copiesKeys);
+        int longest = replays.Max(static replay => replay.Records);
+        using var batch = new ReplayBatch(replays, _copiesKeys);
         using var sorted = new NativeBuffer((long)longest * sizeof(ReplayEntry));
         using var memory = new NativeBuffer((long)longest * sizeof(DirectoryEntry));
         var survivors = new Span<DirectoryEntry>(memory.Pointer, longest);
         Collect(batch, 0, ulong.MaxValue);
-        foreach (PartitionRun run in runs)
-            Fill(run, survivors[..SelectSurvivors(run, batch, sorted, survivors)]);
+        foreach (PartitionReplay replay in replays)
+            Fill(replay, survivors[..SelectSurvivors(replay, batch, sorted, survivors)]);
     }
 
     /// <summary>Replays a partition that is too large for one batch, in ascending ranges of hashes.</summary>
-    private void ReplayInSlices(PartitionRun run, ulong slices)
+    private void ReplayInSlices(PartitionReplay replay, ulong slices)
     {
-        using var memory = new NativeBuffer((long)run.Records * sizeof(DirectoryEntry));
-        var survivors = new Span<DirectoryEntry>(memory.Pointer, run.Records);
+        using var memory = new NativeBuffer((long)replay.Records * sizeof(DirectoryEntry));
+        var survivors = new Span<DirectoryEntry>(memory.Pointer, replay.Records);
         int count = 0;
         ulong width = ulong.MaxValue / slices;
         for (ulong slice = 0; slice < slices; slice++)
         {
-            using var batch = new ReplayBatch([run], _copiesKeys);
+            using var batch = new ReplayBatch([replay], _copiesKeys);
             Collect(batch, slice * width, slice == slices - 1 ? ulong.MaxValue : ((slice + 1) * width) - 1);
-            using var sorted = new NativeBuffer((long)(run.Next - run.Start) * sizeof(ReplayEntry));
-            count += SelectSurvivors(run, batch, sorted, survivors[count..]);
+            using var sorted = new NativeBuffer((long)(replay.NextIndex - replay.StartIndex) * sizeof(ReplayEntry));
+            count += SelectSurvivors(replay, batch, sorted, survivors[count..]);
         }
-        Fill(run, survivors[..count]);
+        Fill(replay, survivors[..count]);
     }
 
     private void Collect(ReplayBatch batch, ulong firstHash, ulong lastHash)
@@ -187,41 +187,41 @@ internal sealed unsafe class DirectoryReplay(SegmentTable segments, PartitionTab
     {
         foreach (ref readonly IndexRecord record in index.Records)
         {
-            PartitionRun run = RunOf(record.Keyspace, record.Partition);
+            PartitionReplay replay = ReplayOf(record.Keyspace, record.Partition);
             // The next index is negative for a partition that is not in this batch.
-            if (run.Next < 0 || record.Kind == RecordKind.Drop || record.Hash < firstHash || record.Hash > lastHash)
+            if (replay.NextIndex < 0 || record.Kind == RecordKind.Drop || record.Hash < firstHash || record.Hash > lastHash)
                 continue;
             if (record.Kind != RecordKind.Forget)
             {
-                if (segment.Base + record.Offset < run.DropOffset)
+                if (segment.BaseOffset + record.Offset < replay.DropOffset)
                     continue;
-                if (record.Version > run.VersionMax)
-                    run.VersionMax = record.Version;
+                if (record.Version > replay.VersionMax)
+                    replay.VersionMax = record.Version;
             }
-            batch.Add(run, segments.AddressOf(segment, record.Offset), record, index.KeyPointer(record));
+            batch.Add(replay, segments.AddressOf(segment, record.Offset), record, index.KeyPointer(record));
         }
     }
 
-    private void Fill(PartitionRun run, ReadOnlySpan<DirectoryEntry> survivors)
+    private void Fill(PartitionReplay replay, ReadOnlySpan<DirectoryEntry> survivors)
     {
-        if (!run.HasEntries)
+        if (!replay.HasEntries)
             return;
-        PartitionState partition = partitions.GetOrAdd(run.Keyspace, run.Partition);
-        partition.Directory.Fill(survivors);
-        partition.NoteVersion(run.VersionMax);
+        PartitionState partition = partitions.GetOrAdd(replay.Keyspace, replay.Partition);
+        partition.Directory.BulkLoad(survivors);
+        partition.NoteVersion(replay.VersionMax);
     }
 
     /// <summary>Writes the partition's surviving entries in order of hash, and returns their number.</summary>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    private int SelectSurvivors(PartitionRun run, ReplayBatch batch, NativeBuffer scratch, Span<DirectoryEntry> survivors)
+    private int SelectSurvivors(PartitionReplay replay, ReplayBatch batch, NativeBuffer scratch, Span<DirectoryEntry> survivors)
     {
-        ReadOnlySpan<ReplayEntry> entries = batch.Take(run);
+        ReadOnlySpan<ReplayEntry> entries = batch.Take(replay);
         if (entries.IsEmpty)
             return 0;
-        run.HasEntries = true;
+        replay.HasEntries = true;
         var sorted = new Span<ReplayEntry>(scratch.Pointer, entries.Length);
         _sort.Sort(entries, sorted);
-        PartitionState partition = partitions.GetOrAdd(run.Keyspace, run.Partition);
+        PartitionState partition = partitions.GetOrAdd(replay.Keyspace, replay.Partition);
         int count = 0;
         for (int from = 0; from < sorted.Length;)
         {
@@ -273,7 +273,7 @@ internal sealed unsafe class DirectoryReplay(SegmentTable segments, PartitionTab
                 known--;
             if (entry.Kind == RecordKind.Forget)
             {
-                if (known < 0 || LogOffsetOf(_alive[known]) >= batch.CoveredBy(entry))
+                if (known < 0 || LogOffsetOf(_alive[known]) >= batch.RemovalOffsetOf(entry))
                     continue;
                 _alive.RemoveAt(known);
                 _lastEdits.RemoveAt(known);
@@ -292,11 +292,11 @@ internal sealed unsafe class DirectoryReplay(SegmentTable segments, PartitionTab
         }
     }
 
-    private long LogOffsetOf(in ReplayEntry entry) => segments.At(entry.Address, out int offset).Base + offset;
+    private long LogOffsetOf(in ReplayEntry entry) => segments.SegmentAt(entry.Address, out int offset).BaseOffset + offset;
 
     private DirectoryEntry Keep(PartitionState partition, in ReplayEntry entry)
     {
-        segments.At(entry.Address, out _).AddLive(entry.Size);
+        segments.SegmentAt(entry.Address, out _).AddLive(entry.Size);
         partition.Add(entry.Flags, entry.Size, version: 0);
         return new DirectoryEntry(entry.Hash, entry.Address);
     }

@@ -34,9 +34,9 @@ internal sealed class EditReplay(
         foreach (EditedKey key in keys)
         {
             _byPut.Add(key.Put, new Row(key));
-            oldestSequence = Math.Min(oldestSequence, segments.At(key.Put, out _).Sequence);
+            oldestSequence = Math.Min(oldestSequence, segments.SegmentAt(key.Put, out _).Sequence);
         }
-        foreach (Segment segment in segments.Ordered)
+        foreach (Segment segment in segments.InLogOrder)
         {
             if (segment.Sequence >= oldestSequence)
                 Walk(segment);
@@ -62,7 +62,7 @@ internal sealed class EditReplay(
         {
             if (step != WalkStep.Record || walker.Header.Kind is not (RecordKind.Put or RecordKind.Edit))
                 continue;
-            long address = segments.AddressOf(segment, walker.Offset), end = segment.Base + walker.End;
+            long address = segments.AddressOf(segment, walker.Offset), end = segment.BaseOffset + walker.End;
             ReadOnlySpan<byte> payload = RecordCodec.Row(walker.Record);
             if (walker.Header.Kind == RecordKind.Put)
             {
@@ -108,16 +108,16 @@ internal sealed class EditReplay(
         // A large row is kept as an object, and its record holds only a small placeholder (the summary).
         RecordHeader header = row.Header with { Kind = RecordKind.Put, RowLength = row.Large?.Summary.Length ?? bytes.Length };
         long address = row.Large is { } large
-            ? edited.Large.Restore(large, header, row.KeyBytes, row.End, oldestSequence)
+            ? edited.LargeRows.Restore(large, header, row.KeyBytes, row.End, oldestSequence)
             : edited.Restore(oldestSequence, header, row.KeyBytes, bytes, row.End);
         PartitionState partition = partitions.GetOrAdd(header.Keyspace, header.Partition);
         Check.That(partition.Directory.Replace(row.Key.Hash, row.Key.Put, address));
-        Segment before = segments.At(row.Key.Put, out int offset);
+        Segment before = segments.SegmentAt(row.Key.Put, out int offset);
         partition.Remove(row.PutHeader.Flags, row.PutHeader.Size);
         partition.Add(header.Flags, header.Size, header.Version);
         before.RemoveLive(row.PutHeader.Size);
         before.MarkDead(offset);
-        segments.At(address, out _).AddLive(header.Size);
+        segments.SegmentAt(address, out _).AddLive(header.Size);
     }
 
     /// <summary>
@@ -125,7 +125,7 @@ internal sealed class EditReplay(
     /// </summary>
     private void Report(in EditedKey key)
     {
-        Segment segment = segments.At(key.LastEdit, out int offset);
+        Segment segment = segments.SegmentAt(key.LastEdit, out int offset);
         segment.IsDamaged = true;
         report.Add(
             new Damage(FileNames.Segment(segment.Sequence), offset, "the base record of an edit cannot be read"));
@@ -171,7 +171,7 @@ internal sealed class EditReplay(
                 || !factory.Supports(Header.Keyspace) || !factory.TryCreate(version, Bytes.Written, out ILargeRow? large))
                 return;
             Large = large;
-            Bytes.ClearAndKeep(0);
+            Bytes.ClearAndTrim(0);
         }
 
         /// <summary>

@@ -26,7 +26,7 @@ internal sealed class FoundSegment(string name, long sequence, IDiskFile file)
     /// </summary>
     public bool IsMisnamed => HeaderState == SegmentHeaderState.Valid && Header.Sequence != Sequence;
 
-    public bool HasOwnHeader => HeaderState == SegmentHeaderState.Valid && !IsMisnamed;
+    public bool HasValidHeader => HeaderState == SegmentHeaderState.Valid && !IsMisnamed;
 
     /// <summary>The length of the segment's hint file (its on-disk index), or -1 if it has none.</summary>
     public long HintLength { get; set; } = -1;
@@ -42,7 +42,7 @@ internal sealed class FoundSegment(string name, long sequence, IDiskFile file)
     public bool IsFromHint { get; set; }
 
     /// <summary>The invalid ranges, in ascending order.</summary>
-    public List<BadRange> Bad { get; } = [];
+    public List<BadRange> BadRanges { get; } = [];
 
     /// <summary>
     /// The number of records of any kind that the scan found, or 0 if the hint file was used instead.
@@ -52,7 +52,7 @@ internal sealed class FoundSegment(string name, long sequence, IDiskFile file)
     public RecordKind LastKind { get; set; }
 
     /// <summary>The end offset that the hint file proves the records once reached, or 0 if it is unknown.</summary>
-    public int MinEnd { get; set; }
+    public int ProvenEndMin { get; set; }
 
     /// <summary>Where the last record ends.</summary>
     public int End { get; set; } = SegmentHeader.Bytes;
@@ -68,7 +68,7 @@ internal sealed class FoundSegment(string name, long sequence, IDiskFile file)
     public void ResetScan()
     {
         ReleaseIndex();
-        Bad.Clear();
+        BadRanges.Clear();
         Records = 0;
         LastKind = default;
         End = SegmentHeader.Bytes;

@@ -49,7 +49,7 @@ internal sealed class IndexReload(IDisk disk, ulong logId, int segmentBytes, Rec
 
     private static bool WasBad(FoundSegment segment, int from, int to)
     {
-        foreach (BadRange bad in segment.Bad)
+        foreach (BadRange bad in segment.BadRanges)
         {
             if (bad.From <= from && to <= bad.To)
                 return true;

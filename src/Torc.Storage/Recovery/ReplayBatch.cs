@@ -15,56 +15,56 @@ internal sealed unsafe class ReplayBatch : IDisposable
 {
     private readonly NativeBuffer _entries;
     private readonly NativeBuffer? _keys;
-    private readonly List<long> _coveredOffsets = [];
+    private readonly List<long> _removalOffsets = [];
     private long _keyBytes;
 
-    /// <param name="runs">The partitions.</param>
+    /// <param name="partitions">The partitions.</param>
     /// <param name="copiesKeys">Whether the indexes are released before the entries are used.</param>
-    public ReplayBatch(List<PartitionRun> runs, bool copiesKeys)
+    public ReplayBatch(List<PartitionReplay> partitions, bool copiesKeys)
     {
         int entries = 0;
-        foreach (PartitionRun run in runs)
+        foreach (PartitionReplay partition in partitions)
         {
-            run.Start = entries;
-            run.Next = entries;
-            entries += run.Records;
+            partition.StartIndex = entries;
+            partition.NextIndex = entries;
+            entries += partition.Records;
         }
         _entries = new NativeBuffer((long)entries * sizeof(ReplayEntry));
-        _keys = copiesKeys ? new NativeBuffer(runs.Sum(static run => run.KeyBytes)) : null;
+        _keys = copiesKeys ? new NativeBuffer(partitions.Sum(static partition => partition.KeyBytes)) : null;
     }
 
     /// <summary>The memory that a batch needs for all records of a partition.</summary>
-    public static long BytesFor(PartitionRun run, bool copiesKeys) =>
+    public static long BytesFor(PartitionReplay partition, bool copiesKeys) =>
         // The offsets of Forget records (key removals) count twice, because their list grows by doubling.
-        ((long)run.Records * sizeof(ReplayEntry)) + (2L * run.Forgets * sizeof(long)) + (copiesKeys ? run.KeyBytes : 0);
+        ((long)partition.Records * sizeof(ReplayEntry)) + (2L * partition.ForgetRecords * sizeof(long)) + (copiesKeys ? partition.KeyBytes : 0);
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public void Add(PartitionRun run, long address, in IndexRecord record, byte* key)
+    public void Add(PartitionReplay partition, long address, in IndexRecord record, byte* key)
     {
-        Check.That(run.Next - run.Start < run.Records);
+        Check.That(partition.NextIndex - partition.StartIndex < partition.Records);
         if (_keys is not null)
             key = Copy(key, record.KeyLength);
         int size = record.Size;
         if (record.Kind == RecordKind.Forget)
         {
             // The version field holds the removal's log offset. The entry's size field holds its index in the list.
-            size = _coveredOffsets.Count;
-            _coveredOffsets.Add((long)record.Version.Low);
+            size = _removalOffsets.Count;
+            _removalOffsets.Add((long)record.Version.Low);
         }
-        ((ReplayEntry*)_entries.Pointer)[run.Next++] =
+        ((ReplayEntry*)_entries.Pointer)[partition.NextIndex++] =
             new ReplayEntry(record.Hash, address, record.Kind, record.Flags, key, record.KeyLength, size);
     }
 
     /// <summary>Returns the entries of a partition in log order, and removes the partition from the batch.</summary>
-    public ReadOnlySpan<ReplayEntry> Take(PartitionRun run)
+    public ReadOnlySpan<ReplayEntry> Take(PartitionReplay partition)
     {
-        var entries = new ReadOnlySpan<ReplayEntry>((ReplayEntry*)_entries.Pointer + run.Start, run.Next - run.Start);
-        run.Next = -1;
+        var entries = new ReadOnlySpan<ReplayEntry>((ReplayEntry*)_entries.Pointer + partition.StartIndex, partition.NextIndex - partition.StartIndex);
+        partition.NextIndex = -1;
         return entries;
     }
 
     /// <summary>Returns the log offset before which a Forget record cancels the records of its key.</summary>
-    public long CoveredBy(in ReplayEntry forget) => _coveredOffsets[forget.Size];
+    public long RemovalOffsetOf(in ReplayEntry forget) => _removalOffsets[forget.Size];
 
     public void Dispose()
     {

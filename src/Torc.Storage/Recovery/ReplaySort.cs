@@ -67,7 +67,7 @@ internal sealed class ReplaySort(SegmentTable segments)
 
     private long LogOffset(long address)
     {
-        Segment segment = segments.At(address, out int offset);
-        return segment.Base + offset;
+        Segment segment = segments.SegmentAt(address, out int offset);
+        return segment.BaseOffset + offset;
     }
 }

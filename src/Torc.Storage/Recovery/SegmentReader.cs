@@ -22,7 +22,7 @@ internal sealed class SegmentReader(
     {
         foreach (FoundSegment segment in survey.Segments)
         {
-            if (segment.HasOwnHeader)
+            if (segment.HasValidHeader)
                 NoteDurable(segment.Header.DurableOffset);
             if (survey.Hints.TryGetValue(segment.Sequence, out DiskFileInfo hint))
                 segment.HintLength = hint.Length;
@@ -44,7 +44,7 @@ internal sealed class SegmentReader(
     {
         if (segment.HeaderState == SegmentHeaderState.Empty || segment.IsMisnamed)
             return;
-        if (segment.HasOwnHeader && TryHint(segment))
+        if (segment.HasValidHeader && TryHint(segment))
             return;
         ScanDurable(segment);
     }
@@ -57,7 +57,7 @@ internal sealed class SegmentReader(
         SegmentIndex? hint = SegmentIndex.TryRead(disk, FileNames.Hint(segment.Sequence), segment.HintLength, logId, segment.Sequence, segmentBytes);
         bool isDurable = hint != null && (segment.Sequence * segmentBytes) + hint.End <= KnownDurableOffset;
         if (isDurable)
-            segment.MinEnd = hint!.End;
+            segment.ProvenEndMin = hint!.End;
         if (!isDurable || hint!.End > segment.File.Length)
         {
             hint?.Dispose();
@@ -102,7 +102,7 @@ internal sealed class SegmentReader(
         {
             if (step == WalkStep.Bad)
             {
-                segment.Bad.Add(new BadRange(walker.Offset, walker.End));
+                segment.BadRanges.Add(new BadRange(walker.Offset, walker.End));
                 continue;
             }
             builder.Add(walker.Offset, walker.Record, walker.Header);

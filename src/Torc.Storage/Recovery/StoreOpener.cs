@@ -58,7 +58,7 @@ internal static class StoreOpener
         var cut = new TailCut(options.SegmentBytes, reader.KnownDurableOffset, savedDurableOffset, report);
         cut.Classify(survey.Segments);
         List<long> missing = MissingSegments(disk, logId, survey, report);
-        Describe(survey, cut, options, report);
+        FillReport(survey, cut, options, report);
         var supply = new SegmentSupply(options.ReservedSegments);
         if (cut.Dropped.Count > 0)
             SegmentManifest.Write(disk, logId, [.. missing, .. cut.Kept.Select(static segment => segment.Sequence)]);
@@ -66,7 +66,7 @@ internal static class StoreOpener
         ShardStore store = Assemble(
             options, DurableOffsetFile.Open(disk, logId), logId, survey.SequenceMax + 1, now,
             (segments, partitions, edited) =>
-                Fill(disk, options, segments, partitions, edited, cut.Kept, missing, logId, report),
+                RebuildDirectories(disk, options, segments, partitions, edited, cut.Kept, missing, logId, report),
             supply,
             (segments, log) => StartRun(disk, options, segments, supply, log));
         report.Records = store.Statistics.Records;
@@ -100,12 +100,12 @@ internal static class StoreOpener
         return missing;
     }
 
-    private static void Describe(DirectorySurvey survey, TailCut cut, StorageOptions options, RecoveryReport report)
+    private static void FillReport(DirectorySurvey survey, TailCut cut, StorageOptions options, RecoveryReport report)
     {
         SegmentHeader? newestRun = null;
         foreach (FoundSegment segment in survey.Segments)
         {
-            if (segment.HasOwnHeader && (newestRun == null || segment.Header.Run >= newestRun.Value.Run))
+            if (segment.HasValidHeader && (newestRun == null || segment.Header.Run >= newestRun.Value.Run))
                 newestRun = segment.Header;
         }
         if (newestRun != null)
@@ -118,7 +118,7 @@ internal static class StoreOpener
             return;
         FoundSegment last = cut.Kept[^1];
         report.EndOffset = last.Sequence * options.SegmentBytes + last.End;
-        report.CleanStop = last.LastKind == Records.RecordKind.CleanStop && last.HasOwnHeader && last.Header.Run == newestRun?.Run;
+        report.CleanStop = last.LastKind == Records.RecordKind.CleanStop && last.HasValidHeader && last.Header.Run == newestRun?.Run;
     }
 
     /// <summary>
@@ -190,11 +190,11 @@ internal static class StoreOpener
         supply.AddSpare(number);
     }
 
-    private static void Fill(
+    private static void RebuildDirectories(
         IDisk disk, StorageOptions options, SegmentTable segments, PartitionTable partitions, EditedRows edited,
         List<FoundSegment> kept, List<long> missing, ulong logId, RecoveryReport report)
     {
-        segments.Missing.AddRange(missing);
+        segments.MissingSequences.AddRange(missing);
         var reload = new IndexReload(disk, logId, options.SegmentBytes, report);
         using var replay = new DirectoryReplay(segments, partitions, options.RecoveryBytesMax);
         foreach (FoundSegment found in kept)
@@ -204,7 +204,7 @@ internal static class StoreOpener
             segment.FileBytes = found.File.Length;
             segment.End = segment.WrittenEnd = found.End;
             segment.IsSealed = true;
-            segment.HasHint = segment.IsHintTried = found.IsFromHint;
+            segment.HasHintFile = segment.WasHintFileAttempted = found.IsFromHint;
             segment.IsDamaged = found.IsDamaged;
             if (found.Index != null)
                 replay.Add(segment, found.Index);
@@ -224,7 +224,7 @@ internal static class StoreOpener
     {
         if (!segments.TryRentMemory(out int memorySlot))
             return;
-        var prepare = new PrepareTask(options, segments, supply, log, log.Run, memorySlot);
+        var prepare = new PrepareTask(options, segments, supply, log, log.RunFirstSequence, memorySlot);
         prepare.Run(disk);
         prepare.End(default);
         log.Start();
@@ -236,7 +236,7 @@ internal static class StoreOpener
         Action<SegmentTable, LogTail>? start = null)
     {
         supply ??= new SegmentSupply(reservedSegments: 0);
-        supply.SupportsEdits = options.HasEdits;
+        supply.SupportsEdits = options.SupportsEditRecords;
         var segments = new SegmentTable(options.SegmentBytes, Maintainer.MemorySlotsMax);
         var partitions = new PartitionTable(new BucketArena(options.DirectoryBytesMax), segments);
         var limit = new MemoryLimit(options, segments, partitions.Buckets);

@@ -10,7 +10,7 @@ namespace Torc.Storage.Recovery;
 /// is known to have ended is also damaged.
 /// A run is one lifetime of the process, and a hint file is the stored index of a segment.
 /// </summary>
-internal sealed class TailCut(int segmentBytes, long knownDurableOffset, long reachedOffset, RecoveryReport report)
+internal sealed class TailCut(int segmentBytes, long knownDurableOffset, long savedDurableOffset, RecoveryReport report)
 {
     /// <summary>The segments to keep, oldest first.</summary>
     public List<FoundSegment> Kept { get; } = [];
@@ -55,14 +55,14 @@ internal sealed class TailCut(int segmentBytes, long knownDurableOffset, long re
     /// <summary>Sets <see cref="LastRunMarker"/>. Call this after <see cref="Classify"/>.</summary>
     public void FindRunMarker(long newestRun)
     {
-        if (!Kept.Exists(segment => segment.HasOwnHeader && segment.Header.Run == newestRun))
-            LastRunMarker = Dropped.FindLast(segment => segment.HasOwnHeader && segment.Header.Run == newestRun);
+        if (!Kept.Exists(segment => segment.HasValidHeader && segment.Header.Run == newestRun))
+            LastRunMarker = Dropped.FindLast(segment => segment.HasValidHeader && segment.Header.Run == newestRun);
     }
 
     private void CheckHeader(FoundSegment segment, long baseOffset)
     {
-        bool isPrepared = baseOffset + SegmentHeader.Bytes > knownDurableOffset && segment.Records == 0;
-        if (segment.HasOwnHeader || isPrepared)
+        bool isOnlyPreallocated = baseOffset + SegmentHeader.Bytes > knownDurableOffset && segment.Records == 0;
+        if (segment.HasValidHeader || isOnlyPreallocated)
             return;
         Report(segment, 0, segment.IsMisnamed ? "the header belongs to another segment" : "the header is damaged");
         if (!segment.IsRead)
@@ -74,7 +74,7 @@ internal sealed class TailCut(int segmentBytes, long knownDurableOffset, long re
     /// </summary>
     private bool CheckRecords(FoundSegment segment, long baseOffset)
     {
-        foreach (BadRange bad in segment.Bad)
+        foreach (BadRange bad in segment.BadRanges)
         {
             if (baseOffset + bad.From >= knownDurableOffset)
             {
@@ -96,8 +96,8 @@ internal sealed class TailCut(int segmentBytes, long knownDurableOffset, long re
     {
         if (!segment.IsRead)
             return; // Already reported by the header check, or only preallocated.
-        long minEnd = Math.Max(segment.MinEnd, Math.Max(OffsetInSegment(baseOffset, knownDurableOffset), OffsetInSegment(baseOffset, reachedOffset)));
-        int scannedEnd = segment.Bad.Count == 0 ? segment.End : Math.Max(segment.End, segment.Bad[^1].To);
+        long minEnd = Math.Max(segment.ProvenEndMin, Math.Max(OffsetInSegment(baseOffset, knownDurableOffset), OffsetInSegment(baseOffset, savedDurableOffset)));
+        int scannedEnd = segment.BadRanges.Count == 0 ? segment.End : Math.Max(segment.End, segment.BadRanges[^1].To);
         if (scannedEnd < minEnd)
             Report(segment, scannedEnd, $"the end is missing: records were durable up to {minEnd}");
         else if (!segment.IsFromHint && !segment.IsDamaged && segment.LastKind != RecordKind.Seal && WasSealed(segment, segments))
@@ -117,10 +117,10 @@ internal sealed class TailCut(int segmentBytes, long knownDurableOffset, long re
     /// </summary>
     private bool WasSealed(FoundSegment segment, IReadOnlyList<FoundSegment> segments)
     {
-        for (int index = segments.Count - 1; segment.HasOwnHeader && index >= 0 && segments[index].Sequence > segment.Sequence; index--)
+        for (int index = segments.Count - 1; segment.HasValidHeader && index >= 0 && segments[index].Sequence > segment.Sequence; index--)
         {
             FoundSegment later = segments[index];
-            if (later.HasOwnHeader && later.Header.Run == segment.Header.Run && later.Sequence * segmentBytes + SegmentHeader.Bytes < knownDurableOffset)
+            if (later.HasValidHeader && later.Header.Run == segment.Header.Run && later.Sequence * segmentBytes + SegmentHeader.Bytes < knownDurableOffset)
                 return true;
         }
         return false;

@@ -81,7 +81,7 @@ internal sealed class FileWalker(
 
     private bool IsIntact(int offset, int size)
     {
-        uint seed = RecordCodec.Seed(logId, sequence, offset);
+        uint seed = RecordCodec.ChecksumSeed(logId, sequence, offset);
         if (size > _window.Length)
         {
             if (!IsIntactInPieces(offset, size, seed))

@@ -20,16 +20,16 @@ internal sealed class HeapLimit(SegmentTable segments)
     /// <summary>Above this, rows are moved to disk or evicted.</summary>
     public long TargetBytes => BytesMax - (2 * StepBytes);
 
-    public long ExcessBytes => segments.LargeBytes - TargetBytes;
+    public long ExcessBytes => segments.LargeRowBytes - TargetBytes;
 
     /// <summary>Writes that add data to large rows are refused.</summary>
-    public bool IsFull => segments.LargeBytes > BytesMax;
+    public bool IsFull => segments.LargeRowBytes > BytesMax;
 
     /// <summary>Even writes that other replicas have accepted are refused, if they add data to large rows.</summary>
-    public bool IsOverrun => segments.LargeBytes - StepBytes > BytesMax;
+    public bool IsOverHardLimit => segments.LargeRowBytes - StepBytes > BytesMax;
 
     private long StepBytes => BytesMax / StepDivisor;
 
     /// <summary>Whether a packed row of this length may become a large row.</summary>
-    public bool HasRoomFor(int rowBytes) => segments.LargeBytes + ((long)Expansion * rowBytes) <= BytesMax - StepBytes;
+    public bool HasRoomFor(int rowBytes) => segments.LargeRowBytes + ((long)Expansion * rowBytes) <= BytesMax - StepBytes;
 }

@@ -71,7 +71,7 @@ internal sealed class HintWriter(Func<RecordVisitor, bool> walk) : IDisposable
 
     private void MeasureRecord(int offset, ReadOnlySpan<byte> record, in RecordHeader header)
     {
-        if (RecordCodec.IsMark(header.Kind))
+        if (RecordCodec.IsLogMarker(header.Kind))
         {
             // A marker has no key, and stores the log's durable offset in its version field.
             _knownDurableOffset = Math.Max(_knownDurableOffset, (long)header.Version.Low);
@@ -130,7 +130,7 @@ internal sealed class HintWriter(Func<RecordVisitor, bool> walk) : IDisposable
 
     private void AddEntry(int offset, ReadOnlySpan<byte> record, in RecordHeader header)
     {
-        if (RecordCodec.IsMark(header.Kind))
+        if (RecordCodec.IsLogMarker(header.Kind))
             return;
         Span<byte> entry = _piece.GetSpan(SegmentIndex.EntryBytes);
         SegmentIndexBuilder.WriteEntry(entry, offset, RecordCodec.Key(record), header, _keyBytes);
@@ -142,7 +142,7 @@ internal sealed class HintWriter(Func<RecordVisitor, bool> walk) : IDisposable
 
     private void AddKey(int offset, ReadOnlySpan<byte> record, in RecordHeader header)
     {
-        if (!RecordCodec.IsMark(header.Kind))
+        if (!RecordCodec.IsLogMarker(header.Kind))
             _piece.Write(RecordCodec.Key(record));
         if (_piece.Length >= PieceBytes)
             WritePiece();

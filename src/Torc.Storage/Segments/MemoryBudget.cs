@@ -39,24 +39,24 @@ internal sealed class MemoryBudget(MemoryLimit limit)
     /// The outcome for a record that does not fit. If other records have become garbage since compaction last checked,
     /// the write stalls until the next check.
     /// </summary>
-    public PutOutcome Refusal => (limit.CanFree ? IsTooLargeToFit(_refusedBytes) : IsFull && !_hasFreed) ? PutOutcome.MemoryFull : PutOutcome.Stalled;
+    public PutOutcome RefusalOutcome => (limit.CanFreeMemory ? IsTooLargeToFit(_refusedBytes) : IsFull && !_hasFreed) ? PutOutcome.MemoryFull : PutOutcome.Stalled;
 
-    private long ReserveBytes => limit.HasHand ? limit.HeadroomBytes : Math.Min(BytesMax / ReserveDivisor, ReserveBytesMax);
+    private long ReserveBytes => limit.IsSweepEnabled ? limit.HeadroomBytes : Math.Min(BytesMax / ReserveDivisor, ReserveBytesMax);
 
     /// <summary>
     /// Whether a record of this size may be appended now. Compaction is always admitted, because it works in small
     /// steps and frees more than it uses.
     /// </summary>
-    public bool Admits(int bytes, AppendPriority use)
+    public bool Admits(int bytes, AppendPriority priority)
     {
         long usedBytes = limit.UsedBytes;
         _reserveFromBytes = Math.Max(BytesMax - ReserveBytes, Math.Min(_reserveFromBytes, usedBytes));
-        if (use == AppendPriority.Compaction || usedBytes + bytes <= FullAt(use))
+        if (priority == AppendPriority.Compaction || usedBytes + bytes <= AdmissionLimitFor(priority))
             return true;
         _refusedBytes = bytes;
-        if (limit.HasHand && !IsTooLargeToFit(bytes))
-            limit.WantedBytes = Math.Max(limit.WantedBytes, bytes);
-        IsUnderPressure |= !limit.CanFree;
+        if (limit.IsSweepEnabled && !IsTooLargeToFit(bytes))
+            limit.StalledWriteBytes = Math.Max(limit.StalledWriteBytes, bytes);
+        IsUnderPressure |= !limit.CanFreeMemory;
         return false;
     }
 
@@ -68,7 +68,7 @@ internal sealed class MemoryBudget(MemoryLimit limit)
     /// </summary>
     public void UpdatePressure()
     {
-        if (IsUnderPressure && (limit.CanFree || limit.UsedBytes + _refusedBytes <= FullAt(AppendPriority.Put) - (ReserveBytes / HysteresisDivisor)))
+        if (IsUnderPressure && (limit.CanFreeMemory || limit.UsedBytes + _refusedBytes <= AdmissionLimitFor(AppendPriority.Put) - (ReserveBytes / HysteresisDivisor)))
             IsUnderPressure = IsFull = false;
     }
 
@@ -82,8 +82,8 @@ internal sealed class MemoryBudget(MemoryLimit limit)
         _hasFreed = false;
     }
 
-    private long FullAt(AppendPriority use) => limit.HasHand ? limit.FullAt(use)
-        : use == AppendPriority.Put ? BytesMax - ReserveBytes
+    private long AdmissionLimitFor(AppendPriority priority) => limit.IsSweepEnabled ? limit.AdmissionLimitFor(priority)
+        : priority == AppendPriority.Put ? BytesMax - ReserveBytes
         : _reserveFromBytes + ReserveBytes - (ReserveBytes / 2);
 
     /// <summary>Whether a record is so large that even evicting all keys would barely make room for it.</summary>

@@ -28,8 +28,8 @@ internal sealed class MemoryLimit(StorageOptions options, SegmentTable segments,
     public HeapLimit Heap { get; } = new(segments);
 
     /// <summary>The answer to a write that <see cref="Heap"/> has no room for. It waits if eviction can help.</summary>
-    public PutOutcome HeapRefusal =>
-        options.Mode == StorageMode.Memory && CanFree ? PutOutcome.Stalled : PutOutcome.MemoryFull;
+    public PutOutcome HeapFullOutcome =>
+        options.Mode == StorageMode.Memory && CanFreeMemory ? PutOutcome.Stalled : PutOutcome.MemoryFull;
 
     /// <summary>
     /// Whether the host has set a limit. A store with files then enforces it in bytes instead of whole segments.
@@ -41,7 +41,7 @@ internal sealed class MemoryLimit(StorageOptions options, SegmentTable segments,
         : Math.Max(options.ResidentBytesMax, SegmentsMin * (long)Math.Min(options.SegmentBytes, SegmentBytesMax));
 
     /// <summary>Whether the hand is enabled to keep the store within the limit.</summary>
-    public bool HasHand { get; private set; }
+    public bool IsSweepEnabled { get; private set; }
 
     /// <summary>Whether the hand evicts keys. In a store with files, that requires an explicit limit.</summary>
     public bool Evicts { get; private set; }
@@ -49,17 +49,17 @@ internal sealed class MemoryLimit(StorageOptions options, SegmentTable segments,
     /// <summary>
     /// The usage up to which a store with an explicit limit loads segments into memory. Any thread may set it.
     /// </summary>
-    public long LoadedBytesMax
+    public long PreloadBytesMax
     {
         get => Math.Min(BytesMax, Volatile.Read(ref field));
         set => Volatile.Write(ref field, value);
     } = long.MaxValue;
 
     /// <summary>Whether the hand may still find memory to free.</summary>
-    public bool CanFree { get; set; }
+    public bool CanFreeMemory { get; set; }
 
     /// <summary>The size of the largest record that is waiting for memory.</summary>
-    public long WantedBytes { get; set; }
+    public long StalledWriteBytes { get; set; }
 
     /// <summary>Memory used outside the segments and key directories.</summary>
     public long OtherBytes { get; set; }
@@ -69,7 +69,7 @@ internal sealed class MemoryLimit(StorageOptions options, SegmentTable segments,
     /// </summary>
     public long ReservedBytes { get; set; }
 
-    public long UsedBytes => segments.HeldBytes + DirectoryBytes + OtherBytes + ReservedBytes;
+    public long UsedBytes => segments.ResidentBytes + DirectoryBytes + OtherBytes + ReservedBytes;
 
     /// <summary>
     /// The memory limit for large rows. When it is reached, a store with files moves unused large rows back into the
@@ -83,7 +83,7 @@ internal sealed class MemoryLimit(StorageOptions options, SegmentTable segments,
     public bool HasRoomForKey => !IsExplicit || options.Mode == StorageMode.Memory || DirectoryBytes < BytesMax;
 
     /// <summary>Like <see cref="HasRoomForKey"/>, but also checks the key directories' own limit.</summary>
-    public bool HasRoomForReservedKey => HasRoomForKey && directories.HasRoom;
+    public bool CanAdmitNewKey => HasRoomForKey && directories.HasRoom;
 
     public long HeadroomBytes => Math.Min(BytesMax / HeadroomDivisor, HeadroomBytesMax);
 
@@ -98,33 +98,33 @@ internal sealed class MemoryLimit(StorageOptions options, SegmentTable segments,
     /// Like <see cref="ExcessBytes"/>, but ignores the heap limit. Unless it is positive, only large rows are evicted.
     /// </summary>
     public long TotalExcessBytes =>
-        Math.Max(UsedBytes - TargetBytes, WantedBytes == 0 ? long.MinValue : UsedBytes + WantedBytes - _ceilingBytes);
+        Math.Max(UsedBytes - TargetBytes, StalledWriteBytes == 0 ? long.MinValue : UsedBytes + StalledWriteBytes - _ceilingBytes);
 
     /// <summary>The memory of the key directories, excluding the first huge page, which is always mapped.</summary>
     private long DirectoryBytes => Math.Max(0, directories.MappedBytes - Memory.NativeArena.HugePageBytes);
 
     public void Set(long explicitBytes, bool evicts)
     {
-        bool hadHand = HasHand;
+        bool wasSweepEnabled = IsSweepEnabled;
         _explicitBytes = explicitBytes;
-        HasHand = options.Mode == StorageMode.Memory ? evicts : IsExplicit;
-        Evicts = HasHand && evicts;
-        if (!hadHand)
+        IsSweepEnabled = options.Mode == StorageMode.Memory ? evicts : IsExplicit;
+        Evicts = IsSweepEnabled && evicts;
+        if (!wasSweepEnabled)
             _ceilingBytes = UsedBytes;
-        LowerCeiling();
+        LowerWriteCeiling();
     }
 
     /// <summary>
     /// Lowers the write ceiling toward the target as memory is freed. After the limit is reduced, writes can therefore
     /// continue as long as they use no more than the hand frees.
     /// </summary>
-    public void LowerCeiling() => _ceilingBytes = Math.Max(TargetBytes, Math.Min(_ceilingBytes, UsedBytes + WantedBytes));
+    public void LowerWriteCeiling() => _ceilingBytes = Math.Max(TargetBytes, Math.Min(_ceilingBytes, UsedBytes + StalledWriteBytes));
 
     /// <summary>The usage up to which appends of this kind are admitted while the hand is enabled.</summary>
-    public long FullAt(AppendPriority use) => _ceilingBytes + (use == AppendPriority.Put ? HeadroomBytes / 2 : HeadroomBytes);
+    public long AdmissionLimitFor(AppendPriority priority) => _ceilingBytes + (priority == AppendPriority.Put ? HeadroomBytes / 2 : HeadroomBytes);
 
     /// <summary>
     /// Whether writers to a store with files must wait for the hand to drop older records from memory.
     /// </summary>
-    public bool IsHandBehind => HasHand && UsedBytes > FullAt(AppendPriority.Delete) && segments.HeldBytes - segments.LargeBytes > HeadroomBytes;
+    public bool IsEvictionBehind => IsSweepEnabled && UsedBytes > AdmissionLimitFor(AppendPriority.Delete) && segments.ResidentBytes - segments.LargeRowBytes > HeadroomBytes;
 }

@@ -15,7 +15,7 @@ namespace Torc.Storage.Segments;
 internal sealed unsafe class Segment(long sequence, int segmentBytes, int slot)
 {
     private const int Retired = int.MinValue;
-    private const int LineBytes = 64, AheadBytesMax = 4_096;
+    private const int CacheLineBytes = 64, AheadBytesMax = 4_096;
 
     private int _readers;
     private bool _marksOnlyInMemory;
@@ -33,15 +33,15 @@ internal sealed unsafe class Segment(long sequence, int segmentBytes, int slot)
     /// Whether this is a pseudo-segment outside the log, which gives addresses to the memory of
     /// <see cref="Edits.EditedRows"/>.
     /// </summary>
-    public bool IsOffLog { get; init; }
+    public bool IsOutsideLog { get; init; }
 
     /// <summary>The large row whose record this pseudo-segment holds, if any.</summary>
-    public LargeRecord? Large { get; set; }
+    public LargeRecord? LargeRecord { get; set; }
 
     /// <summary>Log offset of the segment's first byte.</summary>
-    public long Base => Sequence * SegmentBytes;
+    public long BaseOffset => Sequence * SegmentBytes;
 
-    public long EndOffset => Base + End;
+    public long EndOffset => BaseOffset + End;
 
     public IDiskFile? File { get; set; }
 
@@ -55,7 +55,7 @@ internal sealed unsafe class Segment(long sequence, int segmentBytes, int slot)
     public bool IsResident => Memory != null;
 
     /// <summary>Whether every record that may be live can be read from memory.</summary>
-    public bool IsFullyResident => IsResident && (File == null || SweptOffset == 0) && Unread is not { Holes.Count: > 0 };
+    public bool IsFullyResident => IsResident && (File == null || SweptOffset == 0) && RecoveryOnlyRecords is not { Holes.Count: > 0 };
 
     /// <summary>
     /// The offset up to which eviction or compaction has swept the segment: 0 or a record boundary. Earlier records are
@@ -70,7 +70,7 @@ internal sealed unsafe class Segment(long sequence, int segmentBytes, int slot)
     /// The records that are never read from this segment's memory, or null if there are none. Their memory may be
     /// returned to the OS, which leaves holes.
     /// </summary>
-    public UnreadRecords? Unread { get; private set; }
+    public UnreadRecords? RecoveryOnlyRecords { get; private set; }
 
     /// <summary>Bytes used, header included.</summary>
     public int End { get; set; } = SegmentHeader.Bytes;
@@ -82,7 +82,7 @@ internal sealed unsafe class Segment(long sequence, int segmentBytes, int slot)
     public int ReleasedBytes { get; set; }
 
     /// <summary>Bytes of memory that are backed by real pages already.</summary>
-    public int PopulatedEnd { get; set; }
+    public int PrefaultedEnd { get; set; }
 
     public bool IsSealed { get; set; }
 
@@ -92,13 +92,13 @@ internal sealed unsafe class Segment(long sequence, int segmentBytes, int slot)
     public bool SupportsEdits { get; set; }
 
     /// <summary>Whether the segment has a hint file, which is its on-disk index.</summary>
-    public bool HasHint { get; set; }
+    public bool HasHintFile { get; set; }
 
     /// <summary>When maintenance first saw that the segment was sealed.</summary>
     public Instant? SealedSince { get; set; }
 
     /// <summary>Whether the hint file exists, or an attempt to write it has failed since the process started.</summary>
-    public bool IsHintTried { get; set; }
+    public bool WasHintFileAttempted { get; set; }
 
     /// <summary>Whether the file is corrupt. A damaged segment is kept until it has no live records.</summary>
     public bool IsDamaged { get; set; }
@@ -117,7 +117,7 @@ internal sealed unsafe class Segment(long sequence, int segmentBytes, int slot)
     public long LiveRecords { get; private set; }
 
     /// <summary>Whether a key directory may still point to a record in this segment.</summary>
-    public bool HasLive => LiveRecords > 0 || IsLiveEstimated;
+    public bool HasLiveRecords => LiveRecords > 0 || IsLiveEstimated;
 
     /// <summary>
     /// Whether the live totals are estimates, because a partition was dropped. Estimates can select a segment for
@@ -134,9 +134,9 @@ internal sealed unsafe class Segment(long sequence, int segmentBytes, int slot)
     /// The log offset that must be durable before the file is deleted. Negative until compaction has copied all live
     /// records.
     /// </summary>
-    public long RemovalBarrier { get; set; } = -1;
+    public long RemovableAtOffset { get; set; } = -1;
 
-    public bool IsReplaced => RemovalBarrier >= 0;
+    public bool IsCompacted => RemovableAtOffset >= 0;
 
     /// <summary>Whether the record at the offset can be read from memory.</summary>
     public bool HasInMemory(int offset) => Memory != null && offset >= SweptOffset;
@@ -144,7 +144,7 @@ internal sealed unsafe class Segment(long sequence, int segmentBytes, int slot)
     /// <summary>Prefetches the bytes that a sequential scan will read next.</summary>
     public void PrefetchAhead(int offset, int bytes)
     {
-        for (int at = offset; Sse.IsSupported && at < Math.Min(offset + Math.Min(bytes, AheadBytesMax), End); at += LineBytes)
+        for (int at = offset; Sse.IsSupported && at < Math.Min(offset + Math.Min(bytes, AheadBytesMax), End); at += CacheLineBytes)
             Sse.Prefetch0(Memory + at);
     }
 
@@ -154,14 +154,14 @@ internal sealed unsafe class Segment(long sequence, int segmentBytes, int slot)
         LiveRecords++;
     }
 
-    public void AddControl(long bytes)
+    public void AddControlRecord(long bytes)
     {
         ControlBytes += bytes;
         ControlRecords++;
     }
 
     /// <summary>Subtracts control records that compaction has copied out.</summary>
-    public void RemoveControls(int count)
+    public void RemoveControlRecords(int count)
     {
         ControlBytes -= ControlRecords == 0 ? 0 : ControlBytes * Math.Min(count, ControlRecords) / ControlRecords;
         ControlRecords = Math.Max(0, ControlRecords - count);
@@ -186,7 +186,7 @@ internal sealed unsafe class Segment(long sequence, int segmentBytes, int slot)
     /// <summary>
     /// Returns the log offset after a record, or after its latest edit if it is kept outside the log.
     /// </summary>
-    public long LogEndOf(int offset, int size) => IsOffLog ? *(long*)(Memory + offset - Edits.EditedRowBuffer.SlotHeaderBytes) : Base + offset + size;
+    public long LogEndOf(int offset, int size) => IsOutsideLog ? *(long*)(Memory + offset - Edits.EditedRowBuffer.SlotHeaderBytes) : BaseOffset + offset + size;
 
     public ReadOnlySpan<byte> Bytes(int offset, int length)
     {
@@ -225,15 +225,15 @@ internal sealed unsafe class Segment(long sequence, int segmentBytes, int slot)
     {
         Memory = null;
         SweptOffset = ReleasedBytes = 0;
-        Unread?.Clear();
+        RecoveryOnlyRecords?.Clear();
         _touched.Clear();
         return MemorySlot;
     }
 
     /// <summary>Remembers that the record at the offset was read while in memory.</summary>
-    public void Touch(int offset) => _touched.Mark(offset);
+    public void MarkAccessed(int offset) => _touched.Mark(offset);
 
-    public bool IsTouched(int offset) => _touched.IsMarked(offset);
+    public bool WasAccessed(int offset) => _touched.IsMarked(offset);
 
     /// <summary>
     /// Marks a record as permanently replaced or removed, which saves compaction a key lookup. Not every dead record is
@@ -246,7 +246,7 @@ internal sealed unsafe class Segment(long sequence, int segmentBytes, int slot)
     }
 
     /// <summary>Sets whether the segment has dead marks only while it is in memory.</summary>
-    public void LimitMarks(bool isLimited)
+    public void KeepDeadMarksOnlyIfResident(bool isLimited)
     {
         _marksOnlyInMemory = isLimited;
         if (isLimited && !IsResident)
@@ -254,7 +254,7 @@ internal sealed unsafe class Segment(long sequence, int segmentBytes, int slot)
     }
 
     /// <summary>Prefetches the dead mark of a record that is about to be replaced.</summary>
-    public void PrefetchMarks(int offset) => _dead.Prefetch(offset);
+    public void PrefetchDeadMark(int offset) => _dead.Prefetch(offset);
 
     public bool IsKnownDead(int offset) => _dead.IsMarked(offset);
 
@@ -267,7 +267,7 @@ internal sealed unsafe class Segment(long sequence, int segmentBytes, int slot)
     public bool IsSeldomRead => SeldomReadBytes > LiveBytes - (LiveBytes / 64);
 
     /// <summary>Accounts for records that will never be read from this segment's memory.</summary>
-    public void AddUnread(long bytes) => (Unread ??= new UnreadRecords()).Add(bytes);
+    public void AddRecoveryOnlyBytes(long bytes) => (RecoveryOnlyRecords ??= new UnreadRecords()).Add(bytes);
 
     /// <summary>Frees the mark bitmaps when the segment is removed.</summary>
     public void ClearMarks()

@@ -39,7 +39,7 @@ internal readonly record struct SegmentHeader(
     public const int Bytes = 64;
 
     /// <summary>The format without edit records (partial row updates), which Torc's first version can read.</summary>
-    public const uint WithoutEdits = 1;
+    public const uint FormatWithoutEdits = 1;
 
     public const uint FormatMax = 2;
     private const ulong Magic = 0x4D47_4553_4352_4F54; // "TORCSEGM"
@@ -69,7 +69,7 @@ internal readonly record struct SegmentHeader(
         if (from.Length < Bytes || !HasMagic(from)
             || BinaryPrimitives.ReadUInt32LittleEndian(from[12..]) != Checksum(from))
             return SegmentHeaderState.Bad;
-        if (BinaryPrimitives.ReadUInt32LittleEndian(from[8..]) is < WithoutEdits or > FormatMax)
+        if (BinaryPrimitives.ReadUInt32LittleEndian(from[8..]) is < FormatWithoutEdits or > FormatMax)
             return SegmentHeaderState.OtherFormat;
         header = new SegmentHeader(
             BinaryPrimitives.ReadInt64LittleEndian(from[16..]), BinaryPrimitives.ReadInt32LittleEndian(from[24..]),

@@ -17,7 +17,7 @@ internal sealed class SegmentIndexBuilder : IDisposable
 
     public void Add(int offset, ReadOnlySpan<byte> record, in RecordHeader header)
     {
-        if (RecordCodec.IsMark(header.Kind))
+        if (RecordCodec.IsLogMarker(header.Kind))
         {
             // A marker has no key, and stores the log's durable offset in its version field.
             _knownDurableOffset = Math.Max(_knownDurableOffset, (long)header.Version.Low);

@@ -66,6 +66,6 @@ internal sealed class SegmentManifest
         LogId = reader.ReadUInt64();
         for (uint count = isKnownFormat ? reader.ReadUInt32() : 0; count > 0 && !reader.Failed; count--)
             _sequences.Add(reader.ReadInt64());
-        return isKnownFormat && reader.Complete;
+        return isKnownFormat && reader.IsFullyRead;
     }
 }

@@ -14,7 +14,7 @@ internal sealed class SegmentSupply(int reservedSegments)
     private bool _wasRequestRefused;
 
     /// <summary>The next active segment, with its file, header and memory already prepared.</summary>
-    public Segment? Next { get; set; }
+    public Segment? NextSegment { get; set; }
 
     /// <summary>Whether new segments use the format that supports edit records (partial row updates).</summary>
     public bool SupportsEdits { get; set; }
@@ -43,15 +43,15 @@ internal sealed class SegmentSupply(int reservedSegments)
     public bool CanRecycle => _spares.Count <= reservedSegments + 1;
 
     /// <summary>The number of segments that this kind of append may still take without allocating disk space.</summary>
-    public int SegmentsFor(AppendPriority use)
+    public int SegmentsFor(AppendPriority priority)
     {
-        int kept = use switch
+        int kept = priority switch
         {
             AppendPriority.Put => reservedSegments,
             AppendPriority.Delete => reservedSegments / 2,
             _ => 0,
         };
-        return Math.Max(0, _spares.Count + (Next is null ? 0 : 1) - kept);
+        return Math.Max(0, _spares.Count + (NextSegment is null ? 0 : 1) - kept);
     }
 
     /// <summary>Asks maintenance for more spare files. Returns false if the disk had no space for them.</summary>
@@ -81,7 +81,7 @@ internal sealed class SegmentSupply(int reservedSegments)
         _wasRequestRefused = false;
         if (_spares.Count >= _requestedSpares)
             _requestedSpares = 0;
-        if (IsReserveFull && Next != null)
+        if (IsReserveFull && NextSegment != null)
             IsDiskFull = false;
     }
 

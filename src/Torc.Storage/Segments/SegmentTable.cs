@@ -17,8 +17,8 @@ internal sealed unsafe class SegmentTable : IHashSource, IDisposable
 {
     private const int AddressBits = 40;
     private const int UnitShift = 3;
-    private const int LineBytes = 64;
-    private const int PopulatedBytesMax = 4 << 20;
+    private const int CacheLineBytes = 64;
+    private const int PrefaultStepBytesMax = 4 << 20;
 
     private readonly NativeArena _memory;
     private readonly SortedSet<int> _freeSlots = [];
@@ -26,7 +26,7 @@ internal sealed unsafe class SegmentTable : IHashSource, IDisposable
     private readonly int _unitBits;
     private readonly long _unitMask;
     private Segment?[] _bySlot = new Segment?[64];
-    private int _slotsSeen;
+    private int _slotHighWatermark;
 
     /// <param name="segmentBytes">A power of two.</param>
     /// <param name="memorySlotsMax">Segments that may be in memory at the same time.</param>
@@ -45,29 +45,29 @@ internal sealed unsafe class SegmentTable : IHashSource, IDisposable
     public int SlotsMax { get; }
 
     /// <summary>Oldest first.</summary>
-    public IReadOnlyList<Segment> Ordered => _ordered;
+    public IReadOnlyList<Segment> InLogOrder => _ordered;
 
     /// <summary>
     /// The sequences of the segments that recovery found missing. They stay in the segment manifest until the
     /// consequences of the loss are durable.
     /// </summary>
-    public List<long> Missing { get; } = [];
+    public List<long> MissingSequences { get; } = [];
 
     public int MemorySlotsInUse => _memory.SlotsInUse;
 
     /// <summary>Bytes of the records, dead ones included, that resident segments hold.</summary>
-    public long HeldBytes { get; private set; }
+    public long ResidentBytes { get; private set; }
 
-    /// <summary>The part of <see cref="HeldBytes"/> that large rows use.</summary>
-    public long LargeBytes { get; private set; }
+    /// <summary>The part of <see cref="ResidentBytes"/> that large rows use.</summary>
+    public long LargeRowBytes { get; private set; }
 
     /// <summary>Whether to prefault as few pages as possible ahead of the log's tail.</summary>
     public bool MinimizesPrefault { get; set; }
 
     /// <summary>The number of bytes that are prefaulted at a time.</summary>
-    public int PopulatedBytes => Math.Min(SegmentBytes, MinimizesPrefault ? (int)NativeArena.HugePageBytes : PopulatedBytesMax);
+    public int PrefaultStepBytes => Math.Min(SegmentBytes, MinimizesPrefault ? (int)NativeArena.HugePageBytes : PrefaultStepBytesMax);
 
-    public bool HasFreeSlot => _freeSlots.Count > 0 || _slotsSeen < SlotsMax;
+    public bool HasFreeSlot => _freeSlots.Count > 0 || _slotHighWatermark < SlotsMax;
 
     /// <summary>Adds the newest segment, without memory.</summary>
     public Segment Add(long sequence)
@@ -82,17 +82,17 @@ internal sealed unsafe class SegmentTable : IHashSource, IDisposable
     /// <summary>
     /// Adds a pseudo-segment, which gives addresses to memory outside the log. The caller still owns the memory.
     /// </summary>
-    public Segment AddOffLog(byte* memory)
+    public Segment AddPseudoSegment(byte* memory)
     {
-        var segment = new Segment(0, SegmentBytes, TakeSlot()) { IsOffLog = true };
+        var segment = new Segment(0, SegmentBytes, TakeSlot()) { IsOutsideLog = true };
         segment.AttachMemory(memory, memorySlot: -1);
         return _bySlot[segment.Slot] = segment;
     }
 
     /// <summary>Removes a pseudo-segment. No key directory entry may still point to it.</summary>
-    public void RemoveOffLog(Segment segment)
+    public void RemovePseudoSegment(Segment segment)
     {
-        Check.That(segment.IsOffLog && _bySlot[segment.Slot] == segment);
+        Check.That(segment.IsOutsideLog && _bySlot[segment.Slot] == segment);
         segment.ClearMarks();
         _bySlot[segment.Slot] = null;
         _freeSlots.Add(segment.Slot);
@@ -113,7 +113,7 @@ internal sealed unsafe class SegmentTable : IHashSource, IDisposable
     /// </summary>
     public long[] ManifestSequences(long with = 0, Segment? without = null)
     {
-        var sequences = new List<long>(Missing);
+        var sequences = new List<long>(MissingSequences);
         foreach (Segment segment in _ordered)
         {
             if (segment != without)
@@ -128,7 +128,7 @@ internal sealed unsafe class SegmentTable : IHashSource, IDisposable
 
     public long AddressOf(Segment segment, int offset) => ((long)segment.Slot << _unitBits) | (uint)(offset >> UnitShift);
 
-    public Segment At(long address, out int offset)
+    public Segment SegmentAt(long address, out int offset)
     {
         offset = OffsetOf(address);
         return _bySlot[address >> _unitBits]!;
@@ -140,22 +140,22 @@ internal sealed unsafe class SegmentTable : IHashSource, IDisposable
     /// </summary>
     public byte* LocateForPrefetch(long address, bool isReplaced)
     {
-        Segment segment = At(address, out int offset);
+        Segment segment = SegmentAt(address, out int offset);
         if (!Sse.IsSupported || !segment.IsResident)
             return null;
         if (isReplaced)
-            segment.PrefetchMarks(offset);
+            segment.PrefetchDeadMark(offset);
         return segment.Memory + offset;
     }
 
     /// <summary>Prefetches the cache lines that hold a record's header and a key of typical length.</summary>
     public void PrefetchKey(long address)
     {
-        Segment segment = At(address, out int offset);
+        Segment segment = SegmentAt(address, out int offset);
         if (!Sse.IsSupported || !segment.IsResident)
             return;
         Sse.Prefetch0(segment.Memory + offset);
-        Sse.Prefetch0(segment.Memory + offset + LineBytes);
+        Sse.Prefetch0(segment.Memory + offset + CacheLineBytes);
     }
 
     public bool TryRentMemory(out int memorySlot) => _memory.TryRent(out memorySlot);
@@ -175,15 +175,15 @@ internal sealed unsafe class SegmentTable : IHashSource, IDisposable
     public void DiscardMemory(int memorySlot) => _memory.Discard(memorySlot);
 
     /// <summary>Accounts for bytes appended to a resident segment.</summary>
-    public void NoteAppended(int bytes) => HeldBytes += bytes;
+    public void NoteAppended(int bytes) => ResidentBytes += bytes;
 
     /// <summary>Accounts for a change in the size of the large rows, which are stored outside the segments.</summary>
-    public void NoteLarge(long bytes) => (HeldBytes, LargeBytes) = (HeldBytes + bytes, LargeBytes + bytes);
+    public void AddLargeRowBytes(long bytes) => (ResidentBytes, LargeRowBytes) = (ResidentBytes + bytes, LargeRowBytes + bytes);
 
     /// <summary>Accounts for a segment that is being loaded. The amount is negative when the load ends.</summary>
-    public void NoteLoading(long bytes) => HeldBytes += bytes;
+    public void AddLoadingBytes(long bytes) => ResidentBytes += bytes;
 
-    /// <summary>Returns a lower bound on the part of <see cref="HeldBytes"/> that dead records use.</summary>
+    /// <summary>Returns a lower bound on the part of <see cref="ResidentBytes"/> that dead records use.</summary>
     public long CountDeadBytes()
     {
         long bytes = 0;
@@ -196,10 +196,10 @@ internal sealed unsafe class SegmentTable : IHashSource, IDisposable
     /// Dead marks take 4 MB for each GB of log, and only save compaction a lookup in the key directory. Under a memory
     /// limit, segments on disk therefore have none.
     /// </summary>
-    public void LimitMarks(bool isLimited)
+    public void KeepDeadMarksOnlyIfResident(bool isLimited)
     {
         foreach (Segment segment in _ordered)
-            segment.LimitMarks(isLimited);
+            segment.KeepDeadMarksOnlyIfResident(isLimited);
     }
 
     /// <summary>Notes that a resident segment's records before an offset are no longer needed in memory.</summary>
@@ -207,32 +207,32 @@ internal sealed unsafe class SegmentTable : IHashSource, IDisposable
     {
         if (before <= segment.FirstResidentOffset)
             return;
-        HeldBytes -= before - segment.SweptOffset;
+        ResidentBytes -= before - segment.SweptOffset;
         segment.SweptOffset = before;
     }
 
     /// <summary>
     /// Marks the whole pages in the swept part of a segment as released, and returns their end offset for
-    /// <see cref="DiscardPart"/>. This lets a segment be compacted with little extra memory.
+    /// <see cref="DiscardPages"/>. This lets a segment be compacted with little extra memory.
     /// </summary>
     public int ReleaseSwept(Segment segment) => segment.ReleasedBytes = segment.SweptOffset & -(int)Math.Min(NativeArena.HugePageBytes, SegmentBytes);
 
     /// <summary>Gives a part of a rented slot's pages back to the system, outside the lock.</summary>
-    public void DiscardPart(int memorySlot, int from, int to) => _memory.DiscardPart(memorySlot, from, to - from);
+    public void DiscardPages(int memorySlot, int from, int to) => _memory.DiscardPart(memorySlot, from, to - from);
 
     public void ReturnEmptyMemory(int memorySlot) => _memory.ReturnEmpty(memorySlot);
 
     public void AttachMemory(Segment segment, int memorySlot)
     {
         segment.AttachMemory(_memory.Pointer(memorySlot), memorySlot);
-        HeldBytes += segment.End;
+        ResidentBytes += segment.End;
     }
 
     public void ReleaseMemory(Segment segment)
     {
         if (!segment.IsResident)
             return;
-        HeldBytes -= segment.End - segment.SweptOffset;
+        ResidentBytes -= segment.End - segment.SweptOffset;
         _memory.Return(segment.DetachMemory());
     }
 
@@ -248,7 +248,7 @@ internal sealed unsafe class SegmentTable : IHashSource, IDisposable
     private int TakeSlot()
     {
         Check.That(HasFreeSlot);
-        int slot = _freeSlots.Count > 0 ? _freeSlots.Min : _slotsSeen++;
+        int slot = _freeSlots.Count > 0 ? _freeSlots.Min : _slotHighWatermark++;
         _freeSlots.Remove(slot);
         if (slot >= _bySlot.Length)
             Array.Resize(ref _bySlot, _bySlot.Length * 2);
@@ -257,7 +257,7 @@ internal sealed unsafe class SegmentTable : IHashSource, IDisposable
 
     public bool TryHashOf(long address, out ulong hash)
     {
-        Segment segment = At(address, out int offset);
+        Segment segment = SegmentAt(address, out int offset);
         if (!segment.HasInMemory(offset))
         {
             hash = 0;

@@ -34,7 +34,11 @@ public sealed class PackageTests(ReleaseFiles release)
         Tool.Run("dotnet", "tool", "install", package, "--tool-path", root.Sub("tools"),
             "--configfile", root.Sub("nuget.config")).ShouldSucceed();
         Directory.GetFiles(root.Sub("tools"), "*e_sqlite3*", SearchOption.AllDirectories).Select(static path => path.Split('/')[^3])
-            .ShouldBe(["linux-x64", "linux-arm64", "linux-musl-x64", "linux-musl-arm64"], ignoreOrder: true);
+            .ShouldBe(
+            [
+                "linux-x64", "linux-arm64", "linux-musl-x64", "linux-musl-arm64",
+                "osx-x64", "osx-arm64", "win-x64", "win-arm64",
+            ], ignoreOrder: true);
         string library = Directory.GetFiles(root.Sub("tools"), "Torc.Node.dll", SearchOption.AllDirectories).Single();
         using var image = new PEReader(File.OpenRead(library));
         (image.PEHeaders.CorHeader!.ManagedNativeHeaderDirectory.Size > 0).ShouldBe(isPrecompiled);

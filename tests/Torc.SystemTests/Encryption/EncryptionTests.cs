@@ -81,8 +81,8 @@ public sealed class EncryptionTests : IDisposable
         string before = Fingerprint();
         File.WriteAllLines(_root.Sub("other"), [_second]);
 
-        StartupError(ExitCode.Data).ShouldContain("but no key is configured");
-        StartupError(ExitCode.Data, $"--encryption-key-file={_root.Sub("other")}")
+        StartupError(ExitCode.BadDataDirectory).ShouldContain("but no key is configured");
+        StartupError(ExitCode.BadDataDirectory, $"--encryption-key-file={_root.Sub("other")}")
             .ShouldMatch("is encrypted with key [0-9a-f]{16}, but .*other has only [0-9a-f]{16}");
         StartupError(ExitCode.Usage, $"--encryption-key-file={_root.Sub("missing")}").ShouldContain("does not exist");
         StartupError(ExitCode.Failed, "--encryption-key-command=exit 7").ShouldContain("exited with status 7");

@@ -136,7 +136,7 @@ public sealed class DataDirectoryTests
     private static string StartupError(TorcNode node)
     {
         node.Start();
-        node.Process.WaitForExit().ShouldBe(ExitCode.Data, node.Process.Errors);
+        node.Process.WaitForExit().ShouldBe(ExitCode.BadDataDirectory, node.Process.Errors);
         string[] lines = [.. node.Process.Errors.Split('\n', StringSplitOptions.RemoveEmptyEntries)
             .Where(static line => line.StartsWith("torc:", StringComparison.Ordinal))];
         lines.Length.ShouldBe(1, node.Process.Errors);

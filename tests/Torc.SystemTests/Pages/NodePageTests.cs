@@ -74,7 +74,7 @@ public sealed class NodePageTests
         terminal.Verify("running.md", "torc settings --maxmemory");
         terminal.Verify("running.md", "torc settings --durability", ExitCode.Usage);
         terminal.ExportPortsOf(node);
-        terminal.Verify("encryption.md", "torc serve", ExitCode.Data);
+        terminal.Verify("encryption.md", "torc serve", ExitCode.BadDataDirectory);
     }
 
     [SystemFact]

@@ -28,7 +28,7 @@ public sealed class NodeLayerTests
 
         // These contain both the sending and the receiving side of an internal command.
         "Replication/Chunks/ChunkCommand.cs",
-        "Replication/Chunks/LongGet.cs",
+        "Replication/Chunks/ChunkedGetPlan.cs",
         "Replication/Quorum/ScanOperation.cs",
         "Replication/Transactions/Holds/HoldCommands.cs",
 

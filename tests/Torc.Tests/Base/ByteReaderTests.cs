@@ -16,7 +16,7 @@ public sealed class ByteReaderTests
         reader.ReadInt64().ShouldBe(-5);
         reader.ReadBlob().ToArray().ShouldBe([9, 8, 7]);
         reader.TakeRest().ToArray().ShouldBe([6]);
-        reader.Complete.ShouldBeTrue();
+        reader.IsFullyRead.ShouldBeTrue();
     }
 
     [Fact]
@@ -35,7 +35,7 @@ public sealed class ByteReaderTests
             reader.Failed.ShouldBeTrue($"length {length}");
             reader.ReadByte().ShouldBe((byte)0);
             reader.TakeRest().IsEmpty.ShouldBeTrue();
-            reader.Complete.ShouldBeFalse();
+            reader.IsFullyRead.ShouldBeFalse();
         }
     }
 
@@ -66,7 +66,7 @@ public sealed class ByteReaderTests
     {
         var reader = new ByteReader([1, 2]);
         reader.ReadByte();
-        reader.Complete.ShouldBeFalse();
+        reader.IsFullyRead.ShouldBeFalse();
         reader.Remaining.ShouldBe(1);
     }
 

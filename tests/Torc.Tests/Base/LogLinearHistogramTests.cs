@@ -11,7 +11,7 @@ public sealed class LogLinearHistogramTests
         for (int bucket = 0; value <= LogLinearHistogram.ValueMax; bucket++)
         {
             LogLinearHistogram.BucketOf(value).ShouldBe(bucket);
-            long greatest = LogLinearHistogram.GreatestOf(bucket);
+            long greatest = LogLinearHistogram.UpperBoundOf(bucket);
             LogLinearHistogram.BucketOf(greatest).ShouldBe(bucket);
             (greatest - value).ShouldBeLessThanOrEqualTo(value / 256);
             value = greatest + 1;

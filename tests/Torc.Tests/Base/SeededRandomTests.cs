@@ -34,7 +34,7 @@ public sealed class SeededRandomTests
         {
             below.Add(random.Below(5));
             between.Add(random.Between(-2, 2));
-            random.Unit().ShouldBeInRange(0, 1 - double.Epsilon);
+            random.NextDouble().ShouldBeInRange(0, 1 - double.Epsilon);
         }
         below.Order().ShouldBe([0, 1, 2, 3, 4]);
         between.Order().ShouldBe([-2, -1, 0, 1]);

@@ -87,7 +87,7 @@ public sealed class CommandsPageTests
         { Name: "sort" or "georadius" or "georadiusbymember" } => "Read; transaction if it stores",
         { Name: "ts.add" or "ts.incrby" or "ts.decrby" or "ts.del" or "torc.request" } => "Update",
         { Name: "exec" or "mset" } or { IsScript: true } => "Transaction",
-        { IsTransaction: not null } or { OnTransaction: not null } or { Blocking.IsOptional: false } => "Transaction",
+        { IsTransaction: not null } or { OnTransaction: not null } or { Blocking.BlocksOnlyWithOption: false } => "Transaction",
         { IsWrite: true } when spec.Has(CommandTraits.AtomicAtQuorum) => "Update; transaction on several keys",
         { Kind: CommandKind.ReadModifyWrite } => "Update",
         { Kind: CommandKind.Write } => "Write",

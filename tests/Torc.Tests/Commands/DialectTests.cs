@@ -31,8 +31,8 @@ public sealed class DialectTests
         UseValkeyDialect(cluster[replica]);
         EventsThrough(replica).ShouldBe(valkeyEvents);
 
-        Enumerable.Range(0, 4).Sum(node => cluster[node].Node.Keys.Expired).ShouldBe(2 * expiredKeys);
-        Enumerable.Range(0, 4).Sum(node => cluster[node].Node.Keys.ExpiredFields).ShouldBe(2 * expiredFields);
+        Enumerable.Range(0, 4).Sum(node => cluster[node].Node.KeyStats.Expired).ShouldBe(2 * expiredKeys);
+        Enumerable.Range(0, 4).Sum(node => cluster[node].Node.KeyStats.ExpiredFields).ShouldBe(2 * expiredFields);
 
         string EventsThrough(int node)
         {
@@ -124,5 +124,5 @@ public sealed class DialectTests
         Enumerable.Range(0, 4).Single(node => !cluster[0].ReplicasOf(key).Contains(cluster[node].Node.View.Self));
 
     private static void UseValkeyDialect(LoopNode node) => node.Node.Configure(
-        node.Node.Options with { Dialect = Dialect.Valkey }, node.Node.Limits with { JoinsQuotedText = true });
+        node.Node.Options with { Dialect = Dialect.Valkey }, node.Node.Limits with { AllowsTextAfterQuote = true });
 }

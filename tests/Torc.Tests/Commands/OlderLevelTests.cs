@@ -35,13 +35,13 @@ public sealed class OlderLevelTests
     {
         CommandTable table = new LoopCluster(1).Commands;
         foreach (string name in FirstReleaseCommands.Split([' ', '\n'], StringSplitOptions.RemoveEmptyEntries))
-            table.Public.Single(spec => spec.Name == name).Level.ShouldBeLessThanOrEqualTo(FirstReleaseLevel, name);
+            table.Public.Single(spec => spec.Name == name).MinClusterLevel.ShouldBeLessThanOrEqualTo(FirstReleaseLevel, name);
     }
 
     [Theory]
     [InlineData(ClusterLevel.Oldest)]
     [InlineData(FirstReleaseLevel)]
-    [InlineData(ClusterLevel.Publications - 1)]
+    [InlineData(ClusterLevel.PubSub - 1)]
     public void Tracking_can_be_turned_off_but_not_on(byte level)
     {
         LoopNode node = new LoopCluster(3, levelMax: level)[0];

@@ -103,7 +103,7 @@ public sealed class PagedCostTests
         _paged.Elapse(15_000);
         RunOnBoth("SCARD set");
         _paged[0].Disks[0].IsCached = static () => false;
-        _paged.ShardOf(0).Paging.Cache.EndTurn(bytesMax: 0);
+        _paged.ShardOf(0).Paging.Cache.EvictDownTo(bytesMax: 0);
         long faults = _paged.ShardOf(0).Paging.Faults;
         Queue<(int Shard, ColdRead Read)> reads = _paged[0].HeldReads = [];
 

@@ -190,7 +190,7 @@ public sealed class PagedQueryTests
             for (int key = 0; key < Keys; key++)
                 _cluster.Ask(node, query == "series" ? $"TS.GET d:{key}" : $"HLEN d:{key}").ShouldNotStartWith("-");
             _cluster.Loop.RowOf(node, "d:0")!.IsPaged.ShouldBeTrue();
-            _cluster.Loop.ShardOf(node).Paging.Cache.EndTurn(bytesMax: 0);
+            _cluster.Loop.ShardOf(node).Paging.Cache.EvictDownTo(bytesMax: 0);
         }
     }
 

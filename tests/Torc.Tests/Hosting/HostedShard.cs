@@ -70,7 +70,7 @@ internal sealed class HostedShard : IDisposable, IFatalErrorHandler
         _loop?.Start();
         _broker = new BrokerHost(parts, _loop);
         Host = new ShardHost(_node.OpenShard(0, store!, report, Disk, storage), Disk, storage, parts, _coldReaders, _loop);
-        Host.FlushOpening();
+        Host.FlushStartupRecords();
         if (!starts)
             return;
         Host.Start();

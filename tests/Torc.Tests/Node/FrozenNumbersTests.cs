@@ -19,14 +19,14 @@ public class FrozenNumbersTests
         [
             "1 Heartbeat", "2 HeartbeatEcho", "3 Greeting", "4 GossipRound", "5 GossipAnswer", "6 Probe",
             "7 ProbeAnswer", "8 ProbeRequest", "9 NewerMap", "10 Consensus", "11 JoinRequest", "12 JoinAnswer",
-            "13 Map", "14 MapQuestion", "15 Load", "16 Write",
+            "13 Map", "14 MapRequest", "15 Load", "16 Write",
             "17 WriteReply", "18 Read", "19 ReadReply", "20 Scan",
             "21 ScanReply", "22 Forward", "23 ForwardReply", "24 List", "25 ListReply", "26 Hint", "27 HintReply",
-            "28 Relay", "29 PassedWrite", "30 Promise", "31 Follow", "32 NamedForward", "33 Edit", "34 ChangeSet",
+            "28 Relay", "29 PassedWrite", "30 Promise", "31 Follow", "32 IdentifiedForward", "33 Edit", "34 ChangeSet",
             "35 RowWanted",
             "36 Proposal", "37 ProposalRefusal", "38 Ping", "39 Pong",
             "40 TreeRoots", "41 TreeRootsReply", "42 TreeNodes", "43 TreeNodesReply", "44 Floor", "45 FloorReply",
-            "46 EditProposal", "47 ProposalChain", "48 Interest", "49 InterestHeard", "50 Publication",
+            "46 EditProposal", "47 ProposalChain", "48 Interest", "49 InterestAck", "50 Publication",
             "51 Prepare", "52 Vote", "53 Resolve", "54 Resolved", "55 Ballot", "56 BallotReply", "57 Claim", "58 Fetch",
             "59 FetchReply", "60 Wake", "61 Envelope", "62 EnvelopeReply", "63 Routes", "64 UntaggedKeys",
             "65 RecordQuery", "66 RecordReply",
@@ -44,17 +44,17 @@ public class FrozenNumbersTests
     public void Reply_statuses_keep_their_numbers()
     {
         Enum.GetValues<WriteStatus>().Select(status => $"{(byte)status} {status}")
-            .ShouldBe(["0 Applied", "1 Superseded", "2 Refused", "3 Promised", "4 NeedsWhole", "5 Overlooked"]);
+            .ShouldBe(["0 Applied", "1 Superseded", "2 Refused", "3 Promised", "4 NeedsFullRow", "5 MissedByLaterUpdate"]);
         Enum.GetValues<WatermarkStep>().Select(step => $"{(byte)step} {step}").ShouldBe(["1 Close", "2 Hold", "3 Raise"]);
         Enum.GetValues<WatermarkAnswer>().Select(answer => $"{(byte)answer} {answer}").ShouldBe(["1 Done", "2 NotYet", "3 Refused"]);
-        Enum.GetValues<ReadStatus>().Select(status => $"{(byte)status} {status}").ShouldBe(["0 Answered", "1 Damaged", "2 Refused", "3 Preempted", "4 Made"]);
+        Enum.GetValues<ReadStatus>().Select(status => $"{(byte)status} {status}").ShouldBe(["0 Answered", "1 Damaged", "2 Refused", "3 Preempted", "4 AlreadyApplied"]);
     }
 
     [Fact]
     public void Key_claim_codes_keep_their_numbers()
     {
         Enum.GetValues<Claimants>().Select(claimant => $"{(byte)claimant} {claimant}")
-            .ShouldBe(["0 None", "1 Group", "2 Hold", "4 Writes", "8 Watch", "15 All"]);
+            .ShouldBe(["0 None", "1 Optimistic", "2 Hold", "4 Writes", "8 Watch", "15 All"]);
         Enum.GetValues<WatchClaimStep>().Select(step => $"{(byte)step} {step}")
             .ShouldBe(["1 Claim", "2 Withdraw", "3 Granted", "4 GrantedAfterWait"]);
     }
@@ -65,7 +65,8 @@ public class FrozenNumbersTests
         ((int)CommandKind.ShardTask).ShouldBe(12);
         Enum.GetValues<TaskPurpose>().Select(purpose => $"{(byte)purpose} {purpose}").ShouldBe(
         [
-            "1 Compute", "2 ComputeAndMark", "3 Mark", "4 Roots", "5 List", "6 Mend", "7 Confirm", "8 Cancel",
+            "1 Compute", "2 ComputeWithDigests", "3 DigestsOnly", "4 MerkleRoots", "5 List", "6 Repair",
+            "7 ConfirmReplicaSets", "8 Cancel",
             "9 Pause", "10 HotKeys", "11 SurveyKeys", "12 SurveyRecords", "13 Conflicts"
         ]);
         Enum.GetValues<GatherStatus>().Select(status => $"{(byte)status} {status}").ShouldBe(["1 Done", "2 Refused", "3 Failed", "4 Misdirected"]);
@@ -79,7 +80,7 @@ public class FrozenNumbersTests
     public void Internal_keyspaces_keep_their_numbers()
     {
         KeyspaceSettings.UserKeyspacesMax.ShouldBe(16);
-        KeyspaceSettings.NodesId.ShouldBe((byte)251);
+        KeyspaceSettings.TreeNodesId.ShouldBe((byte)251);
         KeyspaceSettings.ChunksId.ShouldBe((byte)252);
         KeyspaceSettings.HintsId.ShouldBe((byte)253);
         KeyspaceSettings.SystemId.ShouldBe((byte)254);

@@ -353,7 +353,7 @@ internal sealed class LoopNode
         }
         if (message.Partition == PeerFrame.BrokerPartition)
         {
-            Node.View.Map!.Level.ShouldBeGreaterThanOrEqualTo(ClusterLevel.Publications, "members may not know this message");
+            Node.View.Map!.Level.ShouldBeGreaterThanOrEqualTo(ClusterLevel.PubSub, "members may not know this message");
             PublicationsReceived += message.Kind == PeerMessageKind.Publication ? 1 : 0;
             Node.Broker.BeginTurn(Now, _outbox);
             Node.Broker.OnPeerMessage(from, message);
@@ -508,7 +508,7 @@ internal sealed class LoopNode
         byte[] events = _outbox.KeyEvents.Written.ToArray();
         byte[] bytes = _outbox.ReplyBytes.Written.ToArray();
         if (replies.Length > 0)
-            LastReplyBarrier = _outbox.ReadyReplies.Count > 0 ? 0 : _outbox.Barrier;
+            LastReplyBarrier = _outbox.ReadyReplies.Count > 0 ? 0 : _outbox.RequiredLogOffset;
         _cluster.Events.AddRange(_outbox.Events);
         _outbox.Clear();
         if (HeldLogReplies is not null)
@@ -528,7 +528,7 @@ internal sealed class LoopNode
             BrokerTurn(broker => broker.OnKeyEvents(events));
         foreach (Delivery delivery in deliveries.Where(delivery => delivery.Session == _session))
         {
-            if (delivery.Answered is { } request)
+            if (delivery.ReplyTo is { } request)
                 _session.Deliver(bytes, [SessionReply.Of(request, delivery.Head)], Now);
             else
                 _session.Broker.Push(delivery, bytes);
@@ -550,7 +550,7 @@ internal sealed class LoopNode
     /// <summary>Queues the replies that report a transaction as logged, and returns the other replies.</summary>
     private SessionReply[] HoldLogReplies(SessionReply[] replies, byte[] bytes)
     {
-        static bool IsLogReply(SessionReply reply) => reply.Request.Spec?.Name == HoldCommands.Logged;
+        static bool IsLogReply(SessionReply reply) => reply.Request.Spec?.Name == HoldCommands.WaitUntilLogged;
         foreach (SessionReply reply in replies.Where(IsLogReply))
         {
             HeldLogReplies!.Enqueue(() =>

@@ -14,10 +14,10 @@ public sealed class OutboxTests
     public void A_node_is_listed_once_however_often_its_empty_buffer_is_asked_for()
     {
         var outbox = new Outbox();
-        outbox.Gated(1);
+        outbox.WhenDurable(1);
         outbox.Immediate(2);
 
-        foreach (PeerBuffer buffer in (PeerBuffer[])[outbox.Gated(1), outbox.Immediate(2)])
+        foreach (PeerBuffer buffer in (PeerBuffer[])[outbox.WhenDurable(1), outbox.Immediate(2)])
         {
             buffer.Begin(PeerMessageKind.Wake, partition: 0);
             buffer.End();

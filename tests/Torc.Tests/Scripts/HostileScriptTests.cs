@@ -151,7 +151,7 @@ public sealed class HostileScriptTests
     {
         CompiledScript.TryCompile("while true do pcall(redis.call, 'x') end"u8, out CompiledScript? script, out _).ShouldBeTrue();
         using var machine = new ScriptMachine(Limits);
-        machine.Start(script, new ScriptArguments(new(), 0, 0)).ShouldBe(ScriptStep.Calls);
+        machine.Start(script, new ScriptArguments(new(), 0, 0)).ShouldBe(ScriptStep.CallsCommand);
         machine.Stop("Script killed by user with SCRIPT KILL...").ShouldBe(ScriptStep.Failed);
         ScriptCase.Escape(machine.Reply).ShouldBe($"-ERR Script killed by user with SCRIPT KILL... script: {script.Hash}, on @user_script:1.\\r\\n");
     }

@@ -31,9 +31,9 @@ public sealed class DuplicateVectorTests
         float[] original = kind == Copy.Zero ? new float[_dimensions] : RandomVector();
         for (int key = 0; key < Copies; key++)
         {
-            float scale = kind == Copy.Scaled ? 1 + (float)_random.Unit() : 1;
+            float scale = kind == Copy.Scaled ? 1 + (float)_random.NextDouble() : 1;
             float jitter = kind == Copy.Jittered ? 1e-7f : 0;
-            Put(index, $"copy{key}", [.. original.Select(x => (x * scale) + (jitter * (float)_random.Unit()))]);
+            Put(index, $"copy{key}", [.. original.Select(x => (x * scale) + (jitter * (float)_random.NextDouble()))]);
         }
         float[][] others = [.. Enumerable.Range(0, Others).Select(_ => RandomVector())];
         for (int key = 0; key < Others; key++)
@@ -94,7 +94,7 @@ public sealed class DuplicateVectorTests
     /// <summary>Returns a random unit vector, which is its own nearest neighbor in every metric.</summary>
     private float[] RandomVector()
     {
-        float[] vector = [.. Enumerable.Range(0, _dimensions).Select(_ => (float)_random.Unit() - 0.5f)];
+        float[] vector = [.. Enumerable.Range(0, _dimensions).Select(_ => (float)_random.NextDouble() - 0.5f)];
         float length = MathF.Sqrt(vector.Sum(static x => x * x));
         return [.. vector.Select(x => x / length)];
     }

@@ -56,7 +56,7 @@ public sealed class OrderedScanTests : IDocumentSource
 
             IEnumerable<byte[][]> all = _values
                 .Select(row => new[] { Cell.Of((long)row.Key).Encode(), CellOf(row.Value, reading) })
-                .Where(row => scan.Filters.All(filter => filter.Accepts(Cell.At(row[filter.Column]))));
+                .Where(row => scan.Filters.All(filter => filter.Accepts(Cell.Decode(row[filter.Column]))));
             Sorted(first, scan).ShouldBe(Sorted(all, scan).Take((int)scan.Limit), $"seed {seed}, round {round}");
 
             // Removing the top rows is the worst case for the index, because it makes the value bounds of their blocks
@@ -115,7 +115,7 @@ public sealed class OrderedScanTests : IDocumentSource
 
         List<byte[][]> first = Run(scan, out _, Change);
 
-        long last = first.Max(static row => Cell.At(row[1]).Integer);
+        long last = first.Max(static row => Cell.Decode(row[1]).Integer);
         first.Select(KeyOf).Distinct().Count().ShouldBe(50);
         _values.Where(row => row.Key % 2 == 0 && int.Parse(row.Value!) < last)
             .Select(static row => row.Key).ShouldBeSubsetOf(first.Select(KeyOf));
@@ -130,9 +130,9 @@ public sealed class OrderedScanTests : IDocumentSource
     private static Document DocumentOf(string? value) => SplitIndex.Pairs(value is null ? "other" : "n", value ?? "");
 
     private static RowScan ScanOf(ReadType reading, RowOrder by, int limit) =>
-        new([new(Origin.Key, ReadType.Integer), new(Origin.Field, reading, "n")], 2) { Order = [by], Limit = limit };
+        new([new(Origin.KeyWithoutPrefix, ReadType.Integer), new(Origin.Field, reading, "n")], 2) { Order = [by], Limit = limit };
 
-    private static int KeyOf(byte[][] row) => (int)Cell.At(row[0]).Integer;
+    private static int KeyOf(byte[][] row) => (int)Cell.Decode(row[0]).Integer;
 
     private static byte[] CellOf(string? stored, ReadType reading) => stored is null ? default(Cell).Encode()
         : StoredValues.Read(Encoding.UTF8.GetBytes(stored), new RowColumn(Origin.Field, reading)).Encode();
@@ -142,13 +142,13 @@ public sealed class OrderedScanTests : IDocumentSource
     /// </summary>
     private static string[] Sorted(IEnumerable<byte[][]> rows, RowScan scan)
     {
-        var byValue = Comparer<byte[]>.Create(static (one, other) => Cell.Compare(Cell.At(one), Cell.At(other)));
+        var byValue = Comparer<byte[]>.Create(static (one, other) => Cell.Compare(Cell.Decode(one), Cell.Decode(other)));
         foreach (RowOrder by in scan.Order.Reverse())
         {
             rows = by.IsDescending
                 ? rows.OrderByDescending(row => row[by.Column], byValue)
                 : rows.OrderBy(row => row[by.Column], byValue);
-            rows = rows.OrderBy(row => Cell.At(row[by.Column]).IsNull != by.AreNullsFirst);
+            rows = rows.OrderBy(row => Cell.Decode(row[by.Column]).IsNull != by.AreNullsFirst);
         }
         return [.. rows.Select(row => string.Join(' ', scan.Order.Select(by => Convert.ToHexString(row[by.Column]))))];
     }
@@ -172,7 +172,7 @@ public sealed class OrderedScanTests : IDocumentSource
         QueryRun run = new RowsQuery(_part.Definition, scan).Start(_part, scope);
         while (run.Step(this, work: 100) == StepOutcome.More)
             betweenSteps?.Invoke();
-        (run.Error, run.IsOrdered).ShouldBe((null, true));
+        (run.Error, run.UsesOrderedIndex).ShouldBe((null, true));
         using var partial = new ByteWriter();
         run.Result.Encode(partial);
         var cells = new ByteReader(partial.Written);

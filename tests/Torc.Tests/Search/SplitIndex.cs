@@ -109,8 +109,8 @@ internal sealed class SplitIndex : IDocumentSource
     {
         foreach (IndexPart part in Parts)
         {
-            while (part.NeedsUpkeep)
-                part.Upkeep(QueryRun.StepWork);
+            while (part.NeedsMaintenance)
+                part.RunMaintenance(QueryRun.StepWork);
         }
     }
 

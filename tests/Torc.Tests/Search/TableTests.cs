@@ -25,7 +25,7 @@ public sealed class TableTests
                 sets.Remove(set, member);
             int from = random.Below(bounds[set]),
                 next = models[set].Count == 0 || models[set].Max < from
-                ? Paging.End
+                ? Paging.EndOfIds
                 : models[set].GetViewBetween(from, int.MaxValue).Min;
             Assert.Equal((models[set].Count, next), (sets.Count(set), sets.Next(set, from)));
         }
@@ -52,7 +52,7 @@ public sealed class TableTests
                 names.Remove(number);
         }
         model.All(pair => Encoding.UTF8.GetString(names[pair.Value]) == pair.Key).ShouldBeTrue();
-        names.End.ShouldBeLessThan(3000);
+        names.IdLimit.ShouldBeLessThan(3000);
         model.Values.ToList().ForEach(names.Remove);
         names.Bytes.ShouldBe(0);
     }
@@ -61,8 +61,8 @@ public sealed class TableTests
     public void The_next_bit_is_found_across_words_and_pages()
     {
         int[] members = [0, 63, 64, 65_535, 65_536, 1_000_000];
-        var bits = new Bits();
+        var bits = new BitSet();
         Array.ForEach(members, member => bits.Add(member));
-        members.Select(member => bits.Next(member + 1)).ShouldBe([.. members[1..], Paging.End]);
+        members.Select(member => bits.Next(member + 1)).ShouldBe([.. members[1..], Paging.EndOfIds]);
     }
 }

@@ -70,7 +70,7 @@ public sealed class VectorTests
         index.BetweenSteps = () =>
         {
             index.Delete($"k{_random.Below(Keys / 2)}");
-            Array.ForEach(index.Parts, part => part.Upkeep(1));
+            Array.ForEach(index.Parts, part => part.RunMaintenance(1));
         };
         index.Keys("*=>[KNN 10 @v $v]", "PARAMS", 2, "v", Bytes(Vector(), "FLOAT32")).Distinct().Count().ShouldBe(10);
     }
@@ -101,7 +101,7 @@ public sealed class VectorTests
         return metric == "L2" ? squares : metric == "IP" ? 1 - product : 1 - product / Math.Sqrt(squaredNormX * squaredNormY);
     }
 
-    private double[] Vector() => [.. Enumerable.Range(0, Dimensions).Select(_ => _random.Unit() - 0.5)];
+    private double[] Vector() => [.. Enumerable.Range(0, Dimensions).Select(_ => _random.NextDouble() - 0.5)];
 
     private void Put(SplitIndex index, int key, string type)
     {

@@ -104,7 +104,7 @@ public sealed class MisfitTests : IDisposable
     [InlineData("string", """SET dev:a {"temp":5}""", """SET dev:b {"temp":[1,2]}""")]
     public void Misfits_are_also_detected_below_cluster_level_7(string type, string fit, string misfit)
     {
-        var older = new IndexedCluster(1, levelMax: ClusterLevel.CheckedScans - 1);
+        var older = new IndexedCluster(1, levelMax: ClusterLevel.TypeCheckedSqlScans - 1);
         using var sql = new LoopSql(older);
         older.Ask(0, fit);
         sql.Run("SELECT temp, _document ->> 'temp' FROM dev").ShouldBe("5|5");

@@ -234,7 +234,7 @@ public sealed class TableTests : IDisposable
         Redis("FT.CREATE i PREFIX 1 k SCHEMA n NUMERIC t TAG", "HSET k1 n 1 t a");
         byte[] scan = new RowScan([new(default, ReadType.Number, "n"), new(default, default, "t")], 1)
         {
-            Kind = DocumentKind.Hash,
+            KeyType = DocumentKind.Hash,
             Filters = [new(0, Comparison.Less, [Cell.Of(5L).Encode()])],
             Aggregates = [new(AggregateKind.Sum, 1)],
             Order = [new(0, true, true)],

@@ -48,7 +48,7 @@ public sealed class FileWalkerTests
             var header = new RecordHeader(RecordKind.Put, RecordFlags.None, 0, 0, UInt128.One, 3, row.Length);
             Span<byte> record = bytes.AsSpan(offset, header.Size);
             RecordCodec.Write(record, header, "key"u8, row);
-            RecordCodec.WriteChecksum(record, RecordCodec.Seed(LogId, Sequence, offset));
+            RecordCodec.WriteChecksum(record, RecordCodec.ChecksumSeed(LogId, Sequence, offset));
             if (random.Chance(0.1))
                 record[random.Below(RecordCodec.HeaderBytes)] ^= (byte)(1 << random.Below(8));
             offset += header.Size;

@@ -31,16 +31,16 @@ public class FrozenFormatTests
     {
         byte[] record = MakeRecord();
         Convert.ToHexString(record).ShouldBe(Golden.Record);
-        RecordCodec.IsIntact(record, RecordCodec.Seed(0x1122334455667788, 3, 64)).ShouldBeTrue();
+        RecordCodec.IsIntact(record, RecordCodec.ChecksumSeed(0x1122334455667788, 3, 64)).ShouldBeTrue();
     }
 
     [Fact]
     public void A_record_checksum_is_valid_only_for_its_own_log_segment_and_offset()
     {
         byte[] record = MakeRecord();
-        RecordCodec.IsIntact(record, RecordCodec.Seed(0x1122334455667788, 3, 72)).ShouldBeFalse();
-        RecordCodec.IsIntact(record, RecordCodec.Seed(0x1122334455667788, 4, 64)).ShouldBeFalse();
-        RecordCodec.IsIntact(record, RecordCodec.Seed(0x1122334455667789, 3, 64)).ShouldBeFalse();
+        RecordCodec.IsIntact(record, RecordCodec.ChecksumSeed(0x1122334455667788, 3, 72)).ShouldBeFalse();
+        RecordCodec.IsIntact(record, RecordCodec.ChecksumSeed(0x1122334455667788, 4, 64)).ShouldBeFalse();
+        RecordCodec.IsIntact(record, RecordCodec.ChecksumSeed(0x1122334455667789, 3, 64)).ShouldBeFalse();
     }
 
     [Fact]
@@ -58,7 +58,7 @@ public class FrozenFormatTests
     public void A_format_1_segment_header_is_still_read_and_written()
     {
         SegmentHeader.Read(Convert.FromHexString(Golden.SegmentHeaderOfFormat1), out SegmentHeader read).ShouldBe(SegmentHeaderState.Valid);
-        read.ShouldBe(new SegmentHeader(3, 1 << 26, 7, 2, Durability.EverySecond, 0x0102030405060708, 0x1122334455667788, SegmentHeader.WithoutEdits));
+        read.ShouldBe(new SegmentHeader(3, 1 << 26, 7, 2, Durability.EverySecond, 0x0102030405060708, 0x1122334455667788, SegmentHeader.FormatWithoutEdits));
         byte[] bytes = new byte[SegmentHeader.Bytes];
         read.Write(bytes);
         Convert.ToHexString(bytes).ShouldBe(Golden.SegmentHeaderOfFormat1, "older versions must be able to read it");
@@ -100,7 +100,7 @@ public class FrozenFormatTests
         byte[] record = new byte[RecordCodec.SizeOf(3, 5)];
         var header = new RecordHeader(RecordKind.Put, RecordFlags.HasDeadline, 9, 0x0203, new UInt128(0x0A0B0C0D0E0F1011, 0x1213141516171819), 3, 5);
         RecordCodec.Write(record, header, "key"u8, "value"u8);
-        RecordCodec.WriteChecksum(record, RecordCodec.Seed(0x1122334455667788, 3, 64));
+        RecordCodec.WriteChecksum(record, RecordCodec.ChecksumSeed(0x1122334455667788, 3, 64));
         return record;
     }
 

@@ -26,7 +26,7 @@ public sealed class OverwrittenRecordTests
         int walked = 0;
         while (!Volatile.Read(ref isDone) || walked == 0)
         {
-            int bytes = RecordCodec.SlotBytes(slot);
+            int bytes = RecordCodec.SizeWithSlack(slot);
             (bytes == slotBytes || bytes <= slotBytes - RecordCodec.HeaderBytes)
                 .ShouldBeTrue($"a length of {bytes} leads neither to the next record nor to a padding record");
             walked++;

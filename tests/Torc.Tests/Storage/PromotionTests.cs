@@ -84,7 +84,7 @@ public sealed class PromotionTests : IDisposable
         for (int read = 0; read < Reads; read++)
         {
             // The fourth power sends half of the reads to a sixteenth of the keys.
-            double skewed = Math.Pow(random.Unit(), 4);
+            double skewed = Math.Pow(random.NextDouble(), 4);
             bool isCold = ReadsFromDisk("key" + (int)(skewed * Keys));
             if (read >= WarmUpReads && isCold)
                 cold++;

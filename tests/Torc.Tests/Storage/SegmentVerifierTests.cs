@@ -33,7 +33,7 @@ public sealed class SegmentVerifierTests
         var verifier = new SegmentVerifier(sequence: 1, segment.Length);
         foreach (byte[] piece in segment.Chunk(pieceBytes))
             verifier.Add(piece);
-        return verifier.Damage;
+        return verifier.DamageOffset;
     }
 
     private static (byte[] Bytes, List<int> Starts) SealedSegment()

@@ -72,7 +72,7 @@ public class ShardStoreModelTests
                 MaintenanceStepBytes = 256 << _random.Below(4),
                 ReservedSegments = _random.Below(3),
                 UnflushedBytesMax = _random.Chance(0.5) ? 3000 : 1 << 20,
-                CompactionLiveRatioMax = _random.Unit() * 0.8,
+                CompactionLiveRatioMax = _random.NextDouble() * 0.8,
                 EditedRowBytesMin = 64,
                 EditedBytesMax = 1024 << _random.Below(3),
                 LargeRows = seed % 3 == 0 ? null : new LargeText.Maker(),

@@ -69,8 +69,8 @@ public class ShardStoreTests
             harness.Put(new Name(0, 0, "key" + step), new Row(RecordFlags.None, 1, new string('r', 60)));
         harness.RunUntilIdle();
         var key = new RecordKey(0, 0, "key0"u8);
-        harness.Store.Put(key, RecordFlags.None, 2, "new"u8).ShouldBe(PutOutcome.Unresolved);
-        harness.Store.Forget(key).ShouldBe(PutOutcome.Unresolved);
+        harness.Store.Put(key, RecordFlags.None, 2, "new"u8).ShouldBe(PutOutcome.NeedsDiskRead);
+        harness.Store.Forget(key).ShouldBe(PutOutcome.NeedsDiskRead);
         harness.Put(new Name(0, 0, "key0"), new Row(RecordFlags.None, 2, "new"));
         harness.Store.Counts(0, 0).Records.ShouldBe(400);
         harness.Get(new Name(0, 0, "key0"))!.Bytes.ShouldBe("new");

@@ -75,7 +75,7 @@ internal static class Dialer
     /// </summary>
     private static void SignIn(Connection connection, HostAndPort target, BenchOptions options)
     {
-        string[]? login = (NodeAccess.Plain with { Password = options.Password, User = options.User }).Login;
+        string[]? login = (NodeAccess.Plaintext with { Password = options.Password, User = options.User }).AuthCommand;
         using var command = new ByteWriter();
         command.Command(login ?? ["PING"]);
         connection.Output.Write(command.Written);

@@ -9,10 +9,10 @@ internal enum PendingKind : byte
     Single,
 
     /// <summary>The read of a read-modify-write: its write follows.</summary>
-    FirstHalf,
+    ReadBeforeWrite,
 
     /// <summary>The write of a read-modify-write.</summary>
-    SecondHalf,
+    WriteAfterRead,
 
     /// <summary>A WAIT command, whose reply completes the preceding writes on the connection.</summary>
     Wait,

@@ -22,7 +22,7 @@ internal sealed class Phase(long measureFrom, long measureUntil, long requests)
     /// <summary>
     /// Reserves up to <paramref name="wanted"/> operations and returns their number, which is 0 once the run is over.
     /// </summary>
-    internal int Grant(long now, int wanted)
+    internal int ReserveOperations(long now, int wanted)
     {
         if (_isCancelled || (!HasRequestLimit && now >= measureUntil))
             return 0;

@@ -38,7 +38,7 @@ internal sealed class Tally
     /// <summary>The number of successful operations after the warm-up.</summary>
     internal long Done => Volatile.Read(ref _done);
 
-    internal long WarmUp => Volatile.Read(ref _warmUp);
+    internal long WarmUpOperations => Volatile.Read(ref _warmUp);
 
     internal long Failed => Volatile.Read(ref _failed);
 

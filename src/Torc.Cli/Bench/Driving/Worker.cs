@@ -23,8 +23,8 @@ internal sealed class Worker
     private readonly Connection[] _connections;
     private bool _isOver;
     private long _overAt;
-    private int _busy;
-    private int _lost;
+    private int _busyConnections;
+    private int _lostConnections;
 
     internal Worker(
         BenchOptions options, Phase phase, Schedule schedule, WorkloadSource source, ValueSource values, Connection[] connections)
@@ -52,7 +52,7 @@ internal sealed class Worker
         while (true)
         {
             FillIdle(waiter);
-            if (_lost == _connections.Length || (_isOver && _busy == 0))
+            if (_lostConnections == _connections.Length || (_isOver && _busyConnections == 0))
                 return;
             int count = waiter.Wait(ready, WaitNanoseconds());
             foreach (int index in ready[..count])
@@ -72,7 +72,7 @@ internal sealed class Worker
     private long WaitNanoseconds()
     {
         const long MaxWaitNs = 100_000_000;
-        if (_isOver || !_schedule.HasRate || _busy + _lost == _connections.Length)
+        if (_isOver || !_schedule.HasRate || _busyConnections + _lostConnections == _connections.Length)
             return MaxWaitNs;
         long ticks = _schedule.NextDueAt - Stopwatch.GetTimestamp();
         return Math.Clamp((long)(ticks * (1e9 / Stopwatch.Frequency)), 0, MaxWaitNs);
@@ -80,7 +80,7 @@ internal sealed class Worker
 
     private void FillIdle(SocketWaiter waiter)
     {
-        if (_busy + _lost == _connections.Length)
+        if (_busyConnections + _lostConnections == _connections.Length)
             return;
         foreach (Connection connection in _connections)
         {
@@ -95,7 +95,7 @@ internal sealed class Worker
         SendDeferredWrites(connection);
         int freeSlots = Math.Max(0, _options.Pipeline - connection.Pending.Count);
         int wanted = _isOver ? 0 : _schedule.Due(now, freeSlots);
-        int granted = wanted == 0 ? 0 : _phase.Grant(now, wanted);
+        int granted = wanted == 0 ? 0 : _phase.ReserveOperations(now, wanted);
         if (granted < wanted && !_isOver)
         {
             _isOver = true;
@@ -111,9 +111,9 @@ internal sealed class Worker
         }
         if (connection.Pending.Count == 0)
             return;
-        if (_options.WaitReplicas > 0 && !_options.WaitEach)
+        if (_options.WaitReplicas > 0 && !_options.WaitAfterEachOperation)
             SendWait(connection);
-        _busy++;
+        _busyConnections++;
         Flush(waiter, connection);
     }
 
@@ -128,7 +128,7 @@ internal sealed class Worker
         foreach (Pending deferred in connection.DeferredWrites)
         {
             connection.Protocol.Set(deferred.Key, _values.Next(), connection.Output);
-            connection.Pending.Enqueue(deferred with { Kind = PendingKind.SecondHalf });
+            connection.Pending.Enqueue(deferred with { Kind = PendingKind.WriteAfterRead });
         }
         connection.DeferredWrites.Clear();
     }
@@ -145,14 +145,14 @@ internal sealed class Worker
                 connection.Protocol.Scan(step.Key, step.Count, connection.Output);
                 break;
             case Operation.ReadModifyWrite:
-                kind = PendingKind.FirstHalf;
+                kind = PendingKind.ReadBeforeWrite;
                 goto default;
             default:
                 connection.Protocol.Get(step.Key, connection.Output);
                 break;
         }
         connection.Pending.Enqueue(new Pending(kind, step.Operation, isMeasured, beganAt, step.Key));
-        if (_options.WaitEach && _options.WaitReplicas > 0)
+        if (_options.WaitAfterEachOperation && _options.WaitReplicas > 0)
             SendWait(connection);
     }
 
@@ -172,14 +172,14 @@ internal sealed class Worker
             WireReply reply = connection.Read(ref read, out long number, out string error);
             if (reply == WireReply.NeedMore)
                 break;
-            if (reply == WireReply.Broken || connection.Pending.Count == 0)
+            if (reply == WireReply.ProtocolError || connection.Pending.Count == 0)
             {
                 DropConnection(waiter, connection);
                 return;
             }
             HandleReply(connection, connection.Pending.Dequeue(), reply, number, error, now);
             if (connection.Pending.Count == 0)
-                _busy--;
+                _busyConnections--;
         }
         connection.Consume(read);
         if (connection.IsIdle)
@@ -199,11 +199,11 @@ internal sealed class Worker
             connection.AwaitingReplicas.Clear();
             return;
         }
-        if (reply == WireReply.Missing && pending.IsMeasured)
+        if (reply == WireReply.KeyMissing && pending.IsMeasured)
             Tally.Misses++;
         if (reply == WireReply.Failed)
             Count(pending, error, now);
-        else if (pending.Kind == PendingKind.FirstHalf)
+        else if (pending.Kind == PendingKind.ReadBeforeWrite)
             connection.DeferredWrites.Add(pending);
         else if (_options.WaitReplicas > 0)
             connection.AwaitingReplicas.Add(pending);
@@ -246,7 +246,7 @@ internal sealed class Worker
     private void DropConnection(SocketWaiter waiter, Connection connection)
     {
         if (connection.Pending.Count > 0)
-            _busy--;
+            _busyConnections--;
         long now = Stopwatch.GetTimestamp();
         foreach (Pending pending in connection.Pending.Concat(connection.AwaitingReplicas).Concat(connection.DeferredWrites))
         {
@@ -257,7 +257,7 @@ internal sealed class Worker
         connection.AwaitingReplicas.Clear();
         connection.DeferredWrites.Clear();
         connection.IsLost = true;
-        _lost++;
+        _lostConnections++;
         waiter.Unwatch(connection.Socket);
     }
 

@@ -99,7 +99,7 @@ internal sealed class EtcdWire(string authority) : IWireProtocol
                     PutFrame(output, PingFrame, Acknowledgement, 0, payload);
                     break;
                 case GoAwayFrame:
-                    return WireReply.Broken;
+                    return WireReply.ProtocolError;
                 case DataFrame:
                     HandleData(payload, output);
                     break;
@@ -138,7 +138,7 @@ internal sealed class EtcdWire(string authority) : IWireProtocol
         bool succeeded = _hasMessage && !wasReset;
         error = succeeded ? "" : wasReset ? "RST_STREAM" : "GRPC";
         _hasMessage = false;
-        return !succeeded ? WireReply.Failed : _isEmptyRange ? WireReply.Missing : WireReply.Done;
+        return !succeeded ? WireReply.Failed : _isEmptyRange ? WireReply.KeyMissing : WireReply.Done;
     }
 
     private void PutRequest(ArrayBufferWriter<byte> output, byte[] headers, ReadOnlySpan<byte> message, ReadOnlySpan<byte> value)

@@ -55,12 +55,12 @@ internal sealed class MemcachedWire : IWireProtocol
         if (line.StartsWith(Value))
         {
             if (!Utf8Parser.TryParse(line[(line.LastIndexOf((byte)' ') + 1)..], out int bytes, out _) || bytes < 0)
-                return WireReply.Broken;
+                return WireReply.ProtocolError;
             int bodyBytes = bytes + LineEnd.Length + End.Length;
             if (rest.Length < bodyBytes)
                 return WireReply.NeedMore;
             if (!rest[(bytes + LineEnd.Length)..bodyBytes].SequenceEqual(End))
-                return WireReply.Broken;
+                return WireReply.ProtocolError;
             input = rest[bodyBytes..];
             return WireReply.Done;
         }
@@ -68,7 +68,7 @@ internal sealed class MemcachedWire : IWireProtocol
         if (line.SequenceEqual("STORED"u8))
             return WireReply.Done;
         if (line.SequenceEqual("END"u8))
-            return WireReply.Missing;
+            return WireReply.KeyMissing;
         error = WireText.FirstWord(line);
         return WireReply.Failed;
     }

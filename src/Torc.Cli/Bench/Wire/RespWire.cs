@@ -96,7 +96,7 @@ internal sealed class RespWire : IWireProtocol
                 _isWithinReply = true;
                 return WireReply.NeedMore;
             case ReplyOutcome.Error:
-                return WireReply.Broken;
+                return WireReply.ProtocolError;
         }
         _isWithinReply = false;
         if (reply!.IsError)
@@ -105,6 +105,6 @@ internal sealed class RespWire : IWireProtocol
             return WireReply.Failed;
         }
         number = reply.Integer;
-        return reply.IsNull ? WireReply.Missing : WireReply.Done;
+        return reply.IsNull ? WireReply.KeyMissing : WireReply.Done;
     }
 }

@@ -8,11 +8,11 @@ internal enum WireReply
     Done,
 
     /// <summary>The request succeeded, but the key does not exist.</summary>
-    Missing,
+    KeyMissing,
 
     /// <summary>The server replied with an error.</summary>
     Failed,
 
     /// <summary>The input violates the protocol, so the connection is unusable.</summary>
-    Broken,
+    ProtocolError,
 }

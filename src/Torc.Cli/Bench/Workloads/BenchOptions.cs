@@ -61,7 +61,7 @@ internal sealed record BenchOptions
     internal int WaitReplicas { get; init; }
 
     /// <summary>WAIT follows each operation instead of each pipeline.</summary>
-    internal bool WaitEach { get; init; }
+    internal bool WaitAfterEachOperation { get; init; }
 
     internal string Password { get; init; } = "";
 
@@ -76,7 +76,7 @@ internal sealed record BenchOptions
 
     internal ulong Seed { get; init; } = 1;
 
-    internal bool Load { get; init; }
+    internal bool PreloadKeys { get; init; }
 
     /// <summary>Returns the options for preloading all keys, without a warm-up or a rate limit.</summary>
     internal BenchOptions ForLoading() => this with
@@ -86,7 +86,7 @@ internal sealed record BenchOptions
         Requests = Keys,
         WarmUpSeconds = 0,
         Rate = 0,
-        Load = false,
+        PreloadKeys = false,
     };
 
     internal BenchOptions Validate()

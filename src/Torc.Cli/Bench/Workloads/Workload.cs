@@ -38,13 +38,13 @@ internal sealed record Workload(string Name, string Description, KeyDistribution
 
     internal int ReadModifyWrites { get; init; }
 
-    internal bool IsLoad => Name == LoadName;
+    internal bool IsPreload => Name == LoadName;
 
     internal static Workload? Find(string name) =>
         Array.Find(Known, workload => string.Equals(workload.Name, name, StringComparison.OrdinalIgnoreCase));
 
     /// <summary>Maps a random number from 0 to 99 to an operation type.</summary>
-    internal Operation At(int percent)
+    internal Operation OperationAt(int percent)
     {
         if ((percent -= Reads) < 0)
             return Operation.Read;

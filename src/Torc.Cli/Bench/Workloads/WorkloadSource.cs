@@ -31,7 +31,7 @@ internal sealed class WorkloadSource
 
     internal WorkloadStep Next()
     {
-        Operation operation = _workload.At(_random.Below(100));
+        Operation operation = _workload.OperationAt(_random.Below(100));
         if (operation == Operation.Insert)
             return new WorkloadStep(operation, _keys.Reserve());
         long key = _chooser.Next(_random);

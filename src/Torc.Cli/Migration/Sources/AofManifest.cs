@@ -38,7 +38,7 @@ internal static class AofManifest
     }
 
     /// <summary>Returns the manifest of a file in an append-only directory, if other files have data too.</summary>
-    internal static string? FindListing(string path)
+    internal static string? FindManifestOfPart(string path)
     {
         // Redis names the files PREFIX.NUMBER.base.rdb, PREFIX.NUMBER.incr.aof and PREFIX.manifest.
         if (path.Split('.') is not [.. var prefix, _, "base" or "incr", "rdb" or "aof"])

@@ -10,7 +10,7 @@ internal sealed class FileSet(IReadOnlyList<FileSource> files, bool allowsPartia
 {
     private const string PartialAdvice = "or add --allow-partial to import only this part";
 
-    private string[]? _versions;
+    private string[]? _fingerprints;
 
     /// <summary>Whether a file that changes is a warning instead of an error.</summary>
     internal bool AllowsWrites { get; init; }
@@ -22,22 +22,22 @@ internal sealed class FileSet(IReadOnlyList<FileSource> files, bool allowsPartia
     public void Read(string step, Action<SourceRecord> onRecord, SpoolOptions? spool, CancellationToken cancelled)
     {
         var coverage = new SlotCoverage();
-        _versions ??= [.. files.Select(static file => file.ReadVersion())];
+        _fingerprints ??= [.. files.Select(static file => file.ReadFingerprint())];
         foreach (FileSource file in files)
         {
-            if (!allowsPartial && AofManifest.FindListing(file.Name) is { } manifest)
+            if (!allowsPartial && AofManifest.FindManifestOfPart(file.Name) is { } manifest)
             {
                 throw new MigrationException($"{file.Name} holds only a part of the data that {manifest} lists. Name "
                     + $"the directory or that manifest instead, {PartialAdvice}");
             }
             file.Read(step, OnRecord, spool, cancelled);
-            if (coverage.EndFile() is { } slot)
+            if (coverage.EndFileAndFindOverlap() is { } slot)
             {
                 throw new MigrationException($"{file.Name} and an earlier file both have keys in hash slot {slot}. "
                     + "Name one file for each primary of a Redis Cluster, and import other files one at a time");
             }
         }
-        RequireUnchanged(_versions, onRecord);
+        RequireUnchanged(_fingerprints, onRecord);
         if (!files.All(static file => file.IsText))
             CheckCoverage(coverage, onRecord);
 
@@ -50,9 +50,9 @@ internal sealed class FileSet(IReadOnlyList<FileSource> files, bool allowsPartia
         }
     }
 
-    private void RequireUnchanged(string[] versions, Action<SourceRecord> onRecord)
+    private void RequireUnchanged(string[] fingerprints, Action<SourceRecord> onRecord)
     {
-        if (files.Where((file, index) => file.ReadVersion() != versions[index]).FirstOrDefault() is not { } changed)
+        if (files.Where((file, index) => file.ReadFingerprint() != fingerprints[index]).FirstOrDefault() is not { } changed)
             return;
         string problem = $"{changed.Name} changed during the import, so Torc may lack the latest writes";
         if (!AllowsWrites)
@@ -62,7 +62,7 @@ internal sealed class FileSet(IReadOnlyList<FileSource> files, bool allowsPartia
 
     private void CheckCoverage(SlotCoverage coverage, Action<SourceRecord> onRecord)
     {
-        SlotCoverage.Verdict verdict = coverage.Judge();
+        SlotCoverage.Verdict verdict = coverage.Evaluate();
         if (verdict == SlotCoverage.Verdict.Complete)
             return;
         (int first, int last) = coverage.LongestGap;

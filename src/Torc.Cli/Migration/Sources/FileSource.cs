@@ -25,7 +25,7 @@ internal sealed class FileSource(string path, FileFormat? format) : IImportSourc
         Directory.Exists(path) || path.EndsWith(AofManifest.Extension, StringComparison.Ordinal);
 
     /// <summary>Returns a fingerprint of the files' sizes and modification times, for detecting changes.</summary>
-    internal string ReadVersion() => string.Join(' ', ListFiles().Select(static name => new FileInfo(name))
+    internal string ReadFingerprint() => string.Join(' ', ListFiles().Select(static name => new FileInfo(name))
         .Select(static file => file.Exists ? $"{file.Length}:{file.LastWriteTimeUtc.Ticks}" : ""));
 
     public void Read(string step, Action<SourceRecord> onRecord, SpoolOptions? spool, CancellationToken cancelled)
@@ -90,7 +90,7 @@ internal sealed class FileSource(string path, FileFormat? format) : IImportSourc
         if (bytesLeft != TransferMarkBytes || input.Take(TransferMarkBytes).ContainsAnyExcept(HexDigits))
         {
             throw new MigrationException($"{name}, offset {offset}: the snapshot is followed by "
-                + $"{RestoreText.Of(bytesLeft, "byte")} of something other than commands. If they hold no data, remove "
+                + $"{CountText.Of(bytesLeft, "byte")} of something other than commands. If they hold no data, remove "
                 + $"them with 'truncate -s {offset}' on a copy");
         }
     }

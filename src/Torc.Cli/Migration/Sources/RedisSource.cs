@@ -38,7 +38,7 @@ internal sealed class RedisSource : IImportSource
         _address = url.Address;
         _members = [_address];
         _spoolDirectory = spoolDirectory;
-        _access = (tls with { IsEnabled = tls.IsEnabled || url.UsesTls }).Open() with
+        _access = (tls with { IsEnabled = tls.IsEnabled || url.UsesTls }).LoadAccess() with
         {
             User = url.User,
             Password = url.Password.Length > 0
@@ -51,14 +51,14 @@ internal sealed class RedisSource : IImportSource
             TorcClusterId = Call(_address, "TORC.RESTORE", "TARGET")["cluster"]?.Integer;
         ReplicatesRelativeTtls = int.TryParse(server["redis_version"]?.Split('.')[0], out int version)
             && version < FirstVersionWithAbsoluteTtls;
-        Shares = (server["redis_mode"] ?? server["server_mode"]) switch
+        SlotsByPrimary = (server["redis_mode"] ?? server["server_mode"]) switch
         {
             "sentinel" => throw new MigrationException($"{_address} is a Sentinel. Use the address of the primary"),
-            "cluster" when TorcClusterId is null => [.. Primaries().Select(static primary => primary.Share)],
-            _ => [SlotShare.Everything],
+            "cluster" when TorcClusterId is null => [.. Primaries().Select(static primary => primary.OwnedSlots)],
+            _ => [PrimarySlots.Everything],
         };
         // An import must not resume after slots have moved, so the name depends on them.
-        Name = Shares[0].Slots is null ? $"{_address}" : $"{_address} (slot map {HashOfShares():x8})";
+        Name = SlotsByPrimary[0].Slots is null ? $"{_address}" : $"{_address} (slot map {HashOfSlotMap():x8})";
     }
 
     public string Name { get; }
@@ -68,7 +68,7 @@ internal sealed class RedisSource : IImportSource
     /// <summary>Null unless the source is itself a Torc cluster.</summary>
     internal long? TorcClusterId { get; }
 
-    internal SlotShare[] Shares { get; }
+    internal PrimarySlots[] SlotsByPrimary { get; }
 
     internal bool ReplicatesRelativeTtls { get; }
 
@@ -77,9 +77,9 @@ internal sealed class RedisSource : IImportSource
         using var status = new StatusLine();
         long records = 0;
         RequireStableCluster();
-        foreach (SlotShare share in Shares)
+        foreach (PrimarySlots primarySlots in SlotsByPrimary)
         {
-            using ReplicationLink link = Attach(share, cancelled);
+            using ReplicationLink link = ConnectAsReplica(primarySlots, cancelled);
             link.RequestSnapshot();
             link.ReadSnapshot(OnRecord, spool, snapshotsAtOnce: 1, cancelled);
         }
@@ -91,26 +91,26 @@ internal sealed class RedisSource : IImportSource
             onRecord(record);
             records += record is KeyRecord ? 1 : 0;
             if (status.IsDue)
-                status.Show(step, RestoreText.Of(records, "key"));
+                status.Show(step, CountText.Of(records, "key"));
         }
     }
 
-    internal ReplicationLink Attach(SlotShare share, CancellationToken cancelled) =>
-        new(AddressOf(share), _access, _spoolDirectory, cancelled);
+    internal ReplicationLink ConnectAsReplica(PrimarySlots primarySlots, CancellationToken cancelled) =>
+        new(AddressOf(primarySlots), _access, _spoolDirectory, cancelled);
 
     /// <summary>Opens a client connection to a primary, with limits that allow a DUMP of the largest value.</summary>
-    internal SocketChannel Connect(SlotShare share)
+    internal SocketChannel Connect(PrimarySlots primarySlots)
     {
         const int replyLimitMs = 60_000;
         var limits = new RespReplyLimits { BulkBytesMax = 1 << 30, ReplyBytesMax = 4L << 30 };
-        NodeConnection connection = NodeConnection.OpenExactly(AddressOf(share), _access, limits);
-        connection.WaitAtLeast(replyLimitMs);
+        NodeConnection connection = NodeConnection.OpenRedisPort(AddressOf(primarySlots), _access, limits);
+        connection.RaiseReplyTimeout(replyLimitMs);
         return new SocketChannel(connection.Socket);
     }
 
-    internal SourcePosition PositionOf(SlotShare share)
+    internal SourcePosition PositionOf(PrimarySlots primarySlots)
     {
-        HostAndPort primary = AddressOf(share);
+        HostAndPort primary = AddressOf(primarySlots);
         InfoFields info = Info(primary, "replication");
         if (!long.TryParse(info["master_repl_offset"], out long offset))
             throw new MigrationException("--follow requires Redis 2.8 or later");
@@ -118,13 +118,13 @@ internal sealed class RedisSource : IImportSource
         return new SourcePosition(id, offset, ReplicaCheck.HasLostPrimary(info));
     }
 
-    internal InfoFields ReplicationOf(SlotShare share) => Info(AddressOf(share), "replication");
+    internal InfoFields ReplicationInfoOf(PrimarySlots primarySlots) => Info(AddressOf(primarySlots), "replication");
 
-    internal WriteCounts CountWrites(SlotShare share) =>
-        new(Info(AddressOf(share), "all"), Volatile.Read(ref _snapshotsRead));
+    internal WriteCounts CountWrites(PrimarySlots primarySlots) =>
+        new(Info(AddressOf(primarySlots), "all"), Volatile.Read(ref _snapshotsRead));
 
     /// <summary>Counts the keys in all databases but one.</summary>
-    internal long CountKeysOutside(long database) => Shares.Select(share => Info(AddressOf(share), "keyspace"))
+    internal long CountKeysOutside(long database) => SlotsByPrimary.Select(primarySlots => Info(AddressOf(primarySlots), "keyspace"))
         .Sum(info => info.NamesStartingWith("db").Where(name => name != $"db{database}")
             .Sum(name => info.Number(name, "keys")));
 
@@ -134,12 +134,12 @@ internal sealed class RedisSource : IImportSource
     /// </summary>
     internal void RequireStableCluster()
     {
-        foreach (HostAndPort primary in Shares.Where(static share => share.Slots is not null).Select(AddressOf))
+        foreach (HostAndPort primary in SlotsByPrimary.Where(static primarySlots => primarySlots.Slots is not null).Select(AddressOf))
         {
             string nodes = CallIfAllowed(primary, "CLUSTER", "NODES");
             // CLUSTER NODES marks a migrating slot with "->-" and an importing slot with "-<-".
             if (nodes.Contains("->-", StringComparison.Ordinal) || nodes.Contains("-<-", StringComparison.Ordinal))
-                throw SlotShare.Resharded();
+                throw PrimarySlots.ReshardingError();
             if (new InfoFields(CallIfAllowed(primary, "CLUSTER", "INFO"))["cluster_state"] == "fail")
             {
                 throw new MigrationException($"{primary} reports that the Redis Cluster is down, so its keys may be "
@@ -148,12 +148,12 @@ internal sealed class RedisSource : IImportSource
         }
     }
 
-    private uint HashOfShares() => (uint)Enumerable.Range(0, Slots.Count).Aggregate(
-        0UL, (hash, slot) => StableHash.Combine(hash, (ulong)Array.FindIndex(Shares, share => share.Slots![slot])));
+    private uint HashOfSlotMap() => (uint)Enumerable.Range(0, Slots.Count).Aggregate(
+        0UL, (hash, slot) => StableHash.Combine(hash, (ulong)Array.FindIndex(SlotsByPrimary, primarySlots => primarySlots.Slots![slot])));
 
-    private HostAndPort AddressOf(SlotShare share) => share.Slots is null
+    private HostAndPort AddressOf(PrimarySlots primarySlots) => primarySlots.Slots is null
         ? _address
-        : Array.Find(Primaries(), primary => primary.Share.HasSameSlots(share))?.Address ?? throw SlotShare.Resharded();
+        : Array.Find(Primaries(), primary => primary.OwnedSlots.HasSameSlots(primarySlots))?.Address ?? throw PrimarySlots.ReshardingError();
 
     private Primary[] Primaries()
     {
@@ -193,7 +193,7 @@ internal sealed class RedisSource : IImportSource
                 for (int slot = (int)range.Items[0].Integer; slot <= range.Items[1].Integer; slot++)
                     slots[slot] = true;
             }
-            return new Primary(address, new SlotShare(Enumerable.Range(0, Slots.Count).First(slots.Get), slots));
+            return new Primary(address, new PrimarySlots(Enumerable.Range(0, Slots.Count).First(slots.Get), slots));
         }
     }
 
@@ -216,7 +216,7 @@ internal sealed class RedisSource : IImportSource
     {
         try
         {
-            using NodeConnection connection = NodeConnection.OpenExactly(server, _access);
+            using NodeConnection connection = NodeConnection.OpenRedisPort(server, _access);
             return connection.Call(command);
         }
         catch (OtherProtocolException error)
@@ -225,9 +225,9 @@ internal sealed class RedisSource : IImportSource
         }
         catch (RefusedException error)
         {
-            throw ReplicationLink.Refusal(server, error.Message);
+            throw ReplicationLink.ExceptionFor(server, error.Message);
         }
     }
 
-    private sealed record Primary(HostAndPort Address, SlotShare Share);
+    private sealed record Primary(HostAndPort Address, PrimarySlots OwnedSlots);
 }

@@ -26,7 +26,7 @@ internal sealed class ReplicaCheck
     internal ReplicaCheck(RedisSource source)
     {
         _source = source;
-        _start = [.. source.Shares.Select(source.ReplicationOf)];
+        _start = [.. source.SlotsByPrimary.Select(source.ReplicationInfoOf)];
         Array.ForEach(_start, RequireLink);
     }
 
@@ -42,9 +42,9 @@ internal sealed class ReplicaCheck
     /// <param name="throwIfStopped">Called on each poll, and throws to abort the wait.</param>
     internal void Run(StatusLine status, Action throwIfStopped)
     {
-        foreach ((SlotShare share, InfoFields start) in _source.Shares.Zip(_start))
+        foreach ((PrimarySlots slots, InfoFields start) in _source.SlotsByPrimary.Zip(_start))
         {
-            for (int waitedMs = 0; !HasHeardFromPrimary(share, start); waitedMs += PollMs)
+            for (int waitedMs = 0; !HasHeardFromPrimary(slots, start); waitedMs += PollMs)
             {
                 if (waitedMs >= SilenceSecondsMax * 1_000)
                     throw Stale($"has not heard from its primary for {SilenceSecondsMax} seconds");
@@ -64,9 +64,9 @@ internal sealed class ReplicaCheck
     private static MigrationException Stale(string cause) => new($"the source is a replica that {cause}, so it may "
         + "lack recent writes. Repair its replication, or import from the primary instead, with --flush");
 
-    private bool HasHeardFromPrimary(SlotShare share, InfoFields start)
+    private bool HasHeardFromPrimary(PrimarySlots slots, InfoFields start)
     {
-        InfoFields now = _source.ReplicationOf(share);
+        InfoFields now = _source.ReplicationInfoOf(slots);
         RequireLink(now);
         return now[OffsetField] is null || now[OffsetField] != start[OffsetField];
     }

@@ -50,7 +50,7 @@ internal sealed class ReplicationLink : IDisposable
     /// <summary>
     /// Converts an error reply to an exception, which is an <see cref="IOException"/> if a retry may succeed.
     /// </summary>
-    internal static Exception Refusal(HostAndPort server, string error) => error.Split(' ')[0] switch
+    internal static Exception ExceptionFor(HostAndPort server, string error) => error.Split(' ')[0] switch
     {
         "LOADING" or "BUSY" or "NOMASTERLINK" or "MASTERDOWN" => new IOException($"{server} says: {error}"),
         "NOAUTH" or "WRONGPASS" => new MigrationException($"{server} says: {error.TrimEnd('.')}. Put the password in "
@@ -81,23 +81,23 @@ internal sealed class ReplicationLink : IDisposable
             ["+CONTINUE"] => (replicationId, null),
             ["+CONTINUE", var id] => (id, null),
             ["+FULLRESYNC", var id, var start] when long.TryParse(start, out long at) => (id, at),
-            _ => throw Refusal(_address, reply[1..]),
+            _ => throw ExceptionFor(_address, reply[1..]),
         };
     }
 
     /// <summary>Returns the database that is selected after the snapshot.</summary>
     internal int ReadSnapshot(
-        Action<SourceRecord> onRecord, SpoolOptions? collections, int snapshotsAtOnce, CancellationToken cancelled)
+        Action<SourceRecord> onRecord, SpoolOptions? collectionSpool, int snapshotsAtOnce, CancellationToken cancelled)
     {
         string header = ReadReply();
         if (header[0] != '$')
-            throw Refusal(_address, header[1..]);
+            throw ExceptionFor(_address, header[1..]);
         var body = new SnapshotBody(Input, header);
-        using SnapshotSpool spool = SnapshotSpool.In(_spoolDirectory, snapshotsAtOnce, body.Next);
+        using SnapshotSpool spool = SnapshotSpool.CreateIn(_spoolDirectory, snapshotsAtOnce, body.Next);
         var snapshot = new SourceInput(spool);
-        int database = RdbSnapshot.Read(snapshot, $"the snapshot of {_address}", isFile: false, OnRecord, collections);
+        int database = RdbSnapshot.Read(snapshot, $"the snapshot of {_address}", isFile: false, OnRecord, collectionSpool);
         // Once the spool reports its end, its thread no longer reads from the connection.
-        return snapshot.Take((ulong)body.Mark.Length).SequenceEqual(body.Mark) && snapshot.Peek() < 0
+        return snapshot.Take((ulong)body.EofMark.Length).SequenceEqual(body.EofMark) && snapshot.Peek() < 0
             ? database
             : throw new IOException($"the snapshot of {_address} has the wrong length");
 
@@ -131,8 +131,8 @@ internal sealed class ReplicationLink : IDisposable
     /// </summary>
     private void Handshake()
     {
-        if (_access.Login is { } login && Call(login) is ['-', .. var error])
-            throw Refusal(_address, error);
+        if (_access.AuthCommand is { } login && Call(login) is ['-', .. var error])
+            throw ExceptionFor(_address, error);
         Call("REPLCONF", "capa", "eof", "capa", "psync2");
         Call("REPLCONF", "version", ValkeyVersion);
     }

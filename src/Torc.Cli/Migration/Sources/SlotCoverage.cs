@@ -49,7 +49,7 @@ internal sealed class SlotCoverage
     {
         switch (record)
         {
-            case OriginRecord origin:
+            case ClusterModeRecord origin:
                 _isCluster |= origin.IsClusterNode;
                 _isStandalone |= !origin.IsClusterNode;
                 break;
@@ -68,7 +68,7 @@ internal sealed class SlotCoverage
     }
 
     /// <summary>Returns a slot in which both this file and an earlier one have keys, if there is one.</summary>
-    internal int? EndFile()
+    internal int? EndFileAndFindOverlap()
     {
         int shared = Enumerable.Range(0, Slots.Count).FirstOrDefault(slot => _all[slot] && _current[slot], -1);
         _all.Or(_current);
@@ -77,7 +77,7 @@ internal sealed class SlotCoverage
         return shared < 0 ? null : shared;
     }
 
-    internal Verdict Judge()
+    internal Verdict Evaluate()
     {
         int[] gaps = [.. Gaps().Select(static gap => gap.Length)];
         if (gaps.Length == 0 || (_isStandalone && !_isCluster))

@@ -27,7 +27,7 @@ internal sealed class SnapshotBody
     }
 
     /// <summary>The bytes that <see cref="Next"/> returns after the RDB data.</summary>
-    internal ReadOnlySpan<byte> Mark => _mark;
+    internal ReadOnlySpan<byte> EofMark => _mark;
 
     /// <summary>Waits for more bytes, which are valid until the next call. Returns none at the end.</summary>
     internal ReadOnlySpan<byte> Next()
@@ -37,7 +37,7 @@ internal sealed class SnapshotBody
         ReadOnlySpan<byte> piece = _input.TakeAvailable(_bytesLeft);
         _bytesLeft -= piece.Length;
         _tail = [.. Last(_tail, _mark.Length - piece.Length), .. Last(piece, _mark.Length)];
-        if (_mark.Length > 0 && Mark.SequenceEqual(_tail))
+        if (_mark.Length > 0 && EofMark.SequenceEqual(_tail))
             _bytesLeft = 0;
         return piece;
     }

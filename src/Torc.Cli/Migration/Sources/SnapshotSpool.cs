@@ -61,7 +61,7 @@ internal sealed class SnapshotSpool : Stream
     /// <summary>
     /// Uses an unlinked file, which no crash leaves behind. The spools that exist at once share half of the free space.
     /// </summary>
-    internal static SnapshotSpool In(string directory, int spoolsAtOnce, Func<ReadOnlySpan<byte>> receive)
+    internal static SnapshotSpool CreateIn(string directory, int spoolsAtOnce, Func<ReadOnlySpan<byte>> receive)
     {
         try
         {

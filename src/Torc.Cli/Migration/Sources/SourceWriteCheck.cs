@@ -16,7 +16,7 @@ internal sealed class SourceWriteCheck
 
     /// <summary>Records the baseline, so that any later write is detected.</summary>
     internal SourceWriteCheck(RedisSource source, bool allowsWrites)
-        : this([.. source.Shares.Select(share => new Func<WriteCounts>(() => source.CountWrites(share)))], allowsWrites)
+        : this([.. source.SlotsByPrimary.Select(slots => new Func<WriteCounts>(() => source.CountWrites(slots)))], allowsWrites)
     {
     }
 

@@ -42,7 +42,7 @@ internal sealed class CheckpointWriter(IRetryingChannel cluster, int firstSlot, 
 
     internal void Store(Checkpoint checkpoint)
     {
-        cluster.Require(0, "SET", _key, checkpoint);
+        cluster.CallOrThrow(0, "SET", _key, checkpoint);
         Stored = checkpoint;
     }
 
@@ -52,13 +52,13 @@ internal sealed class CheckpointWriter(IRetryingChannel cluster, int firstSlot, 
     /// <summary>
     /// Runs a flush or SWAPDB, which would delete or move the checkpoint key, and then stores an invalid checkpoint.
     /// </summary>
-    internal void RunWithoutKey(Action change)
+    internal void RunFlushOrSwap(Action change)
     {
-        OpenImport.Record(cluster, ImportPhase.Flushing, Stored.Source);
-        cluster.Require(0, "DEL", _key);
+        UnfinishedImport.Record(cluster, ImportPhase.Flushing, Stored.Source);
+        cluster.CallOrThrow(0, "DEL", _key);
         change();
         Invalidate();
-        OpenImport.Record(cluster, ImportPhase.Replaying, Stored.Source);
+        UnfinishedImport.Record(cluster, ImportPhase.Replaying, Stored.Source);
     }
 
     /// <summary>
@@ -98,7 +98,7 @@ internal sealed class CheckpointWriter(IRetryingChannel cluster, int firstSlot, 
     /// </summary>
     private CommitResult TryCommit(CommandBatch transaction, List<int> queued, Checkpoint next)
     {
-        using CommandBatch watch = CommandBatch.In(0).Add("UNWATCH").Add("WATCH", _key).Add("GET", _key);
+        using CommandBatch watch = CommandBatch.InDatabase(0).Add("UNWATCH").Add("WATCH", _key).Add("GET", _key);
         RespValue[] replies = cluster.CallOnce(watch);
         if (Array.Find(replies, static reply => reply.IsError) is { } error)
             throw new MigrationException($"the cluster refuses to watch {_key}: {error.Text}");

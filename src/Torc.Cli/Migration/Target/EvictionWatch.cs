@@ -32,7 +32,7 @@ internal sealed class EvictionWatch(TargetCluster target) : IDisposable
     internal long Evicted => _counts.Evicted;
 
     /// <summary>Whether some evictions may have gone uncounted. Valid after <see cref="Refresh"/>.</summary>
-    internal bool IsUncertain => _mayEvict && _hasMissedSome;
+    internal bool MayHaveMissedEvictions => _mayEvict && _hasMissedSome;
 
     /// <param name="resumes">Whether an earlier process has written some of the keys.</param>
     internal void Start(bool resumes)
@@ -48,7 +48,7 @@ internal sealed class EvictionWatch(TargetCluster target) : IDisposable
     }
 
     /// <summary>Waits until the nodes have reacted to the last writes, and then calls <see cref="Refresh"/>.</summary>
-    internal void Settle()
+    internal void WaitAndRefresh()
     {
         if (_mayEvict && Evicted == 0)
             Thread.Sleep(PollMs);
@@ -78,7 +78,7 @@ internal sealed class EvictionWatch(TargetCluster target) : IDisposable
         }
     }
 
-    internal string Describe() => $"the cluster evicted {RestoreText.Of(Evicted, "key")} during the import";
+    internal string Describe() => $"the cluster evicted {CountText.Of(Evicted, "key")} during the import";
 
     public void Dispose() => _isDisposed = true;
 

@@ -46,12 +46,12 @@ internal sealed class KeyLoader(TargetCluster cluster) : IDisposable
     private static void Load(
         TargetCluster cluster, FailoverChannel channel, int database, IReadOnlyList<SavedValue> all)
     {
-        foreach (SavedValue value in all.Where(cluster.Limits.IsSentAsTrees))
+        foreach (SavedValue value in all.Where(cluster.Limits.NeedsPagedUpload))
             new PagedUpload(channel.Call, database, value).Run();
-        SavedValue[] values = [.. all.Where(value => !cluster.Limits.IsSentAsTrees(value))];
-        using var batch = CommandBatch.In(database);
+        SavedValue[] values = [.. all.Where(value => !cluster.Limits.NeedsPagedUpload(value))];
+        using var batch = CommandBatch.InDatabase(database);
         foreach (SavedValue value in values)
-            LoadCommand.Write(batch.Next(), value, cluster.ArgumentBytes);
+            LoadCommand.Write(batch.BeginCommand(), value, cluster.ArgumentBytesMax);
         RespValue[] replies = channel.Call(batch);
         if (Array.FindIndex(replies, static reply => reply.IsError) is >= 0 and int failed)
         {

@@ -36,7 +36,7 @@ internal sealed class TargetCluster
         if (IntegerField("level") < ClusterLevel.Redis8 || _info["addresses"] is not { } members)
             throw new MigrationException($"this needs cluster level {ClusterLevel.Redis8}. Upgrade all nodes first");
         Addresses = [.. AddressesOf(members).Where(static member => member.Port > 0).Prepend(node.Address).Distinct()];
-        ArgumentBytes = IntegerField("argument-bytes");
+        ArgumentBytesMax = IntegerField("argument-bytes");
         Limits = ValueLimits.Of(_info);
     }
 
@@ -47,7 +47,7 @@ internal sealed class TargetCluster
     /// </summary>
     internal HostAndPort[] Addresses { get; }
 
-    internal int ArgumentBytes { get; }
+    internal int ArgumentBytesMax { get; }
 
     internal ValueLimits Limits { get; }
 
@@ -58,7 +58,7 @@ internal sealed class TargetCluster
         try
         {
             node.Call("TORC.CONSISTENCY", "READ", "QUORUM", "WRITE", "QUORUM");
-            node.WaitAtLeast(ReplyLimitMs);
+            node.RaiseReplyTimeout(ReplyLimitMs);
             return new SocketChannel(node.Socket);
         }
         catch
@@ -74,7 +74,7 @@ internal sealed class TargetCluster
     /// </summary>
     internal NodeConnection Open(HostAndPort address, int timeoutMs)
     {
-        NodeConnection node = NodeConnection.OpenExactly(address, _access with { TimeoutMs = timeoutMs });
+        NodeConnection node = NodeConnection.OpenRedisPort(address, _access with { TimeoutMs = timeoutMs });
         try
         {
             return node.Call("TORC.RESTORE", "TARGET")["cluster"]?.Integer == Id
@@ -108,7 +108,7 @@ internal sealed class TargetCluster
     private RespValue Describe(string[] commands)
     {
         using var cluster = new FailoverChannel(this);
-        return cluster.Require(0, ["TORC.RESTORE", "TARGET", .. commands]);
+        return cluster.CallOrThrow(0, ["TORC.RESTORE", "TARGET", .. commands]);
     }
 
     private int IntegerField(string name) => (int)_info[name]!.Integer;

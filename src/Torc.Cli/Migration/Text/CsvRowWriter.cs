@@ -53,12 +53,12 @@ internal sealed partial class CsvRowWriter : IExportWriter
 
     public void Dispose() => _csv.Dispose();
 
-    private static string? Escape(string? cell) => cell is not null && Convertible().IsMatch(cell) ? "'" + cell : cell;
+    private static string? Escape(string? cell) => cell is not null && ConvertedBySpreadsheet().IsMatch(cell) ? "'" + cell : cell;
 
     [GeneratedRegex(
         @"^([^\p{L}{\[]|(true|false)\s*$|(jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]*[ ./-]*\d)",
         RegexOptions.IgnoreCase)]
-    private static partial Regex Convertible();
+    private static partial Regex ConvertedBySpreadsheet();
 
     private void WriteRow(string?[] cells)
     {

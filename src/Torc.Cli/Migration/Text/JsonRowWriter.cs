@@ -14,7 +14,7 @@ internal sealed class JsonRowWriter(Stream output) : IExportWriter
     public void WriteKey(int database, SavedValue value)
     {
         _line.Clear();
-        using (var json = new Utf8JsonWriter(_line, TextValue.Unescaped))
+        using (var json = new Utf8JsonWriter(_line, TextValue.RelaxedJsonOptions))
         {
             json.WriteStartObject();
             foreach ((string name, string? text) in TextRow.Names.Zip(TextRow.Of(database, value).Fields))

@@ -20,7 +20,7 @@ internal static class TextValue
     /// <summary>The JSON writer refuses much longer strings.</summary>
     internal const int BytesMax = 100 << 20;
 
-    internal static readonly JsonWriterOptions Unescaped =
+    internal static readonly JsonWriterOptions RelaxedJsonOptions =
         new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     private static readonly RowKind[] Kinds =
@@ -52,7 +52,7 @@ internal static class TextValue
         if (!Kinds.Contains(kind) || value.Head.HasFieldExpiries(value.Bytes))
             return null;
         using var text = new ByteWriter();
-        using var json = new Utf8JsonWriter(text, Unescaped);
+        using var json = new Utf8JsonWriter(text, RelaxedJsonOptions);
         if (IsObject(kind))
             json.WriteStartObject();
         else

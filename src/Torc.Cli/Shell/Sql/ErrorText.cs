@@ -17,7 +17,7 @@ internal static partial class ErrorText
     /// <param name="linePrefix">
     /// The text before the line number, such as a file name, or null to omit the line number.
     /// </param>
-    internal static string Of(string error, TypedStatement statement, string? linePrefix, int columns)
+    internal static string Of(string error, InputStatement statement, string? linePrefix, int columns)
     {
         Match parts = Parts().Match(error);
         string message = parts.Success ? $"{parts.Groups["message"]} (SQLSTATE {parts.Groups["code"]})" : error;

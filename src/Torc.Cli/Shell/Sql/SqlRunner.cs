@@ -38,7 +38,7 @@ internal sealed class SqlRunner(SqlClient client, ReplyStyle style, TextWriter o
     /// <param name="path">The script's path for error messages, or null if it does not come from a file.</param>
     internal int RunScript(TextReader script, string? path)
     {
-        foreach (TypedStatement statement in StatementLines.Of(script))
+        foreach (InputStatement statement in StatementLines.Of(script))
         {
             string linePrefix = path is null ? "line " : $"{path}:";
             StatementEnd end;
@@ -66,11 +66,11 @@ internal sealed class SqlRunner(SqlClient client, ReplyStyle style, TextWriter o
     /// <param name="linePrefix">
     /// The text before the line number in an error message, or null to omit the line number.
     /// </param>
-    internal StatementEnd Run(TypedStatement statement, string? linePrefix)
+    internal StatementEnd Run(InputStatement statement, string? linePrefix)
     {
         if (!statement.Text.StartsWith('\\'))
             return Show(client.Run(statement.Text), statement, linePrefix);
-        var command = new TypedStatement("", statement.Line);
+        var command = new InputStatement("", statement.Line);
         switch (statement.Text.TrimEnd(';').Split(' ', 2, StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
         {
             case ["\\q"]:
@@ -97,7 +97,7 @@ internal sealed class SqlRunner(SqlClient client, ReplyStyle style, TextWriter o
     /// Lists a table's columns. A key prefix without an index can be queried as a table but is not in the catalog, so
     /// its columns are taken from an empty query.
     /// </summary>
-    private StatementEnd Describe(string table, TypedStatement command, string? linePrefix)
+    private StatementEnd Describe(string table, InputStatement command, string? linePrefix)
     {
         RespValue reply = client.Run(Columns, table);
         if (reply["rows"] is not { Items.Count: 0 })
@@ -110,7 +110,7 @@ internal sealed class SqlRunner(SqlClient client, ReplyStyle style, TextWriter o
         return StatementEnd.Done;
     }
 
-    private StatementEnd Show(RespValue reply, TypedStatement statement, string? linePrefix)
+    private StatementEnd Show(RespValue reply, InputStatement statement, string? linePrefix)
     {
         if (reply.IsError)
         {

@@ -40,7 +40,7 @@ internal sealed class SqlShell(SqlClient client, SqlRunner runner, ITerminal ter
             return false;
         _keepsLineBreaks |= _lines.IsInQuotes || line.Contains("--", StringComparison.Ordinal) || line.TrimStart().StartsWith('\\');
         _typed.Add(line);
-        List<TypedStatement> statements = _lines.Add(line + "\n");
+        List<InputStatement> statements = _lines.Add(line + "\n");
         if (_lines.IsEmpty)
             AddToHistory();
         return statements.Select(Execute).FirstOrDefault(static end => end != StatementEnd.Done) != StatementEnd.Quit;
@@ -58,7 +58,7 @@ internal sealed class SqlShell(SqlClient client, SqlRunner runner, ITerminal ter
         _keepsLineBreaks = false;
     }
 
-    private StatementEnd Execute(TypedStatement statement)
+    private StatementEnd Execute(InputStatement statement)
     {
         try
         {

@@ -21,7 +21,7 @@ internal sealed class SavedChunks(SavedLog[] logs, byte keyspace, ushort partiti
     private RecordKey KeyOf(ChunkId chunk) => ChunkOwner.KeyOf(chunk, new RecordKey(keyspace, partition, key));
 
     /// <summary>Tree nodes are named like chunks, but are stored in their own internal keyspace.</summary>
-    private RecordKey NodeKeyOf(ChunkId node) => new(KeyspaceSettings.NodesId, partition, KeyOf(node).Key);
+    private RecordKey NodeKeyOf(ChunkId node) => new(KeyspaceSettings.TreeNodesId, partition, KeyOf(node).Key);
 
     private byte[]? Find(in RecordKey name)
     {

@@ -21,7 +21,7 @@ public sealed class SavedCluster(ClusterMap map, IReadOnlyList<SavedLog> logs) :
     /// <summary>
     /// A paged (disk-backed) value up to this length is returned in one piece. A longer value is read on demand.
     /// </summary>
-    public int FlatBytesMax { get; set; } = 4 << 20;
+    public int InMemoryBytesMax { get; set; } = 4 << 20;
 
     public IReadOnlyList<SavedLog> Logs => logs;
 
@@ -54,14 +54,14 @@ public sealed class SavedCluster(ClusterMap map, IReadOnlyList<SavedLog> logs) :
         if (_last?.Number != partition)
             _last = (partition, new SavedPartition(
                 map, logs, (ushort)partition, _unapplied[(ushort)partition], OnLost));
-        return _last.Value.Rows.Values(map.StorageIds.StorageIdOf(keyspace), FlatBytesMax);
+        return _last.Value.Rows.Values(map.StorageIds.StorageIdOf(keyspace), InMemoryBytesMax);
     }
 
     /// <summary>Returns whether the key, or every one of its hash fields, has expired by the given time.</summary>
     public static bool HasExpired(SavedValue value, long wallMs) =>
         value.Head.EarliestExpiryMs(value.Bytes) <= wallMs
             && ((value.Head.ExpiryMs != 0 && value.Head.ExpiryMs <= wallMs)
-            || !ElementReader.HasLive(value.Bytes, wallMs));
+            || !ElementReader.HasLiveField(value.Bytes, wallMs));
 
     public void Dispose()
     {

@@ -22,7 +22,7 @@ internal static class SavedCommits
     {
         ILookup<BatchId, UnappliedWrite> prepared = (
             from log in logs
-            from part in log.Prepared
+            from part in log.PreparedBatches
             from key in part.Keys
             where key.IsWrite
             select (part.Batch, Write: new UnappliedWrite(log, key)))
@@ -32,7 +32,7 @@ internal static class SavedCommits
         return prepared
             .Where(batch => IsCommitted(batch.Key, map, proposals) || batch.Any(write => IsApplied(write.Key, logs)))
             .SelectMany(static batch => batch)
-            .Concat(logs.SelectMany(static log => log.Unwritten.Select(key => new UnappliedWrite(log, key))))
+            .Concat(logs.SelectMany(static log => log.InterruptedWrites.Select(key => new UnappliedWrite(log, key))))
             .ToLookup(static write => write.Key.Partition);
     }
 
@@ -41,10 +41,10 @@ internal static class SavedCommits
         ulong?[] accepted = Array.ConvertAll(proposals, log => log.Of(batch));
         // Null means that compaction may have removed a replica's proposal. If that is true of a majority, they may
         // have chosen an abort that no log shows any more.
-        return 2 * accepted.Count(static proposal => proposal is null) <= map.ReplicasOf(batch.Home).Length
+        return 2 * accepted.Count(static proposal => proposal is null) <= map.ReplicasOf(batch.RecordPartition).Length
             && Proposals.Commits(accepted.Max() ?? 0);
     }
 
     private static bool IsApplied(BatchKey key, IReadOnlyList<SavedLog> logs) =>
-        logs.Any(log => log.IsFor(key.Partition) && log.Find(key.RecordKey)?.Version == key.Entry.Stamp);
+        logs.Any(log => log.CoversPartition(key.Partition) && log.Find(key.RecordKey)?.Version == key.Entry.Stamp);
 }

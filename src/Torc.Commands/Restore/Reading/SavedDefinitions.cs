@@ -20,10 +20,10 @@ public sealed class SavedDefinitions(SavedCluster cluster)
     /// <summary>The search indexes with their synonyms and aliases. SQL tables are indexes too.</summary>
     public IReadOnlyList<Definition> Indexes => field ??= ReadIndexes();
 
-    public IReadOnlyList<Definition> Libraries => field ??= ReadSources(ScriptStore.Functions.ToArray(), Words("FUNCTION LOAD REPLACE"));
+    public IReadOnlyList<Definition> Libraries => field ??= ReadSources(ScriptStore.FunctionsKey.ToArray(), Words("FUNCTION LOAD REPLACE"));
 
     /// <summary>The scripts that were stored with SCRIPT LOAD.</summary>
-    public IReadOnlyList<Definition> Scripts => field ??= ReadSources(ScriptStore.Scripts.ToArray(), Words("SCRIPT LOAD"));
+    public IReadOnlyList<Definition> Scripts => field ??= ReadSources(ScriptStore.ScriptsKey.ToArray(), Words("SCRIPT LOAD"));
 
     /// <summary>The names of the users that have rate limits.</summary>
     public IReadOnlyList<string> LimitedUsers => [.. Users.Where(static user => !user.Limits.IsNone).Select(NameOf)];
@@ -48,16 +48,16 @@ public sealed class SavedDefinitions(SavedCluster cluster)
     /// </summary>
     public IReadOnlyList<Definition> UsersFor(int targetLevel) => [.. Users.Select(user => DefinitionOf(user, targetLevel))];
 
-    private static byte[][] Words(string text) => [.. text.Split(' ').Select(Names.Bytes)];
+    private static byte[][] Words(string text) => [.. text.Split(' ').Select(AclStrings.Bytes)];
 
-    private static string NameOf(User user) => Encoding.UTF8.GetString(Names.Bytes(user.Name));
+    private static string NameOf(User user) => Encoding.UTF8.GetString(AclStrings.Bytes(user.Name));
 
     private static Definition DefinitionOf(User user, int targetLevel)
     {
         string reset = $"ACL SETUSER {user.Name} off resetpass resetkeys resetchannels -@all clearselectors";
         if (targetLevel >= ClusterLevel.RateLimits)
             reset += " " + RateLimits.ResetRules;
-        return new(NameOf(user), [[.. Words(reset), .. Words(user.Line)[2..]]]);
+        return new(NameOf(user), [[.. Words(reset), .. Words(user.AclLine)[2..]]]);
     }
 
     private Definition[] ReadIndexes()

@@ -18,6 +18,6 @@ public sealed class SavedFeeds(SavedCluster cluster)
         let key = FeedKeys.StreamKey(feed, index)
         from value in cluster.Values(feed.Database, cluster.Map.PartitionOf(Slots.Of(key)))
         where value.Head.Kind == RowKind.Stream && value.Key.AsSpan().SequenceEqual(key)
-        from name in StreamGroups.NamesIn(value.Bytes, value.Trees?.Pieces() ?? [])
+        from name in StreamGroups.NamesIn(value.Bytes, value.PagedContent?.Pieces() ?? [])
         select (key, name);
 }

@@ -62,13 +62,13 @@ public sealed class SavedLog : IDisposable
         _gcWatermarks = GcWatermarks.Open(_store, Files, new HybridClock(default),
             SyncState.Open(_store, Files, options.Durability, partitions, report, incarnation: 0));
         // The turn log records the transactions that ran on a single shard.
-        Unwritten = TurnLog.ReadUnwritten(_store, Files, _gcWatermarks);
+        InterruptedWrites = TurnLog.ReadUnwritten(_store, Files, _gcWatermarks);
         foreach ((_, PrepareMessage? part) in PreparedLog.Read(_store, Files))
         {
             if (part is null)
                 RecordDamage(new Damage("", 0, "a prepared transaction cannot be read"));
             else
-                Prepared.Add(part);
+                PreparedBatches.Add(part);
         }
     }
 
@@ -76,12 +76,12 @@ public sealed class SavedLog : IDisposable
     internal PastLog Files { get; }
 
     /// <summary>This shard's share of each write batch that is prepared but unresolved at the end of the log.</summary>
-    internal List<PrepareMessage> Prepared { get; } = [];
+    internal List<PrepareMessage> PreparedBatches { get; } = [];
 
     /// <summary>
     /// The remaining writes of a single-shard transaction, if the log ends in the middle of its rows.
     /// </summary>
-    internal IReadOnlyList<BatchKey> Unwritten { get; } = [];
+    internal IReadOnlyList<BatchKey> InterruptedWrites { get; } = [];
 
     public SavedShard Shard { get; }
 
@@ -93,7 +93,7 @@ public sealed class SavedLog : IDisposable
     /// <summary>
     /// Returns whether the partition maps to this shard. The node is not necessarily one of its replicas.
     /// </summary>
-    internal bool IsFor(int partition) => partition % Shard.Shards == Shard.Shard;
+    internal bool CoversPartition(int partition) => partition % Shard.Shards == Shard.Shard;
 
     /// <summary>
     /// Returns the partition's GC watermark, or 0 if it is unknown. A write at or below this timestamp that this

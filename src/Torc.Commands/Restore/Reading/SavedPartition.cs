@@ -47,7 +47,7 @@ internal sealed class SavedPartition
         Action<byte, byte[]> onLost)
     {
         (_partition, _onLost) = (partition, onLost);
-        _logs = [.. logs.Where(log => log.IsFor(partition))];
+        _logs = [.. logs.Where(log => log.CoversPartition(partition))];
         _replicas = Array.FindAll(_logs, log => map.IsReplica(partition, log.Shard.Node));
         foreach (SavedLog log in _logs)
         {
@@ -69,8 +69,8 @@ internal sealed class SavedPartition
 
     /// <summary>Enumerates the keys that have a value, including expired keys.</summary>
     /// <param name="keyspace">The storage keyspace, which differs from the database number after SWAPDB.</param>
-    /// <param name="flatBytesMax">See <see cref="SavedCluster.FlatBytesMax"/>.</param>
-    public IEnumerable<SavedValue> Values(byte keyspace, int flatBytesMax)
+    /// <param name="inMemoryBytesMax">See <see cref="SavedCluster.InMemoryBytesMax"/>.</param>
+    public IEnumerable<SavedValue> Values(byte keyspace, int inMemoryBytesMax)
     {
         SavedRow flushWatermark = FlushWatermarkOf(keyspace);
         List<IEnumerator<SourceRow>> sources =
@@ -89,7 +89,7 @@ internal sealed class SavedPartition
                 byte[] key = rows[0].Key;
                 List<SourceRow> keyRows = rows.FindAll(row => row.Key.AsSpan().SequenceEqual(key));
                 rows.RemoveAll(row => row.Key.AsSpan().SequenceEqual(key));
-                if (ValueOf(keyspace, key, keyRows, flushWatermark, flatBytesMax) is { } value)
+                if (ValueOf(keyspace, key, keyRows, flushWatermark, inMemoryBytesMax) is { } value)
                     yield return value;
             }
         }
@@ -157,7 +157,7 @@ internal sealed class SavedPartition
         RowView before = stored.View();
         BatchEntry full = entry;
         // The entry may be a patch. To patch a chunked value, its chunks must be loaded first.
-        if (!entry.IsFor(before) || before.Large?.Manifest is not { Trees: null })
+        if (!entry.IsPatchFor(before) || before.Large?.Manifest is not { Trees: null })
             full = entry.WithFullRow(before);
         else if (Load(entry.Keyspace, entry.Key, before) is { } value)
             full = entry.AppliedTo(value);
@@ -184,13 +184,13 @@ internal sealed class SavedPartition
     /// Merges a key's rows and reads its value. Replicas may have chunked the same row differently, so if chunks of the
     /// newest row are missing, the next row is tried.
     /// </summary>
-    private SavedValue? ValueOf(byte keyspace, byte[] key, List<SourceRow> rows, SavedRow flushWatermark, int flatBytesMax)
+    private SavedValue? ValueOf(byte keyspace, byte[] key, List<SourceRow> rows, SavedRow flushWatermark, int inMemoryBytesMax)
     {
         for (Version unreadable = Version.None; ;)
         {
             SavedRow merged = Merge(keyspace, rows, flushWatermark);
             RowView row = merged.View();
-            SavedValue? value = row.IsLive(0) ? Read(keyspace, key, row, flatBytesMax) : null;
+            SavedValue? value = row.IsLive(0) ? Read(keyspace, key, row, inMemoryBytesMax) : null;
             if (value is null && row.IsChunked && rows.RemoveAll(candidate => candidate.Row.Bytes == merged.Bytes) > 0)
             {
                 unreadable = Version.Max(unreadable, merged.Version);
@@ -206,21 +206,21 @@ internal sealed class SavedPartition
     /// Reads a row's value, or returns null if chunks are missing. A value that is returned in one piece loses the flag
     /// that marks it as sorted for disk storage (<see cref="NameOrder"/>), because older nodes cannot read that flag.
     /// </summary>
-    private SavedValue? Read(byte keyspace, byte[] key, in RowView row, int flatBytesMax)
+    private SavedValue? Read(byte keyspace, byte[] key, in RowView row, int inMemoryBytesMax)
     {
         byte[]? bytes;
         if (row.Large is LargeRow { IsPaged: true } paged)
         {
             SavedTrees? trees = SavedTrees.Open(paged, new SavedChunks(_logs, keyspace, _partition, key));
-            if (trees is not null && paged.Header.Length + paged.ContentLength > flatBytesMax)
-                return new SavedValue(key, ValueHead.Of(row), paged.Header.ToArray()) { Trees = trees };
+            if (trees is not null && paged.Header.Length + paged.ContentLength > inMemoryBytesMax)
+                return new SavedValue(key, ValueHead.Of(row), paged.Header.ToArray()) { PagedContent = trees };
             bytes = trees?.Flatten();
         }
         else
         {
             bytes = row.IsChunked ? Load(keyspace, key, row) : ValueHead.ValueOf(row).ToArray();
         }
-        if (NameOrder.IsFlagged(row.Kind, bytes))
+        if (NameOrder.IsOrderedByName(row.Kind, bytes))
             bytes = NameOrder.WithoutFlag(row.Kind, bytes).ToArray();
         return bytes is null ? null : new SavedValue(key, ValueHead.Of(row), bytes);
     }

@@ -16,10 +16,10 @@ internal sealed class SavedProposals : IInspectionVisitor
 
     public SavedProposals(SavedLog log, IEnumerable<BatchId> batches)
     {
-        foreach (BatchId batch in batches.Where(batch => log.IsFor(batch.Home)))
+        foreach (BatchId batch in batches.Where(batch => log.CoversPartition(batch.RecordPartition)))
         {
             byte[] name = CommitRecords.AcceptedNameOf(batch);
-            SavedRow? row = log.Find(new RecordKey(KeyspaceSettings.SystemId, batch.Home, name));
+            SavedRow? row = log.Find(new RecordKey(KeyspaceSettings.SystemId, batch.RecordPartition, name));
             _accepted[batch] = ProposalIn(row?.Version ?? Version.None, batch);
             if (_accepted[batch] is null)
                 _reused.Add((batch, name));

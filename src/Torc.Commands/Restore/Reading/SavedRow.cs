@@ -8,9 +8,9 @@ namespace Torc.Commands.Restore.Reading;
 public sealed record SavedValue(byte[] Key, ValueHead Head, byte[] Bytes)
 {
     /// <summary>The content of a value that is not in memory. <see cref="Bytes"/> then has only its header.</summary>
-    public IPagedContent? Trees { get; init; }
+    public IPagedContent? PagedContent { get; init; }
 
-    public long Length => Bytes.Length + (Trees?.ContentLength ?? 0);
+    public long Length => Bytes.Length + (PagedContent?.ContentLength ?? 0);
 }
 
 /// <summary>

@@ -38,13 +38,13 @@ public sealed class SavedTrees : IPagedContent, INodeSource
             Memory<byte> piece = buffer.AsMemory(0, (int)Math.Min(buffer.Length, ContentLength - offset));
             try
             {
-                _row.CopyText(offset, piece.Span);
+                _row.CopyContent(offset, piece.Span);
             }
             catch (PageFaultException)
             {
                 throw Unreadable();
             }
-            _cache.EndTurn(CacheBytes);
+            _cache.EvictDownTo(CacheBytes);
             yield return piece;
         }
     }
@@ -88,10 +88,10 @@ public sealed class SavedTrees : IPagedContent, INodeSource
 
     private bool TryReplay()
     {
-        _cache.EndTurn(CacheBytes);
+        _cache.EvictDownTo(CacheBytes);
         try
         {
-            for (_row.Open(_cache, this); !_row.IsLoaded; _cache.EndTurn(CacheBytes))
+            for (_row.Open(_cache, this); !_row.IsLoaded; _cache.EvictDownTo(CacheBytes))
             {
                 if (_row.StepReplay() != ReplayStep.NeedsChunk)
                     continue;
@@ -101,7 +101,7 @@ public sealed class SavedTrees : IPagedContent, INodeSource
                 _row.Replay.AddBytes(bytes.AsSpan(offset));
             }
             INodeSequence changed = _row.Replay!.Freeze(_row.Manifest!).Nodes;
-            for (; changed.MoveNext(); _cache.EndTurn(CacheBytes))
+            for (; changed.MoveNext(); _cache.EvictDownTo(CacheBytes))
                 _changed[changed.Id] = changed.Bytes.ToArray();
             _roots = changed.Roots;
             return true;

@@ -97,7 +97,7 @@ internal sealed record IndexCatalog(ImmutableSortedDictionary<string, IndexEntry
         }
         for (int left = from.ReadUInt16(); left > 0; left--)
             catalog = catalog with { Aliases = catalog.Aliases.SetItem(Encoding.UTF8.GetString(from.ReadBlob()), from.ReadUInt64()) };
-        Check.That(from.Complete);
+        Check.That(from.IsFullyRead);
         return catalog;
     }
 }

@@ -27,26 +27,26 @@ internal delegate bool IndexQueryParser(
 /// Runs a search request on one shard's part of an index. The task identifies the index by its revision.
 /// </summary>
 /// <param name="parse">Parses the request.</param>
-/// <param name="hasQuery">
+/// <param name="filtersDocuments">
 /// Whether the result depends only on the documents that match a query, rather than on all documents.
 /// </param>
-internal sealed class IndexJob(IndexQueryParser parse, bool hasQuery) : ShardJob, IDocumentSource
+internal sealed class IndexJob(IndexQueryParser parse, bool filtersDocuments) : ShardJob, IDocumentSource
 {
     private const string ChangedError = "UNAVAILABLE the index is being changed";
-    private const string FewerFields = "ask for fewer fields with RETURN or LOAD, use NOCONTENT";
+    private const string FewerFieldsAdvice = "ask for fewer fields with RETURN or LOAD, use NOCONTENT";
 
     private ShardIndex? _index;
     private IndexQuery _query = null!;
-    private QueryRun? _digested;
+    private QueryRun? _runWithDigests;
     private int _resets;
     private bool _hasBegun;
     private PendingIoWait _waitsFor;
     private ulong _coldHash; // the hash of the key whose row was last requested from disk
     private byte[][]? _wantedFields; // the fields to copy from the paged (disk-backed) hash being read
 
-    public override bool HasDigests => _digested is not null;
+    public override bool HasDigests => _runWithDigests is not null;
 
-    protected override string TooLargeRemedy => FewerFields;
+    protected override string TooLargeRemedy => FewerFieldsAdvice;
 
     private ShardIndexes Indexes => Shard.Indexes;
 
@@ -57,13 +57,13 @@ internal sealed class IndexJob(IndexQueryParser parse, bool hasQuery) : ShardJob
     /// </summary>
     private bool AllowsUnbuilt => _query is InfoQuery && CurrentTask.Purpose != TaskPurpose.List;
 
-    public override ulong DigestOf(ushort partition) => _digested!.DigestOf(partition);
+    public override ulong DigestOf(ushort partition) => _runWithDigests!.DigestOf(partition);
 
     public override bool Open()
     {
         Keyspace = Indexes.Keyspace;
-        _index = Indexes.Find(CurrentTask.Subject);
-        if (_index is null || CurrentTask.Purpose is TaskPurpose.Roots or TaskPurpose.Mend)
+        _index = Indexes.Find(CurrentTask.Argument);
+        if (_index is null || CurrentTask.Purpose is TaskPurpose.MerkleRoots or TaskPurpose.Repair)
             return true;
         SearchLimits limits = Shard.Options.Search.LimitsAt(Shard.View.Map!.Level);
         if (!parse(_index.Entry.Definition, Arguments, limits, out IndexQuery? query, out string? error))
@@ -72,22 +72,22 @@ internal sealed class IndexJob(IndexQueryParser parse, bool hasQuery) : ShardJob
             return false;
         }
         _query = query;
-        Indexes.RefreshSome();
-        _resets = _index.Resets;
+        Indexes.RefreshSomeStaleKeys();
+        _resets = _index.ResetCount;
         FailForUnreadableKey();
         return Error is null;
     }
 
     public override string? Refusal(List<ushort> refused)
     {
-        if (_index is null || _index.Resets != _resets)
+        if (_index is null || _index.ResetCount != _resets)
             return ChangedError;
         if (_hasBegun || AllowsUnbuilt)
             return null;
         _hasBegun = true;
         if (_index.Unloaded is not null)
             return Indexes.UnloadedError;
-        if (_index.Unbuilt > 0)
+        if (_index.UnbuiltPartitions > 0)
             refused.AddRange(Partitions.Where(partition => _index.StateOf(partition) != BuildState.Built));
         // A stale key still has to be reindexed, so its partition cannot be queried yet.
         if (Indexes.Stale.IsAnyDue(Shard.Now.WallMs))
@@ -100,7 +100,7 @@ internal sealed class IndexJob(IndexQueryParser parse, bool hasQuery) : ShardJob
 
     public override IEnumerable<PendingIoWait> Compute(ByteWriter partial)
     {
-        bool wantsDigests = hasQuery && CurrentTask.Purpose == TaskPurpose.ComputeAndMark;
+        bool wantsDigests = filtersDocuments && CurrentTask.Purpose == TaskPurpose.ComputeWithDigests;
         QueryRun run = _query.Start(_index!.Part, Scope(wantsDigests));
         while (Step(run) is { } wait)
             yield return wait;
@@ -109,18 +109,18 @@ internal sealed class IndexJob(IndexQueryParser parse, bool hasQuery) : ShardJob
         if (run.Result is InfoPartial info)
             ReportBuildProgress(info);
         run.Result.Encode(partial);
-        _digested = wantsDigests && !run.IsOrdered ? run : null;
+        _runWithDigests = wantsDigests && !run.UsesOrderedIndex ? run : null;
     }
 
     public override void TryDigest()
     {
-        QueryRun? run = hasQuery ? _query.StartDigests(_index!.Part, Scope(wantsDigests: true)) : null;
-        _digested = run?.Step(this) == StepOutcome.Done && !run.IsOrdered ? run : null;
+        QueryRun? run = filtersDocuments ? _query.StartDigests(_index!.Part, Scope(wantsDigests: true)) : null;
+        _runWithDigests = run?.Step(this) == StepOutcome.Done && !run.UsesOrderedIndex ? run : null;
     }
 
     public override IEnumerable<PendingIoWait> List(KeyListing keys)
     {
-        QueryRun run = new KeysQuery(hasQuery ? _query.Query : Query.All(_query.Definition)).Start(_index!.Part, Scope(wantsDigests: false));
+        QueryRun run = new KeysQuery(filtersDocuments ? _query.Query : Query.All(_query.Definition)).Start(_index!.Part, Scope(wantsDigests: false));
         while (Step(run) is { } wait)
             yield return wait;
         foreach ((byte[] key, DocumentVersion version) in Error is null ? ((KeysPartial)run.Result).Keys : [])
@@ -133,7 +133,7 @@ internal sealed class IndexJob(IndexQueryParser parse, bool hasQuery) : ShardJob
     {
         document = default;
         var record = new RecordKey(Keyspace, PartitionOf(key), key);
-        FindOutcome found = Shard.Rows.Read(record, record.Hash == _coldHash ? Finished : null, Shard.Outbox, out RowView row, out ColdRead? cold);
+        FindOutcome found = Shard.Rows.Read(record, record.Hash == _coldHash ? CompletedRead : null, Shard.Outbox, out RowView row, out ColdRead? cold);
         if (found == FindOutcome.Damaged)
             OnDamaged(record.Partition);
         if (found != FindOutcome.Cold && !(RowDocuments.IsIndexable(_query.Definition, row) && row.IsLive(WallMs)))
@@ -142,7 +142,7 @@ internal sealed class IndexJob(IndexQueryParser parse, bool hasQuery) : ShardJob
         if (found != FindOutcome.Cold && (fields is null || !isPaged) && row.Length > Limits.MemoryBytesMax)
         {
             Fail($"ERR a document exceeds the {Limits.MemoryBytesMax} bytes that a query may use (search-memory-max); "
-                + $"{(isPaged ? FewerFields : "use NOCONTENT")}, or raise that setting");
+                + $"{(isPaged ? FewerFieldsAdvice : "use NOCONTENT")}, or raise that setting");
             return DocumentRead.Missing;
         }
         if (found == FindOutcome.Cold || !row.IsLoaded)

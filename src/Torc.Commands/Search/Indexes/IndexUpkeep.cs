@@ -21,7 +21,7 @@ internal sealed class IndexUpkeep(Shard shard, ShardIndexes indexes) : PendingIo
     /// <summary>
     /// A build queues longer rows as stale keys, because indexing many of them in one scan step would block the shard.
     /// </summary>
-    private const int BuiltBytesMax = 16 << 10;
+    private const int InlineRowBytesMax = 16 << 10;
 
     private const int StalePerTickMax = 4_096;
 
@@ -29,14 +29,14 @@ internal sealed class IndexUpkeep(Shard shard, ShardIndexes indexes) : PendingIo
     private const int EngineWork = Torc.Search.Running.QueryRun.StepWork;
 
     private long _rowsLeft, _rowsSinceYield, _pathStepsEnd;
-    private bool _sleeps = true;
+    private bool _isSleeping = true;
     private ushort _next;
 
     private PendingIoWait Sleep
     {
         get
         {
-            _sleeps = true;
+            _isSleeping = true;
             return PendingIoWait.ForPeers; // no peer is involved: this wait lasts until OnTick calls Resume
         }
     }
@@ -52,10 +52,10 @@ internal sealed class IndexUpkeep(Shard shard, ShardIndexes indexes) : PendingIo
         long perTick = Math.Max((long)shard.Options.Search.BuildRowsPerSecondMax * shard.Options.TickIntervalMs
             / 1_000 / shard.ShardCount, 1);
         _rowsLeft = Math.Min(_rowsLeft, 0) + perTick;
-        if (!_sleeps || _rowsLeft <= 0)
+        if (!_isSleeping || _rowsLeft <= 0)
             return;
-        _sleeps = false;
-        _pathStepsEnd = indexes.PathSteps + ShardIndexes.PathStepsInTurnMax;
+        _isSleeping = false;
+        _pathStepsEnd = indexes.PathSteps + ShardIndexes.PathStepsPerSliceMax;
         Resume(null);
     }
 
@@ -70,9 +70,9 @@ internal sealed class IndexUpkeep(Shard shard, ShardIndexes indexes) : PendingIo
                 foreach (PendingIoWait wait in Build(partition))
                     yield return wait;
             }
-            while (_rowsLeft > 0 && indexes.All.FirstOrDefault(static index => index.Part.NeedsUpkeep) is { } due)
+            while (_rowsLeft > 0 && indexes.All.FirstOrDefault(static index => index.Part.NeedsMaintenance) is { } due)
             {
-                due.Part.Upkeep(EngineWork);
+                due.Part.RunMaintenance(EngineWork);
                 _rowsLeft -= RowsPerStep;
                 yield return PendingIoWait.Yield;
             }
@@ -90,7 +90,7 @@ internal sealed class IndexUpkeep(Shard shard, ShardIndexes indexes) : PendingIo
             while (cold is not null)
             {
                 yield return new PendingIoWait(cold);
-                bytes = indexes.Refresh(stale, Finished, out cold);
+                bytes = indexes.Refresh(stale, CompletedRead, out cold);
             }
             if (ShouldYield(1 + (bytes / BytesPerRow)))
                 yield return PendingIoWait.Yield;
@@ -99,7 +99,7 @@ internal sealed class IndexUpkeep(Shard shard, ShardIndexes indexes) : PendingIo
 
     private ushort? NextUnbuilt()
     {
-        if (!indexes.All.Any(static index => index is { Unbuilt: > 0, Unloaded: null }))
+        if (!indexes.All.Any(static index => index is { UnbuiltPartitions: > 0, Unloaded: null }))
             return null;
         for (int visited = 0; visited < shard.ClusterPartitionCount;
             visited++, _next = (ushort)((_next + 1) % shard.ClusterPartitionCount))
@@ -116,11 +116,11 @@ internal sealed class IndexUpkeep(Shard shard, ShardIndexes indexes) : PendingIo
         foreach (ShardIndex index in building)
         {
             index.Part.RemovePartition(partition);
-            index.Set(partition, BuildState.Building);
+            index.SetState(partition, BuildState.Building);
         }
         var walk = new RowWalk(shard, indexes.Keyspace, partition, key => IsCovered(building, key),
             (ReadOnlySpan<byte> key, in RowView row) =>
-                indexes.IndexRow(key, partition, row, defers: row.Large is not null || row.Length > BuiltBytesMax || IsPathBudgetSpent, isBuildScan: true));
+                indexes.IndexRow(key, partition, row, defers: row.Large is not null || row.Length > InlineRowBytesMax || IsPathBudgetSpent, isBuildScan: true));
             ColdRead? finished = null;
             while (building.Any(index => index.StateOf(partition) == BuildState.Building && indexes.All.Contains(index)))
             {
@@ -128,14 +128,14 @@ internal sealed class IndexUpkeep(Shard shard, ShardIndexes indexes) : PendingIo
                 if (walk.Step(finished) is { } disk)
                 {
                     yield return disk;
-                    finished = Finished;
+                    finished = CompletedRead;
                     continue;
                 }
                 finished = null;
                 long rows = shard.Store.ScannedTotal - before;
                 _rowsLeft -= rows;
                 foreach (ShardIndex index in walk.IsFinished ? building.Where(index => index.StateOf(partition) == BuildState.Building) : [])
-                    index.Set(partition, BuildState.Built);
+                    index.SetState(partition, BuildState.Built);
                 indexes.KeepWithinMemory();
                 if (_rowsLeft <= 0 || ShouldYield(rows + 1))
                     yield return _rowsLeft <= 0 ? Sleep : PendingIoWait.Yield;
@@ -156,7 +156,7 @@ internal sealed class IndexUpkeep(Shard shard, ShardIndexes indexes) : PendingIo
     {
         _rowsSinceYield = _rowsSinceYield + rows >= RowsPerStep || IsPathBudgetSpent ? 0 : _rowsSinceYield + rows;
         if (_rowsSinceYield == 0)
-            _pathStepsEnd = indexes.PathSteps + ShardIndexes.PathStepsInTurnMax;
+            _pathStepsEnd = indexes.PathSteps + ShardIndexes.PathStepsPerSliceMax;
         return _rowsSinceYield == 0;
     }
 }

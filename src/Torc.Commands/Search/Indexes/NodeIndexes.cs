@@ -26,7 +26,7 @@ public sealed class NodeIndexes(TorcNode node)
     private Decoded _last = new(default, IndexCatalog.Empty);
 
     /// <summary>The number of indexes in the cluster.</summary>
-    public int Count => node.View.Map is { } map ? Of(map).Indexes.Count : 0;
+    public int Count => node.View.Map is { } map ? CatalogOf(map).Indexes.Count : 0;
 
     /// <summary>The statistics of all shards, as of their last timer ticks.</summary>
     public SearchIndexStats Stats => node.Shards.Select(static shard => shard?.Indexes.Stats ?? SearchIndexStats.None).Aggregate(
@@ -34,7 +34,7 @@ public sealed class NodeIndexes(TorcNode node)
 
     public Cursors Cursors { get; } = new();
 
-    internal IndexCatalog Of(ClusterMap map)
+    internal IndexCatalog CatalogOf(ClusterMap map)
     {
         Decoded last = Volatile.Read(ref _last);
         if (last.Bytes.Equals(map.Indexes))

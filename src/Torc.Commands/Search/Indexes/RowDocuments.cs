@@ -15,7 +15,7 @@ internal sealed class RowDocuments
     /// <summary>Longer JSON values are not indexed, because parsing one cannot be interrupted.</summary>
     public const int JsonBytesMax = IndexPart.DocumentBytesMax;
 
-    private const int KeptBytesMax = 64 << 10;
+    private const int RetainedBufferBytesMax = 64 << 10;
 
     private readonly ByteWriter _pairs = new();
 
@@ -30,7 +30,7 @@ internal sealed class RowDocuments
 
     /// <summary>Returns whether a row's type and size suit the index. Expiry is not checked.</summary>
     public static bool IsIndexable(IndexDefinition definition, in RowView row) =>
-        DataTypes.Find(row.Kind)?.Document == definition.On
+        DataTypes.Find(row.Kind)?.IndexedAs == definition.KeyType
         && !row.LacksValue && (row.Kind == RowKind.Hash || row.ValueLength <= JsonBytesMax);
 
     /// <summary>Returns the next time at which a field of the hash expires, or 0 if no field will.</summary>
@@ -56,7 +56,7 @@ internal sealed class RowDocuments
             Pairs(row, wallMs, null);
             return;
         }
-        _pairs.ClearAndKeep(KeptBytesMax);
+        _pairs.ClearAndTrim(RetainedBufferBytesMax);
         foreach (byte[] name in names)
         {
             var field = new ElementReader(row, wallMs);
@@ -70,14 +70,14 @@ internal sealed class RowDocuments
     /// <summary>
     /// Returns a document with only the fields that the index uses. The other fields of a large hash are not read.
     /// </summary>
-    public Document Indexed(IndexDefinition definition, scoped in RowView row, long wallMs)
+    public Document IndexedFields(IndexDefinition definition, scoped in RowView row, long wallMs)
     {
         if (row.Kind != RowKind.Hash)
             return Document.OfJson(row.Value);
         if (row.Large is null)
             return Pairs(row, wallMs, definition);
-        _pairs.ClearAndKeep(KeptBytesMax);
-        foreach (byte[] name in definition.NamesRead)
+        _pairs.ClearAndTrim(RetainedBufferBytesMax);
+        foreach (byte[] name in definition.HashFieldsRead)
         {
             var field = new ElementReader(row, wallMs);
             if (field.MoveTo(name))
@@ -88,10 +88,10 @@ internal sealed class RowDocuments
 
     private Document Pairs(scoped in RowView row, long wallMs, IndexDefinition? definition)
     {
-        _pairs.ClearAndKeep(KeptBytesMax);
+        _pairs.ClearAndTrim(RetainedBufferBytesMax);
         for (var fields = new ElementReader(row, wallMs); fields.MoveNext();)
         {
-            if (definition?.Reads(fields.Name) != false)
+            if (definition?.ReadsHashField(fields.Name) != false)
                 Add(fields);
         }
         return Document.OfPairs(_pairs.Written);

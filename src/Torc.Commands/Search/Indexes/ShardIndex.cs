@@ -30,15 +30,15 @@ public sealed class ShardIndex
         _states = new BuildState[shard.ClusterPartitionCount];
         for (ushort partition = 0; partition < _states.Length; partition++)
         {
-            _states[partition] = shard.IsHere(partition) && !IsEmpty(partition) ? BuildState.Unbuilt : BuildState.Built;
-            Unbuilt += _states[partition] == BuildState.Built ? 0 : 1;
+            _states[partition] = shard.OwnsPartition(partition) && !IsEmpty(partition) ? BuildState.Unbuilt : BuildState.Built;
+            UnbuiltPartitions += _states[partition] == BuildState.Built ? 0 : 1;
         }
     }
 
     public IndexPart Part { get; }
 
     /// <summary>The number of partitions that cannot be queried yet.</summary>
-    public int Unbuilt { get; private set; }
+    public int UnbuiltPartitions { get; private set; }
 
     internal IndexEntry Entry { get; set; }
 
@@ -49,15 +49,15 @@ public sealed class ShardIndex
     /// Incremented when documents leave the index although their rows remain, so that a running query can detect that
     /// it may have missed them.
     /// </summary>
-    internal int Resets { get; set; }
+    internal int ResetCount { get; set; }
 
     internal BuildState StateOf(ushort partition) => Unloaded is null ? _states[partition] : BuildState.Unbuilt;
 
     internal bool Tracks(ReadOnlySpan<byte> key, ushort partition) => Entry.Definition.Covers(key) && StateOf(partition) != BuildState.Unbuilt;
 
-    internal void Set(ushort partition, BuildState state)
+    internal void SetState(ushort partition, BuildState state)
     {
-        Unbuilt += (_states[partition] == BuildState.Built ? 1 : 0) - (state == BuildState.Built ? 1 : 0);
+        UnbuiltPartitions += (_states[partition] == BuildState.Built ? 1 : 0) - (state == BuildState.Built ? 1 : 0);
         _states[partition] = state;
     }
 
@@ -66,8 +66,8 @@ public sealed class ShardIndex
     /// </summary>
     internal void Reset(ushort partition)
     {
-        Resets++;
-        Set(partition, BuildState.Unbuilt);
+        ResetCount++;
+        SetState(partition, BuildState.Unbuilt);
     }
 
     /// <summary>Handles the removal of many or all of a partition's rows at once, as by FLUSHDB.</summary>
@@ -79,7 +79,7 @@ public sealed class ShardIndex
             return;
         }
         Part.RemovePartition(partition);
-        Set(partition, BuildState.Built);
+        SetState(partition, BuildState.Built);
     }
 
     /// <summary>Returns whether a row belongs in the index, provided that its value matches the schema.</summary>

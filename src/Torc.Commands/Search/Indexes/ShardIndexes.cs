@@ -26,7 +26,7 @@ public sealed class ShardIndexes : IRowObserver
     /// <summary>
     /// After this many JSONPath evaluation steps (about 10 ms), further rows wait until the shard has run other work.
     /// </summary>
-    internal const long PathStepsInTurnMax = 1_000_000;
+    internal const long PathStepsPerSliceMax = 1_000_000;
 
     private readonly Shard _shard;
     private readonly IndexUpkeep _upkeep;
@@ -44,7 +44,7 @@ public sealed class ShardIndexes : IRowObserver
     public SearchIndexStats Stats => Volatile.Read(ref _stats);
 
     /// <summary>Whether all indexes are built and no key is due for reindexing. Used by consistency checkers.</summary>
-    public bool IsUpToDate => !Stale.IsAnyDue(_shard.Now.WallMs) && Array.TrueForAll(_all, static index => index.Unbuilt == 0);
+    public bool IsUpToDate => !Stale.IsAnyDue(_shard.Now.WallMs) && Array.TrueForAll(_all, static index => index.UnbuiltPartitions == 0);
 
     /// <summary>The storage keyspace that currently holds database 0, the only indexed database.</summary>
     internal byte Keyspace { get; private set; }
@@ -106,12 +106,12 @@ public sealed class ShardIndexes : IRowObserver
         byte keyspace = map.StorageIds.StorageIdOf(IndexCatalog.Keyspace);
         ShardIndex[] before = _all, kept = keyspace == Keyspace ? _all : [];
         Keyspace = keyspace;
-        _all = [.. _shard.Node.Indexes.Of(map).Indexes.Values.Select(entry => ReuseOrCreate(Array.Find(kept, index => index.Entry.CreatedEpoch == entry.CreatedEpoch), entry))];
+        _all = [.. _shard.Node.Indexes.CatalogOf(map).Indexes.Values.Select(entry => ReuseOrCreate(Array.Find(kept, index => index.Entry.CreatedEpoch == entry.CreatedEpoch), entry))];
         foreach (ShardIndex gone in before.Except(_all))
-            gone.Resets++;
+            gone.ResetCount++;
         if (!before.Intersect(_all).Any())
             Stale.Clear();
-        Publish();
+        PublishStats();
     }
 
     public void OnTick()
@@ -123,7 +123,7 @@ public sealed class ShardIndexes : IRowObserver
         RetryUnloaded();
         _upkeep.OnTick();
         KeepWithinMemory();
-        Publish();
+        PublishStats();
     }
 
     /// <summary>
@@ -192,12 +192,12 @@ public sealed class ShardIndexes : IRowObserver
                 continue;
             bool accepts = index.Accepts(row);
             isAccepted |= accepts;
-            long stepsBefore = index.Part.PathSteps;
-            if (!accepts || (row.HasFieldExpiries && !ElementReader.HasLive(row.Value, wallMs)))
+            long stepsBefore = index.Part.JsonPathSteps;
+            if (!accepts || (row.HasFieldExpiries && !ElementReader.HasLiveField(row.Value, wallMs)))
                 index.Part.Remove(key);
             else if (!defers && !(hasSameContent && index.Part.TryUpdateVersion(key, version ??= RowDocuments.VersionOf(row), row.ExpiryMs)))
-                index.Part.Put(partition, key, version ??= RowDocuments.VersionOf(row), row.ExpiryMs, Documents.Indexed(index.Entry.Definition, row, wallMs));
-            PathSteps += index.Part.PathSteps - stepsBefore;
+                index.Part.Put(partition, key, version ??= RowDocuments.VersionOf(row), row.ExpiryMs, Documents.IndexedFields(index.Entry.Definition, row, wallMs));
+            PathSteps += index.Part.JsonPathSteps - stepsBefore;
         }
         long fieldExpiryMs = isAccepted && !defers ? RowDocuments.NextFieldExpiryMs(row, wallMs) : 0;
         if (isAccepted && (defers || (fieldExpiryMs != 0 && !(isBuildScan && Stale.Has(key)))))
@@ -207,11 +207,11 @@ public sealed class ShardIndexes : IRowObserver
     }
 
     /// <summary>Reindexes a limited number of due stale keys, if their rows are in memory.</summary>
-    internal void RefreshSome()
+    internal void RefreshSomeStaleKeys()
     {
         if (!Stale.IsAnyDue(_shard.Now.WallMs))
             return;
-        long stepsEnd = PathSteps + PathStepsInTurnMax;
+        long stepsEnd = PathSteps + PathStepsPerSliceMax;
         foreach (StaleKey stale in Stale.Due(_shard.Now.WallMs).Take(RefreshedAtOnceMax).ToArray())
         {
             if (PathSteps < stepsEnd)
@@ -252,7 +252,7 @@ public sealed class ShardIndexes : IRowObserver
             && _all.Where(static index => index.Unloaded is null)
             .MaxBy(static index => index.Part.Bytes) is { } largest)
         {
-            largest.Resets++;
+            largest.ResetCount++;
             long roomBytes = Math.Min(BytesMax, largest.Part.Bytes);
             // The spare heap varies all the time, and a few more bytes must not start another build that cannot fit.
             roomBytes += IsLimitedByHeap ? roomBytes / 4 : 0;
@@ -271,7 +271,7 @@ public sealed class ShardIndexes : IRowObserver
         PagedRead read = stale.Pages.Read(
             key, row, (ReadOnlySpan<byte> name, in RowView paged) => IndexRow(name, stale.Partition, paged, defers: false));
         stale.Error = read.Error ?? stale.Error;
-        return read.Wait?.Cold;
+        return read.Wait?.DiskRead;
     }
 
     private ShardIndex ReuseOrCreate(ShardIndex? known, IndexEntry entry)
@@ -300,7 +300,7 @@ public sealed class ShardIndexes : IRowObserver
         return keys;
     }
 
-    private void Publish() => Volatile.Write(ref _stats, new SearchIndexStats(
+    private void PublishStats() => Volatile.Write(ref _stats, new SearchIndexStats(
         _all.Sum(static index => index.Part.Bytes), _all.Sum(static index => (long)index.Part.Count),
-        _all.Sum(static index => index.Unloaded is null ? index.Unbuilt : 0), _all.Count(static index => index.Unloaded is not null)));
+        _all.Sum(static index => index.Unloaded is null ? index.UnbuiltPartitions : 0), _all.Count(static index => index.Unloaded is not null)));
 }

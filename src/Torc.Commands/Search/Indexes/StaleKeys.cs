@@ -5,9 +5,9 @@ namespace Torc.Commands.Search.Indexes;
 
 /// <param name="Key">The key to reindex.</param>
 /// <param name="Partition">The key's partition.</param>
-/// <param name="FromMs">The wall-clock time at which the key becomes stale, or 0 if it already is.</param>
+/// <param name="DueMs">The wall-clock time at which the key becomes stale, or 0 if it already is.</param>
 /// <param name="Number">A sequence number that orders keys with the same time.</param>
-internal sealed record StaleKey(byte[] Key, ushort Partition, long FromMs, long Number)
+internal sealed record StaleKey(byte[] Key, ushort Partition, long DueMs, long Number)
 {
     /// <summary>The reader for a paged (disk-backed) row. It is null until the row turns out to be paged.</summary>
     public PagedReader? Pages { get; set; }
@@ -24,23 +24,23 @@ internal sealed class StaleKeys(ulong seed)
 {
     private readonly Dictionary<byte[], StaleKey> _byKey = new(new NameComparer(seed));
     private readonly SortedSet<StaleKey> _byTime = new(Comparer<StaleKey>.Create(
-        static (one, other) => (one.FromMs, one.Number).CompareTo((other.FromMs, other.Number))));
-    private long _added;
+        static (one, other) => (one.DueMs, one.Number).CompareTo((other.DueMs, other.Number))));
+    private long _lastNumber;
 
     public bool IsEmpty => _byKey.Count == 0;
 
-    public bool IsAnyDue(long wallMs) => !IsEmpty && _byTime.Min!.FromMs <= wallMs;
+    public bool IsAnyDue(long wallMs) => !IsEmpty && _byTime.Min!.DueMs <= wallMs;
 
-    public IEnumerable<StaleKey> Due(long wallMs) => _byTime.TakeWhile(stale => stale.FromMs <= wallMs);
+    public IEnumerable<StaleKey> Due(long wallMs) => _byTime.TakeWhile(stale => stale.DueMs <= wallMs);
 
     public bool Has(ReadOnlySpan<byte> key) => !IsEmpty && _byKey.GetAlternateLookup<ReadOnlySpan<byte>>().ContainsKey(key);
 
-    public void Set(ReadOnlySpan<byte> key, ushort partition, long fromMs)
+    public void Set(ReadOnlySpan<byte> key, ushort partition, long dueMs)
     {
-        if (_byKey.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(key, out StaleKey? known) && known.FromMs == fromMs)
+        if (_byKey.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(key, out StaleKey? known) && known.DueMs == dueMs)
             return;
         Remove(key);
-        var stale = new StaleKey(key.ToArray(), partition, fromMs, ++_added);
+        var stale = new StaleKey(key.ToArray(), partition, dueMs, ++_lastNumber);
         _byKey.Add(stale.Key, stale);
         _byTime.Add(stale);
     }

@@ -76,7 +76,7 @@ internal static class BitCombinationCommand
         protected override void AddSources(CommandBuffer arguments, List<int> sources) =>
             sources.AddRange(Enumerable.Range(SourcesAt, arguments.Count - SourcesAt));
 
-        protected override void Combine(PlanContext context, MovedRow?[] rows)
+        protected override void Combine(PlanContext context, FetchedValue?[] rows)
         {
             if (!CheckTypes(context, rows, RowKind.String))
                 return;
@@ -93,16 +93,16 @@ internal static class BitCombinationCommand
             Store(context, 2, RowKind.String, result, result.Length);
         }
 
-        private static ReadOnlySpan<byte> ValueOf(MovedRow? row) => row is null ? default : row.Value;
+        private static ReadOnlySpan<byte> ValueOf(FetchedValue? row) => row is null ? default : row.Value;
 
-        private static void JoinAll(Operator operation, ReadOnlySpan<MovedRow?> rows, Span<byte> result)
+        private static void JoinAll(Operator operation, ReadOnlySpan<FetchedValue?> rows, Span<byte> result)
         {
             ValueOf(rows[0]).CopyTo(result);
-            foreach (MovedRow? row in rows[1..])
+            foreach (FetchedValue? row in rows[1..])
                 Join(operation, result, ValueOf(row));
         }
 
-        private static void CompareFirstWithRest(Operator operation, ReadOnlySpan<MovedRow?> rows, Span<byte> result)
+        private static void CompareFirstWithRest(Operator operation, ReadOnlySpan<FetchedValue?> rows, Span<byte> result)
         {
             JoinAll(Operator.Or, operation == Operator.Diff1 ? rows : rows[1..], result);
             if (operation == Operator.Diff)
@@ -110,10 +110,10 @@ internal static class BitCombinationCommand
             Join(operation == Operator.Diff1 ? Operator.Xor : Operator.And, result, ValueOf(rows[0]));
         }
 
-        private static void FindUnique(ReadOnlySpan<MovedRow?> rows, Span<byte> result)
+        private static void FindUnique(ReadOnlySpan<FetchedValue?> rows, Span<byte> result)
         {
             byte[] seen = new byte[result.Length];
-            foreach (MovedRow? row in rows)
+            foreach (FetchedValue? row in rows)
             {
                 ReadOnlySpan<byte> bits = ValueOf(row);
                 for (int i = 0; i < bits.Length; i++)

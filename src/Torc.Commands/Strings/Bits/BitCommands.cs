@@ -46,7 +46,7 @@ internal static class BitCommands
 
     private static void OnGet(in ReadContext context)
     {
-        if (!StringRow.TryParts(context.Row, context.IsLive, context.Reply, out StringParts value))
+        if (!StringRow.TryGetParts(context.Row, context.IsLive, context.Reply, out StringParts value))
             return;
         context.Reply.Integer((long)BitSpan.Read(value, ArgumentText.Integer(context.Arguments[2]), 1));
     }
@@ -55,7 +55,7 @@ internal static class BitCommands
     {
         long offset = ArgumentText.Integer(context.Arguments[2]);
         ulong bit = (ulong)ArgumentText.Integer(context.Arguments[3]);
-        if (!StringRow.TryParts(context.Row, context.IsLive, context.Reply, out StringParts old) || !BitArguments.HasRoom(ref context, offset))
+        if (!StringRow.TryGetParts(context.Row, context.IsLive, context.Reply, out StringParts old) || !BitArguments.HasRoom(ref context, offset))
             return;
         int at = (int)(offset / ByteBits);
         Span<byte> targetByte = stackalloc byte[1];
@@ -77,7 +77,7 @@ internal static class BitCommands
         if (count == 3 && request.Dialect.AllowsBitCountWithoutEnd)
         {
             return ArgumentText.AreIntegers(request, 2, 2, reply)
-                && Redis8Options.Check(request, "BITCOUNT without an end", reply);
+                && Redis8Options.CheckClusterLevel(request, "BITCOUNT without an end", reply);
         }
         if (count is 4 or 5)
             return ArgumentText.AreIntegers(request, 2, 3, reply) && CheckUnit(request, 4, reply);
@@ -87,7 +87,7 @@ internal static class BitCommands
 
     private static void OnCount(in ReadContext context)
     {
-        if (!StringRow.TryParts(context.Row, context.IsLive, context.Reply, out StringParts value))
+        if (!StringRow.TryGetParts(context.Row, context.IsLive, context.Reply, out StringParts value))
             return;
         bool isBackwards = context.Arguments.Count > 3 && ArgumentText.Integer(context.Arguments[2]) is < 0 and var start
             && ArgumentText.Integer(context.Arguments[3]) is < 0 and var end && start > end;
@@ -112,7 +112,7 @@ internal static class BitCommands
 
     private static void OnPosition(in ReadContext context)
     {
-        if (!StringRow.TryParts(context.Row, context.IsLive, context.Reply, out StringParts value))
+        if (!StringRow.TryGetParts(context.Row, context.IsLive, context.Reply, out StringParts value))
             return;
         bool isSet = ArgumentText.Integer(context.Arguments[2]) == 1, hasEnd = context.Arguments.Count > 4;
         long found = -1;

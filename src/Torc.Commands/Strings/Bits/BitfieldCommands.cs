@@ -23,7 +23,7 @@ internal static class BitfieldCommands
         {
             Event = "setbit",
             KindFor = static arguments => HasWrite(arguments) ? CommandKind.ReadModifyWrite : CommandKind.Read,
-            KeyUseOfCall = static (arguments, from) => HasWrite(arguments, from) ? "RW access update" : "RO access",
+            KeyFlagsForArguments = static (arguments, commandAt) => HasWrite(arguments, commandAt) ? "RW access update" : "RO access",
             OnRead = OnRead,
         },
         BitCommands.Family.Read("bitfield_ro", -2, "6.0.0", $"key [{Get} [{Get} ...]]", OnRead,
@@ -52,9 +52,9 @@ internal static class BitfieldCommands
         return false;
     }
 
-    private static bool HasWrite(CommandBuffer arguments, int from = 0)
+    private static bool HasWrite(CommandBuffer arguments, int commandAt = 0)
     {
-        foreach (BitfieldStep step in new BitfieldSteps(arguments, from))
+        foreach (BitfieldStep step in new BitfieldSteps(arguments, commandAt))
         {
             if (step.Action != BitfieldAction.Get)
                 return true;
@@ -79,7 +79,7 @@ internal static class BitfieldCommands
 
     private static void OnRead(in ReadContext context)
     {
-        if (!StringRow.TryParts(context.Row, context.IsLive, context.Reply, out StringParts value))
+        if (!StringRow.TryGetParts(context.Row, context.IsLive, context.Reply, out StringParts value))
             return;
         context.Reply.ArrayHeader(CountSteps(context.Arguments, out _, out _, out _));
         foreach (BitfieldStep step in new BitfieldSteps(context.Arguments))
@@ -89,7 +89,7 @@ internal static class BitfieldCommands
     private static void OnWrite(ref WriteContext context)
     {
         int count = CountSteps(context.Arguments, out long first, out long last, out long lastChanged);
-        if (!StringRow.TryParts(context.Row, context.IsLive, context.Reply, out StringParts old) || !BitArguments.HasRoom(ref context, lastChanged))
+        if (!StringRow.TryGetParts(context.Row, context.IsLive, context.Reply, out StringParts old) || !BitArguments.HasRoom(ref context, lastChanged))
             return;
         // Copy only bytes within the string's new length, because a GET may be far beyond its end.
         int start = (int)(first / ByteBits), length = Math.Max(old.Length, (int)(lastChanged / ByteBits) + 1);

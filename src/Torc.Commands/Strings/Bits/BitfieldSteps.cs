@@ -45,9 +45,9 @@ internal readonly record struct BitfieldStep(BitfieldAction Action, long Offset,
 }
 
 /// <summary>Enumerates the subcommands in the arguments of BITFIELD.</summary>
-internal ref struct BitfieldSteps(CommandBuffer arguments, int from = 0)
+internal ref struct BitfieldSteps(CommandBuffer arguments, int commandAt = 0)
 {
-    private int _next = from + 2;
+    private int _next = commandAt + 2;
     private BitfieldOverflow _overflow;
 
     public BitfieldStep Current { get; private set; }

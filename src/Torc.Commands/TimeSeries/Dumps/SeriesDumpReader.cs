@@ -47,7 +47,7 @@ internal static class SeriesDumpReader
             links.Source = dump.ReadTextItem();
         var settings = new SeriesSettings(retentionMs, chunkBytes, SeriesEncoding.Policies[policy], isUncompressed);
         if (version >= SeriesEncoding.WithIgnore)
-            settings = settings with { IgnoredMs = dump.ReadBoundedItem(), IgnoredDifference = dump.ReadDoubleItem() };
+            settings = settings with { IgnoreMaxTimeDiffMs = dump.ReadBoundedItem(), IgnoreMaxValueDiff = dump.ReadDoubleItem() };
         using var labels = new ByteWriter();
         string? unsupported = ReadLabels(ref dump, labels) ?? ReadRules(ref dump, version, links);
         return new Header(settings, labels.Written.ToArray(), links, unsupported);
@@ -58,9 +58,9 @@ internal static class SeriesDumpReader
     {
         for (int left = dump.ReadCountItem(); left > 0; left--)
         {
-            ElementWriter.Bytes(labels, dump.ReadTextItem());
+            ElementWriter.WriteBytes(labels, dump.ReadTextItem());
             byte[] value = dump.ReadTextItem();
-            ElementWriter.Bytes(labels, value);
+            ElementWriter.WriteBytes(labels, value);
             if (value.Length == 0)
                 return "with an empty label";
             if (labels.Length > Labels.BytesMax)

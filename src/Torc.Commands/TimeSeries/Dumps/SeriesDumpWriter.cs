@@ -11,7 +11,7 @@ internal static class SeriesDumpWriter
     private const int ChunkBytesMin = 48, ChunkBytesMax = 1 << 20;
 
     /// <summary>Prefers the older version, which RedisTimeSeries 1.8 can load.</summary>
-    public static int VersionFor(SeriesSettings settings) => settings is { IgnoredMs: 0, IgnoredDifference: 0 }
+    public static int VersionFor(SeriesSettings settings) => settings is { IgnoreMaxTimeDiffMs: 0, IgnoreMaxValueDiff: 0 }
         ? SeriesEncoding.WithoutResetFlag
         : SeriesEncoding.WithIgnore;
 
@@ -49,8 +49,8 @@ internal static class SeriesDumpWriter
             to.WriteTextItem(links.Source);
         if (VersionFor(settings) >= SeriesEncoding.WithIgnore)
         {
-            to.WriteNumberItems(settings.IgnoredMs);
-            to.WriteDoubleItems(settings.IgnoredDifference);
+            to.WriteNumberItems(settings.IgnoreMaxTimeDiffMs);
+            to.WriteDoubleItems(settings.IgnoreMaxValueDiff);
         }
         WriteLabels(to, Labels.ToList(row.Head.Labels));
         to.WriteNumberItems(links.Rules.Count);

@@ -9,33 +9,33 @@ internal sealed class DecodedBlocks
     /// <summary>Buffers that have grown beyond these capacities are not reused.</summary>
     private const int KeptSamplesMax = 4 * SampleBlock.SamplesMax, KeptRanksMax = 64;
 
-    private List<Sample> _first = [];
+    private List<Sample> _reusedSamples = [];
 
     /// <summary>The samples of the modified blocks, by rank.</summary>
     public SortedList<int, List<Sample>> Changed { get; private set; } = [];
 
     /// <summary>The samples of the most recently read block.</summary>
-    public List<Sample> Read { get; } = [];
+    public List<Sample> LastRead { get; } = [];
 
-    public int ReadRank { get; set; } = -1;
+    public int LastReadRank { get; set; } = -1;
 
-    public ByteWriter Packed { get; } = new();
+    public ByteWriter EncodeBuffer { get; } = new();
 
-    public List<Sample> Change(int rank, List<Sample> stored)
+    public List<Sample> BeginEdit(int rank, List<Sample> stored)
     {
-        List<Sample> samples = Changed[rank] = Changed.Count == 0 ? _first : [];
+        List<Sample> samples = Changed[rank] = Changed.Count == 0 ? _reusedSamples : [];
         samples.AddRange(stored);
         return samples;
     }
 
-    public void Empty(int rank) => Changed[rank] = [];
+    public void MarkEmpty(int rank) => Changed[rank] = [];
 
     public void Clear()
     {
         Changed = Changed.Capacity > KeptRanksMax ? [] : Changed;
-        _first = _first.Capacity > KeptSamplesMax ? [] : _first;
+        _reusedSamples = _reusedSamples.Capacity > KeptSamplesMax ? [] : _reusedSamples;
         Changed.Clear();
-        _first.Clear();
-        ReadRank = -1;
+        _reusedSamples.Clear();
+        LastReadRank = -1;
     }
 }

@@ -13,7 +13,7 @@ internal ref struct Labels(ReadOnlySpan<byte> packed)
 
     public ReadOnlySpan<byte> Value { get; private set; }
 
-    public readonly bool IsAtEnd => _rest.Complete;
+    public readonly bool IsAtEnd => _rest.IsFullyRead;
 
     /// <summary>Returns a label's value, or an empty span if the label is missing.</summary>
     public static ReadOnlySpan<byte> Find(ReadOnlySpan<byte> packed, scoped ReadOnlySpan<byte> name)

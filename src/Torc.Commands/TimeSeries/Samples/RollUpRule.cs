@@ -62,7 +62,7 @@ internal sealed class RollUpRule(byte[] target, Aggregation aggregation, long la
 
     public void Write(ByteWriter to)
     {
-        ElementWriter.Bytes(to, target);
+        ElementWriter.WriteBytes(to, target);
         to.WriteByte((byte)((byte)aggregation.Kind | (Since > 0 ? HasSince : 0)));
         Write(to, aggregation.BucketMs, aggregation.Alignment, _lastNumber);
         if (Since > 0)
@@ -99,7 +99,7 @@ internal sealed class RollUpRule(byte[] target, Aggregation aggregation, long la
     public Sample? Compute(scoped in SeriesRow row, long start)
     {
         long last = aggregation.LastOf(start);
-        if (row.FindNumber(Math.Max(start, CutoffOf(start)), last) is null)
+        if (row.FindNonNaN(Math.Max(start, CutoffOf(start)), last) is null)
             return null; // avoids scanning the rest of the series for a value other than NaN
         var query = new SampleQuery(start, long.MaxValue) { Aggregation = aggregation, Count = 1 };
         return query.Run(row, CutoffOf(start)) is [var bucket] && bucket.Time <= last ? bucket : null;

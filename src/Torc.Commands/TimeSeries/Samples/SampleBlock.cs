@@ -34,16 +34,16 @@ internal readonly ref struct SampleBlock
     {
         var from = new ByteReader(element);
         Count = (int)Math.Min(Varint.Read(ref from), int.MaxValue);
-        First = (long)Varint.Read(ref from);
-        Last = First + (long)Varint.Read(ref from);
+        FirstTime = (long)Varint.Read(ref from);
+        LastTime = FirstTime + (long)Varint.Read(ref from);
         _rest = from.TakeRest();
     }
 
     public int Count { get; }
 
-    public long First { get; }
+    public long FirstTime { get; }
 
-    public long Last { get; }
+    public long LastTime { get; }
 
     private static ReadOnlySpan<double> Powers => [1, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9];
 
@@ -77,7 +77,7 @@ internal readonly ref struct SampleBlock
         byte decimals = from.ReadByte();
         if (Count is < 1 or > SamplesMax || (decimals != XorEncoded && decimals >= Powers.Length))
             return false;
-        long time = First, step = 0, number = 0;
+        long time = FirstTime, step = 0, number = 0;
         for (int read = 0; read < Count; read++)
         {
             ulong header = decimals == XorEncoded ? from.ReadByte() : Varint.Read(ref from);
@@ -89,7 +89,7 @@ internal readonly ref struct SampleBlock
                 return false;
             to.Add(new Sample(time, decimals == XorEncoded ? BitConverter.Int64BitsToDouble(number) : number / Powers[decimals]));
         }
-        return from.Complete && time == Last;
+        return from.IsFullyRead && time == LastTime;
     }
 
     private static long ToScaled(double value, int decimals) => (long)Math.Round(value * Powers[decimals]);

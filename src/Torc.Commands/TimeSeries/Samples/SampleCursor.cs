@@ -25,7 +25,7 @@ internal ref struct SampleCursor
     {
         while ((uint)_next >= (uint)_samples.Count)
         {
-            if ((uint)(_rank + _step) >= (uint)_row.Ranks)
+            if ((uint)(_rank + _step) >= (uint)_row.RankCount)
                 return false;
             _samples = _row.SamplesOf(_rank += _step);
             _next = _step > 0 ? 0 : _samples.Count - 1;

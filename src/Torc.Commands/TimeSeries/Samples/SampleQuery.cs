@@ -22,7 +22,7 @@ internal sealed record SampleQuery(long From, long To)
     /// <summary>The sorted timestamps of FILTER_BY_TS, or null to accept any time.</summary>
     public long[]? Times { get; init; }
 
-    public (double Min, double Max)? Values { get; init; }
+    public (double Min, double Max)? ValueRange { get; init; }
 
     public long Count { get; init; } = long.MaxValue;
 
@@ -62,7 +62,7 @@ internal sealed record SampleQuery(long From, long To)
     /// <summary>Aggregates skip NaN, which marks a missing measurement.</summary>
     private bool Accepts(Sample sample) =>
         (Times is null || Array.BinarySearch(Times, sample.Time) >= 0)
-        && (Values is not var (min, max) || (sample.Value >= min && sample.Value <= max))
+        && (ValueRange is not var (min, max) || (sample.Value >= min && sample.Value <= max))
         && !(double.IsNaN(sample.Value) && Aggregation is not null);
 
     private Sample? Next(ref SampleCursor cursor)
@@ -79,22 +79,22 @@ internal sealed record SampleQuery(long From, long To)
     {
         // Empty buckets and time-weighted averages (Twa) depend on the samples just outside the range.
         bool needsNeighbors = ReportsEmpty || buckets.Kind == Aggregator.Twa;
-        Sample? earlier = needsNeighbors && row.NumberBefore(range.From) is { } before
+        Sample? earlier = needsNeighbors && row.NonNaNBefore(range.From) is { } before
             && before.Time >= range.Floor && Accepts(before) ? before : null;
-        Sample? later = needsNeighbors && row.NumberAfter(range.To) is { } after && Accepts(after) ? after : null;
-        (Sample? passed, Sample? beyond, long entry, long exit) = IsBackwards ? (later, earlier, range.To, range.From) : (earlier, later, range.From, range.To);
+        Sample? later = needsNeighbors && row.NonNaNAfter(range.To) is { } after && Accepts(after) ? after : null;
+        (Sample? previous, Sample? pastRange, long scanStart, long scanEnd) = IsBackwards ? (later, earlier, range.To, range.From) : (earlier, later, range.From, range.To);
         SampleCursor cursor = row.Walk(range.From, range.To, IsBackwards);
         Sample? next = Next(ref cursor);
-        for (long time = entry; HasRoom(found);)
+        for (long time = scanStart; HasRoom(found);)
         {
-            bool reportsGap = ReportsEmpty && passed is not null && (next ?? beyond) is not null;
+            bool reportsGap = ReportsEmpty && previous is not null && (next ?? pastRange) is not null;
             if (!reportsGap && next is null)
                 return;
             long start = buckets.StartOf(reportsGap ? time : next!.Value.Time), last = buckets.LastOf(start), end = last == long.MaxValue ? last : last + 1;
-            (var values, Sample? outside) = (new Accumulator(buckets.Kind), passed);
-            for (; next is { } sample && sample.Time >= start && sample.Time <= last; (passed, next) = (sample, Next(ref cursor)))
+            (var values, Sample? beforeBucket) = (new Accumulator(buckets.Kind), previous);
+            for (; next is { } sample && sample.Time >= start && sample.Time <= last; (previous, next) = (sample, Next(ref cursor)))
                 values.Add(sample);
-            (earlier, later) = IsBackwards ? (next ?? beyond, outside) : (outside, next ?? beyond);
+            (earlier, later) = IsBackwards ? (next ?? pastRange, beforeBucket) : (beforeBucket, next ?? pastRange);
             long timestamp = BucketTime switch
             {
                 BucketTime.Start => start,
@@ -102,7 +102,7 @@ internal sealed record SampleQuery(long From, long To)
                 _ => Math.Min(start, long.MaxValue - (buckets.BucketMs / 2)) + (buckets.BucketMs / 2)
             };
             found.Add(new Sample(Math.Max(timestamp, 0), values.Result(earlier, later, Math.Max(start, range.From), Math.Min(end, range.To))));
-            if (exit >= start && exit <= last)
+            if (scanEnd >= start && scanEnd <= last)
                 return;
             time = IsBackwards ? start - 1 : end;
         }

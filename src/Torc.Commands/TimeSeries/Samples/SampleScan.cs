@@ -21,12 +21,12 @@ internal ref struct SampleScan(ReadOnlySpan<byte> series, long from = 0)
         for (_index++; _index >= _samples.Count; _index = 0)
         {
             // The series is a list of blocks, whose last element is the metadata. An element's Name is its bytes.
-            if (_blocks.Left <= 1)
+            if (_blocks.Remaining <= 1)
                 return false;
             _blocks.MoveNext();
             _samples.Clear();
             var block = new SampleBlock(_blocks.Name);
-            Check.That(block.Last < from || block.TryRead(_samples));
+            Check.That(block.LastTime < from || block.TryRead(_samples));
         }
         return true;
     }

@@ -27,9 +27,9 @@ internal sealed class SeriesBuilder : IDisposable
     {
         if (_samples.Count > 0)
             EndBlock();
-        ElementWriter.Header(value, _blockCount + 1);
+        ElementWriter.WriteHeader(value, _blockCount + 1);
         value.Write(_blocks.Written);
-        ElementWriter.Bytes(value, head.Encode());
+        ElementWriter.WriteBytes(value, head.Encode());
     }
 
     public void Dispose()
@@ -41,7 +41,7 @@ internal sealed class SeriesBuilder : IDisposable
     private void EndBlock()
     {
         SampleBlock.Write(CollectionsMarshal.AsSpan(_samples), _block);
-        ElementWriter.Bytes(_blocks, _block.Written);
+        ElementWriter.WriteBytes(_blocks, _block.Written);
         _blockCount++;
         _block.Clear();
         _samples.Clear();

@@ -37,7 +37,7 @@ internal ref struct SeriesChange
     private readonly Instant _now;
     private readonly long _oldCutoff;
     private readonly List<long>? _touched; // times whose buckets may need a new aggregate
-    private readonly List<long>? _changedNumbers; // the times at which a value other than NaN was added or removed
+    private readonly List<long>? _changedNonNaNTimes; // the times at which a value other than NaN was added or removed
     private bool _hasChangedRule;
 
     public SeriesChange(SeriesRow row, scoped ReadOnlySpan<byte> key, Instant now)
@@ -46,7 +46,7 @@ internal ref struct SeriesChange
         (_now, _oldCutoff, Links) = (now, row.RetentionCutoff, row.Head.Links.IsEmpty ? null : SeriesLinks.Of(key, row.Head.Links));
         _touched = Links is { Rules.Count: > 0 } ? [] : null;
         if (Links?.Rules.Exists(static rule => rule.Aggregation.Kind == Aggregator.Twa) == true)
-            _changedNumbers = [];
+            _changedNonNaNTimes = [];
     }
 
     /// <summary>The series' roll-up links, or null if it has none.</summary>
@@ -69,14 +69,14 @@ internal ref struct SeriesChange
     {
         SeriesSettings settings = _row.Head.Settings;
         Sample? newest = _row.Newest;
-        if (newest is { } last && sample.Time >= last.Time && policy == DuplicatePolicy.Last && settings is not { IgnoredMs: 0, IgnoredDifference: 0 }
-            && sample.Time - last.Time <= settings.IgnoredMs && Math.Abs(sample.Value - last.Value) <= settings.IgnoredDifference)
+        if (newest is { } last && sample.Time >= last.Time && policy == DuplicatePolicy.Last && settings is not { IgnoreMaxTimeDiffMs: 0, IgnoreMaxValueDiff: 0 }
+            && sample.Time - last.Time <= settings.IgnoreMaxTimeDiffMs && Math.Abs(sample.Value - last.Value) <= settings.IgnoreMaxValueDiff)
         {
             return SampleAddOutcome.Ignored;
         }
         if (sample.Time < _row.RetentionCutoff)
             return SampleAddOutcome.TooOld;
-        bool changesNumber = !double.IsNaN(sample.Value);
+        bool changesNonNaN = !double.IsNaN(sample.Value);
         if (sample.Time <= newest?.Time && _row.Nearest(sample.Time, isBackwards: false) is { } old && old.Time == sample.Time)
         {
             if (policy == DuplicatePolicy.Block)
@@ -84,7 +84,7 @@ internal ref struct SeriesChange
             if (policy is not (DuplicatePolicy.First or DuplicatePolicy.Last)
                 && double.IsNaN(old.Value) != double.IsNaN(sample.Value))
                 return SampleAddOutcome.Incomparable;
-            changesNumber |= !double.IsNaN(old.Value);
+            changesNonNaN |= !double.IsNaN(old.Value);
             sample = sample with { Value = Merged(policy, old.Value, sample.Value) };
         }
         if (sample.Time > newest?.Time)
@@ -92,8 +92,8 @@ internal ref struct SeriesChange
         else
             IncludeEarlierSamples(sample.Time, sample.Time);
         _touched?.Add(sample.Time);
-        if (changesNumber)
-            _changedNumbers?.Add(sample.Time);
+        if (changesNonNaN)
+            _changedNonNaNTimes?.Add(sample.Time);
         _row.Put(sample);
         HasChanged = true;
         return SampleAddOutcome.Stored;
@@ -115,7 +115,7 @@ internal ref struct SeriesChange
             rule.AddPending(rule.Aggregation.StartOf(removesNewest ? _row.Newest?.Time ?? first.Time : first.Time), rule.Aggregation.StartOf(last), null, _now);
         IncludeEarlierSamples(first.Time, last);
         _touched.AddRange(first.Time, last);
-        _changedNumbers?.AddRange(first.Time, last);
+        _changedNonNaNTimes?.AddRange(first.Time, last);
         HasNewPending = true;
         return removed;
     }
@@ -139,7 +139,7 @@ internal ref struct SeriesChange
     {
         for (int next = 0; next < Links?.Rules.Count; next++)
             QueueUpdates(Links.Rules[next]);
-        _row.DropBefore(KeptFrom(_row.RetentionCutoff));
+        _row.DropBefore(OldestTimeToKeep(_row.RetentionCutoff));
     }
 
     /// <summary>
@@ -148,9 +148,9 @@ internal ref struct SeriesChange
     /// </summary>
     public readonly void ChangeRetention(long retentionMs)
     {
-        RemoveBefore(KeptFrom(_oldCutoff));
+        RemoveBefore(OldestTimeToKeep(_oldCutoff));
         if (retentionMs > 0 && _row.Newest?.Time - retentionMs is > 0 and long cutoff)
-            _row.DropBefore(KeptFrom(cutoff));
+            _row.DropBefore(OldestTimeToKeep(cutoff));
     }
 
     /// <summary>An update's sequence number is based on the time at which it was queued, in microseconds.</summary>
@@ -181,7 +181,7 @@ internal ref struct SeriesChange
             _row.Remove(0, time - 1);
     }
 
-    private readonly long KeptFrom(long cutoff)
+    private readonly long OldestTimeToKeep(long cutoff)
     {
         long kept = cutoff;
         for (int next = 0; next < Links?.Rules.Count; next++)
@@ -212,10 +212,10 @@ internal ref struct SeriesChange
         if (buckets.Kind != Aggregator.Twa)
             return closed;
         // A time-weighted average interpolates between neighboring values, across buckets and NaN samples.
-        foreach (long time in _changedNumbers!)
+        foreach (long time in _changedNonNaNTimes!)
         {
-            AddIfClosed(_row.NumberBefore(time)?.Time);
-            AddIfClosed(_row.NumberAfter(time)?.Time);
+            AddIfClosed(_row.NonNaNBefore(time)?.Time);
+            AddIfClosed(_row.NonNaNAfter(time)?.Time);
         }
         return closed;
 

@@ -21,13 +21,13 @@ internal enum DuplicatePolicy : byte
 /// <param name="ChunkBytes">
 /// CHUNK_SIZE. Like <paramref name="IsUncompressed"/>, it affects only TS.INFO and dumps.
 /// </param>
-/// <param name="IgnoredMs">
+/// <param name="IgnoreMaxTimeDiffMs">
 /// IGNORE: a sample is dropped if it follows the newest sample within this time, and its value differs by at most
-/// <paramref name="IgnoredDifference"/>.
+/// <paramref name="IgnoreMaxValueDiff"/>.
 /// </param>
 internal readonly record struct SeriesSettings(
     long RetentionMs, int ChunkBytes, DuplicatePolicy Policy = default, bool IsUncompressed = false,
-    long IgnoredMs = 0, double IgnoredDifference = 0)
+    long IgnoreMaxTimeDiffMs = 0, double IgnoreMaxValueDiff = 0)
 {
     public static SeriesSettings Default => new(0, ChunkBytes: 4096);
 }
@@ -68,9 +68,9 @@ internal readonly ref struct SeriesHead
         Varint.Write(to, (ulong)Settings.ChunkBytes);
         to.WriteByte((byte)Settings.Policy);
         to.WriteByte(Settings.IsUncompressed ? (byte)1 : (byte)0);
-        Varint.Write(to, (ulong)Settings.IgnoredMs);
-        to.WriteUInt64(BitConverter.DoubleToUInt64Bits(Settings.IgnoredDifference));
-        ElementWriter.Bytes(to, Labels);
+        Varint.Write(to, (ulong)Settings.IgnoreMaxTimeDiffMs);
+        to.WriteUInt64(BitConverter.DoubleToUInt64Bits(Settings.IgnoreMaxValueDiff));
+        ElementWriter.WriteBytes(to, Labels);
         to.Write(Links);
         return to.Written.ToArray();
     }

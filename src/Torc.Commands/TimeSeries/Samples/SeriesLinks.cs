@@ -42,7 +42,7 @@ internal sealed class SeriesLinks(byte[] ownKey)
                 return null;
             links.Rules.Add(rule);
         }
-        return from.Complete ? links : null;
+        return from.IsFullyRead ? links : null;
     }
 
     public RollUpRule? RuleFor(ReadOnlySpan<byte> target)
@@ -62,11 +62,11 @@ internal sealed class SeriesLinks(byte[] ownKey)
         if (Source is null && Rules.Count == 0)
             return [];
         using var to = new ByteWriter();
-        ElementWriter.Bytes(to, ownKey);
+        ElementWriter.WriteBytes(to, ownKey);
         to.WriteByte(Source is null ? (byte)0 : (byte)1);
         if (Source is not null)
         {
-            ElementWriter.Bytes(to, Source);
+            ElementWriter.WriteBytes(to, Source);
             Varint.Write(to, (ulong)LastApplied);
         }
         foreach (RollUpRule rule in Rules)

@@ -37,16 +37,16 @@ internal readonly ref struct SeriesRow
     /// <param name="newHead">The encoded head of a new series.</param>
     public SeriesRow(ElementReader elements, ReadOnlySpan<byte> newHead = default)
     {
-        (Blocks, _decoded) = (Math.Max(elements.Left - 1, 0), FreeList<DecodedBlocks>.Rent());
+        (BlockCount, _decoded) = (Math.Max(elements.Remaining - 1, 0), FreeList<DecodedBlocks>.Rent());
         _elements = elements;
-        elements.Skip(Math.Max(Blocks - 1, 0));
-        if (Blocks > 0 && elements.MoveNext())
+        elements.Skip(Math.Max(BlockCount - 1, 0));
+        if (BlockCount > 0 && elements.MoveNext())
             _lastBlock = elements.Name;
         Head = new SeriesHead(elements.MoveNext() ? elements.Name : newHead);
     }
 
     /// <summary>The number of stored blocks, ignoring unsaved changes.</summary>
-    public int Blocks { get; }
+    public int BlockCount { get; }
 
     public SeriesHead Head { get; }
 
@@ -55,12 +55,12 @@ internal readonly ref struct SeriesRow
     /// <summary>The time before which samples have expired, even if they are still stored.</summary>
     public long RetentionCutoff => Head.Settings.RetentionMs == 0 ? 0 : Math.Max((Newest?.Time ?? 0) - Head.Settings.RetentionMs, 0);
 
-    internal int Ranks => Math.Max(Blocks, 1);
+    internal int RankCount => Math.Max(BlockCount, 1);
 
     /// <summary>Returns the head of a stored series, without decoding its samples.</summary>
     public static SeriesHead HeadOf(ElementReader elements)
     {
-        elements.Skip(elements.Left - 1);
+        elements.Skip(elements.Remaining - 1);
         elements.MoveNext();
         return new SeriesHead(elements.Name);
     }
@@ -72,7 +72,7 @@ internal readonly ref struct SeriesRow
             return false;
         var elements = new ElementReader(RowKind.Series, packed.Span, 0);
         List<Sample> samples = [];
-        for (long last = -1; elements.MoveNext() && elements.Left > 0; last = samples[^1].Time)
+        for (long last = -1; elements.MoveNext() && elements.Remaining > 0; last = samples[^1].Time)
         {
             samples.Clear();
             if (!new SampleBlock(elements.Name).TryRead(samples) || samples[0].Time <= last)
@@ -105,7 +105,7 @@ internal readonly ref struct SeriesRow
     public Sample? After(long time) => time == long.MaxValue ? null : Nearest(time + 1, isBackwards: false);
 
     /// <summary>The first sample in a range whose value is not NaN, or the last one if searching backwards.</summary>
-    public Sample? FindNumber(long from, long to, bool isBackwards = false)
+    public Sample? FindNonNaN(long from, long to, bool isBackwards = false)
     {
         if (from > to)
             return null;
@@ -117,25 +117,25 @@ internal readonly ref struct SeriesRow
         return null;
     }
 
-    public Sample? NumberBefore(long time) => FindNumber(0, time - 1, isBackwards: true);
+    public Sample? NonNaNBefore(long time) => FindNonNaN(0, time - 1, isBackwards: true);
 
-    public Sample? NumberAfter(long time) => time == long.MaxValue ? null : FindNumber(time + 1, long.MaxValue);
+    public Sample? NonNaNAfter(long time) => time == long.MaxValue ? null : FindNonNaN(time + 1, long.MaxValue);
 
     /// <summary>Counts the samples at or after a time. Only the first block is decoded.</summary>
     /// <param name="time">The time of the first sample to count.</param>
-    /// <param name="rest">If the count of a paged series has stopped early, the time from which to continue.</param>
-    public long CountFrom(long time, out long? rest)
+    /// <param name="resumeFrom">If the count of a paged series has stopped early, the time from which to continue.</param>
+    public long CountFrom(long time, out long? resumeFrom)
     {
-        rest = null;
+        resumeFrom = null;
         int first = RankOf(time);
         long count = SamplesOf(first).Count - Sample.LowerBound(SamplesOf(first), time);
         ElementReader blocks = _elements;
         blocks.Skip(first + 1);
-        for (long bytes = 0; blocks.Left > 1 && blocks.MoveNext(); bytes += blocks.Name.Length)
+        for (long bytes = 0; blocks.Remaining > 1 && blocks.MoveNext(); bytes += blocks.Name.Length)
         {
             if (blocks.IsPaged && bytes > CountedBytesMax)
             {
-                rest = new SampleBlock(blocks.Name).First;
+                resumeFrom = new SampleBlock(blocks.Name).FirstTime;
                 break;
             }
             count += new SampleBlock(blocks.Name).Count;
@@ -167,7 +167,7 @@ internal readonly ref struct SeriesRow
             {
                 _elements.CheckMemory((long)_decoded.Changed.Count * RemovedBlockBytes);
                 removed += BlockAt(rank).Count;
-                _decoded.Empty(rank);
+                _decoded.MarkEmpty(rank);
                 continue;
             }
             List<Sample> samples = MutableSamplesOf(rank);
@@ -181,11 +181,11 @@ internal readonly ref struct SeriesRow
     /// <summary>Drops whole blocks before a time, but keeps at least one sample before it.</summary>
     public void DropBefore(long time)
     {
-        if (time <= 0 || Blocks < 2 || BlockAt(1).First >= time)
+        if (time <= 0 || BlockCount < 2 || BlockAt(1).FirstTime >= time)
             return;
         int end = Math.Min(RankOf(time - 1), _elements.IsPaged ? DroppedBlocksMax : int.MaxValue);
         for (int rank = 0; rank < end; rank++)
-            _decoded.Empty(rank);
+            _decoded.MarkEmpty(rank);
     }
 
     /// <summary>Writes the modified blocks back to the stored series.</summary>
@@ -196,24 +196,24 @@ internal readonly ref struct SeriesRow
         if (elements.Count == 0)
             elements.Add(head);
         else if (!head.IsEmpty)
-            elements.SetName(elements.At(Blocks), head);
+            elements.SetName(elements.SlotOfRank(BlockCount), head);
         // Iterate backward, so that insertions and removals do not shift the ranks that remain to be written.
         for (int next = _decoded.Changed.Count - 1; next >= 0; next--)
         {
             int rank = _decoded.Changed.GetKeyAtIndex(next);
             ReadOnlySpan<Sample> samples = CollectionsMarshal.AsSpan(_decoded.Changed.GetValueAtIndex(next));
-            if (samples.IsEmpty && Blocks > 0)
-                elements.Remove(elements.At(rank));
-            int size = rank < Ranks - 1 && samples.Length <= SampleBlock.SamplesMax ? SampleBlock.SamplesMax : SampleBlock.SamplesTarget;
+            if (samples.IsEmpty && BlockCount > 0)
+                elements.Remove(elements.SlotOfRank(rank));
+            int size = rank < RankCount - 1 && samples.Length <= SampleBlock.SamplesMax ? SampleBlock.SamplesMax : SampleBlock.SamplesTarget;
             for (int block = 0; block * size < samples.Length; block++)
             {
-                _decoded.Packed.Clear();
-                SampleBlock.Write(samples[(block * size)..Math.Min((block + 1) * size, samples.Length)], _decoded.Packed);
-                if (block == 0 && Blocks > 0)
-                    elements.SetName(elements.At(rank), _decoded.Packed.Written);
+                _decoded.EncodeBuffer.Clear();
+                SampleBlock.Write(samples[(block * size)..Math.Min((block + 1) * size, samples.Length)], _decoded.EncodeBuffer);
+                if (block == 0 && BlockCount > 0)
+                    elements.SetName(elements.SlotOfRank(rank), _decoded.EncodeBuffer.Written);
                 else
                     // A partial table edits a large row, and takes the ranks from before the edit.
-                    elements.Insert(elements.IsPartial ? Math.Min(rank + 1, Blocks) : rank + block, _decoded.Packed.Written);
+                    elements.Insert(elements.IsPartial ? Math.Min(rank + 1, BlockCount) : rank + block, _decoded.EncodeBuffer.Written);
             }
         }
     }
@@ -229,35 +229,35 @@ internal readonly ref struct SeriesRow
     {
         if (_decoded.Changed.TryGetValue(rank, out List<Sample>? changed))
             return changed;
-        if (_decoded.ReadRank != rank)
+        if (_decoded.LastReadRank != rank)
         {
-            _decoded.Read.Clear();
-            bool isBlock = Blocks == 0 || BlockAt(rank).TryRead(_decoded.Read);
+            _decoded.LastRead.Clear();
+            bool isBlock = BlockCount == 0 || BlockAt(rank).TryRead(_decoded.LastRead);
             Check.That(isBlock);
-            _decoded.ReadRank = rank;
+            _decoded.LastReadRank = rank;
         }
-        return _decoded.Read;
+        return _decoded.LastRead;
     }
 
     internal int RankOf(long time)
     {
-        if (Blocks < 2 || time >= new SampleBlock(_lastBlock).First)
-            return Ranks - 1;
+        if (BlockCount < 2 || time >= new SampleBlock(_lastBlock).FirstTime)
+            return RankCount - 1;
         (int first, int count) = _elements.RanksAround(time);
-        int low = Math.Min(first, Blocks - 2), high = Math.Min(first + count - 1, Blocks - 2);
+        int low = Math.Min(first, BlockCount - 2), high = Math.Min(first + count - 1, BlockCount - 2);
         while (low < high)
         {
             int middle = (low + high + 1) >>> 1;
-            (low, high) = BlockAt(middle).First <= time ? (middle, high) : (low, middle - 1);
+            (low, high) = BlockAt(middle).FirstTime <= time ? (middle, high) : (low, middle - 1);
         }
         return low;
     }
 
-    private List<Sample> MutableSamplesOf(int rank) => _decoded.Changed.TryGetValue(rank, out List<Sample>? changed) ? changed : _decoded.Change(rank, SamplesOf(rank));
+    private List<Sample> MutableSamplesOf(int rank) => _decoded.Changed.TryGetValue(rank, out List<Sample>? changed) ? changed : _decoded.BeginEdit(rank, SamplesOf(rank));
 
     private SampleBlock BlockAt(int rank)
     {
-        if (rank == Blocks - 1)
+        if (rank == BlockCount - 1)
             return new SampleBlock(_lastBlock);
         ElementReader blocks = _elements;
         blocks.Skip(rank);

@@ -45,10 +45,10 @@ public sealed class ChunkManifest
 
     public IReadOnlyList<ChunkId> Journal => _journal;
 
-    public IEnumerable<ChunkId> All => Checkpoint.Concat(_journal);
+    public IEnumerable<ChunkId> AllChunks => Checkpoint.Concat(_journal);
 
     /// <summary>The number of leading journal bytes to skip, because the checkpoint already includes them.</summary>
-    public int Skipped { get; private init; }
+    public int SkippedJournalBytes { get; private init; }
 
     /// <summary>The length of the journal, including the skipped bytes.</summary>
     public long JournalBytes => _sealedBytes + Tail.Length;
@@ -79,7 +79,7 @@ public sealed class ChunkManifest
     /// <param name="header">The value's header at the checkpoint.</param>
     /// <param name="checkpoint">The chunks that hold the content at the checkpoint.</param>
     /// <param name="journalBytes">The length of the journal at the checkpoint.</param>
-    public ChunkManifest With(byte[] header, IReadOnlyList<ChunkId> checkpoint, long journalBytes)
+    public ChunkManifest WithCheckpoint(byte[] header, IReadOnlyList<ChunkId> checkpoint, long journalBytes)
     {
         int first = 0;
         for (; first < _journal.Count && journalBytes >= _journal[first].Length; first++)
@@ -90,9 +90,9 @@ public sealed class ChunkManifest
     }
 
     /// <summary>Returns a manifest of the same value with paged trees as its checkpoint.</summary>
-    public ChunkManifest With(byte[] header, TreeRoots trees, long journalBytes)
+    public ChunkManifest WithCheckpoint(byte[] header, TreeRoots trees, long journalBytes)
     {
-        ChunkManifest paged = With(header, [], journalBytes);
+        ChunkManifest paged = WithCheckpoint(header, [], journalBytes);
         paged.Trees = trees;
         return paged;
     }
@@ -122,7 +122,7 @@ public sealed class ChunkManifest
         }
         to.WriteBlob(Header);
         Write(to, Checkpoint);
-        to.WriteUInt32((uint)Skipped);
+        to.WriteUInt32((uint)SkippedJournalBytes);
         Write(to, _journal);
         to.Write(Tail);
     }
@@ -136,7 +136,7 @@ public sealed class ChunkManifest
     }
 
     /// <summary>Copies an encoded manifest with a new version and expiry time, and without request IDs.</summary>
-    public static Version Renew(ByteWriter to, ReadOnlySpan<byte> encoded, Version version, RowKind kind, long expiryMs)
+    public static Version CopyWithNewVersion(ByteWriter to, ReadOnlySpan<byte> encoded, Version version, RowKind kind, long expiryMs)
     {
         using var summary = new ByteWriter();
         RowWriter.Value(summary, version, kind, LargeRow.HeaderIn(SummaryOf(encoded)), expiryMs);
@@ -191,7 +191,7 @@ public sealed class ChunkManifest
 
     private static ChunkManifest Of(byte[] header, IReadOnlyList<ChunkId> checkpoint, int skipped, List<ChunkId> journal, ReadOnlySpan<byte> tail)
     {
-        var manifest = new ChunkManifest { Header = header, Checkpoint = checkpoint, CheckpointBytes = BytesOf(checkpoint), Skipped = skipped };
+        var manifest = new ChunkManifest { Header = header, Checkpoint = checkpoint, CheckpointBytes = BytesOf(checkpoint), SkippedJournalBytes = skipped };
         manifest._journal.AddRange(journal);
         foreach (ChunkId chunk in journal)
             manifest._journalEnds.Add(manifest._sealedBytes += chunk.Length);

@@ -15,7 +15,7 @@ public readonly struct Chunker(int meanBytes)
     public int BytesMax => 2 * meanBytes;
 
     /// <summary>Returns the first chunk. Pass at least <see cref="BytesMax"/> bytes, or all remaining bytes.</summary>
-    public ReadOnlySpan<byte> First(ReadOnlySpan<byte> bytes)
+    public ReadOnlySpan<byte> FirstChunk(ReadOnlySpan<byte> bytes)
     {
         int lengthMin = meanBytes / 2, end = Math.Min(bytes.Length, BytesMax);
         ulong hash = 0, bound = ulong.MaxValue / (ulong)lengthMin;
@@ -31,7 +31,7 @@ public readonly struct Chunker(int meanBytes)
     /// <summary>
     /// Splits the concatenation of the pieces into chunks. Each chunk is valid only until the next is requested.
     /// </summary>
-    public IEnumerable<ReadOnlyMemory<byte>> All(IEnumerable<ReadOnlyMemory<byte>> pieces)
+    public IEnumerable<ReadOnlyMemory<byte>> Split(IEnumerable<ReadOnlyMemory<byte>> pieces)
     {
         byte[] buffer = new byte[BytesMax];
         using IEnumerator<ReadOnlyMemory<byte>> next = pieces.GetEnumerator();
@@ -47,7 +47,7 @@ public readonly struct Chunker(int meanBytes)
             }
             if (filled == 0)
                 yield break;
-            int length = First(buffer.AsSpan(0, filled)).Length;
+            int length = FirstChunk(buffer.AsSpan(0, filled)).Length;
             yield return buffer.AsMemory(0, length);
             Array.Copy(buffer, length, buffer, 0, filled -= length);
         }

@@ -22,12 +22,12 @@ public sealed class RowLoader
     {
         ChunkManifest manifest = row.Manifest!;
         Check.That(manifest.Trees is null);
-        (_row, _checkpointBytes, _journalStart) = (row, manifest.CheckpointBytes, manifest.CheckpointBytes + manifest.Skipped);
+        (_row, _checkpointBytes, _journalStart) = (row, manifest.CheckpointBytes, manifest.CheckpointBytes + manifest.SkippedJournalBytes);
         _content = row.Content.Kind switch
         {
             RowKind.String => new LargeText(default),
             RowKind.Stream => new LargeStream(default, (int)new StreamHeader(manifest.Header).BlocksLength),
-            RowKind kind => new LargeElements(kind, row.Count, NameOrder.IsFlagged(kind, manifest.Header)),
+            RowKind kind => new LargeElements(kind, row.Count, NameOrder.IsOrderedByName(kind, manifest.Header)),
         };
     }
 
@@ -39,7 +39,7 @@ public sealed class RowLoader
     /// this only on the thread that owns the row.
     /// </summary>
     public bool HasToSort =>
-        _content is LargeElements { IsOrderedByName: false } && NameOrder.IsFlagged(_content.Kind, _row.Header);
+        _content is LargeElements { IsOrderedByName: false } && NameOrder.IsOrderedByName(_content.Kind, _row.Header);
 
     /// <summary>Consumes the next chunk, or bytes of the journal's tail.</summary>
     public void Consume(ReadOnlySpan<byte> bytes)
@@ -87,7 +87,7 @@ public sealed class RowLoader
         }
         (_content as LargeStream)?.FinishEdit(patch.Header);
         if (_content is LargeElements { IsOrderedByName: false } elements
-            && NameOrder.IsFlagged(_content.Kind, patch.Header))
+            && NameOrder.IsOrderedByName(_content.Kind, patch.Header))
             _content = elements.OrderByName();
         return true;
     }

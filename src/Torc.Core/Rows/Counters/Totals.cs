@@ -72,7 +72,7 @@ public static class Totals
     }
 
     /// <summary>Whether an increment of that version is still part of a total.</summary>
-    public static bool Has(in RowView row, Version increment)
+    public static bool IncludesIncrement(in RowView row, Version increment)
     {
         foreach (RowCell cell in row.Cells)
         {

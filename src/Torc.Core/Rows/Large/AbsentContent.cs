@@ -14,10 +14,10 @@ internal sealed class AbsentContent(RowKind kind, long length) : LargeContent
 
     public override long MemoryBytes => 0;
 
-    public override ulong Sum => throw NotInMemory();
+    public override ulong HashSum => throw NotInMemory();
 
     public override void Replace(long offset, long removed, ReadOnlySpan<byte> added) =>
         length += added.Length - removed;
 
-    public override ReadOnlySpan<byte> From(long offset) => throw NotInMemory();
+    public override ReadOnlySpan<byte> BytesFrom(long offset) => throw NotInMemory();
 }

@@ -4,7 +4,7 @@ namespace Torc.Core.Rows.Large;
 
 /// <summary>
 /// The entry blocks and the consumer groups of a large stream, either all in memory or paged (loaded from disk on
-/// demand). <see cref="LargeContent.From"/> returns at least an entire block, or all groups.
+/// demand). <see cref="LargeContent.BytesFrom"/> returns at least an entire block, or all groups.
 /// </summary>
 internal abstract class BlockContent : LargeContent
 {

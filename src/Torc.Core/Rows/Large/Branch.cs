@@ -52,8 +52,8 @@ internal sealed class Branch : PageTreeNode
     /// </summary>
     public void PrefetchUpTo(int child)
     {
-        int bytes = ObjectBytes + (child * sizeof(int));
-        CpuCache.Prefetch(Children, ObjectBytes + (child * nint.Size));
+        int bytes = PrefetchBytes + (child * sizeof(int));
+        CpuCache.Prefetch(Children, PrefetchBytes + (child * nint.Size));
         CpuCache.Prefetch(Counts, bytes);
         CpuCache.Prefetch(Lengths, bytes);
     }

@@ -16,14 +16,14 @@ public sealed class ContentSnapshot : IDisposable
     {
         Pieces = content.Freeze();
         _content = content;
-        content.Snapshots++;
+        content.OpenSnapshots++;
     }
 
     public List<ReadOnlyMemory<byte>> Pieces { get; }
 
     public void Dispose()
     {
-        _content?.Snapshots -= 1;
+        _content?.OpenSnapshots -= 1;
         _content = null;
     }
 }

@@ -41,7 +41,7 @@ internal abstract class ElementContent : LargeContent
     /// Returns the rank and the byte offset at which a new element belongs, in a sorted set or in a collection that is
     /// ordered by name.
     /// </summary>
-    public abstract (int Rank, long Offset) Before(double score, scoped ReadOnlySpan<byte> name);
+    public abstract (int Rank, long Offset) InsertionPoint(double score, scoped ReadOnlySpan<byte> name);
 
     /// <summary>
     /// Packs about <paramref name="wanted"/> elements, starting at a cursor. Returns the next cursor, or 0 at the end.

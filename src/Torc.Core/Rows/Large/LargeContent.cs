@@ -18,10 +18,10 @@ internal abstract class LargeContent
     public abstract long MemoryBytes { get; }
 
     /// <summary>A checksum of the content that does not depend on how it is stored.</summary>
-    public abstract ulong Sum { get; }
+    public abstract ulong HashSum { get; }
 
     /// <summary>The number of open <see cref="ContentSnapshot"/>s.</summary>
-    public int Snapshots { get; set; }
+    public int OpenSnapshots { get; set; }
 
     /// <summary>Whether <see cref="Replace"/> accepts these arguments.</summary>
     /// <param name="offset">The first byte to remove.</param>
@@ -47,14 +47,14 @@ internal abstract class LargeContent
     public virtual void Replace(long offset, long removed, ReadOnlySpan<byte> added) => throw NotInMemory();
 
     /// <summary>The bytes from an offset to the end of its page.</summary>
-    public abstract ReadOnlySpan<byte> From(long offset);
+    public abstract ReadOnlySpan<byte> BytesFrom(long offset);
 
     /// <summary>Fills a span with the bytes from an offset on.</summary>
     public void CopyTo(long offset, Span<byte> to)
     {
         while (!to.IsEmpty)
         {
-            ReadOnlySpan<byte> piece = From(offset);
+            ReadOnlySpan<byte> piece = BytesFrom(offset);
             int part = Math.Min(piece.Length, to.Length);
             piece[..part].CopyTo(to);
             offset += part;

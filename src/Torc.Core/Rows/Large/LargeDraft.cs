@@ -82,15 +82,15 @@ public sealed class LargeDraft(LargeRow row)
         _hasPending = true;
         SetSummary(edit.Summary);
         int position = 0, next = 0;
-        long gained = 0, moved = 0;
+        long gained = 0, shift = 0;
         while (edit.TryReadReplacement(ref position, out long offset, out long removed, out ReadOnlySpan<byte> added))
         {
             if (removed == 0 && added.IsEmpty)
                 continue;
-            _pending.Add((offset + moved, removed, _added.Count..(_added.Count + added.Length)));
+            _pending.Add((offset + shift, removed, _added.Count..(_added.Count + added.Length)));
             _added.AddRange(added);
-            MergeIntoRuns(offset + moved, removed, added, ref next, ref gained);
-            moved += added.Length - removed;
+            MergeIntoRuns(offset + shift, removed, added, ref next, ref gained);
+            shift += added.Length - removed;
         }
     }
 
@@ -163,7 +163,7 @@ public sealed class LargeDraft(LargeRow row)
         using var bytes = new ByteWriter();
         var patch = new PatchWriter(bytes);
         foreach ((long offset, long removed, Range range) in CollectionsMarshal.AsSpan(_pending))
-            patch.Splice(offset - patch.Gained, removed).Write(CollectionsMarshal.AsSpan(_added)[range]);
+            patch.Splice(offset - patch.NetBytesAdded, removed).Write(CollectionsMarshal.AsSpan(_added)[range]);
         patch.Header().Write(LargeRow.HeaderIn(_summary));
         _undoPaged ??= paged.BeginDraft();
         Check.That(paged.TryApply(new ValuePatch(bytes.Written)));

@@ -35,7 +35,7 @@ public sealed class LargeEdit : LargeValue
     public bool Grows => _length > _row.Content.Length;
 
     /// <summary>The number of separate ranges that the edit changes.</summary>
-    public int Splices { get; private set; }
+    public int SpliceCount { get; private set; }
 
     /// <summary>The row that the edit applies to.</summary>
     public LargeRow Row => _row;
@@ -71,7 +71,7 @@ public sealed class LargeEdit : LargeValue
     /// <summary>
     /// Whether the <see cref="Difference"/> fits in the given size. An upper bound usually avoids encoding it.
     /// </summary>
-    public bool IsAtMost(int bytes) =>
+    public bool DifferenceFitsIn(int bytes) =>
         (_difference.Length == 0 && HeaderBytes + (2 * PieceBytesMax) + _summary.Length + _pieces.Length <= bytes)
         || Difference.Length <= bytes;
 
@@ -85,7 +85,7 @@ public sealed class LargeEdit : LargeValue
     internal bool TryReadReplacement(ref int position, out long offset, out long removed, out ReadOnlySpan<byte> added)
     {
         ReadOnlySpan<byte> rest = _pieces.Written[position..];
-        bool hasPiece = LargePieces.TryReadPiece(ref rest, out long from, out long copied, out added);
+        bool hasPiece = DifferenceReader.TryReadPiece(ref rest, out long from, out long copied, out added);
         position = _pieces.Length - rest.Length;
         offset = from + copied - _row.Summary.Length;
         removed = (rest.IsEmpty ? _end : WideNumber.Read(ref rest) - _row.Summary.Length) - offset;
@@ -109,7 +109,7 @@ public sealed class LargeEdit : LargeValue
         {
             WritePiece(_pieces, _row.Summary.Length + _end, offset - _end, added);
             _addedAt = _pieces.Length - added.Length;
-            Splices++;
+            SpliceCount++;
         }
         _end = offset + removed;
         _length += added.Length - removed;
@@ -118,19 +118,19 @@ public sealed class LargeEdit : LargeValue
     /// <summary>Like <see cref="Replace"/>, for an element of a list that is not packed yet.</summary>
     internal void InsertElement(long offset, ReadOnlySpan<byte> element)
     {
-        ElementWriter.Bytes(_difference, element); // _difference is free as scratch space until the edit ends
+        ElementWriter.WriteBytes(_difference, element); // _difference is free as scratch space until the edit ends
         Replace(offset, 0, _difference.Written);
         _difference.Clear();
     }
 
     internal void Begin()
     {
-        _pieces.ClearAndKeep(KeptBytesMax);
-        _summary.ClearAndKeep(KeptBytesMax);
-        _difference.ClearAndKeep(KeptBytesMax);
-        _flattened.ClearAndKeep(KeptBytesMax);
+        _pieces.ClearAndTrim(KeptBytesMax);
+        _summary.ClearAndTrim(KeptBytesMax);
+        _difference.ClearAndTrim(KeptBytesMax);
+        _flattened.ClearAndTrim(KeptBytesMax);
         (_end, _addedAt, _length, _count) = (0, -1, _row.Content.Length, 0);
-        Splices = 0;
+        SpliceCount = 0;
     }
 
     /// <summary>Finishes the edit by writing the new summary.</summary>
@@ -144,7 +144,7 @@ public sealed class LargeEdit : LargeValue
         if (_row.Content is ElementContent { IsOrderedByName: true })
             NameOrder.WriteHeader(_summary, count);
         else if (_row.Content.Kind != RowKind.String)
-            ElementWriter.Header(_summary, count);
+            ElementWriter.WriteHeader(_summary, count);
     }
 
     /// <summary>Finishes the edit by writing a new summary with the given value header.</summary>
@@ -166,7 +166,7 @@ public sealed class LargeEdit : LargeValue
         _summary.Clear();
         _summary.Write(summary.Written);
         _difference.Clear();
-        _flattened.ClearAndKeep(KeptBytesMax);
+        _flattened.ClearAndTrim(KeptBytesMax);
         View(version, out row);
     }
 

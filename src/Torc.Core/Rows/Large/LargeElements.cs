@@ -59,7 +59,7 @@ internal sealed class LargeElements : ElementContent
         IsOrderedByName = isOrderedByName;
         Kind = kind;
         _tree = new PageTree(kind);
-        _names = ElementReader.HasNames(kind) ? new NameIndex(count) : null;
+        _names = ElementReader.HasUniqueNames(kind) ? new NameIndex(count) : null;
     }
 
     public override RowKind Kind { get; }
@@ -75,7 +75,7 @@ internal sealed class LargeElements : ElementContent
     public override long MemoryBytes => _capacityBytes + (_names?.Bytes ?? 0) + (_pages.Count * 96L);
 
     /// <summary>The sum of the elements' hashes: an order-independent checksum for comparing replicas.</summary>
-    public override ulong Sum => _sum;
+    public override ulong HashSum => _sum;
 
     public Page? First => _tree.First;
 
@@ -95,7 +95,7 @@ internal sealed class LargeElements : ElementContent
         [NotNullWhen(true)] out LargeElements? elements)
     {
         int count = LargeRow.CountOf(kind, header);
-        var made = new LargeElements(kind, count, NameOrder.IsFlagged(kind, header));
+        var made = new LargeElements(kind, count, NameOrder.IsOrderedByName(kind, header));
         elements = made.Append(packed, isLast: true) == packed.Length && made.Count == count ? made : null;
         return elements is not null;
     }
@@ -153,8 +153,8 @@ internal sealed class LargeElements : ElementContent
     public bool TryLocate(scoped ReadOnlySpan<byte> name, out ElementLocation location)
     {
         ulong hash = StableHash.Hash64(name);
-        uint at = NameIndex.Start(hash);
-        for (int id = _names!.Next(hash, ref at); id >= 0; id = _names.Next(hash, ref at))
+        uint at = NameIndex.FirstProbe(hash);
+        for (int id = _names!.NextCandidatePage(hash, ref at); id >= 0; id = _names.NextCandidatePage(hash, ref at))
         {
             Page page = _pages[id]!;
             page.Prefetch();
@@ -191,7 +191,7 @@ internal sealed class LargeElements : ElementContent
 
     public override long OffsetOfLocation(long location) => _tree.OffsetOf(_pages[(int)(location >> 32)]!) + (int)location;
 
-    public override (int Rank, long Offset) Before(double score, scoped ReadOnlySpan<byte> name)
+    public override (int Rank, long Offset) InsertionPoint(double score, scoped ReadOnlySpan<byte> name)
     {
         if (Count == 0)
             return default;
@@ -302,7 +302,7 @@ internal sealed class LargeElements : ElementContent
     /// <param name="pieces">A copy of the reader, positioned before those pieces.</param>
     /// <param name="length">The content length before the difference.</param>
     /// <param name="moved">The net number of bytes that the earlier pieces have added.</param>
-    public void Prefetch(LargePieces pieces, long length, long moved)
+    public void Prefetch(DifferenceReader pieces, long length, long moved)
     {
         Targets targets = default;
         int count = 0, height = _tree.Height;
@@ -335,7 +335,7 @@ internal sealed class LargeElements : ElementContent
         private (PageTreeNode Page, int Start, bool Removes) _first;
     }
 
-    public override ReadOnlySpan<byte> From(long offset) => _tree.From((int)offset);
+    public override ReadOnlySpan<byte> BytesFrom(long offset) => _tree.BytesFrom((int)offset);
 
     /// <summary>Returns the length of the leading elements that fill one new page.</summary>
     private int FirstPageLength(ReadOnlySpan<byte> packed)
@@ -454,7 +454,7 @@ internal sealed class LargeElements : ElementContent
     {
         if (_bookmark.Page == page.Id && at < _bookmark.Start)
             _bookmark = default;
-        if (Snapshots == 0)
+        if (OpenSnapshots == 0)
             page.Thaw();
         _capacityBytes -= page.CapacityBytes;
         page.Replace(at, removed, removedCount, added, addedCount);

@@ -84,7 +84,7 @@ public sealed class LargeRow : LargeValue
     public long ContentLength => Content.Length;
 
     /// <summary>A checksum that is equal on replicas with the same elements, regardless of their order.</summary>
-    public uint Checksum => IsLoaded ? Combine(Content.Sum, Length) : NoChecksum;
+    public uint Checksum => IsLoaded ? Combine(Content.HashSum, Length) : NoChecksum;
 
     public override ReadOnlySpan<byte> Flattened
     {
@@ -93,7 +93,7 @@ public sealed class LargeRow : LargeValue
             if (Paged is not null && Length > FlattenedBytesMax)
                 throw new PageFaultException(PageFault.TooLarge);
             // Check even if the flattened bytes are cached, because the command will make further copies.
-            Paged?.Cache.CheckFullCopy(Length, Count);
+            Paged?.Cache.CheckMemoryForCopy(Length, Count);
             if (_flattened.Length == 0)
             {
                 CopyTo(_flattened.GetSpan((int)Length));
@@ -123,7 +123,7 @@ public sealed class LargeRow : LargeValue
     public UnsortedContent? Unsorted { get; set; }
 
     /// <summary>A hash or a set needs <see cref="OrderByName"/> before it can be paged.</summary>
-    public bool NeedsNameOrder => NameOrder.AppliesTo(Kind) && !NameOrder.IsFlagged(Kind, Header);
+    public bool NeedsNameOrder => NameOrder.AppliesTo(Kind) && !NameOrder.IsOrderedByName(Kind, Header);
 
     /// <summary>The reusable edit. A row can have only one pending edit at a time.</summary>
     internal LargeEdit Edit => _edit ??= new LargeEdit(this);
@@ -170,9 +170,9 @@ public sealed class LargeRow : LargeValue
     }
 
     /// <summary>Reads the nodes that a lookup by name needs. It may throw a page fault.</summary>
-    public void Touch(ReadOnlySpan<byte> name)
+    public void LoadNodesFor(ReadOnlySpan<byte> name)
     {
-        if (Content is ElementContent elements && ElementReader.HasNames(Kind))
+        if (Content is ElementContent elements && ElementReader.HasUniqueNames(Kind))
             elements.TryFind(name, out _);
     }
 
@@ -188,7 +188,7 @@ public sealed class LargeRow : LargeValue
     /// <param name="tryWrite">
     /// Writes the row to the log in its new form. If that fails, the row keeps its old form.
     /// </param>
-    public bool TryStoreIn(ChunkManifest? manifest, Func<bool> tryWrite)
+    public bool TrySwitchManifest(ChunkManifest? manifest, Func<bool> tryWrite)
     {
         (ChunkManifest?, ChunkManifest?) before = (_manifest, Journal);
         Journal = _manifest = manifest;
@@ -245,7 +245,7 @@ public sealed class LargeRow : LargeValue
         Content = resident.Content;
         Replay = null;
         ReleaseFlattened();
-        if (TryStoreIn(null, tryWrite))
+        if (TrySwitchManifest(null, tryWrite))
             return true;
         (Content, Replay) = before;
         return false;
@@ -280,13 +280,13 @@ public sealed class LargeRow : LargeValue
             return large.Checksum;
         ReadOnlySpan<byte> value = row.Value;
         if (row.Kind is RowKind.String or RowKind.Json)
-            return Combine(LargeText.SumOf(value), row.Length);
+            return Combine(LargeText.HashSumOf(value), row.Length);
         if (row.Kind == RowKind.Stream && new StreamHeader(value) is var header)
-            return Combine(LargeStream.SumOf(value[header.Bytes..], (int)header.BlocksLength), row.Length);
+            return Combine(LargeStream.HashSumOf(value[header.EncodedLength..], (int)header.BlocksLength), row.Length);
         var elements = new ElementReader(row.Kind, value, 0);
         ulong sum = 0;
         while (elements.MoveNext())
-            sum += StableHash.Hash64(value[elements.Start..elements.End]);
+            sum += StableHash.Hash64(value[elements.Start..elements.NextOffset]);
         return Combine(sum, row.Length);
     }
 
@@ -315,7 +315,7 @@ public sealed class LargeRow : LargeValue
     {
         using var packed = new ByteWriter();
         ulong next = Elements.Scan(cursor, wanted, packed, out int count);
-        ElementWriter.Header(found, count);
+        ElementWriter.WriteHeader(found, count);
         found.Write(packed.Written);
         return next;
     }
@@ -376,7 +376,7 @@ public sealed class LargeRow : LargeValue
     }
 
     /// <summary>Returns an edit that changes only the version and the expiry time.</summary>
-    public LargeEdit Renew(Version version, long expiryMs)
+    public LargeEdit WithVersionAndExpiry(Version version, long expiryMs)
     {
         LargeEdit edit = Edit;
         edit.Begin();
@@ -414,7 +414,7 @@ public sealed class LargeRow : LargeValue
     public ReadOnlySpan<byte> Slice(int offset, int count) => ((LargeText)Content).Slice(offset, count);
 
     /// <summary>Fills a span with the string's bytes, starting at an offset.</summary>
-    public void CopyText(long offset, Span<byte> to) => Content.CopyTo(offset, to);
+    public void CopyContent(long offset, Span<byte> to) => Content.CopyTo(offset, to);
 
     /// <summary>Returns an edit that removes all elements outside a range of ranks.</summary>
     public LargeEdit Trim(Version version, long expiryMs, int rank, int count)
@@ -436,7 +436,7 @@ public sealed class LargeRow : LargeValue
     }
 
     /// <summary>Frees the cached flattened bytes, if any, because they double the row's memory use.</summary>
-    public void ReleaseFlattened() => _flattened.ClearAndKeep(KeptBytesMax);
+    public void ReleaseFlattened() => _flattened.ClearAndTrim(KeptBytesMax);
 
     /// <summary>
     /// Whether <see cref="Apply"/> accepts a <see cref="Difference"/>. It must build the summary separately from the
@@ -448,12 +448,12 @@ public sealed class LargeRow : LargeValue
 
     private bool CanApply(Version version, ReadOnlySpan<byte> difference, out ReadOnlySpan<byte> summary, out long length)
     {
-        var pieces = new LargePieces(difference, _summary);
+        var pieces = new DifferenceReader(difference, _summary);
         summary = pieces.Summary;
         length = summary.Length + Content.Length;
-        if (!pieces.IsValid || !IsSummary(version, summary, out int count) || (_manifest is null && Reorders(summary)))
+        if (!pieces.IsValid || !IsSummary(version, summary, out int count) || (_manifest is null && SwitchesToNameOrder(summary)))
             return false;
-        if (IsOrderedByName && !NameOrder.IsFlagged(Kind, HeaderIn(summary)))
+        if (IsOrderedByName && !NameOrder.IsOrderedByName(Kind, HeaderIn(summary)))
             return false; // another replica repacked the row, so it is no longer ordered by name
         int found = Count;
         while (pieces.MoveNext(Content.Length))
@@ -475,7 +475,7 @@ public sealed class LargeRow : LargeValue
             WriteForJournal(difference, _entry ??= new ByteWriter());
             Journal.Append(_entry.Written);
             bool isApplied = TryApplyJournaled(_entry.Written, difference);
-            _entry.ClearAndKeep(KeptBytesMax);
+            _entry.ClearAndTrim(KeptBytesMax);
             if (isApplied)
                 return;
         }
@@ -487,19 +487,19 @@ public sealed class LargeRow : LargeValue
     /// <summary>Converts a difference to a journal entry.</summary>
     internal void WriteForJournal(ReadOnlySpan<byte> difference, ByteWriter to)
     {
-        int start = to.ReserveNumber();
-        var pieces = new LargePieces(difference, _summary);
+        int start = to.ReserveUInt32();
+        var pieces = new DifferenceReader(difference, _summary);
         var patch = new PatchWriter(to);
         while (pieces.MoveNext(Content.Length))
             patch.Splice(pieces.Offset, pieces.Removed).Write(pieces.Added);
         patch.Header().Write(HeaderIn(pieces.Summary));
-        to.SetLength(start);
+        to.PatchLength(start);
     }
 
     /// <summary>Applies a difference without adding it to the journal.</summary>
     private void ApplyUnrecorded(ReadOnlySpan<byte> difference)
     {
-        var pieces = new LargePieces(difference, _summary);
+        var pieces = new DifferenceReader(difference, _summary);
         long moved = 0, length = Content.Length;
         LargeElements? prefetching = difference.Length >= PrefetchedBytesMin ? Content as LargeElements : null;
         for (int index = 0; ; index++)
@@ -535,9 +535,9 @@ public sealed class LargeRow : LargeValue
 
     protected override void WriteManifest(ByteWriter to) => _manifest!.WriteManifest(to, _summary, Content.Length);
 
-    private bool Reorders(ReadOnlySpan<byte> summary) =>
+    private bool SwitchesToNameOrder(ReadOnlySpan<byte> summary) =>
         Content is LargeElements { IsOrderedByName: false } && NameOrder.AppliesTo(Kind)
-        && NameOrder.IsFlagged(Kind, HeaderIn(summary));
+        && NameOrder.IsOrderedByName(Kind, HeaderIn(summary));
 
     /// <summary>
     /// Applies an entry of the journal to a paged row. Returns false if the caller must apply the difference to
@@ -547,16 +547,16 @@ public sealed class LargeRow : LargeValue
     {
         if (Replay is null && !NameOrder.AppliesTo(Kind))
             return false;
-        ReadOnlySpan<byte> summary = new LargePieces(difference, _summary).Summary;
+        ReadOnlySpan<byte> summary = new DifferenceReader(difference, _summary).Summary;
         long length = Content.Length;
         if (Replay?.TryApply(entry, IsLoaded) == true)
         {
             FinishEdit(summary.ToArray());
             return true;
         }
-        if (Reorders(summary))
+        if (SwitchesToNameOrder(summary))
             Unsorted = new UnsortedContent(Content, HeaderIn(summary).ToArray(), Journal!);
-        if (IsLoaded && (Replay is not null || Reorders(summary)))
+        if (IsLoaded && (Replay is not null || SwitchesToNameOrder(summary)))
             Content = new AbsentContent(Kind, length);
         return false;
     }
@@ -577,11 +577,11 @@ public sealed class LargeRow : LargeValue
             && !isGeneral && head.Kind == Content.Kind && head.Base == version;
         count = 0;
         if (isValid && head.Kind == RowKind.String)
-            return rest.Complete;
+            return rest.IsFullyRead;
         if (isValid && head.Kind == RowKind.Stream)
             return StreamHeader.IsExactHeader(rest.TakeRest());
         ulong header = Varint.Read(ref rest);
         count = (int)(header >> 1);
-        return isValid && (header & 1) == 0 && rest.Complete;
+        return isValid && (header & 1) == 0 && rest.IsFullyRead;
     }
 }

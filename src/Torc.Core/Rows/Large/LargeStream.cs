@@ -33,7 +33,7 @@ internal sealed class LargeStream : BlockContent
 
     public override long MemoryBytes => Length + ((long)_tree.Count * PageOverheadBytes);
 
-    public override ulong Sum
+    public override ulong HashSum
     {
         get
         {
@@ -44,8 +44,8 @@ internal sealed class LargeStream : BlockContent
 
     public override int BlockCount => _tree.Count - 1;
 
-    /// <summary>Computes the <see cref="Sum"/> of a stream that is stored contiguously.</summary>
-    public static ulong SumOf(ReadOnlySpan<byte> content, int blocksLength)
+    /// <summary>Computes the <see cref="HashSum"/> of a stream that is stored contiguously.</summary>
+    public static ulong HashSumOf(ReadOnlySpan<byte> content, int blocksLength)
     {
         ulong sum = 0;
         for (int at = 0, length; at < content.Length; at += length)
@@ -56,7 +56,7 @@ internal sealed class LargeStream : BlockContent
         return sum;
     }
 
-    public override ReadOnlySpan<byte> From(long offset) => _tree.From((int)offset);
+    public override ReadOnlySpan<byte> BytesFrom(long offset) => _tree.BytesFrom((int)offset);
 
     public override long Find(StreamId id)
     {
@@ -197,7 +197,7 @@ internal sealed class LargeStream : BlockContent
                 _sum -= StableHash.Hash64(page.Packed);
             _changed.Add(page);
         }
-        if (Snapshots == 0)
+        if (OpenSnapshots == 0)
             page.Thaw();
         page.Replace(at, removed, counted, added, 0);
         _tree.Update(page, -counted, added.Length - removed);

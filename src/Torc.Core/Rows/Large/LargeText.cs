@@ -31,14 +31,14 @@ internal sealed class LargeText : LargeContent
     /// <summary>The estimated memory use, with 48 bytes of bookkeeping for each block.</summary>
     public override long MemoryBytes => (_blocks.Count * 48L) + ((long)_filledBlocks * BlockBytes);
 
-    public override ulong Sum
+    public override ulong HashSum
     {
         get
         {
             foreach (int block in _changed)
             {
                 _sum -= _sums[block];
-                _sums[block] = SumOf(block, BytesOf(block));
+                _sums[block] = HashSumOf(block, BytesOf(block));
                 _sum += _sums[block];
             }
             _changed.Clear();
@@ -46,14 +46,14 @@ internal sealed class LargeText : LargeContent
         }
     }
 
-    /// <summary>Computes the <see cref="Sum"/> of a string that is stored contiguously.</summary>
-    public static ulong SumOf(ReadOnlySpan<byte> text)
+    /// <summary>Computes the <see cref="HashSum"/> of a string that is stored contiguously.</summary>
+    public static ulong HashSumOf(ReadOnlySpan<byte> text)
     {
         ulong sum = 0;
         for (int block = 0; !text.IsEmpty; block++)
         {
             ReadOnlySpan<byte> bytes = text[..Math.Min(text.Length, BlockBytes)];
-            sum += SumOf(block, bytes);
+            sum += HashSumOf(block, bytes);
             text = text[bytes.Length..];
         }
         return sum;
@@ -102,7 +102,7 @@ internal sealed class LargeText : LargeContent
     public override int Append(ReadOnlySpan<byte> bytes, bool isLast)
     {
         Replace(_length, 0, bytes);
-        _ = Sum; // hash during the load, so that the first write does not have to hash everything
+        _ = HashSum; // hash during the load, so that the first write does not have to hash everything
         return bytes.Length;
     }
 
@@ -121,10 +121,10 @@ internal sealed class LargeText : LargeContent
         return [.. _blocks.Select((bytes, block) => (ReadOnlyMemory<byte>)bytes.AsMemory(0, BytesOf(block).Length))];
     }
 
-    public override ReadOnlySpan<byte> From(long offset) =>
+    public override ReadOnlySpan<byte> BytesFrom(long offset) =>
         BytesOf((int)offset / BlockBytes)[((int)offset % BlockBytes)..];
 
-    private static ulong SumOf(int block, ReadOnlySpan<byte> bytes) => bytes.ContainsAnyExcept((byte)0) ? StableHash.Hash64(bytes, (ulong)block) : 0;
+    private static ulong HashSumOf(int block, ReadOnlySpan<byte> bytes) => bytes.ContainsAnyExcept((byte)0) ? StableHash.Hash64(bytes, (ulong)block) : 0;
 
     private ReadOnlySpan<byte> BytesOf(int block) => _blocks[block].AsSpan(0, Math.Min(BlockBytes, _length - block * BlockBytes));
 
@@ -158,7 +158,7 @@ internal sealed class LargeText : LargeContent
     /// <summary>Returns a block that may be modified, copying it first if it is shared.</summary>
     private byte[] WritableBlock(int block)
     {
-        if (_isPrivate[block] || (Snapshots == 0 && _blocks[block] != Zeros))
+        if (_isPrivate[block] || (OpenSnapshots == 0 && _blocks[block] != Zeros))
             return _blocks[block];
         _filledBlocks += _blocks[block] == Zeros ? 1 : 0;
         _isPrivate[block] = true;

@@ -30,16 +30,16 @@ internal sealed class NameIndex
     public long Bytes { get; private set; }
 
     /// <summary>Returns the first probe position for a hash.</summary>
-    public static uint Start(ulong hash) => (uint)hash;
+    public static uint FirstProbe(ulong hash) => (uint)hash;
 
     public void Prefetch(ulong hash)
     {
         ulong[] entries = _segments[hash >> (64 - SegmentBits)];
-        CpuCache.Prefetch(ref entries[Start(hash) & (entries.Length - 1)]);
+        CpuCache.Prefetch(ref entries[FirstProbe(hash) & (entries.Length - 1)]);
     }
 
     /// <summary>Returns the next page that may contain a name with this hash, or -1 if there is none.</summary>
-    public int Next(ulong hash, ref uint at)
+    public int NextCandidatePage(ulong hash, ref uint at)
     {
         ulong[] entries = _segments[hash >> (64 - SegmentBits)];
         uint mask = (uint)entries.Length - 1;
@@ -73,7 +73,7 @@ internal sealed class NameIndex
             if (((uint)entries[at] & mask) == start)
                 found.Add(((uint)entries[at], PageOf(entries[at])));
         }
-        bucket = NameOrder.Reverse(NameOrder.Reverse(bucket | ~mask) + 1);
+        bucket = NameOrder.ReverseBits(NameOrder.ReverseBits(bucket | ~mask) + 1);
         segment += bucket == 0 ? 1u : 0;
         return segment == _segments.Length ? 0 : ((ulong)segment << 32) | bucket;
     }

@@ -25,23 +25,23 @@ public static class NameOrder
     public static bool AppliesTo(RowKind kind) => kind is RowKind.Hash or RowKind.Set;
 
     /// <summary>Whether a value, or just its header, has the flag.</summary>
-    public static bool IsFlagged(RowKind kind, ReadOnlySpan<byte> value) =>
+    public static bool IsOrderedByName(RowKind kind, ReadOnlySpan<byte> value) =>
         AppliesTo(kind) && Varint.TryRead(ref value, out ulong header) && (header & HeaderFlag) != 0;
 
     /// <summary>Returns a value or its header without the flag. Its order then counts as insertion order.</summary>
     public static ReadOnlySpan<byte> WithoutFlag(RowKind kind, ReadOnlySpan<byte> value) =>
-        IsFlagged(kind, value) ? Toggle(value) : value;
+        IsOrderedByName(kind, value) ? Toggle(value) : value;
 
     /// <summary>Returns a header with the flag, if the order applies to its kind.</summary>
     public static byte[] WithFlag(RowKind kind, ReadOnlySpan<byte> header) =>
-        AppliesTo(kind) && !IsFlagged(kind, header) ? Toggle(header) : header.ToArray();
+        AppliesTo(kind) && !IsOrderedByName(kind, header) ? Toggle(header) : header.ToArray();
 
     /// <summary>Writes a hash or a set without field TTLs in this order.</summary>
     public static void Write(ByteWriter to, RowKind kind, ReadOnlySpan<byte> value)
     {
         var elements = new ElementReader(kind, value, 0);
-        WriteHeader(to, elements.Left);
-        ReadOnlySpan<byte> packed = value[elements.End..];
+        WriteHeader(to, elements.Remaining);
+        ReadOnlySpan<byte> packed = value[elements.NextOffset..];
         byte[] copy = BytePool.Rent(packed.Length);
         packed.CopyTo(copy);
         foreach (ReadOnlyMemory<byte> element in Sort(kind, [copy.AsMemory(0, packed.Length)]))
@@ -51,15 +51,15 @@ public static class NameOrder
 
     internal static void WriteHeader(ByteWriter to, int count) => Varint.Write(to, ((ulong)count << 1) | HeaderFlag);
 
-    internal static ulong KeyOf(ReadOnlySpan<byte> name)
+    internal static ulong SortKeyOf(ReadOnlySpan<byte> name)
     {
         ulong hash = StableHash.Hash64(name);
         ulong rest = (hash >> 32) & ((1UL << BucketShift) - 1);
-        return (hash >> SegmentShift << SegmentShift) | ((ulong)Reverse((uint)hash) << BucketShift) | rest;
+        return (hash >> SegmentShift << SegmentShift) | ((ulong)ReverseBits((uint)hash) << BucketShift) | rest;
     }
 
     internal static int Compare(ReadOnlySpan<byte> left, ReadOnlySpan<byte> right) =>
-        KeyOf(left).CompareTo(KeyOf(right)) is not 0 and int order ? order : left.SequenceCompareTo(right);
+        SortKeyOf(left).CompareTo(SortKeyOf(right)) is not 0 and int order ? order : left.SequenceCompareTo(right);
 
     /// <summary>The cursor of a scan that continues at a name.</summary>
     internal static ulong CursorOf(ReadOnlySpan<byte> name)
@@ -73,7 +73,7 @@ public static class NameOrder
     /// </summary>
     internal static bool TryKeyOfCursor(ulong cursor, out ulong key)
     {
-        key = (cursor >> 32 << SegmentShift) | ((ulong)Reverse((uint)cursor) << BucketShift);
+        key = (cursor >> 32 << SegmentShift) | ((ulong)ReverseBits((uint)cursor) << BucketShift);
         return cursor >> 32 < 1UL << (64 - SegmentShift);
     }
 
@@ -84,7 +84,7 @@ public static class NameOrder
         return [.. toggled[..Varint.Write(toggled, header ^ HeaderFlag)], .. value];
     }
 
-    internal static uint Reverse(uint bits)
+    internal static uint ReverseBits(uint bits)
     {
         bits = ((bits >> 1) & 0x55555555) | ((bits & 0x55555555) << 1);
         bits = ((bits >> 2) & 0x33333333) | ((bits & 0x33333333) << 2);
@@ -99,7 +99,7 @@ public static class NameOrder
         for (int piece = 0; piece < pieces.Count; piece++)
         {
             for (PackedElement element = default; element.MoveNext(kind, pieces[piece].Span);)
-                entries.Add((KeyOf(element.Name(pieces[piece].Span)), piece, element.Start));
+                entries.Add((SortKeyOf(element.Name(pieces[piece].Span)), piece, element.Start));
         }
         entries.Sort((left, right) => left.Key != right.Key
             ? left.Key.CompareTo(right.Key)

@@ -32,18 +32,18 @@ public sealed class NamePrefetcher(int capacity)
         Span<Lookup> lookups = _lookups.AsSpan(0, _count);
         foreach (ref Lookup lookup in lookups)
         {
-            uint start = NameIndex.Start(lookup.Hash);
-            lookup.PageId = lookup.Elements.Names!.Next(lookup.Hash, ref start);
+            uint start = NameIndex.FirstProbe(lookup.Hash);
+            lookup.PageId = lookup.Elements.Names!.NextCandidatePage(lookup.Hash, ref start);
         }
         foreach (ref Lookup lookup in lookups)
         {
             if (lookup.PageId >= 0)
-                CpuCache.Prefetch(lookup.Page, PageTreeNode.ObjectBytes);
+                CpuCache.Prefetch(lookup.Page, PageTreeNode.PrefetchBytes);
         }
         foreach (ref Lookup lookup in lookups)
         {
             if (lookup is { PageId: >= 0, NeedsPosition: true })
-                CpuCache.Prefetch(lookup.Page.Parent!, PageTreeNode.ObjectBytes);
+                CpuCache.Prefetch(lookup.Page.Parent!, PageTreeNode.PrefetchBytes);
         }
         foreach (ref Lookup lookup in lookups)
         {

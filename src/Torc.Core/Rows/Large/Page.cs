@@ -4,7 +4,7 @@ namespace Torc.Core.Rows.Large;
 internal abstract class PageTreeNode
 {
     /// <summary>How much to prefetch for all fields of a page or a branch, which may span two cache lines.</summary>
-    public const int ObjectBytes = 128;
+    public const int PrefetchBytes = 128;
 
     public Branch? Parent { get; set; }
 

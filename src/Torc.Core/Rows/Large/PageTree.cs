@@ -80,12 +80,12 @@ internal sealed class PageTree(RowKind kind)
             var branch = (Branch)node;
             node = branch.Children[Branch.IndexOf(branch.Lengths, branch.Size, ref offset)];
         }
-        CpuCache.Prefetch(node, PageTreeNode.ObjectBytes);
+        CpuCache.Prefetch(node, PageTreeNode.PrefetchBytes);
         return node;
     }
 
     /// <summary>Returns the bytes from an offset to the end of its page.</summary>
-    public ReadOnlySpan<byte> From(int offset)
+    public ReadOnlySpan<byte> BytesFrom(int offset)
     {
         Page page = AtOffset(ref offset);
         return page.Packed[offset..];
@@ -249,8 +249,8 @@ internal sealed class PageTree(RowKind kind)
     /// </summary>
     private static void PrefetchNextProbes(Branch branch, int low, int middle, int high)
     {
-        CpuCache.Prefetch(branch.Children[(low + middle) >>> 1], PageTreeNode.ObjectBytes);
-        CpuCache.Prefetch(branch.Children[Math.Min((middle + 1 + high) >>> 1, high - 1)], PageTreeNode.ObjectBytes);
+        CpuCache.Prefetch(branch.Children[(low + middle) >>> 1], PageTreeNode.PrefetchBytes);
+        CpuCache.Prefetch(branch.Children[Math.Min((middle + 1 + high) >>> 1, high - 1)], PageTreeNode.PrefetchBytes);
     }
 
     private bool StartsAfter(Branch branch, int at, double score, scoped ReadOnlySpan<byte> name)

@@ -13,7 +13,7 @@ internal readonly record struct Splice(long Offset, int Removed, int Start, int 
     /// Adds the splices to an edit in offset order. At equal offsets, insertions come before removals, and are ordered
     /// by the collection's sort order if it has one, or else as they were added.
     /// </summary>
-    public static void Replace(LargeEdit edit, ElementContent content, List<Splice> splices, ReadOnlySpan<byte> packed)
+    public static void AddToEdit(LargeEdit edit, ElementContent content, List<Splice> splices, ReadOnlySpan<byte> packed)
     {
         if (splices.Count > 1)
             Sort(content, splices, packed);

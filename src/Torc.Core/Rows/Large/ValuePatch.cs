@@ -34,7 +34,7 @@ public ref struct ValuePatch
 
     /// <summary>Returns the length of a value's header.</summary>
     public static int HeaderBytesOf(RowKind kind, ReadOnlySpan<byte> value) =>
-        kind is RowKind.String or RowKind.Json ? 0 : kind == RowKind.Stream ? new StreamHeader(value).Bytes : new ElementReader(kind, value, 0).End;
+        kind is RowKind.String or RowKind.Json ? 0 : kind == RowKind.Stream ? new StreamHeader(value).EncodedLength : new ElementReader(kind, value, 0).NextOffset;
 
     /// <summary>Returns a patch that leaves the row's value unchanged.</summary>
     public static byte[] Unchanged(in RowView row)
@@ -91,11 +91,11 @@ public struct PatchWriter
     }
 
     /// <summary>The net number of bytes that the splices so far add to the value.</summary>
-    public readonly long Gained => _gained + _to.Length - _addedAt;
+    public readonly long NetBytesAdded => _gained + _to.Length - _addedAt;
 
     public ByteWriter Splice(long offset, long removed)
     {
-        _gained = Gained - removed;
+        _gained = NetBytesAdded - removed;
         SetLengthBefore(_addedAt);
         _to.WriteWide(offset);
         _to.WriteWide(removed);

@@ -67,7 +67,7 @@ public sealed class SiblingSet
         var set = new SiblingSet { _head = new RowHead(stamp, stamp, RowKind.String, expiryMs == 0 ? Version.None : stamp, expiryMs) };
         Version dot = stamp;
         // Following derives the writer's next version without reading the clock.
-        List<Sibling> own = [.. values.Select(value => new Sibling(dot = dot.Following, value))];
+        List<Sibling> own = [.. values.Select(value => new Sibling(dot = dot.SecondSuccessor, value))];
         set.Write(to, stamp.ActorValue, own);
         return dot;
     }
@@ -99,7 +99,7 @@ public sealed class SiblingSet
         Write(to, actor, [.. (_cells.GetValueOrDefault(actor)?.Values ?? []).Concat(_plain).Where(IsLive), added]);
     }
 
-    private bool IsLive(Sibling value) => !_head.Covers(value.Dot) && !_replaced.Covers(value.Dot);
+    private bool IsLive(Sibling value) => !_head.Supersedes(value.Dot) && !_replaced.Covers(value.Dot);
 
     private Cell Read(in RowCell cell)
     {

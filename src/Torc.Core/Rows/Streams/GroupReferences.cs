@@ -74,13 +74,13 @@ public sealed class GroupReferences : IDisposable
 
     internal void Pack(ByteWriter to)
     {
-        to.Number((ulong)_groups.Count);
+        to.WriteNumber((ulong)_groups.Count);
         foreach ((byte[] name, StreamGroup group) in _groups)
         {
-            to.Bytes(name);
-            int length = to.ReserveNumber();
+            to.WriteLengthPrefixed(name);
+            int length = to.ReserveUInt32();
             group.Pack(to);
-            to.SetLength(length);
+            to.PatchLength(length);
         }
     }
 

@@ -17,12 +17,12 @@ public readonly record struct IdempotencyHeader(long DurationSeconds, long IdsMa
 
     public void Write(ByteWriter to)
     {
-        to.Number((ulong)DurationSeconds);
-        to.Number((ulong)IdsMax);
-        to.Number((ulong)Added);
-        to.Number((ulong)Duplicates);
+        to.WriteNumber((ulong)DurationSeconds);
+        to.WriteNumber((ulong)IdsMax);
+        to.WriteNumber((ulong)Added);
+        to.WriteNumber((ulong)Duplicates);
     }
 
     internal static IdempotencyHeader Read(ref PackedParts parts) =>
-        new((long)parts.Number(), (long)parts.Number(), (long)parts.Number(), (long)parts.Number());
+        new((long)parts.ReadNumber(), (long)parts.ReadNumber(), (long)parts.ReadNumber(), (long)parts.ReadNumber());
 }

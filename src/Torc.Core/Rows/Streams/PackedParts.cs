@@ -15,10 +15,10 @@ internal ref struct PackedParts(ReadOnlySpan<byte> packed, int at = 0)
     private readonly ReadOnlySpan<byte> _packed = packed;
 
     /// <summary>The offset of the next field.</summary>
-    public int At { get; private set; } = at;
+    public int Position { get; private set; } = at;
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public ulong Number()
+    public ulong ReadNumber()
     {
         ReadOnlySpan<byte> rest = Rest;
         ulong number = 0;
@@ -27,7 +27,7 @@ internal ref struct PackedParts(ReadOnlySpan<byte> packed, int at = 0)
             number |= (ulong)(rest[index] & 0x7F) << (7 * index);
             if (rest[index] >= 0x80)
                 continue;
-            At += index + 1;
+            Position += index + 1;
             return number;
         }
         throw Malformed();
@@ -36,21 +36,21 @@ internal ref struct PackedParts(ReadOnlySpan<byte> packed, int at = 0)
     /// <summary>
     /// Reads an item count. It cannot exceed the remaining length, because each item takes at least one byte.
     /// </summary>
-    public int Count()
+    public int ReadCount()
     {
-        ulong count = Number();
-        return count <= (ulong)(_packed.Length - At) ? (int)count : throw Malformed();
+        ulong count = ReadNumber();
+        return count <= (ulong)(_packed.Length - Position) ? (int)count : throw Malformed();
     }
 
-    public StreamId Id() => new(Number(), Number());
+    public StreamId ReadId() => new(ReadNumber(), ReadNumber());
 
     /// <summary>Reads bytes with a varint length prefix.</summary>
-    public ReadOnlySpan<byte> Bytes() => Take(Count());
+    public ReadOnlySpan<byte> ReadBytes() => Take(ReadCount());
 
     /// <summary>Reads bytes with a u32 length prefix, whose fixed width lets the writer fill it in afterward.</summary>
-    public ReadOnlySpan<byte> LongBytes() => Take(FixedNumber());
+    public ReadOnlySpan<byte> ReadUInt32Prefixed() => Take(ReadUInt32());
 
-    public int FixedNumber()
+    public int ReadUInt32()
     {
         uint number = BinaryPrimitives.ReadUInt32LittleEndian(Take(sizeof(uint)));
         return number <= int.MaxValue ? (int)number : throw Malformed();
@@ -58,13 +58,13 @@ internal ref struct PackedParts(ReadOnlySpan<byte> packed, int at = 0)
 
     public ReadOnlySpan<byte> Take(int length)
     {
-        if (length > _packed.Length - At)
+        if (length > _packed.Length - Position)
             throw Malformed();
-        At += length;
-        return _packed.Slice(At - length, length);
+        Position += length;
+        return _packed.Slice(Position - length, length);
     }
 
-    public readonly ReadOnlySpan<byte> Rest => _packed[At..];
+    public readonly ReadOnlySpan<byte> Rest => _packed[Position..];
 
     internal static InvariantException Malformed() => new("a stream cannot be decoded");
 }
@@ -72,7 +72,7 @@ internal ref struct PackedParts(ReadOnlySpan<byte> packed, int at = 0)
 /// <summary>Writes the fields that <see cref="PackedParts"/> reads.</summary>
 internal static class PackedPartsWriter
 {
-    public static void Number(this ByteWriter to, ulong number)
+    public static void WriteNumber(this ByteWriter to, ulong number)
     {
         if (number < 0x80)
             to.WriteByte((byte)number);
@@ -80,27 +80,27 @@ internal static class PackedPartsWriter
             to.Advance(Varint.Write(to.GetSpan(PackedParts.NumberBytesMax), number));
     }
 
-    public static void Id(this ByteWriter to, StreamId id)
+    public static void WriteStreamId(this ByteWriter to, StreamId id)
     {
-        to.Number(id.Ms);
-        to.Number(id.Number);
+        to.WriteNumber(id.Ms);
+        to.WriteNumber(id.Sequence);
     }
 
-    public static void Bytes(this ByteWriter to, ReadOnlySpan<byte> bytes)
+    public static void WriteLengthPrefixed(this ByteWriter to, ReadOnlySpan<byte> bytes)
     {
-        to.Number((ulong)bytes.Length);
+        to.WriteNumber((ulong)bytes.Length);
         to.Write(bytes);
     }
 
     /// <summary>Reserves a u32 to be filled in later, and returns its offset.</summary>
-    public static int ReserveNumber(this ByteWriter to)
+    public static int ReserveUInt32(this ByteWriter to)
     {
         to.WriteUInt32(0);
         return to.Length - sizeof(uint);
     }
 
-    public static void SetNumber(this ByteWriter to, int at, int number) => BinaryPrimitives.WriteUInt32LittleEndian(to.Patch(at, sizeof(uint)), (uint)number);
+    public static void PatchUInt32(this ByteWriter to, int at, int number) => BinaryPrimitives.WriteUInt32LittleEndian(to.Patch(at, sizeof(uint)), (uint)number);
 
     /// <summary>Sets a reserved u32 to the number of bytes that have been written after it.</summary>
-    public static void SetLength(this ByteWriter to, int at) => to.SetNumber(at, to.Length - at - sizeof(uint));
+    public static void PatchLength(this ByteWriter to, int at) => to.PatchUInt32(at, to.Length - at - sizeof(uint));
 }

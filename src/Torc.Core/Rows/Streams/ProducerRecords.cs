@@ -18,16 +18,16 @@ public ref struct ProducerRecords
 
     public static void Write(ByteWriter to, ReadOnlySpan<byte> idempotencyId, StreamId entryId)
     {
-        to.Bytes(idempotencyId);
-        to.Id(entryId);
+        to.WriteLengthPrefixed(idempotencyId);
+        to.WriteStreamId(entryId);
     }
 
     public bool MoveNext()
     {
         while (!_parts.Rest.IsEmpty)
         {
-            IdempotencyId = _parts.Bytes();
-            EntryId = _parts.Id();
+            IdempotencyId = _parts.ReadBytes();
+            EntryId = _parts.ReadId();
             if (EntryId.Ms >= _oldestMs)
                 return true;
         }

@@ -17,14 +17,14 @@ internal readonly ref struct StreamBlock
     public StreamBlock(ReadOnlySpan<byte> bytes, long start)
     {
         Start = start;
-        Bytes = bytes[..(sizeof(uint) + new PackedParts(bytes).LongBytes().Length)];
+        Bytes = bytes[..(sizeof(uint) + new PackedParts(bytes).ReadUInt32Prefixed().Length)];
         var parts = new PackedParts(Bytes, sizeof(uint));
-        Count = parts.Count();
-        Removed = (int)Math.Min(parts.Number(), int.MaxValue / 2);
-        RestStart = start + parts.At;
-        FirstId = parts.Id();
-        Names = parts.Bytes();
-        EntriesStart = start + parts.At;
+        Count = parts.ReadCount();
+        DeletedCount = (int)Math.Min(parts.ReadNumber(), int.MaxValue / 2);
+        CountsEnd = start + parts.Position;
+        FirstId = parts.ReadId();
+        Names = parts.ReadBytes();
+        EntriesStart = start + parts.Position;
     }
 
     public ReadOnlySpan<byte> Bytes { get; }
@@ -38,12 +38,12 @@ internal readonly ref struct StreamBlock
     public int Count { get; }
 
     /// <summary>The number of entries that were deleted from the block.</summary>
-    public int Removed { get; }
+    public int DeletedCount { get; }
 
     /// <summary>
     /// The offset just after the block's length and entry counts, which every edit of the block rewrites.
     /// </summary>
-    public long RestStart { get; }
+    public long CountsEnd { get; }
 
     /// <summary>The ID of the block's original first entry, which is a lower bound for all its IDs.</summary>
     public StreamId FirstId { get; }
@@ -55,6 +55,6 @@ internal readonly ref struct StreamBlock
 
     /// <summary>Whether a new entry fits in this block. If not, it starts a new block.</summary>
     public bool CanAppend(NewStreamFields fields, int entriesMax) =>
-        (entriesMax == 0 || Count + Removed < entriesMax)
+        (entriesMax == 0 || Count + DeletedCount < entriesMax)
         && End - Start + fields.Names.Length + fields.Values.Length < BytesMax;
 }

@@ -37,7 +37,7 @@ internal readonly ref struct StreamBlocks
         }
     }
 
-    public StreamBlock At(long start) => new(_large is null ? _packed[(int)start..] : _large.From(start), start);
+    public StreamBlock At(long start) => new(_large is null ? _packed[(int)start..] : _large.BytesFrom(start), start);
 
     /// <summary>Returns the last block whose first ID is at most the given ID, or else the first block.</summary>
     public long Find(StreamId id)
@@ -61,7 +61,7 @@ internal readonly ref struct StreamBlocks
     }
 
     /// <summary>Returns the previous block. The given block must not be the first.</summary>
-    public long Before(long start) => Find(At(start).FirstId.Previous);
+    public long PreviousBlock(long start) => Find(At(start).FirstId.Previous);
 
     /// <summary>
     /// Returns the length and entry count of leading blocks that can be trimmed without reading them from disk. See

@@ -15,7 +15,7 @@ public sealed class StreamBuilder : IDisposable
     private readonly SortedDictionary<byte[], byte[]> _groups = new(Comparer<byte[]>.Create(static (left, right) => left.AsSpan().SequenceCompareTo(right)));
     private byte[] _names = [];
     private StreamId _first;
-    private int _inBlock, _lastBlock;
+    private int _entriesInBlock, _lastBlock;
 
     public int Count { get; private set; }
 
@@ -29,16 +29,16 @@ public sealed class StreamBuilder : IDisposable
             return false;
         if (_entries.Length + fields.Names.Length + fields.Values.Length >= BlockBytesMax)
             EndBlock();
-        if (_inBlock == 0)
+        if (_entriesInBlock == 0)
         {
             _first = id;
             _names = fields.Names.ToArray();
         }
-        _entries.Number(id.Ms - _first.Ms);
-        _entries.Number(id.Number);
-        _entries.Bytes(fields.Names.SequenceEqual(_names) ? default : fields.Names);
-        _entries.Bytes(fields.Values);
-        _inBlock++;
+        _entries.WriteNumber(id.Ms - _first.Ms);
+        _entries.WriteNumber(id.Sequence);
+        _entries.WriteLengthPrefixed(fields.Names.SequenceEqual(_names) ? default : fields.Names);
+        _entries.WriteLengthPrefixed(fields.Values);
+        _entriesInBlock++;
         Count++;
         LastId = id;
         return true;
@@ -59,17 +59,17 @@ public sealed class StreamBuilder : IDisposable
         new StreamHeader
         {
             BlocksLength = _blocks.Length,
-            LastBlock = _lastBlock,
+            LastBlockOffset = _lastBlock,
             Count = Count,
-            Added = added,
+            EntriesAdded = added,
             LastId = lastId,
-            RemovedId = removedId
+            MaxDeletedId = removedId
         }.Write(to);
         to.Write(_blocks.Written);
-        to.Number((ulong)_groups.Count);
+        to.WriteNumber((ulong)_groups.Count);
         foreach ((byte[] name, byte[] group) in _groups)
         {
-            to.Bytes(name);
+            to.WriteLengthPrefixed(name);
             to.WriteUInt32((uint)group.Length);
             to.Write(group);
         }
@@ -96,16 +96,16 @@ public sealed class StreamBuilder : IDisposable
     /// <param name="removed">The number of deleted entries, which still count toward the block's limit.</param>
     public void EndBlock(int removed = 0)
     {
-        if (_inBlock == 0)
+        if (_entriesInBlock == 0)
             return;
-        _lastBlock = _blocks.ReserveNumber();
-        _blocks.Number((ulong)_inBlock);
-        _blocks.Number((ulong)removed);
-        _blocks.Id(_first);
-        _blocks.Bytes(_names);
+        _lastBlock = _blocks.ReserveUInt32();
+        _blocks.WriteNumber((ulong)_entriesInBlock);
+        _blocks.WriteNumber((ulong)removed);
+        _blocks.WriteStreamId(_first);
+        _blocks.WriteLengthPrefixed(_names);
         _blocks.Write(_entries.Written);
-        _blocks.SetLength(_lastBlock);
+        _blocks.PatchLength(_lastBlock);
         _entries.Clear();
-        _inBlock = 0;
+        _entriesInBlock = 0;
     }
 }

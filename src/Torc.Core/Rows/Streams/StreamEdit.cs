@@ -5,12 +5,12 @@ namespace Torc.Core.Rows.Streams;
 
 /// <summary>The trimming options of XADD and XTRIM.</summary>
 /// <param name="CountMax">MAXLEN: the number of entries to keep, or null to trim by ID.</param>
-/// <param name="From">MINID: the lowest ID to keep when trimming by ID.</param>
+/// <param name="MinId">MINID: the lowest ID to keep when trimming by ID.</param>
 /// <param name="ByWholeBlocks">
 /// Approximate trimming (~): removes only entire blocks, which is cheaper but may keep extra entries.
 /// </param>
 /// <param name="RemovedMax">LIMIT: the maximum number of entries to remove, or 0 for no limit.</param>
-public readonly record struct StreamTrim(long? CountMax, StreamId From, bool ByWholeBlocks, long RemovedMax);
+public readonly record struct StreamTrim(long? CountMax, StreamId MinId, bool ByWholeBlocks, long RemovedMax);
 
 /// <summary>
 /// Collects one command's changes to a stream (removed entries, a new entry, and modified consumer groups), and then
@@ -24,7 +24,7 @@ public ref struct StreamEdit
     private readonly StreamBlocks _blocks;
     private readonly ReadOnlySpan<byte> _groups;
     private readonly long _lastBlock;
-    private long _kept; // the offset of the first block that is not trimmed
+    private long _firstKeptBlock; // the offset of the first block that is not trimmed
     private List<Gap>? _gaps; // in ascending order
     private NewStreamFields? _added;
     private bool _isInLastBlock; // whether the new entry is appended to the existing last block
@@ -36,21 +36,21 @@ public ref struct StreamEdit
     {
         _blocks = stream.Blocks;
         _groups = stream.Groups;
-        _lastBlock = stream.LastBlock;
+        _lastBlock = stream.LastBlockOffset;
         Count = stream.Count;
-        Added = stream.Added;
+        EntriesAdded = stream.EntriesAdded;
         LastId = stream.LastId;
-        RemovedId = stream.RemovedId;
+        MaxDeletedId = stream.MaxDeletedId;
     }
 
     /// <summary>The number of entries after the changes so far.</summary>
     public int Count { readonly get; private set; }
 
-    public long Added { readonly get; set; }
+    public long EntriesAdded { readonly get; set; }
 
     public StreamId LastId { readonly get; set; }
 
-    public StreamId RemovedId { readonly get; set; }
+    public StreamId MaxDeletedId { readonly get; set; }
 
     /// <summary>Replaces all groups if they have changed. It cannot be combined with <see cref="SetGroup"/>.</summary>
     public GroupReferences? References { readonly get; init; }
@@ -64,11 +64,11 @@ public ref struct StreamEdit
     /// </summary>
     public void Add(StreamId id, NewStreamFields fields, int blockEntriesMax = StreamBlock.EntriesMax)
     {
-        Check.That(id > LastId && _added is null && _kept == 0 && _gaps is null);
+        Check.That(id > LastId && _added is null && _firstKeptBlock == 0 && _gaps is null);
         _isInLastBlock = _blocks.Length > 0 && _blocks.At(_lastBlock).CanAppend(fields, blockEntriesMax);
         _added = fields;
         Count++;
-        Added = unchecked(Added + 1);
+        EntriesAdded = unchecked(EntriesAdded + 1);
         LastId = id;
     }
 
@@ -80,19 +80,19 @@ public ref struct StreamEdit
         TrimWholeLeaves(trim);
         if (References is not null)
             return TrimEachEntry(trim, References, before);
-        while (Count > (trim.CountMax ?? 0) && (_kept < _blocks.Length || _added is not null))
+        while (Count > (trim.CountMax ?? 0) && (_firstKeptBlock < _blocks.Length || _added is not null))
         {
-            StreamBlock block = _kept < _blocks.Length ? _blocks.At(_kept) : default;
-            bool hasAdded = _added is not null && (_kept == _blocks.Length || (_isInLastBlock && _kept == _lastBlock));
+            StreamBlock block = _firstKeptBlock < _blocks.Length ? _blocks.At(_firstKeptBlock) : default;
+            bool hasAdded = _added is not null && (_firstKeptBlock == _blocks.Length || (_isInLastBlock && _firstKeptBlock == _lastBlock));
             int entries = block.Count + (hasAdded ? 1 : 0);
             if (trim.RemovedMax > 0 && before - Count + entries > trim.RemovedMax)
                 break;
-            bool removesBlock = trim.CountMax is { } countMax ? Count - entries >= countMax : (hasAdded ? LastId : LastOf(block)) < trim.From;
+            bool removesBlock = trim.CountMax is { } countMax ? Count - entries >= countMax : (hasAdded ? LastId : LastOf(block)) < trim.MinId;
             if (removesBlock)
             {
                 Count -= entries;
                 _added = hasAdded ? null : _added;
-                _kept = Math.Max(block.End, _kept);
+                _firstKeptBlock = Math.Max(block.End, _firstKeptBlock);
                 continue;
             }
             if (!trim.ByWholeBlocks)
@@ -106,7 +106,7 @@ public ref struct StreamEdit
     /// <returns>The number of entries removed.</returns>
     public int Remove(scoped Span<StreamId> ids)
     {
-        Check.That(_added is null && _kept == 0 && _gaps is null);
+        Check.That(_added is null && _firstKeptBlock == 0 && _gaps is null);
         StreamBlocks blocks = _blocks.Indexed;
         ids.Sort();
         _gaps = [];
@@ -117,8 +117,8 @@ public ref struct StreamEdit
             if (!exists)
                 continue;
             _gaps.Add(new Gap(entry.Block, entry.Start, entry.End, 1));
-            if (id > RemovedId)
-                RemovedId = id;
+            if (id > MaxDeletedId)
+                MaxDeletedId = id;
         }
         Count -= _gaps.Count;
         return _gaps.Count;
@@ -137,7 +137,7 @@ public ref struct StreamEdit
     {
         var patch = new PatchWriter(to);
         using ByteWriter scratch = ByteWriter.Small();
-        long last = PatchBlocks(ref patch, scratch), length = _blocks.Length + patch.Gained;
+        long last = PatchBlocks(ref patch, scratch), length = _blocks.Length + patch.NetBytesAdded;
         if (_changesGroup || Producers is not null || References is { IsChanged: true })
         {
             scratch.Clear();
@@ -148,16 +148,16 @@ public ref struct StreamEdit
         else if (_groups.IsEmpty)
         {
             // A new stream needs a group count of 0.
-            patch.Splice(0, 0).Number(0);
+            patch.Splice(0, 0).WriteNumber(0);
         }
         new StreamHeader
         {
             BlocksLength = length,
-            LastBlock = last,
+            LastBlockOffset = last,
             Count = Count,
-            Added = Added,
+            EntriesAdded = EntriesAdded,
             LastId = LastId,
-            RemovedId = RemovedId
+            MaxDeletedId = MaxDeletedId
         }.Write(patch.Header());
     }
 
@@ -180,10 +180,10 @@ public ref struct StreamEdit
         long entriesMax = Math.Min(Count - (trim.CountMax ?? 0), trim.RemovedMax > 0 ? trim.RemovedMax : long.MaxValue);
         if (entriesMax <= 0)
             return;
-        StreamId before = trim.CountMax is null ? trim.From : StreamId.Max;
+        StreamId before = trim.CountMax is null ? trim.MinId : StreamId.Max;
         if (References is not null && References.FirstReferencedId < before)
             before = References.FirstReferencedId;
-        (_kept, int removed) = _blocks.MeasurePrefix(before, entriesMax, _added is null ? Count : Count - 1);
+        (_firstKeptBlock, int removed) = _blocks.MeasurePrefix(before, entriesMax, _added is null ? Count : Count - 1);
         Count -= removed;
     }
 
@@ -195,7 +195,7 @@ public ref struct StreamEdit
     {
         _gaps = [];
         bool continues = true;
-        for (long start = _kept; continues && (start < _blocks.Length || _added is not null);)
+        for (long start = _firstKeptBlock; continues && (start < _blocks.Length || _added is not null);)
         {
             StreamBlock block = start < _blocks.Length ? _blocks.At(start) : default;
             bool hasAdded = _added is not null && start == (_isInLastBlock ? _lastBlock : _blocks.Length);
@@ -203,7 +203,7 @@ public ref struct StreamEdit
             bool isOverLimit = trim.RemovedMax > 0 && before - Count + count > trim.RemovedMax;
             if (isOverLimit || block.FirstId > references.LastDeletableId)
                 break;
-            continues = !hasAdded && (trim.CountMax is { } max ? Count - count >= max : LastOf(block) < trim.From);
+            continues = !hasAdded && (trim.CountMax is { } max ? Count - count >= max : LastOf(block) < trim.MinId);
             var entries = new StreamEntries(block, StreamId.Zero, StreamId.Max);
             while (entries.MoveNext() && IsExcess(entries.Id, trim))
             {
@@ -226,7 +226,7 @@ public ref struct StreamEdit
     }
 
     private readonly bool IsExcess(StreamId id, in StreamTrim trim) =>
-        trim.CountMax is { } countMax ? Count > countMax : id < trim.From;
+        trim.CountMax is { } countMax ? Count > countMax : id < trim.MinId;
 
     private void TrimWithin(in StreamBlock block, in StreamTrim trim)
     {
@@ -248,26 +248,26 @@ public ref struct StreamEdit
     {
         ReadOnlySpan<Gap> gaps = CollectionsMarshal.AsSpan(_gaps);
         bool grows = _added is not null && _isInLastBlock;
-        long at = _kept, last = 0;
-        if (_kept > 0)
-            patch.Splice(0, _kept);
+        long at = _firstKeptBlock, last = 0;
+        if (_firstKeptBlock > 0)
+            patch.Splice(0, _firstKeptBlock);
         while (!gaps.IsEmpty || (grows && at <= _lastBlock))
         {
             StreamBlock block = _blocks.At(gaps.IsEmpty ? _lastBlock : gaps[0].Block);
             int within = 0;
-            long gained = patch.Gained;
+            long gained = patch.NetBytesAdded;
             while (within < gaps.Length && gaps[within].Block == block.Start)
                 within++;
             if (TryPatchBlock(ref patch, block, gaps[..within], grows && block.Start == _lastBlock ? _added : null, scratch))
                 last = block.Start + gained;
             else if (at < block.Start)
-                last = _blocks.Before(block.Start) + gained;
+                last = _blocks.PreviousBlock(block.Start) + gained;
             gaps = gaps[within..];
             at = block.End;
         }
         if (_added is null || grows)
-            return at < _blocks.Length ? _lastBlock + patch.Gained : last;
-        last = _blocks.Length + patch.Gained;
+            return at < _blocks.Length ? _lastBlock + patch.NetBytesAdded : last;
+        last = _blocks.Length + patch.NetBytesAdded;
         PackNewBlock(patch.Splice(_blocks.Length, 0), _added);
         return last;
     }
@@ -275,20 +275,20 @@ public ref struct StreamEdit
     /// <summary>Writes the splices for one block. Returns false if the block becomes empty and is removed.</summary>
     private readonly bool TryPatchBlock(ref PatchWriter patch, in StreamBlock block, ReadOnlySpan<Gap> gaps, NewStreamFields? added, ByteWriter entry)
     {
-        int removed = 0, restBytes = (int)(block.End - block.RestStart);
+        int removed = 0, restBytes = (int)(block.End - block.CountsEnd);
         foreach (Gap gap in gaps)
             (removed, restBytes) = (removed + gap.Entries, restBytes - (int)(gap.End - gap.Start));
         int count = block.Count - removed + (added is null ? 0 : 1);
-        ByteWriter to = patch.Splice(block.Start, (count == 0 ? block.End : block.RestStart) - block.Start);
+        ByteWriter to = patch.Splice(block.Start, (count == 0 ? block.End : block.CountsEnd) - block.Start);
         if (count == 0)
             return false;
         entry.Clear();
         if (added is not null)
             PackEntry(entry, block.FirstId, added, added.Names.SequenceEqual(block.Names));
-        int start = to.ReserveNumber();
-        to.Number((ulong)count);
-        to.Number((ulong)(block.Removed + removed));
-        to.SetNumber(start, to.Length - start - sizeof(uint) + restBytes + entry.Length);
+        int start = to.ReserveUInt32();
+        to.WriteNumber((ulong)count);
+        to.WriteNumber((ulong)(block.DeletedCount + removed));
+        to.PatchUInt32(start, to.Length - start - sizeof(uint) + restBytes + entry.Length);
         foreach (Gap gap in gaps)
             patch.Splice(gap.Start, gap.End - gap.Start);
         if (added is not null)
@@ -298,22 +298,22 @@ public ref struct StreamEdit
 
     private readonly void PackNewBlock(ByteWriter to, NewStreamFields added)
     {
-        int start = to.ReserveNumber();
+        int start = to.ReserveUInt32();
         // The block has one live entry and no deleted ones.
-        to.Number(1);
-        to.Number(0);
-        to.Id(LastId);
-        to.Bytes(added.Names);
+        to.WriteNumber(1);
+        to.WriteNumber(0);
+        to.WriteStreamId(LastId);
+        to.WriteLengthPrefixed(added.Names);
         PackEntry(to, LastId, added, sharesNames: true);
-        to.SetLength(start);
+        to.PatchLength(start);
     }
 
     private readonly void PackEntry(ByteWriter to, StreamId first, NewStreamFields added, bool sharesNames)
     {
-        to.Number(LastId.Ms - first.Ms);
-        to.Number(LastId.Number);
-        to.Bytes(sharesNames ? default : added.Names);
-        to.Bytes(added.Values);
+        to.WriteNumber(LastId.Ms - first.Ms);
+        to.WriteNumber(LastId.Sequence);
+        to.WriteLengthPrefixed(sharesNames ? default : added.Names);
+        to.WriteLengthPrefixed(added.Values);
     }
 
     private readonly void PackGroupsAndProducers(ByteWriter to)
@@ -325,7 +325,7 @@ public ref struct StreamEdit
         else if (References is { IsChanged: true })
         {
             References.Pack(to);
-            to.Write(new StreamGroups(_groups).Trailer());
+            to.Write(new StreamGroups(_groups).ProducerSection());
         }
         else
         {
@@ -333,7 +333,7 @@ public ref struct StreamEdit
         }
         if (Producers is null)
             return;
-        to.Truncate(to.Length - new StreamGroups(_groups).Trailer().Length);
+        to.Truncate(to.Length - new StreamGroups(_groups).ProducerSection().Length);
         to.Write(Producers.Written);
     }
 
@@ -343,14 +343,14 @@ public ref struct StreamEdit
         int first = groups.End;
         bool exists = groups.MoveTo(_groupName);
         int before = exists ? groups.Start : groups.End;
-        to.Number((ulong)(groups.Count - (exists ? 1 : 0) + (_group is null ? 0 : 1)));
+        to.WriteNumber((ulong)(groups.Count - (exists ? 1 : 0) + (_group is null ? 0 : 1)));
         to.Write(_groups[first..before]);
         if (_group is not null)
         {
-            to.Bytes(_groupName);
-            int length = to.ReserveNumber();
+            to.WriteLengthPrefixed(_groupName);
+            int length = to.ReserveUInt32();
             _group.Pack(to);
-            to.SetLength(length);
+            to.PatchLength(length);
         }
         to.Write(_groups[groups.End..]);
     }

@@ -64,11 +64,11 @@ public ref struct StreamEntries
     {
         Start = start;
         var parts = new PackedParts(_block.Bytes, (int)(start - _block.Start));
-        Id = new StreamId(unchecked(_block.FirstId.Ms + parts.Number()), parts.Number());
-        ReadOnlySpan<byte> names = parts.Bytes();
+        Id = new StreamId(unchecked(_block.FirstId.Ms + parts.ReadNumber()), parts.ReadNumber());
+        ReadOnlySpan<byte> names = parts.ReadBytes();
         _names = names.IsEmpty ? _block.Names : names;
-        _values = parts.Bytes();
-        End = _block.Start + parts.At;
+        _values = parts.ReadBytes();
+        End = _block.Start + parts.Position;
     }
 
     private bool TryEnterBlock()
@@ -118,7 +118,7 @@ public ref struct StreamEntriesBackwards
     private void EnterNextBlock()
     {
         StreamBlock block = _blocks.At(_next);
-        _next = block.Start == 0 || block.FirstId <= _from ? None : _blocks.Before(block.Start);
+        _next = block.Start == 0 || block.FirstId <= _from ? None : _blocks.PreviousBlock(block.Start);
         var entries = new StreamEntries(block, _from, _to);
         while (entries.MoveNext())
         {

@@ -14,11 +14,11 @@ public ref struct StreamFields
     {
         _names = new PackedParts(names);
         _values = new PackedParts(values);
-        Left = _names.Count();
+        Remaining = _names.ReadCount();
     }
 
     /// <summary>Fields not visited yet.</summary>
-    public int Left { get; private set; }
+    public int Remaining { get; private set; }
 
     public ReadOnlySpan<byte> Name { readonly get; private set; }
 
@@ -26,11 +26,11 @@ public ref struct StreamFields
 
     public bool MoveNext()
     {
-        if (Left == 0)
+        if (Remaining == 0)
             return false;
-        Left--;
-        Name = _names.Bytes();
-        Value = _values.Bytes();
+        Remaining--;
+        Name = _names.ReadBytes();
+        Value = _values.ReadBytes();
         return true;
     }
 }
@@ -48,14 +48,14 @@ public sealed class NewStreamFields
     /// <summary>Clears the buffer, and starts an entry with the given number of fields.</summary>
     public void Begin(int count)
     {
-        _names.ClearAndKeep(KeptBytesMax);
-        _values.ClearAndKeep(KeptBytesMax);
-        _names.Number((ulong)count);
+        _names.ClearAndTrim(KeptBytesMax);
+        _values.ClearAndTrim(KeptBytesMax);
+        _names.WriteNumber((ulong)count);
     }
 
     public void Add(ReadOnlySpan<byte> name, ReadOnlySpan<byte> value)
     {
-        _names.Bytes(name);
-        _values.Bytes(value);
+        _names.WriteLengthPrefixed(name);
+        _values.WriteLengthPrefixed(value);
     }
 }

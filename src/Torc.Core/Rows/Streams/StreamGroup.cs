@@ -35,7 +35,7 @@ public struct PendingEntry
     public long Deliveries { readonly get; set; }
 
     /// <summary>The delivery count after one more delivery. XNACK FATAL sets the maximum, which never wraps.</summary>
-    public readonly long NextDeliveries => Deliveries == long.MaxValue ? Deliveries : Deliveries + 1;
+    public readonly long NextDeliveryCount => Deliveries == long.MaxValue ? Deliveries : Deliveries + 1;
 
     /// <summary>The entry has no owner and a delivery time of 0, so any consumer can claim it at once.</summary>
     public readonly bool IsReleased => Consumer == Released;
@@ -65,7 +65,7 @@ public struct PendingEntry
 /// </remarks>
 public sealed class StreamGroup : IDisposable
 {
-    public const long ReadUnknown = -1;
+    public const long EntriesReadUnknown = -1;
 
     private const int KeptItemsMax = 4_096;
     private const int KeptBytesMax = 64 * 1024;
@@ -86,7 +86,7 @@ public sealed class StreamGroup : IDisposable
     public StreamId LastId { get; set; }
 
     /// <summary>
-    /// The number of entries ever added to the stream up to <see cref="LastId"/>, or <see cref="ReadUnknown"/>.
+    /// The number of entries ever added to the stream up to <see cref="LastId"/>, or <see cref="EntriesReadUnknown"/>.
     /// </summary>
     public long EntriesRead { get; set; }
 
@@ -111,10 +111,10 @@ public sealed class StreamGroup : IDisposable
     internal static StreamGroup Open(ReadOnlySpan<byte> packed)
     {
         var parts = new PackedParts(packed);
-        StreamGroup group = Create(parts.Id(), unchecked((long)parts.Number() - 1));
-        for (int left = parts.Count(); left > 0; left--)
-            group.AppendConsumer(parts.Bytes(), (long)parts.Number(), unchecked((long)parts.Number() - 1));
-        int count = parts.Count();
+        StreamGroup group = Create(parts.ReadId(), unchecked((long)parts.ReadNumber() - 1));
+        for (int left = parts.ReadCount(); left > 0; left--)
+            group.AppendConsumer(parts.ReadBytes(), (long)parts.ReadNumber(), unchecked((long)parts.ReadNumber() - 1));
+        int count = parts.ReadCount();
         if (count > KeptItemsMax)
             group._pending = TakeLargeList(Math.Min(count, parts.Rest.Length / PackedEntryBytesMin));
         ulong ms = 0;
@@ -122,14 +122,14 @@ public sealed class StreamGroup : IDisposable
         {
             unchecked
             {
-                ms += parts.Number();
+                ms += parts.ReadNumber();
             }
             var pending = new PendingEntry
             {
-                Id = new StreamId(ms, parts.Number()),
-                Consumer = (int)Math.Min(parts.Number(), int.MaxValue),
-                DeliveredMs = (long)parts.Number(),
-                Deliveries = (long)parts.Number()
+                Id = new StreamId(ms, parts.ReadNumber()),
+                Consumer = (int)Math.Min(parts.ReadNumber(), int.MaxValue),
+                DeliveredMs = (long)parts.ReadNumber(),
+                Deliveries = (long)parts.ReadNumber()
             };
             if (pending.Consumer > group._consumers.Count)
                 throw PackedParts.Malformed();
@@ -199,7 +199,7 @@ public sealed class StreamGroup : IDisposable
     }
 
     /// <summary>Returns the index of the first pending entry whose ID is at least the given ID.</summary>
-    public int PendingFrom(StreamId id)
+    public int PendingLowerBound(StreamId id)
     {
         int from = 0, to = _pending.Count;
         while (from < to)
@@ -216,7 +216,7 @@ public sealed class StreamGroup : IDisposable
     /// <summary>Returns the index of a pending entry, or -1 if the ID is not pending.</summary>
     public int FindPending(StreamId id)
     {
-        int index = PendingFrom(id);
+        int index = PendingLowerBound(id);
         bool hasSlot = index < _pending.Count && Pending[index].Id == id;
         return hasSlot && Pending[index].Consumer != PendingEntry.Vacant ? index : -1;
     }
@@ -245,7 +245,7 @@ public sealed class StreamGroup : IDisposable
     /// <returns>The index of the pending entry.</returns>
     public int Assign(StreamId id, int consumer, long deliveredMs, long deliveries)
     {
-        int index = PendingFrom(id);
+        int index = PendingLowerBound(id);
         if (index == _pending.Count || Pending[index].Id != id)
             _pending.Insert(index, new PendingEntry { Id = id, Consumer = PendingEntry.Vacant });
         ref PendingEntry pending = ref Pending[index];
@@ -282,7 +282,7 @@ public sealed class StreamGroup : IDisposable
     /// <summary>Releases the group's buffers for reuse.</summary>
     public void Dispose()
     {
-        _names.ClearAndKeep(KeptBytesMax);
+        _names.ClearAndTrim(KeptBytesMax);
         _consumers.Clear();
         _pending.Clear();
         PendingCount = 0;
@@ -295,26 +295,26 @@ public sealed class StreamGroup : IDisposable
 
     internal void Pack(ByteWriter to)
     {
-        to.Id(LastId);
-        to.Number(unchecked((ulong)(EntriesRead + 1)));
-        to.Number((ulong)_consumers.Count);
+        to.WriteStreamId(LastId);
+        to.WriteNumber(unchecked((ulong)(EntriesRead + 1)));
+        to.WriteNumber((ulong)_consumers.Count);
         for (int consumer = 0; consumer < _consumers.Count; consumer++)
         {
-            to.Bytes(NameOf(consumer));
-            to.Number((ulong)_consumers[consumer].SeenMs);
-            to.Number(unchecked((ulong)(_consumers[consumer].ActiveMs + 1)));
+            to.WriteLengthPrefixed(NameOf(consumer));
+            to.WriteNumber((ulong)_consumers[consumer].SeenMs);
+            to.WriteNumber(unchecked((ulong)(_consumers[consumer].ActiveMs + 1)));
         }
-        to.Number((ulong)PendingCount);
+        to.WriteNumber((ulong)PendingCount);
         ulong ms = 0;
         foreach (ref readonly PendingEntry pending in Pending)
         {
             if (pending.Consumer == PendingEntry.Vacant)
                 continue;
-            to.Number(pending.Id.Ms - ms);
-            to.Number(pending.Id.Number);
-            to.Number((ulong)(pending.IsReleased ? _consumers.Count : pending.Consumer));
-            to.Number((ulong)(pending.IsReleased ? pending.ReleaseOrder : pending.DeliveredMs));
-            to.Number((ulong)pending.Deliveries);
+            to.WriteNumber(pending.Id.Ms - ms);
+            to.WriteNumber(pending.Id.Sequence);
+            to.WriteNumber((ulong)(pending.IsReleased ? _consumers.Count : pending.Consumer));
+            to.WriteNumber((ulong)(pending.IsReleased ? pending.ReleaseOrder : pending.DeliveredMs));
+            to.WriteNumber((ulong)pending.Deliveries);
             ms = pending.Id.Ms;
         }
     }

@@ -11,14 +11,14 @@ public ref struct StreamGroups
     {
         _packed = packed;
         _parts = new PackedParts(packed);
-        Count = Left = packed.IsEmpty ? 0 : _parts.Count();
-        End = _parts.At;
+        Count = Remaining = packed.IsEmpty ? 0 : _parts.ReadCount();
+        End = _parts.Position;
     }
 
     public int Count { get; }
 
     /// <summary>Groups not visited yet.</summary>
-    public int Left { get; private set; }
+    public int Remaining { get; private set; }
 
     public ReadOnlySpan<byte> Name { readonly get; private set; }
 
@@ -30,12 +30,12 @@ public ref struct StreamGroups
     /// <summary>
     /// The bytes after the last group, which hold the records for idempotent XADD (<see cref="StreamProducers"/>).
     /// </summary>
-    internal readonly ReadOnlySpan<byte> Trailer()
+    internal readonly ReadOnlySpan<byte> ProducerSection()
     {
         StreamGroups rest = this;
-        while (rest.Left > 0)
+        while (rest.Remaining > 0)
             rest.MoveNext();
-        return _packed[rest._parts.At..];
+        return _packed[rest._parts.Position..];
     }
 
     /// <summary>Decodes the current group. The caller must call <see cref="StreamGroup.Dispose"/>.</summary>
@@ -47,7 +47,7 @@ public ref struct StreamGroups
     public static List<byte[]> NamesIn(ReadOnlyMemory<byte> start, IEnumerable<ReadOnlyMemory<byte>> rest)
     {
         var header = new StreamHeader(start.Span);
-        long toSkip = header.Bytes + header.BlocksLength;
+        long toSkip = header.EncodedLength + header.BlocksLength;
         using var packed = new ByteWriter();
         foreach (ReadOnlyMemory<byte> piece in rest.Prepend(start))
         {
@@ -62,13 +62,13 @@ public ref struct StreamGroups
 
     public bool MoveNext()
     {
-        if (Left == 0)
+        if (Remaining == 0)
             return false;
-        Left--;
-        Start = _parts.At;
-        Name = _parts.Bytes();
-        _group = _parts.LongBytes();
-        End = _parts.At;
+        Remaining--;
+        Start = _parts.Position;
+        Name = _parts.ReadBytes();
+        _group = _parts.ReadUInt32Prefixed();
+        End = _parts.Position;
         return true;
     }
 

@@ -15,15 +15,15 @@ public readonly record struct StreamHeader
             return;
         ReadOnlySpan<byte> rest = packed;
         BlocksLength = WideNumber.Read(ref rest);
-        LastBlock = WideNumber.Read(ref rest);
+        LastBlockOffset = WideNumber.Read(ref rest);
         var parts = new PackedParts(packed, packed.Length - rest.Length);
-        ulong count = parts.Number();
-        Added = (long)parts.Number();
-        LastId = parts.Id();
-        RemovedId = parts.Id();
-        (Count, Bytes) = ((int)count, parts.At);
-        if ((BlocksLength | LastBlock) < 0 || count > (ulong)Math.Min(BlocksLength, int.MaxValue)
-            || LastBlock > Math.Max(BlocksLength - 1, 0))
+        ulong count = parts.ReadNumber();
+        EntriesAdded = (long)parts.ReadNumber();
+        LastId = parts.ReadId();
+        MaxDeletedId = parts.ReadId();
+        (Count, EncodedLength) = ((int)count, parts.Position);
+        if ((BlocksLength | LastBlockOffset) < 0 || count > (ulong)Math.Min(BlocksLength, int.MaxValue)
+            || LastBlockOffset > Math.Max(BlocksLength - 1, 0))
             throw PackedParts.Malformed();
     }
 
@@ -32,16 +32,16 @@ public readonly record struct StreamHeader
 
     internal long BlocksLength { get; init; }
 
-    internal long LastBlock { get; init; }
+    internal long LastBlockOffset { get; init; }
 
     public int Count { get; init; }
 
-    internal long Added { get; init; }
+    internal long EntriesAdded { get; init; }
 
-    internal StreamId RemovedId { get; init; }
+    internal StreamId MaxDeletedId { get; init; }
 
     /// <summary>The encoded length of the header that was read.</summary>
-    internal int Bytes { get; }
+    internal int EncodedLength { get; }
 
     /// <summary>Whether the bytes are exactly one header.</summary>
     internal static bool IsExactHeader(ReadOnlySpan<byte> packed)
@@ -58,10 +58,10 @@ public readonly record struct StreamHeader
     internal void Write(ByteWriter to)
     {
         to.WriteWide(BlocksLength);
-        to.WriteWide(LastBlock);
-        to.Number((ulong)Count);
-        to.Number((ulong)Added);
-        to.Id(LastId);
-        to.Id(RemovedId);
+        to.WriteWide(LastBlockOffset);
+        to.WriteNumber((ulong)Count);
+        to.WriteNumber((ulong)EntriesAdded);
+        to.WriteStreamId(LastId);
+        to.WriteStreamId(MaxDeletedId);
     }
 }

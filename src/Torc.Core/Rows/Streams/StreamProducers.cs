@@ -11,7 +11,7 @@ namespace Torc.Core.Rows.Streams;
 /// </summary>
 /// <remarks>
 /// No timer removes expired records, because each removal would be a replicated write. Readers skip them.
-/// <see cref="WriteWith"/> drops the expired records of the producer that it changes, and every producer whose records
+/// <see cref="WriteWithRecord"/> drops the expired records of the producer that it changes, and every producer whose records
 /// have all expired.
 /// </remarks>
 public ref struct StreamProducers
@@ -43,18 +43,18 @@ public ref struct StreamProducers
         ulong newestMs = 0;
         for (var record = new ProducerRecords(records, oldestMs: 0); record.MoveNext();)
             newestMs = Math.Max(newestMs, record.EntryId.Ms);
-        to.Bytes(name);
-        to.Number(newestMs);
-        to.Bytes(records);
+        to.WriteLengthPrefixed(name);
+        to.WriteNumber(newestMs);
+        to.WriteLengthPrefixed(records);
     }
 
     public bool MoveNext()
     {
         while (_parts.Rest is { IsEmpty: false } rest)
         {
-            Name = _parts.Bytes();
-            ulong newestMs = _parts.Number();
-            Records = new ProducerRecords(_parts.Bytes(), _oldestMs);
+            Name = _parts.ReadBytes();
+            ulong newestMs = _parts.ReadNumber();
+            Records = new ProducerRecords(_parts.ReadBytes(), _oldestMs);
             _current = rest[..^_parts.Rest.Length];
             if (newestMs >= _oldestMs)
                 return true;
@@ -89,7 +89,7 @@ public ref struct StreamProducers
     }
 
     /// <summary>Writes the section with a new record. A producer that is at its limit loses its oldest one.</summary>
-    public readonly void WriteWith(
+    public readonly void WriteWithRecord(
         ByteWriter to, scoped ReadOnlySpan<byte> producer, scoped ReadOnlySpan<byte> idempotencyId, StreamId entryId)
     {
         using var records = new ByteWriter();

@@ -35,7 +35,7 @@ public readonly ref struct StreamView
         if (packed.IsEmpty)
             return;
         _header = new StreamHeader(packed);
-        var parts = new PackedParts(packed, _header.Bytes);
+        var parts = new PackedParts(packed, _header.EncodedLength);
         Blocks = new StreamBlocks(parts.Take((int)Math.Min(_header.BlocksLength, int.MaxValue)));
         Groups = parts.Rest.IsEmpty ? throw PackedParts.Malformed() : parts.Rest;
     }
@@ -50,7 +50,7 @@ public readonly ref struct StreamView
         }
         _header = new StreamHeader(large.Header);
         Blocks = new StreamBlocks(stream, _header.BlocksLength);
-        Groups = stream.From(_header.BlocksLength);
+        Groups = stream.BytesFrom(_header.BlocksLength);
     }
 
     /// <summary>The number of entries.</summary>
@@ -66,13 +66,13 @@ public readonly ref struct StreamView
     }
 
     /// <summary>The number of entries that were ever added.</summary>
-    public long Added => _header.Added;
+    public long EntriesAdded => _header.EntriesAdded;
 
     /// <summary>The greatest ID that was ever assigned.</summary>
     public StreamId LastId => _header.LastId;
 
     /// <summary>The greatest ID that was deleted explicitly, as by XDEL. XTRIM does not change it.</summary>
-    public StreamId RemovedId => _header.RemovedId;
+    public StreamId MaxDeletedId => _header.MaxDeletedId;
 
     /// <summary>The ID of the first entry, or <see cref="StreamId.Zero"/> if the stream is empty.</summary>
     public StreamId FirstId
@@ -90,19 +90,19 @@ public readonly ref struct StreamView
 
     internal StreamBlocks Blocks { get; }
 
-    internal long LastBlock => _header.LastBlock;
+    internal long LastBlockOffset => _header.LastBlockOffset;
 
     internal ReadOnlySpan<byte> Groups { get; }
 
     /// <summary>The idempotency IDs that have not expired at a Unix time in milliseconds.</summary>
     public StreamProducers Producers(long nowMs, IdempotencyHeader? defaults = null) =>
-        new(GroupList.Trailer(), nowMs, defaults);
+        new(GroupList.ProducerSection(), nowMs, defaults);
 
     /// <summary>
     /// Whether the stream has idempotent producers or entries released by XNACK, which nodes below cluster level 7
     /// cannot read.
     /// </summary>
-    public bool UsesRedis8Format() => HasReleasedEntries() || !GroupList.Trailer().IsEmpty;
+    public bool UsesRedis8Format() => HasReleasedEntries() || !GroupList.ProducerSection().IsEmpty;
 
     /// <summary>Whether a group has a pending entry that XNACK has released.</summary>
     public bool HasReleasedEntries()

@@ -29,7 +29,7 @@ internal static class CommandMemory
     private const int GrowthFactor = 2;
 
     /// <summary>Checks the reply so far, together with the earlier replies of its transaction.</summary>
-    internal static void CheckReply(this NodeCache cache)
+    internal static void CheckReplyMemory(this NodeCache cache)
     {
         if (cache.Access.Reply is not { } reply)
             return;
@@ -39,11 +39,11 @@ internal static class CommandMemory
     }
 
     /// <summary>Checks other data that a command has collected so far.</summary>
-    internal static void CheckCollected(this NodeCache cache, long bytes) =>
+    internal static void CheckCollectedMemory(this NodeCache cache, long bytes) =>
         Demand(cache, bytes, CopiesOfValue, GrowthFactor);
 
     /// <summary>Checks the memory for copying an entire value. Call it before making the copy.</summary>
-    internal static void CheckFullCopy(this NodeCache cache, long length, int elements)
+    internal static void CheckMemoryForCopy(this NodeCache cache, long length, int elements)
     {
         long bytes = length + ((long)elements * BytesPerElement);
         int values = cache.Access.EarlierReplyBytes is null ? 1 : 2; // a transaction may also store a copy

@@ -36,7 +36,7 @@ internal sealed class GroupBuffer(ReadOnlySpan<byte> packed)
     {
         _splices.Clear();
         _splices.Capacity = Math.Min(_splices.Capacity, KeptSplicesMax);
-        _added.ClearAndKeep(KeptBytesMax);
+        _added.ClearAndTrim(KeptBytesMax);
         _gained = 0;
     }
 

@@ -37,7 +37,7 @@ public sealed class JournalReplay
     {
         Value = PagedValue.Open(kind, manifest.Trees!, cache, source);
         Source = source;
-        BacklogBytes = manifest.JournalBytes - manifest.Skipped;
+        BacklogBytes = manifest.JournalBytes - manifest.SkippedJournalBytes;
         _header.AddRange(manifest.Header);
     }
 
@@ -84,7 +84,7 @@ public sealed class JournalReplay
     /// <summary>Applies the next changes of the backlog. It may fault, and can then be called again.</summary>
     internal ReplayStep Step(ChunkManifest journal)
     {
-        Value.ReadPinned();
+        Value.LoadPinnedData();
         if (_buffer.Count < BacklogBytes && !HasEntryAt(0))
         {
             // Older journal bytes are stored in chunks, and the newest are in memory, in its tail.

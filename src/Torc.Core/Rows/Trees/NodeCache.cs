@@ -66,7 +66,7 @@ public sealed class NodeCache(TreeShape shape)
     public NodeAccess Access { get; set; }
 
     /// <summary>Evicts nodes down to a new limit. No span of a node may be in use.</summary>
-    public void EndTurn(long bytesMax)
+    public void EvictDownTo(long bytesMax)
     {
         BytesMax = bytesMax;
         Trim();
@@ -108,7 +108,7 @@ public sealed class NodeCache(TreeShape shape)
         else
         {
             node = NewBranch(NodeCodec.LevelOf(stored), NodeCodec.ChildCountOf(stored));
-            NodeCodec.ReadBranch(stored, node.Refs);
+            NodeCodec.ReadBranch(stored, node.ChildRefs);
         }
         Adopt(node, id);
         return node;

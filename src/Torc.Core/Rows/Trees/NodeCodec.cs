@@ -37,18 +37,18 @@ public static class NodeCodec
         var from = new ByteReader(node[HeaderBytes..]);
         foreach (ref NodeRef child in children)
         {
-            child.UnreadId = ChunkId.Read(from.Take(ChunkId.Bytes));
+            child.StoredId = ChunkId.Read(from.Take(ChunkId.Bytes));
             child.Length = from.ReadInt64();
             child.Count = (int)from.ReadUInt32();
-            child.Sum = from.ReadUInt64();
+            child.HashSum = from.ReadUInt64();
             child.Key = new TreeKey(from.ReadUInt64(), from.ReadUInt64());
-            child.Entries = HasEntries(node) ? (int)from.ReadUInt32() : 0;
+            child.StreamEntryCount = HasEntries(node) ? (int)from.ReadUInt32() : 0;
         }
     }
 
     internal static void WriteBranch(ByteWriter to, int level, ReadOnlySpan<NodeRef> children)
     {
-        bool hasEntries = Summarize(children).Entries != 0;
+        bool hasEntries = Summarize(children).StreamEntryCount != 0;
         to.WriteByte((byte)(hasEntries ? level + EntriesFlag : level));
         foreach (ref readonly NodeRef child in children)
         {
@@ -56,11 +56,11 @@ public static class NodeCodec
             child.Id.Write(to);
             to.WriteInt64(child.Length);
             to.WriteUInt32((uint)child.Count);
-            to.WriteUInt64(child.Sum);
+            to.WriteUInt64(child.HashSum);
             to.WriteUInt64(child.Key.High);
             to.WriteUInt64(child.Key.Low);
             if (hasEntries)
-                to.WriteUInt32((uint)child.Entries);
+                to.WriteUInt32((uint)child.StreamEntryCount);
         }
     }
 
@@ -72,8 +72,8 @@ public static class NodeCodec
         {
             total.Length += child.Length;
             total.Count += child.Count;
-            total.Entries += child.Entries;
-            total.Sum += child.Sum;
+            total.StreamEntryCount += child.StreamEntryCount;
+            total.HashSum += child.HashSum;
         }
         return total;
     }

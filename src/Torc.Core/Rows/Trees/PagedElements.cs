@@ -29,7 +29,7 @@ internal sealed class PagedElements : PagedValue
     {
         for (ValuePatch splices = patch; splices.MoveNext();)
         {
-            Main.Touch(splices.Offset, splices.Removed);
+            Main.LoadRange(splices.Offset, splices.Removed);
             PackedElement added = default;
             while (IsIndexed && added.MoveNext(RowKind.SortedSet, splices.Added))
                 TreeElements.TryFindIn(Side, 0, added.Name(splices.Added), out _);
@@ -54,7 +54,7 @@ internal sealed class PagedElements : PagedValue
     private void Index(ReadOnlySpan<byte> name, ReadOnlySpan<byte> member)
     {
         bool exists = TreeElements.TryFindIn(Side, 0, name, out FoundElement old);
-        Side.Replace(exists ? old.Location : TreeElements.Before(Side, 0, name).Offset, old.Packed.Length, member);
+        Side.Replace(exists ? old.Location : TreeElements.InsertionPoint(Side, 0, name).Offset, old.Packed.Length, member);
     }
 
     /// <summary>
@@ -71,7 +71,7 @@ internal sealed class PagedElements : PagedValue
             {
                 if (++count > UnindexedPerStepMax)
                     return false;
-                ReadOnlySpan<byte> rest = Content.From(_unindexedUpTo);
+                ReadOnlySpan<byte> rest = Content.BytesFrom(_unindexedUpTo);
                 PackedElement member = default;
                 if (!member.MoveNext(RowKind.SortedSet, rest))
                     throw new PageFaultException(PageFault.Damaged);

@@ -38,7 +38,7 @@ internal sealed class PagedStream : PagedValue
         return packed.Written.ToArray();
     }
 
-    internal override void ReadPinned()
+    internal override void LoadPinnedData()
     {
         if (_groups is not null)
             return;
@@ -80,7 +80,7 @@ internal sealed class PagedStream : PagedValue
     private protected override bool Prepare(ValuePatch patch)
     {
         _regions.Clear();
-        _added.ClearAndKeep(KeptBytesMax);
+        _added.ClearAndTrim(KeptBytesMax);
         _groups!.DiscardSplices();
         long blocksLength = new StreamHeader(patch.Header).BlocksLength, copied = 0, gained = 0;
         bool keepsBoundary = KeepsBoundary(patch, blocksLength);
@@ -99,7 +99,7 @@ internal sealed class PagedStream : PagedValue
         if (_groups.HasSplices && _groups.LengthAfterCommit <= 0)
             throw new PageFaultException(PageFault.Damaged);
         foreach ((long offset, long removed, _) in _regions)
-            Main.Touch(offset, removed);
+            Main.LoadRange(offset, removed);
         return true;
     }
 
@@ -111,7 +111,7 @@ internal sealed class PagedStream : PagedValue
             Main.Replace(offset + moved, removed, _added.Written[range]);
             moved += _added.Written[range].Length - removed;
         }
-        _added.ClearAndKeep(KeptBytesMax);
+        _added.ClearAndTrim(KeptBytesMax);
         if (!_groups!.HasSplices)
             return;
         if (Nodes.IsDraft && _groupsBeforeDraft is null)
@@ -208,11 +208,11 @@ internal sealed class PagedStream : PagedValue
 
         public override long MemoryBytes => 0;
 
-        public override ulong Sum => stream.Main.Sum + StableHash.Hash64(stream._groups!.Packed);
+        public override ulong HashSum => stream.Main.HashSum + StableHash.Hash64(stream._groups!.Packed);
 
         public override int BlockCount => stream.Main.Count;
 
-        public override ReadOnlySpan<byte> From(long offset)
+        public override ReadOnlySpan<byte> BytesFrom(long offset)
         {
             if (offset >= stream.Main.Length)
                 return stream._groups!.Packed[(int)(offset - stream.Main.Length)..];

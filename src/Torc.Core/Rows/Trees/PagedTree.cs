@@ -22,7 +22,7 @@ internal readonly ref struct Leaf(ReadOnlySpan<byte> packed, int rank, long offs
 /// <remarks>
 /// The shape depends only on the sequence of changes, never on what is in memory. Replicas that start from the same
 /// tree therefore store the same nodes. A page fault (a node that cannot be read at once) during a change leaves the
-/// tree inconsistent, so callers first call <see cref="Touch"/>, and discard the tree if the change still faults.
+/// tree inconsistent, so callers first call <see cref="LoadRange"/>, and discard the tree if the change still faults.
 /// </remarks>
 internal sealed class PagedTree(TreeLayout layout, TreeRoot stored, TreeNodes nodes)
 {
@@ -35,10 +35,10 @@ internal sealed class PagedTree(TreeLayout layout, TreeRoot stored, TreeNodes no
     private readonly int _leafBytesMax = layout.LeafBytesMax(nodes.Cache.Shape);
     private NodeRef _root = new()
     {
-        UnreadId = stored.Node.Id,
+        StoredId = stored.Node.Id,
         Length = stored.Length,
         Count = stored.Count,
-        Sum = stored.Sum,
+        HashSum = stored.HashSum,
     };
     private int _height = stored.Node.Level;
 
@@ -48,7 +48,7 @@ internal sealed class PagedTree(TreeLayout layout, TreeRoot stored, TreeNodes no
 
     public int Count => _root.Count;
 
-    public ulong Sum => _root.Sum;
+    public ulong HashSum => _root.HashSum;
 
     /// <summary>
     /// The root and the height, which serve as a snapshot once a new copy-on-write generation has begun.
@@ -94,12 +94,12 @@ internal sealed class PagedTree(TreeLayout layout, TreeRoot stored, TreeNodes no
         while (path.Children is { IsEmpty: false } children)
         {
             // The last element of a time series holds its metadata, and has no key to search by.
-            bool endsWithHead = layout.Order == TreeOrder.Time && path.EndRank == Count && children[^1].Count == 1;
-            int low = 1, high = children.Length - (endsWithHead ? 1 : 0);
+            bool endsWithMetadata = layout.Order == TreeOrder.Time && path.EndRank == Count && children[^1].Count == 1;
+            int low = 1, high = children.Length - (endsWithMetadata ? 1 : 0);
             while (low < high)
             {
                 int middle = (low + high) >>> 1, order = children[middle].Key.Compare(key);
-                if (order == 0 && layout.HasTies)
+                if (order == 0 && layout.BreaksTiesByName)
                     order = FirstName(ref children[middle]).SequenceCompareTo(name);
                 if (order > 0)
                     high = middle;
@@ -117,7 +117,7 @@ internal sealed class PagedTree(TreeLayout layout, TreeRoot stored, TreeNodes no
     public (long Length, int Entries) MeasurePrefix(long lengthMax, long entriesMax, int allEntries)
     {
         var path = new Path(nodes, ref _root);
-        if (path.Children.IsEmpty || NodeCodec.Summarize(path.Children).Entries != allEntries)
+        if (path.Children.IsEmpty || NodeCodec.Summarize(path.Children).StreamEntryCount != allEntries)
             return default; // entry counts can only be too low, so they are all exact only if their total is
         (long Length, int Entries) prefix = default;
         while (path.Children is { IsEmpty: false } children)
@@ -126,9 +126,9 @@ internal sealed class PagedTree(TreeLayout layout, TreeRoot stored, TreeNodes no
             for (; index < children.Length - 1; index++)
             {
                 ref NodeRef child = ref children[index];
-                if (prefix.Length + child.Length > lengthMax || prefix.Entries + child.Entries > entriesMax)
+                if (prefix.Length + child.Length > lengthMax || prefix.Entries + child.StreamEntryCount > entriesMax)
                     break;
-                prefix = (prefix.Length + child.Length, prefix.Entries + child.Entries);
+                prefix = (prefix.Length + child.Length, prefix.Entries + child.StreamEntryCount);
             }
             path.Enter(index);
         }
@@ -136,7 +136,7 @@ internal sealed class PagedTree(TreeLayout layout, TreeRoot stored, TreeNodes no
     }
 
     /// <summary>Reads the leaves that <see cref="Replace"/> will change.</summary>
-    public void Touch(long offset, long removed)
+    public void LoadRange(long offset, long removed)
     {
         if (offset < 0 || removed < 0 || offset > Length - removed)
             throw new PageFaultException(PageFault.Damaged);
@@ -204,7 +204,7 @@ internal sealed class PagedTree(TreeLayout layout, TreeRoot stored, TreeNodes no
         TreeNode node = nodes.GetWritable(ref subtree);
         if (node.Level == 0)
             return EditLeaf(ref subtree, (int)offset, removed, added, out isAdded);
-        Span<NodeRef> children = node.Refs;
+        Span<NodeRef> children = node.ChildRefs;
         int leftBias = removed == 0 && offset > 0 ? 1 : 0; // an insertion between two leaves goes to the left one
         offset -= leftBias;
         int index = IndexAt(children, ref offset), end = index;
@@ -215,24 +215,24 @@ internal sealed class PagedTree(TreeLayout layout, TreeRoot stored, TreeNodes no
         if (end > index)
         {
             nodes.Splice(node, index, end - index, default(ReadOnlySpan<NodeRef>));
-            subtree = node.Size == 0 ? default : NodeCodec.Summarize(node.Refs) with { Node = node };
+            subtree = node.Size == 0 ? default : NodeCodec.Summarize(node.ChildRefs) with { Node = node };
             return done;
         }
         ref NodeRef child = ref children[index];
-        (long length, int count, ulong sum) = (child.Length, child.Count, child.Sum);
+        (long length, int count, ulong sum) = (child.Length, child.Count, child.HashSum);
         done = Edit(ref child, offset + leftBias, removed, added, out isAdded);
         subtree.Length += child.Length - length;
         subtree.Count += child.Count - count;
-        subtree.Sum += child.Sum - sum;
+        subtree.HashSum += child.HashSum - sum;
         if (child.Length == 0)
             nodes.Splice(node, index, 1, default(ReadOnlySpan<NodeRef>));
         else if (IsFull(child))
             SplitIfFull(node, index);
         else if (child.Length < length)
             MergeIfSparse(node, index);
-        subtree.Key = node.Size == 0 ? default : node.Refs[0].Key;
+        subtree.Key = node.Size == 0 ? default : node.ChildRefs[0].Key;
         if (layout.Order == TreeOrder.StreamId)
-            subtree.Entries = node.Size == 0 ? 0 : NodeCodec.Summarize(node.Refs).Entries; // a root has no stored count
+            subtree.StreamEntryCount = node.Size == 0 ? 0 : NodeCodec.Summarize(node.ChildRefs).StreamEntryCount; // a root has no stored count
         return done;
     }
 
@@ -248,8 +248,8 @@ internal sealed class PagedTree(TreeLayout layout, TreeRoot stored, TreeNodes no
         nodes.Splice(node, at, done, added);
         leaf.Length = node.Size;
         leaf.Count += addedCount - removedCount;
-        leaf.Entries = layout.EntriesIn(node.Packed);
-        leaf.Sum += addedSum - removedSum;
+        leaf.StreamEntryCount = layout.EntriesIn(node.Packed);
+        leaf.HashSum += addedSum - removedSum;
         leaf.Key = layout.FirstKey(node.Packed);
         return done;
     }
@@ -266,13 +266,13 @@ internal sealed class PagedTree(TreeLayout layout, TreeRoot stored, TreeNodes no
 
     private int SizeMaxOf(TreeNode node) => node.Level == 0 ? _leafBytesMax : nodes.Cache.Shape.ChildrenMax;
 
-    private bool IsFull(in NodeRef owned) => owned.Node!.Size > SizeMaxOf(owned.Node) && owned.Count > 1;
+    private bool IsFull(in NodeRef subtree) => subtree.Node!.Size > SizeMaxOf(subtree.Node) && subtree.Count > 1;
 
     private void SplitIfFull(TreeNode parent, int index)
     {
-        if (!IsFull(parent.Refs[index]))
+        if (!IsFull(parent.ChildRefs[index]))
             return;
-        ref NodeRef left = ref parent.Refs[index];
+        ref NodeRef left = ref parent.ChildRefs[index];
         TreeNode node = left.Node!;
         NodeRef right;
         if (node.Level == 0)
@@ -283,14 +283,14 @@ internal sealed class PagedTree(TreeLayout layout, TreeRoot stored, TreeNodes no
         }
         else
         {
-            Span<NodeRef> moved = node.Refs[(node.Size / 2)..];
+            Span<NodeRef> moved = node.ChildRefs[(node.Size / 2)..];
             right = NodeCodec.Summarize(moved) with { Node = nodes.NewBranch(node.Level, moved) };
             nodes.Splice(node, node.Size / 2, moved.Length, default(ReadOnlySpan<NodeRef>));
         }
         left.Length -= right.Length;
         left.Count -= right.Count;
-        left.Entries -= right.Entries;
-        left.Sum -= right.Sum;
+        left.StreamEntryCount -= right.StreamEntryCount;
+        left.HashSum -= right.HashSum;
         nodes.Splice(parent, index + 1, 0, [right]);
         SplitIfFull(parent, index + 1);
         SplitIfFull(parent, index);
@@ -302,7 +302,7 @@ internal sealed class PagedTree(TreeLayout layout, TreeRoot stored, TreeNodes no
     /// </summary>
     private void MergeIfSparse(TreeNode parent, int index)
     {
-        Span<NodeRef> children = parent.Refs;
+        Span<NodeRef> children = parent.ChildRefs;
         TreeNode node = children[index].Node!;
         int sizeMax = SizeMaxOf(node);
         if (index == 0 || index == children.Length - 1 || node.Size > Math.Max(sizeMax / SparseDivisor, 1))
@@ -314,7 +314,7 @@ internal sealed class PagedTree(TreeLayout layout, TreeRoot stored, TreeNodes no
         if (node.Level == 0)
             nodes.Splice(node, node.Size, 0, other.Packed);
         else
-            nodes.Splice(node, node.Size, 0, other.Refs);
+            nodes.Splice(node, node.Size, 0, other.ChildRefs);
         children[index] = NodeCodec.Summarize(children.Slice(index, 2)) with { Node = node };
         nodes.Splice(parent, index + 1, 1, default(ReadOnlySpan<NodeRef>));
     }
@@ -330,10 +330,10 @@ internal sealed class PagedTree(TreeLayout layout, TreeRoot stored, TreeNodes no
         {
             TreeNode parent = nodes.NewBranch(++_height, [_root]);
             SplitIfFull(parent, 0);
-            _root = NodeCodec.Summarize(parent.Refs) with { Node = parent };
+            _root = NodeCodec.Summarize(parent.ChildRefs) with { Node = parent };
         }
         if (_root.Node is { Level: > 0, Size: 1 } only)
-            State = (only.Refs[0], _height - 1);
+            State = (only.ChildRefs[0], _height - 1);
     }
 
     /// <summary>A descent from a subtree to one of its leaves.</summary>
@@ -376,7 +376,7 @@ internal sealed class PagedTree(TreeLayout layout, TreeRoot stored, TreeNodes no
         private void SetCurrent(TreeNode node)
         {
             _node = node;
-            Children = node.Level == 0 ? default : node.Refs;
+            Children = node.Level == 0 ? default : node.ChildRefs;
         }
     }
 }

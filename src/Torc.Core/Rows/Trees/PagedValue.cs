@@ -59,7 +59,7 @@ public abstract class PagedValue
     public bool HasRoomFor(LargeEdit edit)
     {
         // Each replaced range may copy one leaf, and in a sorted set one leaf in each tree.
-        long splices = Main.Layout.Order == TreeOrder.Score ? 2L * edit.Splices : edit.Splices;
+        long splices = Main.Layout.Order == TreeOrder.Score ? 2L * edit.SpliceCount : edit.SpliceCount;
         long bytes = Math.Min(splices * Main.Layout.LeafBytesMax(Cache.Shape), Main.Length + Side.Length);
         return Math.Max(bytes, DraftBytes) <= Cache.CommandBytesMax && !WouldOverflow(edit);
     }
@@ -68,7 +68,7 @@ public abstract class PagedValue
         kind == RowKind.Stream ? new PagedStream(roots, cache, source) : new PagedElements(kind, roots, cache, source);
 
     /// <summary>Loads the data that must always be in memory, such as a stream's consumer groups.</summary>
-    internal virtual void ReadPinned()
+    internal virtual void LoadPinnedData()
     {
     }
 

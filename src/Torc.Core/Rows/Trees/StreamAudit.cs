@@ -27,16 +27,16 @@ public sealed class StreamAudit(LargeRow row) : IContentAudit
         isSide ? TryCollectGroups(packed.Span) : TryAcceptBlocks(packed.Span);
 
     public bool TryEnd() =>
-        _entries == _header.Count && _lastBlock == _header.LastBlock && _lastId <= _header.LastId
+        _entries == _header.Count && _lastBlock == _header.LastBlockOffset && _lastId <= _header.LastId
         && _groups.Count > 0 && _groups.Count == _groupsLength
-        && PackedCheck.AreGroups(new StreamGroups(CollectionsMarshal.AsSpan(_groups)));
+        && PackedCheck.AreValidGroups(new StreamGroups(CollectionsMarshal.AsSpan(_groups)));
 
     private bool TryAcceptBlocks(ReadOnlySpan<byte> packed)
     {
         while (!packed.IsEmpty)
         {
             var block = new StreamBlock(packed, _blocksLength);
-            if (!PackedCheck.IsBlock(block, ref _lastId))
+            if (!PackedCheck.IsValidBlock(block, ref _lastId))
                 return false;
             _entries += block.Count;
             _lastBlock = block.Start;

@@ -111,7 +111,7 @@ public sealed class TreeAudit
 
     private static bool IsWellFormed(LargeRow row)
     {
-        if (row.Manifest is not { Trees: { } roots, JournalBytes: 0, Skipped: 0, Checkpoint: [] } manifest
+        if (row.Manifest is not { Trees: { } roots, JournalBytes: 0, SkippedJournalBytes: 0, Checkpoint: [] } manifest
             || !row.Header.SequenceEqual(manifest.Header) || row.NeedsNameOrder || !IsWellFormed(roots.Main) || !IsWellFormed(roots.Side))
             return false;
         if (row.Kind == RowKind.Stream)
@@ -138,8 +138,8 @@ public sealed class TreeAudit
         NodeRef total = claim.Level == 0 ? AcceptLeaf(claim, node) : Descend(claim, node);
         TreeRoot claimed = claim.Subtree;
         return total.Count > 0 && total.Length == claimed.Length && total.Count == claimed.Count
-            && total.Sum == claimed.Sum && (claim.FirstKey is null || claim.FirstKey == total.Key)
-            && (uint)claim.Entries <= (uint)total.Entries;
+            && total.HashSum == claimed.HashSum && (claim.FirstKey is null || claim.FirstKey == total.Key)
+            && (uint)claim.Entries <= (uint)total.StreamEntryCount;
     }
 
     /// <summary>Returns the leaf's totals, which are zero if its content is refused.</summary>
@@ -166,8 +166,8 @@ public sealed class TreeAudit
                 return default;
             elements += child.Count;
             var address = new NodeAddress(child.Id, claim.Level - 1);
-            var subtree = new TreeRoot(address, child.Length, child.Count, child.Sum);
-            _unread.Push(new Claim(subtree, claim.IsSide, child.Key, child.Entries));
+            var subtree = new TreeRoot(address, child.Length, child.Count, child.HashSum);
+            _unread.Push(new Claim(subtree, claim.IsSide, child.Key, child.StreamEntryCount));
         }
         return elements == claim.Subtree.Count ? NodeCodec.Summarize(children) : default;
     }

@@ -35,7 +35,7 @@ internal sealed class TreeBuilder(TreeLayout layout, TreeShape shape, Action<Chu
         for (int level = 0; level < _levels.Count; level++)
         {
             if (level == _levels.Count - 1 && _levels[level] is [NodeRef root])
-                return new TreeRoot(new NodeAddress(root.Id, level), root.Length, root.Count, root.Sum);
+                return new TreeRoot(new NodeAddress(root.Id, level), root.Length, root.Count, root.HashSum);
             if (_levels[level].Count > 0)
                 EndBranch(level);
         }
@@ -61,8 +61,8 @@ internal sealed class TreeBuilder(TreeLayout layout, TreeShape shape, Action<Chu
 
     private void Store(int level, NodeRef node, byte[] bytes)
     {
-        node.UnreadId = ChunkId.Of(bytes);
-        store(node.UnreadId, bytes);
+        node.StoredId = ChunkId.Of(bytes);
+        store(node.StoredId, bytes);
         if (level == _levels.Count)
             _levels.Add([]);
         _levels[level].Add(node);

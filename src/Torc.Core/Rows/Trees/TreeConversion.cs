@@ -19,13 +19,13 @@ public sealed class TreeConversion : INodeSequence
     /// <param name="kind">The value's type.</param>
     /// <param name="snapshot">The value.</param>
     /// <param name="shape">The sizes of the nodes.</param>
-    /// <param name="sorts">The value is a hash or a set that is not in <see cref="NameOrder"/> yet.</param>
-    public TreeConversion(RowKind kind, ContentSnapshot snapshot, TreeShape shape, bool sorts) =>
-        _steps = Build(kind, snapshot.Pieces, shape, sorts).GetEnumerator();
+    /// <param name="needsSorting">The value is a hash or a set that is not in <see cref="NameOrder"/> yet.</param>
+    public TreeConversion(RowKind kind, ContentSnapshot snapshot, TreeShape shape, bool needsSorting) =>
+        _steps = Build(kind, snapshot.Pieces, shape, needsSorting).GetEnumerator();
 
     /// <summary>Converts a valid contiguous value, and sorts it if it is a hash or a set.</summary>
     public TreeConversion(RowKind kind, ReadOnlyMemory<byte> value, TreeShape shape) =>
-        _steps = Build(kind, PiecesOf(kind, value), shape, sorts: false).GetEnumerator();
+        _steps = Build(kind, PiecesOf(kind, value), shape, needsSorting: false).GetEnumerator();
 
     public ChunkId Id => _current.Id;
 
@@ -34,7 +34,7 @@ public sealed class TreeConversion : INodeSequence
     public TreeRoots Roots { get; private set; } = new(default, default);
 
     /// <summary>Whether <see cref="MoveNext"/> has a node at hand, or would have to build one.</summary>
-    public bool HasBuilt => _built.Count > 0;
+    public bool HasQueuedNode => _built.Count > 0;
 
     /// <summary>
     /// Builds nodes in advance until <paramref name="count"/> are queued. This is the expensive part.
@@ -72,24 +72,24 @@ public sealed class TreeConversion : INodeSequence
         return pieces;
     }
 
-    private IEnumerable<int> Build(RowKind kind, List<ReadOnlyMemory<byte>> pieces, TreeShape shape, bool sorts)
+    private IEnumerable<int> Build(RowKind kind, List<ReadOnlyMemory<byte>> pieces, TreeShape shape, bool needsSorting)
     {
         var main = new TreeBuilder(TreeLayout.MainOf(kind), shape, (id, bytes) => _built.Enqueue((id, bytes)));
         var side = new TreeBuilder(TreeLayout.SideOf(kind), shape, (id, bytes) => _built.Enqueue((id, bytes)));
         IEnumerable<ReadOnlyMemory<byte>> elements =
-            kind == RowKind.Stream ? pieces.SkipLast(1) : sorts ? NameOrder.Sort(kind, pieces) : pieces;
+            kind == RowKind.Stream ? pieces.SkipLast(1) : needsSorting ? NameOrder.Sort(kind, pieces) : pieces;
         foreach (ReadOnlyMemory<byte> piece in elements)
         {
             main.Add(piece.Span);
             yield return _built.Count;
         }
-        IEnumerable<ReadOnlyMemory<byte>> others = kind switch
+        IEnumerable<ReadOnlyMemory<byte>> sideElements = kind switch
         {
             RowKind.Stream => [PagedStream.PackGroups(pieces[^1].Span, shape)],
             RowKind.SortedSet => NameOrder.Sort(kind, pieces),
             _ => [],
         };
-        foreach (ReadOnlyMemory<byte> piece in others)
+        foreach (ReadOnlyMemory<byte> piece in sideElements)
         {
             side.Add(piece.Span);
             yield return _built.Count;

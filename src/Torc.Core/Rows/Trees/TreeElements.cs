@@ -16,7 +16,7 @@ internal sealed class TreeElements(PagedTree main, PagedTree side, TreeNodes nod
 
     public override long MemoryBytes => 0;
 
-    public override ulong Sum => main.Sum;
+    public override ulong HashSum => main.HashSum;
 
     public override bool IsOrderedByName => main.Layout.Order == TreeOrder.Name;
 
@@ -37,12 +37,12 @@ internal sealed class TreeElements(PagedTree main, PagedTree side, TreeNodes nod
     }
 
     /// <summary>Returns the rank and the byte offset at which an element would be inserted.</summary>
-    public static (int Rank, long Offset) Before(PagedTree tree, double score, scoped ReadOnlySpan<byte> name) =>
-        Before(tree, tree.Layout.KeyOf(score, name), name);
+    public static (int Rank, long Offset) InsertionPoint(PagedTree tree, double score, scoped ReadOnlySpan<byte> name) =>
+        InsertionPoint(tree, tree.Layout.KeyOf(score, name), name);
 
-    public override void CheckMemory(long bytes) => nodes.Cache.CheckCollected(bytes);
+    public override void CheckMemory(long bytes) => nodes.Cache.CheckCollectedMemory(bytes);
 
-    public override ReadOnlySpan<byte> From(long offset)
+    public override ReadOnlySpan<byte> BytesFrom(long offset)
     {
         Leaf leaf = main.AtOffset(offset);
         return leaf.Packed[(int)(offset - leaf.Offset)..];
@@ -83,8 +83,8 @@ internal sealed class TreeElements(PagedTree main, PagedTree side, TreeNodes nod
 
     public override long OffsetOfLocation(long location) => location;
 
-    public override (int Rank, long Offset) Before(double score, scoped ReadOnlySpan<byte> name) =>
-        Before(main, score, name);
+    public override (int Rank, long Offset) InsertionPoint(double score, scoped ReadOnlySpan<byte> name) =>
+        InsertionPoint(main, score, name);
 
     /// <summary>
     /// For a time series, returns the ranks of the sample blocks in the leaf that covers a timestamp.
@@ -101,7 +101,7 @@ internal sealed class TreeElements(PagedTree main, PagedTree side, TreeNodes nod
         count = 0;
         if (!NameOrder.TryKeyOfCursor(cursor, out ulong key))
             return 0;
-        for (long offset = Before(tree, new TreeKey(key, 0), default).Offset; offset < tree.Length;)
+        for (long offset = InsertionPoint(tree, new TreeKey(key, 0), default).Offset; offset < tree.Length;)
         {
             Leaf leaf = tree.AtOffset(offset);
             var element = new PackedElement { End = (int)(offset - leaf.Offset) };
@@ -123,7 +123,7 @@ internal sealed class TreeElements(PagedTree main, PagedTree side, TreeNodes nod
         return 0;
     }
 
-    private static (int Rank, long Offset) Before(PagedTree tree, in TreeKey key, scoped ReadOnlySpan<byte> name)
+    private static (int Rank, long Offset) InsertionPoint(PagedTree tree, in TreeKey key, scoped ReadOnlySpan<byte> name)
     {
         Leaf leaf = tree.Search(key, name);
         PackedElement element = default;

@@ -30,7 +30,7 @@ internal enum TreeOrder
 internal readonly record struct TreeLayout(RowKind Kind, TreeOrder Order)
 {
     /// <summary>Elements with equal keys are ordered by their names.</summary>
-    public bool HasTies => Order is TreeOrder.Name or TreeOrder.Score;
+    public bool BreaksTiesByName => Order is TreeOrder.Name or TreeOrder.Score;
 
     public static TreeLayout MainOf(RowKind kind) => new(kind, kind switch
     {
@@ -47,10 +47,10 @@ internal readonly record struct TreeLayout(RowKind Kind, TreeOrder Order)
     public static TreeLayout SideOf(RowKind kind) =>
         new(kind, kind == RowKind.SortedSet ? TreeOrder.Name : TreeOrder.None);
 
-    public static TreeKey KeyOf(StreamId id) => new(id.Ms, id.Number);
+    public static TreeKey KeyOf(StreamId id) => new(id.Ms, id.Sequence);
 
     /// <summary>Elements that are mostly read in sequence get larger leaves.</summary>
-    public int LeafBytesMax(TreeShape shape) => HasTies ? shape.LeafBytesMax : shape.SequentialLeafBytesMax;
+    public int LeafBytesMax(TreeShape shape) => BreaksTiesByName ? shape.LeafBytesMax : shape.SequentialLeafBytesMax;
 
     public bool MoveNext(ref PackedElement element, ReadOnlySpan<byte> packed)
     {
@@ -86,8 +86,8 @@ internal readonly record struct TreeLayout(RowKind Kind, TreeOrder Order)
         {
             Length = packed.Length,
             Count = count,
-            Entries = EntriesIn(packed),
-            Sum = sum,
+            StreamEntryCount = EntriesIn(packed),
+            HashSum = sum,
             Key = FirstKey(packed),
         };
     }
@@ -97,7 +97,7 @@ internal readonly record struct TreeLayout(RowKind Kind, TreeOrder Order)
     {
         int entries = 0;
         for (PackedElement block = default; Order == TreeOrder.StreamId && MoveNext(ref block, packed);)
-            entries += (int)new PackedParts(block.Name(packed)).Number();
+            entries += (int)new PackedParts(block.Name(packed)).ReadNumber();
         return entries;
     }
 
@@ -117,7 +117,7 @@ internal readonly record struct TreeLayout(RowKind Kind, TreeOrder Order)
     public TreeKey KeyOf(double score, ReadOnlySpan<byte> name)
     {
         if (Order == TreeOrder.Name)
-            return new TreeKey(NameOrder.KeyOf(name), 0);
+            return new TreeKey(NameOrder.SortKeyOf(name), 0);
         // Adding 0.0 turns -0 into 0. The bits are flipped below so that scores sort as unsigned integers.
         ulong bits = BitConverter.DoubleToUInt64Bits(score + 0.0);
         Span<byte> prefix = stackalloc byte[sizeof(ulong)];

@@ -21,9 +21,9 @@ internal struct NodeRef
     /// <summary>
     /// The number of stream entries in the subtree. A stored branch may omit it, so it is either exact or too low.
     /// </summary>
-    public int Entries;
+    public int StreamEntryCount;
 
-    public ulong Sum;
+    public ulong HashSum;
 
     /// <summary>The key of the first element.</summary>
     public TreeKey Key;
@@ -34,10 +34,10 @@ internal struct NodeRef
     public TreeNode? Node;
 
     /// <summary>Valid only while <see cref="Node"/> is null.</summary>
-    public ChunkId UnreadId;
+    public ChunkId StoredId;
 
     /// <summary>The node's content hash, or the default value while the node is dirty.</summary>
-    public readonly ChunkId Id => Node?.Id ?? UnreadId;
+    public readonly ChunkId Id => Node?.Id ?? StoredId;
 }
 
 /// <summary>
@@ -82,7 +82,7 @@ internal sealed class TreeNode(int level)
 
     public ReadOnlySpan<byte> Packed => Bytes.AsSpan(NodeCodec.HeaderBytes, Size);
 
-    public Span<NodeRef> Refs => Children.AsSpan(0, Size);
+    public Span<NodeRef> ChildRefs => Children.AsSpan(0, Size);
 
     public int MemoryBytes => OverheadBytes + (Bytes?.Length ?? Children!.Length * ChildBytes);
 }

@@ -36,7 +36,7 @@ internal sealed class TreeNodes(NodeCache cache, INodeSource source)
             subtree.Node = node;
         }
         if (node.Level == 0)
-            cache.CheckReply(); // even if the leaf was just visited, because identical leaves share one node
+            cache.CheckReplyMemory(); // even if the leaf was just visited, because identical leaves share one node
         if (node == _lastLeaf)
             return node;
         node.IsReferenced = true;
@@ -54,7 +54,7 @@ internal sealed class TreeNodes(NodeCache cache, INodeSource source)
         TreeNode node = Get(ref subtree);
         if (node.IsDirty && node.Generation == Generation)
             return node;
-        TreeNode copy = node.Level == 0 ? NewLeaf(node.Packed) : NewBranch(node.Level, node.Refs);
+        TreeNode copy = node.Level == 0 ? NewLeaf(node.Packed) : NewBranch(node.Level, node.ChildRefs);
         if (!node.IsDirty && !IsDraft)
             cache.Remove(node.Id);
         subtree.Node = copy;
@@ -95,7 +95,7 @@ internal sealed class TreeNodes(NodeCache cache, INodeSource source)
     public void Splice(TreeNode branch, int at, int removed, ReadOnlySpan<NodeRef> added)
     {
         int size = branch.Size - removed + added.Length;
-        Span<NodeRef> old = branch.Refs;
+        Span<NodeRef> old = branch.ChildRefs;
         if (size > branch.Children!.Length)
         {
             NodeRef[] children = cache.RentChildren(size);
@@ -119,7 +119,7 @@ internal sealed class TreeNodes(NodeCache cache, INodeSource source)
 
     private TreeNode Read(ChunkId id, ReadOnlySpan<NodeRef> following)
     {
-        cache.CheckReply();
+        cache.CheckReplyMemory();
         PageFault fault = source.Read(id, !cache.Access.MayFault, out ReadOnlySpan<byte> stored);
         if (fault != PageFault.None)
             throw new PageFaultException(fault, fault == PageFault.Cold ? WithReadAhead(id, following) : [id]);

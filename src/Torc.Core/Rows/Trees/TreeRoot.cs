@@ -9,8 +9,8 @@ public readonly record struct NodeAddress(ChunkId Id, int Level);
 /// <param name="Node">The root node.</param>
 /// <param name="Length">The bytes of all elements.</param>
 /// <param name="Count">The number of elements.</param>
-/// <param name="Sum">The sum of the elements' hashes.</param>
-public readonly record struct TreeRoot(NodeAddress Node, long Length, int Count, ulong Sum)
+/// <param name="HashSum">The sum of the elements' hashes.</param>
+public readonly record struct TreeRoot(NodeAddress Node, long Length, int Count, ulong HashSum)
 {
     public const int Bytes = 1 + ChunkId.Bytes + sizeof(long) + sizeof(int) + sizeof(ulong);
 
@@ -30,7 +30,7 @@ public readonly record struct TreeRoot(NodeAddress Node, long Length, int Count,
         Node.Id.Write(to);
         to.WriteInt64(Length);
         to.WriteUInt32((uint)Count);
-        to.WriteUInt64(Sum);
+        to.WriteUInt64(HashSum);
     }
 }
 

@@ -60,13 +60,13 @@ internal sealed class TreeSnapshot : INodeSequence
         }
         _branch.Clear();
         if (_current.Level > 0)
-            NodeCodec.WriteBranch(_branch, _current.Level, _current.Refs);
+            NodeCodec.WriteBranch(_branch, _current.Level, _current.ChildRefs);
         Id = ChunkId.Of(Bytes);
         return true;
     }
 
     private static TreeRoot RootOf((NodeRef Root, int Height) tree) =>
-        new(new NodeAddress(tree.Root.Id, tree.Height), tree.Root.Length, tree.Root.Count, tree.Root.Sum);
+        new(new NodeAddress(tree.Root.Id, tree.Height), tree.Root.Length, tree.Root.Count, tree.Root.HashSum);
 
     private TreeNode? NextWithCleanChildren()
     {
@@ -75,7 +75,7 @@ internal sealed class TreeSnapshot : INodeSequence
             if (top.Node.Level == 0 || top.NextChild == top.Node.Size)
                 return top.Node;
             _path.Push((top.Node, top.NextChild + 1));
-            PushIfDirty(top.Node.Refs[top.NextChild]);
+            PushIfDirty(top.Node.ChildRefs[top.NextChild]);
         }
         return null;
     }

@@ -18,7 +18,7 @@ public enum HttpVerdict
     Allowed,
 
     /// <summary>The credentials are missing or wrong.</summary>
-    Unknown,
+    Unauthenticated,
 
     /// <summary>The user lacks the required permission.</summary>
     Forbidden,
@@ -40,7 +40,7 @@ public sealed class AccessControl(TorcNode node)
     private bool _isRescued;
 
     /// <summary>Whether clients may run commands without logging in.</summary>
-    public bool IsOpen => Users.Table.IsOpen;
+    public bool IsOpen => Users.Table.AllowsAnonymous;
 
     /// <summary>
     /// Whether new users and selectors start with access to all channels (<c>acl-pubsub-default</c>).
@@ -61,18 +61,18 @@ public sealed class AccessControl(TorcNode node)
 
     public DenialLog Denials { get; } = new();
 
-    public LimitedUsers Limited { get; } = new(node);
+    public LimitedUsers RateLimitedUsers { get; } = new(node);
 
     /// <summary>Whether the cluster map defines users that differ from this node's ACL file.</summary>
-    public bool IsFileOverridden => File is not null && !_isRescued && !RuleText.Write(Users.ByRules).AsSpan().SequenceEqual(RuleText.Write(_fileUsers));
+    public bool IsFileOverridden => File is not null && !_isRescued && !RuleText.Write(Users.WithoutRequirePass).AsSpan().SequenceEqual(RuleText.Write(_fileUsers));
 
     /// <summary>
     /// Whether <c>requirepass</c> is ignored, because the ACL rules of <c>default</c> do not say <c>nopass</c>.
     /// </summary>
-    public bool IsPasswordOverridden => !Users.ByRules.Default.NeedsNoPassword;
+    public bool IsPasswordOverridden => !Users.WithoutRequirePass.Default.NeedsNoPassword;
 
     /// <summary>Whether the node's ACL file is in effect and admits clients without a password.</summary>
-    public bool IsOpenByFile => File is not null && !Users.AreFromCluster && IsOpen;
+    public bool FileAllowsAnonymous => File is not null && !Users.AreFromCluster && IsOpen;
 
     private UserTable OnlyDefault => new([User.Default(node.Commands)]);
 
@@ -105,7 +105,7 @@ public sealed class AccessControl(TorcNode node)
             return problem;
         _fileUsers = content.Users;
         Volatile.Write(ref _cached, null);
-        return content is { DefinesNoUser: true, IsBlank: false } && IsOpenByFile ? RuleText.NoUser(file.Name) : null;
+        return content is { DefinesNoUser: true, IsBlank: false } && FileAllowsAnonymous ? RuleText.NoUsersError(file.Name) : null;
     }
 
     /// <summary>
@@ -113,7 +113,7 @@ public sealed class AccessControl(TorcNode node)
     /// <c>default</c> user, with all permissions and the node's <c>requirepass</c>. ACL commands still modify the
     /// cluster's users, without storing that password in them.
     /// </summary>
-    public void Rescue()
+    public void EnterRescueMode()
     {
         _isRescued = true;
         Volatile.Write(ref _cached, null);
@@ -127,13 +127,13 @@ public sealed class AccessControl(TorcNode node)
     public HttpVerdict Authorize(HttpCaller caller, string command, bool honorsRequirePass, Instant now)
     {
         EffectiveUsers users = Users;
-        CommandSpec spec = node.Commands.FindPublic(Names.Bytes(command))!;
+        CommandSpec spec = node.Commands.FindPublic(AclStrings.Bytes(command))!;
         using var arguments = new CommandBuffer();
-        UserTable tableForAnonymous = honorsRequirePass ? users.Table : users.ByRules;
-        if (tableForAnonymous.IsOpen && tableForAnonymous.Default.Authorize(spec, arguments).IsNone)
+        UserTable tableForAnonymous = honorsRequirePass ? users.Table : users.WithoutRequirePass;
+        if (tableForAnonymous.AllowsAnonymous && tableForAnonymous.Default.Authorize(spec, arguments).IsNone)
             return HttpVerdict.Allowed;
         if (Authenticate(users, caller, spec, now) is not { } user)
-            return HttpVerdict.Unknown;
+            return HttpVerdict.Unauthenticated;
         Denial denial = user.Authorize(spec, arguments);
         if (denial.IsNone)
             return HttpVerdict.Allowed;
@@ -142,16 +142,16 @@ public sealed class AccessControl(TorcNode node)
     }
 
     /// <summary>Returns the key permissions of the caller of an HTTP route that is authorized like INFO.</summary>
-    public KeyReader ReaderFor(HttpCaller caller, Instant now)
+    public KeyReadAccess KeyAccessFor(HttpCaller caller, Instant now)
     {
         EffectiveUsers users = Users;
-        return new KeyReader(caller.User is null && users.Table.IsOpen
+        return new KeyReadAccess(caller.User is null && users.Table.AllowsAnonymous
             ? users.Table.Default
             : Authenticate(users, caller, node.Commands.FindPublic("info"u8)!, now));
     }
 
     /// <summary>Whether anybody can log in as this user, with any password.</summary>
-    public bool NeedsNoPassword(string user) => Users.Table.Find(Names.OfText(user)) is { IsOn: true, NeedsNoPassword: true };
+    public bool NeedsNoPassword(string user) => Users.Table.Find(AclStrings.OfText(user)) is { IsOn: true, NeedsNoPassword: true };
 
     /// <summary>
     /// Checks a password. It is hashed even if the user does not exist, so that timing does not reveal valid user
@@ -166,7 +166,7 @@ public sealed class AccessControl(TorcNode node)
     /// Returns the users that a map defines for this node. Unlike <see cref="EffectiveUnder"/>, this returns the
     /// cluster's users even in rescue mode.
     /// </summary>
-    internal EffectiveUsers DefinedBy(ClusterMap map) => new(map.Users, _fileUsers, _isRescued ? [] : node.Host.Passwords, node.Commands);
+    internal EffectiveUsers UsersDefinedBy(ClusterMap map) => new(map.Users, _fileUsers, _isRescued ? [] : node.Host.Passwords, node.Commands);
 
     /// <summary>Returns the users that the ACL file defines, or null and the problem.</summary>
     internal UserFileContent? ReadFile(out string problem) => File!.Read(out problem) is { } bytes
@@ -188,7 +188,7 @@ public sealed class AccessControl(TorcNode node)
     {
         if (caller.User is null)
             return null;
-        User? user = users.Table.Find(Names.OfText(caller.User));
+        User? user = users.Table.Find(AclStrings.OfText(caller.User));
         if (caller.Password is null ? user is { IsOn: true } : Accepts(user, caller.Password))
             return user;
         LogDenial(new Denial(DenialReason.Auth), caller, user, spec, now);
@@ -198,7 +198,7 @@ public sealed class AccessControl(TorcNode node)
     private void LogDenial(Denial denial, HttpCaller caller, User? user, CommandSpec spec, Instant now)
     {
         ReadOnlySpan<byte> command = denial.Reason == DenialReason.Auth ? "AUTH"u8 : spec.NameBytes;
-        Denials.Add(denial, CommandOrigin.Http, command, Names.OfText(caller.User!), $"addr={caller.Address}", now);
+        Denials.Add(denial, CommandOrigin.Http, command, AclStrings.OfText(caller.User!), $"addr={caller.Address}", now);
         string name = user is null ? AuditRecord.UnknownUser : caller.User!;
         string origin = DenialLog.NameOf(CommandOrigin.Http);
         Audit?.Invoke(new AuditRecord(now.WallMs, name, caller.Address, 0, origin, spec.Name, AuditRecord.Denied)

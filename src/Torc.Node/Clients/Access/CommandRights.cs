@@ -40,7 +40,7 @@ internal sealed class CommandRights
     /// <summary>
     /// Whether the command is allowed. Commands that need no login, such as AUTH and QUIT, always are.
     /// </summary>
-    public bool Allow(CommandSpec spec, CommandBuffer arguments, int from)
+    public bool Allows(CommandSpec spec, CommandBuffer arguments, int from)
     {
         if (_allowed[spec.Number] || spec.Has(CommandFlags.NoAuth))
             return true;
@@ -74,7 +74,7 @@ internal sealed class CommandRights
         if (problem is not null && !(problem == Unknown && (isStored || ForeignAclNames.Contains(name))))
             return problem;
         // An earlier version would ignore a stored rule that uses an alias, and so allow a command that it must deny.
-        name = _table.FindPublic(Names.Bytes(name))?.Name ?? name;
+        name = _table.FindPublic(AclStrings.Bytes(name))?.Name ?? name;
         _rules.RemoveAll(earlier => earlier.AsSpan(1).SequenceEqual(name) || earlier.AsSpan(1).StartsWith(name + "|"));
         _rules.Add(rule[0] + name);
         return null;
@@ -91,13 +91,13 @@ internal sealed class CommandRights
 
     private string? SetNamed(string name, bool allows)
     {
-        if (_table.FindPublic(Names.Bytes(name)) is { } named)
+        if (_table.FindPublic(AclStrings.Bytes(name)) is { } named)
         {
             Set(named, allows);
             return null;
         }
         int bar = name.LastIndexOf('|');
-        if (!allows || bar < 0 || _table.FindPublic(Names.Bytes(name[..bar])) is not { } command)
+        if (!allows || bar < 0 || _table.FindPublic(AclStrings.Bytes(name[..bar])) is not { } command)
             return Unknown;
         if (command.Name.Contains('|', StringComparison.Ordinal))
             return "Allowing first-arg of a subcommand is not supported";
@@ -105,7 +105,7 @@ internal sealed class CommandRights
             return Selector.SyntaxError;
         if (command.Subcommands.Count > 0)
             return Unknown;
-        _firstArguments.Add((command.Number, Names.Bytes(name[(bar + 1)..])));
+        _firstArguments.Add((command.Number, AclStrings.Bytes(name[(bar + 1)..])));
         return null;
     }
 

@@ -39,16 +39,16 @@ internal readonly record struct Denial(DenialReason Reason, int ArgumentIndex = 
     /// <summary>The name of the reason in ACL LOG and the audit log.</summary>
     public string ReasonName => Reason.ToString().ToLowerInvariant();
 
-    public bool IsFurtherThan(Denial other) => Reason > other.Reason || (Reason == other.Reason && ArgumentIndex > other.ArgumentIndex);
+    public bool PassedMoreChecksThan(Denial other) => Reason > other.Reason || (Reason == other.Reason && ArgumentIndex > other.ArgumentIndex);
 
     /// <summary>Returns the command name, key or channel that was denied.</summary>
-    public ReadOnlySpan<byte> ObjectOf(CommandSpec spec, CommandBuffer arguments) => Reason == DenialReason.Command ? spec.NameBytes : arguments[ArgumentIndex];
+    public ReadOnlySpan<byte> DeniedName(CommandSpec spec, CommandBuffer arguments) => Reason == DenialReason.Command ? spec.NameBytes : arguments[ArgumentIndex];
 
     /// <summary>The error that Redis 7.2 and later return.</summary>
     public string Error(User user, CommandSpec spec, CommandOrigin origin) =>
         (origin == CommandOrigin.Lua ? "ERR ACL failure in script: " : "NOPERM ")
         + (Reason == DenialReason.Command
-            ? $"User {Login.Truncate(Names.Bytes(user.Name))} has no permissions to run the '{spec.Name}' command"
+            ? $"User {Login.Truncate(AclStrings.Bytes(user.Name))} has no permissions to run the '{spec.Name}' command"
             : $"No permissions to access a {ReasonName}");
 
     /// <summary>
@@ -56,7 +56,7 @@ internal readonly record struct Denial(DenialReason Reason, int ArgumentIndex = 
     /// </summary>
     public string Explain(CommandSpec spec, CommandBuffer arguments) =>
         $"This user has no permissions to {(Reason == DenialReason.Command ? "run" : "access")} "
-        + $"the '{Names.Of(ObjectOf(spec, arguments))}' {ReasonName}";
+        + $"the '{AclStrings.Of(DeniedName(spec, arguments))}' {ReasonName}";
 
     /// <summary>Returns the error for a command that needs access to all keys with a prefix.</summary>
     public static string PrefixError(CommandSpec spec, KeyRights needed) =>

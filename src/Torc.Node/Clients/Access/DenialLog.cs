@@ -37,7 +37,7 @@ public sealed class DenialLog
     {
         Interlocked.Increment(ref _counts[(int)denial.Reason]);
         var entry = new LoggedDenial(
-            0, denial.ReasonName, NameOf(origin), Names.Of(subject[..Math.Min(subject.Length, SubjectBytesMax)]),
+            0, denial.ReasonName, NameOf(origin), AclStrings.Of(subject[..Math.Min(subject.Length, SubjectBytesMax)]),
             user[..Math.Min(user.Length, SubjectBytesMax)], client, now.WallMs, now.WallMs, 1);
         ImmutableInterlocked.Update(ref _entries, entries => With(entries, entry));
     }

@@ -19,16 +19,16 @@ internal sealed class EffectiveUsers
     public EffectiveUsers(ReadOnlyMemory<byte>? stored, UserTable fileUsers, IReadOnlyList<byte[]> passwords, CommandTable commands)
     {
         (_stored, _passwords, IsProvisional) = (stored ?? default, passwords, stored is null);
-        ByRules = AreFromCluster ? UserTable.Decode(_stored.Span, commands) : fileUsers;
-        Table = passwords.Count > 0 && ByRules.Default.NeedsNoPassword
-            ? ByRules.With(ByRules.Default.With(passwords.Select(static password => "#" + User.HashOf(password)), allChannelsByDefault: false, out _)!)
-            : ByRules;
+        WithoutRequirePass = AreFromCluster ? UserTable.Decode(_stored.Span, commands) : fileUsers;
+        Table = passwords.Count > 0 && WithoutRequirePass.Default.NeedsNoPassword
+            ? WithoutRequirePass.With(WithoutRequirePass.Default.With(passwords.Select(static password => "#" + User.HashOf(password)), allChannelsByDefault: false, out _)!)
+            : WithoutRequirePass;
     }
 
     public UserTable Table { get; }
 
     /// <summary>The users as the ACL rules define them, before <c>requirepass</c> is applied.</summary>
-    public UserTable ByRules { get; }
+    public UserTable WithoutRequirePass { get; }
 
     public bool AreFromCluster => !_stored.IsEmpty;
 
@@ -48,7 +48,7 @@ internal sealed class EffectiveUsers
     public User? FindCurrent(User user, bool wasProvisional)
     {
         if (wasProvisional && AreFromCluster)
-            return user.Name == User.DefaultName && Table.IsOpen ? Table.Default : null;
+            return user.Name == User.DefaultName && Table.AllowsAnonymous ? Table.Default : null;
         return Table.Find(user.Name) is { } current && current.CreatedEpoch == user.CreatedEpoch ? current : null;
     }
 }

@@ -27,16 +27,16 @@ internal sealed class KeyNeeds
 
     private KeyNeeds(CommandSpec spec)
     {
-        _rightsByKey = [.. Enumerable.Range(0, Math.Max(spec.KeyUses.Count, 1))
+        _rightsByKey = [.. Enumerable.Range(0, Math.Max(spec.KeySpecFlags.Count, 1))
             .Select(index => Of(string.Join(' ', KeySpecFlags.OfKey(spec, index))))];
-        _flagsFromArguments = spec.KeyUseOfCall;
+        _flagsFromArguments = spec.KeyFlagsForArguments;
     }
 
     /// <summary>
     /// Returns null for a command without keys. That includes sharded pub/sub commands, whose key specs describe
     /// channels.
     /// </summary>
-    public static KeyNeeds? Of(CommandSpec spec) => spec.Keys.IsNone || spec.KeyUses is ["not_key"] ? null : new KeyNeeds(spec);
+    public static KeyNeeds? Of(CommandSpec spec) => spec.Keys.IsNone || spec.KeySpecFlags is ["not_key"] ? null : new KeyNeeds(spec);
 
     /// <param name="key">The zero-based index of the key among the command's keys.</param>
     /// <param name="arguments">The buffer that contains the command.</param>

@@ -26,7 +26,7 @@ public sealed class LimitedUsers(TorcNode node)
         return _byName.GetOrAdd(user.Name, static _ => new UserUsage());
     }
 
-    private static string Escape(string name) => string.Concat(Names.Bytes(name).Select(static value =>
+    private static string Escape(string name) => string.Concat(AclStrings.Bytes(name).Select(static value =>
         char.IsAsciiLetterOrDigit((char)value) || "-_.@"u8.Contains(value)
             ? new string((char)value, 1)
             : "%" + Convert.ToHexString([value])));

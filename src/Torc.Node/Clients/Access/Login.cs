@@ -43,11 +43,11 @@ public sealed class Login
     public bool IsAuthenticated { get; private set; }
 
     /// <summary>The user's name for display. Safe to read from any thread.</summary>
-    public string UserText => Truncate(Names.Bytes(UserName));
+    public string UserText => Truncate(AclStrings.Bytes(UserName));
 
     public Identity Identity => new(User.Name, User.CreatedEpoch);
 
-    /// <summary>The user's name with one character per byte (see <see cref="Names"/>).</summary>
+    /// <summary>The user's name with one character per byte (see <see cref="AclStrings"/>).</summary>
     internal string UserName => User.Name;
 
     internal User User => Volatile.Read(ref _state).User;
@@ -100,19 +100,19 @@ public sealed class Login
     /// Returns a function that looks up the current login in another snapshot of the users, and yields null if the
     /// login is not valid there. A later AUTH on this connection does not affect the function.
     /// </summary>
-    internal Func<EffectiveUsers, User?> Capture()
+    internal Func<EffectiveUsers, User?> CaptureUserLookup()
     {
         State state = _state;
         if (state.IsLoggedIn)
             return users => users.FindCurrent(state.User, state.Users.IsProvisional);
-        return static users => users.Table.IsOpen ? users.Table.Default : null;
+        return static users => users.Table.AllowsAnonymous ? users.Table.Default : null;
     }
 
     /// <summary>Restores the login state of a new connection.</summary>
     internal void Reset()
     {
         EffectiveUsers users = _access.Users;
-        SetUser(users, users.Table.Default, users.Table.IsOpen);
+        SetUser(users, users.Table.Default, users.Table.AllowsAnonymous);
     }
 
     /// <summary>
@@ -121,7 +121,7 @@ public sealed class Login
     public bool TryLogInAs(string name)
     {
         EffectiveUsers users = _access.Users;
-        if (users.Table.Find(Names.OfText(name)) is not { IsOn: true } user)
+        if (users.Table.Find(AclStrings.OfText(name)) is not { IsOn: true } user)
             return false;
         SetUser(users, user, isLoggedIn: true);
         return true;
@@ -152,17 +152,17 @@ public sealed class Login
     }
 
     /// <summary>Whether a user with this name exists, even if it is disabled.</summary>
-    public bool UserExists(string name) => _access.Users.Table.Find(Names.OfText(name)) is not null;
+    public bool UserExists(string name) => _access.Users.Table.Find(AclStrings.OfText(name)) is not null;
 
     /// <summary>
     /// Whether the user may run a command that has no keys, such as <c>info</c> or <c>slowlog|get</c>. Safe to call
     /// from any thread.
     /// </summary>
-    public bool May(string command)
+    public bool MayRunCommand(string command)
     {
         using var arguments = new CommandBuffer();
         foreach (string word in command.Split('|'))
-            arguments.Add(Names.Bytes(word));
+            arguments.Add(AclStrings.Bytes(word));
         return FindUserIn(_access.Users)?.Authorize(_session.Node.Commands.FindCalled(arguments, 0)!, arguments).IsNone ?? false;
     }
 
@@ -170,15 +170,15 @@ public sealed class Login
     internal bool TryLogIn(Request request, ReadOnlySpan<byte> name, ReadOnlySpan<byte> password)
     {
         EffectiveUsers users = _access.Users;
-        User? user = users.Table.Find(Names.Of(name));
+        User? user = users.Table.Find(AclStrings.Of(name));
         if (_access.Accepts(user, password))
         {
             SetUser(users, user!, isLoggedIn: true);
             return true;
         }
         var denial = new Denial(DenialReason.Auth);
-        _access.Denials.Add(denial, Origin, request.Arguments[0], Names.Of(name), ClientLine.Of(_session), _session.Now);
-        _access.Audit?.Invoke(Record(request, Origin, AuditRecord.Denied) with
+        _access.Denials.Add(denial, Origin, request.Arguments[0], AclStrings.Of(name), ClientLine.Of(_session), _session.Now);
+        _access.Audit?.Invoke(CreateAuditRecord(request, Origin, AuditRecord.Denied) with
         {
             User = user is null ? AuditRecord.UnknownUser : Truncate(name),
             Reason = denial.ReasonName
@@ -195,7 +195,7 @@ public sealed class Login
         if (!IsAuthenticated && !request.Spec.Has(CommandFlags.NoAuth))
         {
             reply.Error("NOAUTH Authentication required."u8);
-            _access.Audit?.Invoke(Record(request, origin, AuditRecord.Denied) with { Reason = "noauth", Arguments = [] });
+            _access.Audit?.Invoke(CreateAuditRecord(request, origin, AuditRecord.Denied) with { Reason = "noauth", Arguments = [] });
             return false;
         }
         if (Authorize(request, origin) is { IsNone: false } denial)
@@ -204,7 +204,7 @@ public sealed class Login
             return false;
         }
         if (request.Spec.IsAudited)
-            _access.Audit?.Invoke(Record(request, origin, AuditRecord.Allowed));
+            _access.Audit?.Invoke(CreateAuditRecord(request, origin, AuditRecord.Allowed));
         return true;
     }
 
@@ -228,7 +228,7 @@ public sealed class Login
     /// Authorizes an admitted command to access all keys with a prefix. If it is denied, writes the error and returns
     /// false.
     /// </summary>
-    internal bool TryAdmitPrefix(Request request, ReadOnlySpan<byte> prefix, KeyRights needed, ByteWriter reply)
+    internal bool TryAuthorizePrefix(Request request, ReadOnlySpan<byte> prefix, KeyRights needed, ByteWriter reply)
     {
         if (IsUnrestricted || MayUsePrefix(request, prefix, needed))
             return true;
@@ -246,7 +246,7 @@ public sealed class Login
         if (_access.Audit is not { } audit || request.Spec is not { IsAudited: true } spec || reply.StartsWith("-NOPERM"u8) || !IsAuthenticated)
             return;
         string error = Truncate(ReplyReader.ErrorText(reply));
-        audit(Record(request, Origin, AuditRecord.Failed) with { Reason = spec.IsSecret is null ? error : error.Split(' ')[0] });
+        audit(CreateAuditRecord(request, Origin, AuditRecord.Failed) with { Reason = spec.IsSecret is null ? error : error.Split(' ')[0] });
     }
 
     private FeedTable Feeds => _session.View.Map?.Feeds ?? FeedTable.None;
@@ -272,14 +272,14 @@ public sealed class Login
     {
         Denial denial = User.Authorize(request.Spec, request.Arguments, 0, Feeds);
         if (!denial.IsNone)
-            NoteDenied(request, origin, denial, denial.ObjectOf(request.Spec, request.Arguments));
+            NoteDenied(request, origin, denial, denial.DeniedName(request.Spec, request.Arguments));
         return denial;
     }
 
     private void NoteDenied(Request request, CommandOrigin origin, Denial denial, ReadOnlySpan<byte> subject)
     {
         _access.Denials.Add(denial, origin, subject, UserName, ClientLine.Of(_session), _session.Now);
-        _access.Audit?.Invoke(Record(request, origin, AuditRecord.Denied) with
+        _access.Audit?.Invoke(CreateAuditRecord(request, origin, AuditRecord.Denied) with
         {
             Reason = denial.ReasonName,
             Subject = denial.Reason == DenialReason.Command ? null : Truncate(subject)
@@ -290,16 +290,16 @@ public sealed class Login
     {
         Volatile.Write(ref _state, new State(users, user, isLoggedIn));
         HasDisabledItself &= !user.IsOn;
-        IsAuthenticated = isLoggedIn || users.Table.IsOpen;
+        IsAuthenticated = isLoggedIn || users.Table.AllowsAnonymous;
         bool isBackground = _session.Background is not null;
         IsUnrestricted = isBackground || (IsAuthenticated && user.IsUnrestricted && _access.Audit is null);
         if (isBackground || !IsAuthenticated || user.Limits.IsNone)
             Throttle = null;
         else if (Throttle?.IsFor(user) != true)
-            Throttle = new Throttle(user, _access.Limited.UsageOf(user), _servesAdmittedCommand);
+            Throttle = new Throttle(user, _access.RateLimitedUsers.UsageOf(user), _servesAdmittedCommand);
     }
 
-    internal AuditRecord Record(Request request, CommandOrigin origin, string outcome) =>
+    internal AuditRecord CreateAuditRecord(Request request, CommandOrigin origin, string outcome) =>
         new(_session.Now.WallMs, UserText, _session.Address, _session.Id, DenialLog.NameOf(origin), request.Spec.Name, outcome)
         {
             Arguments = request.Spec.IsAudited

@@ -42,12 +42,12 @@ internal sealed class MapAuthorization
         _access = session.Node.Access;
         _spec = request.Spec;
         _arguments = [.. Enumerable.Range(0, request.Arguments.Count).Select(at => request.Arguments[at].ToArray())];
-        _findCaller = session.Login.Capture();
+        _findCaller = session.Login.CaptureUserLookup();
         _hasDisabledItself = session.Login.HasDisabledItself;
         _userName = session.Login.UserName;
         _client = ClientLine.Of(session);
         _askedAt = session.Now;
-        _deniedRecord = session.Login.Record(request, CommandOrigin.TopLevel, AuditRecord.Denied);
+        _deniedRecord = session.Login.CreateAuditRecord(request, CommandOrigin.TopLevel, AuditRecord.Denied);
         _prefixRights = prefixRights;
     }
 
@@ -65,7 +65,7 @@ internal sealed class MapAuthorization
         foreach (byte[] argument in _arguments)
             arguments.Add(argument);
         if (user.Authorize(_spec, arguments) is { IsNone: false } denial)
-            return Deny(denial, denial.ObjectOf(_spec, arguments), denial.Error(user, _spec, CommandOrigin.TopLevel));
+            return Deny(denial, denial.DeniedName(_spec, arguments), denial.Error(user, _spec, CommandOrigin.TopLevel));
         foreach ((byte[] prefix, KeyRights needed) in _prefixRights?.Invoke(map) ?? [])
         {
             if (!user.MayUsePrefixWith(_spec, arguments, prefix, needed))

@@ -16,12 +16,12 @@ public readonly record struct RateLimits(long Commands, long Bytes)
     public bool IsNone => Commands == 0 && Bytes == 0;
 
     /// <summary>The limits that are set.</summary>
-    internal IEnumerable<(string Name, long Value)> Named =>
+    internal IEnumerable<(string Name, long Value)> NamesAndValues =>
         new (string Name, long Value)[] { (CommandsName, Commands), (BytesName, Bytes) }
             .Where(static limit => limit.Value > 0);
 
     internal IEnumerable<string> Rules =>
-        Named.Select(static limit => string.Create(CultureInfo.InvariantCulture, $"{limit.Name}={limit.Value}"));
+        NamesAndValues.Select(static limit => string.Create(CultureInfo.InvariantCulture, $"{limit.Name}={limit.Value}"));
 
     /// <param name="rule">An ACL rule in lower case.</param>
     internal static bool IsRule(string rule) => rule.Split('=', 2) is [CommandsName or BytesName, _];

@@ -27,7 +27,7 @@ internal static class RuleText
     /// </summary>
     /// <param name="words">The arguments of ACL SETUSER, or the words of a line in an ACL file.</param>
     /// <param name="unclosed">The first word of the unclosed selector, if there is one.</param>
-    public static List<string>? Join(IEnumerable<string> words, out string unclosed)
+    public static List<string>? JoinSelectors(IEnumerable<string> words, out string unclosed)
     {
         var rules = new List<string>();
         List<string>? open = null;
@@ -53,7 +53,7 @@ internal static class RuleText
             && (bare is "" or ['+' or '-' or '~' or '%' or '&', ..] || Keywords.Contains(bare)
                 || RateLimits.IsRule(bare)));
 
-    public static byte[] Write(UserTable users) => Names.Bytes(string.Concat(users.All.Select(static user => user.Line + "\n")));
+    public static byte[] Write(UserTable users) => AclStrings.Bytes(string.Concat(users.All.Select(static user => user.AclLine + "\n")));
 
     /// <summary>
     /// Parses an ACL file. Unlike Redis, it also accepts a byte order mark, tabs, and comment lines that begin with #.
@@ -74,7 +74,7 @@ internal static class RuleText
         }
         var found = new Dictionary<string, User>(StringComparer.Ordinal);
         var problems = new StringBuilder();
-        string text = Names.Of(file.StartsWith(Encoding.UTF8.Preamble) ? file[Encoding.UTF8.Preamble.Length..] : file);
+        string text = AclStrings.Of(file.StartsWith(Encoding.UTF8.Preamble) ? file[Encoding.UTF8.Preamble.Length..] : file);
         string[] lines = TextLines.Split(text);
         for (int line = 0; line < lines.Length; line++)
         {
@@ -82,7 +82,7 @@ internal static class RuleText
             string? why = words switch
             {
                 [] => null,
-                [['#', ..], ..] => TextLines.CheckComment(Encoding.UTF8.GetString(Names.Bytes(lines[line]))),
+                [['#', ..], ..] => TextLines.CheckComment(Encoding.UTF8.GetString(AclStrings.Bytes(lines[line]))),
                 _ => ReadLine(words, found, commands, allChannelsByDefault),
             };
             if (why is not null)
@@ -97,7 +97,7 @@ internal static class RuleText
     }
 
     /// <summary>The error for a file without users that would open the node to everybody.</summary>
-    public static string NoUser(string name) =>
+    public static string NoUsersError(string name) =>
         $"{name} defines no user, which would give every client all permissions. "
         + "Add your users, or the line 'user default on nopass ~* &* +@all' if that is what you want.";
 
@@ -105,11 +105,11 @@ internal static class RuleText
     {
         if (words is not ["user", string name, ..])
             return "should start with user keyword followed by the username";
-        if (Names.HasSpace(name))
+        if (AclStrings.HasSpace(name))
             return "the username contains invalid characters";
         if (found.ContainsKey(name))
             return $"Duplicate user '{name}' found";
-        if (Join(words.Skip(2), out _) is not { } rules)
+        if (JoinSelectors(words.Skip(2), out _) is not { } rules)
             return "Unmatched parenthesis in selector definition";
         if (new User(name, 0, commands, allChannelsByDefault).With(rules, allChannelsByDefault, out RuleProblem? problem) is not { } user)
             return IsSafeToLog(problem!.Rule)

@@ -39,9 +39,9 @@ internal sealed class Selector
             KeyRights.Read => "%R~",
             KeyRights.Write => "%W~",
             _ => key.Pattern is [(byte)'*'] ? "%RW~" : "~"
-        } + Names.Of(key.Pattern));
+        } + AclStrings.Of(key.Pattern));
 
-    public IEnumerable<string> ChannelRules => _hasAllChannels ? ["&*"] : _channels.Select(static channel => "&" + Names.Of(channel.Pattern));
+    public IEnumerable<string> ChannelRules => _hasAllChannels ? ["&*"] : _channels.Select(static channel => "&" + AclStrings.Of(channel.Pattern));
 
     /// <summary>The rules that recreate this selector when applied to a new one.</summary>
     public IEnumerable<string> Rules => [.. KeyRules, .. _hasAllChannels ? ChannelRules : ChannelRules.Prepend("resetchannels"), .. Commands.Rules];
@@ -88,7 +88,7 @@ internal sealed class Selector
     /// </param>
     public Denial Authorize(CommandSpec spec, CommandBuffer arguments, int from, FeedTable? feeds = null)
     {
-        if (!Commands.Allow(spec, arguments, from))
+        if (!Commands.Allows(spec, arguments, from))
             return new Denial(DenialReason.Command);
         if (!_hasAllKeys && spec.KeyNeeds is { } needs)
         {
@@ -167,9 +167,9 @@ internal sealed class Selector
             _ => KeyRights.None,
         };
         string text = tilde < 0 ? "" : rule[(tilde + 1)..];
-        if (rights == KeyRights.None || Names.HasSpace(text))
+        if (rights == KeyRights.None || AclStrings.HasSpace(text))
             return SyntaxError;
-        byte[] pattern = Names.Bytes(text);
+        byte[] pattern = AclStrings.Bytes(text);
         int known = _keys.FindIndex(key => key.Pattern.AsSpan().SequenceEqual(pattern));
         if (known < 0)
             _keys.Add((pattern, new GlobPattern(pattern), rights));
@@ -180,9 +180,9 @@ internal sealed class Selector
 
     private string? AddChannels(string text)
     {
-        if (Names.HasSpace(text))
+        if (AclStrings.HasSpace(text))
             return SyntaxError;
-        byte[] pattern = Names.Bytes(text);
+        byte[] pattern = AclStrings.Bytes(text);
         if (!_channels.Exists(known => known.Pattern.AsSpan().SequenceEqual(pattern)))
             _channels.Add((pattern, new GlobPattern(pattern)));
         return null;

@@ -66,7 +66,7 @@ internal sealed class Throttle
         (long limit, string unit) = byCommands ? (_user.Limits.Commands, "commands") : (_user.Limits.Bytes, "bytes");
         long waitMs = 1 + (Math.Max(commandsWait, bytesWait) / Instant.MicrosPerMs);
         reply.Error(string.Create(CultureInfo.InvariantCulture,
-            $"THROTTLED user '{Login.Truncate(Names.Bytes(_user.Name))}' has exceeded its limit of {limit} {unit} "
+            $"THROTTLED user '{Login.Truncate(AclStrings.Bytes(_user.Name))}' has exceeded its limit of {limit} {unit} "
             + $"per second on this node; try again in {waitMs} ms"));
         return false;
     }

@@ -39,7 +39,7 @@ internal sealed class User
         _selectors = [new Selector(other._selectors[0]), .. other._selectors.Skip(1)]; // only the first is ever changed
     }
 
-    /// <summary>The user's name with one character per byte (see <see cref="Names"/>).</summary>
+    /// <summary>The user's name with one character per byte (see <see cref="AclStrings"/>).</summary>
     public string Name { get; }
 
     /// <summary>
@@ -63,17 +63,17 @@ internal sealed class User
 
     /// <summary>A hash of the user's permissions, with which two nodes check that they agree on them.</summary>
     public ulong RulesDigest => _rulesDigest != 0 ? _rulesDigest : _rulesDigest = StableHash.Hash64(
-        Names.Bytes(string.Join('\n', _selectors.SelectMany(static selector => selector.Rules.Prepend(NextSelector)))));
+        AclStrings.Bytes(string.Join('\n', _selectors.SelectMany(static selector => selector.Rules.Prepend(NextSelector)))));
 
     public IEnumerable<string> Flags => new[] { IsOn ? "on" : "off", NeedsNoPassword ? "nopass" : null, _payloadFlag }.OfType<string>();
 
     /// <summary>The user's line in ACL LIST and in an ACL file.</summary>
-    public string Line => string.Join(' ',
+    public string AclLine => string.Join(' ',
         ["user", Name, .. OwnRules,
         .. _selectors.Skip(1).Select(static selector => $"({string.Join(' ', selector.Rules)})")]);
 
     /// <summary>
-    /// The rules as stored in the cluster map. Unlike in <see cref="Line"/>, a pattern that ends with a parenthesis
+    /// The rules as stored in the cluster map. Unlike in <see cref="AclLine"/>, a pattern that ends with a parenthesis
     /// cannot be mistaken for the end of a selector.
     /// </summary>
     public IEnumerable<string> StoredRules => OwnRules.Concat(_selectors.Skip(1).SelectMany(static selector => selector.Rules.Prepend(NextSelector)));
@@ -107,7 +107,7 @@ internal sealed class User
 
     /// <summary>Returns a copy of the user with the rules applied, or null if a rule is invalid.</summary>
     /// <param name="rules">
-    /// The rules. A parenthesized selector is a single rule (see <see cref="RuleText.Join"/>).
+    /// The rules. A parenthesized selector is a single rule (see <see cref="RuleText.JoinSelectors"/>).
     /// </param>
     /// <param name="allChannelsByDefault">
     /// Whether a new selector, or the user after <c>reset</c>, has access to all channels.
@@ -130,10 +130,10 @@ internal sealed class User
     /// </summary>
     public bool Accepts(ReadOnlySpan<byte> password)
     {
-        byte[] given = Names.Bytes(HashOf(password));
+        byte[] given = AclStrings.Bytes(HashOf(password));
         bool matches = NeedsNoPassword;
         foreach (string hash in _hashes)
-            matches |= CryptographicOperations.FixedTimeEquals(given, Names.Bytes(hash));
+            matches |= CryptographicOperations.FixedTimeEquals(given, AclStrings.Bytes(hash));
         return matches && IsOn;
     }
 
@@ -151,7 +151,7 @@ internal sealed class User
             Denial denial = selector.Authorize(spec, arguments, from, feeds);
             if (denial.IsNone)
                 return denial;
-            furthest = denial.IsFurtherThan(furthest) ? denial : furthest;
+            furthest = denial.PassedMoreChecksThan(furthest) ? denial : furthest;
         }
         return furthest;
     }
@@ -232,7 +232,7 @@ internal sealed class User
                 _hashes.Clear();
                 return true;
             case ['>' or '<' or '#' or '!', ..]:
-                problem = ChangePassword(rule[0] is '>' or '<' ? HashOf(Names.Bytes(rule[1..])) : rule[1..], adds: rule[0] is '>' or '#');
+                problem = ChangePassword(rule[0] is '>' or '<' ? HashOf(AclStrings.Bytes(rule[1..])) : rule[1..], adds: rule[0] is '>' or '#');
                 return true;
             case var _ when RateLimits.IsRule(word):
                 Limits = Limits.With(word, out problem);
@@ -257,12 +257,12 @@ internal sealed class User
     private string? AddSelector(string rules, bool hasAllChannels)
     {
         using var words = new CommandBuffer();
-        if (!words.TryAddLine(Names.Bytes(rules)))
+        if (!words.TryAddLine(AclStrings.Bytes(rules)))
             return Selector.SyntaxError;
         var selector = new Selector(_table, hasAllChannels);
         for (int index = 0; index < words.Count; index++)
         {
-            if (selector.Apply(Names.Of(words[index])) is { } problem)
+            if (selector.Apply(AclStrings.Of(words[index])) is { } problem)
                 return problem;
         }
         _selectors.Add(selector);

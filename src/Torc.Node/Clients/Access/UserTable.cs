@@ -28,7 +28,7 @@ internal sealed class UserTable
     public User Default { get; }
 
     /// <summary>Whether clients may run commands without logging in.</summary>
-    public bool IsOpen => Default is { IsOn: true, NeedsNoPassword: true };
+    public bool AllowsAnonymous => Default is { IsOn: true, NeedsNoPassword: true };
 
     public User? Find(string name) => _byName.GetValueOrDefault(name);
 
@@ -40,11 +40,11 @@ internal sealed class UserTable
         foreach (User user in All)
         {
             string[] rules = [.. user.StoredRules];
-            bytes.WriteBlob(Names.Bytes(user.Name));
+            bytes.WriteBlob(AclStrings.Bytes(user.Name));
             bytes.WriteUInt64(user.CreatedEpoch);
             bytes.WriteUInt32((uint)rules.Length);
             foreach (string rule in rules)
-                bytes.WriteBlob(Names.Bytes(rule));
+                bytes.WriteBlob(AclStrings.Bytes(rule));
         }
         return bytes.Written.ToArray();
     }
@@ -57,11 +57,11 @@ internal sealed class UserTable
         List<User> users = [new User(User.DefaultName, 0, commands, hasAllChannels: false)];
         for (var reader = new ByteReader(bytes); reader is { Remaining: > 0, Failed: false };)
         {
-            string name = Names.Of(reader.ReadBlob());
+            string name = AclStrings.Of(reader.ReadBlob());
             ulong createdEpoch = reader.ReadUInt64();
             var rules = new List<string>();
             for (uint left = reader.ReadUInt32(); left > 0 && !reader.Failed; left--)
-                rules.Add(Names.Of(reader.ReadBlob()));
+                rules.Add(AclStrings.Of(reader.ReadBlob()));
             if (!reader.Failed && User.FromStoredRules(name, createdEpoch, rules, commands) is { } user)
                 users.Add(user);
         }

@@ -72,7 +72,7 @@ internal sealed class ClientTopology
     /// change, two nodes may each consider the other the master. A command that a client sends to all masters in order
     /// to reach every key uses this list, so that no partition is missed.
     /// </summary>
-    public IReadOnlyList<ushort> OwnOrUnsettled(Instant now, long settledAfterMicros) =>
+    public IReadOnlyList<ushort> OwnOrRecentlyMoved(Instant now, long settledAfterMicros) =>
         [.. Enumerable.Range(0, _masters.Length).Select(static partition => (ushort)partition)
             .Where(partition => _masters[partition] == _self || now.MonotonicMicros - _sinceMicros[partition] < settledAfterMicros)];
 

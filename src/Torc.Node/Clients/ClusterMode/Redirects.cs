@@ -30,7 +30,7 @@ internal static class Redirects
 
     private static ListedNode? RedirectTarget(TorcNode node, int slot, Instant now)
     {
-        if (node.Topology.At(now) is not { } topology)
+        if (node.Topology.GetCurrent(now) is not { } topology)
             return null;
         int partition = topology.Map.PartitionOf(slot);
         ushort master = topology.MasterOf(partition);

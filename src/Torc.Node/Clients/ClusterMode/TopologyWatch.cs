@@ -9,18 +9,18 @@ internal sealed class TopologyWatch(TorcNode node)
     /// The cache's lifetime. It must expire because a local replica can fall out of sync or catch up without a new
     /// <see cref="ClusterView"/>.
     /// </summary>
-    private const long CheckMicros = 100_000;
+    private const long CacheLifetimeMicros = 100_000;
 
     private sealed record CachedTopology(ClientTopology Topology, ClusterView View, long AtMicros);
 
     private volatile CachedTopology? _cached; // The entry is immutable. If two threads rebuild it at once, either result is valid.
 
     /// <summary>Returns the current topology, or null until the cluster is formed.</summary>
-    public ClientTopology? At(Instant now)
+    public ClientTopology? GetCurrent(Instant now)
     {
         ClusterView view = node.View;
         CachedTopology? cached = _cached;
-        if (cached is not null && cached.View == view && now.MonotonicMicros - cached.AtMicros < CheckMicros)
+        if (cached is not null && cached.View == view && now.MonotonicMicros - cached.AtMicros < CacheLifetimeMicros)
             return cached.Topology;
         if (view.Map is not { } map)
             return null;

@@ -29,12 +29,12 @@ internal sealed class CapturedCommandPlan : CommandPlan, ITransactionBody
 
     public KeyUsage Usage { get; } = new();
 
-    public bool IsPortable => !_transaction!.Context.Call.Spec.Has(CommandFlags.Internal);
+    public bool CanRunOnOtherNode => !_transaction!.Context.Call.Spec.Has(CommandFlags.Internal);
 
-    public bool HasStoredChunks => true;
+    public bool AreChunksAlreadyStored => true;
 
     /// <summary>Whether a command on one key needs this plan.</summary>
-    public static bool IsFor(Request call, ClusterMap map) => call.NeedsTransaction
+    public static bool IsNeededFor(Request call, ClusterMap map) => call.NeedsTransaction
         || (!map.Feeds.IsEmpty && call.Kind is CommandKind.Write or CommandKind.ReadModifyWrite
             && map.Feeds.Covers(
                 map.StorageIds.StorageIdOf(call.Keyspace), call.Arguments[call.Spec.FirstKeyIn(call.Arguments)]));
@@ -47,7 +47,7 @@ internal sealed class CapturedCommandPlan : CommandPlan, ITransactionBody
     {
         if (map is not { Feeds.IsEmpty: false } || spec is not { IsWrite: true, IsScript: false, MakePlan: not null }
             || spec.Has(CommandFlags.NoMulti | CommandFlags.Internal)
-            || call.Arguments.HeldBytes > call.Session!.Node.ShortCommandBytes / RecordSizeDivisor
+            || call.Arguments.BytesWithOverhead > call.Session!.Node.SingleRecordCommandBytes / RecordSizeDivisor
             || spec.Keys.CountIn(call.Arguments) > Transaction.KeysMax)
             return false;
         foreach (int position in spec.Keys.Of(call.Arguments))
@@ -93,13 +93,13 @@ internal sealed class CapturedCommandPlan : CommandPlan, ITransactionBody
         if (RowRequestIds.TryFind(row?.Base?.RequestIds, call.RequestId, out ReadOnlySpan<byte> recorded))
         {
             reply.Write(RecordedReply.ReplyOf(recorded));
-            AppliedRequests.Translate(reply, call.Protocol);
+            AppliedRequests.ConvertNullReply(reply, call.Protocol);
             if (reply.Length == 0)
                 reply.Error(ResultLostError);
             return TransactionOutcome.Done;
         }
         executor.Run(call, reply);
-        row?.NewRequest = AppliedRequests.Encode(call.RequestId, transaction.Now.WallMs, reply.Written);
+        row?.NewRequestRecord = AppliedRequests.Encode(call.RequestId, transaction.Now.WallMs, reply.Written);
         return TransactionOutcome.Done;
     }
 

@@ -50,11 +50,11 @@ internal sealed class OutboxWriter(Transaction transaction)
     {
         TorcNode node = transaction.Context.Session.Node;
         using var entry = new ByteWriter();
-        foreach (CapturedChange change in row.Capture!.Pending)
+        foreach (CapturedChange change in row.FeedCapture!.Pending)
         {
-            foreach (FeedDefinition feed in row.Capture.Feeds)
+            foreach (FeedDefinition feed in row.FeedCapture.Feeds)
             {
-                if (change.SnapshotFeed != 0 && change.SnapshotFeed != feed.Id)
+                if (change.SnapshotFeedId != 0 && change.SnapshotFeedId != feed.Id)
                     continue;
                 if (node.Shards[node.ShardOf(row.Partition)].FeedRelays.Outboxes.IsOverflowing(feed, row.Key))
                     Overflow = OutboxOverflow.Full;
@@ -64,7 +64,7 @@ internal sealed class OutboxWriter(Transaction transaction)
                 Append(transaction.Find(FeedKeys.OutboxKeyspace, FeedKeys.OutboxKey(feed.Id, row.Key)), entry.Written);
             }
         }
-        row.Capture.Pending.Clear();
+        row.FeedCapture.Pending.Clear();
     }
 
     /// <summary>
@@ -75,16 +75,16 @@ internal sealed class OutboxWriter(Transaction transaction)
     {
         TorcNode node = transaction.Context.Session.Node;
         return Encoding.ASCII.GetBytes(
-            $"{transaction.Now.WallMs:x}-{node.View.Self:x}-{node.NextCapturedTransaction():x}");
+            $"{transaction.Now.WallMs:x}-{node.View.Self:x}-{node.NextFeedTransactionId():x}");
     }
 
     private static ReadOnlySpan<byte> EventOf(Request request, CapturedChange change)
     {
-        if (change.SnapshotFeed != 0)
+        if (change.SnapshotFeedId != 0)
             return "snapshot"u8;
         if (change.Event != 0)
             return KeyEvents.NameOf(change.Event);
-        Request call = request.Call ?? request;
+        Request call = request.ClientCommand ?? request;
         foreach (PlanEvent planned in call.Spec.EventsOfPlan?.Invoke(call) ?? [])
         {
             if ((planned.Database ?? call.Keyspace) == request.Keyspace
@@ -110,7 +110,7 @@ internal sealed class OutboxWriter(Transaction transaction)
 
     private void WriteValues(ByteWriter entry, CapturedChange change, FeedValues wanted)
     {
-        if (change.SnapshotFeed != 0)
+        if (change.SnapshotFeedId != 0)
             wanted = FeedValues.New;
         else if (change.Event == KeyEvents.Expired || change.Event == KeyEvents.FieldsExpired)
             wanted = FeedValues.Old;
@@ -138,7 +138,7 @@ internal sealed class OutboxWriter(Transaction transaction)
         if (bytes - outbox.LengthWhenRead > OutboxLimits.BytesMax(RecordBytesMax))
             Overflow = OutboxOverflow.TooLarge;
         else if (bytes > OutboxLimits.BytesMax(RecordBytesMax)
-            || outbox.LengthWhenRead > OutboxLimits.FullBytes(RecordBytesMax))
+            || outbox.LengthWhenRead > OutboxLimits.BackpressureBytes(RecordBytesMax))
             Overflow = OutboxOverflow.Full;
     }
 }

@@ -16,10 +16,10 @@ internal sealed class GuestCommands(PortableCall call) : CommandPlan, ITransacti
     private int _seed;
 
     /// <summary>Whether a blocking command, such as BLPOP, found no data, so that later commands must wait.</summary>
-    public bool EndsSeries => !call.Has(CallTraits.Queued) && _context.Call.Spec.Blocking is { IsOptional: false }
+    public bool StopsPipeline => !call.Has(CallTraits.MultiExec) && _context.Call.Spec.Blocking is { BlocksOnlyWithOption: false }
         && ReplyReader.IsNull(_context.Reply.Written);
 
-    public KeyUsage? Usage { get; } = call.Has(CallTraits.Plain) ? new KeyUsage() : null;
+    public KeyUsage? Usage { get; } = call.Has(CallTraits.CountsKeyUsage) ? new KeyUsage() : null;
 
     public bool IsRead => call.Has(CallTraits.Read);
 
@@ -47,7 +47,7 @@ internal sealed class GuestCommands(PortableCall call) : CommandPlan, ITransacti
             if (!command.Spec.IsScript)
                 executor.Run(command, reply);
             if (suspended is not null || executor.NeedsSession)
-                return TransactionOutcome.Waits;
+                return TransactionOutcome.Suspended;
         }
         return TransactionOutcome.Done;
     }
@@ -55,7 +55,7 @@ internal sealed class GuestCommands(PortableCall call) : CommandPlan, ITransacti
     internal override Transaction Prepare(PlanContext context)
     {
         _seed = context.NewSeed();
-        if (!call.Has(CallTraits.Queued))
+        if (!call.Has(CallTraits.MultiExec))
         {
             _context = context;
             return new Transaction(context, this) { UsesKeysOfCall = true };

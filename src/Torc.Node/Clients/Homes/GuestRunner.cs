@@ -37,13 +37,13 @@ internal sealed class GuestRunner(TorcNode node, int shard) : IGuestRunner
         foreach (Request command in call.Commands)
         {
             command.Session = session;
-            command.Ticket = ++_calls; // seeds the random numbers of a script
-            lacksScript = command.Spec.Script?.IsPortable(session, command) == false;
+            command.CommandSequence = ++_calls; // seeds the random numbers of a script
+            lacksScript = command.Spec.Script?.CanRunOnAnyNode(session, command) == false;
             if (lacksScript)
                 return null;
         }
         Request first = call.Commands[0];
-        bool isScript = first.Spec.IsScript && !call.Has(CallTraits.Queued);
+        bool isScript = first.Spec.IsScript && !call.Has(CallTraits.MultiExec);
         CommandPlan plan = isScript ? first.Spec.NewPlan(first, node.View.Map!) : new GuestCommands(call);
         first.Plan = new PlanContext(session, first, plan);
         return plan.Prepare(first.Plan) is { } transaction ? new GuestTransaction(transaction) : null;
@@ -58,8 +58,8 @@ internal sealed class GuestRunner(TorcNode node, int shard) : IGuestRunner
             _sessions.Clear();
             _users = users;
         }
-        User? user = call.Rules == 0 ? users.Table.Default : users.Table.Find(Names.Of(call.User));
-        if (user is null || PortableTransactions.RulesOf(node, user, call.Commands) != call.Rules)
+        User? user = call.RulesDigest == 0 ? users.Table.Default : users.Table.Find(AclStrings.Of(call.User));
+        if (user is null || PortableTransactions.RulesDigestOf(node, user, call.Commands) != call.RulesDigest)
             return null;
         bool isClusterClient = call.Has(CallTraits.ClusterClient);
         if (_sessions.TryGetValue((user, isClusterClient), out Session? session))

@@ -8,7 +8,7 @@ namespace Torc.Node.Clients.Homes;
 internal sealed class GuestTransaction(Transaction transaction) : IGuestTransaction
 {
     /// <summary>Whether the transaction is a blocking command, such as BLPOP, that found no data.</summary>
-    public bool MustBlock => transaction.EndsSeries;
+    public bool MustBlock => transaction.StopsPipeline;
 
     public void DeclareKeys(Workspace workspace) => transaction.DeclareKeys(workspace);
 

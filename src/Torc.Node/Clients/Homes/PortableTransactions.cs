@@ -20,11 +20,11 @@ internal static class PortableTransactions
     public static bool IsPortable(Transaction transaction)
     {
         Session session = transaction.Context.Session;
-        if (!transaction.Body.IsPortable || session.Node.Broker.Monitors.IsActive)
+        if (!transaction.Body.CanRunOnOtherNode || session.Node.Broker.Monitors.IsActive)
             return false;
         foreach (Request command in CommandsOf(transaction))
         {
-            if (command.Spec.Script?.IsPortable(session, command) == false)
+            if (command.Spec.Script?.CanRunOnAnyNode(session, command) == false)
                 return false;
         }
         return true;
@@ -40,14 +40,14 @@ internal static class PortableTransactions
             return false;
         Session session = transaction.Context.Session;
         IReadOnlyList<Request> commands = CommandsOf(transaction);
-        traits |= transaction.Body.QueuedCommands is null ? CallTraits.None : CallTraits.Queued;
+        traits |= transaction.Body.QueuedCommands is null ? CallTraits.None : CallTraits.MultiExec;
         traits |= session.IsClusterClient ? CallTraits.ClusterClient : CallTraits.None;
-        traits |= transaction.Body.Usage is null ? CallTraits.None : CallTraits.Plain;
+        traits |= transaction.Body.Usage is null ? CallTraits.None : CallTraits.CountsKeyUsage;
         traits |= transaction.Body.IsRead ? CallTraits.Read : CallTraits.None;
         traits |= session.NoTouch ? CallTraits.NoTouch : CallTraits.None;
         User user = session.Login.User;
-        ulong rules = RulesOf(session.Node, user, commands);
-        PortableCall.WriteHeader(to, traits, rules == 0 ? [] : Names.Bytes(user.Name), rules, commands.Count);
+        ulong rules = RulesDigestOf(session.Node, user, commands);
+        PortableCall.WriteHeader(to, traits, rules == 0 ? [] : AclStrings.Bytes(user.Name), rules, commands.Count);
         foreach (Request command in commands)
         {
             using CommandBuffer? withSource = withScripts ? command.Spec.Script?.WithSource(session, command) : null;
@@ -60,7 +60,7 @@ internal static class PortableTransactions
     /// A digest of the rights and limits that apply while the commands run, or 0 if none do. Besides scripts, a plan
     /// can depend on its user: SORT checks the right to read its patterns only when it runs.
     /// </summary>
-    public static ulong RulesOf(TorcNode node, User user, IReadOnlyList<Request> commands)
+    public static ulong RulesDigestOf(TorcNode node, User user, IReadOnlyList<Request> commands)
     {
         if (commands.FirstOrDefault(static command => command.Spec.IsScript)?.Spec.Script is { } script)
             return StableHash.Combine(user.RulesDigest, script.LimitsDigestOf(node)) | 1;

@@ -28,7 +28,7 @@ public sealed class CommandCounter(string name)
     private static int _threadNumber;
 
     private readonly long[]?[] _stripes = new long[]?[Stripes]; // created on demand: a node never sees most commands
-    private long _failed, _unknown, _rejected;
+    private long _failed, _timedOut, _rejected;
 
     public string Name { get; } = name;
 
@@ -40,7 +40,7 @@ public sealed class CommandCounter(string name)
     public long Failed => Volatile.Read(ref _failed);
 
     /// <summary>Calls whose outcome is not known.</summary>
-    public long TimedOut => Volatile.Read(ref _unknown);
+    public long TimedOut => Volatile.Read(ref _timedOut);
 
     /// <summary>Calls that were refused before they ran, for example for wrong arguments or a missing login.</summary>
     public long Rejected => Volatile.Read(ref _rejected);
@@ -120,7 +120,7 @@ public sealed class CommandCounter(string name)
         Count(micros, 1);
         Interlocked.Increment(ref _failed);
         if (timedOut)
-            Interlocked.Increment(ref _unknown);
+            Interlocked.Increment(ref _timedOut);
     }
 
     public void CountRejected() => Interlocked.Increment(ref _rejected);
@@ -128,7 +128,7 @@ public sealed class CommandCounter(string name)
     public void Reset()
     {
         Volatile.Write(ref _failed, 0);
-        Volatile.Write(ref _unknown, 0);
+        Volatile.Write(ref _timedOut, 0);
         Volatile.Write(ref _rejected, 0);
         foreach (long[]? stripe in _stripes)
             stripe.AsSpan().Clear();

@@ -57,7 +57,7 @@ public sealed class CommandLog
     }
 
     /// <summary>A copy of a command's arguments as an entry shows them.</summary>
-    internal static byte[][] Shorten(Request request) =>
+    internal static byte[][] TruncateArguments(Request request) =>
         ShownArguments.Of(request.Spec, request.Arguments, ArgumentsMax, ArgumentBytesMax);
 
     internal void Add(Session session, byte[][] arguments, long cost, Instant now)

@@ -58,7 +58,7 @@ public sealed class LatencyMonitor
     public LatencySeries this[LatencyEvent kind] => Volatile.Read(ref _series[(int)kind]);
 
     /// <summary>The events that have samples.</summary>
-    public IEnumerable<LatencyEvent> Seen => Enum.GetValues<LatencyEvent>().Where(kind => this[kind].Samples.Length > 0);
+    public IEnumerable<LatencyEvent> EventsWithSamples => Enum.GetValues<LatencyEvent>().Where(kind => this[kind].Samples.Length > 0);
 
     /// <summary>Records an event's duration if it reaches the threshold.</summary>
     public void Observe(LatencyEvent kind, long micros, long wallMs)

@@ -9,7 +9,7 @@ namespace Torc.Node.Clients.Monitoring;
 public sealed class LoadCounts
 {
     /// <summary>The error codes that indicate a server-side failure rather than a client's mistake.</summary>
-    public static readonly string[] Faults = ["DAMAGED", "DISKFULL", "OOM", "TIMEOUT", "UNAVAILABLE"];
+    public static readonly string[] ServerErrorCodes = ["DAMAGED", "DISKFULL", "OOM", "TIMEOUT", "UNAVAILABLE"];
 
     public long MonotonicMicros { get; set; }
 
@@ -40,7 +40,7 @@ public sealed class LoadCounts
                 Add(command.Subcommands[i], metrics);
         }
         // An error's code is its first word.
-        Failures = metrics.Errors.ByCode.Where(static errors => Faults.Contains(errors.Word)).Sum(static errors => errors.Count);
+        Failures = metrics.Errors.ByCode.Where(static errors => ServerErrorCodes.Contains(errors.Word)).Sum(static errors => errors.Count);
     }
 
     /// <summary>Returns the load between an earlier snapshot and this one.</summary>

@@ -47,7 +47,7 @@ public sealed class NodeMetrics
     /// <summary>
     /// Installs a tracer, before the first session. Without a tracer, tracing adds no cost to commands.
     /// </summary>
-    public void Trace(ICommandTracer tracer) => (_tracer, _observeThresholdMicros) = (tracer, long.MinValue);
+    public void SetTracer(ICommandTracer tracer) => (_tracer, _observeThresholdMicros) = (tracer, long.MinValue);
 
     internal void Configure(NodeOptions options)
     {
@@ -73,7 +73,7 @@ public sealed class NodeMetrics
         if (isSlow && !spec.Has(CommandTraits.LongPoll))
             SlowLog.Observe(session, request, micros, now);
         LargeRequests.Observe(session, request, request.Arguments.ArgumentBytes, now);
-        long streamedBytes = request.Plan?.Plan is LongGet get ? get.SentBytes : 0;
+        long streamedBytes = request.Plan?.Plan is ChunkedGetPlan get ? get.SentBytes : 0;
         LargeReplies.Observe(session, request, streamedBytes + reply.Length, now);
         _tracer?.Answered(new AnsweredCommand(spec, micros, now, isSlow && !spec.Has(CommandFlags.Blocking), session.Keyspace, session.Address), reply);
     }

@@ -28,7 +28,7 @@ public abstract class CommandPlan
     /// Whether the plan is canceled when the client half-closes the connection. This suits long-running commands that
     /// change nothing.
     /// </summary>
-    public virtual bool EndsWithClient => false;
+    public virtual bool CancelsOnDisconnect => false;
 
     /// <summary>
     /// Whether the plan may wait with no request in flight, because the server layer does the work and delivers the
@@ -66,7 +66,7 @@ internal interface IUnblockable
 }
 
 /// <summary>Receives the requests of a plan that is nested in another plan.</summary>
-internal interface IPlanParts
+internal interface ISubrequestSink
 {
     void Take(Request part);
 }
@@ -77,13 +77,13 @@ internal interface IPlanParts
 /// </summary>
 public sealed class PlanContext(Session session, Request call, CommandPlan plan)
 {
-    private readonly IPlanParts? _parts;
+    private readonly ISubrequestSink? _parts;
 
     /// <summary>
     /// Creates the context of a command inside a transaction. Its requests go to <paramref name="parts"/>, which must
-    /// call <see cref="Answered"/> and pass each reply to the plan.
+    /// call <see cref="OnRequestAnswered"/> and pass each reply to the plan.
     /// </summary>
-    internal PlanContext(Session session, Request call, CommandPlan plan, IPlanParts parts)
+    internal PlanContext(Session session, Request call, CommandPlan plan, ISubrequestSink parts)
         : this(session, call, plan) => _parts = parts;
 
     internal CommandPlan Plan { get; } = plan;
@@ -97,7 +97,7 @@ public sealed class PlanContext(Session session, Request call, CommandPlan plan)
     internal bool IsOwnTransaction { get; init; }
 
     /// <summary>The transaction that waits for this <see cref="DatabaseWideCommand"/>, if any.</summary>
-    internal Transaction? Enclosing { get; init; }
+    internal Transaction? EnclosingTransaction { get; init; }
 
     public Session Session { get; } = session;
 
@@ -130,12 +130,12 @@ public sealed class PlanContext(Session session, Request call, CommandPlan plan)
     /// The number of the request that is answered once the plan's writes are in the log, or -1. The next command may
     /// start earlier, but the client's reply must wait for it.
     /// </summary>
-    internal int LogPart { get; set; } = -1;
+    internal int LogWaitPart { get; set; } = -1;
 
     /// <summary>
     /// Whether a shard is running the plan or is about to. Closing the session must then not free the plan's buffers.
     /// </summary>
-    internal bool IsShared { get; set; }
+    internal bool IsInUseByShard { get; set; }
 
     /// <summary>An <see cref="OptimisticRun"/> has committed the plan's transaction, or may have.</summary>
     internal bool HasRun { get; set; }
@@ -153,7 +153,7 @@ public sealed class PlanContext(Session session, Request call, CommandPlan plan)
     public int Outstanding { get; private set; }
 
     /// <summary>The number of requests issued so far, which is also the part number of the next request.</summary>
-    internal int Issued => _issued;
+    internal int IssuedCount => _issued;
 
     private int _issued;
 
@@ -197,18 +197,18 @@ public sealed class PlanContext(Session session, Request call, CommandPlan plan)
         Memory = null;
     }
 
-    internal void Answered() => Outstanding--;
+    internal void OnRequestAnswered() => Outstanding--;
 
     /// <summary>
     /// Returns a random seed for scripts that differs between calls, even if they start at the same time.
     /// </summary>
     internal int NewSeed() => (int)StableHash.Combine(
-        StableHash.Combine((ulong)Session.Now.MonotonicMicros, (ulong)Session.Id), (ulong)Call.Ticket);
+        StableHash.Combine((ulong)Session.Now.MonotonicMicros, (ulong)Session.Id), (ulong)Call.CommandSequence);
 
     /// <summary>Hands work to this node's shard for a partition; returns its part number.</summary>
     internal int SendWork(IShardWork work, int partition)
     {
-        Request request = NewRequest(HoldCommands.Turn);
+        Request request = NewRequest(HoldCommands.RunOnShard);
         request.Attempt.Work = work;
         return IssueToPartition(request, partition);
     }
@@ -219,12 +219,12 @@ public sealed class PlanContext(Session session, Request call, CommandPlan plan)
     /// <summary>
     /// Adopts the current database mapping for later requests. Call this only while the plan holds no keys.
     /// </summary>
-    internal void RefreshMapping() => Databases = CurrentMapping(Session);
+    internal void RefreshDatabaseMapping() => Databases = CurrentMapping(Session);
 
     /// <summary>Sends a PUBLISH request to the broker, and returns its part number.</summary>
     internal int SendToBroker(Request request)
     {
-        int part = Count(request);
+        int part = Register(request);
         Session.Broker.Dispatch(request);
         return part;
     }
@@ -232,7 +232,7 @@ public sealed class PlanContext(Session session, Request call, CommandPlan plan)
     /// <summary>Sends a request whose kind and partition are already set, and returns its part number.</summary>
     internal int Send(Request request)
     {
-        int part = Count(request);
+        int part = Register(request);
         if (_parts is not null)
         {
             _parts.Take(request);
@@ -247,11 +247,11 @@ public sealed class PlanContext(Session session, Request call, CommandPlan plan)
 
     private static DatabaseMapping CurrentMapping(Session session) => session.View.Map?.StorageIds ?? DatabaseMapping.Identity;
 
-    private int Count(Request request)
+    private int Register(Request request)
     {
         request.Session = Session;
-        request.Call = Call;
-        request.Ticket = Call.Ticket;
+        request.ClientCommand = Call;
+        request.CommandSequence = Call.CommandSequence;
         request.Part = _issued++;
         Outstanding++;
         return request.Part;

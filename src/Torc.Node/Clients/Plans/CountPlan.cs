@@ -24,7 +24,7 @@ internal abstract class CountPlan(bool isDetailed) : PartsPlan
     {
         ClusterView view = context.Session.View;
         _singles = partitions;
-        if (partitions.Count > PartsOutstandingMax && view.Refusal is null
+        if (partitions.Count > PartsOutstandingMax && view.NotMemberError is null
             && view.Map is { Level: >= ClusterLevel.GroupedCounts } map)
         {
             _epoch = map.Epoch;
@@ -78,7 +78,7 @@ internal abstract class CountPlan(bool isDetailed) : PartsPlan
                 _ungrouped.Add(partition);
                 continue;
             }
-            int shard = replica != view.Self && node.TaskLayouts.ShardsOf((ushort)replica) is { } shards
+            int shard = replica != view.Self && node.TaskLayouts.ShardCountOf((ushort)replica) is { } shards
                 ? partition % shards
                 : node.ShardOf(partition);
             // The dictionary key combines the node ID (high bits) and its shard (low 16 bits).

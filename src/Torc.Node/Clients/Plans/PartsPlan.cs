@@ -24,7 +24,7 @@ internal abstract class PartsPlan : CommandPlan
     private byte[]? _error;
 
     /// <summary>The parts of this phase that were answered without an error.</summary>
-    protected int Done => _done;
+    protected int CompletedParts => _done;
 
     /// <summary>Whether this phase of a write command only reads, so that its failure has changed nothing.</summary>
     protected virtual bool IsReading => false;

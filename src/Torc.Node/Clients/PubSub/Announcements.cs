@@ -116,7 +116,7 @@ internal sealed class Announcements(Topics topics)
         _uninformed.Clear();
     }
 
-    private static bool IsSupported(ClusterView view) => view.Map is { Level: >= ClusterLevel.Publications };
+    private static bool IsSupported(ClusterView view) => view.Map is { Level: >= ClusterLevel.PubSub };
 
     private void SendChanges(ClusterView view, Outbox outbox)
     {
@@ -148,7 +148,7 @@ internal sealed class Announcements(Topics topics)
             int first = next, bytes = 0;
             while (next < announced.Length && bytes < MessageBytesMax)
                 bytes += announced[next++].Name.Length + InterestMessage.TopicBytes;
-            ByteWriter body = InterestMessage.Begin(to, next == announced.Length ? Number : InterestMessage.NoAnswer, replacesAll);
+            ByteWriter body = InterestMessage.Begin(to, next == announced.Length ? Number : InterestMessage.NoAckNeeded, replacesAll);
             foreach (Topic topic in announced.AsSpan(first, next - first))
                 InterestMessage.Add(body, topic.Kind, topic.Name, topic.LocalCount);
             to.End();

@@ -53,7 +53,7 @@ public sealed class Broker
     private readonly List<ushort> _nodes = [];
     private readonly int[] _localTopicCounts = new int[3]; // topics with subscribers of this node, by kind
     private int _replyStart;
-    private bool _hasTooManyEarly;
+    private bool _isEarlyBufferFull;
 
     internal Broker(TorcNode node)
     {
@@ -82,13 +82,13 @@ public sealed class Broker
     public int CountOf(TopicKind kind) => Volatile.Read(ref _localTopicCounts[(int)kind]);
 
     /// <summary>The kinds of key events that shards must report. Thread-safe.</summary>
-    internal KeyEventKinds WantedEvents => _notifications.Wanted | _tracker.Wanted;
+    internal KeyEventKinds WantedEvents => _notifications.Wanted | _tracker.WantedEvents;
 
     /// <summary>The sequence numbers of key changes, for CLIENT TRACKING. Thread-safe.</summary>
     internal ChangeNumbers Changes => _tracker.Numbers;
 
     /// <summary>The CLIENT TRACKING statistics. Thread-safe.</summary>
-    public TrackingCounts Tracked => _tracker.Counts;
+    public TrackingCounts TrackingStatistics => _tracker.Counts;
 
     public void BeginTurn(Instant now, Outbox outbox)
     {
@@ -111,10 +111,10 @@ public sealed class Broker
         foreach (Entry entry in _newEntries)
             _entries.Enqueue(entry with { Number = _announcements.Number, DeadlineMicros = Now.MonotonicMicros + ConfirmWithinMs * Instant.MicrosPerMs });
         _newEntries.Clear();
-        while (_entries.TryPeek(out Entry first) && (Now.MonotonicMicros >= first.DeadlineMicros || _hasTooManyEarly
+        while (_entries.TryPeek(out Entry first) && (Now.MonotonicMicros >= first.DeadlineMicros || _isEarlyBufferFull
             || _announcements.IsAcknowledged(first.Number, _node.View, _node.Control.ClosingLinks)))
             Confirm(_entries.Dequeue());
-        _hasTooManyEarly = false;
+        _isEarlyBufferFull = false;
         _topics.Receivers.EndTurn(_topics.Of(TopicKind.Pattern));
     }
 
@@ -146,13 +146,13 @@ public sealed class Broker
                 _tracker.Handle(keyEvent);
                 continue;
             }
-            if (keyEvent.Number == KeyEventRecord.ForMonitors)
+            if (keyEvent.EventCode == KeyEventRecord.ForMonitors)
             {
                 Monitors.Show(keyEvent.Key);
                 continue;
             }
-            PublishKeyEvent(keyEvent, KeyEventKinds.ToKeys);
-            PublishKeyEvent(keyEvent, KeyEventKinds.ToEvents);
+            PublishKeyEvent(keyEvent, KeyEventKinds.KeyspaceChannel);
+            PublishKeyEvent(keyEvent, KeyEventKinds.KeyeventChannel);
         }
     }
 
@@ -170,7 +170,7 @@ public sealed class Broker
     }
 
     /// <summary>Called when a lagging node, for which publications were dropped, accepts messages again.</summary>
-    public void OnMissed(ushort node) => _tracker.OnMissed(node);
+    public void OnMessagesDropped(ushort node) => _tracker.OnMessagesDropped(node);
 
     public void OnPeerMessage(ushort from, in PeerMessage message)
     {
@@ -179,7 +179,7 @@ public sealed class Broker
         bool isValid = message.Kind switch
         {
             PeerMessageKind.Interest => TryInterest(from, message),
-            PeerMessageKind.InterestHeard => TryAcknowledgment(from, message),
+            PeerMessageKind.InterestAck => TryAcknowledgment(from, message),
             PeerMessageKind.Publication => TryPublication(from, message),
             _ => false,
         };
@@ -342,7 +342,7 @@ public sealed class Broker
     private void Forget(ushort node)
     {
         _topics.Forget(node);
-        _notifications.OnInterest();
+        _notifications.OnRemoteTopicsChanged();
     }
 
     private void Confirm(in Entry entry)
@@ -378,7 +378,7 @@ public sealed class Broker
             Confirmations.Subscribed(reply, kind, request.Arguments[i], subscriber.CountFor(kind), request.Protocol);
         }
         EndReply(request);
-        _revocations.Review(subscriber, entry.Topics);
+        _revocations.CloseIfUnauthorized(subscriber, entry.Topics);
         entry.Early.Push(this, subscriber);
     }
 
@@ -402,7 +402,7 @@ public sealed class Broker
                 if (_nodes.Contains(node))
                     continue;
                 _nodes.Add(node);
-                PublicationMessage.Write(Outbox.Gated(node), kind, channel, payload);
+                PublicationMessage.Write(Outbox.WhenDurable(node), kind, channel, payload);
             }
         }
     }
@@ -455,7 +455,7 @@ public sealed class Broker
         foreach (Entry entry in _entries.Where(entry => entry.Number <= _announcements.AcknowledgedBy(from) && entry.Topics.Contains(topic)))
         {
             entry.Early.Add(topic, channel, payload);
-            _hasTooManyEarly |= entry.Early.AreTooMany;
+            _isEarlyBufferFull |= entry.Early.AreTooMany;
         }
     }
 
@@ -472,8 +472,8 @@ public sealed class Broker
             _topics.Receivers.OnChanged(topic);
             _topics.RemoveIfUnused(topic);
         }
-        _notifications.OnInterest();
-        if (interest.IsComplete && interest.Number != InterestMessage.NoAnswer)
+        _notifications.OnRemoteTopicsChanged();
+        if (interest.IsComplete && interest.Number != InterestMessage.NoAckNeeded)
             new InterestAck(interest.Number).Write(Outbox.Immediate(from));
         return interest.IsComplete;
     }

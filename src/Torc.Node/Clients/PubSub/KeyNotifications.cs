@@ -43,7 +43,7 @@ internal sealed class KeyNotifications(TorcNode node, Topics topics, Announcemen
     /// <summary>
     /// Recomputes the kinds of events that other nodes have enabled, after their announcements changed.
     /// </summary>
-    public void OnInterest()
+    public void OnRemoteTopicsChanged()
     {
         int wanted = 0;
         foreach (Topic topic in topics.Of(TopicKind.KeyEvents).All)
@@ -60,8 +60,8 @@ internal sealed class KeyNotifications(TorcNode node, Topics topics, Announcemen
     /// </summary>
     public bool TryFormat(in KeyEventRecord keyEvent, KeyEventKinds channel, out ReadOnlySpan<byte> name, out ReadOnlySpan<byte> payload)
     {
-        bool isByKey = channel == KeyEventKinds.ToKeys;
-        ReadOnlySpan<byte> eventName = KeyEvents.NameOf(keyEvent.Number);
+        bool isByKey = channel == KeyEventKinds.KeyspaceChannel;
+        ReadOnlySpan<byte> eventName = KeyEvents.NameOf(keyEvent.EventCode);
         _channel.Clear();
         _channel.Write(isByKey ? "__keyspace@"u8 : "__keyevent@"u8);
         Span<byte> digits = stackalloc byte[3];

@@ -22,7 +22,7 @@ internal sealed class Revocations(TorcNode node, Broker broker)
         if (before is null || before == users)
             return;
         foreach (Subscriber subscriber in broker.Topics.All.SelectMany(static topic => topic.Subscribers).Distinct().ToArray())
-            Review(subscriber);
+            CloseIfUnauthorized(subscriber);
         if (before.Table.All.All(user => users.FindCurrent(user, before.IsProvisional) is not null))
             return;
         foreach (ClientDescription client in node.Host.Clients)
@@ -36,7 +36,7 @@ internal sealed class Revocations(TorcNode node, Broker broker)
     /// Closes a subscriber's connection if its user may no longer use the topics. New subscriptions are checked too,
     /// because they may have been admitted under earlier rules.
     /// </summary>
-    public void Review(Subscriber subscriber, IEnumerable<Topic>? topics = null)
+    public void CloseIfUnauthorized(Subscriber subscriber, IEnumerable<Topic>? topics = null)
     {
         Session session = subscriber.Session;
         if (session.Login.FindUserIn(_users!) is { } user

@@ -21,13 +21,13 @@ public sealed class Subscriber(Session session)
 
     public int ShardChannels => Volatile.Read(ref _shardChannels);
 
-    public int All => Channels + Patterns + ShardChannels;
+    public int SubscriptionCount => Channels + Patterns + ShardChannels;
 
     /// <summary>Whether the connection has sent MONITOR.</summary>
     public bool IsMonitor { get; internal set; }
 
     /// <summary>Whether the connection receives unsolicited messages, as a subscriber or a monitor.</summary>
-    public bool IsListening => IsMonitor || All > 0;
+    public bool IsListening => IsMonitor || SubscriptionCount > 0;
 
     /// <summary>The CLIENT TRACKING options, or null if tracking is off.</summary>
     public Tracking? Tracking

@@ -56,7 +56,7 @@ internal sealed class Tracker
     private long _flushed; // the change number of the last full invalidation
     private bool _mustAnnounce, _hasFlushed, _mustInvalidateAll, _mayFlushMore;
     private int _flushTicks;
-    private ulong _announced;
+    private ulong _trackingAnnouncementNumber;
     private int _wanted;
     private TrackingCounts _counts = TrackingCounts.None;
 
@@ -70,7 +70,7 @@ internal sealed class Tracker
     public ChangeNumbers Numbers { get; } = new();
 
     /// <summary>The events that this node's shards must report for its own tracking clients. Thread-safe.</summary>
-    public KeyEventKinds Wanted => (KeyEventKinds)Volatile.Read(ref _wanted);
+    public KeyEventKinds WantedEvents => (KeyEventKinds)Volatile.Read(ref _wanted);
 
     /// <summary>The current statistics. Thread-safe.</summary>
     public TrackingCounts Counts => Volatile.Read(ref _counts);
@@ -97,7 +97,7 @@ internal sealed class Tracker
     {
         foreach (byte[] prefix in tracking.Prefixes)
             _prefixes.Add(client, prefix);
-        client.Tracking = tracking with { Since = client.Tracking?.Since ?? Numbers.Next() };
+        client.Tracking = tracking with { StartChangeNumber = client.Tracking?.StartChangeNumber ?? Numbers.Next() };
     }
 
     /// <summary>Stops tracking for a client, after CLIENT TRACKING OFF or a disconnect.</summary>
@@ -119,15 +119,15 @@ internal sealed class Tracker
     /// <summary>Handles a read, write or flush on this node.</summary>
     public void Handle(in KeyEventRecord keyEvent)
     {
-        switch (keyEvent.Number)
+        switch (keyEvent.EventCode)
         {
             case KeyEventRecord.WasRead:
                 OnRead(keyEvent);
                 break;
             case KeyEventRecord.Stored:
                 foreach ((ushort node, _) in NodesToNotify)
-                    PublicationMessage.Write(_broker.Outbox.Gated(node), TopicKind.KeyEvents, keyEvent.Key, default);
-                OnChanged(keyEvent.Key, keyEvent.Client, keyEvent.Change);
+                    PublicationMessage.Write(_broker.Outbox.WhenDurable(node), TopicKind.KeyEvents, keyEvent.Key, default);
+                OnChanged(keyEvent.Key, keyEvent.Client, keyEvent.ChangeNumber);
                 break;
             default:
                 _hasFlushed = true;
@@ -160,7 +160,7 @@ internal sealed class Tracker
     }
 
     /// <summary>Makes a lagging node, for which reports were dropped, invalidate all its clients' caches.</summary>
-    public void OnMissed(ushort node)
+    public void OnMessagesDropped(ushort node)
     {
         if (NodesToNotify.Any(remote => remote.Node == node))
             WriteFlush(node);
@@ -172,7 +172,7 @@ internal sealed class Tracker
     /// </summary>
     public void OnAcknowledged(ulong before, ulong now)
     {
-        if (_topic is not null && !_mustAnnounce && before < _announced && now >= _announced)
+        if (_topic is not null && !_mustAnnounce && before < _trackingAnnouncementNumber && now >= _trackingAnnouncementNumber)
             InvalidateAll();
     }
 
@@ -185,7 +185,7 @@ internal sealed class Tracker
             Range allKeys = WriteNull();
             foreach (Subscriber client in _clients.Values)
             {
-                if (client.Tracking?.Since < _flushed)
+                if (client.Tracking?.StartChangeNumber < _flushed)
                     Invalidate(client, allKeys);
             }
         }
@@ -199,7 +199,7 @@ internal sealed class Tracker
     public void EndTurn()
     {
         if (_mustAnnounce)
-            _announced = _announcements.Number;
+            _trackingAnnouncementNumber = _announcements.Number;
         _mustAnnounce = false;
         if (_hasFlushed)
         {
@@ -210,7 +210,7 @@ internal sealed class Tracker
         _prefixes.Drain(InvalidatePrefix);
         int keysMax = _node.Options.TrackedKeysMax;
         while (keysMax > 0 && _table.Keys > keysMax)
-            InvalidateReaders(_table.Choose(), author: 0);
+            InvalidateReaders(_table.PickKeyToEvict(), author: 0);
         var counts = new TrackingCounts(_clients.Count, _table.Keys, _table.Items, _prefixes.Count);
         if (counts != _counts)
             Volatile.Write(ref _counts, counts);
@@ -218,13 +218,13 @@ internal sealed class Tracker
 
     private IReadOnlyList<(ushort Node, int Subscribers)> NodesToNotify => _broker.Topics.Of(TopicKind.KeyEvents).Find(TopicName)?.RemoteSubscribers ?? [];
 
-    private void WriteFlush(ushort node) => PublicationMessage.Write(_broker.Outbox.Gated(node), TopicKind.KeyEvents, default, "*"u8);
+    private void WriteFlush(ushort node) => PublicationMessage.Write(_broker.Outbox.WhenDurable(node), TopicKind.KeyEvents, default, "*"u8);
 
     private void OnRead(in KeyEventRecord read)
     {
         if (!_clients.TryGetValue(read.Client, out Subscriber? client) || client.Tracking is not { } tracking)
             return;
-        if (Math.Max(LastChangeOf(read.Key), _flushed) > read.Change)
+        if (Math.Max(LastChangeOf(read.Key), _flushed) > read.ChangeNumber)
         {
             if (!tracking.IsBroadcast || MatchesPrefix(tracking, read.Key))
                 Invalidate(client, WriteKey(read.Key));
@@ -305,7 +305,7 @@ internal sealed class Tracker
         }
         else
         {
-            client.Tracking = tracking with { IsBroken = true };
+            client.Tracking = tracking with { IsRedirectBroken = true };
             int start = _broker.Outbox.ReplyBytes.Length;
             _broker.Outbox.ReplyBytes.Integer(tracking.Redirect);
             Send(client.Session, client, "tracking-redir-broken"u8, start.._broker.Outbox.ReplyBytes.Length);

@@ -27,12 +27,12 @@ public sealed record Tracking
     public long Redirect { get; init; }
 
     /// <summary>Whether the <see cref="Redirect"/> connection has closed.</summary>
-    public bool IsBroken { get; init; }
+    public bool IsRedirectBroken { get; init; }
 
     /// <summary>
     /// The change number (<see cref="ChangeNumbers"/>) at which tracking began. The client has cached nothing older.
     /// </summary>
-    internal long Since { get; init; }
+    internal long StartChangeNumber { get; init; }
 
     /// <summary>The BCAST prefixes in byte order. They do not overlap, except for the empty prefix.</summary>
     public IReadOnlyList<byte[]> Prefixes { get; init; } = [];

@@ -51,7 +51,7 @@ internal sealed class TrackingTable(ulong seed, Func<long, bool> isTracking)
     }
 
     /// <summary>Returns a random key to evict. The table must not be empty.</summary>
-    public byte[] Choose() => _all[_random.Below(_all.Count)].Name;
+    public byte[] PickKeyToEvict() => _all[_random.Below(_all.Count)].Name;
 
     public void Clear()
     {

@@ -10,7 +10,7 @@ internal sealed record GatherOptions(int TimeoutMs)
     /// A query-specific value that is sent with every shard task, for cases in which the command's arguments could mean
     /// something else on another node. A search passes its index revision.
     /// </summary>
-    public ulong Subject { get; init; }
+    public ulong Argument { get; init; }
 
     /// <summary>The consistency level, or null for the connection's read level.</summary>
     public ConsistencyLevel? Level { get; init; }
@@ -28,18 +28,18 @@ internal sealed record GatherOptions(int TimeoutMs)
     /// Whether to spread the work evenly across all replicas. Otherwise the nearest replica does it, preferably this
     /// node.
     /// </summary>
-    public bool Spreads { get; init; }
+    public bool BalancesAcrossReplicas { get; init; }
 
     /// <summary>
     /// Whether to compare the replicas before computing the result instead of in parallel. This costs one more round
     /// trip, but no result is computed twice.
     /// </summary>
-    public bool ComparesFirst { get; init; }
+    public bool ComparesReplicasFirst { get; init; }
 
     /// <summary>
     /// Text for the timeout error, which usually names the option or setting that controls the limit.
     /// </summary>
-    public string TimeLimit { get; init; } = "TIMEOUT";
+    public string TimeoutHint { get; init; } = "TIMEOUT";
 
     /// <summary>
     /// Called before work is reassigned to other replicas. If it returns true, the query ends with

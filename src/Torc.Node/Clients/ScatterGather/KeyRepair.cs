@@ -36,8 +36,8 @@ internal sealed class KeyRepair(ShardJob job, ConsistencyLevel level, IResumable
             yield return _waits ? PendingIoWait.ForPeers : PendingIoWait.Yield;
             foreach ((Request read, Version found) in _answered)
             {
-                while (Verify(read, found) is { } cold)
-                    yield return new PendingIoWait(cold);
+                while (Verify(read, found) is { } diskRead)
+                    yield return new PendingIoWait(diskRead);
                 read.Arguments.Dispose();
             }
         }
@@ -51,11 +51,11 @@ internal sealed class KeyRepair(ShardJob job, ConsistencyLevel level, IResumable
             _answered.Add((request, ReplyReader.IsNull(reply) ? Version.None : VersionIn(reply)));
         // After the last reply, schedule the waiting task to resume.
         if (--_inFlight == 0 && _waits)
-            Shard.Park(run, PendingIoWait.Yield.Cold);
+            Shard.Park(run, PendingIoWait.Yield.DiskRead);
     }
 
     /// <summary>
-    /// Extracts the version from the last two fields of an <see cref="InternalCommands.Head"/> reply.
+    /// Extracts the version from the last two fields of an <see cref="InternalCommands.ReadMetadata"/> reply.
     /// </summary>
     private static Version VersionIn(ReadOnlySpan<byte> reply)
     {
@@ -70,7 +70,7 @@ internal sealed class KeyRepair(ShardJob job, ConsistencyLevel level, IResumable
     /// </summary>
     private int Read(int at)
     {
-        CommandSpec spec = Shard.Commands.Find(InternalCommands.Head)!;
+        CommandSpec spec = Shard.Commands.Find(InternalCommands.ReadMetadata)!;
         var keys = new ByteReader(job.CurrentTask.Keys.Span[at..]);
         _waits = false;
         for (int begun = 0; begun < ReadsAtOnceMax && keys.Remaining > 0 && Refusal is null; begun++)
@@ -105,8 +105,8 @@ internal sealed class KeyRepair(ShardJob job, ConsistencyLevel level, IResumable
     private ColdRead? Verify(Request read, Version found)
     {
         var key = new RecordKey(read.Keyspace, read.Partition, read.KeyHash, read.Key);
-        if (Shard.Rows.Read(key, job.Finished, Shard.Outbox, out RowView row, out ColdRead? cold) == FindOutcome.Cold)
-            return cold;
+        if (Shard.Rows.Read(key, job.CompletedRead, Shard.Outbox, out RowView row, out ColdRead? diskRead) == FindOutcome.Cold)
+            return diskRead;
         if (found.IsNone ? row.IsLive(Shard.Now.WallMs) : row.MaxVersion < found || row.LacksValue)
             Refusal ??= "UNAVAILABLE an out-of-date replica could not be repaired; try again later";
         return null;

@@ -23,9 +23,9 @@ internal readonly record struct PagedRead(PendingIoWait? Wait, string? Error);
 /// A fault interrupts the visit callback at an arbitrary element, so the callback must be safe to repeat. Unless the
 /// attempt succeeds, the row's view is invalid after the call.
 /// </remarks>
-internal sealed class PagedReader(Shard shard, string tooLargeRemedy = PagedReader.ExcludeKey)
+internal sealed class PagedReader(Shard shard, string tooLargeRemedy = PagedReader.ExcludeKeyAdvice)
 {
-    public const string ExcludeKey = "exclude the key from the query";
+    public const string ExcludeKeyAdvice = "exclude the key from the query";
 
     private const int ShownKeyBytesMax = 100;
 

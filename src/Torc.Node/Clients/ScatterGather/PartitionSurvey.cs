@@ -38,7 +38,7 @@ internal sealed class PartitionSurvey
                 var task = new TaskRequest(purpose, node.Id, [shard])
                 {
                     KnownEpoch = map.Epoch,
-                    Subject = (ulong)shards,
+                    Argument = (ulong)shards,
                     MsLeft = self.Options.SpeculativeReadMs,
                 };
                 _awaited.Add(TaskCommand.Issue(context, task), node.Id);
@@ -53,8 +53,8 @@ internal sealed class PartitionSurvey
     {
         ClusterView view = context.Session.View;
         if (view.Map is not { Level: >= ClusterLevel.PartitionSurveys, DataCenterCount: 1 } map
-            || map.PartitionCount <= PartsPlan.PartsOutstandingMax || view.Refusal is not null
-            || context.Enclosing is not null)
+            || map.PartitionCount <= PartsPlan.PartsOutstandingMax || view.NotMemberError is not null
+            || context.EnclosingTransaction is not null)
             return null;
         bool areAllUp = map.Nodes.All(node => view.IsUp(node.Id) && !view.IsStalled(node.Id));
         int shards = map.Nodes.Sum(node => ShardsOf(context.Session.Node, node.Id));
@@ -64,12 +64,12 @@ internal sealed class PartitionSurvey
     }
 
     /// <summary>Takes a shard's reply, and returns whether it was the last.</summary>
-    public bool Take(int part, ReadOnlySpan<byte> reply)
+    public bool AcceptReply(int part, ReadOnlySpan<byte> reply)
     {
         _awaited.Remove(part, out ushort node);
         var answer = TaskReply.Read(reply);
         if (answer.Status == GatherStatus.Misdirected)
-            _context.Session.Node.TaskLayouts.Learn(node, answer.Shards);
+            _context.Session.Node.TaskLayouts.RecordShardCount(node, answer.Shards);
         _hasFailed |= answer.Status != GatherStatus.Done || _context.Session.Now.MonotonicMicros > _deadlineMicros;
         for (var payload = new ByteReader(answer.Payload.Span); !_hasFailed && payload.Remaining > 0;)
         {
@@ -83,11 +83,11 @@ internal sealed class PartitionSurvey
     }
 
     /// <summary>Filters out the partitions in which the database is known to be empty, and keeps the order.</summary>
-    public IReadOnlyList<ushort> Occupied(byte database, IEnumerable<ushort> partitions)
+    public IReadOnlyList<ushort> NonEmptyPartitions(byte database, IEnumerable<ushort> partitions)
     {
         int keyspace = 1 << _context.Databases.StorageIdOf(database);
         return [.. partitions.Where(partition => _hasFailed || (_occupied[partition] & keyspace) != 0)];
     }
 
-    private static int ShardsOf(TorcNode self, ushort node) => self.TaskLayouts.ShardsOf(node) ?? self.Shards.Count;
+    private static int ShardsOf(TorcNode self, ushort node) => self.TaskLayouts.ShardCountOf(node) ?? self.Shards.Count;
 }

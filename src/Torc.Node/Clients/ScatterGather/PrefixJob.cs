@@ -28,13 +28,13 @@ internal abstract class PrefixJob : ShardJob
     /// Processes one row. It must not call the store, and must have no effect if it is interrupted by a fault on a
     /// collection page that is on disk.
     /// </summary>
-    protected abstract void Take(ReadOnlySpan<byte> key, in RowView row);
+    protected abstract void ProcessRow(ReadOnlySpan<byte> key, in RowView row);
 
     /// <summary>
     /// If a row of this size is too large, returns the error text that follows "the value of 'key'". Otherwise returns
     /// null.
     /// </summary>
-    protected abstract string? Excess(long bytes);
+    protected abstract string? TooLargeError(long bytes);
 
     /// <summary>
     /// Runs after each step that may have processed rows. It must yield at least once, so that the shard can do other
@@ -42,16 +42,16 @@ internal abstract class PrefixJob : ShardJob
     /// </summary>
     protected virtual IEnumerable<PendingIoWait> AfterStep() => [PendingIoWait.Yield];
 
-    protected IEnumerable<PendingIoWait> TakeAll() => Partitions.SelectMany(TakePartition);
+    protected IEnumerable<PendingIoWait> ProcessAllRows() => Partitions.SelectMany(ProcessPartition);
 
-    private IEnumerable<PendingIoWait> TakePartition(ushort partition)
+    private IEnumerable<PendingIoWait> ProcessPartition(ushort partition)
     {
         var walk = new RowWalk(Shard, Keyspace, partition, key => key.StartsWith(Prefix), Visit);
         while (!walk.IsFinished && Error is null && !IsFull)
         {
-            if (walk.Step(Finished) is { } cold)
+            if (walk.Step(CompletedRead) is { } diskRead)
             {
-                yield return cold;
+                yield return diskRead;
                 continue;
             }
             if (walk.FoundDamage)
@@ -62,7 +62,7 @@ internal abstract class PrefixJob : ShardJob
                     yield return wait;
                 if (!_longKeys.TryDequeue(out byte[]? key))
                     break;
-                while (TakeLong(partition, key) is { } wait)
+                while (ProcessLongRow(partition, key) is { } wait)
                     yield return wait;
             } while (Error is null && !IsFull);
         }
@@ -75,7 +75,7 @@ internal abstract class PrefixJob : ShardJob
         if (!IsWanted(row))
             return;
         if (row.IsLoaded && row.Length <= ShortRowBytesMax && !PagedReader.IsPaged(row))
-            Take(key, row);
+            ProcessRow(key, row);
         else
             _longKeys.Enqueue(key.ToArray());
     }
@@ -84,12 +84,12 @@ internal abstract class PrefixJob : ShardJob
     /// Processes a long row. Returns the I/O to wait for if the row or its chunks must be loaded first, and otherwise
     /// null.
     /// </summary>
-    private PendingIoWait? TakeLong(ushort partition, byte[] name)
+    private PendingIoWait? ProcessLongRow(ushort partition, byte[] name)
     {
         var key = new RecordKey(Keyspace, partition, name);
-        FindOutcome outcome = Shard.Rows.Read(key, Finished, Shard.Outbox, out RowView row, out ColdRead? cold);
+        FindOutcome outcome = Shard.Rows.Read(key, CompletedRead, Shard.Outbox, out RowView row, out ColdRead? diskRead);
         if (outcome == FindOutcome.Cold)
-            return new PendingIoWait(cold);
+            return new PendingIoWait(diskRead);
         if (outcome == FindOutcome.Damaged)
         {
             Shard.OnDamagedRecord(partition);
@@ -97,14 +97,14 @@ internal abstract class PrefixJob : ShardJob
         }
         if (Error is not null || !IsWanted(row))
             return null;
-        if (Excess(row.Length) is { } excess)
+        if (TooLargeError(row.Length) is { } sizeError)
         {
-            Fail($"ERR {PagedReader.Describe(name)} {excess}");
+            Fail($"ERR {PagedReader.Describe(name)} {sizeError}");
             return null;
         }
         if (row.IsLoaded)
-            return ReadAll(key, row, Take);
+            return ReadAll(key, row, ProcessRow);
         Shard.Chunks.Load(key);
-        return PendingIoWait.Later;
+        return PendingIoWait.NextTickOrLogWrite;
     }
 }

@@ -32,11 +32,11 @@ internal sealed class RowWalk(Shard shard, byte keyspace, ushort partition, Func
     bool IScanVisitor.FiltersKeys => true;
 
     /// <summary>Visits the next range and returns null, or returns the disk read to wait for before retrying.</summary>
-    public PendingIoWait? Step(ColdRead? finished)
+    public PendingIoWait? Step(ColdRead? completedRead)
     {
         _foundNewDamage = false;
-        if (shard.Store.Scan(keyspace, partition, _from, RowsPerStep, finished, this, out ulong end, out ColdRead? cold) == ScanOutcome.Cold)
-            return new PendingIoWait(cold);
+        if (shard.Store.Scan(keyspace, partition, _from, RowsPerStep, completedRead, this, out ulong end, out ColdRead? diskRead) == ScanOutcome.Cold)
+            return new PendingIoWait(diskRead);
         (_from, IsFinished) = (end, end == 0);
         if (_foundNewDamage)
             shard.OnDamagedRecord(partition);
@@ -52,7 +52,7 @@ internal sealed class RowWalk(Shard shard, byte keyspace, ushort partition, Func
             VisitUnreadable(record.Offset);
             return;
         }
-        shard.Rows.JoinFlushWatermark(keyspace, partition, ref row, shard.Outbox);
+        shard.Rows.ApplyFlushWatermark(keyspace, partition, ref row, shard.Outbox);
         visit(record.Key, row);
     }
 

@@ -20,7 +20,7 @@ namespace Torc.Node.Clients.ScatterGather;
 /// <summary>Receives the partial result of some partitions. It may keep a reference to the bytes.</summary>
 internal delegate void PartialResultHandler(ReadOnlySpan<ushort> partitions, ReadOnlyMemory<byte> partial);
 
-/// <summary>A query in progress. The command's plan passes replies to it until <see cref="IsOver"/> is true.</summary>
+/// <summary>A query in progress. The command's plan passes replies to it until <see cref="IsFinished"/> is true.</summary>
 internal sealed class ScatterGatherQuery(PlanContext context, GatherOptions options, PartialResultHandler onPartialResult)
 {
     private readonly record struct PendingTask(TaskComparison Comparison, TaskLocation Location, ulong Id, int Part);
@@ -32,7 +32,7 @@ internal sealed class ScatterGatherQuery(PlanContext context, GatherOptions opti
     private readonly ConsistencyLevel _level = options.Level ?? context.Call.ReadLevel;
     private readonly long _deadlineMicros = context.Session.Now.MonotonicMicros + (options.TimeoutMs * Instant.MicrosPerMs);
     private readonly long _wallMs = context.Session.View.Clock.Correct(context.Session.Now).WallMs;
-    private TaskErrors? _refusals;
+    private AvoidedReplicas? _refusals;
     private string? _lastRefusal; // the error text of the last refused task
     // The number of the pending request that waits for the next timer tick, or -1.
     private int _tickPart = -1;
@@ -41,7 +41,7 @@ internal sealed class ScatterGatherQuery(PlanContext context, GatherOptions opti
     /// Whether the query has ended: all partial results were delivered, it failed with an <see cref="Error"/>, or it
     /// was canceled.
     /// </summary>
-    public bool IsOver { get; private set; }
+    public bool IsFinished { get; private set; }
 
     /// <summary>The complete error message for the client, or null.</summary>
     public string? Error { get; private set; }
@@ -59,14 +59,14 @@ internal sealed class ScatterGatherQuery(PlanContext context, GatherOptions opti
     public void Start()
     {
         Session.QueryStartedMicros = Session.Now.MonotonicMicros;
-        ApplyLayout(Session.Node.TaskLayouts.First(Session.Node, _level, options));
+        ApplyLayout(Session.Node.TaskLayouts.InitialLayout(Session.Node, _level, options));
         Advance();
     }
 
     /// <summary>Handles a reply. Replies to the plan's other requests are ignored.</summary>
     public void OnReply(int part, ReadOnlySpan<byte> reply)
     {
-        if (IsOver)
+        if (IsFinished)
             return;
         int at = _pending.Count - 1;
         while (at >= 0 && _pending[at].Part != part)
@@ -87,7 +87,7 @@ internal sealed class ScatterGatherQuery(PlanContext context, GatherOptions opti
     /// <summary>Ends the query, and cancels its tasks on the replicas.</summary>
     public void Cancel()
     {
-        (IsOver, Session.QueryStartedMicros) = (true, 0);
+        (IsFinished, Session.QueryStartedMicros) = (true, 0);
         while (_comparisons.Count > 0)
             Abandon(_comparisons[^1]);
     }
@@ -102,10 +102,10 @@ internal sealed class ScatterGatherQuery(PlanContext context, GatherOptions opti
     {
         var task = new TaskRequest(purpose, location.Node, location.Partitions)
         {
-            Id = Session.NextHoldId(),
+            Id = Session.NextUniqueId(),
             NeededEpoch = comparison.Assignment.NeededEpoch,
             KnownEpoch = comparison.Assignment.KnownEpoch,
-            Subject = options.Subject,
+            Argument = options.Argument,
             WallMs = _wallMs,
             MsLeft = (int)Math.Max(MsLeft, 1),
             Keys = keys,
@@ -131,10 +131,10 @@ internal sealed class ScatterGatherQuery(PlanContext context, GatherOptions opti
                 Fail(answer.Text);
                 return;
             case GatherStatus.Misdirected:
-                Session.Node.TaskLayouts.Learn(location.Node, answer.Shards);
+                Session.Node.TaskLayouts.RecordShardCount(location.Node, answer.Shards);
                 break;
             default:
-                _refusals ??= new TaskErrors();
+                _refusals ??= new AvoidedReplicas();
                 _lastRefusal = MsLeft > 0 ? answer.Text : _lastRefusal;
                 foreach (ushort partition in answer.Refused ?? location.Partitions)
                     (location.Node == comparison.Assignment.Worker.Node ? _refusals.Workers : _refusals.Witnesses).Add((location.Node, partition));
@@ -152,13 +152,13 @@ internal sealed class ScatterGatherQuery(PlanContext context, GatherOptions opti
             Fail(ReplyReader.ErrorText(reply).Text());
             return;
         }
-        int waitMs = Session.View.WithRoundTrips(Session.Node.Options.SpeculativeReadMs, 1);
+        int waitMs = Session.View.AddSiteRoundTrips(Session.Node.Options.SpeculativeReadMs, 1);
         long lateMicros = Session.Now.MonotonicMicros - (waitMs * Instant.MicrosPerMs);
         foreach (TaskComparison comparison in _comparisons.FindAll(comparison => comparison.WorkerRepliedMicros <= lateMicros))
             AvoidSlowNodes(comparison, static _ => true);
         foreach (TaskComparison comparison in _comparisons.FindAll(WaitsForStalledNode))
             AvoidSlowNodes(comparison, Session.View.IsStalled);
-        if (_unassigned.Count == 0 || IsOver)
+        if (_unassigned.Count == 0 || IsFinished)
             return;
         ushort[] unassigned = [.. _unassigned.Order()];
         _unassigned.Clear();
@@ -170,11 +170,11 @@ internal sealed class ScatterGatherQuery(PlanContext context, GatherOptions opti
     /// <summary>Restarts an assignment on other replicas, if that avoids all slow nodes.</summary>
     private void AvoidSlowNodes(TaskComparison comparison, Func<ushort, bool> isSlow)
     {
-        _refusals ??= new TaskErrors();
+        _refusals ??= new AvoidedReplicas();
         ushort[] slow = [.. _pending.Where(pending => pending.Comparison == comparison).Select(static pending => pending.Location.Node)];
         _refusals.Slow.UnionWith(slow.Where(isSlow));
         var layout = new TaskLayout(Session.Node, Session.View, _level, comparison.Assignment.Worker.Partitions, options, _refusals);
-        if (IsOver || layout.Unmet > 0 || layout.Unassigned.Count > 0
+        if (IsFinished || layout.UnmetQuorumSize > 0 || layout.Unassigned.Count > 0
             || layout.Assignments.Exists(assignment => assignment.Witnesses.Append(assignment.Worker)
             .Any(location => _refusals.Slow.Contains(location.Node))))
             return;
@@ -206,8 +206,8 @@ internal sealed class ScatterGatherQuery(PlanContext context, GatherOptions opti
 
     private void ApplyLayout(TaskLayout layout)
     {
-        if (layout.Unmet > 0)
-            Fail(UnavailableError(layout.Unmet));
+        if (layout.UnmetQuorumSize > 0)
+            Fail(UnavailableError(layout.UnmetQuorumSize));
         else if (layout.Unassigned.Count > 0 && _lastRefusal?.StartsWith("OOM", StringComparison.Ordinal) == true)
             Fail(_lastRefusal);
         _waiting.AddRange(layout.Assignments);
@@ -217,17 +217,17 @@ internal sealed class ScatterGatherQuery(PlanContext context, GatherOptions opti
     private void Advance()
     {
         if (_comparisons.Count == 0 && _waiting.Count == 0 && _unassigned.Count == 0)
-            (IsOver, Session.QueryStartedMicros) = (true, 0);
-        if (!IsOver && MsLeft <= 0)
-            Fail(TimeoutError(options.TimeoutMs, options.TimeLimit)
+            (IsFinished, Session.QueryStartedMicros) = (true, 0);
+        if (!IsFinished && MsLeft <= 0)
+            Fail(TimeoutError(options.TimeoutMs, options.TimeoutHint)
                 + (_lastRefusal is null
                 ? ""
                 : $": {_lastRefusal[(_lastRefusal.IndexOf(' ', StringComparison.Ordinal) + 1)..]}"));
-        if (IsOver)
+        if (IsFinished)
             return;
         _waiting.RemoveAll(TryStart);
         if (_tickPart < 0 && (_unassigned.Count > 0 || _comparisons.Exists(MayBeDelayed)))
-            _tickPart = context.IssueToPartition(context.NewRequest(InternalCommands.Tick), 0);
+            _tickPart = context.IssueToPartition(context.NewRequest(InternalCommands.AwaitTick), 0);
     }
 
     private bool TryStart(TaskAssignment assignment)
@@ -235,12 +235,12 @@ internal sealed class ScatterGatherQuery(PlanContext context, GatherOptions opti
         if (options.PartitionsMax < int.MaxValue && _comparisons.Exists(comparison => AreAtOneShard(comparison.Assignment.Worker, assignment.Worker)))
             return false;
         _comparisons.Add(new TaskComparison(this, assignment));
-        _comparisons[^1].Start(options.ComparesFirst);
+        _comparisons[^1].Start(options.ComparesReplicasFirst);
         return true;
     }
 
     private bool AreAtOneShard(TaskLocation one, TaskLocation other) =>
-        one.Node == other.Node && (one.Partitions[0] - other.Partitions[0]) % (Session.Node.TaskLayouts.ShardsOf(one.Node) ?? Session.Node.Shards.Count) == 0;
+        one.Node == other.Node && (one.Partitions[0] - other.Partitions[0]) % (Session.Node.TaskLayouts.ShardCountOf(one.Node) ?? Session.Node.Shards.Count) == 0;
 
     private void Abandon(TaskComparison comparison)
     {

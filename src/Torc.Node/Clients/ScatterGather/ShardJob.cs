@@ -33,7 +33,7 @@ internal abstract class ShardJob
     public long WallMs => CurrentTask.WallMs;
 
     /// <summary>The completed disk read that the work last waited for.</summary>
-    public ColdRead? Finished { get; set; }
+    public ColdRead? CompletedRead { get; set; }
 
     /// <summary>The error for the client, or null.</summary>
     public string? Error { get; private set; }
@@ -42,7 +42,7 @@ internal abstract class ShardJob
     public virtual bool HasDigests => false;
 
     /// <summary>What the error suggests if a paged value is too large to copy.</summary>
-    protected virtual string TooLargeRemedy => PagedReader.ExcludeKey;
+    protected virtual string TooLargeRemedy => PagedReader.ExcludeKeyAdvice;
 
     private PagedReader Pages => field ??= new PagedReader(Shard, TooLargeRemedy);
 
@@ -105,7 +105,7 @@ internal abstract class ShardJob
                     keys.Add(partition, key, row.Digest);
             });
             while (!walk.IsFinished)
-                yield return walk.Step(Finished) ?? PendingIoWait.Yield;
+                yield return walk.Step(CompletedRead) ?? PendingIoWait.Yield;
         }
     }
 

@@ -23,9 +23,9 @@ internal static class ShardSurvey
         bool isForFlush = task.Purpose == TaskPurpose.SurveyRecords;
         bool isUncertain = task.KnownEpoch != shard.MapEpoch || shard.Store.HasDamage || !shard.LegacyBatches.IsEmpty
             || (isForFlush && MayRestoreRows(shard));
-        shard.Outbox.Observe(shard.Store.AppendedOffset); // the change that emptied a partition must be durable
+        shard.Outbox.RequireDurable(shard.Store.AppendedOffset); // the change that emptied a partition must be durable
         ByteWriter reply = shard.Replies.Begin(request);
-        if (task.Subject != (ulong)shard.ShardCount)
+        if (task.Argument != (ulong)shard.ShardCount)
             TaskReply.WriteMisdirected(reply, shard.ShardCount);
         else if (isUncertain)
             TaskReply.WriteRefused(reply, [], "UNAVAILABLE this shard cannot tell which partitions are empty");
@@ -48,7 +48,7 @@ internal static class ShardSurvey
         using var payload = new ByteWriter();
         for (var partition = (ushort)shard.Index; partition < map.PartitionCount; partition += (ushort)shard.ShardCount)
         {
-            bool isUncertain = map.IsPending(partition) || (!shard.IsInSync(partition) && shard.IsMemberOf(partition))
+            bool isUncertain = map.IsMoving(partition) || (!shard.IsInSync(partition) && shard.IsMemberOf(partition))
                 || (isForFlush && shard.Store.Counts(KeyspaceSettings.HintsId, partition).Records > 0);
             int occupied = isUncertain ? AllKeyspaces : 0;
             for (int left = used; left != 0; left &= left - 1)

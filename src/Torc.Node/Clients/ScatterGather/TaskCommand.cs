@@ -46,7 +46,7 @@ internal static class TaskCommand
         request.Arguments.Add(bytes.Written);
         // Only the purposes that are numbered below ConfirmReplicaSets work on the query's rows, and so need the
         // client's command.
-        for (int index = 0; task.Purpose < TaskPurpose.Confirm && index < context.Arguments.Count; index++)
+        for (int index = 0; task.Purpose < TaskPurpose.ConfirmReplicaSets && index < context.Arguments.Count; index++)
             request.Arguments.Add(context.Arguments[index]);
         return context.IssueToPartition(request, task.Partitions[0]);
     }

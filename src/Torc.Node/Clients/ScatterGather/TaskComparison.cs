@@ -17,7 +17,7 @@ namespace Torc.Node.Clients.ScatterGather;
 
 internal sealed class TaskComparison(ScatterGatherQuery query, TaskAssignment assignment)
 {
-    private const int ProbesMax = 2;
+    private const int RootComparisonsMax = 2;
 
     /// <summary>
     /// The number of partitions listed per round. It is small because the listings are compared without yielding.
@@ -28,7 +28,7 @@ internal sealed class TaskComparison(ScatterGatherQuery query, TaskAssignment as
     private ushort[] _unsettled = assignment.Worker.Partitions;
     private TaskPurpose _purpose;
     private TaskReply? _workerReply;
-    private int _awaited, _probes;
+    private int _awaited, _rootComparisons;
 
     public TaskAssignment Assignment => assignment;
 
@@ -42,22 +42,22 @@ internal sealed class TaskComparison(ScatterGatherQuery query, TaskAssignment as
         if (assignment.Witnesses.Length == 0)
             StartRound(TaskPurpose.Compute, null, _unsettled);
         else if (comparesFirst)
-            StartRound(TaskPurpose.Roots, TaskPurpose.Roots, _unsettled);
+            StartRound(TaskPurpose.MerkleRoots, TaskPurpose.MerkleRoots, _unsettled);
         else
-            StartRound(TaskPurpose.ComputeAndMark, TaskPurpose.Mark, _unsettled);
+            StartRound(TaskPurpose.ComputeWithDigests, TaskPurpose.DigestsOnly, _unsettled);
     }
 
     public void OnDone(TaskLocation location, TaskReply answer, long nowMicros)
     {
         if (location.Node == assignment.Worker.Node)
             (_workerReply, WorkerRepliedMicros) = (answer, _purpose == TaskPurpose.List ? null : nowMicros);
-        else if (!location.IsNewcomer)
+        else if (!location.IsIncomingReplica)
             _witnessReplies.Add((location, answer));
         if (--_awaited > 0)
             return;
-        if (_purpose is TaskPurpose.ComputeAndMark or TaskPurpose.Roots)
+        if (_purpose is TaskPurpose.ComputeWithDigests or TaskPurpose.MerkleRoots)
             _unsettled = Differing();
-        if (_purpose == TaskPurpose.Compute || (_purpose == TaskPurpose.ComputeAndMark && _unsettled.Length == 0))
+        if (_purpose == TaskPurpose.Compute || (_purpose == TaskPurpose.ComputeWithDigests && _unsettled.Length == 0))
             query.OnComputed(this, _workerReply!.Payload);
         else if (_purpose != TaskPurpose.List || !TryRepair())
             Settle();
@@ -67,8 +67,8 @@ internal sealed class TaskComparison(ScatterGatherQuery query, TaskAssignment as
     {
         if (_unsettled.Length == 0)
             StartRound(TaskPurpose.Compute, null, assignment.Worker.Partitions);
-        else if (_probes++ < ProbesMax)
-            StartRound(TaskPurpose.Roots, TaskPurpose.Roots, _unsettled);
+        else if (_rootComparisons++ < RootComparisonsMax)
+            StartRound(TaskPurpose.MerkleRoots, TaskPurpose.MerkleRoots, _unsettled);
         else
             StartRound(TaskPurpose.List, TaskPurpose.List, [.. _unsettled.Take(ListedMax)]);
     }
@@ -85,7 +85,7 @@ internal sealed class TaskComparison(ScatterGatherQuery query, TaskAssignment as
         foreach ((TaskLocation location, TaskReply answer) in _witnessReplies)
             KeyListing.WriteDiffering(_workerReply!.Payload.Span, answer.Payload.Span, location.Partitions, written, keys);
         if (keys.Length > 0)
-            StartRound(TaskPurpose.Mend, null, listed, keys.WrittenMemory);
+            StartRound(TaskPurpose.Repair, null, listed, keys.WrittenMemory);
         return keys.Length > 0;
     }
 
@@ -117,10 +117,10 @@ internal sealed class TaskComparison(ScatterGatherQuery query, TaskAssignment as
         foreach (TaskLocation witness in witnessPurpose is null ? [] : assignment.Witnesses)
         {
             TaskLocation location = areAll ? witness : witness with { Partitions = [.. witness.Partitions.Intersect(partitions)] };
-            if (location.Partitions.Length == 0 || (location.IsNewcomer && !isFirst))
+            if (location.Partitions.Length == 0 || (location.IsIncomingReplica && !isFirst))
                 continue;
             _awaited++;
-            query.SendTask(this, location, location.IsNewcomer ? TaskPurpose.Confirm : witnessPurpose!.Value, default);
+            query.SendTask(this, location, location.IsIncomingReplica ? TaskPurpose.ConfirmReplicaSets : witnessPurpose!.Value, default);
         }
         query.SendTask(this, areAll ? assignment.Worker : assignment.Worker with { Partitions = partitions }, purpose, keys);
     }

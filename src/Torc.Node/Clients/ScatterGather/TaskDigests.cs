@@ -28,7 +28,7 @@ internal sealed class TaskDigests
         Read(ref from, _roots);
         _hasDigests = from.ReadByte() != 0;
         Read(ref from, _digests);
-        if (from.Complete)
+        if (from.IsFullyRead)
             return;
         _roots.Clear();
         _hasDigests = false;

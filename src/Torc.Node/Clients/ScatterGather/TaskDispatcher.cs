@@ -32,15 +32,15 @@ internal sealed class TaskDispatcher(Shard shard)
         if (request.Arguments.Count < TaskCommand.CommandAt || !TaskRequest.TryRead(request.Arguments[1], shard.ClusterPartitionCount, out TaskRequest task))
             Fail(request);
         else if (task.Node != shard.View.Self && request.Session is not null)
-            new Remote(shard, request, task.Node).Send(task.MsLeft);
+            new ForwardedTask(shard, request, task.Node).Send(task.MsLeft);
         else if (task.Purpose == TaskPurpose.Pause)
-            shard.Park(new Pause(shard, request), (request.BackgroundWork is { } work ? PendingIoWait.InBackground(work) : PendingIoWait.Yield).Cold);
+            shard.Park(new Pause(shard, request), (request.BackgroundWork is { } work ? PendingIoWait.InBackground(work) : PendingIoWait.Yield).DiskRead);
         else if (task.Purpose == TaskPurpose.Cancel)
             Cancel(request, task.Id);
         else if (task.Purpose == TaskPurpose.HotKeys)
-            ListHotKeys(request, (byte)task.Subject);
+            ListHotKeys(request, (byte)task.Argument);
         else if (task.Purpose == TaskPurpose.Conflicts)
-            ListConflicts(request, int.CreateSaturating(task.Subject));
+            ListConflicts(request, int.CreateSaturating(task.Argument));
         // The remaining kinds of task read rows, so they wait for the locks of transactions that are being committed.
         else if (shard.Commits.Parts.MustWaitForLocks(partition: null))
             shard.Commits.Parts.WaitForLocks(partition: null, new WaitingScan(shard.For.Commits, request));
@@ -77,14 +77,14 @@ internal sealed class TaskDispatcher(Shard shard)
     {
         foreach (ushort partition in task.Partitions)
         {
-            if (shard.IsHere(partition))
+            if (shard.OwnsPartition(partition))
                 continue;
             TaskReply.WriteMisdirected(shard.Replies.Begin(request), shard.ShardCount);
             shard.Replies.End(request);
             return;
         }
         ShardJob? job = null;
-        if (task.Purpose != TaskPurpose.Confirm)
+        if (task.Purpose != TaskPurpose.ConfirmReplicaSets)
         {
             job = request.Arguments.Count > TaskCommand.CommandAt
                 ? shard.Commands.FindCalled(request.Arguments, TaskCommand.CommandAt)?.MakeJob?.Invoke()
@@ -115,7 +115,7 @@ internal sealed class TaskDispatcher(Shard shard)
     /// A task that was forwarded to another node. It may run for a long time, so the wait fails only if that node goes
     /// down or the task's own time limit passes.
     /// </summary>
-    private sealed class Remote(Shard shard, Request request, ushort target) : Operation(shard.For.Core)
+    private sealed class ForwardedTask(Shard shard, Request request, ushort target) : Operation(shard.For.Core)
     {
         /// <summary>
         /// Extra time after the task's limit, in which the other node's own timeout error can arrive.
@@ -129,7 +129,7 @@ internal sealed class TaskDispatcher(Shard shard)
                 OnPeerDown(target);
                 return;
             }
-            if (request.Arguments.HeldBytes > PeerFrame.PayloadBytesMax)
+            if (request.Arguments.BytesWithOverhead > PeerFrame.PayloadBytesMax)
             {
                 TaskReply.WriteFailed(shard.Replies.Begin(request),
                     $"ERR the command exceeds the limit of {PeerFrame.PayloadBytesMax} bytes for forwarding to another "
@@ -146,7 +146,7 @@ internal sealed class TaskDispatcher(Shard shard)
             if (from != target)
                 return;
             shard.Replies.SendReady(request, reply.Reply);
-            Leave();
+            Unregister();
         }
 
         public override void OnPeerDown(ushort node)
@@ -163,7 +163,7 @@ internal sealed class TaskDispatcher(Shard shard)
         {
             shard.Replies.Begin(request).Error(error);
             shard.Replies.End(request);
-            Leave();
+            Unregister();
         }
     }
 }

@@ -7,11 +7,11 @@ namespace Torc.Node.Clients.ScatterGather;
 /// <summary>Partitions of one shard of one node, in ascending order.</summary>
 /// <param name="Node">The node that receives the task.</param>
 /// <param name="Partitions">The partitions, of which there is at least one.</param>
-/// <param name="IsNewcomer">
+/// <param name="IsIncomingReplica">
 /// Whether the partitions are still moving to the node. It may lack any row, so it only confirms that the replica sets
 /// are current (<see cref="JointRules"/>).
 /// </param>
-internal sealed record TaskLocation(ushort Node, ushort[] Partitions, bool IsNewcomer = false);
+internal sealed record TaskLocation(ushort Node, ushort[] Partitions, bool IsIncomingReplica = false);
 
 /// <summary>
 /// The partitions that one shard (the worker) computes, and the additional replicas (witnesses) whose data the
@@ -23,7 +23,7 @@ internal sealed record TaskAssignment(TaskLocation Worker, TaskLocation[] Witnes
 /// <summary>
 /// The replicas that have refused a query's tasks and are not asked again, and the slow nodes, which are asked last.
 /// </summary>
-internal sealed class TaskErrors
+internal sealed class AvoidedReplicas
 {
     public HashSet<(ushort Node, ushort Partition)> Workers { get; } = [];
 
@@ -40,13 +40,13 @@ internal sealed class TaskLayout
 {
     private readonly TorcNode _node;
     private readonly ClusterView _view;
-    private readonly TaskErrors? _refusals;
+    private readonly AvoidedReplicas? _refusals;
     private readonly Dictionary<ushort, int>? _loads;
     private readonly SortedDictionary<(ushort Node, int Shard), List<(ushort Partition, ReplicaSet Witnesses)>> _work = [];
 
-    public TaskLayout(TorcNode node, ClusterView view, ConsistencyLevel level, IEnumerable<ushort> partitions, GatherOptions options, TaskErrors? refusals)
+    public TaskLayout(TorcNode node, ClusterView view, ConsistencyLevel level, IEnumerable<ushort> partitions, GatherOptions options, AvoidedReplicas? refusals)
     {
-        (_node, _view, _refusals, _loads) = (node, view, refusals, options.Spreads ? [] : null);
+        (_node, _view, _refusals, _loads) = (node, view, refusals, options.BalancesAcrossReplicas ? [] : null);
         foreach (ushort partition in partitions)
             Assign(partition, JointRules.Of(Map, level, partition, view.Self));
         foreach (((ushort worker, _), List<(ushort Partition, ReplicaSet Witnesses)> work) in _work)
@@ -67,7 +67,7 @@ internal sealed class TaskLayout
     /// The number of replicas that the level requires for a partition that has too few live, in-sync replicas, or 0 if
     /// all partitions have enough.
     /// </summary>
-    public int Unmet { get; private set; }
+    public int UnmetQuorumSize { get; private set; }
 
     /// <summary>
     /// Whether a local replica was skipped because it is catching up. That can change without a new view, so such a
@@ -86,17 +86,17 @@ internal sealed class TaskLayout
             ushort node = members[member];
             bool isInSync = node == _view.Self ? _node.IsInSyncHere(partition) : _view.IsPeerInSync(node, partition);
             LacksLocalReplica |= node == _view.Self && !isInSync;
-            if (_view.IsUp(node) && JointRules.Counts(Map, partition, node, isInSync))
+            if (_view.IsUp(node) && JointRules.CountsTowardQuorum(Map, partition, node, isInSync))
                 usable = usable.With(member);
         }
         if (!rule.IsMetBy(usable))
         {
-            Unmet = rule.Required;
+            UnmetQuorumSize = rule.Required;
             return;
         }
-        int worker = Best(partition, usable.And(ReplicaSet.FirstOf(Map.ReplicasOf(partition).Length)), _refusals?.Workers, _loads);
+        int worker = Best(partition, usable.And(ReplicaSet.FirstN(Map.ReplicasOf(partition).Length)), _refusals?.Workers, _loads);
         ReplicaSet asked = ReplicaSet.Empty;
-        for (int next = worker; next >= 0; next = Best(partition, rule.Lacking(asked).And(usable), _refusals?.Witnesses, null))
+        for (int next = worker; next >= 0; next = Best(partition, rule.StillUseful(asked).And(usable), _refusals?.Witnesses, null))
             asked = asked.With(next);
         if (!rule.IsMetBy(asked))
         {
@@ -140,7 +140,7 @@ internal sealed class TaskLayout
             foreach (int member in asked)
             {
                 ushort node = Map.MembersOf(partition)[member];
-                Add(witnesses, (node, ShardOf(node, partition), Map.IsNewcomer(partition, node)), partition);
+                Add(witnesses, (node, ShardOf(node, partition), Map.IsIncomingReplica(partition, node)), partition);
             }
         }
         return new TaskAssignment(
@@ -152,7 +152,7 @@ internal sealed class TaskLayout
 
     private int ShardOf(ushort node, ushort partition) => node == _view.Self
         ? _node.ShardOf(partition)
-        : partition % (_node.TaskLayouts.ShardsOf(node) ?? _node.Shards.Count);
+        : partition % (_node.TaskLayouts.ShardCountOf(node) ?? _node.Shards.Count);
 
     private static void Add<TKey, TValue>(SortedDictionary<TKey, List<TValue>> lists, TKey key, TValue value)
         where TKey : notnull

@@ -18,17 +18,17 @@ internal sealed class TaskLayouts
     /// <summary>
     /// Returns a node's shard count, or null if it has not reported one. Callers then assume this node's count.
     /// </summary>
-    public int? ShardsOf(ushort node) => Volatile.Read(ref _shards).TryGetValue(node, out int shards) ? shards : null;
+    public int? ShardCountOf(ushort node) => Volatile.Read(ref _shards).TryGetValue(node, out int shards) ? shards : null;
 
-    public void Learn(ushort node, int shards) => ImmutableInterlocked.AddOrUpdate(ref _shards, node, shards, (_, _) => shards);
+    public void RecordShardCount(ushort node, int shards) => ImmutableInterlocked.AddOrUpdate(ref _shards, node, shards, (_, _) => shards);
 
     /// <summary>
     /// Returns the layout for a query's first attempt. The result may be shared, so do not modify it.
     /// </summary>
-    public TaskLayout First(TorcNode node, ConsistencyLevel level, GatherOptions options)
+    public TaskLayout InitialLayout(TorcNode node, ConsistencyLevel level, GatherOptions options)
     {
         (ClusterView view, ImmutableDictionary<ushort, int> shards) = (node.View, Volatile.Read(ref _shards));
-        bool isCacheable = options is { PartitionsMax: int.MaxValue, Spreads: false, Partitions: null };
+        bool isCacheable = options is { PartitionsMax: int.MaxValue, BalancesAcrossReplicas: false, Partitions: null };
         if (isCacheable && Volatile.Read(ref _cached[(int)level]) is { } cached && cached.View == view && cached.Shards == shards)
             return cached.Layout;
         var layout = new TaskLayout(node, view, level, options.Partitions ?? node.AllPartitions, options, null);

@@ -61,12 +61,12 @@ internal sealed record TaskReply(GatherStatus Status)
             GatherStatus.Misdirected when from.ReadUInt16() is > 0 and var shards => new TaskReply(status) { Shards = shards },
             _ => null,
         };
-        return answer is not null && from.Complete ? answer : new TaskReply(GatherStatus.Failed) { Text = TaskCommand.MalformedError };
+        return answer is not null && from.IsFullyRead ? answer : new TaskReply(GatherStatus.Failed) { Text = TaskCommand.MalformedError };
     }
 
     public static void WriteDone(ByteWriter to, ReadOnlySpan<byte> digests, ReadOnlySpan<byte> payload)
     {
-        Span<byte> bytes = to.BulkToFill(1 + sizeof(int) + digests.Length + payload.Length);
+        Span<byte> bytes = to.ReserveBulk(1 + sizeof(int) + digests.Length + payload.Length);
         bytes[0] = (byte)GatherStatus.Done;
         System.Buffers.Binary.BinaryPrimitives.WriteInt32LittleEndian(bytes[1..], digests.Length);
         digests.CopyTo(bytes[(1 + sizeof(int))..]);

@@ -13,24 +13,24 @@ public enum TaskPurpose : byte
     /// Compute the partial result, and also return the hashes by which replicas are compared
     /// (<see cref="TaskDigests"/>).
     /// </summary>
-    ComputeAndMark = 2,
+    ComputeWithDigests = 2,
 
     /// <summary>Return only the hashes for comparison.</summary>
-    Mark = 3,
+    DigestsOnly = 3,
 
     /// <summary>Return only the partitions' Merkle roots.</summary>
-    Roots = 4,
+    MerkleRoots = 4,
 
     /// <summary>List the keys and version digests of the rows that the query reads.</summary>
     List = 5,
 
     /// <summary>Repair this replica by reading the given keys at the request's consistency level.</summary>
-    Mend = 6,
+    Repair = 6,
 
     /// <summary>
     /// Sent to a node to which partitions are moving. It only confirms that it knows of no newer replica sets for them.
     /// </summary>
-    Confirm = 7,
+    ConfirmReplicaSets = 7,
 
     /// <summary>Cancel the running task that has the same ID.</summary>
     Cancel = 8,
@@ -40,7 +40,7 @@ public enum TaskPurpose : byte
 
     /// <summary>
     /// Return the node's hot keys as a <see cref="HotKeyListing"/> instead of a <see cref="TaskReply"/>.
-    /// <see cref="TaskRequest.Subject"/> is the number of keys.
+    /// <see cref="TaskRequest.Argument"/> is the number of keys.
     /// </summary>
     HotKeys = 10,
 
@@ -51,7 +51,7 @@ public enum TaskPurpose : byte
     SurveyRecords = 12,
 
     /// <summary>
-    /// Return the node's latest write conflicts. <see cref="TaskRequest.Subject"/> is the number of conflicts.
+    /// Return the node's latest write conflicts. <see cref="TaskRequest.Argument"/> is the number of conflicts.
     /// </summary>
     Conflicts = 13,
 }
@@ -81,16 +81,16 @@ internal readonly record struct TaskRequest(TaskPurpose Purpose, ushort Node, us
     public ulong KnownEpoch { get; init; }
 
     /// <summary>
-    /// An extra argument whose meaning depends on the purpose and the query (see <see cref="GatherOptions.Subject"/>).
+    /// An extra argument whose meaning depends on the purpose and the query (see <see cref="GatherOptions.Argument"/>).
     /// </summary>
-    public ulong Subject { get; init; }
+    public ulong Argument { get; init; }
 
     /// <summary>The Unix time against which all replicas check expiry.</summary>
     public long WallMs { get; init; }
 
     public int MsLeft { get; init; }
 
-    /// <summary>The keys to repair, for <see cref="TaskPurpose.Mend"/>.</summary>
+    /// <summary>The keys to repair, for <see cref="TaskPurpose.Repair"/>.</summary>
     public ReadOnlyMemory<byte> Keys { get; init; }
 
     public void Write(ByteWriter to)
@@ -100,7 +100,7 @@ internal readonly record struct TaskRequest(TaskPurpose Purpose, ushort Node, us
         to.WriteUInt64(Id);
         to.WriteUInt64(NeededEpoch);
         to.WriteUInt64(KnownEpoch);
-        to.WriteUInt64(Subject);
+        to.WriteUInt64(Argument);
         to.WriteInt64(WallMs);
         to.WriteUInt32((uint)MsLeft);
         WritePartitions(to, Partitions);
@@ -116,7 +116,7 @@ internal readonly record struct TaskRequest(TaskPurpose Purpose, ushort Node, us
             Id = from.ReadUInt64(),
             NeededEpoch = from.ReadUInt64(),
             KnownEpoch = from.ReadUInt64(),
-            Subject = from.ReadUInt64(),
+            Argument = from.ReadUInt64(),
             WallMs = from.ReadInt64(),
             MsLeft = (int)from.ReadUInt32(),
             Partitions = ReadPartitions(ref from),

@@ -17,7 +17,7 @@ namespace Torc.Node.Clients.ScatterGather;
 /// <param name="dispatcher">The shard's task dispatcher.</param>
 /// <param name="request">The request to reply to.</param>
 /// <param name="task">The task that the request carries.</param>
-/// <param name="job">The work to run, or null for <see cref="TaskPurpose.Confirm"/>.</param>
+/// <param name="job">The work to run, or null for <see cref="TaskPurpose.ConfirmReplicaSets"/>.</param>
 internal sealed class TaskRun(Shard shard, TaskDispatcher dispatcher, Request request, TaskRequest task, ShardJob? job)
     : Operation(shard.For.Core), IResumable, IDisposable
 {
@@ -42,7 +42,7 @@ internal sealed class TaskRun(Shard shard, TaskDispatcher dispatcher, Request re
             Answer();
             return;
         }
-        if (task.Purpose is TaskPurpose.Mark or TaskPurpose.Roots)
+        if (task.Purpose is TaskPurpose.DigestsOnly or TaskPurpose.MerkleRoots)
         {
             ReplyWithDigests(job);
             return;
@@ -50,7 +50,7 @@ internal sealed class TaskRun(Shard shard, TaskDispatcher dispatcher, Request re
         _steps = (task.Purpose switch
         {
             TaskPurpose.List => job.List(new KeyListing(_payload)),
-            TaskPurpose.Mend => (_repair = new KeyRepair(job, request.ReadLevel, this)).Run(),
+            TaskPurpose.Repair => (_repair = new KeyRepair(job, request.ReadLevel, this)).Run(),
             _ => job.Compute(_payload),
         }).GetEnumerator();
         Resume(null);
@@ -60,7 +60,7 @@ internal sealed class TaskRun(Shard shard, TaskDispatcher dispatcher, Request re
     {
         if (_isEnded)
             return;
-        job!.Finished = finished;
+        job!.CompletedRead = finished;
         if ((CheckInSync() ?? (_repair is null ? job.Refusal(_refused) : null)) is { } why)
         {
             Refuse(why);
@@ -68,7 +68,7 @@ internal sealed class TaskRun(Shard shard, TaskDispatcher dispatcher, Request re
         }
         bool hasMoreSteps = _steps!.MoveNext() && job.Error is null;
         // Take the roots in the first step, before other writes can run.
-        if (task.Purpose == TaskPurpose.ComputeAndMark && !IsRegistered)
+        if (task.Purpose == TaskPurpose.ComputeWithDigests && !IsRegistered)
             TaskDigests.WriteRoots(
                 _digests, shard, job.Keyspace, hasMoreSteps || !job.HasDigests ? task.Partitions : []);
         if (hasMoreSteps)
@@ -103,7 +103,7 @@ internal sealed class TaskRun(Shard shard, TaskDispatcher dispatcher, Request re
     /// </summary>
     private void ReplyWithDigests(ShardJob openJob)
     {
-        if (task.Purpose == TaskPurpose.Mark && openJob.Refusal(_refused) is null)
+        if (task.Purpose == TaskPurpose.DigestsOnly && openJob.Refusal(_refused) is null)
             openJob.TryDigest();
         TaskDigests.WriteRoots(_digests, shard, openJob.Keyspace, openJob.HasDigests ? [] : task.Partitions);
         if (CheckInSync() is { } why)
@@ -125,7 +125,7 @@ internal sealed class TaskRun(Shard shard, TaskDispatcher dispatcher, Request re
             dispatcher.OnWaiting(task.Id, this);
         }
         if (!wait.IsForPeers)
-            shard.Park(this, wait.Cold);
+            shard.Park(this, wait.DiskRead);
     }
 
     /// <summary>
@@ -158,13 +158,13 @@ internal sealed class TaskRun(Shard shard, TaskDispatcher dispatcher, Request re
 
     private void Answer()
     {
-        if (task.Purpose is TaskPurpose.ComputeAndMark or TaskPurpose.Mark or TaskPurpose.Roots)
+        if (task.Purpose is TaskPurpose.ComputeWithDigests or TaskPurpose.DigestsOnly or TaskPurpose.MerkleRoots)
             TaskDigests.WriteDigests(_digests, job!.HasDigests ? job : null);
         string? error = job?.Error
             ?? (_payload.Length + _digests.Length > PeerFrame.PayloadBytesMax - PeerFrame.LengthTarget
                 ? $"ERR one shard's part of the result exceeds {PeerFrame.PayloadBytesMax >> 20} MB; narrow the query"
                 : null);
-        shard.Outbox.Observe(shard.Store.AppendedOffset);
+        shard.Outbox.RequireDurable(shard.Store.AppendedOffset);
         if (error is not null)
             TaskReply.WriteFailed(shard.Replies.Begin(request), error);
         else
@@ -184,7 +184,7 @@ internal sealed class TaskRun(Shard shard, TaskDispatcher dispatcher, Request re
         _isEnded = true;
         if (IsRegistered)
             dispatcher.OnEnded(task.Id);
-        Leave();
+        Unregister();
         Dispose();
         shard.Replies.End(request);
     }

@@ -44,7 +44,7 @@ internal sealed class BackgroundSessions(Shard shard) : IBackgroundCommands
     {
         Request request = NewRequest(shard.View.Map!.StorageIds.DatabaseOf(write.Keyspace), write.WriteLevel, write.Protocol);
         request.Arguments.CopyFrom(write.Arguments);
-        request.RequestId = write.RequestId.Node == RequestId.ByClient ? write.RequestId : RequestId.None;
+        request.RequestId = write.RequestId.Node == RequestId.ClientSuppliedNode ? write.RequestId : RequestId.None;
         request.NeedsTransaction = true;
         _starting.Enqueue((request, onReply));
     }
@@ -146,7 +146,7 @@ internal sealed class BackgroundSessions(Shard shard) : IBackgroundCommands
         ulong number = (++_lastReply << 16) | Index;
         owner._replies[number] =
             (reply.Request, shard.Outbox.ReplyBytes.Written.Slice(reply.Start, reply.Length).ToArray());
-        PeerBuffer to = isGated ? shard.Outbox.Gated(shard.View.Self) : shard.Outbox.Immediate(shard.View.Self);
+        PeerBuffer to = isGated ? shard.Outbox.WhenDurable(shard.View.Self) : shard.Outbox.Immediate(shard.View.Self);
         to.Begin(PeerMessageKind.BackgroundReply, owner.Index).WriteUInt64(number);
         to.End();
         return true;

@@ -51,9 +51,9 @@ public sealed class BrokerCalls(Session session)
     /// While a large reply is being streamed in slices, the buffer that holds its end. Messages are appended there, so
     /// that they do not interrupt the reply.
     /// </summary>
-    internal ByteWriter? AfterReply { get; set; }
+    internal ByteWriter? DeferredPushBuffer { get; set; }
 
-    private ByteWriter Output => AfterReply ?? session.Output;
+    private ByteWriter Output => DeferredPushBuffer ?? session.Output;
 
     /// <summary>Whether the host has anything to collect from <see cref="Take"/> or <see cref="KeyEvents"/>.</summary>
     public bool HasDispatched => _dispatched.Count > 0 || _departed is not null || KeyEvents is { Length: > 0 };
@@ -98,15 +98,15 @@ public sealed class BrokerCalls(Session session)
     private ByteWriter PushOutput()
     {
         if (_lastWrite.Commands != session.CommandsReceived)
-            _lastWrite = (session.CommandsReceived, session.FindLastWriteTicket());
-        return _heldPushes is null && _lastWrite.Ticket < session.AwaitedTicket
+            _lastWrite = (session.CommandsReceived, session.FindLastWriteNumber());
+        return _heldPushes is null && _lastWrite.Ticket < session.OldestPendingCommandNumber
             ? Output
             : (_heldPushes ??= new HeldPushes()).After(_lastWrite.Ticket);
     }
 
     internal void OnRepliesWritten()
     {
-        if (_heldPushes?.Release(session.AwaitedTicket, Output) == true)
+        if (_heldPushes?.Release(session.OldestPendingCommandNumber, Output) == true)
             _heldPushes = null;
     }
 
@@ -122,7 +122,7 @@ public sealed class BrokerCalls(Session session)
     /// </summary>
     private void PushInvalidation(in Delivery delivery, ReadOnlySpan<byte> keys)
     {
-        if (delivery.To is not null || Subscriber is not { All: > 0 })
+        if (delivery.To is not null || Subscriber is not { SubscriptionCount: > 0 })
             return;
         Output.ArrayHeader(3);
         Output.Bulk("message"u8);
@@ -142,16 +142,16 @@ public sealed class BrokerCalls(Session session)
     internal ByteWriter EventWriter() => KeyEvents ??= new ByteWriter();
 
     /// <summary>The client's tracked reads, or null until it runs a command with CLIENT TRACKING enabled.</summary>
-    internal TrackedReads? Reads => _reads;
+    internal TrackedReads? ReadTracker => _reads;
 
     /// <summary>Applies a CLIENT CACHING command that has been validated against the tracking mode.</summary>
     internal void OnClientCaching(Request request, Tracking tracking)
     {
         _reads ??= new TrackedReads(session);
-        if (request.Ticket == 0) // between MULTI and EXEC
+        if (request.CommandSequence == 0) // between MULTI and EXEC
             _reads.OnCachingInTransaction(tracking);
         else
-            _reads.IsCachingGiven = true;
+            _reads.HasClientCaching = true;
     }
 
     /// <summary>Called when a command starts, to track its reads.</summary>
@@ -210,5 +210,5 @@ public sealed class BrokerCalls(Session session)
     }
 
     /// <summary>Records a reply from the broker. Returns true if no more broker requests are in flight.</summary>
-    internal bool Answered() => --_inFlight == 0;
+    internal bool CountReplyAndCheckIdle() => --_inFlight == 0;
 }

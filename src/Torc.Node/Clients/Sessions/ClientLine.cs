@@ -41,5 +41,5 @@ internal static class ClientLine
         return flags.Length == 0 ? "N" : flags;
     }
 
-    private static string FlagsOf(Tracking? tracking) => tracking is null ? "" : "t" + (tracking.IsBroken ? "R" : "") + (tracking.IsBroadcast ? "B" : "");
+    private static string FlagsOf(Tracking? tracking) => tracking is null ? "" : "t" + (tracking.IsRedirectBroken ? "R" : "") + (tracking.IsBroadcast ? "B" : "");
 }

@@ -43,7 +43,7 @@ internal static class CommandGate
         }
         if (!session.Login.IsUnrestricted && !session.Login.TryAdmit(request, isFromScript, reply))
             return false;
-        if (session.Broker is { Subscriber.All: > 0 } && session.Protocol == RespProtocol.Resp2 && !spec.Has(CommandFlags.WhileSubscribed))
+        if (session.Broker is { Subscriber.SubscriptionCount: > 0 } && session.Protocol == RespProtocol.Resp2 && !spec.Has(CommandFlags.WhileSubscribed))
         {
             reply.Error($"ERR Can't execute '{spec.Name}': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context");
             return false;
@@ -57,7 +57,7 @@ internal static class CommandGate
         if (request.Kind == CommandKind.Write && !request.RequestId.IsNone)
             // The command was unwrapped from TORC.REQUEST earlier, and is being admitted again after a wait.
             request.Kind = CommandKind.ReadModifyWrite;
-        if (session.View.Refusal is { } refusal && !spec.Has(CommandFlags.Loading)
+        if (session.View.NotMemberError is { } refusal && !spec.Has(CommandFlags.Loading)
             && (request.Kind != CommandKind.Session || session.View.Membership == MembershipState.Forming))
         {
             reply.Error(refusal);
@@ -73,7 +73,7 @@ internal static class CommandGate
         ClusterMap? map = session.View.Map;
         // WATCH and EXEC may arrive while a node starts, but need the cluster map to locate keys.
         if (map is null)
-            return request.Spec.Level == 0 || request.Kind != CommandKind.Plan || Refuse(session, reply);
+            return request.Spec.MinClusterLevel == 0 || request.Kind != CommandKind.Plan || Refuse(session, reply);
         if (!map.Feeds.IsEmpty && FeedStreamGuard.RefusalOf(session, request) is { } refusal)
         {
             reply.Error(refusal);
@@ -87,11 +87,11 @@ internal static class CommandGate
         request.Order = MayBeOrdered(request, settings, map)
             ? session.PipelineOrder ?? settings.PipelineOrder
             : PipelineOrder.Key;
-        if (request.Spec.Level > 0 && !TryAdmitAtClusterLevel(request, map, reply))
+        if (request.Spec.MinClusterLevel > 0 && !TryAdmitAtClusterLevel(request, map, reply))
             return false;
         return IsWellFormed(session, request, reply)
-            && (request.Arguments.HeldBytes < session.Node.ShortCommandBytes
-            || LongSet.TryAdmit(session, request, reply));
+            && (request.Arguments.BytesWithOverhead < session.Node.SingleRecordCommandBytes
+            || ChunkedSetPlan.TryAdmit(session, request, reply));
     }
 
     /// <summary>
@@ -103,7 +103,7 @@ internal static class CommandGate
     {
         ConsistencyLevel level = request.Spec.Has(CommandFlags.ReadOnly) ? request.ReadLevel : request.WriteLevel;
         return map.Level >= ClusterLevel.AtomicCommits
-            && (level == Levels.AtLeastQuorumOfAll(level) || settings.Policy == KeyspacePolicy.Linearizable
+            && (level == Levels.AtLeastGlobalQuorum(level) || settings.Policy == KeyspacePolicy.Linearizable
                 || (settings.Policy == KeyspacePolicy.ActiveActive && level == ConsistencyLevel.LocalQuorum));
     }
 
@@ -119,7 +119,7 @@ internal static class CommandGate
 
     private static bool Refuse(Session session, ByteWriter reply)
     {
-        reply.Error(session.View.Refusal!);
+        reply.Error(session.View.NotMemberError!);
         return false;
     }
 
@@ -130,17 +130,17 @@ internal static class CommandGate
     /// </summary>
     private static bool TryAdmitAtClusterLevel(Request request, ClusterMap map, ByteWriter reply)
     {
-        if (map.Level < request.Spec.Level)
+        if (map.Level < request.Spec.MinClusterLevel)
         {
             reply.Error(
-                $"ERR '{request.Spec.Name}' requires cluster level {request.Spec.Level}, "
+                $"ERR '{request.Spec.Name}' requires cluster level {request.Spec.MinClusterLevel}, "
                 + $"but the cluster is at level {map.Level}; upgrade all nodes or raise cluster-level-max");
             return false;
         }
         bool staysLocal = Levels.IsLocal(request.WriteLevel)
             && map.Keyspaces[request.Keyspace].Policy == KeyspacePolicy.ActiveActive
             && ActiveActiveRules.MayWriteLocally(request.Spec);
-        request.WriteLevel = staysLocal ? ConsistencyLevel.LocalQuorum : Levels.AtLeastQuorumOfAll(request.WriteLevel);
+        request.WriteLevel = staysLocal ? ConsistencyLevel.LocalQuorum : Levels.AtLeastGlobalQuorum(request.WriteLevel);
         return true;
     }
 

@@ -16,15 +16,15 @@ internal sealed class CommandLookup(CommandTable table)
     /// The restricted command set of the connection's port, or null if every command is available. Set it before the
     /// first lookup.
     /// </summary>
-    internal IPortCommands? Port { get; set; }
+    internal IPortCommands? PortCommands { get; set; }
 
     internal CommandSpec? Find(ReadOnlySpan<byte> name)
     {
         if (_last is not null && name.SequenceEqual(_name.AsSpan(0, _length)))
             return _last;
         CommandSpec? spec = table.Find(name);
-        if (Port is not null && spec is not null)
-            spec = Port.Resolve(spec);
+        if (PortCommands is not null && spec is not null)
+            spec = PortCommands.Resolve(spec);
         if (spec is not null && name.Length <= NameBytesMax)
         {
             _last = spec;

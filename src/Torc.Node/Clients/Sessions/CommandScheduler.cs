@@ -29,7 +29,7 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
 
     private readonly UniformCalls _calls = new();
     private Request? _waiting;
-    private Request? _held; // parsed, but not admitted until the pipeline has run
+    private Request? _deferred; // parsed, but not admitted until the pipeline has run
     private bool _isPipelineRunning;
     private PlanContext? _exclusive; // the running plan that excludes other commands
     private Request? _paused;
@@ -51,7 +51,7 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
     /// </summary>
     public Queue<PlanContext> Pipeline { get; } = new();
 
-    public UnknownOutcome Unknown { get; } = new();
+    public TimedOutWriteGuard TimedOutWrites { get; } = new();
 
     /// <summary>Whether a command is waiting for all earlier commands to finish.</summary>
     public bool IsWaiting => _waiting is not null;
@@ -60,19 +60,19 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
     public bool IsPaused => Volatile.Read(ref _paused) is not null;
 
     /// <summary>Like <see cref="IsPaused"/>, for a command such as BLPOP.</summary>
-    public bool HasPausedBlockingCommand => Volatile.Read(ref _paused) is { Spec.Blocking.IsOptional: false };
+    public bool HasPausedBlockingCommand => Volatile.Read(ref _paused) is { Spec.Blocking.BlocksOnlyWithOption: false };
 
     /// <summary>The running plan of a blocking command, or null. Any thread may check it for null.</summary>
     public BlockingPlan? Blocking => Volatile.Read(ref _exclusive)?.Plan as BlockingPlan;
 
     /// <summary>Whether a blocking command is waiting for data, and all earlier replies have been written.</summary>
-    public bool IsBlockedAtHead => Blocking is { IsWaiting: true } && session.IsNext(_exclusive!.Call);
+    public bool IsBlockedAtHead => Blocking is { IsWaiting: true } && session.IsNextToReply(_exclusive!.Call);
 
     /// <summary>Like <see cref="Blocking"/>, for any plan whose wait can be ended.</summary>
     public IUnblockable? Unblockable => Volatile.Read(ref _exclusive)?.Plan as IUnblockable;
 
-    /// <summary>See <see cref="CommandPlan.EndsWithClient"/>.</summary>
-    public bool EndsWithClient => Volatile.Read(ref _exclusive)?.Plan.EndsWithClient ?? false;
+    /// <summary>See <see cref="CommandPlan.CancelsOnDisconnect"/>.</summary>
+    public bool CancelsOnDisconnect => Volatile.Read(ref _exclusive)?.Plan.CancelsOnDisconnect ?? false;
 
     /// <summary>Counts a newly accepted command.</summary>
     public void OnAccepted() => _unfinished++;
@@ -83,7 +83,7 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
     /// <summary>
     /// Marks a command as having run, even if its reply has not been sent, so that the next command may start.
     /// </summary>
-    public void WasRun(Request request)
+    public void MarkAsRun(Request request)
     {
         if (!request.WasRun)
             _unfinished--;
@@ -134,7 +134,7 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
             return;
         }
         EnqueueWaitingCalls();
-        if (Pipeline.Count == 0 && request.Spec.Blocking is { IsOptional: false } && MayGather)
+        if (Pipeline.Count == 0 && request.Spec.Blocking is { BlocksOnlyWithOption: false } && MayGather)
             _gatheredBlocking = request.Spec;
         if (Pipeline.Count > 0 || MayPipeline(request.Spec, request))
             Enqueue(request);
@@ -145,7 +145,7 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
     /// <summary>Runs a command that <see cref="KeyOrder"/> can order with other commands on its keys.</summary>
     public void RunOnKey(Request request)
     {
-        if (CapturedCommandPlan.IsFor(request, session.View.Map!))
+        if (CapturedCommandPlan.IsNeededFor(request, session.View.Map!))
         {
             request.Plan = new PlanContext(session, request, new CapturedCommandPlan());
             EnqueueWaitingCalls();
@@ -217,7 +217,7 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
         _calls.HaveStarted = true;
         foreach (Request request in _calls.Waiting)
         {
-            if (!session.TryRefuseBehindUnknown(request))
+            if (!session.TryRefuseAfterTimedOutWrite(request))
                 StartCall(request);
         }
         _calls.Waiting.Clear();
@@ -246,22 +246,22 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
         && next.AcceptsArgumentCount(_peek.Arguments.Count) && session.Login.MayRun(next, _peek.Arguments);
 
     /// <summary>Keeps a command that cannot join the pipeline until the pipeline has run.</summary>
-    public bool TryHold(Request request)
+    public bool TryDefer(Request request)
     {
         if (Pipeline.Count == 0)
             return false;
         CommandSpec? spec = session.FindCommand(request.Arguments[0]);
         if (MayPipeline(spec, request) || (_gatheredBlocking is null && IsOnOneKey(KindOf(spec, request))))
             return false;
-        _held = request;
+        _deferred = request;
         return true;
     }
 
     /// <summary>
-    /// Like <see cref="TryHold"/>, once the command's kind and pipeline order are known. If the command differs from
+    /// Like <see cref="TryDefer"/>, once the command's kind and pipeline order are known. If the command differs from
     /// the waiting calls, those are first started or moved into the pipeline.
     /// </summary>
-    public bool TryHoldAdmitted(Request request)
+    public bool TryDeferAdmitted(Request request)
     {
         int waiting = _calls.Waiting.Count;
         if (waiting == 0 && Pipeline.Count == 0)
@@ -270,7 +270,7 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
         if (waiting > 0 && _calls.AreContinuedBy(request) && request.Spec.Blocking is null && !mayDelay)
             return false;
         bool joins = IsOnOneKey(request.Kind)
-            ? (request.Order != PipelineOrder.Key || CapturedCommandPlan.IsFor(request, session.View.Map!)) && !mayDelay
+            ? (request.Order != PipelineOrder.Key || CapturedCommandPlan.IsNeededFor(request, session.View.Map!)) && !mayDelay
             : request.Kind == CommandKind.Plan && MayPipeline(request.Spec, request);
         // With two unfinished commands, the waiting call and this request, the call is alone and can start directly.
         if (waiting == 1 && _unfinished == 2 && !joins)
@@ -279,7 +279,7 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
             EnqueueWaitingCalls();
         if (joins || Pipeline.Count == 0)
             return false;
-        _held = request;
+        _deferred = request;
         return true;
     }
 
@@ -299,18 +299,18 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
         if (_calls.Waiting.Count > 0)
             return AdvanceWaitingCalls();
         _gatheredBlocking = null;
-        _isPipelineRunning = Pipeline.Count > 0 || _held is not null;
+        _isPipelineRunning = Pipeline.Count > 0 || _deferred is not null;
         if (!_isPipelineRunning || _exclusive is not null || _paused is not null)
             return false;
         if (Pipeline.Count == 0)
         {
-            Request held = _held!;
-            _held = null;
+            Request held = _deferred!;
+            _deferred = null;
             session.Login.Refresh();
             session.TryAdmit(held);
             return true;
         }
-        if (_unfinished > Pipeline.Count + (_held is null ? 0 : 1))
+        if (_unfinished > Pipeline.Count + (_deferred is null ? 0 : 1))
             return false;
         return TryStartGathered();
     }
@@ -329,7 +329,7 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
             return false;
         }
         Pipeline.Dequeue();
-        if (!next.HasRun && session.TryRefuseBehindUnknown(next.Call))
+        if (!next.HasRun && session.TryRefuseAfterTimedOutWrite(next.Call))
             return true;
         session.Login.Refresh();
         if (!next.HasRun && session.Login.Reauthorize(next.Call, isAtExec: false) is { } error)
@@ -341,7 +341,7 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
         }
         if (next.Plan is BlockingPlan)
             BeginGatheredBlocking(next);
-        next.RefreshMapping();
+        next.RefreshDatabaseMapping();
         StartOrWait(next.Call, mayStart: true);
         return true;
     }
@@ -370,13 +370,13 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
                     || CapturedCommandPlan.CoversPlan(spec, request, session.View.Map)) && MayGather);
 
     private bool MayGather =>
-        session.Broker.Reads is null && !session.Node.Pause.MayDelay && !session.Node.Broker.Monitors.IsActive;
+        session.Broker.ReadTracker is null && !session.Node.Pause.MayDelay && !session.Node.Broker.Monitors.IsActive;
 
     public void RunAtBroker(Request request) => StartOrWait(request, mayStart: session.Broker.MayDispatch(commands.Count));
 
     public void OnBrokerAnswered()
     {
-        if (session.Broker.Answered() && _waiting is null && _exclusive is null && _paused is null)
+        if (session.Broker.CountReplyAndCheckIdle() && _waiting is null && _exclusive is null && _paused is null)
             IsStalled = false;
     }
 
@@ -388,7 +388,7 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
         Request request = _waiting!;
         if (!IsFirst(request))
             return;
-        if (session.TryRefuseBehindUnknown(request))
+        if (session.TryRefuseAfterTimedOutWrite(request))
         {
             _waiting = null;
             IsStalled = false;
@@ -420,7 +420,7 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
     {
         _exclusive?.Plan.OnClosed(_exclusive);
         _exclusive = null;
-        _waiting = _held = null;
+        _waiting = _deferred = null;
         _gatheredBlocking = null;
         _calls.Waiting.Clear();
         Pipeline.Clear();
@@ -429,17 +429,17 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
 
     /// <summary>
     /// Handles the reply to a command, or to a request of its plan. A chunk manifest in place of a reply stands for a
-    /// large string, whose chunks <see cref="LongGet"/> then fetches.
+    /// large string, whose chunks <see cref="ChunkedGetPlan"/> then fetches.
     /// </summary>
     public void Deliver(Request request, ReadOnlySpan<byte> reply)
     {
-        if (request.Call is { } call)
+        if (request.ClientCommand is { } call)
         {
-            Deliver(request, call, ChunkManifest.IsManifest(reply) ? LongGet.TooLongError : reply);
+            Deliver(request, call, ChunkManifest.IsManifest(reply) ? ChunkedGetPlan.TooLongError : reply);
         }
         else if (ChunkManifest.IsManifest(reply))
         {
-            var plan = request.Plan = new PlanContext(session, request, new LongGet(reply));
+            var plan = request.Plan = new PlanContext(session, request, new ChunkedGetPlan(reply));
             plan.Plan.Start(plan);
             FinishIfDone(plan);
         }
@@ -455,18 +455,18 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
     /// </summary>
     private void Deliver(Request request, Request call, ReadOnlySpan<byte> reply)
     {
-        if (call.Session == session && call.Ticket == request.Ticket && !call.IsAnswered)
+        if (call.Session == session && call.CommandSequence == request.CommandSequence && !call.IsAnswered)
         {
             PlanContext plan = call.Plan!;
-            plan.Answered();
-            if (request.Part == plan.LogPart)
-                plan.LogPart = -1;
+            plan.OnRequestAnswered();
+            if (request.Part == plan.LogWaitPart)
+                plan.LogWaitPart = -1;
             if (!plan.Finished)
             {
                 plan.Plan.OnReply(plan, request.Part, reply);
                 FinishIfDone(plan);
             }
-            else if (plan.LogPart < 0)
+            else if (plan.LogWaitPart < 0)
             {
                 session.Finish(call, plan.Reply.Written);
             }
@@ -521,9 +521,9 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
         // MultiKeyPlan and BlockingPlan publish their notifications when they commit.
         if (plan.Plan is not (MultiKeyPlan or BlockingPlan))
             PlanEvents.Publish(plan);
-        if (plan.LogPart < 0)
+        if (plan.LogWaitPart < 0)
             session.Finish(plan.Call, plan.Reply.Written);
         else
-            WasRun(plan.Call);
+            MarkAsRun(plan.Call);
     }
 }

@@ -24,5 +24,5 @@ internal struct KeyFilter
     }
 
     /// <summary>Makes the filter report that any key may have been added.</summary>
-    public void AddAll() => ((Span<ulong>)this).Fill(ulong.MaxValue);
+    public void Saturate() => ((Span<ulong>)this).Fill(ulong.MaxValue);
 }

@@ -37,7 +37,7 @@ internal sealed class KeyOrder
     private const int HotKeyRequestsMin = 32;
 
     /// <summary>Counts the in-flight and delayed requests for one key.</summary>
-    private struct KeyUse
+    private struct KeyRequestCounts
     {
         public int Outstanding;
         public int Delayed;
@@ -70,13 +70,13 @@ internal sealed class KeyOrder
     }
 
     // Indexed by the hash of the key and its database.
-    private readonly Dictionary<ulong, KeyUse> _uses = [];
+    private readonly Dictionary<ulong, KeyRequestCounts> _countsByKey = [];
     private readonly List<Request> _delayed = [];
     private readonly Queue<Request> _commands;
     private readonly Func<Request, int> _coordinatorOf;
     private readonly Func<bool> _mayHaveOtherReplicas;
     private readonly Func<Request, bool> _hasLane;
-    private KeyUse _all; // counts all in-flight requests as if they had the same key
+    private KeyRequestCounts _all; // counts all in-flight requests as if they had the same key
     private Request? _lastPart; // tail of the linked list of in-flight requests that plans issued
     private KeyFilter _keys; // the keys used since the last time that nothing was in flight
     private bool _isMixed; // the in-flight requests could overtake each other if they had the same key
@@ -112,16 +112,16 @@ internal sealed class KeyOrder
             return true;
         }
         StartTrackingKeys();
-        ref KeyUse use = ref UseOf(request);
-        request.IsDelayed = use.Delayed > 0 || MustWait(use, request, coordinator);
-        if (request.IsDelayed && (use.Delayed > 0 || !TryGoAhead(request)))
+        ref KeyRequestCounts counts = ref CountsOf(request);
+        request.FollowsRequestOnKey = counts.Delayed > 0 || MustWait(counts, request, coordinator);
+        if (request.FollowsRequestOnKey && (counts.Delayed > 0 || !TryLetShardOrder(request)))
         {
-            use.Delayed++;
+            counts.Delayed++;
             _delayed.Add(request);
             return false;
         }
         Enter(request, coordinator);
-        use.Take(request);
+        counts.Take(request);
         return true;
     }
 
@@ -133,7 +133,7 @@ internal sealed class KeyOrder
     {
         if (_all.Outstanding == 0)
         {
-            _keys.AddAll();
+            _keys.Saturate();
             _isMixed = false;
             _isStandalone = true;
         }
@@ -153,9 +153,9 @@ internal sealed class KeyOrder
         if (!_tracksKeys)
             return;
         ulong key = answered.GateKey;
-        ref KeyUse use = ref CollectionsMarshal.GetValueRefOrNullRef(_uses, key);
-        use.Leave(answered);
-        for (int i = 0; use.Delayed > 0 && i < _delayed.Count;)
+        ref KeyRequestCounts counts = ref CollectionsMarshal.GetValueRefOrNullRef(_countsByKey, key);
+        counts.Leave(answered);
+        for (int i = 0; counts.Delayed > 0 && i < _delayed.Count;)
         {
             Request request = _delayed[i];
             if (request.GateKey != key)
@@ -164,23 +164,23 @@ internal sealed class KeyOrder
                 continue;
             }
             int coordinator = _coordinatorOf(request);
-            if (MustWait(use, request, coordinator) && !TryGoAhead(request))
+            if (MustWait(counts, request, coordinator) && !TryLetShardOrder(request))
                 break;
             _delayed.RemoveAt(i);
-            request.IsCrowded = --use.Delayed >= HotKeyRequestsMin && !request.IsAhead;
+            request.HasBacklogOnKey = --counts.Delayed >= HotKeyRequestsMin && !request.NeedsOrderingByShard;
             Enter(request, coordinator);
-            use.Take(request);
+            counts.Take(request);
             ready.Add(request);
         }
-        if (use.Outstanding == 0 && use.Delayed == 0)
-            _uses.Remove(key);
-        _tracksKeys = _uses.Count > 0;
+        if (counts.Outstanding == 0 && counts.Delayed == 0)
+            _countsByKey.Remove(key);
+        _tracksKeys = _countsByKey.Count > 0;
     }
 
-    private bool MustWait(in KeyUse use, Request request, int coordinator) =>
-        use.Outstanding > 0 && (use.Coordinator != coordinator || (use.IsBehindAnother(request.Kind) && _mayHaveOtherReplicas()));
+    private bool MustWait(in KeyRequestCounts counts, Request request, int coordinator) =>
+        counts.Outstanding > 0 && (counts.Coordinator != coordinator || (counts.IsBehindAnother(request.Kind) && _mayHaveOtherReplicas()));
 
-    private bool TryGoAhead(Request request) => request.IsAhead = request.Call is null && _hasLane(request);
+    private bool TryLetShardOrder(Request request) => request.NeedsOrderingByShard = request.ClientCommand is null && _hasLane(request);
 
     private void StartTrackingKeys()
     {
@@ -190,20 +190,20 @@ internal sealed class KeyOrder
         foreach (Request request in _commands)
         {
             if (request.IsInFlight)
-                UseOf(request).Take(request);
+                CountsOf(request).Take(request);
         }
         for (Request? part = _lastPart; part is not null; part = part.PreviousPart)
-            UseOf(part).Take(part);
+            CountsOf(part).Take(part);
     }
 
-    private ref KeyUse UseOf(Request request) => ref CollectionsMarshal.GetValueRefOrAddDefault(_uses, request.GateKey, out _);
+    private ref KeyRequestCounts CountsOf(Request request) => ref CollectionsMarshal.GetValueRefOrAddDefault(_countsByKey, request.GateKey, out _);
 
     private void Enter(Request request, int coordinator)
     {
         request.Coordinator = coordinator;
         request.IsInFlight = true;
         _all.Take(request);
-        if (request.Call is not null)
+        if (request.ClientCommand is not null)
             Link(request);
     }
 
@@ -211,7 +211,7 @@ internal sealed class KeyOrder
     {
         request.IsInFlight = false;
         _all.Leave(request);
-        if (request.Call is not null)
+        if (request.ClientCommand is not null)
             Unlink(request);
     }
 

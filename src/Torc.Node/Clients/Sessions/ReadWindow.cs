@@ -25,14 +25,14 @@ internal struct ReadWindow()
     public int? RecentBytes { get; private set; }
 
     /// <summary>Whether the window also limits the reads that run as transactions.</summary>
-    public bool IsCautious { get; private set; }
+    public bool LimitsAllReads { get; private set; }
 
     /// <summary>
-    /// Sets <see cref="IsCautious"/>, and allows only one read until its reply shows how large replies are.
+    /// Sets <see cref="LimitsAllReads"/>, and allows only one read until its reply shows how large replies are.
     /// </summary>
-    public void BeCautious()
+    public void LimitAllReads()
     {
-        IsCautious = true;
+        LimitsAllReads = true;
         _isProbing = true;
         Reads = 1;
     }

@@ -51,7 +51,7 @@ internal sealed class ReplyBuffer : IDisposable
         Bytes -= length;
         output.Write(_shared!.Written.Slice(start, length));
         if (--_sharedCount == 0)
-            _shared.ClearAndKeep(RetainedBytesMax);
+            _shared.ClearAndTrim(RetainedBytesMax);
     }
 
     public void Dispose() => _shared?.Dispose();

@@ -49,7 +49,7 @@ internal static class RequestCommand
             return false;
         }
         // Setting the low bit keeps the number from being 0.
-        request.RequestId = new RequestId(RequestId.ByClient, NumberOf(request) | 1);
+        request.RequestId = new RequestId(RequestId.ClientSuppliedNode, NumberOf(request) | 1);
         request.Arguments.RemoveFirst(WrapperArguments);
         return true;
     }
@@ -59,7 +59,7 @@ internal static class RequestCommand
     /// another user's ID and receive that user's stored reply.
     /// </summary>
     private static ulong NumberOf(Request request) =>
-        BinaryPrimitives.ReadUInt64LittleEndian(SHA256.HashData([.. Names.Bytes(request.Session!.Login.UserName), 0, .. request.Arguments[1]]));
+        BinaryPrimitives.ReadUInt64LittleEndian(SHA256.HashData([.. AclStrings.Bytes(request.Session!.Login.UserName), 0, .. request.Arguments[1]]));
 
     /// <summary>
     /// Checks that the inner command can carry a request ID, and otherwise writes the error. A plain write becomes a
@@ -73,7 +73,7 @@ internal static class RequestCommand
             : map.Level < ClusterLevel.AtomicUpdates
                 ? $"ERR TORC.REQUEST requires cluster level {ClusterLevel.AtomicUpdates}, but the cluster is at level "
                     + $"{map.Level}; upgrade all nodes or raise cluster-level-max"
-            : request.IsLocal && map.Keyspaces[request.Keyspace].Policy != KeyspacePolicy.ActiveActive
+            : request.HasLocalLevel && map.Keyspaces[request.Keyspace].Policy != KeyspacePolicy.ActiveActive
                 ? "ERR TORC.REQUEST requires a write level that spans all data centers; set one with TORC.CONSISTENCY"
             : null;
         if (problem is not null)

@@ -47,9 +47,9 @@ public sealed class Session
     private ReadWindow _window = new();
     private PipelineWindow _pipeline;
     private readonly CommandScheduler _scheduler;
-    private long _tickets; // commands are numbered from 1 on each connection
+    private long _lastCommandNumber; // commands are numbered from 1 on each connection
     private int _readsInFlight; // may overcount after a started read is refused; reset when the session is idle
-    private ulong _holdIds;
+    private ulong _uniqueIdCount;
     private readonly CommandLookup _lookup;
     private Instant _now;
 
@@ -83,10 +83,10 @@ public sealed class Session
     public bool IsClusterClient { get; }
 
     /// <summary>Whether the node has reported to the client that there are several databases.</summary>
-    internal bool KnowsDatabases { get; set; }
+    internal bool KnowsOfMultipleDatabases { get; set; }
 
     /// <summary>The partitions, in order, that database-wide commands cover.</summary>
-    internal IReadOnlyList<ushort> Partitions => !IsClusterClient ? _node.AllPartitions : _node.Topology.At(_now)?.OwnPartitions ?? [];
+    internal IReadOnlyList<ushort> Partitions => !IsClusterClient ? _node.AllPartitions : _node.Topology.GetCurrent(_now)?.OwnPartitions ?? [];
 
     public ClusterView View => _node.View;
 
@@ -166,20 +166,20 @@ public sealed class Session
     public long ScriptCommandsRun { get; internal set; }
 
     /// <summary>The bytes of a partly received command, and the free space in its buffer. Thread-safe.</summary>
-    public (long Held, long Free) Input => _next?.Arguments is { } arguments
-        ? (arguments.ArgumentBytes, Math.Max(arguments.CapacityBytes - arguments.HeldBytes, 0))
+    public (long Held, long Free) PartialCommand => _next?.Arguments is { } arguments
+        ? (arguments.ArgumentBytes, Math.Max(arguments.CapacityBytes - arguments.BytesWithOverhead, 0))
         : (0, 0);
 
     /// <summary>The bytes that a partly received command has announced and not sent yet.</summary>
     public int InputBytesToCome => _reader.BytesToCome;
 
     /// <summary>The number of commands received completely. They leave <see cref="Outstanding"/> in order.</summary>
-    public long CommandsAccepted => _tickets;
+    public long CommandsAccepted => _lastCommandNumber;
 
     /// <summary>The read-only commands that have started and have no reply yet, by whatever route they run.</summary>
     public int ReadsInFlight => Math.Min(_readsInFlight, _queue.Count);
 
-    private int ReadsInWindow => _window.IsCautious ? Math.Max(_keyOrder.Reads, ReadsInFlight) : _keyOrder.Reads;
+    private int ReadsInWindow => _window.LimitsAllReads ? Math.Max(_keyOrder.Reads, ReadsInFlight) : _keyOrder.Reads;
 
     /// <summary>The decaying maximum size of recent read replies, or null before the first.</summary>
     public int? ReadReplyBytes => _window.RecentBytes;
@@ -202,7 +202,7 @@ public sealed class Session
     /// <summary>
     /// Whether an exclusive command is in flight. <see cref="Receive"/> accepts no input until it is answered.
     /// </summary>
-    public bool IsStalled => _scheduler.IsStalled;
+    public bool HasExclusiveCommand => _scheduler.IsStalled;
 
     /// <summary>
     /// Whether <see cref="Receive"/> would accept a command. When this becomes true again, the host offers the
@@ -219,7 +219,7 @@ public sealed class Session
         && ReadsInWindow <= _window.Reads / 2;
 
     /// <summary>Whether the commands in flight fill the session's share of the <see cref="PipelineBudget"/>.</summary>
-    public bool IsShareUsedUp => _pipeline.IsReduced && _queue.Count >= _pipeline.Commands;
+    public bool IsPipelineShareUsedUp => _pipeline.IsReduced && _queue.Count >= _pipeline.Commands;
 
     /// <summary>Whether an oversized command is arriving. It is rejected when its end has been read.</summary>
     public bool IsSkippingOversizedCommand => _reader.Refusal is not null;
@@ -243,7 +243,7 @@ public sealed class Session
     /// Makes the connection's first read run alone, and limits the reads of ordered pipelines too, because a pipeline
     /// of large reads could otherwise take hundreds of megabytes. Call it before any input.
     /// </summary>
-    public void ReadCautiously() => _window.BeCautious();
+    public void LimitPipelinedReads() => _window.LimitAllReads();
 
     /// <summary>
     /// Returns the microseconds for which the connection takes no input because its user is far over a rate limit, and
@@ -273,8 +273,8 @@ public sealed class Session
                 break;
         }
         input = input.Slice(taken);
-        _scheduler.Unknown.UnparsedBytes = input.Length;
-        if (!input.IsEmpty && IsShareUsedUp)
+        _scheduler.TimedOutWrites.UnparsedBytes = input.Length;
+        if (!input.IsEmpty && IsPipelineShareUsedUp)
             _node.Pipelines.CountWait();
         FlushReady();
     }
@@ -282,7 +282,7 @@ public sealed class Session
     /// <summary>Records input that the host holds back while it serves other connections.</summary>
     public void OnInputDeferred(long bytes)
     {
-        _scheduler.Unknown.UnparsedBytes = bytes;
+        _scheduler.TimedOutWrites.UnparsedBytes = bytes;
         _node.Pipelines.CountWait();
     }
 
@@ -292,8 +292,8 @@ public sealed class Session
     /// </summary>
     private bool TakeCommands(ref ReadOnlySpan<byte> input, long acceptedMax)
     {
-        FreeList<Request>.Local free = FreeList<Request>.OfThread;
-        while (TakesCommands && _tickets < acceptedMax)
+        FreeList<Request>.Local free = FreeList<Request>.ForCurrentThread;
+        while (TakesCommands && _lastCommandNumber < acceptedMax)
         {
             if (_scheduler.MustStartBefore(input))
             {
@@ -304,7 +304,7 @@ public sealed class Session
             RespLimits limits = Login.IsAuthenticated ? _node.Limits : _node.LimitsBeforeAuthentication;
             int offeredBytes = input.Length;
             ParseOutcome outcome = _reader.Read(ref input, request.Arguments, limits, out RespError? error);
-            _scheduler.Unknown.OnParsed(offeredBytes - input.Length, _tickets + 1);
+            _scheduler.TimedOutWrites.OnParsed(offeredBytes - input.Length, _lastCommandNumber + 1);
             if (outcome == ParseOutcome.NeedMore)
             {
                 _next = request;
@@ -323,7 +323,7 @@ public sealed class Session
                 _scratch.Error(error!.Message);
                 Refuse(request);
             }
-            else if (_scheduler.TryHold(request) || !TryAdmit(request))
+            else if (_scheduler.TryDefer(request) || !TryAdmit(request))
             {
                 FlushReady();
             }
@@ -344,7 +344,7 @@ public sealed class Session
             Refuse(request);
             return true;
         }
-        if (_scheduler.TryHoldAdmitted(request))
+        if (_scheduler.TryDeferAdmitted(request))
             return false;
         if (Login.Throttle?.TryAdmit(request, MultiQueue, _now, _scratch) == false)
             Refuse(request);
@@ -390,7 +390,7 @@ public sealed class Session
     /// <summary>Runs an admitted command, or queues it for EXEC. The scratch buffer must still be empty.</summary>
     internal void Proceed(Request request)
     {
-        if (TryRefuseBehindUnknown(request))
+        if (TryRefuseAfterTimedOutWrite(request))
             return;
         if (MultiQueue is not null && !MultiQueue.RunsAtOnce(request.Spec))
             QueueForExec(request);
@@ -400,14 +400,14 @@ public sealed class Session
 
     /// <summary>
     /// Refuses a command that was pipelined behind a write that timed out, and returns whether it did (see
-    /// <see cref="UnknownOutcome"/>).
+    /// <see cref="TimedOutWriteGuard"/>).
     /// </summary>
-    internal bool TryRefuseBehindUnknown(Request request)
+    internal bool TryRefuseAfterTimedOutWrite(Request request)
     {
-        if (!_scheduler.Unknown.Refuses(request))
+        if (!_scheduler.TimedOutWrites.Refuses(request))
             return false;
         _scratch.Clear();
-        _scratch.Error(UnknownOutcome.Error);
+        _scratch.Error(TimedOutWriteGuard.Error);
         Refuse(request);
         return true;
     }
@@ -443,7 +443,7 @@ public sealed class Session
     {
         _now = now;
         _window.OnDelivery();
-        FreeList<Request>.Local free = FreeList<Request>.OfThread;
+        FreeList<Request>.Local free = FreeList<Request>.ForCurrentThread;
         int start = 0, end = 0, taken = 0;
         do
         {
@@ -452,15 +452,15 @@ public sealed class Session
             ReadOnlySpan<byte> replyBytes = bytes.Slice(reply.Start, reply.Length);
             if (request.Kind == CommandKind.Broker)
                 _scheduler.OnBrokerAnswered();
-            else if (request.IsOrdered)
+            else if (request.KeepsKeyOrder)
                 Release(request);
-            bool isFinal = request.Call is null && !request.IsMuted && !ChunkManifest.IsManifest(replyBytes)
+            bool isFinal = request.ClientCommand is null && !request.IsMuted && !ChunkManifest.IsManifest(replyBytes)
                 && !(IsClusterClient && ReplyReader.IsError(replyBytes));
             bool isDue = isFinal && _queue.Peek() == request;
             if (isFinal && !isDue)
             {
                 Measure(request, replyBytes);
-                _scheduler.WasRun(request);
+                _scheduler.MarkAsRun(request);
                 _buffered.Add(request, replyBytes);
                 continue;
             }
@@ -473,7 +473,7 @@ public sealed class Session
             if (isDue)
             {
                 Measure(request, replyBytes);
-                _scheduler.WasRun(request);
+                _scheduler.MarkAsRun(request);
                 end += reply.Length;
                 LeaveQueue(free);
                 if (!HeadIsAnswered)
@@ -516,13 +516,13 @@ public sealed class Session
     /// <summary>
     /// Whether a command is waiting for a key to get data, for CLIENT PAUSE to end, or for a long-running query.
     /// </summary>
-    public bool IsWaiting => _scheduler.Blocking is { IsWaiting: true } || _scheduler.IsPaused || _scheduler.EndsWithClient;
+    public bool IsWaiting => _scheduler.Blocking is { IsWaiting: true } || _scheduler.IsPaused || _scheduler.CancelsOnDisconnect;
 
     /// <summary>
     /// Like <see cref="IsWaiting"/>, but false while a blocked command is behind replies that have yet to be sent. The
     /// host may then close a half-closed connection without losing an element that was already popped.
     /// </summary>
-    public bool IsOnlyWaiting => _scheduler.IsBlockedAtHead || _scheduler.IsPaused || _scheduler.EndsWithClient;
+    public bool IsWaitingWithNoRepliesDue => _scheduler.IsBlockedAtHead || _scheduler.IsPaused || _scheduler.CancelsOnDisconnect;
 
     /// <summary>
     /// When the current command's <c>ScatterGatherQuery</c> started, or 0 if there is none. Thread-safe.
@@ -570,7 +570,7 @@ public sealed class Session
         Watched.Clear();
     }
 
-    internal Request RentRequest() => RentRequest(FreeList<Request>.OfThread);
+    internal Request RentRequest() => RentRequest(FreeList<Request>.ForCurrentThread);
 
     private Request RentRequest(FreeList<Request>.Local free)
     {
@@ -589,14 +589,14 @@ public sealed class Session
     /// </summary>
     internal void Dispatch(Request request)
     {
-        if (!request.IsOrdered || AdmitInKeyOrder(request))
+        if (!request.KeepsKeyOrder || AdmitInKeyOrder(request))
             Enqueue(request);
     }
 
     /// <summary>Sends a client's single-key command to its shard.</summary>
     internal void Send(Request request)
     {
-        request.LeaveSession(View.Map!);
+        request.PrepareForShard(View.Map!);
         Dispatch(request);
     }
 
@@ -609,8 +609,8 @@ public sealed class Session
     /// Returns a cluster-wide unique ID, such as a transaction needs to hold (reserve) its keys. Its lowest bits are
     /// left clear for flags.
     /// </summary>
-    internal ulong NextHoldId() =>
-        StableHash.Combine(_node.Actor.Value, StableHash.Combine((ulong)Id, ++_holdIds)) & ~HoldClaim.Flags;
+    internal ulong NextUniqueId() =>
+        StableHash.Combine(_node.Actor.Value, StableHash.Combine((ulong)Id, ++_uniqueIdCount)) & ~HoldClaim.Flags;
 
     /// <summary>Gives a command its place in the reply order.</summary>
     private void Accept(Request request)
@@ -621,7 +621,7 @@ public sealed class Session
         if (ReplyMode == ReplyMode.SkipNext)
             ReplyMode = ReplyMode.On;
         request.StartedMicros = _now.MonotonicMicros;
-        request.Ticket = ++_tickets;
+        request.CommandSequence = ++_lastCommandNumber;
         _queue.Enqueue(request);
         _scheduler.OnAccepted();
         _pipeline.OnAccepted(request.Arguments.ArgumentBytes, _queue.Count);
@@ -692,7 +692,7 @@ public sealed class Session
 
     private void PlaceReply(Request request, ReadOnlySpan<byte> reply)
     {
-        _scheduler.WasRun(request);
+        _scheduler.MarkAsRun(request);
         ReadOnlySpan<byte> replyBytes = request.IsMuted ? default : IsClusterClient && request.Kind != CommandKind.Session ? Redirects.Translate(reply) : reply;
         if (_queue.Peek() != request)
         {
@@ -700,30 +700,30 @@ public sealed class Session
             return;
         }
         Output.Write(replyBytes);
-        LeaveQueue(FreeList<Request>.OfThread);
+        LeaveQueue(FreeList<Request>.ForCurrentThread);
     }
 
     /// <summary>Whether all earlier commands have had their replies written to the output.</summary>
-    internal bool IsNext(Request request) => _queue.Peek() == request;
+    internal bool IsNextToReply(Request request) => _queue.Peek() == request;
 
     /// <summary>
     /// The number of the oldest pending command, or <see cref="long.MaxValue"/> if there is none or a command may
     /// block.
     /// </summary>
-    internal long AwaitedTicket =>
-        _queue.TryPeek(out Request? head) && !IsWaiting && !IsBlocked ? head.Ticket : long.MaxValue;
+    internal long OldestPendingCommandNumber =>
+        _queue.TryPeek(out Request? head) && !IsWaiting && !IsBlocked ? head.CommandSequence : long.MaxValue;
 
     /// <summary>The number of the last pending command that may write or publish, or 0.</summary>
-    internal long FindLastWriteTicket()
+    internal long FindLastWriteNumber()
     {
-        long ticket = 0;
+        long commandNumber = 0;
         foreach (Request request in _queue)
         {
             if (request.Spec is { } spec
                 && (spec.IsPropagated || spec.IsScript || spec.Has(CommandTraits.RunsTransaction)))
-                ticket = request.Ticket;
+                commandNumber = request.CommandSequence;
         }
-        return ticket;
+        return commandNumber;
     }
 
     private bool HeadIsAnswered => _queue.TryPeek(out Request? head) && head.IsAnswered;
@@ -733,7 +733,7 @@ public sealed class Session
         do
         {
             if (HeadIsAnswered)
-                WriteAnswered(FreeList<Request>.OfThread);
+                WriteAnswered(FreeList<Request>.ForCurrentThread);
         }
         while (_scheduler.TryAdvancePipeline());
         if (_scheduler.IsWaiting)
@@ -746,7 +746,7 @@ public sealed class Session
         _meter.Flush();
         _readsInFlight = 0;
         _window.OnIdle();
-        if (_pipeline.IsReduced && _scheduler.Unknown.UnparsedBytes > 0)
+        if (_pipeline.IsReduced && _scheduler.TimedOutWrites.UnparsedBytes > 0)
             return; // the window has interrupted a pipeline, which may be a bulk load
         _pipeline.Reset();
         _scheduler.OnIdle();
@@ -778,13 +778,13 @@ public sealed class Session
         Login.Throttle?.ChargeBytes(reply.Length, _now);
         _meter.Answered(request, reply, _now);
         if (reply is [(byte)'-', ..] && reply.StartsWith("-TIMEOUT"u8))
-            _scheduler.Unknown.OnTimeout(request, _tickets);
+            _scheduler.TimedOutWrites.OnTimeout(request, _lastCommandNumber);
     }
 
     private void FailProtocol(RespError error)
     {
         Request failed = RentRequest();
-        failed.Ticket = ++_tickets;
+        failed.CommandSequence = ++_lastCommandNumber;
         _queue.Enqueue(failed);
         _scratch.Clear();
         _scratch.Error(error.Message);
@@ -793,7 +793,7 @@ public sealed class Session
         CloseAfterOutput = true;
     }
 
-    internal static void Return(Request request) => Return(request, FreeList<Request>.OfThread);
+    internal static void Return(Request request) => Return(request, FreeList<Request>.ForCurrentThread);
 
     private static void Return(Request request, FreeList<Request>.Local free)
     {

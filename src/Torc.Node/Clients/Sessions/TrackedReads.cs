@@ -11,7 +11,7 @@ namespace Torc.Node.Clients.Sessions;
 /// </remarks>
 internal sealed class TrackedReads(Session session)
 {
-    private readonly record struct Command(long Ticket, long Change);
+    private readonly record struct Command(long CommandNumber, long ChangeNumber);
 
     private readonly Queue<Command> _commands = new(); // unanswered commands that may read tracked keys
     // The keys that the running transaction or script has read.
@@ -19,21 +19,21 @@ internal sealed class TrackedReads(Session session)
     private bool _tracksReads;
 
     /// <summary>Whether CLIENT CACHING was sent for the next command.</summary>
-    public bool IsCachingGiven { get; set; }
+    public bool HasClientCaching { get; set; }
 
     /// <summary>Called when a command starts, to decide whether its reads are tracked.</summary>
     public void OnRun(Request request, Tracking tracking)
     {
-        IsCachingGiven &= !request.Spec.Has(CommandTraits.SetsTracking);
+        HasClientCaching &= !request.Spec.Has(CommandTraits.SetsTracking);
         if (request.Spec.Has(CommandTraits.KeepsCachingChoice))
             return; // CLIENT CACHING still applies to the command after this one
-        _tracksReads = !(tracking.OptsIn && !IsCachingGiven) && !(tracking.OptsOut && IsCachingGiven);
-        IsCachingGiven = false;
+        _tracksReads = !(tracking.OptsIn && !HasClientCaching) && !(tracking.OptsOut && HasClientCaching);
+        HasClientCaching = false;
         bool isTransaction = IsTransaction(request.Spec);
         if (isTransaction)
             BeginTransaction();
         if (isTransaction || (_tracksReads && request.Spec.Has(CommandFlags.ReadOnly) && !request.Spec.Keys.IsNone))
-            _commands.Enqueue(new Command(request.Ticket, session.Node.Broker.Changes.Last));
+            _commands.Enqueue(new Command(request.CommandSequence, session.Node.Broker.Changes.Last));
     }
 
     /// <summary>Called when an EXEC starts whose queued commands include CLIENT TRACKING.</summary>
@@ -41,7 +41,7 @@ internal sealed class TrackedReads(Session session)
     {
         _tracksReads = true;
         BeginTransaction();
-        _commands.Enqueue(new Command(exec.Ticket, session.Node.Broker.Changes.Last));
+        _commands.Enqueue(new Command(exec.CommandSequence, session.Node.Broker.Changes.Last));
     }
 
     /// <summary>
@@ -61,18 +61,18 @@ internal sealed class TrackedReads(Session session)
     /// </summary>
     public void OnReplySent(Request request)
     {
-        if (!_commands.TryPeek(out Command command) || command.Ticket != request.Ticket)
+        if (!_commands.TryPeek(out Command command) || command.CommandNumber != request.CommandSequence)
             return;
         _commands.Dequeue();
         BrokerCalls broker = session.Broker;
         if (!IsTransaction(request.Spec))
         {
             foreach (int position in request.Spec.Keys.Of(request.Arguments))
-                broker.ReportRead(request.Arguments[position], command.Change);
+                broker.ReportRead(request.Arguments[position], command.ChangeNumber);
             return;
         }
         foreach (byte[] key in _transactionKeys)
-            broker.ReportRead(key, command.Change);
+            broker.ReportRead(key, command.ChangeNumber);
         BeginTransaction();
     }
 

@@ -19,7 +19,7 @@ internal sealed class UniformCalls
     private const int BulkCallsMin = 8;
 
     private CommandSpec? _spec;
-    private long _lastTicket;
+    private long _lastCommandNumber;
     private int _count;
     private bool _mayBeBulk;
 
@@ -35,7 +35,7 @@ internal sealed class UniformCalls
     public bool AreBulk => _count == BulkCallsMin && _mayBeBulk;
 
     public bool AreContinuedBy(Request request) =>
-        request.Ticket == _lastTicket + 1 && ReferenceEquals(request.Spec, _spec);
+        request.CommandSequence == _lastCommandNumber + 1 && ReferenceEquals(request.Spec, _spec);
 
     /// <summary>Counts a call, or starts again if it does not continue the earlier ones.</summary>
     public void Count(Request request)
@@ -45,7 +45,7 @@ internal sealed class UniformCalls
             Reset();
             _spec = request.Spec;
         }
-        _lastTicket = request.Ticket;
+        _lastCommandNumber = request.CommandSequence;
         _count = Math.Min(_count + 1, BulkCallsMin);
         _mayBeBulk = request.Order != PipelineOrder.Strict;
     }

@@ -23,11 +23,11 @@ internal delegate void RetryRewriter(CommandBuffer arguments, Transaction transa
 /// <param name="TimeoutMs">
 /// Reads the timeout from the arguments. 0 means no limit, and a negative value means that the call does not block.
 /// </param>
-/// <param name="Narrow">Rewrites the command for the one key that has data.</param>
-internal sealed record Blocking(RowKind Kind, KeyPositions Keys, Func<CommandBuffer, double> TimeoutMs, SingleKeyRewriter Narrow)
+/// <param name="RewriteForKey">Rewrites the command for the one key that has data.</param>
+internal sealed record Blocking(RowKind Kind, KeyPositions Keys, Func<CommandBuffer, double> TimeoutMs, SingleKeyRewriter RewriteForKey)
 {
     /// <summary>Whether only calls with a certain option wait, as XREAD does with BLOCK.</summary>
-    public bool IsOptional { get; init; }
+    public bool BlocksOnlyWithOption { get; init; }
 
     /// <summary>
     /// Resolves state-dependent arguments before the command waits, or is null if the command is retried unchanged.
@@ -38,7 +38,7 @@ internal sealed record Blocking(RowKind Kind, KeyPositions Keys, Func<CommandBuf
     /// Whether deleting a key ends the wait with an error, as for XREADGROUP. The deletion is noticed within two
     /// seconds.
     /// </summary>
-    public bool EndsWithKey { get; init; }
+    public bool EndsOnKeyDeletion { get; init; }
 
     /// <summary>The interval at which a call runs again although its keys are unchanged; null for never.</summary>
     public Func<CommandBuffer, int?>? RetryMs { get; init; }
@@ -50,7 +50,7 @@ internal sealed record Blocking(RowKind Kind, KeyPositions Keys, Func<CommandBuf
     private const double SecondsMax = long.MaxValue / 1000;
 
     /// <summary>Returns a copy of a command's spec with this blocking behavior.</summary>
-    public CommandSpec Of(CommandSpec spec, CommandFlags flags = CommandFlags.None) => spec with
+    public CommandSpec ApplyTo(CommandSpec spec, CommandFlags flags = CommandFlags.None) => spec with
     {
         Blocking = this,
         Flags = spec.Flags | CommandFlags.Blocking | flags,
@@ -75,7 +75,7 @@ internal sealed record Blocking(RowKind Kind, KeyPositions Keys, Func<CommandBuf
         return false;
     }
 
-    public static double Seconds(ReadOnlySpan<byte> text)
+    public static double ParseSecondsAsMs(ReadOnlySpan<byte> text)
     {
         bool isNumber = ArgumentText.TryAnyDouble(text, out double seconds);
         Check.That(isNumber);

@@ -54,13 +54,13 @@ internal sealed class BlockingPlan(Blocking blocking) : CommandPlan, ITransactio
     /// <summary>Whether the command has found no data and is waiting, so that it can safely be ended early.</summary>
     public bool IsWaiting => _transaction is null;
 
-    bool ITransactionBody.EndsSeries => FoundNothing;
+    bool ITransactionBody.StopsPipeline => FoundNothing;
 
     /// <summary>
     /// Whether the first attempt may run on another node. A stream command may not, because its wait needs the row
     /// version in which it found no entries. Other types have data whenever the key exists.
     /// </summary>
-    bool ITransactionBody.IsPortable => blocking.Kind != RowKind.Stream && _narrowed is null;
+    bool ITransactionBody.CanRunOnOtherNode => blocking.Kind != RowKind.Stream && _narrowed is null;
 
     private bool FoundNothing => ReplyReader.IsNull(_context.Reply.Written);
 
@@ -103,7 +103,7 @@ internal sealed class BlockingPlan(Blocking blocking) : CommandPlan, ITransactio
             _transaction?.OnReply(part, reply);
             return;
         }
-        bool isHeld = !ReplyReader.IsError(reply) && !reply.SequenceEqual(HoldCommands.Nothing);
+        bool isHeld = !ReplyReader.IsError(reply) && !reply.SequenceEqual(HoldCommands.WaitTimedOutReply);
         if (_transaction is not null && isHeld)
             return; // a second key has data too; its hold is released along with the other waits
         if (_transaction is null && (EndIfDenied() || EndIfFeedFailed(awaited)))
@@ -175,7 +175,7 @@ internal sealed class BlockingPlan(Blocking blocking) : CommandPlan, ITransactio
     {
         _context.Reply.Clear();
         new TransactionExecutor(transaction).RunPlan(_narrowed ?? _context.Call, _context.Reply);
-        if (transaction.IsIncomplete || !FoundNothing)
+        if (transaction.IsMissingRows || !FoundNothing)
             return TransactionOutcome.Done;
         foreach (Awaited awaited in Keys)
         {
@@ -227,9 +227,9 @@ internal sealed class BlockingPlan(Blocking blocking) : CommandPlan, ITransactio
     {
         int limitMs = Math.Min(_retryMs ?? WaitMsMax, WaitMsMax);
         int forMs = _timeoutMs == 0 ? limitMs : (int)Math.Clamp(Math.Ceiling(LeftMs), 1, limitMs);
-        awaited.HoldId = _context.Session.NextHoldId();
+        awaited.HoldId = _context.Session.NextUniqueId();
         Request request = HoldCommands.NewRequest(_context, HoldCommands.Hold, _context.Call.Keyspace, awaited.Key, awaited.HoldId);
-        new AwaitedRow(blocking.Kind, awaited.SeenVersion, _sinceMs, forMs, blocking.EndsWithKey).AddTo(request.Arguments);
+        new AwaitedRow(blocking.Kind, awaited.SeenVersion, _sinceMs, forMs, blocking.EndsOnKeyDeletion).AddTo(request.Arguments);
         (_waits ??= []).Add(_context.Issue(request), awaited);
     }
 
@@ -239,7 +239,7 @@ internal sealed class BlockingPlan(Blocking blocking) : CommandPlan, ITransactio
     private void WaitAfterSwap()
     {
         StopWaiting();
-        _context.RefreshMapping();
+        _context.RefreshDatabaseMapping();
         foreach (Awaited awaited in Keys)
         {
             awaited.SeenVersion = Version.None;
@@ -258,7 +258,7 @@ internal sealed class BlockingPlan(Blocking blocking) : CommandPlan, ITransactio
             Protocol = _context.Call.Protocol
         };
         _narrowed.Arguments.Clear();
-        blocking.Narrow(_pinnedArguments ?? _context.Arguments, awaited.ArgumentIndex, _narrowed.Arguments);
+        blocking.RewriteForKey(_pinnedArguments ?? _context.Arguments, awaited.ArgumentIndex, _narrowed.Arguments);
         _transaction = new Transaction(_context, this);
         _transaction.Adopt(_context.Call.Keyspace, awaited.Key, awaited.HoldId, reply);
         _transaction.Begin();

@@ -7,7 +7,7 @@ namespace Torc.Node.Clients.Transactions;
 /// Runs a command such as DBSIZE, SCAN or FLUSHALL for a transaction or script. Such a command covers all keys, which
 /// cannot be locked, so it runs directly on the store, outside the transaction.
 /// </summary>
-internal sealed class DatabaseWideCommand : IPlanParts, IDisposable
+internal sealed class DatabaseWideCommand : ISubrequestSink, IDisposable
 {
     private readonly PlanContext _outer;
     private readonly PlanContext _plan;
@@ -16,8 +16,8 @@ internal sealed class DatabaseWideCommand : IPlanParts, IDisposable
     public DatabaseWideCommand(PlanContext outer, Request command, Transaction? transaction)
     {
         _outer = outer;
-        _first = outer.Issued;
-        _plan = new PlanContext(outer.Session, command, command.Spec.MakePlan!(), this) { Enclosing = transaction };
+        _first = outer.IssuedCount;
+        _plan = new PlanContext(outer.Session, command, command.Spec.MakePlan!(), this) { EnclosingTransaction = transaction };
         _plan.Plan.Start(_plan);
     }
 
@@ -31,7 +31,7 @@ internal sealed class DatabaseWideCommand : IPlanParts, IDisposable
     {
         if (part < _first)
             return; // a late reply to a request that the outer plan issued before this command
-        _plan.Answered();
+        _plan.OnRequestAnswered();
         _plan.Plan.OnReply(_plan, part - _first, reply);
     }
 

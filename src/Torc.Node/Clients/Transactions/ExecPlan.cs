@@ -63,7 +63,7 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
 
     private ExternalCommands External => _external ??= new ExternalCommands(_context);
 
-    bool ITransactionBody.IsPortable =>
+    bool ITransactionBody.CanRunOnOtherNode =>
         _watched.Count == 0 && _next == 0 && _end == _queued.Commands.Count && _queued.Commands.All(IsPortable);
 
     IReadOnlyList<Request> ITransactionBody.QueuedCommands => _queued.Commands;
@@ -131,7 +131,7 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
         _current?.Close();
         _external?.Close();
         _watched.ForEach(static key => key.Release()); // a shard may still be reading the list
-        if (!context.IsShared)
+        if (!context.IsInUseByShard)
             EndScript();
     }
 
@@ -141,7 +141,7 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
         _isAborted = false;
         foreach (WatchedKey watched in _watched)
             _isAborted |= watched.HasChangedIn(transaction.Find(watched.Keyspace, watched.Key));
-        if (_isAborted && !transaction.IsIncomplete)
+        if (_isAborted && !transaction.IsMissingRows)
             return TransactionOutcome.Done;
         _context.Reply.Truncate(_start);
         _checkedEnd = _start;
@@ -244,7 +244,7 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
             _start = _context.Reply.Length;
             _keyspace = _context.Session.Keyspace;
             _external?.Clear();
-            _context.RefreshMapping(); // A SWAPDB may have run between two transactions, or between WATCH and EXEC.
+            _context.RefreshDatabaseMapping(); // A SWAPDB may have run between two transactions, or between WATCH and EXEC.
             _end = _queued.EndOfTransaction(_next);
             if (_end > _next || MustCheckWatch())
             {
@@ -277,7 +277,7 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
         }
         else if (!_loader.IsWaiting)
         {
-            _context.RefreshMapping();
+            _context.RefreshDatabaseMapping();
             BeginTransaction();
         }
     }
@@ -294,7 +294,7 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
                 Advance();
                 break;
             default:
-                _current!.Continue(TryRunExternal() ? RunFrom(_position + 1) : TransactionOutcome.Waits);
+                _current!.Continue(TryRunExternal() ? RunFrom(_position + 1) : TransactionOutcome.Suspended);
                 break;
         }
     }
@@ -344,13 +344,13 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
         {
             Request request = _queued.Commands[_position];
             request.Protocol = _context.Session.Protocol; // HELLO may have changed it
-            _executor.Show(request);
+            _executor.RecordForMonitor(request);
             if (TryWritePreparedReply(_position) || !MayRun(request, _context.Reply))
                 continue;
             if (request.Spec.Has(CommandTraits.SkippedAfterError) && HasFailedCommand())
                 _context.Reply.Error(NotRunError);
             else if (!TryRun(request) || _executor.NeedsSession)
-                return TransactionOutcome.Waits;
+                return TransactionOutcome.Suspended;
         }
         return TransactionOutcome.Done;
     }
@@ -371,8 +371,8 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
             return _script is null || TryRunExternal();
         }
         if (TransactionExecutor.IsDatabaseWide(request))
-            return _executor.IsIncomplete || TryRunExternal();
-        if (request.Kind == CommandKind.Session && !_executor.IsInTurn)
+            return _executor.IsMissingRows || TryRunExternal();
+        if (request.Kind == CommandKind.Session && !_executor.IsRunningOnShard)
             RunOnSession(request, _context.Reply);
         else
             _executor.Run(request, _context.Reply);
@@ -382,7 +382,7 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
     /// <summary>Continues the database-wide command or the suspended script at the current position.</summary>
     private bool TryRunExternal()
     {
-        if (_executor.IsInTurn)
+        if (_executor.IsRunningOnShard)
         {
             EndScript(); // An optimistic run on the shard cannot wait, so the transaction restarts and holds its keys.
             return false;
@@ -395,7 +395,7 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
             if (request.Spec.IsWrite)
                 Unwatch(); // a flush cannot be undone, so a later run must not abort because of it
             if (_script is null)
-                _context.Reply.Write(_executor.Reconcile(request, answer.Bytes));
+                _context.Reply.Write(_executor.MergeUncommitted(request, answer.Bytes));
             else if (_script.Resume(answer, _context.Reply))
                 EndScript();
         }

@@ -85,7 +85,7 @@ internal sealed class ExternalCommands(PlanContext context)
 
     private void Start(Request request, Transaction? transaction)
     {
-        _firstPart = context.Issued;
+        _firstPart = context.IssuedCount;
         if (request.Kind == CommandKind.Broker)
         {
             Request copy = context.Session.RentRequest();
@@ -103,7 +103,7 @@ internal sealed class ExternalCommands(PlanContext context)
 
     private void Record(ReadOnlySpan<byte> reply)
     {
-        EndPart = context.Issued;
+        EndPart = context.IssuedCount;
         _recorded.Add((_awaited!, new ExternalReply(reply.ToArray(), EndPart - _firstPart)));
         _awaited = null;
         _plan?.Dispose();

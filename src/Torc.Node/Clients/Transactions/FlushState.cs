@@ -39,9 +39,9 @@ internal sealed class FlushState
         {
             // Remember the version that the first run read of each row that it used, so that retries can be compared
             // with it.
-            if (!_isReplay && !row.IsFlushed && row.LastCommand > 0)
-                row.UsedBeforeFlush = row.LastChange;
-            _hasReadAfterFlush |= row.UsedBeforeFlush is { } used && used != row.LastChange;
+            if (!_isReplay && !row.IsFlushed && row.LastCommandNumber > 0)
+                row.VersionReadBeforeFlush = row.LastChangeVersion;
+            _hasReadAfterFlush |= row.VersionReadBeforeFlush is { } used && used != row.LastChangeVersion;
             row.Flush();
         }
     }

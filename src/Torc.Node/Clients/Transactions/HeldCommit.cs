@@ -17,7 +17,7 @@ internal sealed class HeldCommit : IShardWork
     private readonly BatchProposal _proposal;
     private readonly Transaction _transaction;
     private readonly RowCapture?[] _captures; // the change feed state of each key in the proposal
-    private Departures _departures;
+    private NotificationHandoff _handoff;
     private ShardForExecution _shard = null!;
     private Request _request = null!;
 
@@ -25,14 +25,14 @@ internal sealed class HeldCommit : IShardWork
     {
         _transaction = transaction;
         using var scratch = new ByteWriter();
-        TransactionRow[] rows = [.. transaction.Rows.Held.OrderBy(static row => row.LastCommand)];
+        TransactionRow[] rows = [.. transaction.Rows.Held.OrderBy(static row => row.LastCommandNumber)];
         BatchKey[] keys = Array.ConvertAll(rows, row => row.ToBatchKey(transaction.Now.WallMs, scratch));
-        _captures = Array.ConvertAll(rows, static row => row.Capture);
+        _captures = Array.ConvertAll(rows, static row => row.FeedCapture);
         _proposal = new BatchProposal(keys, transaction.WriteLevel, OnEnded)
         {
             Attempt = attempts,
             SlowAttempts = slowAttempts,
-            Author = transaction.Context.Session.Id,
+            WriterClientId = transaction.Context.Session.Id,
         };
         Part = transaction.Context.SendWork(this, keys[0].Partition);
     }
@@ -46,7 +46,7 @@ internal sealed class HeldCommit : IShardWork
     /// <summary>
     /// Whether too few replicas answered, but possibly only because a key's partition has just moved.
     /// </summary>
-    public bool FollowsMove { get; private set; }
+    public bool FailedAfterPartitionMove { get; private set; }
 
     /// <summary>
     /// Called when the client disconnects. If the batch has already committed, the session publishes its notifications
@@ -54,7 +54,7 @@ internal sealed class HeldCommit : IShardWork
     /// </summary>
     public void Abandon()
     {
-        if (_departures.IsLast() && Result!.Outcome == BatchOutcome.Committed)
+        if (_handoff.FinishAndCheckIfLast() && Result!.Outcome == BatchOutcome.Committed)
             _transaction.Context.Session.Broker.AddEvents(_transaction.PendingEvents);
     }
 
@@ -104,10 +104,10 @@ internal sealed class HeldCommit : IShardWork
     private void OnEnded(BatchResult result)
     {
         Result = result;
-        FollowsMove = result.Outcome == BatchOutcome.Unavailable
+        FailedAfterPartitionMove = result.Outcome == BatchOutcome.Unavailable
             && Array.Exists(_proposal.Keys, key => _shard.HasJustMoved(key.Partition));
         // If the client has already disconnected, the shard must publish the notifications in place of the session.
-        if (_departures.IsLast() && result.Outcome == BatchOutcome.Committed)
+        if (_handoff.FinishAndCheckIfLast() && result.Outcome == BatchOutcome.Committed)
             _shard.Outbox.KeyEvents.Write(_transaction.PendingEvents);
         // The reply only wakes the session, which reads the outcome from Result. With isReady, it does not wait for the
         // local log.

@@ -170,7 +170,7 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
             _afterFlush!.Close();
         else if (_phase is Phase.Rewriting or Phase.Committing)
             _commit!.Abandon();
-        if (_phase == Phase.CommittingByPartition || _context.IsShared)
+        if (_phase == Phase.CommittingByPartition || _context.IsInUseByShard)
             return;
         foreach (TransactionRow row in _asked.Where(static row => !row.IsHeld))
             _context.Issue(NewRequest(row, HoldCommands.Release));
@@ -202,20 +202,20 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
         }
         _isConfirmed = false;
         bool ignoresValues = IgnoresValues;
-        ulong flags = (_attempts > 0 ? HoldClaim.IsRetry : 0) | (_rows.Held.Any() ? HoldClaim.HoldsOthers : 0);
+        ulong flags = (_attempts > 0 ? HoldClaim.IsRetry : 0) | (_rows.Held.Any() ? HoldClaim.HoldsOtherKeys : 0);
         foreach (TransactionRow row in _asked.ToArray())
         {
-            row.HoldId = Session.NextHoldId() | flags;
-            flags |= HoldClaim.AsksForOthers;
+            row.HoldId = Session.NextUniqueId() | flags;
+            flags |= HoldClaim.RequestsOtherKeys;
             row.HoldRequestedMicros = Session.Now.MonotonicMicros;
             Request request = NewRequest(row, HoldCommands.Hold);
             if (!_order.MayWait)
                 request.Arguments.Add(HoldCommands.NoWait);
-            row.Capture = RowCapture.Of(Session.View.Map!.Feeds, row.StorageKeyspace, row.Key);
+            row.FeedCapture = RowCapture.Of(Session.View.Map!.Feeds, row.StorageKeyspace, row.Key);
             bool isOutbox = row.StorageKeyspace == FeedKeys.OutboxKeyspace;
             if (!_context.Call.RequestId.IsNone && !isOutbox)
-                HoldCommands.AddSoughtRequest(request, _context.Call.RequestId);
-            else if (ignoresValues && row.Capture is null && !isOutbox)
+                HoldCommands.AddRequestIdToCheck(request, _context.Call.RequestId);
+            else if (ignoresValues && row.FeedCapture is null && !isOutbox)
                 request.Arguments.Add(HoldCommands.NoValue);
             _context.Issue(request);
         }
@@ -226,9 +226,9 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
     /// </summary>
     public void OnBodyDone()
     {
-        if (!transaction.IsIncomplete)
+        if (!transaction.IsMissingRows)
             ReportExpiries();
-        if (transaction.IsIncomplete)
+        if (transaction.IsMissingRows)
             HoldNext();
         else if (!TryEvaluateRemotely())
             Commit();
@@ -282,7 +282,7 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
         // Coordinators load even the values that they do not send, so those limit the size of a round too.
         memory.Sample(IgnoresValues ? _rows.Held.Sum(static row => (long)row.StoredBytes) : heldBytes, heldKeys);
         // The values are in memory already if all keys are held, so waiting would gain nothing.
-        if (missingKeys == 0 || memory.TryCover(heldBytes, missingKeys, _order.WasRefused, nowMicros))
+        if (missingKeys == 0 || memory.TryReserveNextRound(heldBytes, missingKeys, _order.WasRefused, nowMicros))
             return true;
         if (nowMicros - transaction.StartedMicros > MemoryWaitMsMax * Instant.MicrosPerMs && heldKeys == 0)
         {
@@ -304,7 +304,7 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
     private void BeginRound(Phase phase = Phase.Holding)
     {
         _phase = phase;
-        _firstPart = _context.Issued;
+        _firstPart = _context.IssuedCount;
         _answered = 0;
         _stillHeld = 0;
         _error = null;
@@ -316,7 +316,7 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
         _answered++;
         if (ReplyReader.IsError(reply))
             _error ??= ReplyReader.ErrorText(reply).ToArray();
-        else if (reply.SequenceEqual(HoldCommands.Nothing))
+        else if (reply.SequenceEqual(HoldCommands.WaitTimedOutReply))
             _error ??= Encoding.ASCII.GetBytes(ErrorKinds.KeyLocked); // the hold ended before it was granted
         else if (!ReplyReader.IsNull(reply))
             Take(_asked[index], reply);
@@ -404,15 +404,15 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
             onValidated(true);
             return;
         }
-        if (!ReadRows.Any(static row => row.MayBeIncomplete) || _rows.Held.Any(static row => row.Base is null))
+        if (!ReadRows.Any(static row => row.MayLackQuorum) || _rows.Held.Any(static row => row.Base is null))
         {
             BeginCheck(ReadRows, onValidated);
             return;
         }
         transaction.UndoRun();
-        transaction.IsIncomplete = false;
+        transaction.IsMissingRows = false;
         ReportExpiries();
-        if (transaction.IsIncomplete || transaction.Overflow != OutboxOverflow.None
+        if (transaction.IsMissingRows || transaction.FeedOverflow != OutboxOverflow.None
             || _rows.Held.Any(static row => row.IsRemote && !row.Remote!.AreResultsKnown))
         {
             RunAgain(); // the next attempt also holds the outboxes that the rewrite needs
@@ -439,7 +439,7 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
     /// <summary>Releases the keys while the relay empties an outbox, or fails.</summary>
     private void OnOutboxOverflow()
     {
-        if (transaction.Overflow == OutboxOverflow.TooLarge)
+        if (transaction.FeedOverflow == OutboxOverflow.TooLarge)
         {
             FailIfValid(transaction.Outboxes.TooLargeError);
         }
@@ -478,13 +478,13 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
 
     private void Commit()
     {
-        Check.That(!transaction.IsIncomplete); // such a run has treated keys that it does not hold as missing
+        Check.That(!transaction.IsMissingRows); // such a run has treated keys that it does not hold as missing
         if (transaction.Flushes.HasDiverged)
         {
             Fail("another client changed the keys that the script had read"u8);
             return;
         }
-        if (transaction.Overflow != OutboxOverflow.None)
+        if (transaction.FeedOverflow != OutboxOverflow.None)
         {
             OnOutboxOverflow();
             return;
@@ -538,11 +538,11 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
     /// <summary>Returns false if the replicas already have all the chunks that the changes need.</summary>
     private bool TrySendChunks()
     {
-        Shard limits = Session.Node.Shards[0];
-        foreach (TransactionRow row in _rows.Held.Where(row => row.NeedsChunks(limits.For.Core)))
+        Shard anyShard = Session.Node.Shards[0];
+        foreach (TransactionRow row in _rows.Held.Where(row => row.NeedsChunks(anyShard.For.Core)))
         {
-            if (!body.HasStoredChunks || !row.IsManifest)
-                (_chunks ??= new TransactionChunks(_context)).Add(row, limits);
+            if (!body.AreChunksAlreadyStored || !row.IsManifest)
+                (_chunks ??= new TransactionChunks(_context)).Add(row, anyShard);
         }
         if (_chunks?.Waiting > HeldChunksMax && ++_attempts < AttemptsMax / 4)
         {
@@ -597,7 +597,7 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
             case { Error: { } error }:
                 transaction.ReportFailure(Encoding.ASCII.GetBytes(error));
                 break;
-            case { Outcome: BatchOutcome.Unavailable } when _attempts >= ImmediateRetriesMax && !commit.FollowsMove:
+            case { Outcome: BatchOutcome.Unavailable } when _attempts >= ImmediateRetriesMax && !commit.FailedAfterPartitionMove:
                 transaction.ReportFailure(Encoding.UTF8.GetBytes(
                     "UNAVAILABLE too few replicas accepted the transaction, so it changed nothing; "
                     + (Session.View.OutageAdvice ?? "wait for nodes to come back (torc status lists them)")));
@@ -710,7 +710,7 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
 
     private void Pause(Phase phase, int ms)
     {
-        Request pause = _context.NewRequest(InternalCommands.Tick);
+        Request pause = _context.NewRequest(InternalCommands.AwaitTick);
         NumberArgument.Add(pause.Arguments, (ulong)ms);
         _phase = phase;
         _pausePart = _context.IssueToPartition(pause, 0);
@@ -724,7 +724,7 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
         foreach (TransactionRow row in rows)
         {
             _context.Issue(NewRequest(row, HoldCommands.Release));
-            row.Drop();
+            row.OnHoldEnded();
         }
         BeginRound();
     }

@@ -17,7 +17,7 @@ internal sealed class HoldCheck
 
     public HoldCheck(PlanContext context, IEnumerable<TransactionRow> rows)
     {
-        _firstPart = context.Issued;
+        _firstPart = context.IssuedCount;
         foreach (TransactionRow row in rows)
         {
             row.HoldRequestedMicros = context.Session.Now.MonotonicMicros;

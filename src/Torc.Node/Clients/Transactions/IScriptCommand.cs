@@ -21,7 +21,7 @@ internal interface IScriptCommand
     /// Whether this node has the call's script, and any node that has it would run it identically. That is not true of
     /// a function, whose library may differ between nodes.
     /// </summary>
-    bool IsPortable(Session session, Request call);
+    bool CanRunOnAnyNode(Session session, Request call);
 
     /// <summary>
     /// Returns a hash of the node's script limits, with which two nodes check that they agree on them.

@@ -11,7 +11,7 @@ internal enum TransactionOutcome
     Done,
 
     /// <summary>The body is suspended, and calls <see cref="Transaction.Continue"/> when it resumes.</summary>
-    Waits,
+    Suspended,
 }
 
 /// <summary>
@@ -23,7 +23,7 @@ internal interface ITransactionBody
     /// Whether, after the latest run, the command has more to do (such as blocking) before the next pipelined command
     /// may run.
     /// </summary>
-    bool EndsSeries => false;
+    bool StopsPipeline => false;
 
     /// <summary>
     /// The key statistics of a plain command that runs as a transaction only to keep its order, or null for other
@@ -43,10 +43,10 @@ internal interface ITransactionBody
     /// <summary>
     /// Whether another node can run the body from its commands alone, and only needs to return the reply.
     /// </summary>
-    bool IsPortable => false;
+    bool CanRunOnOtherNode => false;
 
     /// <summary>Whether the replicas already have the chunks of any large value that the body writes.</summary>
-    bool HasStoredChunks => false;
+    bool AreChunksAlreadyStored => false;
 
     /// <summary>The commands between MULTI and EXEC, or null if the transaction consists of a single command.</summary>
     IReadOnlyList<Request>? QueuedCommands => null;

@@ -30,7 +30,7 @@ internal struct KeyPlacement(TorcNode node, ClusterMap map)
     /// </summary>
     public readonly ushort? HomePartition => Route?.Partition ?? (_spansPartitions ? null : (ushort)_firstPartition);
 
-    public void Follow(HomeRoute? route) => Route = HomeRoute.Better(Route, route);
+    public void ConsiderRoute(HomeRoute? route) => Route = HomeRoute.Better(Route, route);
 
     public void Add(byte keyspace, ReadOnlySpan<byte> key)
     {
@@ -44,6 +44,6 @@ internal struct KeyPlacement(TorcNode node, ClusterMap map)
         _spansPartitions |= partition != _firstPartition;
         _spansShards |= node.ShardOf(partition) != node.ShardOf(_firstPartition) || !node.IsInSyncHere(partition);
         if (!node.Routes.IsEmpty)
-            Follow(node.Routes.Find(Request.GateKeyOf(keyspace, StableHash.Hash64(key))));
+            ConsiderRoute(node.Routes.Find(Request.GateKeyOf(keyspace, StableHash.Hash64(key))));
     }
 }

@@ -35,7 +35,7 @@ internal sealed class KeyUsage
         bool isRead = request.Kind == CommandKind.Read;
         if (isRead && row.WasFound == false)
             executor.Notify(KeyMiss, request.Keyspace, request.Key);
-        if (executor.Transaction.Workspace is not { } workspace || executor.IsTrial)
+        if (executor.Transaction.Workspace is not { } workspace || executor.WillBeRepeated)
             return;
         if (workspace.Shard.Sampler.IsDue())
             workspace.Shard.Sampler.Count(row.StorageKeyspace, request, replyBytes);
@@ -43,12 +43,12 @@ internal sealed class KeyUsage
             return;
         // The commit reports the access to all replicas if the cluster supports that. Otherwise only the local replica
         // records it.
-        if (!workspace.IsOnlyReplica && workspace.Shard.View.Map!.Level >= ClusterLevel.BatchAccesses)
+        if (!workspace.IsOnlyReplica && workspace.Shard.View.Map!.Level >= ClusterLevel.BatchKeyAccesses)
             row.IsAccessed = true;
         else if (workspace.Shard.IsReplicaOf(request.Partition))
             TransactionTouch.Apply(workspace.Shard, row, request);
     }
 
     /// <summary>Adds the committed run to the node's statistics.</summary>
-    public void Report(TorcNode node) => node.TransactionKeys.AddLookups(_hits, _misses);
+    public void Report(TorcNode node) => node.TransactionKeyStats.AddLookups(_hits, _misses);
 }

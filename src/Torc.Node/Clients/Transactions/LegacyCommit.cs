@@ -154,7 +154,7 @@ internal sealed class LegacyCommit(PlanContext context, Instant now)
         Request request = context.NewRequest(CommitBatchCommand.Name);
         request.Keyspace = rows[0].Keyspace;
         request.ReadLevel = ConsistencyLevel.Quorum;
-        request.WriteLevel = Levels.AtLeastQuorumOfAll(request.WriteLevel);
+        request.WriteLevel = Levels.AtLeastGlobalQuorum(request.WriteLevel);
         foreach (TransactionRow row in rows)
         {
             LockedValue value = row.ValueAt(now.WallMs);

@@ -57,7 +57,7 @@ internal sealed class MemoryReservation(TransactionMemory memory)
         Granted,
     }
 
-    /// <summary>The number of keys in the round that <see cref="TryCover"/> has planned.</summary>
+    /// <summary>The number of keys in the round that <see cref="TryReserveNextRound"/> has planned.</summary>
     public int RoundKeys { get; private set; } = FirstKeysMax;
 
     /// <summary>Estimates the size of the remaining values from the total size of the held ones.</summary>
@@ -76,7 +76,7 @@ internal sealed class MemoryReservation(TransactionMemory memory)
     /// Whether the round should include all keys whose values are expected to fit within the limit.
     /// </param>
     /// <param name="nowMicros">The monotonic time.</param>
-    public bool TryCover(long heldBytes, int missingKeys, bool asksForAll, long nowMicros)
+    public bool TryReserveNextRound(long heldBytes, int missingKeys, bool asksForAll, long nowMicros)
     {
         PlanRound(asksForAll);
         long nextBytes = Copies * (heldBytes + (Math.Min(missingKeys, RoundKeys) * _averageValueBytes));
@@ -129,7 +129,7 @@ internal sealed class MemoryReservation(TransactionMemory memory)
 
     private void SetUnused(long bytes)
     {
-        memory.AddUnused(bytes - _unusedBytes);
+        memory.AddUnallocated(bytes - _unusedBytes);
         _unusedBytes = bytes;
     }
 }

@@ -17,7 +17,7 @@ internal sealed class MultiKeyPlan(KeyUsage? readUsage = null) : CommandPlan, IT
 
     public bool IsRead => readUsage is not null;
 
-    public bool IsPortable => true;
+    public bool CanRunOnOtherNode => true;
 
     public override void Start(PlanContext context)
     {

@@ -62,7 +62,7 @@ internal sealed class MultiQueue(Session session)
             RefuseAndFail(request, reply);
             return;
         }
-        _bytes += request.Arguments.HeldBytes;
+        _bytes += request.Arguments.BytesWithOverhead;
         if (_bytes > session.Node.Limits.CommandBytesMax)
         {
             reply.Error(

@@ -19,7 +19,7 @@ namespace Torc.Node.Clients.Transactions;
 /// </summary>
 /// <remarks>
 /// They run on the shard's thread while the session waits, with nothing else in flight. If the session closes during
-/// that time, it must not free the buffers that they write to (<see cref="PlanContext.IsShared"/>).
+/// that time, it must not free the buffers that they write to (<see cref="PlanContext.IsInUseByShard"/>).
 /// </remarks>
 internal sealed class OptimisticRun : TransactionSeries, IShardWork
 {
@@ -27,9 +27,9 @@ internal sealed class OptimisticRun : TransactionSeries, IShardWork
     private readonly bool _isOnlyReplica;
     private ShardForExecution _shard = null!;
     private Request _request = null!;
-    private int _unknown;
-    private HomeRoute? _detour;
-    private Departures _departures;
+    private int _unknownOutcomes;
+    private HomeRoute? _betterRoute;
+    private NotificationHandoff _handoff;
 
     private OptimisticRun(List<Transaction> transactions, in KeyPlacement placement, bool isOnlyReplica)
     {
@@ -47,10 +47,10 @@ internal sealed class OptimisticRun : TransactionSeries, IShardWork
 
     public override Request Client => _request;
 
-    public override bool IsAbandoned => _departures.HasAny;
+    public override bool IsAbandoned => _handoff.HasEitherFinished;
 
     /// <summary>Whether a committed transaction has messages or notifications to publish.</summary>
-    public bool Publishes => _transactions.Take(Committed).Any(static transaction => transaction.Publishes);
+    public bool Publishes => _transactions.Take(CommittedCount).Any(static transaction => transaction.Publishes);
 
     /// <summary>
     /// Starts the run. Returns null if the transaction cannot run optimistically, and must hold (reserve) its keys
@@ -73,17 +73,17 @@ internal sealed class OptimisticRun : TransactionSeries, IShardWork
         {
             if (!takesPipeline || session.Node.Pause.MayDelay || !session.Login.MayRun(next.Call))
                 break;
-            next.RefreshMapping();
+            next.RefreshDatabaseMapping();
             if (next.Plan.Prepare(next) is not { } later || !TryJoin(later, ref placement, isOnlyReplica))
                 break;
             transactions.Add(later);
         }
-        transactions.ForEach(static transaction => transaction.Context.IsShared = true);
+        transactions.ForEach(static transaction => transaction.Context.IsInUseByShard = true);
         var run = new OptimisticRun(transactions, placement, isOnlyReplica);
         run.Part = context.SendWork(run, placement.Shard);
         // The next command may start before the log has the changes, but the client's reply has to wait for that.
         if (isOnlyReplica)
-            context.LogPart = context.IssueToPartition(context.NewRequest(HoldCommands.Logged), placement.Shard);
+            context.LogWaitPart = context.IssueToPartition(context.NewRequest(HoldCommands.WaitUntilLogged), placement.Shard);
         return run;
     }
 
@@ -93,7 +93,7 @@ internal sealed class OptimisticRun : TransactionSeries, IShardWork
     /// </summary>
     public void Abandon()
     {
-        if (_departures.IsLast())
+        if (_handoff.FinishAndCheckIfLast())
             WriteEvents(_transactions[0].Context.Session.Broker.EventWriter());
     }
 
@@ -103,13 +103,13 @@ internal sealed class OptimisticRun : TransactionSeries, IShardWork
         for (int index = 0; index < _transactions.Count; index++)
         {
             Transaction transaction = _transactions[index];
-            transaction.Context.IsShared = false;
-            transaction.Context.HasRun = index < Committed + _unknown;
+            transaction.Context.IsInUseByShard = false;
+            transaction.Context.HasRun = index < CommittedCount + _unknownOutcomes;
             if (transaction.Context.HasRun)
-                transaction.OptimisticOutcome = index < Committed ? BatchOutcome.Committed : BatchOutcome.Unknown;
-            else if (index == Committed && _detour is not null)
-                transaction.Detour = _detour;
-            else if (index == 0 || (index == Committed && index < Count && !_isOnlyReplica))
+                transaction.OptimisticOutcome = index < CommittedCount ? BatchOutcome.Committed : BatchOutcome.Unknown;
+            else if (index == CommittedCount && _betterRoute is not null)
+                transaction.RouteToLargeRow = _betterRoute;
+            else if (index == 0 || (index == CommittedCount && index < Count && !_isOnlyReplica))
                 transaction.OptimisticOutcome = BatchOutcome.Rejected;
         }
     }
@@ -140,20 +140,20 @@ internal sealed class OptimisticRun : TransactionSeries, IShardWork
         Transaction transaction = _transactions[index];
         if (!transaction.TryRunIn(workspace))
             return false;
-        if (transaction.EndsSeries && workspace is { IsDryRun: false, Obstacle: Obstacle.None })
+        if (transaction.StopsPipeline && workspace is { IsDryRun: false, Obstacle: Obstacle.None })
             Count = index + 1;
         return true;
     }
 
     public override bool TryReroute(HomeRoute route)
     {
-        Transaction next = _transactions[Committed];
+        Transaction next = _transactions[CommittedCount];
         bool canReach = _shard.IsInSyncOnNode(route.Partition)
-            || (_shard.View.Map!.Level >= ClusterLevel.Homes && PortableTransactions.IsPortable(next));
+            || (_shard.View.Map!.Level >= ClusterLevel.TransactionHomes && PortableTransactions.IsPortable(next));
         // Rerouting only ever picks a better route, so it cannot form a cycle.
-        bool isBetter = HomeRoute.Better(next.Detour, route) != next.Detour;
-        _detour = canReach && isBetter && route != Route ? route : null;
-        return _detour is not null;
+        bool isBetter = HomeRoute.Better(next.RouteToLargeRow, route) != next.RouteToLargeRow;
+        _betterRoute = canReach && isBetter && route != Route ? route : null;
+        return _betterRoute is not null;
     }
 
     public override bool TryWriteCall(int index, CallTraits traits, bool withScripts, ByteWriter to) =>
@@ -162,13 +162,13 @@ internal sealed class OptimisticRun : TransactionSeries, IShardWork
     public override void TakeResult(int index, CallResult result)
     {
         _transactions[index].TakeResult(result);
-        if (_transactions[index].EndsSeries)
+        if (_transactions[index].StopsPipeline)
             Count = index + 1;
     }
 
     private void WriteEvents(ByteWriter to)
     {
-        foreach (Transaction transaction in _transactions.Take(Committed))
+        foreach (Transaction transaction in _transactions.Take(CommittedCount))
             to.Write(transaction.PendingEvents);
     }
 
@@ -187,8 +187,8 @@ internal sealed class OptimisticRun : TransactionSeries, IShardWork
     /// <summary>Called with the number of transactions, after the committed ones, whose outcome is unknown.</summary>
     public override void OnEnded(int unknown)
     {
-        _unknown = unknown;
-        if (_departures.IsLast())
+        _unknownOutcomes = unknown;
+        if (_handoff.FinishAndCheckIfLast())
             WriteEvents(_shard.Outbox.KeyEvents);
         // A ready reply is sent without waiting for the local log.
         bool isReady = _isOnlyReplica || (_shard.WaitsForSync && !AwaitsLog);

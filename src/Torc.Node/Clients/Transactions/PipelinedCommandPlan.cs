@@ -31,7 +31,7 @@ internal sealed class PipelinedCommandPlan : CommandPlan, ITransactionBody
 
     public bool IsRead { get; private set; }
 
-    public bool IsPortable => true;
+    public bool CanRunOnOtherNode => true;
 
     public override void Start(PlanContext context)
     {
@@ -94,7 +94,7 @@ internal sealed class PipelinedCommandPlan : CommandPlan, ITransactionBody
             && !call.Spec.Has(NeedsStoredRow) && !call.Spec.Has(CommandTraits.ReadsAccessTime)
             && map.PolicyAt(context.Databases.StorageIdOf(call.Keyspace)) switch
             {
-                KeyspacePolicy.ActiveActive => !call.IsLocal,
+                KeyspacePolicy.ActiveActive => !call.HasLocalLevel,
                 KeyspacePolicy policy => policy == KeyspacePolicy.Lww,
             };
     }

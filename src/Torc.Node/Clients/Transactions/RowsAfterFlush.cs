@@ -31,8 +31,8 @@ internal sealed class RowsAfterFlush(
     public TransactionOutcome Run(Transaction transaction)
     {
         _isValid = Array.TrueForAll(_entries, entry => transaction.Find(entry.Keyspace, entry.Key) is var row
-            && (entry.Read is null || entry.Read == row.LastChange)
-            && RowCapture.HaveSameFeeds(entry.Capture, row.Capture));
+            && (entry.ReadVersion is null || entry.ReadVersion == row.LastChangeVersion)
+            && RowCapture.HaveSameFeeds(entry.Capture, row.FeedCapture));
         foreach (Entry entry in _isValid ? _entries : [])
         {
             if (entry.Value is { } value)
@@ -47,7 +47,7 @@ internal sealed class RowsAfterFlush(
 
     private static Entry EntryOf(TransactionRow row, long wallMs)
     {
-        var entry = new Entry(row.Keyspace, row.Key.ToArray(), row.IsFlushed ? null : row.LastChange, row.Capture);
+        var entry = new Entry(row.Keyspace, row.Key.ToArray(), row.IsFlushed ? null : row.LastChangeVersion, row.FeedCapture);
         if (!row.IsChanged)
             return entry;
         LockedValue value = row.FullValueAt(wallMs);
@@ -55,9 +55,9 @@ internal sealed class RowsAfterFlush(
     }
 
     /// <summary>One key of the script. Capture lists the change feeds that covered it when the script ran.</summary>
-    /// <param name="Read">The version that the script read, or null if it has flushed the key.</param>
+    /// <param name="ReadVersion">The version that the script read, or null if it has flushed the key.</param>
     /// <param name="Value">Null if the script did not write the key.</param>
     private readonly record struct Entry(
-        byte Keyspace, byte[] Key, Version? Read, RowCapture? Capture, RowKind Kind = default, byte[]? Value = null,
+        byte Keyspace, byte[] Key, Version? ReadVersion, RowCapture? Capture, RowKind Kind = default, byte[]? Value = null,
         long ExpiryMs = 0);
 }

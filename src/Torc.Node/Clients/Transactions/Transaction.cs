@@ -66,7 +66,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     /// <summary>
     /// Whether the body is running in a shard's turn, where it must neither modify the session nor wait.
     /// </summary>
-    public bool IsInTurn => Workspace is not null;
+    public bool IsRunningOnShard => Workspace is not null;
 
     /// <summary>The rows on which the body runs during a shard's turn, or null outside a turn.</summary>
     public Workspace? Workspace { get; private set; }
@@ -83,25 +83,25 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     /// The route to the shard that stores a large row, if an earlier <see cref="OptimisticRun"/> stopped because it
     /// needed that row.
     /// </summary>
-    public HomeRoute? Detour { get; set; }
+    public HomeRoute? RouteToLargeRow { get; set; }
 
     public ITransactionBody Body => body;
 
     public ConsistencyLevel WriteLevel =>
-        Levels.AtLeastQuorumOfAll(body.IsRead ? context.Call.ReadLevel : context.Call.WriteLevel);
+        Levels.AtLeastGlobalQuorum(body.IsRead ? context.Call.ReadLevel : context.Call.WriteLevel);
 
     /// <summary>
     /// Whether the run must report its reads for CLIENT TRACKING. A plain command need not, because its keys are taken
     /// from its arguments.
     /// </summary>
-    public bool ReportsReads => body.Usage is null && context.Session.Broker.Reads is not null;
+    public bool ReportsReads => body.Usage is null && context.Session.Broker.ReadTracker is not null;
 
     public ReadOnlySpan<byte> PendingEvents => _events is null ? default : _events.Written;
 
     public bool Publishes => _messages is { Count: > 0 } || _events is { Length: > 0 };
 
-    /// <summary>See <see cref="ITransactionBody.EndsSeries"/>.</summary>
-    public bool EndsSeries => body.EndsSeries;
+    /// <summary>See <see cref="ITransactionBody.StopsPipeline"/>.</summary>
+    public bool StopsPipeline => body.StopsPipeline;
 
     /// <summary>Whether this transaction writes the <see cref="RowsAfterFlush"/> of another one.</summary>
     private bool FollowsFlush => body is RowsAfterFlush;
@@ -115,7 +115,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
 
     public OutboxWriter Outboxes => _outboxes ??= new OutboxWriter(this);
 
-    public OutboxOverflow Overflow => _outboxes?.Overflow ?? OutboxOverflow.None;
+    public OutboxOverflow FeedOverflow => _outboxes?.Overflow ?? OutboxOverflow.None;
 
     public FlushState Flushes => _flushes ??= new FlushState();
 
@@ -150,7 +150,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     /// Whether the run has used a key that is not held, or a command that a large row's coordinator has not evaluated
     /// yet. Such a run only discovers what is needed, and is repeated.
     /// </summary>
-    public bool IsIncomplete { get; set; }
+    public bool IsMissingRows { get; set; }
 
     /// <summary>
     /// Whether any row is so large that its coordinator evaluates the commands. All runs must then see the same time,
@@ -165,7 +165,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     {
         TransactionRow row =
             Workspace?.Find(context.Databases.StorageIdOf(keyspace), key) ?? Rows.FindOrAdd(keyspace, key);
-        IsIncomplete |= !row.IsHeld;
+        IsMissingRows |= !row.IsHeld;
         return row;
     }
 
@@ -201,7 +201,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     /// <summary>Adds the declared keys to a placement. Returns false if one of them is held already.</summary>
     public bool TryPlace(ref KeyPlacement placement)
     {
-        placement.Follow(Detour);
+        placement.ConsiderRoute(RouteToLargeRow);
         for (int index = 0; index < _rows?.Count; index++)
         {
             if (Rows[index].IsHeld)
@@ -239,7 +239,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     private void Declare(Workspace workspace, byte keyspace, ReadOnlySpan<byte> key)
     {
         workspace.Declare(keyspace, key);
-        foreach (FeedDefinition feed in workspace.Shard.View.Map!.Feeds.At(keyspace))
+        foreach (FeedDefinition feed in workspace.Shard.View.Map!.Feeds.CapturingIn(keyspace))
         {
             if (MayWrite && feed.HasStreams && feed.Covers(keyspace, key))
                 workspace.Declare(FeedKeys.OutboxKeyspace, FeedKeys.OutboxKey(feed.Id, key));
@@ -281,13 +281,13 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     public bool TryRunIn(Workspace workspace)
     {
         DiscardEvents();
-        IsIncomplete = false;
+        IsMissingRows = false;
         Now = workspace.Shard.Now;
         Workspace = workspace;
         workspace.IsReading = body.IsRead;
         TransactionOutcome outcome = body.Run(this);
         Workspace = null;
-        return outcome == TransactionOutcome.Done && Overflow == OutboxOverflow.None;
+        return outcome == TransactionOutcome.Done && FeedOverflow == OutboxOverflow.None;
     }
 
     private void EndOptimistic(OptimisticRun run)
@@ -300,7 +300,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
             return;
         }
         // Like the client, subscribers must not hear of a change before it is in the log.
-        if (context.LogPart >= 0 && run.Publishes)
+        if (context.LogWaitPart >= 0 && run.Publishes)
             _phase = Phase.AwaitingLog;
         else
             Begin();
@@ -312,7 +312,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     /// </summary>
     private void WaitForHolder(byte[] key)
     {
-        Request read = context.NewRequest(InternalCommands.Head);
+        Request read = context.NewRequest(InternalCommands.ReadMetadata);
         read.Arguments.Add(key);
         _phase = Phase.AwaitingHolder;
         _holderPart = context.Issue(read);
@@ -331,14 +331,14 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
         TransactionRow row = Rows.FindOrAdd(keyspace, key);
         row.HoldId = hold;
         row.HoldRequestedMicros = context.Session.Now.MonotonicMicros;
-        row.Capture = RowCapture.Of(context.Session.View.Map!.Feeds, row.StorageKeyspace, key);
+        row.FeedCapture = RowCapture.Of(context.Session.View.Map!.Feeds, row.StorageKeyspace, key);
         row.TakeHoldReply(reply);
     }
 
     /// <summary>Whether a key is held, and the version of its row.</summary>
     public bool IsHeld(byte keyspace, ReadOnlySpan<byte> key, out Version version)
     {
-        TransactionRow? row = IsInTurn ? Find(keyspace, key) : Rows.Find(keyspace, key);
+        TransactionRow? row = IsRunningOnShard ? Find(keyspace, key) : Rows.Find(keyspace, key);
         version = row?.Version ?? Version.None;
         return row is { IsHeld: true };
     }
@@ -347,7 +347,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
 
     /// <summary>See <see cref="TransactionRow.HeaderOf"/>.</summary>
     public ReadOnlySpan<byte> HeaderOf(RowKind kind, byte keyspace, ReadOnlySpan<byte> key) =>
-        (IsInTurn ? Find(keyspace, key) : Rows.Find(keyspace, key)) is { } row ? row.HeaderOf(kind) : default;
+        (IsRunningOnShard ? Find(keyspace, key) : Rows.Find(keyspace, key)) is { } row ? row.HeaderOf(kind) : default;
 
     /// <summary>Called when the client has disconnected. Releases the holds that no commit needs.</summary>
     public void Close()
@@ -367,7 +367,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
             case Phase.AwaitingHolder when part == _holderPart:
                 EndHolderWait(reply);
                 break;
-            case Phase.AwaitingLog when context.LogPart < 0:
+            case Phase.AwaitingLog when context.LogWaitPart < 0:
                 _phase = Phase.Idle;
                 End();
                 break;
@@ -383,7 +383,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     public void RunOnHeldRows()
     {
         UndoRun();
-        IsIncomplete = false;
+        IsMissingRows = false;
         _flushes?.BeginRun();
         HasRemoteRows = Rows.Held.Any(static row => row.IsRemote);
         if (!HasRemoteRows || !Rows.Held.Any(static row => row.Remote is { WereEvaluated: true }))
@@ -396,7 +396,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     {
         if (outcome != TransactionOutcome.Done)
             return;
-        if (IsIncomplete && context.Issued == 0)
+        if (IsMissingRows && context.IssuedCount == 0)
             Begin(); // a script that declared no keys has now shown which shard it needs
         else
             Held.OnBodyDone();
@@ -431,7 +431,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     /// Like <see cref="Discard"/>, but retries instead if the reads were inconsistent, because that may have caused the
     /// error.
     /// </summary>
-    public void DiscardIfValid() => Held.DiscardIfValid();
+    public void DiscardOrRetry() => Held.DiscardIfValid();
 
     /// <summary>A hold was lost. Releases the others, and starts over.</summary>
     public void RunAgain() => Held.RunAgain();

@@ -26,7 +26,7 @@ internal sealed class TransactionChunks(PlanContext context)
     private readonly Queue<PendingChunk> _waiting = [];
     private readonly Stack<PendingChunk> _nodes = []; // depth first, so that few are waiting
     private readonly Dictionary<int, PendingChunk> _inFlight = [];
-    private readonly int _inFlightMax = ChunkCommand.InFlightMaxFor(context.Session, stores: true);
+    private readonly int _inFlightMax = ChunkCommand.InFlightMaxFor(context.Session, isWriting: true);
     private PendingChunk? _roots; // the tree roots of the paged collection that was added last
     // The request with which the replicas confirm that they have the whole tree. It is repeated until they do.
     private PendingChunk? _staging;
@@ -44,24 +44,24 @@ internal sealed class TransactionChunks(PlanContext context)
     public byte[]? Error { get; private set; }
 
     /// <summary>Queues the chunks that a row needs. Afterward, the row contains only their manifest.</summary>
-    public void Add(TransactionRow row, Shard limits)
+    public void Add(TransactionRow row, Shard anyShard)
     {
-        if (row.Manifest is { } moved)
+        if (row.Manifest is { } manifest)
         {
-            if (moved.Trees is { } trees)
+            if (manifest.Trees is { } trees)
             {
                 AddNodes(row, trees.Nodes, areRoots: true);
-                _roots = new PendingChunk(row, default, trees.ToArray(), ChunkFlags.Node | ChunkFlags.Roots);
-                ForgetOldJournal(row, moved, limits);
+                _roots = new PendingChunk(row, default, trees.ToArray(), ChunkFlags.TreeNode | ChunkFlags.Roots);
+                ForgetOldJournal(row, manifest, anyShard);
             }
-            foreach (ChunkId pending in moved.All)
+            foreach (ChunkId pending in manifest.AllChunks)
                 Add(new PendingChunk(row, pending, default));
             return;
         }
         List<ChunkId> chunkIds = [];
         for (ReadOnlyMemory<byte> rest = row.Content.ToArray(); !rest.IsEmpty; rest = rest[chunkIds[^1].Length..])
         {
-            chunkIds.Add(ChunkId.Of(limits.Chunks.Splitter.First(rest.Span)));
+            chunkIds.Add(ChunkId.Of(anyShard.Chunks.Splitter.FirstChunk(rest.Span)));
             Add(new PendingChunk(row, chunkIds[^1], rest[..chunkIds[^1].Length]));
         }
         row.StoreInChunks(chunkIds);
@@ -107,13 +107,13 @@ internal sealed class TransactionChunks(PlanContext context)
     /// Makes the journal's chunks be sent again if they were sent long ago, because copying a tree can take longer than
     /// replicas keep unreferenced chunks.
     /// </summary>
-    private void ForgetOldJournal(TransactionRow row, ChunkManifest moved, Shard limits)
+    private void ForgetOldJournal(TransactionRow row, ChunkManifest manifest, Shard anyShard)
     {
         long nowMicros = context.Session.Now.MonotonicMicros;
         if (nowMicros < _journalFreshUntilMicros)
             return;
-        _journalFreshUntilMicros = nowMicros + (ChunkSweep.UnusedGraceMs(limits.For.Core) / 2 * Instant.MicrosPerMs);
-        _known.ExceptWith(moved.Journal.Select(chunk => (row, chunk)));
+        _journalFreshUntilMicros = nowMicros + (ChunkSweep.UnusedGraceMs(anyShard.For.Core) / 2 * Instant.MicrosPerMs);
+        _known.ExceptWith(manifest.Journal.Select(chunk => (row, chunk)));
     }
 
     /// <summary>
@@ -122,7 +122,7 @@ internal sealed class TransactionChunks(PlanContext context)
     private void AddNodes(TransactionRow row, IEnumerable<NodeAddress> nodes, bool areRoots = false)
     {
         foreach (NodeAddress node in nodes.Where(node => (node.Level == 0 && !areRoots) || _known.Add((row, node.Id))))
-            _nodes.Push(new PendingChunk(row, node.Id, default, ChunkFlags.Node, node.Level));
+            _nodes.Push(new PendingChunk(row, node.Id, default, ChunkFlags.TreeNode, node.Level));
     }
 
     private void Forward(PendingChunk pending)

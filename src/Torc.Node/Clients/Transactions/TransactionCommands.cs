@@ -12,14 +12,14 @@ namespace Torc.Node.Clients.Transactions;
 internal static class TransactionCommands
 {
     private const CommandFlags Flags = CommandFlags.NoScript | CommandFlags.Loading | CommandFlags.Stale;
-    private const CommandFlags Quick = Flags | CommandFlags.Fast | CommandFlags.AllowBusy;
+    private const CommandFlags FastFlags = Flags | CommandFlags.Fast | CommandFlags.AllowBusy;
     private static readonly IReadOnlyList<string> Fast = ["fast", "transaction"], Slow = ["slow", "transaction"];
 
     public static IEnumerable<CommandSpec> Specs =>
     [
         new()
         {
-            Name = "multi", Arity = 1, Kind = CommandKind.Session, Flags = Quick, Categories = Fast, Group = "transactions", Since = "1.2.0",
+            Name = "multi", Arity = 1, Kind = CommandKind.Session, Flags = FastFlags, Categories = Fast, Group = "transactions", Since = "1.2.0",
             Traits = CommandTraits.NotQueued | CommandTraits.KeepsCachingChoice | CommandTraits.OpensTransaction,
             OnSession = OnMulti,
             Summary = "Opens a transaction: the commands that follow are queued until EXEC or DISCARD.",
@@ -27,7 +27,7 @@ internal static class TransactionCommands
         new()
         {
             Name = "exec", Arity = 1, Kind = CommandKind.Plan, Flags = Flags | CommandFlags.SkipSlowLog,
-            Categories = Slow, Group = "transactions", Since = "1.2.0", Level = ClusterLevel.Collections,
+            Categories = Slow, Group = "transactions", Since = "1.2.0", MinClusterLevel = ClusterLevel.Collections,
             Traits = CommandTraits.NotQueued | CommandTraits.RunsTransaction,
             MakePlan = static () => new ExecPlan(), Complexity = "The sum of the costs of the queued commands",
             Summary = "Runs the queued commands as one transaction. The keys may be on any nodes, and other clients "
@@ -36,17 +36,17 @@ internal static class TransactionCommands
         },
         new()
         {
-            Name = "discard", Arity = 1, Kind = CommandKind.Session, Flags = Quick, Categories = Fast, Group = "transactions", Since = "2.0.0",
+            Name = "discard", Arity = 1, Kind = CommandKind.Session, Flags = FastFlags, Categories = Fast, Group = "transactions", Since = "2.0.0",
             Traits = CommandTraits.NotQueued,
             OnSession = OnDiscard, Complexity = "O(N) for N queued commands",
             Summary = "Drops the queued commands and leaves the transaction without running them.",
         },
         new()
         {
-            Name = "watch", Arity = -2, Kind = CommandKind.Plan, Flags = Quick, Keys = KeyPositions.All,
-            KeyUses = ["RO"], Categories = Fast, Group = "transactions", Since = "2.2.0",
+            Name = "watch", Arity = -2, Kind = CommandKind.Plan, Flags = FastFlags, Keys = KeyPositions.All,
+            KeySpecFlags = ["RO"], Categories = Fast, Group = "transactions", Since = "2.2.0",
             Traits = CommandTraits.NotQueued,
-            Level = ClusterLevel.Collections, MakePlan = static () => new WatchPlan(), Syntax = "key [key ...]",
+            MinClusterLevel = ClusterLevel.Collections, MakePlan = static () => new WatchPlan(), Syntax = "key [key ...]",
             Complexity = "O(N) for N keys",
             Summary = "Makes the next EXEC abort if another client changes one of the keys first, even if the key is "
                 + "created and deleted again. A connection can watch up to 99,999 keys. If WATCH fails, the next EXEC "
@@ -54,7 +54,7 @@ internal static class TransactionCommands
         },
         new()
         {
-            Name = "unwatch", Arity = 1, Kind = CommandKind.Session, Flags = Quick, Categories = Fast, Group = "transactions", Since = "2.2.0",
+            Name = "unwatch", Arity = 1, Kind = CommandKind.Session, Flags = FastFlags, Categories = Fast, Group = "transactions", Since = "2.2.0",
             OnSession = OnUnwatch, Summary = "Stops watching every key that this connection watches.",
         },
     ];
@@ -162,11 +162,11 @@ internal static class TransactionCommands
             var watched = new WatchedKey(context, _newKeys[part]);
             _issued.Add(watched);
             context.Session.Watched.Keys.Add(watched);
-            Request request = context.NewRequest(InternalCommands.Head);
+            Request request = context.NewRequest(InternalCommands.ReadMetadata);
             request.ReadLevel = Levels.AtLeastQuorum(context.Call.ReadLevel);
             request.Arguments.Add(watched.Key);
             // With the "absence" option, the reply for a missing key says when it was last written or deleted.
-            if (context.Session.View.Map!.Level >= ClusterLevel.Absences)
+            if (context.Session.View.Map!.Level >= ClusterLevel.MissingKeyVersions)
                 request.Arguments.Add("absence"u8);
             context.Issue(request);
         }

@@ -23,7 +23,7 @@ internal readonly struct TransactionContext(
     /// <summary>
     /// Whether a key is known to have a value of this type. False means that a command must be run to find out.
     /// </summary>
-    public bool IsKnownToHold(int keyAt, RowKind kind) => executor.IsInTurn && RowOf(keyAt).Kind == kind;
+    public bool IsKnownToHold(int keyAt, RowKind kind) => executor.IsRunningOnShard && RowOf(keyAt).Kind == kind;
 
     /// <summary>Returns a key's expiry time (see <see cref="TransactionRow.DeadlineMs"/>).</summary>
     public long ExpiryMsOf(int keyAt) => RowOf(keyAt).DeadlineMs;

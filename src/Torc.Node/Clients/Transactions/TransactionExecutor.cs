@@ -24,9 +24,9 @@ internal sealed class TransactionExecutor(Transaction transaction, KeyUsage? usa
 
     /// <summary>
     /// Whether the transaction is running optimistically inside a shard's turn (processing pass). See
-    /// <see cref="Transaction.IsInTurn"/>.
+    /// <see cref="Transaction.IsRunningOnShard"/>.
     /// </summary>
-    public bool IsInTurn => transaction.IsInTurn;
+    public bool IsRunningOnShard => transaction.IsRunningOnShard;
 
     /// <summary>
     /// The total size of the rows that commands have run on, counted once per command, as an estimate of their cost.
@@ -38,13 +38,13 @@ internal sealed class TransactionExecutor(Transaction transaction, KeyUsage? usa
     /// </summary>
     public bool NeedsSession { get; private set; }
 
-    /// <summary>See <see cref="Transaction.IsIncomplete"/>.</summary>
-    public bool IsIncomplete => transaction.IsIncomplete;
+    /// <summary>See <see cref="Transaction.IsMissingRows"/>.</summary>
+    public bool IsMissingRows => transaction.IsMissingRows;
 
     /// <summary>
     /// Whether the run lacks rows and will be repeated, so that its errors may be spurious and are not recorded.
     /// </summary>
-    public bool IsTrial => IsIncomplete || NeedsSession || transaction.Workspace is { IsDryRun: true };
+    public bool WillBeRepeated => IsMissingRows || NeedsSession || transaction.Workspace is { IsDryRun: true };
 
     /// <summary>
     /// Whether a script's command is denied by ACLs, but this run must not log the denial. A transaction from another
@@ -52,7 +52,7 @@ internal sealed class TransactionExecutor(Transaction transaction, KeyUsage? usa
     /// </summary>
     public bool MustHideDenial(CommandSpec spec, CommandBuffer arguments)
     {
-        bool isDenied = (IsTrial || Session.IsGuest) && !Session.Login.MayRun(spec, arguments);
+        bool isDenied = (WillBeRepeated || Session.IsGuest) && !Session.Login.MayRun(spec, arguments);
         NeedsSession |= isDenied && Session.IsGuest;
         return isDenied;
     }
@@ -66,11 +66,11 @@ internal sealed class TransactionExecutor(Transaction transaction, KeyUsage? usa
     {
         switch (request.Kind)
         {
-            case CommandKind.Session when transaction.IsInTurn && !request.Spec.Has(CommandTraits.Stateless):
+            case CommandKind.Session when transaction.IsRunningOnShard && !request.Spec.Has(CommandTraits.Stateless):
                 NeedsSession = true;
                 break;
             case CommandKind.Session:
-                Instant now = transaction.HasRemoteRows || IsInTurn ? transaction.Now : Session.Now;
+                Instant now = transaction.HasRemoteRows || IsRunningOnShard ? transaction.Now : Session.Now;
                 request.Spec.OnSession!(new SessionContext(Session, request, now, reply));
                 break;
             case CommandKind.Broker when request.Spec.Has(CommandTraits.FailsInTransaction):
@@ -102,7 +102,7 @@ internal sealed class TransactionExecutor(Transaction transaction, KeyUsage? usa
     /// <summary>
     /// Records a command for MONITOR. Like all events of a transaction, it is published only if this run commits.
     /// </summary>
-    public void Show(Request request, bool isFromScript = false)
+    public void RecordForMonitor(Request request, bool isFromScript = false)
     {
         if (Session.Node.Broker.Monitors.IsActive && !Session.IsGuest)
             MonitorLine.Write(transaction.Events, Session, request, isFromScript);
@@ -112,8 +112,8 @@ internal sealed class TransactionExecutor(Transaction transaction, KeyUsage? usa
     /// Adjusts the reply of a command that ran outside the transaction, such as DBSIZE, for the transaction's
     /// uncommitted writes.
     /// </summary>
-    public ReadOnlySpan<byte> Reconcile(Request request, ReadOnlySpan<byte> reply) =>
-        request.Spec.Reconcile is { } reconcile && !ReplyReader.IsError(reply)
+    public ReadOnlySpan<byte> MergeUncommitted(Request request, ReadOnlySpan<byte> reply) =>
+        request.Spec.MergeUncommitted is { } reconcile && !ReplyReader.IsError(reply)
             ? reconcile(transaction, request, reply)
             : reply;
 
@@ -132,20 +132,20 @@ internal sealed class TransactionExecutor(Transaction transaction, KeyUsage? usa
     private void RunOnRow(Request request, ByteWriter reply)
     {
         TransactionRow row = transaction.Find(request.Keyspace, request.Key);
-        row.LastCommand = ++_commands;
+        row.LastCommandNumber = ++_commands;
         if (request.Kind == CommandKind.Read)
             OnRead(request, row);
         int replyStart = reply.Length;
         KeyEventList events =
             transaction.Workspace?.Run(row, request, reply)
             ?? row.Run(request, transaction.Now, Session.Node.Shards[0].For.Execution, reply);
-        if (row.Capture is { Pending.Count: > 0 })
+        if (row.FeedCapture is { Pending.Count: > 0 })
             transaction.Outboxes.Append(row, request);
-        if (IsInTurn && row.TakeExpiry() && (Session.Node.Broker.WantedEvents & KeyEventKinds.Expired) != 0)
+        if (IsRunningOnShard && row.ShouldReportExpiryOnce() && (Session.Node.Broker.WantedEvents & KeyEventKinds.Expired) != 0)
             KeyEventRecord.Write(transaction.Events, KeyEvents.Expired, request.Keyspace, request.Key);
         usage?.Record(this, row, request, reply.Length - replyStart);
         BytesWorkedOn += row.Bytes;
-        transaction.IsIncomplete |= row.Remote is { IsIncomplete: true } || row.Fault is not null;
+        transaction.IsMissingRows |= row.Remote is { IsIncomplete: true } || row.Fault is not null;
         while (!events.IsEmpty)
         {
             events = events.TakeFirst(out byte number);
@@ -156,7 +156,7 @@ internal sealed class TransactionExecutor(Transaction transaction, KeyUsage? usa
     private void OnRead(Request request, TransactionRow row)
     {
         if (transaction.ReportsReads)
-            Session.Broker.Reads!.OnReadInTransaction(request);
+            Session.Broker.ReadTracker!.OnReadInTransaction(request);
         if (request.Spec.Has(CommandTraits.AlwaysTouches) && transaction.Workspace is { } workspace)
             TransactionTouch.Apply(workspace.Shard, row, request);
     }
@@ -175,7 +175,7 @@ internal sealed class TransactionExecutor(Transaction transaction, KeyUsage? usa
         if (request.Spec.OnTransaction is { } handler)
         {
             Request step = Session.RentRequest();
-            step.Call = request;
+            step.ClientCommand = request;
             handler(new TransactionContext(this, request, reply, step, steps.StepReply));
             Session.Return(step);
         }
@@ -199,7 +199,7 @@ internal sealed class TransactionExecutor(Transaction transaction, KeyUsage? usa
             Check.That(!part.IsPartitionRequest);
             steps.StepReply.Clear();
             RunOnRow(part, steps.StepReply);
-            plan.Answered();
+            plan.OnRequestAnswered();
             plan.Plan.OnReply(plan, part.Part, steps.StepReply.Written);
             Session.Return(part);
         }
@@ -208,7 +208,7 @@ internal sealed class TransactionExecutor(Transaction transaction, KeyUsage? usa
     }
 
     /// <summary>The requests and reply buffers of one run of a plan.</summary>
-    private sealed class Steps : IPlanParts
+    private sealed class Steps : ISubrequestSink
     {
         private const int RetainedBytesMax = 4096, RetainedRequestsMax = 64;
 
@@ -226,8 +226,8 @@ internal sealed class TransactionExecutor(Transaction transaction, KeyUsage? usa
                 Session.Return(left);
             if (Waiting.Capacity > RetainedRequestsMax)
                 Waiting.TrimExcess();
-            StepReply.ClearAndKeep(RetainedBytesMax);
-            PlanReply.ClearAndKeep(RetainedBytesMax);
+            StepReply.ClearAndTrim(RetainedBytesMax);
+            PlanReply.ClearAndTrim(RetainedBytesMax);
             FreeList<Steps>.Return(this);
         }
     }

@@ -41,7 +41,7 @@ internal sealed class TransactionRows(PlanContext context)
     public IEnumerable<TransactionRow> ToBeWritten => _all
         .Where(static row => row.Row.IsToBeWritten)
         .Select(static row => row.Row)
-        .OrderBy(static row => row.LastCommand);
+        .OrderBy(static row => row.LastCommandNumber);
 
     /// <summary>Returns the rows to their pool. The transaction must have ended.</summary>
     public void Return()
@@ -167,7 +167,7 @@ internal sealed class TransactionRows(PlanContext context)
     public void Undo() => _all.ForEach(static row => row.Row.Undo());
 
     /// <summary>Marks all rows as no longer held.</summary>
-    public void Drop() => _all.ForEach(static row => row.Row.Drop());
+    public void Drop() => _all.ForEach(static row => row.Row.OnHoldEnded());
 
     /// <summary>See <see cref="TransactionRow.FreeValue"/>.</summary>
     public void FreeValues() => _all.ForEach(static row => row.Row.FreeValue());

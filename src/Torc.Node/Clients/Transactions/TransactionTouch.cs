@@ -25,7 +25,7 @@ internal static class TransactionTouch
         }
         var key = new RecordKey(row.StorageKeyspace, touch.Partition, touch.KeyHash, touch.Key);
         if (shard.Store.Find(key, null, out RecordView record, out _) == FindOutcome.Found)
-            shard.Store.NoteUse(record.Location, shard.Accesses.Second);
+            shard.Store.RecordAccess(record.Location, shard.Accesses.NowSeconds);
     }
 
     /// <summary>Sends the command to the shard that answers this node's reads, and ignores the reply.</summary>
@@ -38,7 +38,7 @@ internal static class TransactionTouch
         var copy = new Request { Kind = CommandKind.Read, Keyspace = row.StorageKeyspace, ReadLevel = ConsistencyLevel.One };
         copy.Arguments.CopyFrom(touch.Arguments);
         copy.RouteByKey(touch.KeyIndex, shard.View.Map!);
-        ForwardMessage.Write(shard.Outbox.Immediate((ushort)node), HintMessage.NoOperation, copy);
+        ForwardMessage.Write(shard.Outbox.Immediate((ushort)node), HintMessage.NoReplyWanted, copy);
         copy.Arguments.Dispose();
     }
 }

@@ -55,7 +55,7 @@ internal sealed class WatchRetries
     }
 
     public void OnExecStarted(Session session) => _isPrompt = session.Now.MonotonicMicros - _watchedMicros
-        < session.View.WithRoundTrips(WatchClaim.LeaseMs, WatchClaim.LeaseRoundTrips - 1) * Instant.MicrosPerMs;
+        < session.View.AddSiteRoundTrips(WatchClaim.LeaseMs, WatchClaim.LeaseRoundTrips - 1) * Instant.MicrosPerMs;
 
     /// <summary>Called when an EXEC with watched keys has ended. Releases the claims for the next client.</summary>
     public void OnExecEnded(PlanContext context, bool isAborted)

@@ -19,7 +19,7 @@ internal sealed class WatchedKey
 
     private readonly TorcNode _node;
     private readonly byte _storageKeyspace;
-    private readonly int _partition, _interruptions;
+    private readonly int _partition, _interruptionCount;
     private readonly ulong _keyHash, _epoch;
     private readonly long _sinceMs;
     private readonly bool _receivedAllWrites;
@@ -40,7 +40,7 @@ internal sealed class WatchedKey
         _epoch = _node.View.Map!.EpochOf(_partition);
         _keyHash = Request.GateKeyOf(_storageKeyspace, StableHash.Hash64(key));
         _sinceMs = _node.View.Clock.Correct(context.Session.Now).WallMs;
-        _interruptions = _node.WatchedWrites.Interruptions;
+        _interruptionCount = _node.WatchedWrites.Interruptions;
         _receivedAllWrites = ReceivesAllWrites();
         _node.WatchedWrites.Add(_keyHash);
     }
@@ -52,7 +52,7 @@ internal sealed class WatchedKey
     /// <summary>The version that WATCH read, or None if the key was missing.</summary>
     public Version Version { get; private set; }
 
-    /// <summary>Takes the reply to <see cref="InternalCommands.Head"/>.</summary>
+    /// <summary>Takes the reply to <see cref="InternalCommands.ReadMetadata"/>.</summary>
     public void OnRead(ReadOnlySpan<byte> reply)
     {
         if (reply[0] == (byte)'$')
@@ -60,7 +60,7 @@ internal sealed class WatchedKey
             _absence = Absence.Decode(ReplyReader.BulkOf(reply));
             return;
         }
-        MovedRow? head = MovedRow.From(reply);
+        FetchedValue? head = FetchedValue.From(reply);
         Version = head?.Version ?? Version.None;
         _lastChange = head is { Value.IsEmpty: false } && new ByteReader(head.Value) is var reader
             ? reader.ReadVersion()
@@ -79,7 +79,7 @@ internal sealed class WatchedKey
     /// Whether the key was written after WATCH, including by an earlier transaction of the same commit group.
     /// </summary>
     public bool HasChangedIn(TransactionRow row) =>
-        row.IsChanged || (row.Version != Version && row.LastChange != _lastChange)
+        row.IsChanged || (row.Version != Version && row.LastChangeVersion != _lastChange)
         || (Version.IsNone && MayHaveExisted(row.StorageKeyspace, row.Absence));
 
     /// <summary>
@@ -122,6 +122,6 @@ internal sealed class WatchedKey
                 return false;
         }
         return map.IsReplica(_partition, _node.View.Self) && map.EpochOf(_partition) == _epoch
-            && _node.WatchedWrites.Interruptions == _interruptions;
+            && _node.WatchedWrites.Interruptions == _interruptionCount;
     }
 }

@@ -56,7 +56,7 @@ public sealed class Admissions
     internal void OnLinkDown(ushort link) => Candidates = Candidates.RemoveAll(candidate => candidate.Link == link);
 
     /// <summary>Removes the candidates that a new map lists as members.</summary>
-    internal void Use(ClusterMap map)
+    internal void OnNewMap(ClusterMap map)
     {
         Candidates = Candidates.RemoveAll(candidate => map.Nodes.Any(node => node.Birth == candidate.Node.Birth));
         foreach (NodeInfo node in map.Nodes)

@@ -85,16 +85,16 @@ public sealed class ChangeCoordinator
     /// <param name="request">The requested change.</param>
     /// <param name="map">The map in use, or null if the cluster is not formed.</param>
     /// <param name="isSavingMap">Whether a newer map is being saved.</param>
-    /// <param name="obstacle">The reason why this node can no longer propose changes, or empty if it can.</param>
+    /// <param name="refusalReason">The reason why this node can no longer propose changes, or empty if it can.</param>
     /// <param name="outbox">Receives log events.</param>
     /// <returns>
     /// A map that the operator forces without a vote and that must be adopted immediately, or usually null.
     /// </returns>
-    public ClusterMap? Ask(ClusterRequest request, ClusterMap? map, bool isSavingMap, string obstacle, Outbox outbox)
+    public ClusterMap? RequestChange(ClusterRequest request, ClusterMap? map, bool isSavingMap, string refusalReason, Outbox outbox)
     {
         Report(request, ClusterRequestState.Deciding, "being decided");
-        if (map is null || obstacle.Length > 0)
-            Report(request, ClusterRequestState.Refused, obstacle.Length > 0 ? obstacle : MembershipErrors.NoCluster);
+        if (map is null || refusalReason.Length > 0)
+            Report(request, ClusterRequestState.Refused, refusalReason.Length > 0 ? refusalReason : MembershipErrors.NoCluster);
         else if (request.Operation is OperatorRequest.RecoverVoters or OperatorRequest.FailOver && isSavingMap)
             // A forced change is validated against the map in use and replaces it immediately, so that map must be
             // current.
@@ -103,7 +103,7 @@ public sealed class ChangeCoordinator
             return RefuseIfUnauthorized(request, map) ? null : RecoverVoters(request, map, recovery.Lost, outbox);
         // A failover map that skips epochs is forced without a vote.
         else if (request.Operation is OperatorRequest.FailOver failover
-            && failover.PlanFor(map).First is { } first && first.Epoch > map.Epoch + 1)
+            && failover.PlanFor(map).FirstMap is { } first && first.Epoch > map.Epoch + 1)
             return RefuseIfUnauthorized(request, map) ? null : DecideWithoutVoters(request, first);
         else if (_waiting.Count < RequestsMax)
             _waiting.Enqueue(request);
@@ -145,7 +145,7 @@ public sealed class ChangeCoordinator
 
     private ClusterMap? Drive(ClusterMap map, ClusterMap? unfenced, bool mayPostpone) =>
         ChangeDriver.IsDriver(map, _self, _reports)
-            ? unfenced ?? ChangeDriver.Next(map, _reports, _movesPerNodeMax * map.PartitionScale, mayPostpone)
+            ? unfenced ?? ChangeDriver.Next(map, _reports, _movesPerNodeMax * map.PartitionLimitMultiplier, mayPostpone)
             : null;
 
     /// <summary>
@@ -195,15 +195,15 @@ public sealed class ChangeCoordinator
     /// </summary>
     private bool RefuseBecauseOfFeed(ClusterRequest request, ClusterMap map)
     {
-        string? obstacle = request.Operation switch
+        string? refusalReason = request.Operation switch
         {
             OperatorRequest.SwapKeyspaces swap => swap.FindFeedObstacle(map),
-            OperatorRequest.FenceKeyspace fence => map.Feeds.FindObstacle(fence.Keyspace, "change its policy"),
+            OperatorRequest.FenceKeyspace fence => map.Feeds.FindRefusalReason(fence.Keyspace, "change its policy"),
             _ => null,
         };
-        if (obstacle is not null)
-            Report(request, ClusterRequestState.Refused, obstacle);
-        return obstacle is not null;
+        if (refusalReason is not null)
+            Report(request, ClusterRequestState.Refused, refusalReason);
+        return refusalReason is not null;
     }
 
     private void Propose(ClusterRequest request, ClusterMap map, Instant now)
@@ -214,7 +214,7 @@ public sealed class ChangeCoordinator
         {
             case OperatorRequest.Change change when change.PlanFor(map) is var plan:
                 if (plan.Refusal is null)
-                    Submit(request, plan.First!, now);
+                    Submit(request, plan.FirstMap!, now);
                 else
                     Report(request, ClusterRequestState.Refused, plan.Refusal);
                 break;
@@ -250,14 +250,14 @@ public sealed class ChangeCoordinator
             case OperatorRequest.SwapKeyspaces swap:
                 Submit(request, ChangeSteps.SwapKeyspaces(map, swap.One, swap.Other), now);
                 break;
-            case OperatorRequest.ChangeUsers change when change.After(map) is { } users:
+            case OperatorRequest.ChangeUsers change when change.Apply(map) is { } users:
                 Submit(request, ChangeSteps.SetUsers(map, users), now);
                 break;
             case OperatorRequest.ChangeUsers:
                 Report(request, ClusterRequestState.Refused,
                     "The rules cannot be applied to the current users (see ACL LIST).");
                 break;
-            case OperatorRequest.ChangeIndexes change when change.After(map) is { } indexes:
+            case OperatorRequest.ChangeIndexes change when change.Apply(map) is { } indexes:
                 Submit(request, ChangeSteps.SetIndexes(map, indexes), now);
                 break;
             case OperatorRequest.ChangeIndexes:
@@ -265,10 +265,10 @@ public sealed class ChangeCoordinator
                     "The command cannot be applied to the current indexes (see FT._LIST).");
                 break;
             case OperatorRequest.ChangeFeeds change:
-                ProposeFeeds(request, change.After(map), now);
+                ProposeFeeds(request, change.Apply(map), now);
                 break;
             case OperatorRequest.ChangeScaling change:
-                Submit(request, ScalingSteps.SetPolicy(map, change.After(ScalingState.Of(map).Policy), change.Note), now);
+                Submit(request, ScalingSteps.SetPolicy(map, change.Apply(ScalingState.Of(map).Policy), change.Note), now);
                 break;
             case OperatorRequest.Cancel when map.IsFailingOver:
                 Report(request, ClusterRequestState.Refused,
@@ -293,8 +293,8 @@ public sealed class ChangeCoordinator
 
     private void ProposeFailover(ClusterRequest request, PlacementPlan plan, ClusterMap map, Instant now)
     {
-        if (plan.First?.Epoch == map.Epoch + 1)
-            Submit(request, plan.First, now);
+        if (plan.FirstMap?.Epoch == map.Epoch + 1)
+            Submit(request, plan.FirstMap, now);
         else
             Report(request, ClusterRequestState.Refused, plan.Refusal ?? "The voters have just changed. Try again.");
     }

@@ -67,7 +67,7 @@ public static class ChangeDriver
         var ready = new List<int>();
         var stuck = new List<int>();
         var planned = new List<int>();
-        var busy = new Dictionary<ushort, int>();
+        var movesByNode = new Dictionary<ushort, int>();
         bool isWaiting = false;
         for (int partition = 0; partition < map.PartitionCount; partition++)
         {
@@ -82,7 +82,7 @@ public static class ChangeDriver
             else
             {
                 isWaiting = true;
-                CountMoves(map, partition, busy);
+                CountMoves(map, partition, movesByNode);
             }
         }
         if (ready.Count > 0)
@@ -91,7 +91,7 @@ public static class ChangeDriver
             return ChangeSteps.Postpone(map, stuck);
         if (RecoverySources.AppliesTo(map))
             planned = RecoverySources.Interleave(map, planned);
-        List<int> next = StartableMoves(map, planned, reports, busy, movesPerNodeMax);
+        List<int> next = StartableMoves(map, planned, reports, movesByNode, movesPerNodeMax);
         if (next.Count > 0)
             return ChangeSteps.Begin(map, next);
         bool mayFinish = planned.Count == 0 && !isWaiting && StepRules.MayFinish(map, reports) && LeaversAreDone(map, reports);
@@ -122,7 +122,7 @@ public static class ChangeDriver
             return false;
         for (int partition = 0; partition < map.PartitionCount; partition++)
         {
-            if (map.IsPending(partition) && !CanProceed(map, partition, reports))
+            if (map.IsMoving(partition) && !CanProceed(map, partition, reports))
                 return true;
         }
         return false;
@@ -156,26 +156,26 @@ public static class ChangeDriver
     /// Once a move begins, requests also need a quorum of the new replica set, so a move waits until its receiving
     /// nodes respond and a majority of that set is alive.
     /// </summary>
-    private static List<int> StartableMoves(ClusterMap map, List<int> planned, IReports reports, Dictionary<ushort, int> busy, int movesPerNodeMax)
+    private static List<int> StartableMoves(ClusterMap map, List<int> planned, IReports reports, Dictionary<ushort, int> movesByNode, int movesPerNodeMax)
     {
         var chosen = new List<int>();
         foreach (int partition in planned)
         {
             bool mayBegin = CanProceed(map, partition, reports);
             foreach (ushort node in Newcomers(map, partition))
-                mayBegin &= busy.GetValueOrDefault(node) < movesPerNodeMax && reports.MapEpochOf(node) != 0;
+                mayBegin &= movesByNode.GetValueOrDefault(node) < movesPerNodeMax && reports.MapEpochOf(node) != 0;
             if (!mayBegin)
                 continue;
-            CountMoves(map, partition, busy);
+            CountMoves(map, partition, movesByNode);
             chosen.Add(partition);
         }
         return chosen;
     }
 
-    private static void CountMoves(ClusterMap map, int partition, Dictionary<ushort, int> busy)
+    private static void CountMoves(ClusterMap map, int partition, Dictionary<ushort, int> movesByNode)
     {
         foreach (ushort node in Newcomers(map, partition))
-            busy[node] = busy.GetValueOrDefault(node) + 1;
+            movesByNode[node] = movesByNode.GetValueOrDefault(node) + 1;
     }
 
     private static List<ushort> Newcomers(ClusterMap map, int partition)

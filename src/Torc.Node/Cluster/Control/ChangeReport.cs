@@ -25,11 +25,11 @@ public abstract record OperatorRequest
     public sealed record Change(ChangeRequest Request) : OperatorRequest
     {
         /// <summary>The plan that the operator was shown, and the map on which it is based.</summary>
-        public (ClusterMap Map, PlacementPlan Plan)? Shown { get; init; }
+        public (ClusterMap Map, PlacementPlan Plan)? ShownPlan { get; init; }
 
         /// <summary>Plans again only if the map has changed, because planning blocks the control plane.</summary>
         internal PlacementPlan PlanFor(ClusterMap map) =>
-            Shown is { } shown && shown.Map == map ? shown.Plan : ScalingSteps.PlanOperatorChange(map, Request);
+            ShownPlan is { } shown && shown.Map == map ? shown.Plan : ScalingSteps.PlanOperatorChange(map, Request);
     }
 
     /// <summary>Declares a data center lost, which replaces any change in progress.</summary>
@@ -43,7 +43,7 @@ public abstract record OperatorRequest
     public sealed record SwapKeyspaces(byte One, byte Other) : OperatorRequest
     {
         public string? FindFeedObstacle(ClusterMap map) =>
-            map.Feeds.FindObstacle(One, "be swapped") ?? map.Feeds.FindObstacle(Other, "be swapped");
+            map.Feeds.FindRefusalReason(One, "be swapped") ?? map.Feeds.FindRefusalReason(Other, "be swapped");
     }
 
     /// <summary>Sets the conflict policy of a database that was found to be empty.</summary>
@@ -61,25 +61,25 @@ public abstract record OperatorRequest
     public sealed record LiftFence(byte Keyspace, ulong FenceEpoch) : OperatorRequest;
 
     /// <summary>Replaces the ACL users. This is allowed during a topology change.</summary>
-    /// <param name="After">
+    /// <param name="Apply">
     /// Returns the encoded users that replace those of the given map, or null to refuse the request.
     /// </param>
-    public sealed record ChangeUsers(Func<ClusterMap, byte[]?> After) : OperatorRequest;
+    public sealed record ChangeUsers(Func<ClusterMap, byte[]?> Apply) : OperatorRequest;
 
     /// <summary>Replaces the search index definitions. This is allowed during a topology change.</summary>
-    /// <param name="After">
+    /// <param name="Apply">
     /// Returns the encoded indexes that replace those of the given map, or null to refuse the request.
     /// </param>
-    public sealed record ChangeIndexes(Func<ClusterMap, byte[]?> After) : OperatorRequest;
+    public sealed record ChangeIndexes(Func<ClusterMap, byte[]?> Apply) : OperatorRequest;
 
     /// <summary>Adds, advances or removes a change feed.</summary>
-    /// <param name="After">Returns the map that is to follow the given one, or null to refuse the request.</param>
-    public sealed record ChangeFeeds(Func<ClusterMap, ClusterMap?> After) : OperatorRequest;
+    /// <param name="Apply">Returns the map that is to follow the given one, or null to refuse the request.</param>
+    public sealed record ChangeFeeds(Func<ClusterMap, ClusterMap?> Apply) : OperatorRequest;
 
     /// <summary>Changes the autoscaling policy. This is allowed during a topology change.</summary>
-    /// <param name="After">Computes the new policy from the current one.</param>
+    /// <param name="Apply">Computes the new policy from the current one.</param>
     /// <param name="Note">The entry to add to the autoscaler's history.</param>
-    public sealed record ChangeScaling(Func<ScalingPolicy, ScalingPolicy> After, ScalingNote Note) : OperatorRequest;
+    public sealed record ChangeScaling(Func<ScalingPolicy, ScalingPolicy> Apply, ScalingNote Note) : OperatorRequest;
 
     /// <summary>
     /// Continues without permanently lost voters, even though the remaining voters are not a majority.

@@ -161,7 +161,7 @@ public sealed class ClusterView(ushort self, ClusterMap? map, ImmutableArray<Pee
     /// <summary>
     /// Whether the cluster has several data centers, and uses the protocols that need only one round trip between them.
     /// </summary>
-    internal bool IsMultiSite { get; } = map is { Level: >= ClusterLevel.SiteRounds, DataCenterCount: > 1 };
+    internal bool IsMultiSite { get; } = map is { Level: >= ClusterLevel.OneRoundCrossSiteCommits, DataCenterCount: > 1 };
 
     /// <summary>The round trip to the farthest data center that is up, or 0 if there is no other.</summary>
     internal int SiteRoundTripMs { get; } = Math.Min(
@@ -171,7 +171,7 @@ public sealed class ClusterView(ushort self, ClusterMap? map, ImmutableArray<Pee
     /// <summary>
     /// Extends a timeout that suits a single data center by some round trips to the farthest other one.
     /// </summary>
-    internal int WithRoundTrips(int milliseconds, int roundTrips) => milliseconds + (roundTrips * SiteRoundTripMs);
+    internal int AddSiteRoundTrips(int milliseconds, int roundTrips) => milliseconds + (roundTrips * SiteRoundTripMs);
 
     /// <summary>
     /// Whether two members are in the same remote data center. Messages that they send one after the other can arrive
@@ -184,7 +184,7 @@ public sealed class ClusterView(ushort self, ClusterMap? map, ImmutableArray<Pee
     public bool IsFormed => Map is not null;
 
     /// <summary>Whether this node's clock is trusted, and it has no reason to avoid coordinating requests.</summary>
-    internal bool IsSelfFit { get; } =
+    internal bool IsSelfHealthy { get; } =
         clockIsTrusted && !peers.Any(peer => peer.Node.Id == self && peer.RoutingPenalty > 0);
 
     /// <summary>Whether this node is the only member, and so coordinates every request and waits for no peer.</summary>
@@ -194,7 +194,7 @@ public sealed class ClusterView(ushort self, ClusterMap? map, ImmutableArray<Pee
     public MembershipState Membership { get; } = membership;
 
     /// <summary>The error that clients get while this node is not a member, or null if it accepts commands.</summary>
-    public string? Refusal { get; } = membership switch
+    public string? NotMemberError { get; } = membership switch
     {
         MembershipState.Member => null,
         MembershipState.Forming => MembershipErrors.Forming,

@@ -53,7 +53,7 @@ public sealed class ControlPlane
     private readonly PartialMesh _mesh;
     private readonly MapTransfers _mapTransfers = new();
     private bool _asksForMaps; // a peer's greeting has left out its map
-    private int _roundsPerTurn = 1; // heartbeats rotate over the links, and reach each link once in this many rounds
+    private int _roundsPerRotation = 1; // heartbeats rotate over the links, and reach each link once in this many rounds
     private long _sharesMapFromMicros;
     private FormationOutcome _formationOutcome;
     private ClusterMap? _mapInUse;
@@ -94,7 +94,7 @@ public sealed class ControlPlane
 
     public SelfHealing Healing { get; }
 
-    public SplitWatch Split { get; } = new();
+    public SplitBrainWatch SplitBrain { get; } = new();
 
     /// <summary>The finished work on change feeds that this node proposes to record. Any thread may set it.</summary>
     internal FeedProgress[] FeedProgress
@@ -125,7 +125,7 @@ public sealed class ControlPlane
     public Admissions Admissions { get; } = new();
 
     /// <summary>While this node is joining, the newest map that it has received, or null.</summary>
-    public ClusterMap? SeenMap => _joiner.SeenMap;
+    public ClusterMap? MapSeenWhileJoining => _joiner.SeenMap;
 
     /// <summary>While this node is joining, the reason why it was refused, or empty if it is only waiting.</summary>
     public string JoinProblem => _joiner.Problem;
@@ -139,7 +139,7 @@ public sealed class ControlPlane
     /// Whether this process created or adopted the cluster's first map with its current data directory, so that its
     /// replicas cannot lack any acknowledged write.
     /// </summary>
-    public bool IsFoundingRun => _formationOutcome is (FormationOutcome.Made or FormationOutcome.Adopted) && !_heartbeats.Positions.WasRolledBack;
+    public bool HasRunSinceFormation => _formationOutcome is (FormationOutcome.Made or FormationOutcome.Adopted) && !_heartbeats.Positions.WasRolledBack;
 
     /// <summary>
     /// How long a link may be silent before its peer counts as down. A live peer is never silent for twice this time.
@@ -154,7 +154,7 @@ public sealed class ControlPlane
     {
         if (_mapInUse is { } persisted)
         {
-            Use(persisted, now, outbox);
+            AdoptMap(persisted, now, outbox);
             PauseRecovery.OnStarted(persisted, now);
         }
         // The states from Removed on are those of a former member.
@@ -175,7 +175,7 @@ public sealed class ControlPlane
         _mapBeingSaved = null;
         if (_membership >= MembershipState.Removed)
             return;
-        if (AddressCorrection.Find(map, _self) is not { } listed)
+        if (AddressCorrection.FindOwnEntry(map, _self) is not { } listed)
         {
             BecomeRemoved(map, outbox);
             Refresh(now, outbox);
@@ -199,7 +199,7 @@ public sealed class ControlPlane
         _membership = MembershipState.Member;
         if (_mapInUse is null && _formationOutcome == FormationOutcome.Adopted)
             _sharesMapFromMicros = now.MonotonicMicros + FirstMapMicros;
-        Use(map, now, outbox);
+        AdoptMap(map, now, outbox);
         // Greet removed nodes and guests too, because this is how they learn of the new map.
         foreach (ushort node in _linked)
             SendGreeting(node, outbox);
@@ -218,9 +218,9 @@ public sealed class ControlPlane
     /// <summary>
     /// Submits an operator's request to change the cluster. Its outcome appears in <see cref="Requests"/>.
     /// </summary>
-    public void Ask(ClusterRequest request, Instant now, Outbox outbox)
+    public void Submit(ClusterRequest request, Instant now, Outbox outbox)
     {
-        if (_changes.Ask(request, _mapInUse, _mapBeingSaved is not null,
+        if (_changes.RequestChange(request, _mapInUse, _mapBeingSaved is not null,
             _membership >= MembershipState.Removed ? MembershipErrors.ForFormerMember(_membership) : "",
             outbox) is { } recovered)
             Offer(recovered, _self.Id, outbox);
@@ -272,7 +272,7 @@ public sealed class ControlPlane
     public LinkQueue? QueueOf(ushort node) => _mesh.Links.QueueOf(node);
 
     /// <summary>The time up to which silence on the link to a peer was expected, or 0. Thread-safe.</summary>
-    public long ExcusedMicrosOf(ushort node) => _mesh.ExcusedMicrosOf(node);
+    public long SilenceExpectedUntilMicros(ushort node) => _mesh.SilenceExpectedUntilMicros(node);
 
     /// <summary>Called when frames have begun to wait in a peer's <see cref="LinkQueue"/>.</summary>
     public void OnLinkNeeded(ushort node, Instant now, Outbox outbox)
@@ -305,7 +305,7 @@ public sealed class ControlPlane
         if (GuestLinks.IsGuest(node))
         {
             Admissions.OnLinkDown(node);
-            Split.OnLinkDown(node);
+            SplitBrain.OnLinkDown(node);
             Refresh(now, outbox);
             return;
         }
@@ -334,7 +334,7 @@ public sealed class ControlPlane
         if (_heartbeats.TryBeginRound(now, wasPaused))
         {
             _heartbeats.AssessDisk(now, wasPaused, outbox);
-            int rounds = wasPaused ? 1 : _roundsPerTurn;
+            int rounds = wasPaused ? 1 : _roundsPerRotation;
             foreach (ushort node in _linked)
             {
                 if (!_mesh.IsEnabled && _heartbeats.IsTurnOf(node, rounds))
@@ -347,7 +347,7 @@ public sealed class ControlPlane
         }
         Stalls.Tick(_mapInUse, now, outbox);
         _lingeringLinks.Run(now, outbox);
-        Split.Tick(now);
+        SplitBrain.Tick(now);
         if (_mesh.IsEnabled)
             _mesh.Tick(View, _health, now, outbox);
         else
@@ -381,8 +381,8 @@ public sealed class ControlPlane
             PeerMessageKind.JoinAnswer => true, // a late answer to this node's own join request
             >= PeerMessageKind.MemberStatuses and <= PeerMessageKind.LinkClosing =>
                 _mesh.TryReceive(from, message, now, outbox),
-            PeerMessageKind.MapQuestion when _mesh.IsEnabled => _mapTransfers.TryAnswer(from, message.Body, outbox),
-            PeerMessageKind.MapQuestion => MapMessages.TryAnswer(message.Body, _mapInUse, from, outbox),
+            PeerMessageKind.MapRequest when _mesh.IsEnabled => _mapTransfers.TryAnswer(from, message.Body, outbox),
+            PeerMessageKind.MapRequest => MapMessages.TryAnswer(message.Body, _mapInUse, from, outbox),
             _ => false,
         };
         if (valid)
@@ -409,7 +409,7 @@ public sealed class ControlPlane
             _mapTransfers.OnEpochHeard(from, epoch, now, outbox);
     }
 
-    private bool HasRegularHeartbeats(ushort peer) => _roundsPerTurn == 1 || !_mesh.Links.IsTemporary(peer);
+    private bool HasRegularHeartbeats(ushort peer) => _roundsPerRotation == 1 || !_mesh.Links.IsTemporary(peer);
 
     private bool TryHeartbeat(ushort from, in PeerMessage message, Instant now, Outbox outbox)
     {
@@ -478,7 +478,7 @@ public sealed class ControlPlane
     /// </summary>
     private void Offer(ClusterMap map, ushort from, Outbox outbox)
     {
-        if (_mapInUse?.NodeOf(from) is { } sender && TryBecomeLost(map, sender, from, outbox))
+        if (_mapInUse?.NodeOf(from) is { } sender && HandleIfDeclaredLost(map, sender, from, outbox))
             return;
         if (_mapInUse is not { } current || _mapBeingSaved is not null || map.ClusterId != current.ClusterId || map.Epoch <= current.Epoch)
             return;
@@ -488,7 +488,7 @@ public sealed class ControlPlane
             return;
         if (_membership != MembershipState.Member || map.PartitionCount != current.PartitionCount)
             return;
-        if (AddressCorrection.HadSuccessor(current, map, _self) && _heartbeats.Positions.TryMarkRolledBack())
+        if (AddressCorrection.WasDiskReplaced(current, map, _self) && _heartbeats.Positions.TryMarkRolledBack())
             outbox.Events.Add(new NodeEvent(NodeEventKind.LogWentBack, Node: _self.Id,
                 Detail: "this node has run with a different data directory since this one was last used"));
         _mapBeingSaved = map;
@@ -499,7 +499,7 @@ public sealed class ControlPlane
     /// Returns true if a failover in the map declares this node lost. The node stops serving once it has saved that
     /// map.
     /// </summary>
-    private bool TryBecomeLost(ClusterMap map, NodeInfo sender, ushort link, Outbox outbox)
+    private bool HandleIfDeclaredLost(ClusterMap map, NodeInfo sender, ushort link, Outbox outbox)
     {
         if (_membership != MembershipState.Member || !FailoverFence.DeclaresLost(_mapInUse!, map, _self, sender))
             return false;
@@ -515,22 +515,22 @@ public sealed class ControlPlane
     {
         if (_mapInUse is null || !Greeting.TryDecode(message.Body, out Greeting? greeting) || greeting.Map is null)
             return;
-        if (FailoverFence.IsSplit(_mapInUse, greeting.Map, _self.Id, greeting.Sender.Id))
-            Split.OnHeard(from, greeting.Sender.DataCenter, now, outbox);
+        if (FailoverFence.IsSplitBrain(_mapInUse, greeting.Map, _self.Id, greeting.Sender.Id))
+            SplitBrain.OnHeard(from, greeting.Sender.DataCenter, now, outbox);
         else
-            TryBecomeLost(greeting.Map, greeting.Sender, from, outbox);
+            HandleIfDeclaredLost(greeting.Map, greeting.Sender, from, outbox);
     }
 
-    private void Use(ClusterMap map, Instant now, Outbox outbox)
+    private void AdoptMap(ClusterMap map, Instant now, Outbox outbox)
     {
         _mapInUse = map;
-        _register.Use(map);
-        Admissions.Use(map);
-        _lingeringLinks.Use(map, _linked, now);
-        _mapTransfers.Use(map, _self.Id);
-        _mesh.Links.Use(map, _self.Id, _linked, now, outbox);
-        _roundsPerTurn = Math.Max(1, (map.Nodes.Count - 2 + _options.HeartbeatPeersMax) / _options.HeartbeatPeersMax);
-        _health.IntervalFactor = _mesh.IsEnabled ? 1 : _roundsPerTurn;
+        _register.OnNewMap(map);
+        Admissions.OnNewMap(map);
+        _lingeringLinks.OnNewMap(map, _linked, now);
+        _mapTransfers.OnNewMap(map, _self.Id);
+        _mesh.Links.OnNewMap(map, _self.Id, _linked, now, outbox);
+        _roundsPerRotation = Math.Max(1, (map.Nodes.Count - 2 + _options.HeartbeatPeersMax) / _options.HeartbeatPeersMax);
+        _health.IntervalFactor = _mesh.IsEnabled ? 1 : _roundsPerRotation;
         if (_mesh.IsEnabled)
             return;
         _gossip.UseMap(map, now);
@@ -787,7 +787,7 @@ public sealed class ControlPlane
         if (_mesh.IsEnabled && listed.Id != _self.Id && _mesh.RelayedStateOf(listed, now) is { } relayed)
             return relayed;
         return new PeerState(
-            _reports.Newest(listed), _health.IsUp(listed.Id, now), _reports.CatchingUpOf(listed.Id),
+            _reports.NewestInfoOf(listed), _health.IsUp(listed.Id, now), _reports.CatchingUpOf(listed.Id),
             _health.LatencyMicros(listed.Id), _health.ClockOffsetMs(listed.Id, now))
         {
             IsAlive = _mesh.IsEnabled ? _mesh.IsAlive(listed.Id, now) : _gossip.IsLive(listed.Id),

@@ -133,7 +133,7 @@ internal sealed class Heartbeats(TorcNode node, byte levelMax, PeerReports repor
 
     private static ulong DigestOf(in HeartbeatMessage status) => StableHash.Combine(
         StableHash.Combine(status.MapEpoch, StableHash.Hash64(status.CatchingUpBits)),
-        StableHash.Combine((ulong)status.StatusFlags, StableHash.Hash64(status.LocalBits)));
+        StableHash.Combine((ulong)status.StatusFlags, StableHash.Hash64(status.LocallyInSyncBits)));
 
     private HeartbeatMessage Status()
     {
@@ -152,7 +152,7 @@ internal sealed class Heartbeats(TorcNode node, byte levelMax, PeerReports repor
             CatchingUpBits = reports.OwnCatchingUpBits(),
             // The replicas that must catch up before their replica set may shrink.
             BehindBits = reports.OwnBehindBits(),
-            LocalBits = reports.OwnLocalBits(),
+            LocallyInSyncBits = reports.OwnLocallyInSyncBits(),
         };
     }
 }

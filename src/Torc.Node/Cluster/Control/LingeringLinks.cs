@@ -9,7 +9,7 @@ internal sealed class LingeringLinks
     private readonly Dictionary<ushort, long> _dueMicros = [];
 
     /// <summary>Schedules the closing of the links to the nodes that a new map has removed.</summary>
-    public void Use(ClusterMap map, IEnumerable<ushort> linked, Instant now)
+    public void OnNewMap(ClusterMap map, IEnumerable<ushort> linked, Instant now)
     {
         foreach (ushort node in linked)
         {

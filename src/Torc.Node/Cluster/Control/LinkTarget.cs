@@ -33,7 +33,7 @@ public sealed record LinkTarget(ushort? Node, string Address);
 /// <param name="addressOf">Returns the address that a linked node has advertised, or null.</param>
 internal sealed class LinkTargets(FormationSettings settings, Func<ushort, string?> addressOf)
 {
-    private const long AloneMs = 5_000;
+    private const long UnlinkedGraceMs = 5_000;
     private const int MembersAskedMax = 64; // besides the seeds
 
     /// <summary>
@@ -81,7 +81,7 @@ internal sealed class LinkTargets(FormationSettings settings, Func<ushort, strin
             _isPartial = needed is not null;
         if (_linkedMicros < 0 || linked.Any(node => map is null ? !GuestLinks.IsGuest(node) : map.IndexOf(node) >= 0))
             _linkedMicros = now.MonotonicMicros;
-        bool isAlone = now.MonotonicMicros - _linkedMicros > AloneMs * Instant.MicrosPerMs;
+        bool isAlone = now.MonotonicMicros - _linkedMicros > UnlinkedGraceMs * Instant.MicrosPerMs;
         ImmutableArray<ushort> missing = needed ?? MissingMembers(map, linked, now);
         if (_lastInputs == (membership, self.Id, map, isAlone, _isPartial) && missing.SequenceEqual(_missing) && _hasAddresses)
             return;
@@ -110,7 +110,7 @@ internal sealed class LinkTargets(FormationSettings settings, Func<ushort, strin
         {
             if (linked.Contains(member.Id) || !_seenMicros.TryGetValue(member.Id, out long seen))
                 _seenMicros[member.Id] = now.MonotonicMicros;
-            else if (now.MonotonicMicros - seen > AloneMs * Instant.MicrosPerMs)
+            else if (now.MonotonicMicros - seen > UnlinkedGraceMs * Instant.MicrosPerMs)
                 missing.Add(member.Id);
         }
         return missing.ToImmutable();

@@ -59,7 +59,7 @@ public sealed class MapRegister
     public int VoterBehind => _proposer is { Outcome: ProposalOutcome.Running } running ? running.VoterBehind : -1;
 
     /// <summary>Adopts a map that is durable on this node. Further votes and proposals concern its successor.</summary>
-    public void Use(ClusterMap map)
+    public void OnNewMap(ClusterMap map)
     {
         Electorate electorate = Electorate.Of(map);
         if (_acceptor is null)
@@ -99,7 +99,7 @@ public sealed class MapRegister
     public void Tick(Instant now) => _proposer?.Tick(now);
 
     /// <summary>Called when the host has made the given vote and all earlier votes durable.</summary>
-    public void OnVoteSaved(ulong number) => _acceptor!.Saved(number);
+    public void OnVoteSaved(ulong number) => _acceptor!.OnSaved(number);
 
     /// <summary>
     /// Moves the proposer's and the acceptor's messages to the outbox, from which the host sends them. Call it after

@@ -20,7 +20,7 @@ internal sealed class MapTransfers
     private ClusterMap? _map;
     private long _nextAskMicros;
 
-    public void Use(ClusterMap map, ushort self)
+    public void OnNewMap(ClusterMap map, ushort self)
     {
         if (_map is not null)
             _older.Add(_map);
@@ -46,7 +46,7 @@ internal sealed class MapTransfers
     {
         var reader = new ByteReader(request);
         ulong epoch = reader.ReadUInt64();
-        if (!reader.Complete || _older.Find(map => map.Epoch == epoch) is not { } theirs)
+        if (!reader.IsFullyRead || _older.Find(map => map.Epoch == epoch) is not { } theirs)
             return MapMessages.TryAnswer(request, _map, from, outbox);
         if (!_deltas.TryGetValue(epoch, out byte[]? delta))
         {

@@ -63,7 +63,7 @@ internal sealed class OnDemandLinks(NodeOptions options, ClosingLinks closing)
     /// <summary>Whether this node keeps a link to the member only while one of them needs it.</summary>
     public bool IsTemporary(ushort node) => Find(node) is { IsPermanent: false };
 
-    public void Use(ClusterMap map, ushort self, IReadOnlySet<ushort> linked, Instant now, Outbox outbox)
+    public void OnNewMap(ClusterMap map, ushort self, IReadOnlySet<ushort> linked, Instant now, Outbox outbox)
     {
         IsEnabled = options.UsesLinksOnDemand(map.Level, map.Nodes.Count);
         _self = self;
@@ -146,7 +146,7 @@ internal sealed class OnDemandLinks(NodeOptions options, ClosingLinks closing)
         }
         foreach (Peer peer in _active)
         {
-            if (peer.State == LinkState.Open && (peer.Queue.TakeUsed() || peer.IsPermanent || needsAll))
+            if (peer.State == LinkState.Open && (peer.Queue.CheckAndResetUsed() || peer.IsPermanent || needsAll))
                 peer.SinceMicros = now.MonotonicMicros;
             if (peer.State is LinkState.Open or LinkState.Failed
                 || now.MonotonicMicros - peer.SinceMicros < options.LinkTimeoutMicros)
@@ -224,7 +224,7 @@ internal sealed class OnDemandLinks(NodeOptions options, ClosingLinks closing)
     {
         if (peer.State != LinkState.Open)
             return false;
-        if (peer.Queue.TakeUsed() || peer.IsPermanent)
+        if (peer.Queue.CheckAndResetUsed() || peer.IsPermanent)
             peer.SinceMicros = now.MonotonicMicros;
         return now.MonotonicMicros - peer.SinceMicros > options.LinkIdleMs * Instant.MicrosPerMs;
     }

@@ -45,7 +45,7 @@ internal sealed class PartialMesh(
         _statuses.OnLinkDown(peer);
         bool wasIdle = Links.OnLinkDown(peer, now, outbox);
         if (IsEnabled && !wasIdle && isReachable(peer, now))
-            _witnesses.Extend(peer, now);
+            _witnesses.KeepAlive(peer, now);
         return wasIdle;
     }
 
@@ -63,13 +63,13 @@ internal sealed class PartialMesh(
         ClusterView view = node.View;
         _witnesses.Send(view.Map!.Voters.Where(linked.Contains), outbox);
         // Load reports travel with heartbeats, and client-side caches must be invalidated soon after any link fails.
-        ushort controller = ScalingState.Of(view.Map).Controller;
-        bool takesTurns = _statuses.HasMajority && controller != view.Self && node.Broker.Tracked.Clients == 0;
+        ushort autoscalerNode = ScalingState.Of(view.Map).Controller;
+        bool rotatesHeartbeats = _statuses.HasMajority && autoscalerNode != view.Self && node.Broker.TrackingStatistics.Clients == 0;
         ulong status = heartbeats.StatusDigest();
         foreach (ushort peer in linked.Where(static peer => !GuestLinks.IsGuest(peer)))
         {
             // The offset keeps all members from choosing the same peer in the same round.
-            bool isDue = !takesTurns || peer == controller || heartbeats.IsTurnOf(peer + view.Self, rounds);
+            bool isDue = !rotatesHeartbeats || peer == autoscalerNode || heartbeats.IsTurnOf(peer + view.Self, rounds);
             if (!isDue && heartbeats.HasSent(peer, status) && MayExcuse(peer, now))
             {
                 health.IgnoreSilence(peer, now);
@@ -83,7 +83,7 @@ internal sealed class PartialMesh(
     }
 
     /// <summary>When this node last skipped a heartbeat to the peer, or 0. Thread-safe.</summary>
-    public long ExcusedMicrosOf(ushort peer) => _excusedMicros.GetValueOrDefault(peer);
+    public long SilenceExpectedUntilMicros(ushort peer) => _excusedMicros.GetValueOrDefault(peer);
 
     public void Tick(ClusterView view, PeerHealth health, Instant now, Outbox outbox)
     {

@@ -70,7 +70,7 @@ internal sealed class PeerReports(TorcNode node, byte levelMax, Func<ushort, boo
         Record(_stopping, from, heartbeat.IsStopping);
         Record(_catchingUp, from, heartbeat.CatchingUpBits);
         Record(_behind, from, heartbeat.BehindBits);
-        RecordLocalBits(from, heartbeat.LocalBits);
+        RecordLocalBits(from, heartbeat.LocallyInSyncBits);
     }
 
     /// <summary>
@@ -88,7 +88,7 @@ internal sealed class PeerReports(TorcNode node, byte levelMax, Func<ushort, boo
     /// Returns a bitmap of the partitions whose local replica is in sync only within its data center. The flags are
     /// also stored, so that this node's own view shows them.
     /// </summary>
-    public ReadOnlySpan<byte> OwnLocalBits()
+    public ReadOnlySpan<byte> OwnLocallyInSyncBits()
     {
         ReadOnlySpan<byte> bits = node.View.Map?.DataCenterCount > 1
             ? BitsOf(static (node, partition) => node.IsLocallyInSyncHere(partition))
@@ -100,7 +100,7 @@ internal sealed class PeerReports(TorcNode node, byte levelMax, Func<ushort, boo
     public ImmutableArray<bool> LocallyInSyncOf(ushort member) => FlagsOf(_locallyInSync, member);
 
     /// <summary>Returns the member's description from its latest greeting, or else the one listed in the map.</summary>
-    public NodeInfo Newest(NodeInfo listed) => listed.Id == Self.Id ? Self : _greeted.GetValueOrDefault(listed.Id, listed);
+    public NodeInfo NewestInfoOf(NodeInfo listed) => listed.Id == Self.Id ? Self : _greeted.GetValueOrDefault(listed.Id, listed);
 
     /// <summary>Returns the address in a peer's greeting, or null if its link is not open.</summary>
     public string? AddressOf(ushort member) => _linked.Contains(member) ? _greeted[member].PeerAddress : null;

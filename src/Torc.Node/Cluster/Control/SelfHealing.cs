@@ -23,7 +23,7 @@ public sealed class SelfHealing
     /// Finds out whether a silent node's machine is permanently gone. The host sets it before the node starts, and
     /// self-healing is off without it.
     /// </summary>
-    public IMachineCheck? Check { get; set; }
+    public IMachineCheck? MachineCheck { get; set; }
 
     /// <summary>The status after the latest step. Thread-safe.</summary>
     public HealingStatus Status => _status;
@@ -41,10 +41,10 @@ public sealed class SelfHealing
         // Only the driver, the first live voter, acts on an outage.
         bool acts = _healer.HasOutage && delayMicros > 0 && ChangeDriver.IsDriver(map, view.Self, reports);
         ClusterMap? next = null;
-        if (acts && Check is { } check && _node.Scaling is { } scaling)
+        if (acts && MachineCheck is { } check && _node.Scaling is { } scaling)
             next = _healer.Decide(scaling.Observe(view, now), delayMicros, check);
         else
-            _healer.Yield();
+            _healer.RevokeInquiry();
         _status = _healer.Status;
         return next;
     }

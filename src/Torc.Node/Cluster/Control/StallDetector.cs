@@ -110,7 +110,7 @@ internal sealed class StallDetector(NodeOptions options)
     {
         var reader = new ByteReader(message.Body);
         long sentMicros = reader.ReadInt64();
-        if (!reader.Complete)
+        if (!reader.IsFullyRead)
             return false;
         if (message.Kind == PeerMessageKind.Ping)
         {

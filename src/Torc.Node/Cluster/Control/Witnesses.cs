@@ -17,7 +17,7 @@ internal sealed class Witnesses(NodeOptions options)
     public void OnUnreportedHeartbeat(ushort from) => _heard.Add(from);
 
     /// <summary>Treats the member as alive for long enough that a witness can report it.</summary>
-    public void Extend(ushort member, Instant now) => _aliveUntilMicros[member] =
+    public void KeepAlive(ushort member, Instant now) => _aliveUntilMicros[member] =
         now.MonotonicMicros + ((2 * options.HeartbeatIntervalMs) + options.ProbeTimeoutMs) * Instant.MicrosPerMs;
 
     public void Send(IEnumerable<ushort> peers, Outbox outbox)
@@ -38,11 +38,11 @@ internal sealed class Witnesses(NodeOptions options)
     {
         var reader = new ByteReader(body);
         ushort[] members = NumberList.Read(ref reader);
-        if (!reader.Complete)
+        if (!reader.IsFullyRead)
             return false;
         changed.AddRange(members.Where(member => !IsAlive(member)));
         foreach (ushort member in members)
-            Extend(member, now);
+            KeepAlive(member, now);
         return true;
     }
 

@@ -173,16 +173,16 @@ public sealed class LinkHandshake(PeerGreeting own, ClusterSecret? secret, ushor
             return RefuseLog(
                 $"two processes run with copies of the data directory of node {Peer.Node}; "
                 + $"stop process {Peer.ProcessId}, which is at the other end of this link");
-        OwnLogRolledBack = !_own.DistrustsLog && Peer.LogOfPeer.IsBeyond(_own);
+        OwnLogRolledBack = !_own.LogMayLackWrites && Peer.LogOfPeer.IsBeyondLogOf(_own);
         if (OwnLogRolledBack)
             return RefuseLog(
-                $"the log of this node ended at {_own.Runs.RecoveredAfter(Peer.LogOfPeer.Incarnation)} when it started, "
+                $"the log of this node ended at {_own.Runs.OffsetRecoveredAfter(Peer.LogOfPeer.Incarnation)} when it started, "
                 + $"but it had reported {Peer.LogOfPeer.Offset} to node {Peer.Node}");
         LogPosition reported = policy.Logs.GetValueOrDefault(Peer.Node);
-        return Peer.DistrustsLog || !reported.IsBeyond(Peer)
+        return Peer.LogMayLackWrites || !reported.IsBeyondLogOf(Peer)
             ? LinkHandshakeOutcome.Done
             : RefuseLog(
-                $"the log of node {Peer.Node} ended at {Peer.Runs.RecoveredAfter(reported.Incarnation)} when it started, "
+                $"the log of node {Peer.Node} ended at {Peer.Runs.OffsetRecoveredAfter(reported.Incarnation)} when it started, "
                 + $"but it had reported {reported.Offset}; it has lost the end of its log and will catch up");
     }
 

@@ -70,7 +70,7 @@ public sealed class LinkQueue(ushort node)
     }
 
     /// <summary>Whether a shard has sent frames since the last call. Thread-safe.</summary>
-    internal bool TakeUsed()
+    internal bool CheckAndResetUsed()
     {
         if (!_wasUsed)
             return false;

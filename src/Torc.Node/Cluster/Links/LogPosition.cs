@@ -16,7 +16,7 @@ public readonly record struct LogPosition(ulong Birth, ulong Incarnation, long O
     /// Whether the greeting's sender has lost the end of its log: it reported this position before a restart, but found
     /// a shorter log afterward.
     /// </summary>
-    public bool IsBeyond(PeerGreeting run) => Birth == run.Birth && Incarnation != run.Incarnation && Offset > run.Runs.RecoveredAfter(Incarnation);
+    public bool IsBeyondLogOf(PeerGreeting greeting) => Birth == greeting.Birth && Incarnation != greeting.Incarnation && Offset > greeting.Runs.OffsetRecoveredAfter(Incarnation);
 
     /// <summary>
     /// Returns the special position that notifies a node that another run has replaced it (<see cref="KnownRuns"/>). No
@@ -24,7 +24,7 @@ public readonly record struct LogPosition(ulong Birth, ulong Incarnation, long O
     /// </summary>
     public static LogPosition ReplacedBy(KnownRuns other) => new(other.Birth, other.Current, long.MaxValue);
 
-    public bool IndicatesReplacement(PeerGreeting run) => Birth == run.Birth && Incarnation != run.Incarnation && Offset == long.MaxValue;
+    public bool IndicatesReplacement(PeerGreeting greeting) => Birth == greeting.Birth && Incarnation != greeting.Incarnation && Offset == long.MaxValue;
 
     public void Encode(ByteWriter to)
     {

@@ -4,15 +4,15 @@ namespace Torc.Node.Cluster.Links;
 /// One run of a node, from a start of the process to its end: <c>incarnation u64 | recovered offset i64</c>.
 /// </summary>
 /// <param name="Incarnation">The ID of the run.</param>
-/// <param name="Recovered">The offset at which the log ended when the run started.</param>
-public readonly record struct LogRun(ulong Incarnation, long Recovered)
+/// <param name="RecoveredOffset">The offset at which the log ended when the run started.</param>
+public readonly record struct LogRun(ulong Incarnation, long RecoveredOffset)
 {
     public const int Bytes = 16;
 
     public void Encode(ByteWriter to)
     {
         to.WriteUInt64(Incarnation);
-        to.WriteInt64(Recovered);
+        to.WriteInt64(RecoveredOffset);
     }
 
     public static LogRun Decode(ref ByteReader from) => new(from.ReadUInt64(), from.ReadInt64());
@@ -58,14 +58,14 @@ public sealed class LogRuns : IEquatable<LogRuns>
     /// Returns how much of a run's log survived, which is the offset that the next run recovered. An unknown run
     /// predates this list or was dropped from it, so the result is then the offset of the oldest entry.
     /// </summary>
-    public long RecoveredAfter(ulong incarnation)
+    public long OffsetRecoveredAfter(ulong incarnation)
     {
         for (int index = 0; index + 1 < _runs.Length; index++)
         {
             if (_runs[index].Incarnation == incarnation)
-                return _runs[index + 1].Recovered;
+                return _runs[index + 1].RecoveredOffset;
         }
-        return _runs[0].Recovered;
+        return _runs[0].RecoveredOffset;
     }
 
     /// <summary>
@@ -82,12 +82,12 @@ public sealed class LogRuns : IEquatable<LogRuns>
             bool isKnown = true;
             foreach (LogRuns log in logs)
             {
-                recovered += before is null ? log._runs[0].Recovered : log.RecoveredAfter(before.Value);
+                recovered += before is null ? log._runs[0].RecoveredOffset : log.OffsetRecoveredAfter(before.Value);
                 isKnown &= Array.Exists(log._runs, other => other.Incarnation == run.Incarnation);
             }
             if (!isKnown)
                 continue;
-            runs.Add(run with { Recovered = recovered });
+            runs.Add(run with { RecoveredOffset = recovered });
             before = run.Incarnation;
         }
         return new LogRuns([.. runs]);
@@ -96,7 +96,7 @@ public sealed class LogRuns : IEquatable<LogRuns>
     /// <summary>
     /// Returns the same runs with all offsets set to 0, so that they add nothing to a <see cref="Sum"/>.
     /// </summary>
-    public LogRuns WithoutOffsets() => new([.. _runs.Select(static run => run with { Recovered = 0 })]);
+    public LogRuns WithoutOffsets() => new([.. _runs.Select(static run => run with { RecoveredOffset = 0 })]);
 
     public bool Equals(LogRuns? other) => other is not null && _runs.AsSpan().SequenceEqual(other._runs);
 

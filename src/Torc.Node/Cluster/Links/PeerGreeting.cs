@@ -73,7 +73,7 @@ public sealed record PeerGreeting(
     /// Whether the sender assumes that its recovered log may lack writes, so that each of its replicas must catch up
     /// before it counts as in sync.
     /// </summary>
-    public bool DistrustsLog { get; init; }
+    public bool LogMayLackWrites { get; init; }
 
     /// <summary>
     /// The last log position that the recipient, in its current or an earlier run, reported to the sender.
@@ -107,10 +107,10 @@ public sealed record PeerGreeting(
         to.WriteByte(OldestLevel);
         to.WriteByte(NewestLevel);
         to.WriteByte(LevelOfCluster);
-        to.WriteByte((byte)((HasSecret ? SecretFlag : 0) | (DistrustsLog ? DistrustsLogFlag : 0)));
+        to.WriteByte((byte)((HasSecret ? SecretFlag : 0) | (LogMayLackWrites ? DistrustsLogFlag : 0)));
         to.WriteUInt64((ulong)Nonce);
         to.WriteUInt64((ulong)(Nonce >> 64));
-        to.WriteInt64(Runs.Newest.Recovered);
+        to.WriteInt64(Runs.Newest.RecoveredOffset);
         LogOfPeer.Encode(to);
         to.WriteByte((byte)Runs.Earlier.Length);
         foreach (LogRun run in Runs.Earlier)
@@ -176,7 +176,7 @@ public sealed record PeerGreeting(
         byte oldest = reader.ReadByte(), newest = reader.ReadByte(), ofCluster = reader.ReadByte();
         flags = reader.ReadByte();
         ulong low = reader.ReadUInt64(), high = reader.ReadUInt64();
-        long found = reader.ReadInt64();
+        long recoveredOffset = reader.ReadInt64();
         LogPosition logOfPeer = LogPosition.Decode(ref reader);
         return new PeerGreeting(node, processId, digest, incarnation, new UInt128(high, low), (flags & SecretFlag) != 0)
         {
@@ -185,9 +185,9 @@ public sealed record PeerGreeting(
             OldestLevel = oldest,
             NewestLevel = newest,
             LevelOfCluster = ofCluster,
-            DistrustsLog = (flags & DistrustsLogFlag) != 0,
+            LogMayLackWrites = (flags & DistrustsLogFlag) != 0,
             LogOfPeer = logOfPeer,
-            Runs = DecodeRuns(ref reader, new LogRun(incarnation, found)),
+            Runs = DecodeRuns(ref reader, new LogRun(incarnation, recoveredOffset)),
             ClusterPort = reader.Remaining >= sizeof(ushort) + sizeof(uint) ? reader.ReadUInt16() : 0,
             Sentinel = reader.Remaining >= SentinelInfo.Bytes + sizeof(uint) ? SentinelInfo.Decode(ref reader) : null,
             FailoverId = reader.Remaining >= sizeof(ulong) + sizeof(uint) ? reader.ReadUInt64() : 0,

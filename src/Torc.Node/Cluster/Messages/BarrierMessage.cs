@@ -30,6 +30,6 @@ public readonly record struct BarrierMessage(ulong Epoch, BarrierStep Step, usho
     {
         var from = new ByteReader(body);
         message = new(from.ReadUInt64(), (BarrierStep)from.ReadByte(), from.ReadUInt16(), from.ReadUInt16());
-        return from.Complete && Enum.IsDefined(message.Step);
+        return from.IsFullyRead && Enum.IsDefined(message.Step);
     }
 }

@@ -6,7 +6,7 @@ namespace Torc.Node.Cluster.Messages;
 /// <summary>
 /// Sends an update of a long row to a replica as only the change from the previous row (the base): <c>flags u8 | base
 /// checksum u32 | base version 16 | write message</c>. The row in the write message is a <see cref="Difference"/>. A
-/// replica that has a different base row answers <see cref="WriteStatus.NeedsWhole"/>.
+/// replica that has a different base row answers <see cref="WriteStatus.NeedsFullRow"/>.
 /// </summary>
 /// <remarks>
 /// Flag 1 means that the checksum is a <see cref="LargeRow.Checksum"/>. Flag 2 means that the
@@ -32,10 +32,10 @@ public readonly ref struct EditMessage
     /// </summary>
     public bool IsPromised => (Flags & Promised) != 0;
 
-    public uint LastChecksum { get; private init; }
+    public uint BaseChecksum { get; private init; }
 
     /// <summary>The version of the row on which the edit is based.</summary>
-    public Version Last { get; private init; }
+    public Version BaseVersion { get; private init; }
 
     public ulong Operation { get; private init; }
 
@@ -49,7 +49,7 @@ public readonly ref struct EditMessage
 
     /// <summary>An edit of a large row, for <see cref="TryApplyTo"/> on the node that has computed it.</summary>
     public static EditMessage OfLargeRow(Version version, ReadOnlySpan<byte> difference, Version last, uint checksum) =>
-        new() { Flags = Large, Version = version, Difference = difference, Last = last, LastChecksum = checksum };
+        new() { Flags = Large, Version = version, Difference = difference, BaseVersion = last, BaseChecksum = checksum };
 
     /// <summary>Returns the embedded write message.</summary>
     public static ReadOnlySpan<byte> WriteBodyOf(ReadOnlySpan<byte> body) => body.Length < HeadBytes ? default : body[HeadBytes..];
@@ -71,12 +71,12 @@ public readonly ref struct EditMessage
     public bool TryApplyTo(scoped in RowView row, ByteWriter scratch, out RowView edited)
     {
         edited = default;
-        if (row.MaxVersion != Last)
+        if (row.MaxVersion != BaseVersion)
             return false;
         uint checksum = IsLarge ? LargeRow.ChecksumOf(row) : Crc32C.Compute(row.Encoded);
         bool isUnchecked = IsLarge && row.HasValue
-            && (checksum == LargeRow.NoChecksum || LastChecksum == LargeRow.NoChecksum);
-        if (checksum != LastChecksum && !isUnchecked)
+            && (checksum == LargeRow.NoChecksum || BaseChecksum == LargeRow.NoChecksum);
+        if (checksum != BaseChecksum && !isUnchecked)
             return false;
         if (row.Large is LargeRow large && large.TryEdit(Version, Difference, out edited))
             return true;
@@ -86,7 +86,7 @@ public readonly ref struct EditMessage
         // A large Redis hash can be converted to store its fields in an order derived from their names. That edit only
         // sets a flag and moves no fields, so it is valid only in a large row's journal of edits, and cannot be applied
         // as a plain byte difference.
-        return !IsLarge || !NameOrder.IsFlagged(edited.Kind, edited.Value) || NameOrder.IsFlagged(row.Kind, row.Value);
+        return !IsLarge || !NameOrder.IsOrderedByName(edited.Kind, edited.Value) || NameOrder.IsOrderedByName(row.Kind, row.Value);
     }
 
     public static bool TryRead(ReadOnlySpan<byte> body, out EditMessage message)
@@ -95,15 +95,15 @@ public readonly ref struct EditMessage
         message = new EditMessage
         {
             Flags = reader.ReadByte(),
-            LastChecksum = reader.ReadUInt32(),
-            Last = reader.ReadVersion(),
+            BaseChecksum = reader.ReadUInt32(),
+            BaseVersion = reader.ReadVersion(),
             Operation = reader.ReadUInt64(),
             Keyspace = reader.ReadByte(),
             Version = reader.ReadVersion(),
             Key = reader.ReadBlob(),
             Difference = reader.ReadBlob(),
         };
-        return !reader.Failed && reader.Remaining == 0 && message.Last.IsValid && message.Version.IsValid
-            && message.Last < message.Version && message.Flags <= (Large | Promised);
+        return !reader.Failed && reader.Remaining == 0 && message.BaseVersion.IsValid && message.Version.IsValid
+            && message.BaseVersion < message.Version && message.Flags <= (Large | Promised);
     }
 }

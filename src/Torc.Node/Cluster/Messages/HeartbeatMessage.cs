@@ -10,7 +10,7 @@ namespace Torc.Node.Cluster.Messages;
 /// <c>sent at u64 (sender's monotonic microseconds) | wall clock i64 (ms) | map epoch u64 | sync time u32
 /// (microseconds, recent mean) | flags u8 (1: slow disk, 2: has hints, 4: stopping, 8: full disk, upper four bits:
 /// outages) | newest level u8 | log position | catching-up bits blob | behind bits blob</c>. See
-/// <see cref="LogPosition"/> for the log position. From cluster level 9 on, a blob of <see cref="LocalBits"/> follows
+/// <see cref="LogPosition"/> for the log position. From cluster level 9 on, a blob of <see cref="LocallyInSyncBits"/> follows
 /// unless it is empty.
 /// </remarks>
 public readonly ref struct HeartbeatMessage
@@ -70,7 +70,7 @@ public readonly ref struct HeartbeatMessage
     /// <summary>
     /// A similar bitmap of the replicas that are catching up, but already count toward the local consistency levels.
     /// </summary>
-    public ReadOnlySpan<byte> LocalBits { get; init; }
+    public ReadOnlySpan<byte> LocallyInSyncBits { get; init; }
 
     internal int StatusFlags => (HasSlowDisk ? SlowDiskFlag : 0) | (HasHints ? HintsFlag : 0)
         | (IsStopping ? StoppingFlag : 0) | (HasFullDisk ? FullDiskFlag : 0);
@@ -87,8 +87,8 @@ public readonly ref struct HeartbeatMessage
         Log.Encode(body);
         body.WriteBlob(CatchingUpBits);
         body.WriteBlob(BehindBits);
-        if (!LocalBits.IsEmpty)
-            body.WriteBlob(LocalBits);
+        if (!LocallyInSyncBits.IsEmpty)
+            body.WriteBlob(LocallyInSyncBits);
         to.End();
     }
 
@@ -114,8 +114,8 @@ public readonly ref struct HeartbeatMessage
             Log = LogPosition.Decode(ref reader),
             CatchingUpBits = reader.ReadBlob(),
             BehindBits = reader.ReadBlob(),
-            LocalBits = reader.Complete ? default : reader.ReadBlob(),
+            LocallyInSyncBits = reader.IsFullyRead ? default : reader.ReadBlob(),
         };
-        return reader.Complete;
+        return reader.IsFullyRead;
     }
 }

@@ -10,7 +10,7 @@ namespace Torc.Node.Cluster.Messages;
 public readonly ref struct HintMessage
 {
     /// <summary>The operation ID of a hint that counts toward no quorum, and so needs no reply.</summary>
-    public const ulong NoOperation = ulong.MaxValue;
+    public const ulong NoReplyWanted = ulong.MaxValue;
 
     public ulong Operation { get; private init; }
 
@@ -45,7 +45,7 @@ public readonly ref struct HintMessage
         ReadOnlySpan<byte> key = reader.ReadBlob();
         ReadOnlySpan<byte> bytes = reader.ReadBlob();
         message = default;
-        if (!reader.Complete || !RowView.TryDecode(version, bytes, out RowView delta) || delta.IsAbsent)
+        if (!reader.IsFullyRead || !RowView.TryDecode(version, bytes, out RowView delta) || delta.IsAbsent)
             return false;
         message = new HintMessage { Operation = operation, Target = target, Keyspace = keyspace, Key = key, Delta = delta };
         return true;
@@ -75,6 +75,6 @@ public readonly record struct HintReply(ulong Operation, ushort Target, WriteSta
     {
         var reader = new ByteReader(body);
         message = new HintReply(reader.ReadUInt64(), reader.ReadUInt16(), (WriteStatus)reader.ReadByte(), reader.ReadVersion());
-        return reader.Complete && message.Status <= WriteStatus.Refused;
+        return reader.IsFullyRead && message.Status <= WriteStatus.Refused;
     }
 }

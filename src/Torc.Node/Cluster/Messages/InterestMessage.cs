@@ -8,7 +8,7 @@ namespace Torc.Node.Cluster.Messages;
 public ref struct InterestMessage
 {
     /// <summary>The number of a message that needs no acknowledgment, because more messages follow.</summary>
-    public const ulong NoAnswer = 0;
+    public const ulong NoAckNeeded = 0;
 
     /// <summary>The encoded size of a topic, excluding its name.</summary>
     public const int TopicBytes = 9;
@@ -51,7 +51,7 @@ public ref struct InterestMessage
         kind = default;
         name = default;
         subscribers = 0;
-        if (_topics.Complete)
+        if (_topics.IsFullyRead)
             return false;
         kind = (TopicKind)_topics.ReadByte();
         uint count = _topics.ReadUInt32();
@@ -61,7 +61,7 @@ public ref struct InterestMessage
         return !_topics.Failed && !_isUnknown;
     }
 
-    public readonly bool IsComplete => _topics.Complete && !_isUnknown;
+    public readonly bool IsComplete => _topics.IsFullyRead && !_isUnknown;
 }
 
 /// <summary>Acknowledges all subscription announcements up to a number: <c>number u64</c>.</summary>
@@ -69,7 +69,7 @@ public readonly record struct InterestAck(ulong Number)
 {
     public void Write(PeerBuffer to)
     {
-        to.Begin(PeerMessageKind.InterestHeard, PeerFrame.BrokerPartition).WriteUInt64(Number);
+        to.Begin(PeerMessageKind.InterestAck, PeerFrame.BrokerPartition).WriteUInt64(Number);
         to.End();
     }
 
@@ -77,6 +77,6 @@ public readonly record struct InterestAck(ulong Number)
     {
         var reader = new ByteReader(body);
         message = new InterestAck(reader.ReadUInt64());
-        return reader.Complete;
+        return reader.IsFullyRead;
     }
 }

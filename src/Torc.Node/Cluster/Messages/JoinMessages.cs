@@ -28,7 +28,7 @@ public sealed record JoinRequest(ulong Epoch, NodeInfo Node)
     {
         var reader = new ByteReader(body);
         ulong epoch = reader.ReadUInt64();
-        request = NodeInfo.TryDecode(ref reader, out NodeInfo? node) && reader.Complete ? new JoinRequest(epoch, node) : null;
+        request = NodeInfo.TryDecode(ref reader, out NodeInfo? node) && reader.IsFullyRead ? new JoinRequest(epoch, node) : null;
         return request is not null;
     }
 }
@@ -63,7 +63,7 @@ public sealed record JoinAnswer(JoinStatus Status, ushort Id, string Reason)
         var status = (JoinStatus)reader.ReadByte();
         ushort id = reader.ReadUInt16();
         ReadOnlySpan<byte> reason = reader.ReadBlob();
-        bool valid = reader.Complete && Enum.IsDefined(status) && reason.Length <= ReasonBytesMax;
+        bool valid = reader.IsFullyRead && Enum.IsDefined(status) && reason.Length <= ReasonBytesMax;
         answer = valid ? new JoinAnswer(status, id, Encoding.UTF8.GetString(reason)) : null;
         return valid;
     }

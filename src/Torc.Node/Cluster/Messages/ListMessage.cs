@@ -22,7 +22,7 @@ public readonly record struct ListMessage(ulong Operation, byte Keyspace, ulong 
     {
         var reader = new ByteReader(body);
         message = new ListMessage(reader.ReadUInt64(), reader.ReadByte(), reader.ReadUInt64(), reader.ReadUInt64(), (int)reader.ReadUInt32());
-        return reader.Complete && Torc.Core.Repair.HashRange.IsNonEmpty(message.From, message.To) && message.Budget is > 0 and <= ScanMessage.BudgetMax;
+        return reader.IsFullyRead && Torc.Core.Repair.HashRange.IsNonEmpty(message.From, message.To) && message.Budget is > 0 and <= ScanMessage.BudgetMax;
     }
 }
 

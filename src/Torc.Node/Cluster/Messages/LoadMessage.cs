@@ -24,7 +24,7 @@ public sealed record LoadMessage(NodeLoad Load, string Provisioner, string Reaso
     {
         ByteWriter body = to.Begin(PeerMessageKind.Load, PeerFrame.ControlPartition);
         foreach (double metric in (ReadOnlySpan<double>)[
-            Load.Processor * Millionths, Load.MemoryFill * Millionths, Load.DiskFill * Millionths,
+            Load.CpuUsage * Millionths, Load.MemoryFill * Millionths, Load.DiskFill * Millionths,
             Load.RequestsPerSecond, Load.P99Micros])
             body.WriteUInt32((uint)Math.Clamp(Math.Round(metric), 0, uint.MaxValue));
         foreach (long bytes in (ReadOnlySpan<long>)[Load.MemoryBytes, Load.MemoryBytesMax, Load.DiskBytes, Load.DiskBytesMax])
@@ -39,7 +39,7 @@ public sealed record LoadMessage(NodeLoad Load, string Provisioner, string Reaso
         var from = new ByteReader(body);
         var load = new NodeLoad
         {
-            Processor = from.ReadUInt32() / Millionths,
+            CpuUsage = from.ReadUInt32() / Millionths,
             MemoryFill = from.ReadUInt32() / Millionths,
             DiskFill = from.ReadUInt32() / Millionths,
             RequestsPerSecond = from.ReadUInt32(),
@@ -50,7 +50,7 @@ public sealed record LoadMessage(NodeLoad Load, string Provisioner, string Reaso
             DiskBytesMax = from.ReadInt64(),
         };
         ReadOnlySpan<byte> provisioner = from.ReadBlob(), reason = from.ReadBlob();
-        message = from.Complete ? new LoadMessage(load, Encoding.UTF8.GetString(provisioner), Encoding.UTF8.GetString(reason)) : null;
+        message = from.IsFullyRead ? new LoadMessage(load, Encoding.UTF8.GetString(provisioner), Encoding.UTF8.GetString(reason)) : null;
         return message is not null;
     }
 }

@@ -18,7 +18,7 @@ public static class MapMessages
 
     public static void WriteRequest(PeerBuffer to, ulong epoch)
     {
-        to.Begin(PeerMessageKind.MapQuestion, PeerFrame.ControlPartition).WriteUInt64(epoch);
+        to.Begin(PeerMessageKind.MapRequest, PeerFrame.ControlPartition).WriteUInt64(epoch);
         to.End();
     }
 
@@ -27,8 +27,8 @@ public static class MapMessages
     {
         var reader = new ByteReader(request);
         ulong epoch = reader.ReadUInt64();
-        if (reader.Complete && map is not null && map.Epoch > epoch)
+        if (reader.IsFullyRead && map is not null && map.Epoch > epoch)
             WriteMap(outbox.Immediate(from), map);
-        return reader.Complete;
+        return reader.IsFullyRead;
     }
 }

@@ -170,7 +170,7 @@ public sealed class PeerBuffer(Outbox? owner = null)
     public void Clear()
     {
         Check.That(!_isInMessage);
-        _bytes.ClearAndKeep(_shrinks ? ShrunkBytesMax : int.MaxValue);
+        _bytes.ClearAndTrim(_shrinks ? ShrunkBytesMax : int.MaxValue);
         _shrinks = false;
         _frameStart = -1;
     }

@@ -19,7 +19,7 @@ public enum PeerMessageKind : byte
     JoinRequest = 11,
     JoinAnswer = 12,
     Map = 13,
-    MapQuestion = 14, // requests a newer cluster map
+    MapRequest = 14, // requests a newer cluster map
     Load = 15,
 
     Write = 16,
@@ -38,7 +38,7 @@ public enum PeerMessageKind : byte
     PassedWrite = 29, // a write that a relay forwards within its data center
     Promise = 30, // Paxos phase 1 of a read-modify-write
     Follow = 31, // an update by the key's last writer, which skips phase 1
-    NamedForward = 32, // a forwarded command with a request ID
+    IdentifiedForward = 32, // a forwarded command with a request ID
     Edit = 33, // an update that carries only the difference from the previous row
     ChangeSet = 34, // a write batch of the legacy commit protocol
 
@@ -64,7 +64,7 @@ public enum PeerMessageKind : byte
     ProposalChain = 47,
 
     Interest = 48, // announces pub/sub subscriptions
-    InterestHeard = 49, // acknowledges that announcement
+    InterestAck = 49, // acknowledges that announcement
     Publication = 50,
 
     // The commit protocol of write batches, which commit transactions atomically across partitions.

@@ -52,15 +52,15 @@ public readonly ref struct PromiseMessage
 /// </summary>
 public readonly ref struct FollowMessage
 {
-    private const int LastBytes = 16;
+    private const int BaseVersionBytes = 16;
 
     /// <summary>The version of the last write, on which this write is based.</summary>
-    public Version Last { get; private init; }
+    public Version BaseVersion { get; private init; }
 
     public WriteMessage Write { get; private init; }
 
     /// <summary>Returns the embedded write message.</summary>
-    public static ReadOnlySpan<byte> WriteBodyOf(ReadOnlySpan<byte> body) => body.Length < LastBytes ? default : body[LastBytes..];
+    public static ReadOnlySpan<byte> WriteBodyOf(ReadOnlySpan<byte> body) => body.Length < BaseVersionBytes ? default : body[BaseVersionBytes..];
 
     public static void WriteTo(
         PeerBuffer to, ushort partition, ulong operation, byte keyspace, ReadOnlySpan<byte> key, Version version, ReadOnlySpan<byte> row, Version last)
@@ -74,10 +74,10 @@ public readonly ref struct FollowMessage
     public static bool TryRead(ReadOnlySpan<byte> body, out FollowMessage message)
     {
         message = default;
-        if (body.Length < LastBytes || !WriteMessage.TryRead(body[LastBytes..], out WriteMessage write))
+        if (body.Length < BaseVersionBytes || !WriteMessage.TryRead(body[BaseVersionBytes..], out WriteMessage write))
             return false;
         var reader = new ByteReader(body);
-        message = new FollowMessage { Last = reader.ReadVersion(), Write = write };
-        return message.Last.IsValid && message.Last < write.Delta.MaxVersion;
+        message = new FollowMessage { BaseVersion = reader.ReadVersion(), Write = write };
+        return message.BaseVersion.IsValid && message.BaseVersion < write.Delta.MaxVersion;
     }
 }

@@ -105,6 +105,6 @@ public readonly ref struct ProposalRefusal
             Key = reader.ReadBlob(),
             Acceptor = reader.Remaining > 0 ? reader.ReadUInt16() : null,
         };
-        return reader.Complete && message.Keyspace < KeyspaceSettings.DataKeyspacesMax;
+        return reader.IsFullyRead && message.Keyspace < KeyspaceSettings.DataKeyspacesMax;
     }
 }

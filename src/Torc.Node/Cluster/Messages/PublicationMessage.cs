@@ -29,6 +29,6 @@ public readonly ref struct PublicationMessage
     {
         var reader = new ByteReader(body);
         message = new PublicationMessage { Kind = (TopicKind)reader.ReadByte(), Channel = reader.ReadBlob(), Payload = reader.ReadBlob() };
-        return reader.Complete && message.Kind is TopicKind.Channel or TopicKind.ShardChannel or TopicKind.KeyEvents;
+        return reader.IsFullyRead && message.Kind is TopicKind.Channel or TopicKind.ShardChannel or TopicKind.KeyEvents;
     }
 }

@@ -19,7 +19,7 @@ public enum ReadStatus : byte
     /// Another attempt has already applied the update, and the row has been replaced since. The message contains the
     /// recorded client reply, which is empty if the outcome is unknown.
     /// </summary>
-    Made = 4,
+    AlreadyApplied = 4,
 }
 
 /// <summary>
@@ -111,7 +111,7 @@ public readonly ref struct ReadMessage
                 ? new RequesterWatermarks(reader.ReadUInt64(), reader.ReadUInt64())
                 : (flags & ReportsWatermarksFlag) != 0 ? default(RequesterWatermarks) : null,
         };
-        return reader.Complete;
+        return reader.IsFullyRead;
     }
 }
 
@@ -138,7 +138,7 @@ public readonly ref struct ReadReply
     public Version MaxVersion { get; private init; }
 
     /// <summary>
-    /// With <see cref="ReadStatus.Made"/>, the client reply of the earlier attempt, encoded as a
+    /// With <see cref="ReadStatus.AlreadyApplied"/>, the client reply of the earlier attempt, encoded as a
     /// <see cref="RecordedReply"/>.
     /// </summary>
     public ReadOnlySpan<byte> Answer { get; private init; }
@@ -174,7 +174,7 @@ public readonly ref struct ReadReply
 
     public static void WriteAlreadyApplied(PeerBuffer to, ushort partition, ulong operation, ReadOnlySpan<byte> answer)
     {
-        ByteWriter body = Header(to, partition, operation, ReadStatus.Made, isInSync: true, withData: false);
+        ByteWriter body = Header(to, partition, operation, ReadStatus.AlreadyApplied, isInSync: true, withData: false);
         body.WriteUInt64(0);
         body.WriteVersion(Version.None);
         body.WriteBlob(answer);
@@ -192,7 +192,7 @@ public readonly ref struct ReadReply
         Version version = reader.ReadVersion();
         ReadOnlySpan<byte> bytes = reader.ReadBlob();
         RowView row = RowView.Absent;
-        bool valid = reader.Complete && status <= ReadStatus.Made;
+        bool valid = reader.IsFullyRead && status <= ReadStatus.AlreadyApplied;
         if (valid && hasData && version != Version.None)
             valid = RowView.TryDecode(version, bytes, out row);
         message = new ReadReply
@@ -204,7 +204,7 @@ public readonly ref struct ReadReply
             Digest = digest,
             MaxVersion = version,
             Row = row,
-            Answer = status == ReadStatus.Made ? bytes : default,
+            Answer = status == ReadStatus.AlreadyApplied ? bytes : default,
         };
         return valid;
     }

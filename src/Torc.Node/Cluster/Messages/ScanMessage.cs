@@ -25,7 +25,7 @@ public readonly record struct ScanMessage(ulong Operation, byte Keyspace, ulong 
     {
         var reader = new ByteReader(body);
         message = new ScanMessage(reader.ReadUInt64(), reader.ReadByte(), reader.ReadUInt64(), (int)reader.ReadUInt32());
-        return reader.Complete && message.Budget is > 0 and <= BudgetMax;
+        return reader.IsFullyRead && message.Budget is > 0 and <= BudgetMax;
     }
 }
 

@@ -26,7 +26,7 @@ public readonly record struct TreeRootsMessage(ulong Operation, bool WantsWaterm
         ulong operation = reader.ReadUInt64();
         byte wants = reader.Remaining > 0 ? reader.ReadByte() : (byte)0;
         message = new TreeRootsMessage(operation, wants is 1 or 2, wants == 2);
-        return reader.Complete;
+        return reader.IsFullyRead;
     }
 }
 
@@ -58,8 +58,8 @@ public readonly ref struct TreeRootsReply
         if (request.WantsWatermarks)
         {
             // The GC watermark, followed by the proven watermark (see TryReadRest).
-            body.WriteUInt64(watermark.Floor);
-            body.WriteUInt64(watermark.Proven);
+            body.WriteUInt64(watermark.GcWatermark);
+            body.WriteUInt64(watermark.ProvenLiveUpTo);
         }
         return body;
     }

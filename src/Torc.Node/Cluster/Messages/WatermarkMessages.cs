@@ -13,10 +13,10 @@ namespace Torc.Node.Cluster.Messages;
 /// other's rows, and adopt the new watermark (Raise).
 /// </param>
 /// <param name="Stamp">The timestamp that is proposed as the new watermark.</param>
-/// <param name="LeftOut">
+/// <param name="ExcludedNodes">
 /// The nodes that are excluded from the agreement. Null or empty if all replicas take part.
 /// </param>
-public readonly record struct WatermarkMessage(ulong Operation, WatermarkStep Step, ulong Stamp, ushort[]? LeftOut = null)
+public readonly record struct WatermarkMessage(ulong Operation, WatermarkStep Step, ulong Stamp, ushort[]? ExcludedNodes = null)
 {
     private const int HeadBytes = 17;
 
@@ -26,7 +26,7 @@ public readonly record struct WatermarkMessage(ulong Operation, WatermarkStep St
         body.WriteUInt64(Operation);
         body.WriteByte((byte)Step);
         body.WriteUInt64(Stamp);
-        foreach (ushort node in LeftOut ?? [])
+        foreach (ushort node in ExcludedNodes ?? [])
             body.WriteUInt16(node);
         to.End();
     }
@@ -36,10 +36,10 @@ public readonly record struct WatermarkMessage(ulong Operation, WatermarkStep St
         var reader = new ByteReader(body);
         message = new WatermarkMessage(reader.ReadUInt64(), (WatermarkStep)reader.ReadByte(), reader.ReadUInt64());
         if (body.Length > HeadBytes)
-            message = message with { LeftOut = new ushort[(body.Length - HeadBytes) / sizeof(ushort)] };
-        foreach (ref ushort node in message.LeftOut.AsSpan())
+            message = message with { ExcludedNodes = new ushort[(body.Length - HeadBytes) / sizeof(ushort)] };
+        foreach (ref ushort node in message.ExcludedNodes.AsSpan())
             node = reader.ReadUInt16();
-        return reader.Complete && message.Step is >= WatermarkStep.Close and <= WatermarkStep.Raise && message.Stamp is > 0 and <= Version.StampMax;
+        return reader.IsFullyRead && message.Step is >= WatermarkStep.Close and <= WatermarkStep.Raise && message.Stamp is > 0 and <= Version.StampMax;
     }
 }
 
@@ -61,7 +61,7 @@ public readonly record struct WatermarkReply(ulong Operation, WatermarkStep Step
     {
         var reader = new ByteReader(body);
         message = new WatermarkReply(reader.ReadUInt64(), (WatermarkStep)reader.ReadByte(), (WatermarkAnswer)reader.ReadByte());
-        return reader.Complete && message.Step is >= WatermarkStep.Close and <= WatermarkStep.Raise
+        return reader.IsFullyRead && message.Step is >= WatermarkStep.Close and <= WatermarkStep.Raise
             && message.Answer is >= WatermarkAnswer.Done and <= WatermarkAnswer.Refused;
     }
 }

@@ -24,13 +24,13 @@ public enum WriteStatus : byte
     /// <summary>
     /// Not applied: the replica lacks the row on which an <see cref="EditMessage"/> is based, and needs the whole row.
     /// </summary>
-    NeedsWhole = 4,
+    NeedsFullRow = 4,
 
     /// <summary>
     /// Like <see cref="Superseded"/>, but the later write is a read-modify-write that did not see this plain write, so
     /// it cannot be ordered after it. From cluster level 7 on.
     /// </summary>
-    Overlooked = 5,
+    MissedByLaterUpdate = 5,
 }
 
 /// <summary>
@@ -139,7 +139,7 @@ public readonly record struct WriteReply(ulong Operation, WriteStatus Status, bo
     public static bool TryRead(ReadOnlySpan<byte> body, out WriteReply message)
     {
         message = default;
-        if (body.Length != Bytes || body[StatusOffset] > (byte)WriteStatus.Overlooked)
+        if (body.Length != Bytes || body[StatusOffset] > (byte)WriteStatus.MissedByLaterUpdate)
             return false;
         var winner = new Version(BinaryPrimitives.ReadUInt64LittleEndian(body[StampOffset..]), BinaryPrimitives.ReadUInt64LittleEndian(body[ActorOffset..]));
         ulong operation = BinaryPrimitives.ReadUInt64LittleEndian(body);

@@ -40,5 +40,5 @@ internal static class ActiveActiveRules
     /// conflict.
     /// </summary>
     public static bool UsesLocalPromises(Request request) => request.Policy == KeyspacePolicy.ActiveActive
-        && !(request.Spec.Has(CommandTraits.AddsToTotal) && request.RequestId.IsNone);
+        && !(request.Spec.Has(CommandTraits.MergesAcrossDataCenters) && request.RequestId.IsNone);
 }

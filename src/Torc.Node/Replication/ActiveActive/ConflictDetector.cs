@@ -28,19 +28,19 @@ internal sealed class ConflictDetector(ShardForActiveActive shard)
 
     private uint OwnSite => SiteOf(shard.View.Self);
 
-    public bool Covers(byte keyspace) => shard.View.Map?.PolicyAt(keyspace) == KeyspacePolicy.ActiveActive;
+    public bool IsActiveActive(byte keyspace) => shard.View.Map?.PolicyAt(keyspace) == KeyspacePolicy.ActiveActive;
 
     /// <summary>Whether another data center wrote the row at a local level, and so without asking this one.</summary>
     public bool IsRemote(byte keyspace, in RowView row) =>
-        Covers(keyspace) && row.IsSingleVersion && WriterOf(row) is not Lineage.AllSites and uint site && site != OwnSite;
+        IsActiveActive(keyspace) && row.IsSingleVersion && WriterOf(row) is not Lineage.AllSites and uint site && site != OwnSite;
 
     /// <summary>
     /// Whether some replica in the request's quorum regards the row as remote, and so may have accepted it despite a
     /// Paxos promise.
     /// </summary>
-    public bool MayHaveBypassedPromises(Request request, in RowView row) => request.HasLocalOrder
+    public bool MayHaveBypassedPromises(Request request, in RowView row) => request.IsOrderedPerDataCenter
         ? IsRemote(request.Keyspace, row)
-        : Covers(request.Keyspace) && WriterOf(row) != Lineage.AllSites;
+        : IsActiveActive(request.Keyspace) && WriterOf(row) != Lineage.AllSites;
 
     /// <summary>
     /// Appends the lineage of the row that a read-modify-write builds on the given one. A lineage is stored among the
@@ -51,24 +51,24 @@ internal sealed class ConflictDetector(ShardForActiveActive shard)
         if (request.Policy != KeyspacePolicy.ActiveActive)
             return;
         Load(_newer, basis, shard.GcWatermarks.InEffect(request.Partition));
-        _newer.Writer = request.HasLocalOrder ? OwnSite : Lineage.AllSites;
-        if (request.HasLocalOrder)
-            _newer.Add(_newer.Writer, stamp.Stamp, isChange);
+        _newer.WriterSite = request.IsOrderedPerDataCenter ? OwnSite : Lineage.AllSites;
+        if (request.IsOrderedPerDataCenter)
+            _newer.Add(_newer.WriterSite, stamp.Stamp, isChange);
         _newer.WriteTo(requestIds);
     }
 
     /// <summary>Appends the lineage of the row that a transaction builds on the given one.</summary>
     public void WriteLineage(byte keyspace, in RowView basis, ulong collectedUpTo, ByteWriter requestIds)
     {
-        if (!Covers(keyspace))
+        if (!IsActiveActive(keyspace))
             return;
         Load(_newer, basis, collectedUpTo);
-        _newer.Writer = Lineage.AllSites;
+        _newer.WriterSite = Lineage.AllSites;
         _newer.WriteTo(requestIds);
     }
 
     /// <summary>Compares a row with the one that is about to replace it.</summary>
-    public LostWrites Compare(in RowView older, in RowView newer)
+    public LostWrites FindLostWrites(in RowView older, in RowView newer)
     {
         // A tombstone without request IDs comes from expiry, eviction or a flush.
         if (older.IsAbsent || older.BaseVersion >= newer.BaseVersion || (newer.IsDeleted && !newer.HasRequestIds))
@@ -80,7 +80,7 @@ internal sealed class ConflictDetector(ShardForActiveActive shard)
         // Unless another data center has written since, the newer row is based on a quorum read here, so it can only
         // have dropped an attempt that was never acknowledged. Increments are the exception, because Paxos promises do
         // not block them.
-        return _newer.HasOtherSiteSince(site, missing.LastStamp) || older.HasTotals ? missing : default;
+        return _newer.HasOtherSiteSince(site, missing.LastStamp) || older.HasCounterTotals ? missing : default;
     }
 
     /// <summary>
@@ -93,19 +93,19 @@ internal sealed class ConflictDetector(ShardForActiveActive shard)
         if (one.MaxVersion > other.MaxVersion)
             CompareAnswers(key, other, one);
         else if (WriterOf(other) == Lineage.AllSites)
-            Report(key, Compare(one, other));
+            Report(key, FindLostWrites(one, other));
     }
 
     public void Report(in RecordKey key, LostWrites lost)
     {
         if (lost.Count > 0 && Log.TryAdd(key, lost))
-            shard.Keys.CountLostWrites(lost.Count);
+            shard.KeyStats.CountLostWrites(lost.Count);
     }
 
     private uint WriterOf(in RowView row)
     {
         _newer.Load(row);
-        return _newer.Writer;
+        return _newer.WriterSite;
     }
 
     /// <summary>
@@ -115,7 +115,7 @@ internal sealed class ConflictDetector(ShardForActiveActive shard)
     private void Load(Lineage lineage, in RowView row, ulong collectedUpTo = 0)
     {
         lineage.Load(row, collectedUpTo);
-        if (!row.HasTotals)
+        if (!row.HasCounterTotals)
             return;
         foreach (RowCell cell in row.Cells)
         {

@@ -10,7 +10,7 @@ internal sealed class ShardForActiveActive(Shard shard) : ShardCore(shard)
 {
     // Other components of the shard.
     public GcWatermarks GcWatermarks => Shard.GcWatermarks;
-    public KeyCounters Keys => Shard.Keys;
+    public KeyCounters KeyStats => Shard.KeyStats;
 
     // Shared by all shards of the node.
     public NodeIdentity Identity => Shard.Node.Identity;

@@ -23,7 +23,7 @@ internal sealed class ChunkCall : Operation
         (_task, _node) = (task, node);
         var request = new Request { Kind = CommandKind.Chunk };
         request.Arguments.Add(ChunkCommand.NameBytes);
-        flags |= store.HoldsNodes ? ChunkFlags.Node : ChunkFlags.None;
+        flags |= store.HoldsTreeNodes ? ChunkFlags.TreeNode : ChunkFlags.None;
         ChunkCommand.Add(request.Arguments, store.Owner.Key.Keyspace, store.Owner.Key.Key, chunk, flags, bytes);
         request.RouteByKey(1, Shard.View.Map!);
         Shard.Operations.Add(this, Shard.Deadline(Shard.Options.OperationTimeoutMs));
@@ -39,7 +39,7 @@ internal sealed class ChunkCall : Operation
     public byte[]? Bytes { get; private set; }
 
     /// <summary>Returns the key's other replicas that are up, nearest first.</summary>
-    public static ushort[] NodesOf(ChunkOwner owner) =>
+    public static ushort[] OtherLiveReplicasOf(ChunkOwner owner) =>
     [
         .. owner.Shard.View.Map!.MembersOf(owner.Key.Partition).ToArray()
         .Where(node => node != owner.Shard.View.Self && owner.Shard.View.IsUp(node))
@@ -65,7 +65,7 @@ internal sealed class ChunkCall : Operation
     /// </summary>
     public override void OnTimeout()
     {
-        Leave();
+        Unregister();
         IsOver = true;
         _task.Resume(null);
     }

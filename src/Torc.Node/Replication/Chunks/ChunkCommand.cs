@@ -12,13 +12,13 @@ internal enum ChunkFlags : byte
     None = 0,
 
     /// <summary>The node also sends the chunk to the other replicas, or asks them if it lacks the chunk.</summary>
-    ForAll = 1,
+    AllReplicas = 1,
 
     /// <summary>The chunk is a node of a paged value's tree. It exists from cluster level 9 on.</summary>
-    Node = 2,
+    TreeNode = 2,
 
     /// <summary>
-    /// With <see cref="Node"/>: the bytes are the roots of trees whose missing nodes the replicas must fetch ahead of a
+    /// With <see cref="TreeNode"/>: the bytes are the roots of trees whose missing nodes the replicas must fetch ahead of a
     /// write (<see cref="Paging.TreeStaging"/>). The reply is <see cref="ChunkCommand.StillStaging"/> until they have
     /// finished, and then an empty string.
     /// </summary>
@@ -63,9 +63,9 @@ internal static class ChunkCommand
     /// distant node or a log sync. Call this once per command, because the command's own traffic lengthens the round
     /// trips.
     /// </summary>
-    public static int InFlightMaxFor(Session session, bool stores)
+    public static int InFlightMaxFor(Session session, bool isWriting)
     {
-        bool waits = (stores && session.Node.WaitsForSync)
+        bool waits = (isWriting && session.Node.WaitsForSync)
             || session.View.Peers.Any(static peer => peer.IsUp && peer.LatencyMicros > NearMicrosMax);
         return waits ? InFlightMax : NearInFlightMax;
     }
@@ -75,7 +75,7 @@ internal static class ChunkCommand
         ChunkFlags flags = ChunkFlags.None)
     {
         Request request = context.NewRequest(Name);
-        Add(request.Arguments, keyspace, key, chunk, flags | ChunkFlags.ForAll, bytes);
+        Add(request.Arguments, keyspace, key, chunk, flags | ChunkFlags.AllReplicas, bytes);
         return context.Issue(request);
     }
 

@@ -46,13 +46,13 @@ internal sealed class ChunkFetch(ChunkOwner owner, ChunkId[] chunks, TreeRoots? 
     private bool IsActiveActive => ActiveActiveRules.AppliesTo(Shard.View.Map!, owner.Key.Keyspace);
 
     /// <summary>Whether a peer's messages about the key wait for this fetch.</summary>
-    public bool Delays(ushort sender) => !IsRemote || IsInOtherSite(sender);
+    public bool DelaysMessagesFrom(ushort sender) => !IsRemote || IsInOtherSite(sender);
 
     public override bool MayWaitFor(ushort peer) => IsRemote || !IsInOtherSite(peer);
 
     public override IEnumerable<ushort> SourcesFor(ChunkOwner key)
     {
-        ILookup<bool, ushort> byIsRemote = ChunkCall.NodesOf(key).ToLookup(IsInOtherSite);
+        ILookup<bool, ushort> byIsRemote = ChunkCall.OtherLiveReplicasOf(key).ToLookup(IsInOtherSite);
         foreach (ushort peer in byIsRemote[false])
             yield return peer;
         if (IsLocalOnly || !byIsRemote.Contains(true))
@@ -76,16 +76,16 @@ internal sealed class ChunkFetch(ChunkOwner owner, ChunkId[] chunks, TreeRoots? 
         foreach (ChunkId[] missing in chunks.Distinct().Where(chunk => !owner.Chunks.ContainsKey(chunk)).Chunk(ChunksPerBatch))
         {
             while (!Shard.RepairBudget.HasRoom)
-                yield return PendingIoWait.Later;
+                yield return PendingIoWait.NextTickOrLogWrite;
             Shard.RepairBudget.Take(missing.Sum(static chunk => chunk.Length));
-            foreach (PendingIoWait wait in new ChunkSearch(this, owner, missing).Run(stores: true))
+            foreach (PendingIoWait wait in new ChunkSearch(this, owner, missing).Run(storesLocally: true))
                 yield return wait;
             if (missing.All(owner.Chunks.ContainsKey))
                 continue;
             Refuse(missing.First(chunk => !owner.Chunks.ContainsKey(chunk)), null);
             yield break;
         }
-        var fetch = new TreeFetch(this, owner, remindsPeers: true);
+        var fetch = new TreeFetch(this, owner, sendsKeepAlives: true);
         // Skip the subtrees that the current row has, or that were staged (fetched ahead of the write).
         foreach (PendingIoWait wait in trees is null ? [] : fetch.Run(trees, current, owner.Trees.Staged))
             yield return wait;
@@ -101,9 +101,9 @@ internal sealed class ChunkFetch(ChunkOwner owner, ChunkId[] chunks, TreeRoots? 
             owner.Trees.AddLease(trees, ChunkSweep.UnusedGraceMs(Shard));
         Array.ForEach([.. chunks.Where(owner.Chunks.ContainsKey)], owner.Retain);
         _hasAll = true;
-        owner.OnArrived();
+        owner.OnChunksLoaded();
         // End only when the waiting writes resume, so that no later message overtakes them.
-        yield return PendingIoWait.Later;
+        yield return PendingIoWait.NextTickOrLogWrite;
     }
 
     private bool IsInOtherSite(ushort peer) => IsActiveActive && Shard.IsRemote(Shard.View.Map!, peer);

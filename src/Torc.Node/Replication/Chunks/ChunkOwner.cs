@@ -38,7 +38,7 @@ internal sealed class ChunkOwner(ShardForChunks shard, byte keyspace, ushort par
 
     ChunkOwner IChunkStore.Owner => this;
 
-    bool IChunkStore.HoldsNodes => false;
+    bool IChunkStore.HoldsTreeNodes => false;
 
     public RecordKey Key => new(keyspace, partition, name);
 
@@ -49,7 +49,7 @@ internal sealed class ChunkOwner(ShardForChunks shard, byte keyspace, ushort par
     public Dictionary<ChunkId, long> Chunks { get; } = [];
 
     /// <summary>When <see cref="ChunkSweep"/> next checks this key.</summary>
-    public long DueMicros { get; set; }
+    public long NextSweepMicros { get; set; }
 
     /// <summary>Until this time, a reader may still need chunks that the row no longer refers to.</summary>
     public long ReadUntilMicros { get; set; }
@@ -70,7 +70,7 @@ internal sealed class ChunkOwner(ShardForChunks shard, byte keyspace, ushort par
     public Version SeenVersion { get; set; }
 
     /// <summary>Whether a task is storing chunks that no row refers to yet.</summary>
-    public bool IsGathering => IsRunning<RowCheckpoint>() || IsRunning<ChunkFetch>();
+    public bool IsStoringNewChunks => IsRunning<RowCheckpoint>() || IsRunning<ChunkFetch>();
 
     /// <summary>
     /// The key's row if it is stored as a large row, or null. Reading this property briefly pins the row in memory.
@@ -97,14 +97,14 @@ internal sealed class ChunkOwner(ShardForChunks shard, byte keyspace, ushort par
     {
         foreach (PendingIo task in _tasks)
         {
-            if (task is ChunkFetch { IsOver: false } fetch && fetch.Delays(sender))
+            if (task is ChunkFetch { IsOver: false } fetch && fetch.DelaysMessagesFrom(sender))
                 return fetch;
         }
         return null;
     }
 
     /// <summary>A load or a fetch has succeeded.</summary>
-    public void OnArrived() => IoDelayUntilMicros = shard.Deadline(shard.Options.OperationTimeoutMs);
+    public void OnChunksLoaded() => IoDelayUntilMicros = shard.Deadline(shard.Options.OperationTimeoutMs);
 
     /// <summary>
     /// A page has been read, or a checkpoint has advanced. That is recorded only if a request has already waited for a
@@ -114,9 +114,9 @@ internal sealed class ChunkOwner(ShardForChunks shard, byte keyspace, ushort par
     {
         long soonMicros = shard.Deadline(shard.Options.OperationTimeoutMs - shard.Options.TickIntervalMs);
         // Find the request at the head of the key's queue, if it is waiting for I/O.
-        if (shard.Gate.HolderOf(Promises.GateOf(Key)) is { IsParked: true } holder
+        if (shard.KeyGate.HolderOf(Promises.GateKeyOf(Key)) is { IsParked: true } holder
             && holder.DeadlineMicros < soonMicros)
-            OnArrived();
+            OnChunksLoaded();
     }
 
     public void Start(PendingIo task) => _tasks.Add(task.Start());
@@ -138,10 +138,10 @@ internal sealed class ChunkOwner(ShardForChunks shard, byte keyspace, ushort par
         && shard.Store.Rewrite(record.Location) == PutOutcome.Done;
 
     /// <summary>Updates the store's memory accounting for <see cref="Row"/>.</summary>
-    public void Recount()
+    public void UpdateMemoryUsage()
     {
         shard.Store.Find(Key, null, out RecordView record, out _);
-        shard.Store.LargeRows.Recount(record.Location);
+        shard.Store.LargeRows.UpdateMemoryUsage(record.Location);
     }
 
     /// <summary>The row cannot be loaded, so it counts as a corrupt record.</summary>
@@ -149,7 +149,7 @@ internal sealed class ChunkOwner(ShardForChunks shard, byte keyspace, ushort par
     {
         bool isNewDamage = !IsDamaged;
         IsDamaged = true;
-        DueMicros = 0;
+        NextSweepMicros = 0;
         // Other versions of the row's trees may share the unreadable node, so they no longer count as complete.
         _trees?.DistrustLeases();
         if (isNewDamage && shard.IsMemberOf(partition))
@@ -160,43 +160,43 @@ internal sealed class ChunkOwner(ShardForChunks shard, byte keyspace, ushort par
     public void ClearDamage()
     {
         IsDamaged = false;
-        _trees?.Missing = null;
+        _trees?.MissingNode = null;
     }
 
     /// <summary>Registers a stored chunk, and retains it long enough for a row that refers to it to arrive.</summary>
     public void Retain(ChunkId chunk)
     {
         Chunks[chunk] = shard.Deadline(ChunkSweep.UnusedGraceMs(shard));
-        DueMicros = 0;
+        NextSweepMicros = 0;
     }
 
     /// <summary>Marks the chunks of a current or incoming manifest as in use.</summary>
-    public void Use(ChunkManifest manifest)
+    public void MarkInUse(ChunkManifest manifest)
     {
-        foreach (ChunkId chunk in manifest.All.Where(Chunks.ContainsKey))
+        foreach (ChunkId chunk in manifest.AllChunks.Where(Chunks.ContainsKey))
             Chunks[chunk] = InUse;
-        DueMicros = 0;
+        NextSweepMicros = 0;
     }
 
     public bool TryView(PendingIo task, ChunkId id, out ReadOnlySpan<byte> bytes, out PendingIoWait wait)
     {
-        FindOutcome found = shard.Store.Find(KeyOf(id), task.Finished, out RecordView record, out ColdRead? cold);
+        FindOutcome found = shard.Store.Find(KeyOf(id), task.CompletedRead, out RecordView record, out ColdRead? cold);
         bytes = found == FindOutcome.Found ? record.Row : default;
         wait = new PendingIoWait(cold);
         if (found == FindOutcome.Found && !Chunks.ContainsKey(id))
             Retain(id);
         else if (found is FindOutcome.NotFound or FindOutcome.Damaged && Chunks.Remove(id))
-            DueMicros = 0;
+            NextSweepMicros = 0;
         return found != FindOutcome.Cold;
     }
 
     public bool TryPut(PendingIo task, ChunkId id, ReadOnlySpan<byte> bytes, out PendingIoWait wait)
     {
-        wait = PendingIoWait.Later;
+        wait = PendingIoWait.NextTickOrLogWrite;
         if (!Chunks.ContainsKey(id))
         {
             RecordKey key = KeyOf(id);
-            FindOutcome found = shard.Store.Find(key, task.Finished, out _, out ColdRead? cold);
+            FindOutcome found = shard.Store.Find(key, task.CompletedRead, out _, out ColdRead? cold);
             wait = new PendingIoWait(cold);
             // Chunks never change, so all their records have version 1.
             if (found == FindOutcome.Cold || shard.Store.Put(key, RecordFlags.None, Unsigned128.One, bytes) != PutOutcome.Done)
@@ -207,10 +207,10 @@ internal sealed class ChunkOwner(ShardForChunks shard, byte keyspace, ushort par
     }
 
     /// <summary>Deletes a chunk. Returns false if the task must wait and retry.</summary>
-    public bool TryForget(PendingIo task, ChunkId chunk, out PendingIoWait wait)
+    public bool TryDeleteChunk(PendingIo task, ChunkId chunk, out PendingIoWait wait)
     {
         RecordKey key = KeyOf(chunk);
-        bool isGone = shard.Store.Find(key, task.Finished, out _, out ColdRead? cold) != FindOutcome.Cold && shard.Store.Forget(key) == PutOutcome.Done;
+        bool isGone = shard.Store.Find(key, task.CompletedRead, out _, out ColdRead? cold) != FindOutcome.Cold && shard.Store.Forget(key) == PutOutcome.Done;
         wait = new PendingIoWait(cold);
         if (isGone)
             Chunks.Remove(chunk);

@@ -16,7 +16,7 @@ namespace Torc.Node.Replication.Chunks;
 internal sealed class ChunkRequest(ChunkOwner owner, Request request) : PendingIo(owner.Shard)
 {
     private readonly ChunkId _chunk = ChunkCommand.ChunkIdOf(request);
-    private readonly IChunkStore _store = ChunkCommand.Has(request, ChunkFlags.Node) ? owner.Trees : owner;
+    private readonly IChunkStore _store = ChunkCommand.Has(request, ChunkFlags.TreeNode) ? owner.Trees : owner;
 
     public static void Begin(ShardForChunks shard, Request request)
     {
@@ -27,7 +27,7 @@ internal sealed class ChunkRequest(ChunkOwner owner, Request request) : PendingI
     protected override IEnumerable<PendingIoWait> Run()
     {
         bool isGet = ChunkCommand.BytesOf(request).IsEmpty;
-        if (_store.HoldsNodes)
+        if (_store.HoldsTreeNodes)
         {
             long until = Shard.Deadline(isGet ? ChunkSweep.ReleasedGraceMs(Shard) : ChunkSweep.UnusedGraceMs(Shard));
             owner.Trees.InUseUntilMicros = Math.Max(owner.Trees.InUseUntilMicros, until);
@@ -45,8 +45,8 @@ internal sealed class ChunkRequest(ChunkOwner owner, Request request) : PendingI
         if (isAnswered)
             yield break;
         var search = new ChunkSearch(this, _store, [_chunk]);
-        foreach (PendingIoWait wait in ChunkCommand.Has(request, ChunkFlags.ForAll)
-            ? search.AskOthers(stores: false) : [])
+        foreach (PendingIoWait wait in ChunkCommand.Has(request, ChunkFlags.AllReplicas)
+            ? search.AskOthers(storesLocally: false) : [])
             yield return wait;
         if (search.Found[0] is { } bytes)
             Shard.Replies.Begin(request).Bulk(bytes);
@@ -64,13 +64,13 @@ internal sealed class ChunkRequest(ChunkOwner owner, Request request) : PendingI
     private bool TryAnswerLocally(out bool isAnswered, out PendingIoWait wait)
     {
         bool isKnown = _store.TryView(this, _chunk, out ReadOnlySpan<byte> bytes, out wait);
-        wait.Cold?.UsesPool = true;
+        wait.DiskRead?.UsesPool = true;
         isAnswered = !bytes.IsEmpty;
         if (isAnswered)
         {
             Shard.Replies.Begin(request).Bulk(bytes);
             Shard.Replies.End(request);
-            Finished?.Release();
+            CompletedRead?.Release();
         }
         return isKnown;
     }
@@ -89,7 +89,7 @@ internal sealed class ChunkRequest(ChunkOwner owner, Request request) : PendingI
             }
             yield return wait;
         }
-        if (_store.HoldsNodes)
+        if (_store.HoldsTreeNodes)
             Shard.Paging.Scrub.Request(owner.Key.Partition); // the node is garbage if no manifest follows
         ChunkCall[] calls = CallOthers(ChunkFlags.None);
         while (Array.Exists(calls, static call => !call.IsOver))
@@ -110,7 +110,7 @@ internal sealed class ChunkRequest(ChunkOwner owner, Request request) : PendingI
         while (Array.Exists(calls, static call => !call.IsOver))
             yield return PendingIoWait.ForPeers;
         while (staging is { IsWorthWaitingFor: true } && Shard.Now.MonotonicMicros < untilMicros)
-            yield return PendingIoWait.Later;
+            yield return PendingIoWait.NextTickOrLogWrite;
         bool isStillStaging = staging is { IsWorthWaitingFor: true }
             || Array.Exists(calls, static call => ChunkCommand.StillStaging.SequenceEqual(call.Bytes));
         Shard.Replies.Begin(request).Bulk(isStillStaging ? ChunkCommand.StillStaging : default);
@@ -119,7 +119,7 @@ internal sealed class ChunkRequest(ChunkOwner owner, Request request) : PendingI
 
     private ChunkCall[] CallOthers(ChunkFlags flags)
     {
-        ushort[] others = ChunkCommand.Has(request, ChunkFlags.ForAll) ? ChunkCall.NodesOf(owner) : [];
+        ushort[] others = ChunkCommand.Has(request, ChunkFlags.AllReplicas) ? ChunkCall.OtherLiveReplicasOf(owner) : [];
         return
         [
             .. others.TakeWhile(_ => !Shard.Operations.IsFull)

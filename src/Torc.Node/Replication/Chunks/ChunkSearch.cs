@@ -17,11 +17,11 @@ internal sealed class ChunkSearch(PendingIo task, IChunkStore store, ChunkId[] i
     /// <summary>A fetched chunk could not be stored, because the disk or the memory is full.</summary>
     public bool HasFailedToStore { get; private set; }
 
-    /// <param name="stores">Whether to store fetched chunks locally, as long as there is room.</param>
-    public IEnumerable<PendingIoWait> Run(bool stores) => ReadLocally().Concat(AskOthers(stores));
+    /// <param name="storesLocally">Whether to store fetched chunks locally, as long as there is room.</param>
+    public IEnumerable<PendingIoWait> Run(bool storesLocally) => ReadLocally().Concat(AskOthers(storesLocally));
 
     /// <summary>Asks the other replicas for the chunks that have not been found yet.</summary>
-    public IEnumerable<PendingIoWait> AskOthers(bool stores)
+    public IEnumerable<PendingIoWait> AskOthers(bool storesLocally)
     {
         foreach (ushort node in Found.Contains(null) ? task.SourcesFor(store.Owner) : [])
         {
@@ -34,8 +34,8 @@ internal sealed class ChunkSearch(PendingIo task, IChunkStore store, ChunkId[] i
                     continue;
                 Found[index] = bytes;
                 FetchedBytes += bytes.Length;
-                task.Shard.Paging.FetchedNodes += store.HoldsNodes ? 1 : 0;
-                while (stores && !HasFailedToStore && !store.TryPut(task, ids[index], bytes, out PendingIoWait wait))
+                task.Shard.Paging.FetchedNodes += store.HoldsTreeNodes ? 1 : 0;
+                while (storesLocally && !HasFailedToStore && !store.TryPut(task, ids[index], bytes, out PendingIoWait wait))
                 {
                     HasFailedToStore = task.Shard.Chunks.SpaceError is not null;
                     yield return wait;

@@ -39,7 +39,7 @@ internal sealed class ChunkSweep(ShardForChunks shard, bool discovers) : Pending
 
     protected override IEnumerable<PendingIoWait> Run() => discovers
         ? Discover()
-        : Shard.Chunks.Owners.Where(owner => owner.DueMicros <= Shard.Now.MonotonicMicros).ToArray().SelectMany(Sweep);
+        : Shard.Chunks.Owners.Where(owner => owner.NextSweepMicros <= Shard.Now.MonotonicMicros).ToArray().SelectMany(Sweep);
 
     private IEnumerable<PendingIoWait> Discover()
     {
@@ -58,12 +58,12 @@ internal sealed class ChunkSweep(ShardForChunks shard, bool discovers) : Pending
                 yield break;
             yield return new PendingIoWait(cold);
         }
-        int forgotten = 0;
+        int deleted = 0;
         foreach (ChunkId chunk in owner.Chunks.Keys.Where(chunk => IsCollectable(owner, chunk)).ToArray())
         {
-            while (IsCollectable(owner, chunk) && !owner.TryForget(this, chunk, out PendingIoWait wait))
+            while (IsCollectable(owner, chunk) && !owner.TryDeleteChunk(this, chunk, out PendingIoWait wait))
                 yield return wait;
-            if (++forgotten % ChunksPerStep == 0)
+            if (++deleted % ChunksPerStep == 0)
                 yield return PendingIoWait.Yield;
         }
         if (owner.IsIdle)
@@ -73,7 +73,7 @@ internal sealed class ChunkSweep(ShardForChunks shard, bool discovers) : Pending
 
     /// <summary>
     /// Whether a chunk may be deleted. Every new reference to a chunk renews its retention time
-    /// (<see cref="ChunkOwner.Retain"/>, <see cref="ChunkOwner.Use"/>), so a chunk whose time precedes the last mark
+    /// (<see cref="ChunkOwner.Retain"/>, <see cref="ChunkOwner.MarkInUse"/>), so a chunk whose time precedes the last mark
     /// phase is unreferenced.
     /// </summary>
     private bool IsCollectable(ChunkOwner owner, ChunkId chunk) =>
@@ -87,16 +87,16 @@ internal sealed class ChunkSweep(ShardForChunks shard, bool discovers) : Pending
     /// </summary>
     private bool TryMark(ChunkOwner owner, out ColdRead? cold)
     {
-        FindOutcome found = Shard.Store.Find(owner.Key, Finished, out RecordView record, out cold);
+        FindOutcome found = Shard.Store.Find(owner.Key, CompletedRead, out RecordView record, out cold);
         // Skip the key while a write batch of the legacy commit protocol is pending on it, or new chunks are being
         // stored.
-        if (found is FindOutcome.Cold or FindOutcome.Damaged || owner.IsGathering || Shard.LegacyBatches.BlocksPromise(Promises.GateOf(owner.Key), RequestId.None))
+        if (found is FindOutcome.Cold or FindOutcome.Damaged || owner.IsStoringNewChunks || Shard.LegacyBatches.BlocksPromise(Promises.GateKeyOf(owner.Key), RequestId.None))
             return false;
-        if (Shard.Locks.HolderOf(Promises.GateOf(owner.Key)) is not null)
+        if (Shard.Locks.HolderOf(Promises.GateKeyOf(owner.Key)) is not null)
             return false; // a transaction may be about to write a row with these chunks
         LocalRows.TryDecode(record, out RowView view);
         var row = view.Large as LargeRow;
-        HashSet<ChunkId> used = [.. row?.Journal?.All ?? []];
+        HashSet<ChunkId> used = [.. row?.Journal?.AllChunks ?? []];
         // A partly uploaded value that was refused may be using up the space.
         bool isOutOfSpace = Shard.Chunks.SpaceError is not null;
         // A negative grace period frees the chunks in this sweep.
@@ -109,8 +109,8 @@ internal sealed class ChunkSweep(ShardForChunks shard, bool discovers) : Pending
         if (row is null)
             owner.ClearDamage();
         (owner.SeenVersion, owner.MarkedMicros) = (view.MaxVersion, Shard.Now.MonotonicMicros);
-        owner.DueMicros = hasAllChunks && isUnchanged && !isFlushed && used.Count == owner.Chunks.Count ? Shard.Deadline(UnusedGraceMs(Shard)) : 0;
-        if (row is not null && (!hasAllChunks || owner.IsDamaged || (isUnchanged && Shard.Chunks.IsDueWhenIdle(row))))
+        owner.NextSweepMicros = hasAllChunks && isUnchanged && !isFlushed && used.Count == owner.Chunks.Count ? Shard.Deadline(UnusedGraceMs(Shard)) : 0;
+        if (row is not null && (!hasAllChunks || owner.IsDamaged || (isUnchanged && Shard.Chunks.NeedsIdleCheckpoint(row))))
             Shard.Chunks.Checkpoint(owner, row);
         return true;
     }

@@ -26,7 +26,7 @@ namespace Torc.Node.Replication.Chunks;
 internal sealed class ChunkedRows(ShardForChunks shard)
 {
     /// <summary>The room that a record needs in addition to its key and value, some request IDs included.</summary>
-    public const int HeadBytes = 512;
+    public const int RecordOverheadBytes = 512;
 
     public const string LoadingError =
         "LOADING the value of this key is being loaded from disk or from another node; try again in a moment";
@@ -82,13 +82,13 @@ internal sealed class ChunkedRows(ShardForChunks shard)
     /// </summary>
     public bool MayGrow(ReadOnlySpan<byte> key, LargeEdit edit) =>
         (edit.Manifest is null && edit.Length + key.Length + HeaderBytes <= shard.RecordBytesMax)
-        || (edit.IsAtMost((shard.RecordBytesMax / 2) - key.Length)
+        || (edit.DifferenceFitsIn((shard.RecordBytesMax / 2) - key.Length)
             && (edit.Row.IsPaged || edit.Length + key.Length + HeaderBytes <= BytesMaxOf(key)));
 
     /// <summary>A cheap test that implies <see cref="MayGrow"/>, for an edit that is not encoded yet.</summary>
     public bool HasAmpleRoom(ReadOnlySpan<byte> key, long rowBytes, long addedBytes) =>
-        addedBytes + key.Length + HeadBytes <= shard.RecordBytesMax / 2
-        && rowBytes + key.Length + HeadBytes <= BytesMaxOf(key);
+        addedBytes + key.Length + RecordOverheadBytes <= shard.RecordBytesMax / 2
+        && rowBytes + key.Length + RecordOverheadBytes <= BytesMaxOf(key);
 
     /// <summary>
     /// Checks whether an edit can be logged now. Returns Stalled if it must wait for memory, or for a checkpoint to
@@ -117,7 +117,7 @@ internal sealed class ChunkedRows(ShardForChunks shard)
     /// <summary>Whether the request needs the value of a row that is not loaded.</summary>
     public bool NeedsLoad(Request request, in RowView row) =>
         !row.IsLoaded && request is { Owner: null, Kind: not CommandKind.Write }
-        && !request.Spec.Has(CommandTraits.MetadataOnly) && !LongGet.AppliesTo(shard, request, row);
+        && !request.Spec.Has(CommandTraits.MetadataOnly) && !ChunkedGetPlan.AppliesTo(shard, request, row);
 
     /// <summary>Whether the key's chunks are being loaded or fetched, so that its requests must wait.</summary>
     public bool IsLoading(in RecordKey key) => Find(key) is { IsDamaged: false } owner && (owner.IsRunning<RowLoad>() || owner.IsRunning<ChunkFetch>());
@@ -141,7 +141,7 @@ internal sealed class ChunkedRows(ShardForChunks shard)
 
     public bool IsBusy(in RecordKey key) => Find(key) is { } owner && owner.IsRunning<PendingIo>();
 
-    public bool IsDueWhenIdle(LargeRow row) => row.IsPaged
+    public bool NeedsIdleCheckpoint(LargeRow row) => row.IsPaged
         ? row.IsLoaded && TreeCheckpoint.AppliedBytes(row) > ChunkBytes
         : RowCheckpoint.IsDueWhenIdle(row);
 
@@ -171,16 +171,16 @@ internal sealed class ChunkedRows(ShardForChunks shard)
         bool hasTrees = manifest.Trees is null || manifest.Trees == current || owner.Trees.HasComplete(manifest.Trees);
         if (hasTrees && manifest.Trees is not null)
             owner.Trees.AddLease(manifest.Trees, ChunkSweep.ReleasedGraceMs(shard));
-        if (hasTrees && manifest.All.All(owner.Chunks.ContainsKey))
+        if (hasTrees && manifest.AllChunks.All(owner.Chunks.ContainsKey))
         {
-            owner.Use(manifest);
+            owner.MarkInUse(manifest);
             return ApplyOutcome.Applied;
         }
         if (owner.Refusal?.Covers(manifest, shard.Now) == true)
             return SpaceError ?? ApplyOutcome.LacksBase;
         if (owner.FetchThatDelays(shard.View.Self) is null)
         {
-            owner.Start(new ChunkFetch(owner, [.. manifest.All], hasTrees ? null : manifest.Trees, current)
+            owner.Start(new ChunkFetch(owner, [.. manifest.AllChunks], hasTrees ? null : manifest.Trees, current)
             {
                 IsLocalOnly = owner.IsRunning<ChunkFetch>(),
             });
@@ -198,17 +198,17 @@ internal sealed class ChunkedRows(ShardForChunks shard)
     public bool MayPage(in RecordKey key, in RowView row) => shard.Paging.MayPage(key, row);
 
     /// <summary>Called when a row that exceeds the large-row threshold has been written as a single record.</summary>
-    public void OnWrittenWhole(in RecordKey key, in RowView row)
+    public void OnWrittenAsOneRecord(in RecordKey key, in RowView row)
     {
         if (MayPage(key, row))
-            shard.Paging.Records.OnWritten(key, row.MaxVersion, row.Length);
+            shard.Paging.ColdRecords.OnWritten(key, row.MaxVersion, row.Length);
     }
 
     /// <summary>Called when a large row has been read from disk as a single record.</summary>
-    public void OnReadWhole(in RecordKey key, in RowView row, ColdRead read)
+    public void OnReadAsOneRecord(in RecordKey key, in RowView row, ColdRead read)
     {
         if (MayPage(key, row))
-            shard.Paging.Records.OnRead(key, row.MaxVersion, row.Length, read);
+            shard.Paging.ColdRecords.OnRead(key, row.MaxVersion, row.Length, read);
     }
 
     /// <summary>Starts any sealing, paging, checkpoint or load that a large row needs after a change.</summary>
@@ -223,7 +223,7 @@ internal sealed class ChunkedRows(ShardForChunks shard)
         if (IsCheckpointDue(key, row))
             Checkpoint(OwnerOf(key), row);
         if (row is { IsLoaded: false, Kind: not RowKind.String }
-            && (row.IsPaged || row.Unsorted is not null || !shard.Paging.Memory.IsShort))
+            && (row.IsPaged || row.Unsorted is not null || !shard.Paging.Memory.IsReleasingRows))
             Load(key); // this replica may have to coordinate it at any time
     }
 
@@ -262,7 +262,7 @@ internal sealed class ChunkedRows(ShardForChunks shard)
             return;
         if (owner.IsDamaged)
             shard.Paging.Scrub.Request(key.Partition); // the damaged row's trees are unknown
-        owner.DueMicros = 0;
+        owner.NextSweepMicros = 0;
         owner.ClearDamage();
         if (AreFreedEagerly)
             _sweepMicros = 0;
@@ -279,7 +279,7 @@ internal sealed class ChunkedRows(ShardForChunks shard)
     {
         shard.Paging.Scrub.Request(partition);
         foreach (ChunkOwner owner in Owners.Where(owner => owner.Key.Partition == partition))
-            owner.DueMicros = Math.Min(owner.DueMicros, shard.Deadline(ChunkSweep.IntervalMs));
+            owner.NextSweepMicros = Math.Min(owner.NextSweepMicros, shard.Deadline(ChunkSweep.IntervalMs));
     }
 
     public void OnTick()

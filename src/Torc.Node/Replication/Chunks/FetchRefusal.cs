@@ -16,5 +16,5 @@ namespace Torc.Node.Replication.Chunks;
 internal sealed record FetchRefusal(long UntilMicros, bool CoversAll, ChunkId? Chunk, TreeRoots? Trees)
 {
     public bool Covers(ChunkManifest row, Instant now) => now.MonotonicMicros < UntilMicros
-        && (CoversAll || (Chunk is { } chunk ? row.All.Contains(chunk) : row.Trees == Trees));
+        && (CoversAll || (Chunk is { } chunk ? row.AllChunks.Contains(chunk) : row.Trees == Trees));
 }

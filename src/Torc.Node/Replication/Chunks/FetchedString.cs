@@ -3,7 +3,7 @@ using Torc.Core.Rows.Large;
 
 namespace Torc.Node.Replication.Chunks;
 
-/// <summary>Assembles a chunked string for <see cref="LongGet"/>.</summary>
+/// <summary>Assembles a chunked string for <see cref="ChunkedGetPlan"/>.</summary>
 /// <remarks>
 /// A string without a journal (a list of edits since its last snapshot) goes into one array, which the garbage
 /// collector never copies. Loading it as a row would create a small block for every 4 KB, and promoting those blocks
@@ -28,7 +28,7 @@ internal sealed class FetchedString(LargeRow row)
     public int Length => row.TextLength;
 
     /// <summary>Appends the next chunk.</summary>
-    public void Take(ReadOnlySpan<byte> chunk)
+    public void Append(ReadOnlySpan<byte> chunk)
     {
         if (_loader is not null)
             _loader.Consume(chunk);
@@ -43,7 +43,7 @@ internal sealed class FetchedString(LargeRow row)
     public void CopyTo(int offset, Span<byte> to)
     {
         if (_loader is not null)
-            row.CopyText(offset, to);
+            row.CopyContent(offset, to);
         else
             _bytes.AsSpan(offset, to.Length).CopyTo(to);
     }

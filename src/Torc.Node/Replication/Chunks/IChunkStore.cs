@@ -10,7 +10,7 @@ internal interface IChunkStore
 {
     ChunkOwner Owner { get; }
 
-    bool HoldsNodes { get; }
+    bool HoldsTreeNodes { get; }
 
     /// <summary>
     /// Reads a chunk. The bytes are empty if it is missing or unreadable, and are valid until the next call to the

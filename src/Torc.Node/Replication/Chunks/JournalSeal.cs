@@ -27,7 +27,7 @@ internal sealed class JournalSeal(ChunkOwner owner, LargeRow row) : PendingIo(ow
                     owner.TryRewrite(); // if this fails, a later rewrite catches up
                 yield break;
             }
-            bool isSealed = TrySeal(manifest, splitter.First(manifest.Tail), out PendingIoWait wait);
+            bool isSealed = TrySeal(manifest, splitter.FirstChunk(manifest.Tail), out PendingIoWait wait);
             isRewriteDue |= manifest.Journal.Count % chunksPerRewrite == 0;
             if (!isSealed && Shard.Chunks.SpaceError is not null)
                 yield break;

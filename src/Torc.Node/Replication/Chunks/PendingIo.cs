@@ -7,9 +7,9 @@ namespace Torc.Node.Replication.Chunks;
 /// The event that a <see cref="PendingIo"/> waits for: a disk read, background work, replies from peers, or by default
 /// the next progress of the log or the next tick.
 /// </summary>
-internal readonly record struct PendingIoWait(ColdRead? Cold, bool IsForPeers = false)
+internal readonly record struct PendingIoWait(ColdRead? DiskRead, bool IsForPeers = false)
 {
-    public static PendingIoWait Later => default;
+    public static PendingIoWait NextTickOrLogWrite => default;
 
     /// <summary>Waits for peers. The operation that receives a peer's reply resumes the task.</summary>
     public static PendingIoWait ForPeers => new(null, IsForPeers: true);
@@ -34,10 +34,10 @@ internal abstract class PendingIo(ShardForChunks shard) : IResumable
     public bool IsOver { get; private set; }
 
     /// <summary>The completed disk read with which the task was last resumed.</summary>
-    public ColdRead? Finished { get; private set; }
+    public ColdRead? CompletedRead { get; private set; }
 
     /// <summary>The disk read that the task is waiting for, which other work may wait for too.</summary>
-    public ColdRead? Awaited => IsOver ? null : _steps?.Current.Cold;
+    public ColdRead? Awaited => IsOver ? null : _steps?.Current.DiskRead;
 
     /// <summary>
     /// Schedules the task. It does not run at once, because the caller may hold a record view that the task would
@@ -45,17 +45,17 @@ internal abstract class PendingIo(ShardForChunks shard) : IResumable
     /// </summary>
     public PendingIo Start()
     {
-        shard.Park(this, PendingIoWait.Yield.Cold);
+        shard.Park(this, PendingIoWait.Yield.DiskRead);
         return this;
     }
 
     public void Resume(ColdRead? finished)
     {
-        Finished = finished;
+        CompletedRead = finished;
         _steps ??= Run().GetEnumerator();
         IsOver = !_steps.MoveNext();
         if (!IsOver && !_steps.Current.IsForPeers)
-            shard.Park(this, _steps.Current.Cold);
+            shard.Park(this, _steps.Current.DiskRead);
     }
 
     /// <summary>
@@ -68,7 +68,7 @@ internal abstract class PendingIo(ShardForChunks shard) : IResumable
         for (ulong from = 0; shard.Store.Counts(keyspace, partition).Records > 0;)
         {
             ScanOutcome outcome = shard.Store.Scan(
-                keyspace, partition, from, recordsPerStep, Finished, visitor, out ulong end, out ColdRead? cold);
+                keyspace, partition, from, recordsPerStep, CompletedRead, visitor, out ulong end, out ColdRead? cold);
             if (outcome == ScanOutcome.Cold)
             {
                 yield return new PendingIoWait(cold);
@@ -82,7 +82,7 @@ internal abstract class PendingIo(ShardForChunks shard) : IResumable
     }
 
     /// <summary>The peers that a <see cref="ChunkSearch"/> asks, in order, until it has every chunk.</summary>
-    public virtual IEnumerable<ushort> SourcesFor(ChunkOwner key) => ChunkCall.NodesOf(key);
+    public virtual IEnumerable<ushort> SourcesFor(ChunkOwner key) => ChunkCall.OtherLiveReplicasOf(key);
 
     /// <summary>Whether the task may wait for a peer from which it needs no chunk right now.</summary>
     public virtual bool MayWaitFor(ushort peer) => true;

@@ -37,7 +37,7 @@ internal sealed class RowCheckpoint(ChunkOwner owner, LargeRow row) : PendingIo(
         if (row is not { IsLoaded: true, Manifest: { } manifest })
             return false;
         long growth = Math.Max(row.Length - manifest.CheckpointBytes, 0);
-        return manifest.JournalBytes - manifest.Skipped - growth > row.Length / IdleDivisor;
+        return manifest.JournalBytes - manifest.SkippedJournalBytes - growth > row.Length / IdleDivisor;
     }
 
     protected override IEnumerable<PendingIoWait> Run()
@@ -45,13 +45,13 @@ internal sealed class RowCheckpoint(ChunkOwner owner, LargeRow row) : PendingIo(
         // Stop if the row was replaced or unloaded, or is now small enough to be stored as one record without a
         // manifest.
         if (owner.Row != row || !row.IsLoaded
-            || (row.Length < Shard.Chunks.BytesMin / 2 && row.TryStoreIn(null, owner.TryRewrite)))
+            || (row.Length < Shard.Chunks.BytesMin / 2 && row.TrySwitchManifest(null, owner.TryRewrite)))
         {
-            owner.DueMicros = 0;
+            owner.NextSweepMicros = 0;
             yield break;
         }
         using ContentSnapshot snapshot = row.Freeze();
-        using IEnumerator<ReadOnlyMemory<byte>> pieces = Shard.Chunks.Splitter.All(snapshot.Pieces).GetEnumerator();
+        using IEnumerator<ReadOnlyMemory<byte>> pieces = Shard.Chunks.Splitter.Split(snapshot.Pieces).GetEnumerator();
         (byte[] header, long journalBytes) = (row.Header.ToArray(), row.Journal!.JournalBytes);
         List<ChunkId> chunks = [];
         ChunkId? next = null;
@@ -66,9 +66,9 @@ internal sealed class RowCheckpoint(ChunkOwner owner, LargeRow row) : PendingIo(
                 yield break;
             chunks.Add(chunk);
         }
-        while (CanContinue && !row.TryStoreIn(row.Journal.With(header, chunks, journalBytes), owner.TryRewrite))
-            yield return PendingIoWait.Later;
-        owner.Use(row.Journal);
+        while (CanContinue && !row.TrySwitchManifest(row.Journal.WithCheckpoint(header, chunks, journalBytes), owner.TryRewrite))
+            yield return PendingIoWait.NextTickOrLogWrite;
+        owner.MarkInUse(row.Journal);
     }
 
     /// <summary>

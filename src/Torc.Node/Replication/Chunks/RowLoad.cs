@@ -16,12 +16,12 @@ internal sealed class RowLoad(ChunkOwner owner) : PendingIo(owner.Shard)
 
     protected override IEnumerable<PendingIoWait> Run()
     {
-        while (Shard.Rows.Read(owner.Key, Finished, Shard.Outbox, out _, out ColdRead? cold) == FindOutcome.Cold)
+        while (Shard.Rows.Read(owner.Key, CompletedRead, Shard.Outbox, out _, out ColdRead? cold) == FindOutcome.Cold)
             yield return new PendingIoWait(cold);
         if (owner.Row is { IsLoaded: false } unloaded)
             Shard.Chunks.Maintain(owner.Key, unloaded); // first move a long journal tail into chunks
         while (owner.Row is { IsLoaded: false, IsPaged: false } && owner.IsCheckpointing)
-            yield return PendingIoWait.Later; // the checkpoint is about to replace the manifest
+            yield return PendingIoWait.NextTickOrLogWrite; // the checkpoint is about to replace the manifest
         if (owner.Row is not { IsLoaded: false } row || (row.IsPaged && row.Replay is null))
             yield break;
         // Drop the content that was kept from before the row's fields were reordered, because the load rebuilds it.
@@ -37,9 +37,9 @@ internal sealed class RowLoad(ChunkOwner owner) : PendingIo(owner.Shard)
             yield break;
         }
         owner.ClearDamage();
-        owner.OnArrived();
-        owner.DueMicros = 0;
-        owner.Recount();
+        owner.OnChunksLoaded();
+        owner.NextSweepMicros = 0;
+        owner.UpdateMemoryUsage();
         Shard.Chunks.Maintain(owner.Key, row);
         Shard.Paging.Memory.WakeWaiters();
     }
@@ -49,7 +49,7 @@ internal sealed class RowLoad(ChunkOwner owner) : PendingIo(owner.Shard)
         // Reserve a quarter more than the row's length, for the overhead of its in-memory form.
         long bytes = row.Length + (row.Length / 4), waitUntil = Shard.Deadline(Shard.Options.OperationTimeoutMs / 4);
         while (!Shard.Paging.Memory.TryReserve(bytes, hasWaited: Shard.Now.MonotonicMicros > waitUntil))
-            yield return PendingIoWait.Later;
+            yield return PendingIoWait.NextTickOrLogWrite;
         foreach (PendingIoWait wait in owner.Row == row ? Load(row, row.Manifest!) : [])
             yield return wait;
         Shard.Paging.Memory.EndReservation(bytes);
@@ -71,7 +71,7 @@ internal sealed class RowLoad(ChunkOwner owner) : PendingIo(owner.Shard)
             }
             var search = new ChunkSearch(this, owner, chunk is null ? [] : [chunk.Value.Id]);
             byte[]? bytes = chunk is null ? manifest.Tail[^tailBytes..].ToArray() : null;
-            foreach (PendingIoWait wait in search.Run(stores: true))
+            foreach (PendingIoWait wait in search.Run(storesLocally: true))
                 yield return wait;
             bytes ??= search.Found[0];
             _hasFailed = bytes is null;

@@ -20,7 +20,7 @@ internal sealed class ShardForChunks(Shard shard) : ShardCore(shard)
 
     // Other components of the shard.
     public CommandTable Commands => Shard.Commands;
-    public KeyGate Gate => Shard.Gate;
+    public KeyGate KeyGate => Shard.KeyGate;
     public PendingBatches LegacyBatches => Shard.LegacyBatches;
     public KeyLocks Locks => Shard.Locks;
     public RepairBudget RepairBudget => Shard.RepairBudget;

@@ -40,7 +40,7 @@ internal sealed class AttemptState
 
     /// <summary>
     /// For a forwarded request, the number of the origin node's oldest update of the key that is still in progress. All
-    /// older updates have finished, except those in <see cref="Repeated"/>.
+    /// older updates have finished, except those in <see cref="ResentRequests"/>.
     /// </summary>
     public ulong FirstUnsettled { get; set; }
 
@@ -48,19 +48,19 @@ internal sealed class AttemptState
     /// The client asked for a consistency level local to one data center, and the coordinator has upgraded the request
     /// to an atomic update on a quorum of all replicas.
     /// </summary>
-    public bool IsUpgraded { get; set; }
+    public bool IsUpgradedToGlobalQuorum { get; set; }
 
     /// <summary>This coordinator must not try the single-round-trip protocol again for the forwarded command.</summary>
-    public bool IsPastOneRound { get; set; }
+    public bool HasTriedOneRound { get; set; }
 
     /// <summary>This node must refuse the forwarded command unless it can commit it in one round.</summary>
-    public bool IsOffer { get; set; }
+    public bool IsOneRoundOnly { get; set; }
 
     /// <summary>An earlier operation on this node has added the command to the keyspace statistics.</summary>
-    public bool IsCounted { get; set; }
+    public bool IsCountedInStatistics { get; set; }
 
     /// <summary>The origin node's older updates that were retried, so an attempt may still be running.</summary>
-    public List<ulong> Repeated { get; } = [];
+    public List<ulong> ResentRequests { get; } = [];
 
     /// <summary>Work for a shard of this node, in place of a command.</summary>
     public IShardWork? Work { get; set; }
@@ -70,12 +70,12 @@ internal sealed class AttemptState
         SupersededVersion = Version.None;
         SupersededReply = [];
         IsUnwrittenHedge = false;
-        IsPastOneRound = false;
-        IsOffer = false;
-        IsCounted = false;
-        MayBeApplied = IsUpgraded = IsSupersededLocally = WasForwarded = false;
+        HasTriedOneRound = false;
+        IsOneRoundOnly = false;
+        IsCountedInStatistics = false;
+        MayBeApplied = IsUpgradedToGlobalQuorum = IsSupersededLocally = WasForwarded = false;
         Work = null;
         FirstUnsettled = InProgressNumber = 0;
-        Repeated.Clear();
+        ResentRequests.Clear();
     }
 }

@@ -14,7 +14,7 @@ internal static class CategoryNames
     public static readonly IReadOnlyList<string> KeyspaceWriteSlow = ["keyspace", "write", "slow"];
     public static readonly IReadOnlyList<string> KeyspaceDangerous = ["keyspace", "read", "slow", "dangerous"];
     public static readonly IReadOnlyList<string> KeyspaceSwap = ["keyspace", "write", "fast", "dangerous"];
-    public static readonly IReadOnlyList<string> Flush = ["keyspace", "write", "slow", "dangerous"];
+    public static readonly IReadOnlyList<string> KeyspaceWriteDangerous = ["keyspace", "write", "slow", "dangerous"];
     public static readonly IReadOnlyList<string> Connection = ["fast", "connection"];
     public static readonly IReadOnlyList<string> ConnectionSlow = ["slow", "connection"];
     public static readonly IReadOnlyList<string> ConnectionAdmin = ["admin", "slow", "dangerous", "connection"];

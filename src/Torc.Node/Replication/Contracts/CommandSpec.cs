@@ -38,7 +38,7 @@ public enum CommandFlags
     AllowBusy = 1 << 11,
 
     /// <summary>Inspects a key without resetting its idle time.</summary>
-    Passive = 1 << 12,
+    NoTouch = 1 << 12,
 
     /// <summary>The command may block its client.</summary>
     Blocking = 1 << 13,
@@ -133,7 +133,7 @@ public sealed record CommandSpec
     internal int IncrementSign { get; init; }
 
     /// <summary>The argument that names a field or a member of the key, if any. Used only for prefetching.</summary>
-    internal Index? ElementName { get; init; }
+    internal Index? ElementArgumentIndex { get; init; }
 
     /// <summary>Lower case, as Redis prints it; a subcommand is "container|sub".</summary>
     public required string Name { get; init; }
@@ -170,13 +170,13 @@ public sealed record CommandSpec
     /// The flags of Redis key specifications ("RW insert"), if the defaults for the command's kind do not apply.
     /// Several entries describe successive keys.
     /// </summary>
-    public IReadOnlyList<string> KeyUses { get; init; } = [];
+    public IReadOnlyList<string> KeySpecFlags { get; init; } = [];
 
     /// <summary>
-    /// Replaces <see cref="KeyUses"/> if the flags depend on options. It receives the arguments and the index at which
+    /// Replaces <see cref="KeySpecFlags"/> if the flags depend on options. It receives the arguments and the index at which
     /// the command begins.
     /// </summary>
-    public Func<CommandBuffer, int, string>? KeyUseOfCall { get; init; }
+    public Func<CommandBuffer, int, string>? KeyFlagsForArguments { get; init; }
 
     /// <summary>The ACL permissions that the command needs on its keys. The command table sets them.</summary>
     internal KeyNeeds? KeyNeeds { get; set; }
@@ -190,7 +190,7 @@ public sealed record CommandSpec
     /// <summary>
     /// The lowest <see cref="Torc.Core.Maps.ClusterLevel"/> at which every member supports the command.
     /// </summary>
-    public byte Level { get; init; }
+    public byte MinClusterLevel { get; init; }
 
     /// <summary>See <see cref="CommandTips"/>.</summary>
     public IReadOnlyList<string> Tips { get; init; } = [];
@@ -255,7 +255,7 @@ public sealed record CommandSpec
     /// <summary>
     /// For a database-wide command inside a transaction: combines the store's reply with the uncommitted rows.
     /// </summary>
-    internal Func<Transaction, Request, ReadOnlySpan<byte>, ReadOnlySpan<byte>>? Reconcile { get; init; }
+    internal Func<Transaction, Request, ReadOnlySpan<byte>, ReadOnlySpan<byte>>? MergeUncommitted { get; init; }
 
     public bool IsScript => Script is not null;
 
@@ -268,7 +268,7 @@ public sealed record CommandSpec
     /// (siblings) or raises its level (active-active).
     /// </summary>
     internal CommandPlan NewPlan(Request call, ClusterMap map) =>
-        Blocking is not null && (!Blocking.IsOptional || Blocking.TimeoutMs(call.Arguments) >= 0)
+        Blocking is not null && (!Blocking.BlocksOnlyWithOption || Blocking.TimeoutMs(call.Arguments) >= 0)
             ? new BlockingPlan(Blocking)
         : OnTransaction is not null || CapturedCommandPlan.CoversPlan(this, call, map) ? new MultiKeyPlan()
         : IsTransaction is not null && IsTransaction(call.Arguments) && map.Level >= ClusterLevel.Collections
@@ -276,7 +276,7 @@ public sealed record CommandSpec
                 || PolicyOf(call, map) is KeyspacePolicy.Siblings or KeyspacePolicy.ActiveActive) ? new MultiKeyPlan()
         : Has(CommandTraits.AtomicAtQuorum) && IsAtomicAt(call, map)
             ? new MultiKeyPlan(Has(CommandFlags.ReadOnly) ? new KeyUsage() : null)
-        : MakePlan?.Invoke() ?? new LongSet(); // a SET whose value must be split into chunks
+        : MakePlan?.Invoke() ?? new ChunkedSetPlan(); // a SET whose value must be split into chunks
 
     private static KeyspacePolicy PolicyOf(Request call, ClusterMap map) =>
         map.PolicyAt(map.StorageIds.StorageIdOf(call.Keyspace));
@@ -288,7 +288,7 @@ public sealed record CommandSpec
         call.Order != PipelineOrder.Key && Keys.CountIn(call.Arguments) <= Transaction.KeysMax
         && PolicyOf(call, map) switch
         {
-            KeyspacePolicy.ActiveActive => call.ReadLevel == Levels.AtLeastQuorumOfAll(call.ReadLevel),
+            KeyspacePolicy.ActiveActive => call.ReadLevel == Levels.AtLeastGlobalQuorum(call.ReadLevel),
             KeyspacePolicy policy => policy != KeyspacePolicy.Siblings,
         };
 
@@ -298,7 +298,7 @@ public sealed record CommandSpec
         && PolicyOf(call, map) switch
         {
             KeyspacePolicy.Lww or KeyspacePolicy.ActiveActive =>
-                call.WriteLevel == Levels.AtLeastQuorumOfAll(call.WriteLevel),
+                call.WriteLevel == Levels.AtLeastGlobalQuorum(call.WriteLevel),
             KeyspacePolicy policy => policy == KeyspacePolicy.Linearizable,
         };
 

@@ -76,7 +76,7 @@ internal enum CommandTraits
     OpensTransaction = 1 << 20,
 
     /// <summary>At a local consistency level, merges with the increments of other data centers: INCR.</summary>
-    AddsToTotal = 1 << 21,
+    MergesAcrossDataCenters = 1 << 21,
 
     /// <summary>Changes the key's TTL and not its value: EXPIRE.</summary>
     ChangesOnlyExpiry = 1 << 22,
@@ -84,8 +84,8 @@ internal enum CommandTraits
     /// <summary>
     /// An internal command that, like a client's command, may run at any coordinator: a step of TS.ADD.
     /// </summary>
-    OrdinaryStep = 1 << 23,
+    AllowsAnyCoordinator = 1 << 23,
 
     /// <summary>Changes how a value is stored and nothing that clients see, so change feeds ignore it.</summary>
-    KeepsValue = 1 << 24,
+    InvisibleToClients = 1 << 24,
 }

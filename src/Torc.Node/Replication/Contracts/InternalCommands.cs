@@ -43,18 +43,18 @@ public static class InternalCommands
     /// if the key is missing. RENAME and COPY use it. A chunked row that is larger than <c>bytes</c> is returned as its
     /// manifest.
     /// </summary>
-    public const string Row = "torc.row";
+    public const string ReadRow = "torc.row";
 
     /// <summary>
-    /// Added to the kind in <see cref="Row"/> and <see cref="Put"/> if the value is a chunk manifest.
+    /// Added to the kind in <see cref="ReadRow"/> and <see cref="Put"/> if the value is a chunk manifest.
     /// </summary>
     public const int ManifestKind = 0x100;
 
     /// <summary>
-    /// <c>torc.head key [absence]</c>: like <see cref="Row"/> without the value, for WATCH. With the option, the reply
+    /// <c>torc.head key [absence]</c>: like <see cref="ReadRow"/> without the value, for WATCH. With the option, the reply
     /// for a missing key is an encoded <see cref="Absence"/>, which says when the key was last deleted.
     /// </summary>
-    public const string Head = "torc.head";
+    public const string ReadMetadata = "torc.head";
 
     /// <summary>
     /// <c>torc.remove key timestamp writer</c>: deletes the key if its row still has that version, and returns 1 if so.
@@ -74,13 +74,13 @@ public static class InternalCommands
     public const string Set = "torc.set";
 
     /// <summary><c>torc.setlong key manifest [options of SET]</c>: SET for a value whose chunks are stored.</summary>
-    public const string SetLong = "torc.setlong";
+    public const string SetChunked = "torc.setlong";
 
     /// <summary>
     /// <c>torc.tick [ms]</c>: pauses a plan until this node's next timer tick, or until the first tick after the given
     /// delay.
     /// </summary>
-    public const string Tick = "torc.tick";
+    public const string AwaitTick = "torc.tick";
 
     /// <summary>Splits the long work of a plan into steps, between which other clients are served.</summary>
     public const string Yield = "torc.yield";
@@ -89,7 +89,7 @@ public static class InternalCommands
     [
         new()
         {
-            Name = Tick,
+            Name = AwaitTick,
             Arity = -1,
             Kind = CommandKind.Tick,
             Flags = CommandFlags.Internal | CommandFlags.ReadOnly,
@@ -101,7 +101,7 @@ public static class InternalCommands
             Summary = "Replies after other work has run.",
         },
         ChunkCommand.Spec,
-        OrderCommand.Spec,
+        NameOrderCommand.Spec,
         SingleKeyCommit.Spec,
         new()
         {
@@ -126,12 +126,12 @@ public static class InternalCommands
         },
         new()
         {
-            Name = Row, Arity = -2, Kind = CommandKind.Read, Flags = CommandFlags.Internal | CommandFlags.ReadOnly | CommandFlags.Passive,
+            Name = ReadRow, Arity = -2, Kind = CommandKind.Read, Flags = CommandFlags.Internal | CommandFlags.ReadOnly | CommandFlags.NoTouch,
             Keys = KeyPositions.One, Summary = "A live row with its expiry time and version.", OnRead = OnRow,
         },
         new()
         {
-            Name = Head, Arity = -2, Kind = CommandKind.Read, Flags = CommandFlags.Internal | CommandFlags.ReadOnly | CommandFlags.Passive,
+            Name = ReadMetadata, Arity = -2, Kind = CommandKind.Read, Flags = CommandFlags.Internal | CommandFlags.ReadOnly | CommandFlags.NoTouch,
             Traits = CommandTraits.MetadataOnly,
             Keys = KeyPositions.One, Summary = "The version of a row.", OnRead = OnHead,
         },
@@ -151,7 +151,7 @@ public static class InternalCommands
     /// <summary>
     /// Whether a request overwrites its key unconditionally: torc.store without NX, or a plain torc.set.
     /// </summary>
-    internal static bool Replaces(Request request) => request is { Spec.Name: Put, Arguments.Count: 5 } or { Spec.Name: Set, Kind: CommandKind.Write };
+    internal static bool OverwritesKey(Request request) => request is { Spec.Name: Put, Arguments.Count: 5 } or { Spec.Name: Set, Kind: CommandKind.Write };
 
     private static void OnPut(ref WriteContext context)
     {
@@ -180,11 +180,11 @@ public static class InternalCommands
     {
         bool expired = context.Row.IsFullyExpired(context.Now.WallMs);
         if (expired)
-            context.CollapseExpired();
+            context.ReplaceExpiredWithTombstone();
         context.Reply.Integer(expired ? 1 : 0);
     }
 
-    /// <summary>Writes a row in the reply format of <see cref="Row"/>.</summary>
+    /// <summary>Writes a row in the reply format of <see cref="ReadRow"/>.</summary>
     public static void OnRow(in ReadContext context)
     {
         if (!context.IsLive)
@@ -193,13 +193,13 @@ public static class InternalCommands
             return;
         }
         bool isManifest = context.Row.IsChunked
-            && context.Request is { Spec.Name: Row, Arguments: { Count: 3 } arguments }
+            && context.Request is { Spec.Name: ReadRow, Arguments: { Count: 3 } arguments }
             && context.Row.Length > ArgumentText.Integer(arguments[2]);
-        if (context.Request.Spec.Name != Head && !isManifest && !FullValueLimit.Fits(context.Row, context.Reply))
+        if (context.Request.Spec.Name != ReadMetadata && !isManifest && !FullValueLimit.Fits(context.Row, context.Reply))
             return;
         context.Reply.ArrayHeader(5);
         context.Reply.BulkInteger((int)context.Row.Kind + (isManifest ? ManifestKind : 0));
-        if (context.Request.Spec.Name == Head)
+        if (context.Request.Spec.Name == ReadMetadata)
             WriteLastChange(context);
         else
             context.Reply.Bulk(isManifest ? context.Row.Encoded : context.Row.Value);

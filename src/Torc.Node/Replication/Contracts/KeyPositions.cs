@@ -7,27 +7,27 @@ namespace Torc.Node.Replication.Contracts;
 /// The positions of a command's keys among its arguments, as COMMAND reports them. <c>First</c> is 0 if there is no key
 /// at a fixed position, and <c>Last</c> is -1 if the keys continue to the last argument.
 /// </summary>
-/// <param name="CountAt">The argument that gives the number of keys after it, or 0.</param>
-/// <param name="Word">
+/// <param name="NumKeysAt">The argument that gives the number of keys after it, or 0.</param>
+/// <param name="Keyword">
 /// A keyword such as STREAMS: the first half of the arguments after it are keys. May be null.
 /// </param>
-/// <param name="WordFrom">The earliest position of that keyword, as COMMAND reports it.</param>
-/// <param name="FindLast">
+/// <param name="KeywordSearchStart">The earliest position of that keyword, as COMMAND reports it.</param>
+/// <param name="FindKeyInOptions">
 /// Finds one more key in the options of the command that starts at a given index, or returns 0.
 /// </param>
 /// <param name="FindRange">Replaces <c>First</c> and <c>Last</c> if options decide where the keys are.</param>
 public readonly record struct KeyPositions(
-    int First, int Last, int Step, int CountAt = 0, string? Word = null, int WordFrom = 0,
-    Func<CommandBuffer, int, int>? FindLast = null, Func<CommandBuffer, int, (int, int)>? FindRange = null)
+    int First, int Last, int Step, int NumKeysAt = 0, string? Keyword = null, int KeywordSearchStart = 0,
+    Func<CommandBuffer, int, int>? FindKeyInOptions = null, Func<CommandBuffer, int, (int, int)>? FindRange = null)
 {
     public static readonly KeyPositions None = new(0, 0, 0);
     public static readonly KeyPositions One = new(1, 1, 1);
     public static readonly KeyPositions Two = new(1, 2, 1);
     public static readonly KeyPositions All = new(1, -1, 1);
 
-    public static KeyPositions AfterKeyword(string word, int from) => new(0, 0, 0, Word: word, WordFrom: from);
+    public static KeyPositions AfterKeyword(string word, int from) => new(0, 0, 0, Keyword: word, KeywordSearchStart: from);
 
-    public bool IsNone => First == 0 && CountAt == 0 && Word is null;
+    public bool IsNone => First == 0 && NumKeysAt == 0 && Keyword is null;
 
     /// <summary>Returns the index of the first key, or 0 if there is none.</summary>
     public int FirstIn(CommandBuffer arguments) => First > 0 ? First : FindFirst(arguments);
@@ -62,15 +62,15 @@ public readonly record struct KeyPositions(
             _last = keys.First == 0 ? -1 : from + (keys.Last < 0 ? count + keys.Last : keys.Last);
             _next = from + keys.First;
             _countedLast = -1;
-            if (keys.Word is not null)
+            if (keys.Keyword is not null)
                 (_next, _last, _step) = FindAfterKeyword(keys, arguments, from);
             if (keys.FindRange is not null)
                 (_next, _last) = keys.FindRange(arguments, from);
-            _found = keys.FindLast?.Invoke(arguments, from) ?? 0;
-            if (keys.CountAt == 0 || keys.CountAt >= count || !ArgumentText.TryInteger(arguments[from + keys.CountAt], out long counted))
+            _found = keys.FindKeyInOptions?.Invoke(arguments, from) ?? 0;
+            if (keys.NumKeysAt == 0 || keys.NumKeysAt >= count || !ArgumentText.TryInteger(arguments[from + keys.NumKeysAt], out long counted))
                 return;
-            _nextCounted = from + keys.CountAt + 1;
-            if (counted > 0 && counted <= (count - keys.CountAt - 1) / _step)
+            _nextCounted = from + keys.NumKeysAt + 1;
+            if (counted > 0 && counted <= (count - keys.NumKeysAt - 1) / _step)
                 _countedLast = _nextCounted + ((int)counted - 1) * _step;
         }
 
@@ -97,7 +97,7 @@ public readonly record struct KeyPositions(
         private static (int First, int Last, int Step) FindAfterKeyword(in KeyPositions keys, CommandBuffer arguments, int from)
         {
             int at = from + 1;
-            while (at < arguments.Count && !Ascii.EqualsIgnoreCase(arguments[at], keys.Word))
+            while (at < arguments.Count && !Ascii.EqualsIgnoreCase(arguments[at], keys.Keyword))
                 at += arguments[at].Is("GROUP"u8) ? 3 : 1; // skip names, which may equal the keyword
             int first = at + 1;
             return (first, first + ((arguments.Count - first) / 2) - 1, 1);

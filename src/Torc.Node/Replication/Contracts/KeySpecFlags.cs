@@ -9,8 +9,8 @@ internal static class KeySpecFlags
     /// <summary>Returns the flags that a command declares for its key with the given index.</summary>
     public static string[] Declared(CommandSpec spec, int index = 0)
     {
-        if (spec.KeyUses.Count > 0)
-            return spec.KeyUses[Math.Min(index, spec.KeyUses.Count - 1)].Split(' ');
+        if (spec.KeySpecFlags.Count > 0)
+            return spec.KeySpecFlags[Math.Min(index, spec.KeySpecFlags.Count - 1)].Split(' ');
         if (!spec.IsWrite)
             return ["RO", "access"];
         return spec.Kind == CommandKind.ReadModifyWrite ? ["RW", "access", "update"] : ["OW", "update"];

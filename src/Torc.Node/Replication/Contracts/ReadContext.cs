@@ -37,15 +37,15 @@ public ref struct ReadContext(Request request, Instant now, ByteWriter reply)
 
     /// <summary>
     /// The seconds since a command on this node last used the key, or null if none has since the key was written. Set
-    /// only for <see cref="CommandFlags.Passive"/> commands.
+    /// only for <see cref="CommandFlags.NoTouch"/> commands.
     /// </summary>
     public long? UnusedSeconds { readonly get; internal set; }
 
     /// <summary>
     /// The key's approximate access frequency, or null unless the eviction policy is LFU. Set only for
-    /// <see cref="CommandFlags.Passive"/> commands.
+    /// <see cref="CommandFlags.NoTouch"/> commands.
     /// </summary>
-    public int? Uses { readonly get; internal set; }
+    public int? AccessFrequency { readonly get; internal set; }
 
     /// <summary>The shard that read the row. Null in transactions and coalesced reads.</summary>
     internal ShardForHandlers? Shard { get; }
@@ -65,7 +65,7 @@ public ref struct ReadContext(Request request, Instant now, ByteWriter reply)
 
     /// <summary>Lets the caller fill in <see cref="Row"/> before the handler runs.</summary>
     [UnscopedRef]
-    internal ref RowView Found => ref _row;
+    internal ref RowView MutableRow => ref _row;
 
     /// <summary>
     /// Opens a reader on the key's collection, which is empty if the key is missing. Writes a WRONGTYPE error and
@@ -93,7 +93,7 @@ public ref struct ReadContext(Request request, Instant now, ByteWriter reply)
     /// <summary>
     /// Opens the key's collection for lookups by name or rank. In a large row, only the requested elements are visible.
     /// </summary>
-    public readonly bool TryPartialElements(RowKind kind, out ElementTable elements)
+    public readonly bool TryOpenElements(RowKind kind, out ElementTable elements)
     {
         if (!IsLive || _row.Kind != kind || _row.Large is not LargeRow large)
             return TryElements(kind, out elements);

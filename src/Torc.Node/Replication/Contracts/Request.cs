@@ -72,7 +72,7 @@ public sealed class Request
     internal bool IsLinearizable => Policy == KeyspacePolicy.Linearizable;
 
     /// <summary>The request is ordered only within its data center, because its database is active-active.</summary>
-    internal bool HasLocalOrder =>
+    internal bool IsOrderedPerDataCenter =>
         Policy == KeyspacePolicy.ActiveActive && Levels.IsLocal(Kind == CommandKind.Read ? ReadLevel : WriteLevel);
 
     /// <summary>
@@ -103,13 +103,13 @@ public sealed class Request
     /// <summary>
     /// The client's command, if a plan issued this request. Null if this is the client's command itself.
     /// </summary>
-    internal Request? Call { get; set; }
+    internal Request? ClientCommand { get; set; }
 
     /// <summary>
     /// The sequence number of the session's command. Any session may reuse a request, so this number exposes a late
     /// reply to an earlier command's plan.
     /// </summary>
-    internal long Ticket { get; set; }
+    internal long CommandSequence { get; set; }
 
     internal long StartedMicros { get; set; }
 
@@ -208,13 +208,13 @@ public sealed class Request
     /// The session has not held this request back behind earlier ones on its key, so the shard must order it
     /// (<see cref="KeyOrder"/>).
     /// </summary>
-    internal bool IsAhead { get; set; }
+    internal bool NeedsOrderingByShard { get; set; }
 
     /// <summary>The session has many more requests queued behind this one for the same key.</summary>
-    internal bool IsCrowded { get; set; }
+    internal bool HasBacklogOnKey { get; set; }
 
     /// <summary>The request arrived behind one on the same key and connection that it must not overtake.</summary>
-    internal bool IsDelayed { get; set; }
+    internal bool FollowsRequestOnKey { get; set; }
 
     /// <summary>
     /// The number of requests that this one represents as a hot-key sample, or 0 if it is not sampled.
@@ -222,17 +222,17 @@ public sealed class Request
     internal ushort SampleWeight { get; set; }
 
     /// <summary>Hot-key sampling or coalescing needs to see the reply.</summary>
-    internal bool IsWatched => ReplyListener is not null || SampleWeight > 0;
+    internal bool IsReplyObserved => ReplyListener is not null || SampleWeight > 0;
 
     /// <summary>
     /// The ID of the local connection that makes this write, or 0 if there is no single such connection.
     /// </summary>
-    internal long Author => IsCoalesced ? 0 : Session?.Id ?? 0;
+    internal long WriterClientId => IsCoalesced ? 0 : Session?.Id ?? 0;
 
     public ReadOnlySpan<byte> Key => Arguments[KeyIndex];
 
     /// <summary>The consistency level counts only replicas in the data center of the client's node.</summary>
-    public bool IsLocal => Levels.IsLocal(Spec.IsWrite ? WriteLevel : ReadLevel);
+    public bool HasLocalLevel => Levels.IsLocal(Spec.IsWrite ? WriteLevel : ReadLevel);
 
     public bool IsPartitionRequest => Kind is CommandKind.PartitionCount or CommandKind.PartitionScan or CommandKind.PartitionFlush or CommandKind.ShardTask;
 
@@ -240,7 +240,7 @@ public sealed class Request
     /// Whether the request is ordered with its connection's other requests for the key. A transaction's lock requests
     /// are not, because a lock can last a long time, and the request that releases it must not wait behind it.
     /// </summary>
-    internal bool IsOrdered => !IsPartitionRequest && Kind is not (CommandKind.Lock or CommandKind.Tick or CommandKind.Chunk);
+    internal bool KeepsKeyOrder => !IsPartitionRequest && Kind is not (CommandKind.Lock or CommandKind.Tick or CommandKind.Chunk);
 
     /// <summary>Makes this empty request a command that runs for a client's call, with that call's settings.</summary>
     internal void BeginStepOf(Request call, CommandTable commands, string command)
@@ -264,7 +264,7 @@ public sealed class Request
     }
 
     /// <summary>Routes a client's command that goes to its shard unchanged, and maps its database number.</summary>
-    internal void LeaveSession(ClusterMap map)
+    internal void PrepareForShard(ClusterMap map)
     {
         RouteByKey(Spec.FirstKeyIn(Arguments), map);
         Keyspace = map.StorageIds.StorageIdOf(Keyspace);
@@ -282,8 +282,8 @@ public sealed class Request
         if (Policy is KeyspacePolicy.Lww or KeyspacePolicy.Siblings)
             return;
         Kind = Kind == CommandKind.Write ? CommandKind.ReadModifyWrite : Kind;
-        ReadLevel = IsLinearizable ? Levels.AtLeastQuorumOfAll(ReadLevel) : ReadLevel;
-        WriteLevel = IsLinearizable ? Levels.AtLeastQuorumOfAll(WriteLevel) : Levels.AtLeastQuorum(WriteLevel);
+        ReadLevel = IsLinearizable ? Levels.AtLeastGlobalQuorum(ReadLevel) : ReadLevel;
+        WriteLevel = IsLinearizable ? Levels.AtLeastGlobalQuorum(WriteLevel) : Levels.AtLeastQuorum(WriteLevel);
     }
 
     /// <summary>
@@ -302,7 +302,7 @@ public sealed class Request
     {
         OwnReply?.Dispose();
         OwnReply = null;
-        if (Plan is { IsShared: false })
+        if (Plan is { IsInUseByShard: false })
             Plan.Reply.Dispose();
         Plan = null;
     }
@@ -312,16 +312,16 @@ public sealed class Request
         Arguments.Clear();
         Spec = null!;
         Session = null;
-        Call = null;
+        ClientCommand = null;
         Owner = null;
         BackgroundWork = null;
-        (ReplyListener, IsCoalesced, IsAhead, IsCrowded, SampleWeight) = (null, false, false, false, 0);
-        IsDelayed = false;
+        (ReplyListener, IsCoalesced, NeedsOrderingByShard, HasBacklogOnKey, SampleWeight) = (null, false, false, false, 0);
+        FollowsRequestOnKey = false;
         NeedsTransaction = false;
         IsForwardedAsValkey = false;
         DirectReadEpoch = 0;
         Policy = KeyspacePolicy.Lww;
-        Ticket = 0;
+        CommandSequence = 0;
         SeedMicros = null;
         Part = 0;
         OriginNode = 0;

@@ -14,7 +14,7 @@ internal sealed class ShardForHandlers(Shard shard) : ShardCore(shard)
 {
     // Other components of the shard.
     public ChunkedRows Chunks => Shard.Chunks;
-    public DivertedWrites Diverted => Shard.Diverted;
+    public DivertedWrites DivertedWrites => Shard.DivertedWrites;
 
     // The shard's state and functions.
     public KeyEventKinds WantedEvents => Shard.WantedEvents;

@@ -19,7 +19,7 @@ namespace Torc.Node.Replication.Contracts;
 /// as a delta. A handler that changes nothing only replies.
 /// </summary>
 /// <remarks>
-/// Every write path creates a context, fills in <see cref="Found"/> and calls <see cref="Run"/>. The row is not an
+/// Every write path creates a context, fills in <see cref="MutableRow"/> and calls <see cref="Run"/>. The row is not an
 /// argument, so that storage can read it straight into the context. The handler of a <see cref="CommandKind.Write"/>
 /// must not depend on the row, because only the local replica was read.
 /// </remarks>
@@ -83,10 +83,10 @@ public ref struct WriteContext
     public bool Changed { readonly get; private set; }
 
     /// <summary>The change depends on the value that was read: running it twice would apply it twice.</summary>
-    public bool IsRelative { readonly get; private set; }
+    public bool DependsOnOldValue { readonly get; private set; }
 
     /// <summary>The command returns the key's old value, so it counts as a keyspace hit or miss.</summary>
-    public bool IsLookUp { readonly get; set; }
+    public bool CountsHitOrMiss { readonly get; set; }
 
     /// <summary>The change only updates times or counters, so INFO does not count it, as in Redis.</summary>
     internal bool IsBookkeeping { readonly get; set; }
@@ -149,7 +149,7 @@ public ref struct WriteContext
 
     /// <summary>Lets the caller fill in <see cref="Row"/> before the handler runs.</summary>
     [UnscopedRef]
-    internal ref RowView Found => ref _row;
+    internal ref RowView MutableRow => ref _row;
 
     /// <summary>Runs the command's handler on the row. Every write of every command goes through here.</summary>
     /// <param name="stamp">The version that the change gets.</param>
@@ -159,14 +159,14 @@ public ref struct WriteContext
         _stamp = stamp;
         IsLive = _row.IsLive(Now.WallMs);
         WriteResult result = default;
-        if (_mode != WriteMode.Transaction && _shard.Diverted.IsCovered(Request))
-            Reply.Error(Request.Kind == CommandKind.Write ? DivertedWrites.UnknownError : DivertedWrites.RefusedError);
+        if (_mode != WriteMode.Transaction && _shard.DivertedWrites.IsCoveredByFeed(Request))
+            Reply.Error(Request.Kind == CommandKind.Write ? DivertedWrites.UnknownOutcomeError : DivertedWrites.RefusedError);
         else if (_row.Large is LargeRow { Paged: { } paged })
             result.Fault = RunOn(paged, faults);
         else
             Request.Spec.OnWrite!(ref this);
-        result.Statistics = new WriteStatistics(IsLookUp ? IsLive : null, Changed && !IsBookkeeping, Expired);
-        result.IsRelative = IsRelative;
+        result.Statistics = new WriteStatistics(CountsHitOrMiss ? IsLive : null, Changed && !IsBookkeeping, Expired);
+        result.DependsOnOldValue = DependsOnOldValue;
         if (!Changed)
             return result;
         result.IsChanged = true;
@@ -188,8 +188,8 @@ public ref struct WriteContext
     public void SetString(scoped ReadOnlySpan<byte> value, long expiryMs)
     {
         Check.That(!Changed);
-        DeltaVersion = ChunkManifest.IsManifest(value) && Request.Spec.Name == InternalCommands.SetLong
-            ? ChunkManifest.Renew(_delta, value, _stamp, RowKind.String, expiryMs)
+        DeltaVersion = ChunkManifest.IsManifest(value) && Request.Spec.Name == InternalCommands.SetChunked
+            ? ChunkManifest.CopyWithNewVersion(_delta, value, _stamp, RowKind.String, expiryMs)
             : RowWriter.String(_delta, _stamp, value, expiryMs);
         Changed = true;
     }
@@ -206,11 +206,11 @@ public ref struct WriteContext
     }
 
     /// <summary>Like <see cref="SetValue"/>, for a string with memcached attributes.</summary>
-    internal ByteWriter SetItem(ItemAttributes attributes, long expiryMs, bool isRelative)
+    internal ByteWriter SetMemcachedItem(ItemAttributes attributes, long expiryMs, bool isRelative)
     {
         Check.That(!Changed);
         DeltaVersion = RowWriter.BeginValue(_delta, _stamp, RowKind.String, expiryMs, attributes);
-        (Changed, IsRelative) = (true, isRelative);
+        (Changed, DependsOnOldValue) = (true, isRelative);
         return _delta;
     }
 
@@ -226,14 +226,14 @@ public ref struct WriteContext
     internal void SetManifest(RowKind kind, long expiryMs, scoped ReadOnlySpan<byte> manifest)
     {
         Check.That(!Changed);
-        DeltaVersion = ChunkManifest.Renew(_delta, manifest, _stamp, kind, expiryMs);
+        DeltaVersion = ChunkManifest.CopyWithNewVersion(_delta, manifest, _stamp, kind, expiryMs);
         Changed = true;
     }
 
     /// <summary>Like <see cref="SetValue"/>, but an existing key keeps its expiry time.</summary>
     public ByteWriter UpdateValue(RowKind kind)
     {
-        IsRelative = true;
+        DependsOnOldValue = true;
         return SetValue(kind, IsLive ? Row.ExpiryMs : 0);
     }
 
@@ -243,14 +243,14 @@ public ref struct WriteContext
     /// </summary>
     public void UpdateString(scoped ReadOnlySpan<byte> value)
     {
-        IsRelative = true;
+        DependsOnOldValue = true;
         if (!IsLive || WritesFullRow)
         {
             SetString(value, IsLive ? Row.ExpiryMs : 0);
             return;
         }
         Check.That(!Changed);
-        if (Row.HasTotals)
+        if (Row.HasCounterTotals)
         {
             // Write the full row, and mark it as derived from the old row, so that the increments that it includes are
             // not applied again.
@@ -270,7 +270,7 @@ public ref struct WriteContext
     /// <summary>Stores a string that was computed from the old value, together with a new expiry time.</summary>
     public void UpdateString(scoped ReadOnlySpan<byte> value, long expiryMs)
     {
-        IsRelative = true;
+        DependsOnOldValue = true;
         SetString(value, expiryMs);
     }
 
@@ -283,12 +283,12 @@ public ref struct WriteContext
         if (offset - (IsLive ? Row.ValueLength : 0) > ValueBytesMax / GapDivisor && Chunks?.BytesMaxOf(Request.Key) > ValueBytesMax)
         {
             ChunkManifest.WriteExtended(_delta, IsLive ? Row : RowView.Absent, _stamp, offset, range);
-            (DeltaVersion, Changed, IsRelative) = (_stamp, true, true);
+            (DeltaVersion, Changed, DependsOnOldValue) = (_stamp, true, true);
             return;
         }
         // A large range may not fit in the row's journal of edits, so rewrite the string if it fits in a record.
-        bool isRewritten = range.Length > ValueBytesMax / GapDivisor && Math.Max(Row.ValueLength, offset + range.Length) < ValueBytesMax - ChunkedRows.HeadBytes;
-        if (!isRewritten && TryLarge(RowKind.String, out LargeRow? large))
+        bool isRewritten = range.Length > ValueBytesMax / GapDivisor && Math.Max(Row.ValueLength, offset + range.Length) < ValueBytesMax - ChunkedRows.RecordOverheadBytes;
+        if (!isRewritten && TryGetLargeRow(RowKind.String, out LargeRow? large))
         {
             SetEdit(large.Overwrite(_stamp, Row.ExpiryMs, offset, range));
             return;
@@ -300,7 +300,7 @@ public ref struct WriteContext
         old.CopyTo(bytes);
         bytes[old.Length..].Clear();
         range.CopyTo(bytes[offset..]);
-        IsRelative = true;
+        DependsOnOldValue = true;
         if (AllowsEdits) // later edits need a row that consists of a single write
             SetString(bytes, IsLive ? Row.ExpiryMs : 0);
         else
@@ -317,7 +317,7 @@ public ref struct WriteContext
         }
         Check.That(!Changed);
         DeltaVersion = Totals.Add(_delta, _stamp, Row, IsLive, CounterStampMin, increment);
-        Changed = IsRelative = true;
+        Changed = DependsOnOldValue = true;
     }
 
     /// <summary>
@@ -353,16 +353,16 @@ public ref struct WriteContext
     /// <summary>
     /// Opens the key's collection for access by name or rank. In a large row, only the requested elements are visible.
     /// </summary>
-    public readonly bool TryPartialElements(RowKind kind, out ElementTable elements)
+    public readonly bool TryOpenElements(RowKind kind, out ElementTable elements)
     {
-        if (!TryLarge(kind, out LargeRow? large))
+        if (!TryGetLargeRow(kind, out LargeRow? large))
             return TryElements(kind, out elements);
         elements = new ElementTable(large);
         return true;
     }
 
     /// <summary>Gets the key's row if it is a large row of this type that may be changed by an edit.</summary>
-    public readonly bool TryLarge(RowKind kind, [NotNullWhen(true)] out LargeRow? large)
+    public readonly bool TryGetLargeRow(RowKind kind, [NotNullWhen(true)] out LargeRow? large)
     {
         large = AllowsEdits && IsLive && _row.Kind == kind ? _row.Large as LargeRow : null;
         return large is not null;
@@ -380,7 +380,7 @@ public ref struct WriteContext
     /// <summary>Applies a <see cref="ValuePatch"/> to the row's value, even if the row has expired.</summary>
     public void Patch(RowKind kind, long expiryMs, scoped ReadOnlySpan<byte> patch)
     {
-        IsRelative = true;
+        DependsOnOldValue = true;
         if (AllowsEdits && _row.Large is LargeRow large)
             SetEdit(large.Patch(_stamp, expiryMs, patch));
         else
@@ -430,10 +430,10 @@ public ref struct WriteContext
     public void SetExpiry(long expiryMs)
     {
         Check.That(!Changed && IsLive);
-        if (TryLarge(Row.Kind, out LargeRow? large))
+        if (TryGetLargeRow(Row.Kind, out LargeRow? large))
         {
-            SetEdit(large.Renew(_stamp, expiryMs));
-            IsRelative = false;
+            SetEdit(large.WithVersionAndExpiry(_stamp, expiryMs));
+            DependsOnOldValue = false;
             return;
         }
         if (WritesFullRow && Row.HasValue)
@@ -441,7 +441,7 @@ public ref struct WriteContext
             (DeltaVersion, Changed) = (RowWriter.WithExpiry(_delta, _stamp, Row, expiryMs), true);
             return;
         }
-        DeltaVersion = Row.HasExpiry && Row.HasValue && !Row.HasTotals
+        DeltaVersion = Row.HasExpiry && Row.HasValue && !Row.HasCounterTotals
             ? RowWriter.ChangeExpiry(_delta, _stamp, Row, expiryMs)
             : RowWriter.Expiry(_delta, _stamp, Row.BaseVersion, Row.Kind, expiryMs);
         Changed = true;
@@ -452,7 +452,7 @@ public ref struct WriteContext
     {
         Delete();
         if (Request.Dialect.PastTtlIsExpiry)
-            Expired = new ExpiredParts(Fields: 0, EndsKey: true);
+            Expired = new ExpiredParts(Fields: 0, IsWholeKey: true);
     }
 
     public void Delete()
@@ -466,7 +466,7 @@ public ref struct WriteContext
     /// Replaces an expired row with a tombstone for its existing versions, without a new timestamp
     /// (docs/internals/formats/row.md).
     /// </summary>
-    public void CollapseExpired()
+    public void ReplaceExpiredWithTombstone()
     {
         Check.That(!Changed && Row.IsFullyExpired(Now.WallMs));
         DeltaVersion = RowWriter.ExpiredTombstone(_delta, Row);
@@ -489,7 +489,7 @@ public ref struct WriteContext
         }
         catch (PageFaultException fault)
         {
-            Changed = IsRelative = IsLookUp = false;
+            Changed = DependsOnOldValue = CountsHitOrMiss = false;
             Edit = null;
             Expired = default;
             return scope.Abandon(fault);
@@ -505,6 +505,6 @@ public ref struct WriteContext
         Check.That(!Changed);
         Edit = edit;
         DeltaVersion = _stamp;
-        Changed = IsRelative = true;
+        Changed = DependsOnOldValue = true;
     }
 }

@@ -42,7 +42,7 @@ internal ref struct WriteResult
     public LargeEdit? Edit;
 
     /// <summary>The change depends on the value that was read, so running the command again would repeat it.</summary>
-    public bool IsRelative;
+    public bool DependsOnOldValue;
 
     /// <summary>The keyspace notifications to publish when the write is committed.</summary>
     public KeyEventList Events;
@@ -61,8 +61,8 @@ internal readonly record struct WriteStatistics(bool? IsHit, bool IsChange, Expi
         if (IsHit is { } isHit)
             keys.CountLookup(isHit);
         if (IsChange)
-            keys.Change();
+            keys.CountChanges();
         if (!Expired.IsNone)
-            keys.Expire(Expired);
+            keys.CountExpiry(Expired);
     }
 }

@@ -6,7 +6,7 @@ namespace Torc.Node.Replication.Eviction;
 
 /// <summary>
 /// Decides which requests count as an access to a key, and supplies the second in which it happened. The store saves
-/// that second in the record (<see cref="Torc.Storage.ShardStore.NoteUse"/>). It comes from this node's monotonic clock, so
+/// that second in the record (<see cref="Torc.Storage.ShardStore.RecordAccess"/>). It comes from this node's monotonic clock, so
 /// a wrong wall clock cannot make a key look idle. Only the node that answers the client records the time, but replicas
 /// that are asked for a digest also count an access for eviction.
 /// </summary>
@@ -18,24 +18,24 @@ internal sealed class KeyAccessTracker
     /// The monotonic time, in seconds, of the shard's current turn (batch of inputs). It starts at 1, because 0 means
     /// "never accessed".
     /// </summary>
-    public uint Second { get; private set; }
+    public uint NowSeconds { get; private set; }
 
-    public void BeginTurn(Instant now) => Second = (uint)(now.MonotonicMicros / MicrosPerSecond) + 1;
+    public void BeginTurn(Instant now) => NowSeconds = (uint)(now.MonotonicMicros / MicrosPerSecond) + 1;
 
     /// <summary>
     /// Returns whether a request counts as an access to its key, as in Redis. An existence check does not count, and
     /// with CLIENT NO-TOUCH only TOUCH does.
     /// </summary>
     public static bool IsAccess(Request request) =>
-        !request.Spec.Has(CommandFlags.Passive)
+        !request.Spec.Has(CommandFlags.NoTouch)
         && (request.Session is not { NoTouch: true } || request.Spec.Has(CommandTraits.AlwaysTouches));
 
     /// <summary>
     /// Returns the approximate access frequency of the request's key, or null unless the eviction policy is LFU.
     /// </summary>
     public static int? FrequencyOf(ShardCore shard, Request request) =>
-        shard.Options.Eviction.Order == EvictionOrder.Frequency ? shard.Store.Cache.UsesOf(request.KeyHash) : null;
+        shard.Options.Eviction.Order == EvictionOrder.Frequency ? shard.Store.Cache.RecentAccessesOf(request.KeyHash) : null;
 
     /// <summary>Returns the idle time since an access, or null if the key was never accessed (0).</summary>
-    public long? SecondsSince(uint second) => second == 0 ? null : Second - second;
+    public long? SecondsSince(uint second) => second == 0 ? null : NowSeconds - second;
 }

@@ -65,7 +65,7 @@ public sealed class ShardEviction : IKeyOwner
         // Treat a counter with per-node totals as having no TTL under a volatile policy. Another data center may have
         // changed its expiry time, and that write does not carry the totals, so evicting would lose them.
         if (!RowView.TryDecode(Version.FromNumber(version), row, out RowView view) || !view.HasExpiry
-            || (_needsExpiry && ExpirySweep.MayHaveTotals(_shard, view)))
+            || (_needsExpiry && ExpirySweep.MayHaveCounterTotals(_shard, view)))
             return long.MaxValue;
         return Math.Max(0, view.ExpiryMs - _shard.Now.WallMs);
     }
@@ -80,7 +80,7 @@ public sealed class ShardEviction : IKeyOwner
     bool IKeyOwner.TryEvict(in RecordKey key)
     {
         // Do not evict a key that a running operation holds.
-        if (_shard.View is not { Refusal: null, Map: { } map } || !_shard.IsMemberOf(key.Partition) || _shard.Gate.HolderOf(Promises.GateOf(key)) is not null)
+        if (_shard.View is not { NotMemberError: null, Map: { } map } || !_shard.IsMemberOf(key.Partition) || _shard.KeyGate.HolderOf(Promises.GateKeyOf(key)) is not null)
             return false;
         if (map.PolicyAt(key.Keyspace) == KeyspacePolicy.Linearizable || !_shard.Rows.TryFindValue(key, _shard.Outbox, out RowView row, out RecordLocation place))
             return false;
@@ -91,18 +91,18 @@ public sealed class ShardEviction : IKeyOwner
             throw new InvariantException("the delete of an evicted row does not decode");
         // A key of the last logged transaction needs a tombstone, or replaying that transaction after a restart would
         // bring the key back.
-        bool skipsTombstone = map is { ReplicasPerPartition: 1, Nodes.Count: 1 } && !_shard.Turns.Contains(Promises.GateOf(key));
+        bool skipsTombstone = map is { ReplicasPerPartition: 1, Nodes.Count: 1 } && !_shard.TurnLog.Contains(Promises.GateKeyOf(key));
         if (!_shard.Rows.TryEvict(key, row, place, delete, isAlone: skipsTombstone, _shard.Outbox))
             return false;
         foreach (ushort node in map.MembersOf(key.Partition))
         {
             if (node != _shard.View.Self && _shard.View.IsUp(node))
-                WriteMessage.Write(_shard.Outbox.Immediate(node), key.Partition, HintMessage.NoOperation, key.Keyspace, key.Key, version, _delete.Written);
+                WriteMessage.Write(_shard.Outbox.Immediate(node), key.Partition, HintMessage.NoReplyWanted, key.Keyspace, key.Key, version, _delete.Written);
         }
         if (isExpired)
-            _shard.Keys.Expire();
+            _shard.KeyStats.CountExpiry();
         else
-            _shard.Keys.Evict();
+            _shard.KeyStats.CountEviction();
         _shard.Notify(key.Keyspace, key.Key, KeyEvents.OfEviction(isExpired));
         return true;
     }
@@ -110,7 +110,7 @@ public sealed class ShardEviction : IKeyOwner
     internal void OnTick()
     {
         EvictionPolicy policy = _shard.Options.Eviction;
-        (_needsExpiry, _isConfigured) = (policy.NeedsExpiry, true);
+        (_needsExpiry, _isConfigured) = (policy.OnlyKeysWithTtl, true);
         _shard.Store.Cache.LimitHeap(LargeBytesMax);
         _shard.Store.Cache.Configure(BytesMax, policy.Rule with { ExemptKeyspaces = _shard.View.Map?.LinearizableMask ?? 0 }, _shard.Now);
         // Protect the values of Paxos updates that are recent enough to be still running.
@@ -126,8 +126,8 @@ public sealed class ShardEviction : IKeyOwner
         StoreCache cache = _shard.Store.Cache;
         if (!_isConfigured)
             OnTick(); // before maintenance reads segments into memory
-        _shard.Tombstones.Young.OnTurnEnded();
-        if (!cache.IsOff && cache.MakeRoom(this) && _shard.HasStalled)
+        _shard.Tombstones.YoungTombstones.OnTurnEnded();
+        if (!cache.IsSweepDisabled && cache.MakeRoom(this) && _shard.IsWaitingForLogSpace)
             _shard.OnStorageProgress();
         Volatile.Write(ref _usedBytes, cache.UsedBytes);
         Volatile.Write(ref _largeBytes, cache.LargeBytes);

@@ -11,14 +11,14 @@ namespace Torc.Node.Replication.Eviction;
 internal sealed class ShardForEviction(Shard shard) : ShardCore(shard)
 {
     // Other components of the shard.
-    public KeyGate Gate => Shard.Gate;
-    public KeyCounters Keys => Shard.Keys;
+    public KeyGate KeyGate => Shard.KeyGate;
+    public KeyCounters KeyStats => Shard.KeyStats;
     public Promises Promises => Shard.Promises;
     public Tombstones Tombstones => Shard.Tombstones;
-    public TurnLog Turns => Shard.Turns;
+    public TurnLog TurnLog => Shard.TurnLog;
 
     // The shard's state and functions.
-    public bool HasStalled => Shard.HasStalled;
+    public bool IsWaitingForLogSpace => Shard.IsWaitingForLogSpace;
     public void Notify(byte keyspace, ReadOnlySpan<byte> key, KeyEventList events) =>
         Shard.Notify(keyspace, key, events);
     public void OnStorageProgress() => Shard.OnStorageProgress();

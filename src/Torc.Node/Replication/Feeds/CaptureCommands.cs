@@ -27,7 +27,7 @@ internal static class CaptureCommands
         Make(Snapshot, arity: 3, "Adds a key's value to a feed."),
     ];
 
-    public static bool Is(CommandSpec spec) => ReferenceEquals(spec.Name, Expire) || IsSnapshot(spec);
+    public static bool IsCaptureCommand(CommandSpec spec) => ReferenceEquals(spec.Name, Expire) || IsSnapshot(spec);
 
     /// <summary>The ID of the feed, or 0 for any other command.</summary>
     public static ulong SnapshotFeedOf(Request request) =>

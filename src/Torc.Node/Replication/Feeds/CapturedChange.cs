@@ -16,10 +16,10 @@ namespace Torc.Node.Replication.Feeds;
 /// </param>
 /// <param name="Kind">The type of the key afterward.</param>
 /// <param name="ExpiryMs">Its expiry time afterward, or 0.</param>
-/// <param name="SnapshotFeed">The ID of the only feed that gets this as a snapshot, or 0 for a real change.</param>
+/// <param name="SnapshotFeedId">The ID of the only feed that gets this as a snapshot, or 0 for a real change.</param>
 /// <param name="Values">The values that any of the feeds needs.</param>
 internal sealed record CapturedChange(
-    byte Event, RowKind Kind, long ExpiryMs, ulong SnapshotFeed, ChangeValues Values)
+    byte Event, RowKind Kind, long ExpiryMs, ulong SnapshotFeedId, ChangeValues Values)
 {
     public static byte[] Encode(IEnumerable<CapturedChange> changes)
     {
@@ -29,7 +29,7 @@ internal sealed record CapturedChange(
             to.WriteByte(change.Event);
             to.WriteByte((byte)change.Kind);
             to.WriteInt64(change.ExpiryMs);
-            to.WriteUInt64(change.SnapshotFeed);
+            to.WriteUInt64(change.SnapshotFeedId);
             WritePart(to, change.Values.Old);
             WritePart(to, change.Values.Deleted);
             WritePart(to, change.Values.New);
@@ -40,7 +40,7 @@ internal sealed record CapturedChange(
     public static List<CapturedChange> Decode(ReadOnlySpan<byte> bytes)
     {
         List<CapturedChange> changes = [];
-        for (var from = new ByteReader(bytes); !from.Complete;)
+        for (var from = new ByteReader(bytes); !from.IsFullyRead;)
         {
             changes.Add(new CapturedChange(
                 from.ReadByte(), (RowKind)from.ReadByte(), from.ReadInt64(), from.ReadUInt64(),

@@ -26,7 +26,7 @@ internal sealed class ColdExpirySweep(ShardCore shard, ExpirySweep sweep) : ISca
     private readonly HashSet<(byte Keyspace, ushort Partition)> _queued = [];
     private readonly Dictionary<(byte Keyspace, ushort Partition), long> _dueMs = [];
     private FeedTable _feeds = FeedTable.None; // the feeds for which _dueMs was computed
-    private ulong _from;
+    private ulong _nextHash;
     private bool _isReading;
 
     public void Add(byte keyspace, ushort partition)
@@ -65,13 +65,13 @@ internal sealed class ColdExpirySweep(ShardCore shard, ExpirySweep sweep) : ISca
         ulong end = 0;
         ColdRead? cold = null;
         _isReading = HasFeeds(keyspace) && ScanOutcome.Cold
-            == shard.Store.Scan(keyspace, partition, _from, RecordsPerTickMax, finished, this, out end, out cold);
+            == shard.Store.Scan(keyspace, partition, _nextHash, RecordsPerTickMax, finished, this, out end, out cold);
         if (_isReading)
         {
             shard.Park(this, cold);
             return;
         }
-        _from = end;
+        _nextHash = end;
         if (end == 0)
             _queued.Remove(_partitions.Dequeue());
     }
@@ -84,8 +84,8 @@ internal sealed class ColdExpirySweep(ShardCore shard, ExpirySweep sweep) : ISca
             return;
         OnRow(new RecordKey(keyspace, partition, record.Hash, record.Key), row);
         if (Expirations.Find(row, shard.Now.WallMs) is { IsNone: false } parts)
-            sweep.DeleteCovered(keyspace, record.Key.ToArray(), parts);
+            sweep.DeleteWithFeedEntry(keyspace, record.Key.ToArray(), parts);
     }
 
-    private bool HasFeeds(byte keyspace) => !shard.View.Map!.Feeds.At(keyspace).IsEmpty;
+    private bool HasFeeds(byte keyspace) => !shard.View.Map!.Feeds.CapturingIn(keyspace).IsEmpty;
 }

@@ -18,7 +18,7 @@ internal sealed class DivertedWrites(ShardForFeeds shard)
 
     public const string RefusedError = $"UNAVAILABLE {Reason}, so nothing was changed; try again";
 
-    public const string UnknownError = $"TIMEOUT the outcome is not known: {Reason}; read the key before you retry";
+    public const string UnknownOutcomeError = $"TIMEOUT the outcome is not known: {Reason}; read the key before you retry";
 
     private const string BusyError = "BUSY earlier writes of this key are taking too long; try again later";
 
@@ -27,23 +27,23 @@ internal sealed class DivertedWrites(ShardForFeeds shard)
     private Request? _released;
 
     /// <summary>Whether a request would change a covered key, which only a transaction may do.</summary>
-    public bool IsCovered(Request request) => shard.View.Map is { Feeds: { IsEmpty: false } feeds }
+    public bool IsCoveredByFeed(Request request) => shard.View.Map is { Feeds: { IsEmpty: false } feeds }
         && request.Kind is CommandKind.Write or CommandKind.ReadModifyWrite
-        && feeds.Covers(request.Keyspace, request.Key) && !request.Spec.Has(CommandTraits.KeepsValue);
+        && feeds.Covers(request.Keyspace, request.Key) && !request.Spec.Has(CommandTraits.InvisibleToClients);
 
     /// <summary>
     /// Whether a request must be turned into a transaction. A transaction's own commit is refused instead.
     /// </summary>
-    public bool MustDivert(Request request) => IsCovered(request) && request is { MayBeApplied: false, Owner: null }
+    public bool NeedsFeedTransaction(Request request) => IsCoveredByFeed(request) && request is { MayBeApplied: false, Owner: null }
         && !RequestRouting.IsCommit(request) && !SingleKeyCommit.Is(request.Spec);
 
     /// <summary>Whether a request has to be diverted, or has to wait behind a write that was.</summary>
-    public bool Wants(Request request) => MustDivert(request) || (_byKey.Count > 0 && MustFollow(request));
+    public bool MustDivertOrQueue(Request request) => NeedsFeedTransaction(request) || (_byKey.Count > 0 && MustFollow(request));
 
     /// <summary>Takes over a request if necessary. Returns false if the request may run normally.</summary>
     public bool TryTake(Request request)
     {
-        if (!Wants(request))
+        if (!MustDivertOrQueue(request))
             return false;
         if (request.Session is null)
             // The sending node diverts the write once it has the new cluster map.
@@ -74,7 +74,7 @@ internal sealed class DivertedWrites(ShardForFeeds shard)
         {
             ulong gateKey = _due.Dequeue();
             // Writes that are queued for the key are older, and will come here too.
-            bool mustWait = shard.Gate.HolderOf(gateKey)?.Request.Spec.IsWrite == true;
+            bool mustWait = shard.KeyGate.HolderOf(gateKey)?.Request.Spec.IsWrite == true;
             if (mustWait)
                 _due.Enqueue(gateKey);
             else
@@ -85,7 +85,7 @@ internal sealed class DivertedWrites(ShardForFeeds shard)
     }
 
     private bool MustFollow(Request request) =>
-        request is { Session.Background: null, IsOrdered: true, MayBeApplied: false } && request != _released
+        request is { Session.Background: null, KeepsKeyOrder: true, MayBeApplied: false } && request != _released
         && _byKey.ContainsKey(request.GateKey);
 
     private void Add(Request request)
@@ -96,7 +96,7 @@ internal sealed class DivertedWrites(ShardForFeeds shard)
             _due.Enqueue(request.GateKey);
         }
         int later = waiting.FindIndex(other =>
-            other.Request.Session == request.Session && other.Request.Ticket > request.Ticket);
+            other.Request.Session == request.Session && other.Request.CommandSequence > request.CommandSequence);
         waiting.Insert(later < 0 ? waiting.Count : later, (request, shard.Deadline(shard.Options.ForwardTimeoutMs)));
     }
 
@@ -108,7 +108,7 @@ internal sealed class DivertedWrites(ShardForFeeds shard)
             return;
         }
         waiting.RemoveAt(0);
-        if (!MustDivert(request))
+        if (!NeedsFeedTransaction(request))
         {
             _released = request;
             shard.Route(request);

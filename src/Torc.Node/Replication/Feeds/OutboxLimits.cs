@@ -16,7 +16,7 @@ internal static class OutboxLimits
     /// <summary>
     /// The outbox size above which a transaction waits until the entries have been moved to the feed's stream.
     /// </summary>
-    public static int FullBytes(int recordBytesMax) => Math.Min(FeedEntry.OutboxBytesMax, recordBytesMax / 8);
+    public static int BackpressureBytes(int recordBytesMax) => Math.Min(FeedEntry.OutboxBytesMax, recordBytesMax / 8);
 
     /// <summary>The hard limit on an outbox's size after a transaction.</summary>
     public static int BytesMax(int recordBytesMax) => Math.Min(TransactionBytesMax, recordBytesMax / 4);

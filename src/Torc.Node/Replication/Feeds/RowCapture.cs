@@ -39,7 +39,7 @@ internal sealed class RowCapture(FeedDefinition[] feeds, FeedValues values)
             return null;
         FeedDefinition[] covering = [];
         FeedValues wanted = FeedValues.None;
-        foreach (FeedDefinition feed in table.At(keyspace))
+        foreach (FeedDefinition feed in table.CapturingIn(keyspace))
         {
             if (!feed.HasStreams || !feed.Covers(keyspace, key))
                 continue;
@@ -76,10 +76,10 @@ internal sealed class RowCapture(FeedDefinition[] feeds, FeedValues values)
             if (CaptureCommands.SnapshotFeedOf(context.Request) is not 0 and ulong feed && context.IsLive)
             {
                 var fullValue = new ValueChange(RowView.Absent, wallMs, context.Row, wallMs);
-                Pending.Add(Describe(shard, keyEvent: 0, fullValue, FeedValues.New) with { SnapshotFeed = feed });
+                Pending.Add(Describe(shard, keyEvent: 0, fullValue, FeedValues.New) with { SnapshotFeedId = feed });
             }
-            if (write.Statistics.IsChange && !CaptureCommands.Is(context.Request.Spec)
-                && !context.Request.Spec.Has(CommandTraits.KeepsValue))
+            if (write.Statistics.IsChange && !CaptureCommands.IsCaptureCommand(context.Request.Spec)
+                && !context.Request.Spec.Has(CommandTraits.InvisibleToClients))
                 RecordChange(shard, context, write.Delta);
             return null;
         }
@@ -95,7 +95,7 @@ internal sealed class RowCapture(FeedDefinition[] feeds, FeedValues values)
     /// exceeds the entry size limit.
     /// </summary>
     public void RecordWithoutValues(in WriteContext context, in RowView after) => Pending.Add(new CapturedChange(
-        KeyEvents.ForFeed(context, after), after.Kind, after.ExpiryMs, SnapshotFeed: 0, ChangeValues.Truncated));
+        KeyEvents.ForFeed(context, after), after.Kind, after.ExpiryMs, SnapshotFeedId: 0, ChangeValues.Truncated));
 
     private static CapturedChange DescribeExpiry(ShardForFeeds shard, in RowView row, long wallMs)
     {
@@ -117,7 +117,7 @@ internal sealed class RowCapture(FeedDefinition[] feeds, FeedValues values)
         {
             // The value is damaged or needs too much memory, which must not keep the key from being deleted.
         }
-        return new CapturedChange(keyEvent, change.After.Kind, change.After.ExpiryMs, SnapshotFeed: 0, described);
+        return new CapturedChange(keyEvent, change.After.Kind, change.After.ExpiryMs, SnapshotFeedId: 0, described);
     }
 
     private void RecordChange(ShardForFeeds shard, in WriteContext context, in RowView delta)

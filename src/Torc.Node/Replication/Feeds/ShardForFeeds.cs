@@ -21,16 +21,16 @@ internal sealed class ShardForFeeds(Shard shard) : ShardCore(shard)
     public IBackgroundCommands Background => Shard.Background;
     public CommandTable Commands => Shard.Commands;
     public ShardCommits Commits => Shard.Commits;
-    public KeyGate Gate => Shard.Gate;
+    public KeyGate KeyGate => Shard.KeyGate;
     public PendingBatches LegacyBatches => Shard.LegacyBatches;
     public RequestReplies Replies => Shard.Replies;
     public TransactionGroups Transactions => Shard.Transactions;
 
     // The shard's state and functions.
-    public ByteWriter Delta => Shard.Delta;
+    public ByteWriter ScratchRow => Shard.ScratchRow;
     public IReadOnlyDictionary<ushort, long> HintBytes => Shard.HintBytes;
     public ulong Turn => Shard.Turn;
-    public bool IsLogSafe(long offset) => Shard.IsLogSafe(offset);
+    public bool IsLogDurableUpTo(long offset) => Shard.IsLogDurableUpTo(offset);
     public void OnDamagedRecord(ushort partition) => Shard.OnDamagedRecord(partition);
     public void Route(Request request, int coordinator = Router.None) => Shard.Route(request, coordinator);
 

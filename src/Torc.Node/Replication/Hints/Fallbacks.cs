@@ -46,7 +46,7 @@ internal sealed class Fallbacks(ShardForHints shard)
             if (map.Nodes[i].State != NodeState.Normal || !shard.View.IsUp(node)
                 || IsOwner(map, partition, node) || used.Contains(node) || HasRefused(node, target))
                 continue;
-            (bool IsRemote, ulong Rank) rank = (!Counts(map, node, target), FallbackOrder.Rank(partition, node));
+            (bool IsRemote, ulong Rank) rank = (!CountsTowardQuorum(map, node, target), FallbackOrder.Rank(partition, node));
             if (best != None && rank.CompareTo(bestRank) >= 0)
                 continue;
             best = node;
@@ -68,7 +68,7 @@ internal sealed class Fallbacks(ShardForHints shard)
             if (fallback == None)
                 continue;
             used[replica] = (ushort)fallback;
-            if (Counts(map, (ushort)fallback, replicas[replica]) && !shard.Hints.IsConnectingTo(replicas[replica]))
+            if (CountsTowardQuorum(map, (ushort)fallback, replicas[replica]) && !shard.Hints.IsConnectingTo(replicas[replica]))
                 hintable = hintable.With(replica);
         }
         return hintable;
@@ -78,7 +78,7 @@ internal sealed class Fallbacks(ShardForHints shard)
     /// Returns whether a hint on the fallback counts toward a quorum. It must be in the target's data center, or
     /// EACH_QUORUM could be met with all copies in one data center.
     /// </summary>
-    public static bool Counts(ClusterMap map, ushort fallback, ushort target) => map.DataCenterOf(fallback) == map.DataCenterOf(target);
+    public static bool CountsTowardQuorum(ClusterMap map, ushort fallback, ushort target) => map.DataCenterOf(fallback) == map.DataCenterOf(target);
 
     /// <summary>
     /// Records that a fallback has refused a hint, because its hint budget is used up, its disk is full, or the target
@@ -92,7 +92,7 @@ internal sealed class Fallbacks(ShardForHints shard)
     }
 
     private static bool IsOwner(ClusterMap map, int partition, ushort node) =>
-        map.MembersOf(partition).Contains(node) || map.PendingOf(partition).Contains(node);
+        map.MembersOf(partition).Contains(node) || map.MoveTargetsOf(partition).Contains(node);
 
     private bool HasRefused(ushort node, ushort target) =>
         _refusedUntil.Count > 0 && _refusedUntil.TryGetValue((node, target), out long until) && shard.Now.MonotonicMicros < until;

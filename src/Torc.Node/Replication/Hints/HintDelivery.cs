@@ -123,7 +123,7 @@ internal sealed class HintDelivery(
     private void End()
     {
         _hasEnded = true;
-        Leave();
+        Unregister();
         Shard.HintReplay.OnEnded(_isDelivered);
     }
 }

@@ -13,7 +13,7 @@ internal static class HintOwners
     /// <summary>Returns the hint's recipients, and how many of them must store it before it is deleted.</summary>
     public static (ushort[] Owners, int Required) Of(ClusterMap map, int partition, ushort target)
     {
-        ReadOnlySpan<ushort> replicas = map.ReplicasOf(partition), pending = map.PendingOf(partition);
+        ReadOnlySpan<ushort> replicas = map.ReplicasOf(partition), pending = map.MoveTargetsOf(partition);
         int quorum = Levels.Required(ConsistencyLevel.Quorum, replicas.Length);
         ushort[] remaining = Array.FindAll(replicas.ToArray(), node => map.NodeOf(node)!.State != NodeState.Gone);
         if (remaining.Length >= quorum)

@@ -47,7 +47,7 @@ internal sealed class HintReplay(ShardForHints shard) : IScanVisitor, IResumable
         if (_isParked || (!_isWalking && !TryBeginWalk()))
             return;
         _bytesLeft = shard.Options.HintReplayBytesPerTickMax;
-        int scansMax = ScansPerTickMax * Map.PartitionScale;
+        int scansMax = ScansPerTickMax * Map.PartitionLimitMultiplier;
         for (int scans = 0; scans < scansMax && _isWalking && !_isParked && HasRoom; scans++)
             ScanNext();
     }
@@ -150,7 +150,7 @@ internal sealed class HintReplay(ShardForHints shard) : IScanVisitor, IResumable
     private void EndPartition()
     {
         if (_mayHaveIntact)
-            shard.Hints.Keep((ushort)_partition);
+            shard.Hints.ResetFailedScans((ushort)_partition);
         else
             shard.Hints.OnAllCorrupt((ushort)_partition);
         _partition++;
@@ -159,7 +159,7 @@ internal sealed class HintReplay(ShardForHints shard) : IScanVisitor, IResumable
     private bool IsDeliverable(ushort target)
     {
         bool isReplica = Map.IsReplica(_partition, target) && Map.NodeOf(target)!.State != NodeState.Gone;
-        if (isReplica && Map.PendingOf(_partition).IsEmpty)
+        if (isReplica && Map.MoveTargetsOf(_partition).IsEmpty)
             return shard.View.IsUp(target);
         (ushort[] owners, int required) = HintOwners.Of(Map, _partition, target);
         int up = 0;

@@ -134,7 +134,7 @@ internal sealed class HintStore(ShardForHints shard) : IScanVisitor
     {
         // Refuse a write at or below the cutoff of tombstone garbage collection, because raising the GC watermark
         // relies on no node having such a hint.
-        bool isClosed = hint.Delta.MaxVersion.Stamp <= shard.GcWatermarks.Of(partition).Closed;
+        bool isClosed = hint.Delta.MaxVersion.Stamp <= shard.GcWatermarks.Of(partition).ClosedUpTo;
         if (!shard.View.IsFormed || hint.Target == shard.View.Self || isClosed || !AcceptsHintsFor(hint.Target))
             return Refuse(hint.Target, partition);
         RecordKey key = KeyOf(partition, hint.Target, hint.Keyspace, hint.Key);
@@ -152,9 +152,9 @@ internal sealed class HintStore(ShardForHints shard) : IScanVisitor
             return Refuse(hint.Target, partition);
         if (shard.Store.Find(key, finished, out RecordView merged, out _) == FindOutcome.Found)
             _counts.Add(partition, hint.Target, BytesOf(key.Key, merged.Row) - before);
-        Keep(partition); // a scan in progress may have passed the new hint
+        ResetFailedScans(partition); // a scan in progress may have passed the new hint
         shard.Emit(new NodeEvent(NodeEventKind.HintStored, partition, Node: hint.Target));
-        return new HintResult(applied.Reflected ? WriteStatus.Applied : WriteStatus.Superseded, applied.Winner);
+        return new HintResult(applied.IncludesWrite ? WriteStatus.Applied : WriteStatus.Superseded, applied.Winner);
     }
 
     /// <summary>Updates the counts after a hint has been delivered and deleted.</summary>
@@ -174,7 +174,7 @@ internal sealed class HintStore(ShardForHints shard) : IScanVisitor
     /// <summary>
     /// Resets the count of failed scans, because the partition may have an intact hint that must not be discarded.
     /// </summary>
-    public void Keep(ushort partition)
+    public void ResetFailedScans(ushort partition)
     {
         if (_failedScans.ContainsKey(partition))
             _failedScans[partition] = 0;

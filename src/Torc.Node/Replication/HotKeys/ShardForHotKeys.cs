@@ -20,9 +20,9 @@ internal sealed class ShardForHotKeys(Shard shard) : ShardCore(shard)
     // Other components of the shard.
     public CommandTable Commands => Shard.Commands;
     public ShardCommits Commits => Shard.Commits;
-    public DivertedWrites Diverted => Shard.Diverted;
+    public DivertedWrites DivertedWrites => Shard.DivertedWrites;
     public ShardHomes Homes => Shard.Homes;
-    public KeyCounters Keys => Shard.Keys;
+    public KeyCounters KeyStats => Shard.KeyStats;
     public KeyQueues Queues => Shard.Queues;
     public RequestReplies Replies => Shard.Replies;
     public WriteCounters WriteCounts => Shard.WriteCounts;

@@ -7,10 +7,10 @@ public enum KeyEventKinds
     None = 0,
 
     /// <summary>Publishes the event's name to <c>__keyspace@0__:key</c>.</summary>
-    ToKeys = 1 << 0,
+    KeyspaceChannel = 1 << 0,
 
     /// <summary>Publishes the key to <c>__keyevent@0__:event</c>.</summary>
-    ToEvents = 1 << 1,
+    KeyeventChannel = 1 << 1,
     Generic = 1 << 2,
     String = 1 << 3,
     List = 1 << 4,
@@ -45,7 +45,7 @@ public static class KeyEventLetters
         ('s', KeyEventKinds.Set), ('h', KeyEventKinds.Hash), ('z', KeyEventKinds.SortedSet),
         ('x', KeyEventKinds.Expired), ('e', KeyEventKinds.Evicted), ('t', KeyEventKinds.Stream), ('d', KeyEventKinds.Module), ('n', KeyEventKinds.New),
         ('o', KeyEventKinds.Overwritten), ('c', KeyEventKinds.TypeChanged),
-        ('K', KeyEventKinds.ToKeys), ('E', KeyEventKinds.ToEvents), ('m', KeyEventKinds.Missed),
+        ('K', KeyEventKinds.KeyspaceChannel), ('E', KeyEventKinds.KeyeventChannel), ('m', KeyEventKinds.Missed),
     ];
 
     public static bool TryParse(string text, out KeyEventKinds kinds)

@@ -10,7 +10,7 @@ public readonly ref struct KeyEventRecord
 {
     /// <summary>
     /// A row was stored. <see cref="Client"/> is the writer, or 0 if that is not a client of this node, and
-    /// <see cref="Change"/> is the write's sequence number.
+    /// <see cref="ChangeNumber"/> is the write's sequence number.
     /// </summary>
     internal const byte Stored = 255;
 
@@ -18,7 +18,7 @@ public readonly ref struct KeyEventRecord
     internal const byte Flushed = 254;
 
     /// <summary>
-    /// A client has read the key. <see cref="Change"/> is the sequence number of the last write before its command
+    /// A client has read the key. <see cref="ChangeNumber"/> is the sequence number of the last write before its command
     /// began.
     /// </summary>
     internal const byte WasRead = 253;
@@ -26,7 +26,7 @@ public readonly ref struct KeyEventRecord
     /// <summary>A line for MONITOR.</summary>
     internal const byte ForMonitors = 252;
 
-    public byte Number { get; private init; }
+    public byte EventCode { get; private init; }
 
     public byte Keyspace { get; private init; }
 
@@ -38,9 +38,9 @@ public readonly ref struct KeyEventRecord
     /// <summary>
     /// A sequence number from <see cref="ChangeNumbers"/>. Set only if <see cref="IsTrackingEvent"/> is true.
     /// </summary>
-    internal long Change { get; private init; }
+    internal long ChangeNumber { get; private init; }
 
-    internal bool IsTrackingEvent => Number >= WasRead;
+    internal bool IsTrackingEvent => EventCode >= WasRead;
 
     public static void Write(ByteWriter to, byte number, byte keyspace, ReadOnlySpan<byte> key)
     {
@@ -58,7 +58,7 @@ public readonly ref struct KeyEventRecord
 
     public static KeyEventRecord Read(ref ByteReader from)
     {
-        var record = new KeyEventRecord { Number = from.ReadByte(), Keyspace = from.ReadByte(), Key = from.ReadBlob() };
-        return record.IsTrackingEvent ? record with { Client = (long)from.ReadUInt64(), Change = (long)from.ReadUInt64() } : record;
+        var record = new KeyEventRecord { EventCode = from.ReadByte(), Keyspace = from.ReadByte(), Key = from.ReadBlob() };
+        return record.IsTrackingEvent ? record with { Client = (long)from.ReadUInt64(), ChangeNumber = (long)from.ReadUInt64() } : record;
     }
 }

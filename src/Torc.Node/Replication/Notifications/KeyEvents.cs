@@ -141,8 +141,8 @@ internal static class KeyEvents
 
     /// <summary>The notifications for removing what has expired from a row.</summary>
     public static KeyEventList Of(ExpiredParts expired) =>
-        expired.Fields == 0 ? new KeyEventList().With(expired.EndsKey ? Expired : default)
-        : new KeyEventList().With(FieldsExpired).With(expired.EndsKey ? Deleted : default);
+        expired.Fields == 0 ? new KeyEventList().With(expired.IsWholeKey ? Expired : default)
+        : new KeyEventList().With(FieldsExpired).With(expired.IsWholeKey ? Deleted : default);
 
     /// <summary>Leaves out the notifications whose numbers are unknown to older nodes, below feature level 7.</summary>
     public static KeyEventList ForOlderNodes(KeyEventList events)

@@ -43,7 +43,7 @@ internal sealed class ColdRecords(ShardForChunks shard, PagedRows paging)
     /// <summary>Called when a pageable collection has been read from disk as one record.</summary>
     public void OnRead(in RecordKey key, Version version, long length, ColdRead read)
     {
-        if (_filter.Note(key, read) && _reread.Count < RereadsMax)
+        if (_filter.RecordAndCheckRepeat(key, read) && _reread.Count < RereadsMax)
             _reread.Enqueue(new Entry(key.Keyspace, key.Partition, key.Key.ToArray(), version, length));
     }
 
@@ -109,15 +109,15 @@ internal sealed class ColdRecords(ShardForChunks shard, PagedRows paging)
     {
         protected override IEnumerable<PendingIoWait> Run()
         {
-            while (Shard.Rows.Enlarge(owner.Key, Finished) is { } cold)
+            while (Shard.Rows.ConvertToLargeRow(owner.Key, CompletedRead) is { } cold)
             {
                 cold.UsesPool = true;
                 yield return new PendingIoWait(cold);
             }
-            Finished?.Release();
+            CompletedRead?.Release();
             PagedRows paging = Shard.Paging;
             if (owner.Row is LargeRow { IsPaged: false } row && paging.MayPage(owner.Key, row)
-                && (!mayStayInMemory || paging.Memory.IsTight))
+                && (!mayStayInMemory || paging.Memory.IsUnderPressure))
                 paging.Page(owner, row);
         }
     }

@@ -64,15 +64,15 @@ internal sealed class NodeCollector(ShardForChunks shard)
                 yield return wait;
             if (!marks.IsComplete)
             {
-                if (marks.Expired.Count > 0)
+                if (marks.ExpiredLeases.Count > 0)
                     Shard.Paging.Scrub.Request(owner.Key.Partition); // the scrub repairs the row and finds this garbage
                 yield break;
             }
             Shard.Paging.Sweeps++;
             int leases = owner.Trees.Leases.Count;
-            owner.Trees.GarbageBytes = owner.Trees.GarbageBytes * leases / Math.Max(leases + marks.Expired.Count, 1);
+            owner.Trees.GarbageBytes = owner.Trees.GarbageBytes * leases / Math.Max(leases + marks.ExpiredLeases.Count, 1);
             var reader = new BranchReader(this, owner.Trees);
-            var toDelete = new Stack<NodeAddress>(marks.Expired.SelectMany(static lease => lease.Roots.Nodes));
+            var toDelete = new Stack<NodeAddress>(marks.ExpiredLeases.SelectMany(static lease => lease.Roots.Nodes));
             HashSet<ChunkId> visited = [];
             while (toDelete.TryPop(out NodeAddress node))
             {
@@ -84,13 +84,13 @@ internal sealed class NodeCollector(ShardForChunks shard)
                     Shard.Paging.Scrub.Request(owner.Key.Partition); // only a scrub can find its children now
                 Array.ForEach(node.Level > 0 ? reader.Children : [], toDelete.Push);
                 bool wasStored = false;
-                while (!marks.Keeps(node.Id)
+                while (!marks.MustKeep(node.Id)
                     && !owner.Trees.TryDelete(this, node.Id, out wasStored, out PendingIoWait wait))
                     yield return wait;
                 if (ShouldYield(wasStored))
                     yield return PendingIoWait.Yield;
             }
-            if (marks.IsStale)
+            if (marks.HasTooManyClaims)
                 Shard.Paging.Scrub.Request(owner.Key.Partition);
         }
 

@@ -38,7 +38,7 @@ internal sealed class NodeMarks : IDisposable
     public bool IsComplete { get; private set; }
 
     /// <summary>A branch of the row's own trees is missing.</summary>
-    public bool HasGap { get; private set; }
+    public bool HasMissingBranch { get; private set; }
 
     /// <summary>The row is covered by a flush, and will soon be removed.</summary>
     public bool IsFlushed { get; private set; }
@@ -50,10 +50,10 @@ internal sealed class NodeMarks : IDisposable
     /// The leases that had ended when this object was created, which the walk has removed from the owner. A fetch that
     /// began since may rely on any later tree without claiming its nodes.
     /// </summary>
-    public List<OwnedTrees.Lease> Expired { get; } = [];
+    public List<OwnedTrees.Lease> ExpiredLeases { get; } = [];
 
     /// <summary>Too many nodes were claimed to remember them all, so nothing more may be deleted.</summary>
-    public bool IsStale => _claimed.Count >= ClaimsMax;
+    public bool HasTooManyClaims => _claimed.Count >= ClaimsMax;
 
     public int ReachedCount => _reached.Count;
 
@@ -61,38 +61,38 @@ internal sealed class NodeMarks : IDisposable
 
     public void Claim(ChunkId node)
     {
-        if (!IsStale)
+        if (!HasTooManyClaims)
             _claimed.Add(_reached.HashOf(node));
     }
 
     public bool Reaches(ChunkId node) => _reached.Contains(node);
 
-    public bool Keeps(ChunkId node) =>
-        !IsComplete || IsStale || Reaches(node) || _claimed.Contains(_reached.HashOf(node));
+    public bool MustKeep(ChunkId node) =>
+        !IsComplete || HasTooManyClaims || Reaches(node) || _claimed.Contains(_reached.HashOf(node));
 
     public IEnumerable<PendingIoWait> Walk(PendingIo task, bool expiresLeases)
     {
         Func<bool> isBlocked = EarlierWork();
         for (long end = Shard.Deadline(ChunkSweep.ReleasedGraceMs(Shard)); isBlocked() && Shard.Now.MonotonicMicros < end;)
-            yield return PendingIoWait.Later;
+            yield return PendingIoWait.NextTickOrLogWrite;
         FindOutcome found;
         while ((found = ReadRoots(task, out ColdRead? cold)) == FindOutcome.Cold)
             yield return new PendingIoWait(cold);
         if (found == FindOutcome.Damaged || isBlocked() || Shard.Now.MonotonicMicros < _owner.Trees.InUseUntilMicros)
             yield break;
         List<OwnedTrees.Lease> leases = _owner.Trees.Leases;
-        Expired.AddRange(leases.Where(lease => expiresLeases && lease.UntilMicros < _createdMicros));
-        leases.RemoveAll(Expired.Contains);
+        ExpiredLeases.AddRange(leases.Where(lease => expiresLeases && lease.UntilMicros < _createdMicros));
+        leases.RemoveAll(ExpiredLeases.Contains);
         NodeAddress[] leased = [.. leases.SelectMany(static lease => lease.Roots.Nodes)];
         HashSet<ChunkId> visited = [];
         foreach (PendingIoWait wait in Mark(task, Current?.Nodes ?? [], visited))
             yield return wait;
-        bool hasGap = HasGap;
+        bool hasGap = HasMissingBranch;
         foreach (PendingIoWait wait in Mark(task, leased, visited))
             yield return wait;
         yield return PendingIoWait.InBackground(_reached.Seal);
-        IsComplete = !HasGap;
-        HasGap = hasGap;
+        IsComplete = !HasMissingBranch;
+        HasMissingBranch = hasGap;
     }
 
     public void Dispose() => _owner.Trees.Marks.Remove(this);
@@ -101,7 +101,7 @@ internal sealed class NodeMarks : IDisposable
     private Func<bool> EarlierWork()
     {
         // A gate key is a hash of the database and the key.
-        ulong gateKey = Promises.GateOf(_owner.Key);
+        ulong gateKey = Promises.GateKeyOf(_owner.Key);
         PendingIo[] tasks =
             [.. _owner.Tasks.Where(static task => task is TreeCheckpoint or ChunkFetch or TreeStaging)];
         object? holder = Shard.Locks.HolderOf(gateKey);
@@ -112,7 +112,7 @@ internal sealed class NodeMarks : IDisposable
 
     private FindOutcome ReadRoots(PendingIo task, out ColdRead? cold)
     {
-        FindOutcome found = Shard.Store.Find(_owner.Key, task.Finished, out RecordView record, out cold);
+        FindOutcome found = Shard.Store.Find(_owner.Key, task.CompletedRead, out RecordView record, out cold);
         if (found != FindOutcome.Found)
             return found;
         if (!LocalRows.TryDecode(record, out RowView row))
@@ -136,7 +136,7 @@ internal sealed class NodeMarks : IDisposable
                 continue;
             foreach (PendingIoWait wait in reader.Read(node.Id))
                 yield return wait;
-            HasGap |= reader.Children.Length == 0;
+            HasMissingBranch |= reader.Children.Length == 0;
             Array.ForEach(reader.Children, unvisited.Push);
         }
     }

@@ -31,7 +31,7 @@ internal sealed class NodeScrub(ShardForChunks shard, bool isLogDamaged)
     /// <summary>Scrubs a partition after a pause, in which another attempt may still use the orphaned nodes.</summary>
     public void Request(ushort partition)
     {
-        if (shard.Store.Counts(KeyspaceSettings.NodesId, partition).Records > 0
+        if (shard.Store.Counts(KeyspaceSettings.TreeNodesId, partition).Records > 0
             || (isLogDamaged && !_hasStarted && shard.ShardOf(partition) == shard.Index))
             Schedule(partition);
     }
@@ -73,13 +73,13 @@ internal sealed class NodeScrub(ShardForChunks shard, bool isLogDamaged)
 
         protected override IEnumerable<PendingIoWait> Run()
         {
-            foreach (PendingIoWait wait in Scan(KeyspaceSettings.NodesId, partition, NodesPerStep, this, CheckVisited))
+            foreach (PendingIoWait wait in Scan(KeyspaceSettings.TreeNodesId, partition, NodesPerStep, this, CheckVisited))
                 yield return wait;
             foreach ((ChunkOwner owner, (NodeMarks marks, int seen)) in _keys)
             {
                 if (!marks.IsComplete || marks.IsFlushed)
                     Shard.Paging.Scrub.Request(partition);
-                foreach (PendingIoWait wait in marks.HasGap || seen < marks.ReachedCount ? FetchMissing(owner) : [])
+                foreach (PendingIoWait wait in marks.HasMissingBranch || seen < marks.ReachedCount ? FetchMissing(owner) : [])
                     yield return wait;
                 marks.Dispose();
             }
@@ -96,7 +96,7 @@ internal sealed class NodeScrub(ShardForChunks shard, bool isLogDamaged)
             long nextMicros = _hasDeleted ? 0 : Shard.Deadline(Shard.Options.TickIntervalMs / 2);
             yield return PendingIoWait.Yield;
             while (Shard.Now.MonotonicMicros < nextMicros)
-                yield return PendingIoWait.Later;
+                yield return PendingIoWait.NextTickOrLogWrite;
         }
 
         private IEnumerable<PendingIoWait> CompleteRowsWithoutNodes()
@@ -120,7 +120,7 @@ internal sealed class NodeScrub(ShardForChunks shard, bool isLogDamaged)
             ChunkId node = ChunkId.Read(name);
             ChunkOwner owner =
                 Shard.Chunks.OwnerOf(new RecordKey(name[ChunkId.Bytes], partition, name.AsSpan(ChunkOwner.KeyOffset)));
-            if (!_keys.TryGetValue(owner, out (NodeMarks Marks, int Seen) known) || known.Marks.IsStale)
+            if (!_keys.TryGetValue(owner, out (NodeMarks Marks, int Seen) known) || known.Marks.HasTooManyClaims)
             {
                 known.Marks?.Dispose();
                 known = (new NodeMarks(owner), known.Seen);
@@ -131,7 +131,7 @@ internal sealed class NodeScrub(ShardForChunks shard, bool isLogDamaged)
             (NodeMarks marks, int seen) = known;
             _keys[owner] = (marks, seen + (marks.IsComplete && marks.Reaches(node) ? 1 : 0));
             bool wasStored = false;
-            while (!marks.Keeps(node) && !owner.Trees.TryDelete(this, node, out wasStored, out PendingIoWait wait))
+            while (!marks.MustKeep(node) && !owner.Trees.TryDelete(this, node, out wasStored, out PendingIoWait wait))
                 yield return wait;
             _hasDeleted |= wasStored;
         }
@@ -141,7 +141,7 @@ internal sealed class NodeScrub(ShardForChunks shard, bool isLogDamaged)
         /// </summary>
         private IEnumerable<PendingIoWait> FetchMissing(ChunkOwner owner)
         {
-            while (Shard.Rows.Read(owner.Key, Finished, Shard.Outbox, out _, out ColdRead? cold) == FindOutcome.Cold)
+            while (Shard.Rows.Read(owner.Key, CompletedRead, Shard.Outbox, out _, out ColdRead? cold) == FindOutcome.Cold)
                 yield return new PendingIoWait(cold);
             if (owner.Row is not LargeRow { Manifest.Trees: { } roots } row || owner.IsDamaged)
                 yield break;

@@ -19,7 +19,7 @@ internal sealed class NodeSource(ShardForChunks shard, scoped in RecordKey key) 
     public RecordKey KeyOf(ChunkId node)
     {
         node.Write(_name);
-        return new RecordKey(KeyspaceSettings.NodesId, _partition, _name);
+        return new RecordKey(KeyspaceSettings.TreeNodesId, _partition, _name);
     }
 
     public PageFault Read(ChunkId id, bool mayBlock, out ReadOnlySpan<byte> bytes)

@@ -16,7 +16,7 @@ internal sealed class OwnedTrees(ChunkOwner owner) : IChunkStore
     private const int LostMs = 1_000;
 
     private readonly NodeSource _source = new(owner.Shard, owner.Key);
-    private readonly Dictionary<ChunkId, NodeLoad> _loads = [];
+    private readonly Dictionary<ChunkId, TreeNodeLoad> _loads = [];
     private readonly Dictionary<ChunkId, long> _lostUntilMicros = [];
     private TreeRoots? _staged;
 
@@ -30,7 +30,7 @@ internal sealed class OwnedTrees(ChunkOwner owner) : IChunkStore
 
     public ChunkOwner Owner => owner;
 
-    public bool HoldsNodes => true;
+    public bool HoldsTreeNodes => true;
 
     public List<Lease> Leases { get; } = [];
 
@@ -53,7 +53,7 @@ internal sealed class OwnedTrees(ChunkOwner owner) : IChunkStore
     public long NextPagingMicros { get; set; }
 
     /// <summary>The missing node that made the row count as damaged, if any.</summary>
-    public ChunkId? Missing { get; set; }
+    public ChunkId? MissingNode { get; set; }
 
     /// <summary>The result of the last <see cref="TreeStaging"/>, for as long as a fetch may rely on it.</summary>
     public TreeRoots? Staged => Leases.Exists(lease =>
@@ -105,7 +105,7 @@ internal sealed class OwnedTrees(ChunkOwner owner) : IChunkStore
         if (Shard.Store.ReadNow(_source.KeyOf(node), node.Length, mayBlock: false, out bytes) == FindOutcome.Found)
             return true;
         FindOutcome found =
-            Shard.Store.Find(_source.KeyOf(node), task.Finished, out RecordView record, out ColdRead? cold);
+            Shard.Store.Find(_source.KeyOf(node), task.CompletedRead, out RecordView record, out ColdRead? cold);
         bytes = found == FindOutcome.Found ? record.Row : default;
         wait = new PendingIoWait(cold);
         return found != FindOutcome.Cold;
@@ -124,9 +124,9 @@ internal sealed class OwnedTrees(ChunkOwner owner) : IChunkStore
         wait = default;
         wasStored = true;
         Shard.Paging.Cache.Remove(node);
-        if (Shard.Store.TryForgetNow(_source.KeyOf(node), node.Length))
+        if (Shard.Store.TryForgetWithoutBlocking(_source.KeyOf(node), node.Length))
             return true;
-        FindOutcome found = Shard.Store.Find(_source.KeyOf(node), task.Finished, out _, out ColdRead? cold);
+        FindOutcome found = Shard.Store.Find(_source.KeyOf(node), task.CompletedRead, out _, out ColdRead? cold);
         wait = new PendingIoWait(cold);
         wasStored = found != FindOutcome.NotFound;
         return found != FindOutcome.Cold && Shard.Store.Forget(_source.KeyOf(node)) == PutOutcome.Done;
@@ -135,9 +135,9 @@ internal sealed class OwnedTrees(ChunkOwner owner) : IChunkStore
     /// <summary>Reads a node into the cache, and returns the disk read that it is waiting for, if any.</summary>
     public ColdRead? Load(ChunkId node, bool holdsRecordView)
     {
-        if (_loads.TryGetValue(node, out NodeLoad? load))
+        if (_loads.TryGetValue(node, out TreeNodeLoad? load))
             return load.Awaited;
-        _loads.Add(node, load = new NodeLoad(owner, node));
+        _loads.Add(node, load = new TreeNodeLoad(owner, node));
         if (holdsRecordView)
             owner.Start(load);
         else
@@ -160,7 +160,7 @@ internal sealed class OwnedTrees(ChunkOwner owner) : IChunkStore
             _lostUntilMicros[node] = Shard.Deadline(LostMs);
             return;
         }
-        Missing = node;
+        MissingNode = node;
         row.Suspend();
         owner.OnUnreadable();
     }

@@ -40,7 +40,7 @@ internal sealed class PagedRows
             ShouldThrottle = bytes => shard.ShouldThrottle(bytes),
             TryReserveMemory = Memory.TryTakeRoom,
         };
-        Records = new ColdRecords(shard, this);
+        ColdRecords = new ColdRecords(shard, this);
         Collector = new NodeCollector(shard);
         Scrub = new NodeScrub(shard, isLogDamaged);
     }
@@ -51,7 +51,7 @@ internal sealed class PagedRows
 
     public RowMemory Memory { get; }
 
-    public ColdRecords Records { get; }
+    public ColdRecords ColdRecords { get; }
 
     public NodeCollector Collector { get; }
 
@@ -101,7 +101,7 @@ internal sealed class PagedRows
             || _shard.Now.MonotonicMicros < owner.Trees.NextPagingMicros)
             return null;
         if (row.NeedsNameOrder)
-            return OrderCommand.TryStart(owner, row);
+            return NameOrderCommand.TryStart(owner, row);
         var conversion = new TreeCheckpoint(owner, row);
         owner.Start(conversion);
         return conversion;
@@ -134,14 +134,14 @@ internal sealed class PagedRows
     /// </summary>
     public void ReadAhead(in RecordKey key, Request request)
     {
-        _discarded.ClearAndKeep(DiscardedBytesMax);
+        _discarded.ClearAndTrim(DiscardedBytesMax);
         var context = new ReadContext(_shard.ForHandlers, request, _discarded);
-        _shard.Rows.Read(key, null, _shard.Outbox, out context.Found, out _);
+        _shard.Rows.Read(key, null, _shard.Outbox, out context.MutableRow, out _);
         if (context.Row.Large is not LargeRow { Paged: not null, IsLoaded: true } row
             || request.Spec.Has(CommandFlags.Internal))
             return;
         context.EvaluateLiveness();
-        PageFaultException? fault = request.Kind == CommandKind.Read ? context.Run(default) : Touch(row, request);
+        PageFaultException? fault = request.Kind == CommandKind.Read ? context.Run(default) : PrefetchElement(row, request);
         if (fault is not null)
             Load(key, fault);
     }
@@ -150,13 +150,13 @@ internal sealed class PagedRows
     {
         Collector.OnTick();
         Scrub.OnTick();
-        Records.Advance();
+        ColdRecords.Advance();
     }
 
     public void OnTurnEnded()
     {
-        if (Records.IsRunning)
-            Records.Advance();
+        if (ColdRecords.IsRunning)
+            ColdRecords.Advance();
         Memory.OnTurnEnded();
     }
 
@@ -166,14 +166,14 @@ internal sealed class PagedRows
         && Math.Max(Options.Shape.SequentialLeafBytesMax, Options.Shape.ChildrenMax * ChildBytesMax) * NodesPerRecordMin
             <= _shard.RecordBytesMax;
 
-    private PageFaultException? Touch(LargeRow row, Request request)
+    private PageFaultException? PrefetchElement(LargeRow row, Request request)
     {
         using PageFaults.Scope scope = default(PageFaults).Enter(Cache, reply: null);
         try
         {
-            if (request.Spec.ElementName is { } name && name.GetOffset(request.Arguments.Count) is > 0 and int at
+            if (request.Spec.ElementArgumentIndex is { } name && name.GetOffset(request.Arguments.Count) is > 0 and int at
                 && at < request.Arguments.Count)
-                row.Touch(request.Arguments[at]);
+                row.LoadNodesFor(request.Arguments[at]);
             return null;
         }
         catch (PageFaultException fault)

@@ -31,7 +31,7 @@ public sealed record PagingFigures
     {
         long storedBytes = 0;
         for (int partition = shard.Index; partition < shard.ClusterPartitionCount; partition += shard.ShardCount)
-            storedBytes += shard.Store.Counts(KeyspaceSettings.NodesId, (ushort)partition).Bytes;
+            storedBytes += shard.Store.Counts(KeyspaceSettings.TreeNodesId, (ushort)partition).Bytes;
         PagedRows paging = shard.Paging;
         return new PagingFigures
         {

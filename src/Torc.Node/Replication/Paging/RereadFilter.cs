@@ -11,21 +11,21 @@ internal sealed class RereadFilter
 {
     private const int Slots = 1 << 15;
 
-    private uint[]? _marks;
+    private uint[]? _fingerprints;
 
     /// <summary>
     /// Records a disk read, and returns whether an earlier read had the same key. Repeated reports of the same read are
     /// ignored.
     /// </summary>
-    public bool Note(in RecordKey key, ColdRead read)
+    public bool RecordAndCheckRepeat(in RecordKey key, ColdRead read)
     {
         if (read.IsCountedByOwner)
             return false;
         read.IsCountedByOwner = true;
-        _marks ??= new uint[Slots];
-        uint mark = (uint)(key.Hash >> 32) | 1; // never 0, which means an empty slot
-        bool isKnown = _marks[key.Hash % Slots] == mark;
-        _marks[key.Hash % Slots] = mark;
+        _fingerprints ??= new uint[Slots];
+        uint fingerprint = (uint)(key.Hash >> 32) | 1; // never 0, which means an empty slot
+        bool isKnown = _fingerprints[key.Hash % Slots] == fingerprint;
+        _fingerprints[key.Hash % Slots] = fingerprint;
         return isKnown;
     }
 }

@@ -21,7 +21,7 @@ internal sealed class RowMemory(ShardForChunks shard, PagedRows paging)
     /// The cache always gets the budget divided by this number, and up to half of the budget while it is evicting.
     /// </summary>
     private const int CacheDivisor = 8;
-    private const int CommandDivisor = 4;
+    private const int CommandBudgetDivisor = 4;
 
     /// <summary>
     /// Sorting a hash or set for paging copies it, so no further sort starts while those in progress exceed the budget
@@ -39,16 +39,16 @@ internal sealed class RowMemory(ShardForChunks shard, PagedRows paging)
     private long _loadWaitsUntilMicros;
     private long _delayedDeadlineMaxMicros;
     private bool _wakesWaiters;
-    private int _hand;
+    private int _clockHand;
 
     /// <summary>Writes that add to large rows have to wait.</summary>
     public bool IsFull => paging.Cache.DefersChanges;
 
     /// <summary>Rows are leaving memory, so none should be loaded in advance.</summary>
-    public bool IsShort { get; private set; }
+    public bool IsReleasingRows { get; private set; }
 
     /// <summary>Rows or nodes are leaving memory.</summary>
-    public bool IsTight => IsShort || IsEvicting;
+    public bool IsUnderPressure => IsReleasingRows || IsEvicting;
 
     /// <summary>The budget for this shard's large rows and cached nodes together.</summary>
     public long BytesMax => Math.Min(Rows.BytesMax, paging.Options.MemoryBytesMax);
@@ -57,7 +57,7 @@ internal sealed class RowMemory(ShardForChunks shard, PagedRows paging)
 
     private LargeRowMemory Rows => shard.Store.LargeRows;
 
-    private long OrderingBytes => _releases.Sum(static release => release.Work is OrderCommand ? release.Bytes : 0);
+    private long OrderingBytes => _releases.Sum(static release => release.Work is NameOrderCommand ? release.Bytes : 0);
 
     private long UsedBytes => Rows.Bytes + _reservedBytes;
 
@@ -108,7 +108,7 @@ internal sealed class RowMemory(ShardForChunks shard, PagedRows paging)
         _releases.RemoveAll(static release => release.Work.IsOver);
         bool wasFull = IsFull;
         // Do not wait for a sort. It is a write, so it may be queued behind a write that waits for memory.
-        bool isOverBudget = Rows.Bytes > budget && _releases.Exists(static release => release.Work is not OrderCommand);
+        bool isOverBudget = Rows.Bytes > budget && _releases.Exists(static release => release.Work is not NameOrderCommand);
         cache.DefersChanges = isOverBudget || (wasFull && cache.ShouldThrottle(0));
         if (IsFull)
             _delayedDeadlineMaxMicros = shard.Deadline(shard.Options.OperationTimeoutMs);
@@ -119,9 +119,9 @@ internal sealed class RowMemory(ShardForChunks shard, PagedRows paging)
         }
         if (shard.IsPersistent)
             Release(budget);
-        Rows.IsReleasing = _releases.Count > 0 || paging.Records.IsRunning;
-        cache.CommandBytesMax = Math.Max(budget / CommandDivisor, paging.Options.CommandBytesMin);
-        cache.EndTurn(Math.Max(budget - UsedBytes, budget / CacheDivisor));
+        Rows.IsPagingOut = _releases.Count > 0 || paging.ColdRecords.IsRunning;
+        cache.CommandBytesMax = Math.Max(budget / CommandBudgetDivisor, paging.Options.CommandBytesMin);
+        cache.EvictDownTo(Math.Max(budget - UsedBytes, budget / CacheDivisor));
         Rows.CacheBytes = cache.Bytes;
     }
 
@@ -132,16 +132,16 @@ internal sealed class RowMemory(ShardForChunks shard, PagedRows paging)
         _evictions = paging.Cache.Evictions;
         bool isLoadWaiting = shard.Now.MonotonicMicros < _loadWaitsUntilMicros;
         long target = budget - (budget / (isLoadWaiting || IsEvicting ? 2 : CacheDivisor));
-        IsShort = UsedBytes > target;
-        if (!IsShort || shard.View.Map is null)
+        IsReleasingRows = UsedBytes > target;
+        if (!IsReleasingRows || shard.View.Map is null)
             return;
         long releasing = _releases.Sum(static release => release.Bytes);
         for (int visits = Math.Min(VisitsPerTurnMax, Rows.Count); visits > 0 && Rows.Count > 0; visits--)
         {
             if (UsedBytes - releasing <= target || _releases.Count == ReleasesMax)
                 return;
-            _hand = _hand + 1 < Rows.Count ? _hand + 1 : 0;
-            var large = (LargeCollection)Rows.RowAt(_hand, out RecordKey key);
+            _clockHand = _clockHand + 1 < Rows.Count ? _clockHand + 1 : 0;
+            var large = (LargeCollection)Rows.RowAt(_clockHand, out RecordKey key);
             long bytes = large.MemoryBytes;
             if (large.Row is { NeedsNameOrder: true, Manifest: null } && OrderingBytes > budget / OrderingDivisor)
                 continue;
@@ -161,25 +161,25 @@ internal sealed class RowMemory(ShardForChunks shard, PagedRows paging)
         if (!row.IsPaged && TreeCheckpoint.CanConvert(row) && paging.MayPage(key, row))
         {
             ChunkOwner owner = shard.Chunks.OwnerOf(key);
-            if (Rows.TestAndClearUsed(_hand) && !isUrgent)
+            if (Rows.TestAndClearUsed(_clockHand) && !isUrgent)
                 return null;
             if ((paging.Page(owner, row) ?? FindUntrackedRelease(owner)) is { } work)
                 return work;
         }
         bool mayUnload = large.IsManifest && !large.IsPinned && (row.IsPaged || isUrgent || !large.MustStayLoaded);
-        if (mayUnload && !IsInUse(key) && !Rows.TestAndClearUsed(_hand))
-            Rows.TryUnload(_hand);
+        if (mayUnload && !IsInUse(key) && !Rows.TestAndClearUsed(_clockHand))
+            Rows.TryUnload(_clockHand);
         return null;
     }
 
     /// <summary>Returns whether a running operation or transaction uses the row, and would have to reload it.</summary>
     private bool IsInUse(in RecordKey key) => shard.Chunks.IsBusy(key)
-        || shard.Gate.HolderOf(Promises.GateOf(key)) is not null
-        || shard.Locks.HolderOf(Promises.GateOf(key)) is not null;
+        || shard.KeyGate.HolderOf(Promises.GateKeyOf(key)) is not null
+        || shard.Locks.HolderOf(Promises.GateKeyOf(key)) is not null;
 
     /// <summary>
     /// Finds running work on the key, such as a checkpoint, that will release memory and is not tracked yet.
     /// </summary>
     private PendingIo? FindUntrackedRelease(ChunkOwner owner) => owner.Tasks.FirstOrDefault(task =>
-        task is TreeCheckpoint or RowCheckpoint or OrderCommand && !_releases.Exists(release => release.Work == task));
+        task is TreeCheckpoint or RowCheckpoint or NameOrderCommand && !_releases.Exists(release => release.Work == task));
 }

@@ -33,7 +33,7 @@ internal sealed class TreeCheckpoint(ChunkOwner owner, LargeRow row) : PendingIo
     /// </param>
     public static bool IsDue(LargeRow row, int journalBytesMin, PagingOptions options) =>
         AppliedBytes(row) > Math.Max(journalBytesMin, row.Paged!.DirtyBytes / AmplificationMax)
-            || IsShort(row, options);
+            || IsTooSmallForPaging(row, options);
 
     public static bool CanConvert(LargeRow row) => row.IsLoaded || row.Unsorted?.BelongsTo(row.Manifest) == true;
 
@@ -41,7 +41,7 @@ internal sealed class TreeCheckpoint(ChunkOwner owner, LargeRow row) : PendingIo
     /// The bytes of journaled edits applied since the last checkpoint. Negative if the row is not open.
     /// </summary>
     public static long AppliedBytes(LargeRow row) =>
-        row.Manifest!.JournalBytes - row.Manifest.Skipped - (row.Replay?.BacklogBytes ?? long.MaxValue / 2);
+        row.Manifest!.JournalBytes - row.Manifest.SkippedJournalBytes - (row.Replay?.BacklogBytes ?? long.MaxValue / 2);
 
     protected override IEnumerable<PendingIoWait> Run()
     {
@@ -55,14 +55,14 @@ internal sealed class TreeCheckpoint(ChunkOwner owner, LargeRow row) : PendingIo
             owner.Trees.Retire(before, _writtenBytes);
         if (!_isStored)
             Abandon();
-        owner.DueMicros = 0;
-        owner.Recount();
+        owner.NextSweepMicros = 0;
+        owner.UpdateMemoryUsage();
         if (owner.Row == row && row is { IsPaged: true, IsLoaded: false })
             Shard.Chunks.Load(owner.Key);
         Shard.Paging.Memory.WakeWaiters();
     }
 
-    private static bool IsShort(LargeRow row, PagingOptions options) =>
+    private static bool IsTooSmallForPaging(LargeRow row, PagingOptions options) =>
         row.IsLoaded && row.Length < options.RowBytesMin / 2;
 
     private IEnumerable<PendingIoWait> Update()
@@ -76,7 +76,7 @@ internal sealed class TreeCheckpoint(ChunkOwner owner, LargeRow row) : PendingIo
         // A hash or set that is being sorted for paging still has its elements in their old order.
         UnsortedContent? unsorted = row.IsLoaded ? null : row.Unsorted;
         using ContentSnapshot snapshot = unsorted?.Freeze() ?? row.Freeze();
-        var nodes = new TreeConversion(row.Kind, snapshot, Shard.Paging.Options.Shape, sorts: unsorted is not null);
+        var nodes = new TreeConversion(row.Kind, snapshot, Shard.Paging.Options.Shape, needsSorting: unsorted is not null);
         byte[] header = unsorted?.Header ?? row.Header.ToArray();
         foreach (PendingIoWait wait in Store(nodes, header, unsorted?.JournalBytes ?? row.Journal!.JournalBytes))
             yield return wait;
@@ -88,18 +88,18 @@ internal sealed class TreeCheckpoint(ChunkOwner owner, LargeRow row) : PendingIo
     {
         for (long yieldAt = BytesPerYield; ; _writtenBytes += nodes.Id.Length)
         {
-            bool builds = nodes is TreeConversion { HasBuilt: false };
+            bool builds = nodes is TreeConversion { HasQueuedNode: false };
             if (builds || _writtenBytes >= yieldAt)
             {
                 yieldAt = _writtenBytes + BytesPerYield;
-                owner.Recount();
+                owner.UpdateMemoryUsage();
                 yield return PendingIoWait.InBackground(() => (nodes as TreeConversion)?.BuildAhead(BuildBatchSize));
                 if (!MayContinue)
                     yield break;
             }
             if (!nodes.MoveNext())
                 break;
-            if (nodes.Id.Length + owner.Key.Key.Length + ChunkedRows.HeadBytes / 2 > Shard.RecordBytesMax)
+            if (nodes.Id.Length + owner.Key.Key.Length + ChunkedRows.RecordOverheadBytes / 2 > Shard.RecordBytesMax)
                 yield break;
             while (!owner.Trees.TryPut(this, nodes.Id, nodes.Bytes, out PendingIoWait wait))
             {
@@ -110,9 +110,9 @@ internal sealed class TreeCheckpoint(ChunkOwner owner, LargeRow row) : PendingIo
             Shard.Paging.WrittenBytes += nodes.Id.Length;
             owner.OnProgress();
         }
-        while (!row.TryStoreIn(row.Journal!.With(header, nodes.Roots, journalBytes), owner.TryRewrite))
+        while (!row.TrySwitchManifest(row.Journal!.WithCheckpoint(header, nodes.Roots, journalBytes), owner.TryRewrite))
         {
-            yield return PendingIoWait.Later;
+            yield return PendingIoWait.NextTickOrLogWrite;
             if (!MayContinue)
                 yield break;
         }
@@ -140,7 +140,7 @@ internal sealed class TreeCheckpoint(ChunkOwner owner, LargeRow row) : PendingIo
 
     private bool TryUnpage()
     {
-        if (_replay is null || !IsShort(row, Shard.Paging.Options))
+        if (_replay is null || !IsTooSmallForPaging(row, Shard.Paging.Options))
             return false;
         TreeRoots roots = row.Manifest!.Trees!;
         try
@@ -153,7 +153,7 @@ internal sealed class TreeCheckpoint(ChunkOwner owner, LargeRow row) : PendingIo
             return false;
         }
         owner.Trees.Retire(roots, roots.Length);
-        owner.DueMicros = 0;
+        owner.NextSweepMicros = 0;
         return true;
     }
 }

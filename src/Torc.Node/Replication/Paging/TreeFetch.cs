@@ -12,10 +12,10 @@ namespace Torc.Node.Replication.Paging;
 /// <remarks>A stored branch alone proves nothing, because the nodes below it may have been deleted.</remarks>
 /// <param name="task">The task that runs the fetch.</param>
 /// <param name="owner">The storage state of the collection's key.</param>
-/// <param name="remindsPeers">
+/// <param name="sendsKeepAlives">
 /// Whether to send keep-alive requests, because the trees came from a peer that may have replaced them since.
 /// </param>
-internal sealed class TreeFetch(PendingIo task, ChunkOwner owner, bool remindsPeers = false)
+internal sealed class TreeFetch(PendingIo task, ChunkOwner owner, bool sendsKeepAlives = false)
 {
     private const int BatchNodesMax = 64;
     private const int BatchBytesMax = 1 << 20;
@@ -96,7 +96,7 @@ internal sealed class TreeFetch(PendingIo task, ChunkOwner owner, bool remindsPe
         if (Shard.Now.MonotonicMicros < _nextReminderMicros)
             yield break;
         _nextReminderMicros = Shard.Deadline(Shard.Options.OperationTimeoutMs / 2);
-        ChunkCall[] calls = [.. ChunkCall.NodesOf(owner).Where(task.MayWaitFor).TakeWhile(_ => !Shard.Operations.IsFull)
+        ChunkCall[] calls = [.. ChunkCall.OtherLiveReplicasOf(owner).Where(task.MayWaitFor).TakeWhile(_ => !Shard.Operations.IsFull)
             .Select(peer => new ChunkCall(task, peer, owner.Trees, node))];
         while (Array.Exists(calls, static call => !call.IsOver))
             yield return PendingIoWait.ForPeers;
@@ -113,14 +113,14 @@ internal sealed class TreeFetch(PendingIo task, ChunkOwner owner, bool remindsPe
             Array.ForEach(asked, owner.Trees.Claim);
             while (true)
             {
-                foreach (PendingIoWait wait in remindsPeers ? RemindPeers(asked[0]) : [])
+                foreach (PendingIoWait wait in sendsKeepAlives ? RemindPeers(asked[0]) : [])
                     yield return wait;
                 if (Shard.RepairBudget.HasRoom)
                     break;
-                yield return PendingIoWait.Later;
+                yield return PendingIoWait.NextTickOrLogWrite;
             }
             var search = new ChunkSearch(task, owner.Trees, asked);
-            foreach (PendingIoWait wait in search.Run(stores: true))
+            foreach (PendingIoWait wait in search.Run(storesLocally: true))
                 yield return wait;
             Shard.RepairBudget.Take(search.FetchedBytes);
             if (search.HasFailedToStore || Array.IndexOf(search.Found, null) >= 0)

@@ -22,11 +22,11 @@ internal sealed class TreeLoad(PendingIo task, ChunkOwner owner, LargeRow row)
 
     public IEnumerable<PendingIoWait> Run()
     {
-        foreach (PendingIoWait wait in owner.Trees.Missing is { } missing ? LoadNode(missing) : [])
+        foreach (PendingIoWait wait in owner.Trees.MissingNode is { } missing ? LoadNode(missing) : [])
             yield return wait;
         while (IsWanted)
         {
-            foreach (PendingIoWait wait in Paging.Cache.DefersChanges ? [PendingIoWait.Later] : Step())
+            foreach (PendingIoWait wait in Paging.Cache.DefersChanges ? [PendingIoWait.NextTickOrLogWrite] : Step())
                 yield return wait;
         }
     }
@@ -54,7 +54,7 @@ internal sealed class TreeLoad(PendingIo task, ChunkOwner owner, LargeRow row)
         }
         finally
         {
-            owner.Recount();
+            owner.UpdateMemoryUsage();
         }
     }
 
@@ -75,14 +75,14 @@ internal sealed class TreeLoad(PendingIo task, ChunkOwner owner, LargeRow row)
         if (_found is null)
             yield break;
         Paging.Cache.Add(node, _found);
-        if (owner.Trees.Missing == node)
-            owner.Trees.Missing = null;
+        if (owner.Trees.MissingNode == node)
+            owner.Trees.MissingNode = null;
     }
 
     private IEnumerable<PendingIoWait> Search(IChunkStore store, ChunkId id)
     {
         var search = new ChunkSearch(task, store, [id]);
-        foreach (PendingIoWait wait in search.Run(stores: true))
+        foreach (PendingIoWait wait in search.Run(storesLocally: true))
             yield return wait;
         _found = search.Found[0];
         HasFailed = _found is null;

@@ -54,7 +54,7 @@ internal sealed class TreeStaging(ChunkOwner owner, TreeRoots roots) : PendingIo
         if (fetch.Missing is null)
             owner.Trees.Stage(roots);
         while (WasAskedWithin(ChunkSweep.ReleasedGraceMs(Shard))) // so that the next request does not start over
-            yield return PendingIoWait.Later;
+            yield return PendingIoWait.NextTickOrLogWrite;
     }
 
     private bool WasAskedWithin(int ms) => _askedMicros > Shard.Deadline(-ms);

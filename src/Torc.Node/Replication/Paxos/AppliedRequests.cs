@@ -31,15 +31,15 @@ internal static class AppliedRequests
         int clientIds = recorded.Length > ClientIdsMax ? CountClientIds(recorded) : 0;
         for (ReadOnlySpan<byte> entry = recorded; RowRequestIds.TryRead(ref recorded, out RowRequestEntry change); entry = recorded)
         {
-            if (change.Id.Node == RequestId.ByClient && clientIds-- > ClientIdsMax)
+            if (change.Id.Node == RequestId.ClientSuppliedNode && clientIds-- > ClientIdsMax)
                 continue;
             if (change.Id == request.RequestId || shard.InDoubt.MayRunAgain(request, change))
                 to.Write(entry[..^recorded.Length]);
         }
         WritePlainWrite(shard, row, to);
-        shard.InDoubt.RecordUnwritten(request, to);
+        shard.InDoubt.RecordNoOpRequests(request, to);
         if (reply is not null)
-            WriteOwn(shard, request, reply, to, attempt);
+            WriteEntry(shard, request, reply, to, attempt);
     }
 
     /// <summary>
@@ -61,8 +61,8 @@ internal static class AppliedRequests
             to.Write(row.RequestIds);
         to.Write(unrecorded.Written);
         unrecorded.Clear();
-        shard.InDoubt.RecordUnwritten(request, to);
-        WriteOwn(shard, request, reply, to);
+        shard.InDoubt.RecordNoOpRequests(request, to);
+        WriteEntry(shard, request, reply, to);
         // An active-active database also records which writes this one was built on, to detect conflicts.
         shard.Conflicts.WriteLineage(request, row, stamp, isChange: true, to);
     }
@@ -71,7 +71,7 @@ internal static class AppliedRequests
     /// Converts a recorded null reply to the given RESP version. A reply is recorded in the protocol of the first
     /// attempt, but the client may retry over another connection.
     /// </summary>
-    public static void Translate(ByteWriter reply, RespProtocol protocol)
+    public static void ConvertNullReply(ByteWriter reply, RespProtocol protocol)
     {
         ReadOnlySpan<byte> other = protocol == RespProtocol.Resp2 ? "_\r\n"u8 : "$-1\r\n"u8;
         if (!reply.Written.SequenceEqual(other))
@@ -93,7 +93,7 @@ internal static class AppliedRequests
         RowRequestIds.Write(to, new RowRequestEntry(RequestId.OfWrite(row.BaseVersion), shard.Now.WallMs, "+OK\r\n"u8), tag);
     }
 
-    public static void WriteOwn(
+    public static void WriteEntry(
         ShardCore shard, Request request, ByteWriter reply, ByteWriter to, Version attempt = default)
     {
         bool fits = reply.Length <= ReadModifyWriteOperation.RecordedReplyBytesMax;
@@ -120,7 +120,7 @@ internal static class AppliedRequests
         int clientIds = CountClientIds(recorded);
         while (RowRequestIds.TryRead(ref recorded, out RowRequestEntry change))
         {
-            if (change.Id.Node != RequestId.ByClient || clientIds-- <= ClientIdsMax)
+            if (change.Id.Node != RequestId.ClientSuppliedNode || clientIds-- <= ClientIdsMax)
                 RowRequestIds.Write(all, change);
         }
         all.Write(record);
@@ -131,7 +131,7 @@ internal static class AppliedRequests
     {
         int count = 0;
         while (RowRequestIds.TryRead(ref recorded, out RowRequestEntry change))
-            count += change.Id.Node == RequestId.ByClient ? 1 : 0;
+            count += change.Id.Node == RequestId.ClientSuppliedNode ? 1 : 0;
         return count;
     }
 }

@@ -57,7 +57,7 @@ internal sealed class BatchedUpdates(ReadModifyWriteOperation first)
     {
         ByteWriter last = row;
         // A gate key is a hash of the database and the key.
-        foreach (KeyOperation waiter in first.Shard.Gate.WaitersOf(first.GateKey))
+        foreach (KeyOperation waiter in first.Shard.KeyGate.WaitersOf(first.GateKey))
         {
             if (_members.Count == CountMax || newRow.Length > RowBytesMax || newRow.IsChunked || HasExpirations(newRow)
                 || waiter is not ReadModifyWriteOperation next || !MayJoin(next) || MayBeApplied(newRow, next))
@@ -102,12 +102,12 @@ internal sealed class BatchedUpdates(ReadModifyWriteOperation first)
     /// </param>
     public void TakeAsEdits(WritePhase writing, bool skippedRead, ref Version stamp, ref ApplyResult applied, ref PreviousWrite previous)
     {
-        foreach (KeyOperation waiter in first.Shard.Gate.WaitersOf(first.GateKey))
+        foreach (KeyOperation waiter in first.Shard.KeyGate.WaitersOf(first.GateKey))
         {
-            if (_members.Count == CountMax || !applied.Reflected || waiter is not ReadModifyWriteOperation next
+            if (_members.Count == CountMax || !applied.IncludesWrite || waiter is not ReadModifyWriteOperation next
                 || !MayJoin(next) || !TryReadLarge(next, stamp, out RowView row) || MayBeApplied(row, next))
                 return;
-            Version following = stamp.Following;
+            Version following = stamp.SecondSuccessor;
             if (!next.TryEditOnTop(row, following, skippedRead, _unrecorded, out PreviousWrite nextPrevious, out ApplyResult nextApplied))
                 return;
             bool isChange = nextPrevious.Difference is not null;
@@ -130,7 +130,7 @@ internal sealed class BatchedUpdates(ReadModifyWriteOperation first)
         Request request = next.Request, other = first.Request;
         bool isCompatible = next.IsRegistered && next.Phase != UpdatePhase.Batched && next.CanBatch
             && request.WriteLevel == other.WriteLevel && request.Keyspace == other.Keyspace && request.Key.SequenceEqual(other.Key);
-        return isCompatible && (request.RequestId.IsNone || next.IsFresh) && !first.Shard.IsStorageFull();
+        return isCompatible && (request.RequestId.IsNone || next.IsTooRecentForRetry) && !first.Shard.IsStorageFull();
     }
 
     /// <summary>
@@ -163,7 +163,7 @@ internal sealed class BatchedUpdates(ReadModifyWriteOperation first)
             if (first.Shard.Operations.Find(id) != operation)
                 continue; // the member has timed out
             operation.Phase = UpdatePhase.Batched;
-            operation.RememberObserved();
+            operation.RememberLogDependency();
         }
         Clear();
     }

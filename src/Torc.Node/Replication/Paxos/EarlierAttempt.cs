@@ -9,11 +9,11 @@ namespace Torc.Node.Replication.Paxos;
 /// </summary>
 /// <param name="RequestId">The request ID.</param>
 /// <param name="MayBeApplied">An earlier attempt is known to have started.</param>
-/// <param name="IsFresh">
-/// The request is too recent for another node to have completed it (<see cref="ReadThenWriteOperation.IsFresh"/>).
+/// <param name="IsTooRecentForRetry">
+/// The request is too recent for another node to have completed it (<see cref="ReadThenWriteOperation.IsTooRecentForRetry"/>).
 /// </param>
 /// <param name="SinceStamp">No attempt was applied before this timestamp.</param>
-internal readonly record struct EarlierAttempt(RequestId RequestId, bool MayBeApplied, bool IsFresh, ulong SinceStamp)
+internal readonly record struct EarlierAttempt(RequestId RequestId, bool MayBeApplied, bool IsTooRecentForRetry, ulong SinceStamp)
 {
     /// <summary>
     /// Returns whether the row merges several writes, and so may contain the attempt without its ID. A write at a level
@@ -32,7 +32,7 @@ internal readonly record struct EarlierAttempt(RequestId RequestId, bool MayBeAp
         if (row.HasRequestIds)
             return false;
         // Other replicas have applied a flush that has not reached this node yet.
-        if (row.IsDeleted && RequestId.HasTime && (MayBeApplied || !IsFresh) && row.MaxVersion.Stamp > RequestId.Number)
+        if (row.IsDeleted && RequestId.HasTime && (MayBeApplied || !IsTooRecentForRetry) && row.MaxVersion.Stamp > RequestId.Number)
             return true;
         // A plain write may have overwritten the attempt. A command that still changes the row is applied again. But if
         // the command is now a no-op (SET NX finds the key, or DEL finds it missing), the result of its first attempt

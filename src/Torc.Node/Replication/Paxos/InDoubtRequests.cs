@@ -24,7 +24,7 @@ internal sealed class InDoubtRequests(ShardForPaxos shard)
     /// <summary>
     /// The maximum number of resent requests per key that are reported individually to a coordinator.
     /// </summary>
-    private const int RepeatedMax = 64;
+    private const int ResentMax = 64;
 
     /// <summary>How long a client may take to retry a request whose ID it supplied.</summary>
     internal const long ClientIdLifetimeMs = 60_000;
@@ -41,24 +41,24 @@ internal sealed class InDoubtRequests(ShardForPaxos shard)
     /// </summary>
     private const ulong IncarnationStride = 16;
 
-    private readonly record struct Unwritten(ulong Key, RequestId Id, byte[] Answer);
+    private readonly record struct NoOpReply(ulong Key, RequestId Id, byte[] Answer);
 
     /// <summary>The ID numbers of this node's unsettled requests on one key.</summary>
     private sealed class KeyRequests
     {
         public List<ulong> InProgress { get; } = []; // in ascending order
 
-        public List<ulong> Repeated { get; } = [];
+        public List<ulong> Resent { get; } = [];
     }
 
-    private readonly Unwritten[] _unwritten = new Unwritten[UnwrittenMax];
+    private readonly NoOpReply[] _unwritten = new NoOpReply[UnwrittenMax];
     private int _nextUnwritten;
     private ulong _newestUnwritten;
     private readonly Dictionary<ushort, ulong> _stoppedAt = []; // the timestamp of each node's last stop
     private ulong _start; // this node's first timestamp since it started; lower IDs predate the restart
     private readonly Dictionary<ulong, KeyRequests> _byKey = []; // by gate key (hash of database and key)
     private readonly Stack<KeyRequests> _free = new();
-    private readonly Queue<(ulong Key, ulong Number, long UntilMicros)> _repeated = new();
+    private readonly Queue<(ulong Key, ulong Number, long UntilMicros)> _resent = new();
 
     /// <summary>The plain writes that were superseded and then committed as read-modify-writes.</summary>
     public SupersededWrites Superseded { get; } = new(shard.Options.UpdateLifetimeMs * Instant.MicrosPerMs);
@@ -94,45 +94,45 @@ internal sealed class InDoubtRequests(ShardForPaxos shard)
     {
         if (!request.RequestId.HasTime)
             return;
-        Start();
+        RecordStartStamp();
         var idVersion = new Version(request.RequestId.Number, 0);
         if (idVersion.WallMs < shard.Now.WallMs + shard.Options.ClockSkewMsMax) // do not adopt the time of a skewed clock
             shard.Clock.Observe(request.IsUnwrittenHedge ? HedgedWrites.MinVersionOf(request.RequestId) : idVersion);
     }
 
-    private void Start() => _start = _start == 0 ? StampNow() : _start;
+    private void RecordStartStamp() => _start = _start == 0 ? StampNow() : _start;
 
     /// <summary>Returns whether the node that issued the ID has since stopped, or appeared to stop.</summary>
     public bool IsFromStoppedNode(RequestId id)
     {
-        Start();
+        RecordStartStamp();
         bool hasEnded = _stoppedAt.TryGetValue(id.Node, out ulong end) && id.Node != shard.View.Self;
         return id.Number < (hasEnded ? end : _start);
     }
 
     /// <summary>
-    /// Assigns a request ID, unless the request has one. The request is in progress until <see cref="Ended"/>.
+    /// Assigns a request ID, unless the request has one. The request is in progress until <see cref="OnAnswered"/>.
     /// </summary>
     public void AssignId(Request request)
     {
         if (!request.RequestId.IsNone)
             return;
         AssignUnlistedId(request);
-        List(request);
+        MarkInProgress(request);
     }
 
     /// <summary>
     /// Assigns an ID to a request that holds its key, which is enough to report it as unsettled. Call
-    /// <see cref="List"/> if it releases the key without being answered.
+    /// <see cref="MarkInProgress"/> if it releases the key without being answered.
     /// </summary>
     public void AssignUnlistedId(Request request)
     {
-        Start();
+        RecordStartStamp();
         request.RequestId = NextId();
     }
 
-    /// <summary>Lists a request's ID as in progress until <see cref="Ended"/>.</summary>
-    public void List(Request request)
+    /// <summary>Lists a request's ID as in progress until <see cref="OnAnswered"/>.</summary>
+    public void MarkInProgress(Request request)
     {
         request.Attempt.InProgressNumber = request.RequestId.Number;
         ref KeyRequests? requests = ref CollectionsMarshal.GetValueRefOrAddDefault(_byKey, request.GateKey, out _);
@@ -145,13 +145,13 @@ internal sealed class InDoubtRequests(ShardForPaxos shard)
     {
         if (request.RequestId.IsNone)
             return;
-        Ended(request);
+        OnAnswered(request);
         request.RequestId = RequestId.None;
         AssignId(request);
     }
 
     /// <summary>Records that a request has been answered. It may be called for any kind of request.</summary>
-    public void Ended(Request request)
+    public void OnAnswered(Request request)
     {
         if (request.InProgressNumber != 0 && !request.RequestId.IsNone)
             Unlist(request);
@@ -165,32 +165,32 @@ internal sealed class InDoubtRequests(ShardForPaxos shard)
         requests.InProgress.Remove(number);
         if (request.Attempt.WasForwarded && request.MayBeApplied)
         {
-            requests.Repeated.Add(number);
-            _repeated.Enqueue((request.GateKey, number, shard.Now.MonotonicMicros + shard.Options.UpdateLifetimeMs * Instant.MicrosPerMs));
+            requests.Resent.Add(number);
+            _resent.Enqueue((request.GateKey, number, shard.Now.MonotonicMicros + shard.Options.UpdateLifetimeMs * Instant.MicrosPerMs));
         }
         FreeIfEmpty(request.GateKey, requests);
     }
 
     /// <summary>Whether this run of this node issued the request, and knows that no attempt can still run.</summary>
     public bool IsSettledHere(ulong gateKey, RequestId id) =>
-        id.Node == shard.View.Self && !IsFromStoppedNode(id) && shard.Gate.HolderOf(gateKey)?.Request.RequestId != id
+        id.Node == shard.View.Self && !IsFromStoppedNode(id) && shard.KeyGate.HolderOf(gateKey)?.Request.RequestId != id
         && !(_byKey.TryGetValue(gateKey, out KeyRequests? open)
-            && ((open.InProgress.Count > 0 && id.Number >= open.InProgress[0]) || open.Repeated.Contains(id.Number)));
+            && ((open.InProgress.Count > 0 && id.Number >= open.InProgress[0]) || open.Resent.Contains(id.Number)));
 
-    private void ForgetRepeated()
+    private void ForgetResent()
     {
-        while (_repeated.TryPeek(out (ulong Key, ulong Number, long UntilMicros) oldest) && oldest.UntilMicros < shard.Now.MonotonicMicros)
+        while (_resent.TryPeek(out (ulong Key, ulong Number, long UntilMicros) oldest) && oldest.UntilMicros < shard.Now.MonotonicMicros)
         {
-            _repeated.Dequeue();
+            _resent.Dequeue();
             KeyRequests requests = _byKey[oldest.Key];
-            requests.Repeated.Remove(oldest.Number);
+            requests.Resent.Remove(oldest.Number);
             FreeIfEmpty(oldest.Key, requests);
         }
     }
 
     private void FreeIfEmpty(ulong key, KeyRequests requests)
     {
-        if (requests.InProgress.Count > 0 || requests.Repeated.Count > 0)
+        if (requests.InProgress.Count > 0 || requests.Resent.Count > 0)
             return;
         _byKey.Remove(key);
         _free.Push(requests);
@@ -214,31 +214,31 @@ internal sealed class InDoubtRequests(ShardForPaxos shard)
     /// </summary>
     private ulong FirstOf(Request request, out ReadOnlySpan<ulong> repeated)
     {
-        ForgetRepeated();
+        ForgetResent();
         _byKey.TryGetValue(request.GateKey, out KeyRequests? requests);
         ulong first = requests is { InProgress.Count: > 0 } ? requests.InProgress[0] : request.RequestId.HasTime ? request.RequestId.Number : ulong.MaxValue;
-        repeated = CollectionsMarshal.AsSpan(requests?.Repeated);
-        if (repeated.Length > RepeatedMax)
+        repeated = CollectionsMarshal.AsSpan(requests?.Resent);
+        if (repeated.Length > ResentMax)
         {
-            foreach (ulong unreported in repeated[RepeatedMax..])
+            foreach (ulong unreported in repeated[ResentMax..])
                 first = Math.Min(first, unreported);
-            repeated = repeated[..RepeatedMax];
+            repeated = repeated[..ResentMax];
         }
         // A write batch is listed under its first key only, but it holds all of its keys, so check the holder too.
-        Request? holder = shard.Gate.HolderOf(request.GateKey)?.Request;
+        Request? holder = shard.KeyGate.HolderOf(request.GateKey)?.Request;
         return holder is { Session: not null } && holder.RequestId.Node == shard.View.Self ? Math.Min(first, holder.RequestId.Number) : first;
     }
 
     /// <summary>Returns the oldest unsettled ID on any key, for a write batch.</summary>
     private ulong FirstOfAll()
     {
-        ForgetRepeated();
+        ForgetResent();
         ulong first = ulong.MaxValue;
         foreach (KeyRequests requests in _byKey.Values)
         {
             if (requests.InProgress.Count > 0)
                 first = Math.Min(first, requests.InProgress[0]);
-            foreach (ulong repeated in requests.Repeated)
+            foreach (ulong repeated in requests.Resent)
                 first = Math.Min(first, repeated);
         }
         return first;
@@ -251,7 +251,7 @@ internal sealed class InDoubtRequests(ShardForPaxos shard)
     /// </summary>
     public void AnsweredWithoutWrite(Request request, ReadOnlySpan<byte> answer)
     {
-        _unwritten[_nextUnwritten] = new Unwritten(
+        _unwritten[_nextUnwritten] = new NoOpReply(
             request.GateKey, request.RequestId,
             answer.Length <= ReadModifyWriteOperation.RecordedReplyBytesMax ? answer.ToArray() : []);
         _nextUnwritten = (_nextUnwritten + 1) % UnwrittenMax;
@@ -259,12 +259,12 @@ internal sealed class InDoubtRequests(ShardForPaxos shard)
     }
 
     /// <summary>Adds to a row's request IDs the sender's earlier requests that were answered without a write.</summary>
-    public void RecordUnwritten(Request request, ByteWriter requests)
+    public void RecordNoOpRequests(Request request, ByteWriter requests)
     {
         if (request.Session is not null || _newestUnwritten < request.Attempt.FirstUnsettled
             || (request.RequestId.HasTime && request.Attempt.FirstUnsettled >= request.RequestId.Number))
             return;
-        foreach (ref readonly Unwritten earlier in _unwritten.AsSpan())
+        foreach (ref readonly NoOpReply earlier in _unwritten.AsSpan())
         {
             if (earlier.Key != request.GateKey || earlier.Id.Node != request.OriginNode || earlier.Id.Number < request.Attempt.FirstUnsettled)
                 continue;
@@ -280,16 +280,16 @@ internal sealed class InDoubtRequests(ShardForPaxos shard)
     public bool MayRunAgain(Request request, in RowRequestEntry recorded)
     {
         long ageMs = shard.Now.WallMs - recorded.WrittenMs;
-        if (recorded.Id.Node == RequestId.ByClient)
+        if (recorded.Id.Node == RequestId.ClientSuppliedNode)
             return ageMs < ClientIdLifetimeMs;
         // A rewrite mark is not a request. It only records that the row was written back unchanged.
         if (ageMs >= shard.Options.UpdateLifetimeMs || RewriteMarks.IsMark(recorded))
             return false;
-        if (recorded.Id.Node == RequestId.ByVersion || IsFromStoppedNode(recorded.Id))
+        if (recorded.Id.Node == RequestId.PlainWriteNode || IsFromStoppedNode(recorded.Id))
             return true;
         ushort origin = request.Session is null ? request.OriginNode : shard.View.Self;
         if (recorded.Id.Node == origin && request.Session is null)
-            return recorded.Id.Number >= request.Attempt.FirstUnsettled || request.Attempt.Repeated.Contains(recorded.Id.Number);
+            return recorded.Id.Number >= request.Attempt.FirstUnsettled || request.Attempt.ResentRequests.Contains(recorded.Id.Number);
         if (recorded.Id.Node != shard.View.Self)
             return true;
         return recorded.Id.Number >= FirstOf(request, out ReadOnlySpan<ulong> repeated) || repeated.Contains(recorded.Id.Number);

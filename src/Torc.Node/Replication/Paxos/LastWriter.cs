@@ -33,7 +33,7 @@ internal static class LastWriter
     public static bool MaySkipRead(ReadModifyWriteOperation operation, in RowView row)
     {
         ShardForPaxos shard = operation.Shard;
-        if (!row.IsSingleVersion || LocalRows.IsUnstampedDelete(row) || operation.Map.DataCenterCount > 1 || operation.Map.IsPending(operation.Request.Partition))
+        if (!row.IsSingleVersion || LocalRows.MayBeExpiredOrEvicted(row) || operation.Map.DataCenterCount > 1 || operation.Map.IsMoving(operation.Request.Partition))
             return false;
         if (operation.Request.Policy == KeyspacePolicy.ActiveActive)
             return false; // active-active conflict detection needs a distinct timestamp for each write
@@ -44,7 +44,7 @@ internal static class LastWriter
         ulong steps = row.MaxVersion.ActorValue - shard.Clock.Actor.Value;
         long ageMs = shard.Now.WallMs - row.MaxVersion.WallMs;
         long ageMsMax = shard.Options.TombstoneAgeMs > 0 ? Math.Min(shard.Options.TombstoneAgeMs / 2, RowAgeMsMax) : RowAgeMsMax;
-        return steps < StepsMax && ageMs < ageMsMax && row.MaxVersion.Stamp > shard.GcWatermarks.Of(operation.Request.Partition).Closed
+        return steps < StepsMax && ageMs < ageMsMax && row.MaxVersion.Stamp > shard.GcWatermarks.Of(operation.Request.Partition).ClosedUpTo
             && shard.Promises.MinUpdateVersion(operation.RecordKey) <= row.MaxVersion
             && !shard.Rows.Observers.Ignores(operation.RecordKey, row.MaxVersion.WallMs);
     }

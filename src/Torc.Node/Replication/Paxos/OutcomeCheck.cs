@@ -41,7 +41,7 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
     private QuorumRule _rule;
     private RequestId _requestId;
     private Version _plainAttempt;
-    private ReplicaSet _applied, _others, _failed, _unreachable, _overwritten;
+    private ReplicaSet _applied, _notApplied, _failed, _unreachable, _overwritten;
     private bool _isInSomeRow;
 
     private readonly record struct Attempt(byte[] Recorded, ReplicaSet Holders);
@@ -67,7 +67,7 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
     }
 
     /// <summary>All replicas have answered, and none has a row that could still complete an attempt.</summary>
-    public bool AreAllAttemptsGone => !_isInSomeRow && _applied.Or(_others).Count == operation.Replicas.Length;
+    public bool AreAllAttemptsGone => !_isInSomeRow && _applied.Or(_notApplied).Count == operation.Replicas.Length;
 
     /// <summary>Asks all replicas.</summary>
     /// <param name="rule">The quorum that commits an attempt.</param>
@@ -83,7 +83,7 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
         int local = operation.LocalIndex;
         (_rule, _requestId) = (rule, requestId);
         _plainAttempt = plainAttempt;
-        _applied = _others = _failed = _unreachable = _overwritten = ReplicaSet.Empty;
+        _applied = _notApplied = _failed = _unreachable = _overwritten = ReplicaSet.Empty;
         _attempts.Clear();
         _isInSomeRow = false;
         Promise = stamp;
@@ -93,7 +93,7 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
                 continue;
             ushort node = operation.Replicas[replica];
             if (!rule.Members.Contains(replica))
-                _others = _others.With(replica); // replicas in other data centers do not count toward a local write
+                _notApplied = _notApplied.With(replica); // replicas in other data centers do not count toward a local write
             else if (operation.Shard.View.IsUp(node))
                 PromiseMessage.Write(
                     operation.Shard.Outbox.Immediate(node), operation.Request.Partition, operation.Id, operation.Request.Keyspace, wantsData: true,
@@ -123,7 +123,7 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
         int replica = operation.Replicas.IndexOf(from);
         if (replica >= 0)
             Count(replica, reply.Answer, reply.Status == ReadStatus.Answered, reply.Row);
-        if (replica >= 0 && reply is { Status: ReadStatus.Answered, IsInSync: true } && Overwrites(reply.Row))
+        if (replica >= 0 && reply is { Status: ReadStatus.Answered, IsInSync: true } && IsNewerPlainWrite(reply.Row))
             _overwritten = _overwritten.With(replica);
         return Decide();
     }
@@ -136,7 +136,7 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
             shard.Rows.Read(operation.RecordKey, operation.CompletedRead, shard.Outbox, out RowView row, out _);
         LocalVersion = row.MaxVersion;
         _applied = _applied.Without(local);
-        _others = _others.Without(local);
+        _notApplied = _notApplied.Without(local);
         _failed = _failed.Without(local);
         for (int i = 0; i < _attempts.Count; i++)
             _attempts[i] = _attempts[i] with { Holders = _attempts[i].Holders.Without(local) };
@@ -144,13 +144,13 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
             AddHolder(local, remembered);
         else
             Count(local, remembered: default, found is FindOutcome.Found or FindOutcome.NotFound, row);
-        if (found == FindOutcome.Found && operation.MayCoordinate && Overwrites(row))
+        if (found == FindOutcome.Found && operation.MayCoordinate && IsNewerPlainWrite(row))
             _overwritten = _overwritten.With(local);
     }
 
     /// <summary>Whether the row is a newer SET. A tombstone may be an expired row that depended on the value.</summary>
-    private bool Overwrites(in RowView row) => !_plainAttempt.IsNone && row.MaxVersion > _plainAttempt
-        && row is { IsSingleVersion: true, Kind: RowKind.String, HasRequestIds: false, HasTotals: false };
+    private bool IsNewerPlainWrite(in RowView row) => !_plainAttempt.IsNone && row.MaxVersion > _plainAttempt
+        && row is { IsSingleVersion: true, Kind: RowKind.String, HasRequestIds: false, HasCounterTotals: false };
 
     private bool IsOverwritten =>
         _rule.IsMetBy(_overwritten) && operation.RuleOf(operation.Request.WriteLevel).IsMetBy(_overwritten);
@@ -162,7 +162,7 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
         if (isInRow || !remembered.IsEmpty)
             AddHolder(replica, isInRow ? recorded : remembered);
         else if (isRead)
-            _others = _others.With(replica);
+            _notApplied = _notApplied.With(replica);
         else
             _failed = _failed.With(replica);
     }
@@ -183,7 +183,7 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
     public CheckedOutcome OnPeerDown(ushort node)
     {
         int replica = operation.Replicas.IndexOf(node);
-        if (replica >= 0 && !_applied.Contains(replica) && !_others.Contains(replica))
+        if (replica >= 0 && !_applied.Contains(replica) && !_notApplied.Contains(replica))
             _failed = _failed.With(replica);
         return Decide();
     }
@@ -193,7 +193,7 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
         CountLocal();
         if (CommittedAttempt is not null || IsOverwritten)
             return CheckedOutcome.Committed;
-        ReplicaSet undecided = ReplicaSet.FirstOf(operation.Replicas.Length).Except(_applied).Except(_others);
+        ReplicaSet undecided = ReplicaSet.FirstN(operation.Replicas.Length).Except(_applied).Except(_notApplied);
         bool mayBeCommitted = MayBeCommitted(ReplicaSet.Empty, undecided); // an attempt that nobody has reported
         foreach (Attempt attempt in _attempts)
             mayBeCommitted |= MayBeCommitted(attempt.Holders, undecided);
@@ -211,7 +211,7 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
         ReplicaSet stalled = ReplicaSet.Empty;
         foreach (int replica in undecided)
         {
-            if (operation.Shard.Contacts.HasStalledSinceBefore(operation.Replicas[replica], operation.Request))
+            if (operation.Shard.PeerContacts.HasStalledSinceBefore(operation.Replicas[replica], operation.Request))
                 stalled = stalled.With(replica);
         }
         bool isOnlyHere = holders.Or(undecided).Except(stalled).Without(operation.LocalIndex).IsEmpty;

@@ -43,7 +43,7 @@ internal sealed class Promises : IResumable
 {
     private const byte FormatVersion = 1;
     private const int RecordBytes = 9;
-    private const ulong AheadMs = 200;
+    private const ulong ReservationAheadMs = 200;
     private static readonly byte[] RecordName = "promised"u8.ToArray();
 
     private readonly ShardStore _store;
@@ -96,27 +96,27 @@ internal sealed class Promises : IResumable
     {
         if (IsEmpty)
             return Version.None;
-        ulong gate = GateOf(key);
-        return _pinned.Count == 0 ? Unpinned(gate) : Version.Max(Unpinned(gate), _pinned.GetValueOrDefault(gate));
+        ulong gateKey = GateKeyOf(key);
+        return _pinned.Count == 0 ? Unpinned(gateKey) : Version.Max(Unpinned(gateKey), _pinned.GetValueOrDefault(gateKey));
     }
 
     /// <summary>
     /// Returns the key's expiring promise. A write looks it up several times, so the last result is cached.
     /// </summary>
-    private Version Unpinned(ulong gate)
+    private Version Unpinned(ulong gateKey)
     {
-        if (_last.Gate == gate)
+        if (_last.Gate == gateKey)
             return _last.Promised;
-        if (!_recent.TryGetValue(gate, out Version promised) && _older.Count > 0)
-            _older.TryGetValue(gate, out promised);
-        _last = (gate, promised);
+        if (!_recent.TryGetValue(gateKey, out Version promised) && _older.Count > 0)
+            _older.TryGetValue(gateKey, out promised);
+        _last = (gateKey, promised);
         return promised;
     }
 
-    private void Set(ulong gate, Version promised)
+    private void Set(ulong gateKey, Version promised)
     {
-        _recent[gate] = promised;
-        _last = (gate, promised);
+        _recent[gateKey] = promised;
+        _last = (gateKey, promised);
     }
 
     /// <summary>
@@ -128,12 +128,12 @@ internal sealed class Promises : IResumable
     /// Whether the value must not be evicted, because a command may be about to build on it. Older promises belong to
     /// commands that wrote nothing.
     /// </summary>
-    public bool ProtectsValueOf(in RecordKey key) => !IsEmpty && ProtectsValuesFrom is { } from && (_pinned.ContainsKey(GateOf(key)) || Of(key).Stamp >= from);
+    public bool ProtectsValueOf(in RecordKey key) => !IsEmpty && ProtectsValuesFrom is { } from && (_pinned.ContainsKey(GateKeyOf(key)) || Of(key).Stamp >= from);
 
     /// <summary>Gives a promise that does not expire. The caller must have it in the log.</summary>
-    public void Pin(ulong gate, Version stamp) => _pinned[gate] = stamp;
+    public void Pin(ulong gateKey, Version stamp) => _pinned[gateKey] = stamp;
 
-    public void Unpin(ulong gate) => _pinned.Remove(gate);
+    public void Unpin(ulong gateKey) => _pinned.Remove(gateKey);
 
     /// <summary>
     /// For a while after a restart, a version above all earlier promises. It applies to writes that a client waits for,
@@ -146,22 +146,22 @@ internal sealed class Promises : IResumable
     /// ones.
     /// </summary>
     public Version MinUpdateVersion(in RecordKey key) => Version.Max(
-        Of(key) is { IsNone: false } promised ? promised : _expired.OfKey(GateOf(key)),
+        Of(key) is { IsNone: false } promised ? promised : _expired.OfKey(GateKeyOf(key)),
         _expired.Of(key.Partition));
 
     /// <summary>An upper bound on the key's promises that are no longer tracked individually.</summary>
     public Version ExpiredBound(in RecordKey key) =>
-        Version.Max(_expired.OfKey(GateOf(key)), _expired.Of(key.Partition));
+        Version.Max(_expired.OfKey(GateKeyOf(key)), _expired.Of(key.Partition));
 
     /// <summary>Whether a version could be promised without preempting another promise above the given base.</summary>
     public bool IsFree(in RecordKey key, Version basis, Version version) =>
         (Of(key) <= basis || Of(key) == version) && ExpiredBound(key) <= version;
 
     /// <summary>Takes back a promise that replaced no other, and under which nothing was or will be written.</summary>
-    public void Withdraw(ulong gate, Version stamp)
+    public void Withdraw(ulong gateKey, Version stamp)
     {
-        if (Unpinned(gate) == stamp)
-            Forget(gate);
+        if (Unpinned(gateKey) == stamp)
+            Forget(gateKey);
     }
 
     /// <summary>An upper bound on every promise that this replica has given or inherited for the partition.</summary>
@@ -195,11 +195,11 @@ internal sealed class Promises : IResumable
             return PromiseOutcome.Preempted;
         if (_locks.Blocks(key) || (stamp.Stamp >= _reserved && !TryReserve(stamp.Stamp, finished, out cold)))
             return PromiseOutcome.Waits;
-        outbox.Observe(EndOffset);
-        ulong gate = GateOf(key);
+        outbox.RequireDurable(EndOffset);
+        ulong gateKey = GateKeyOf(key);
         if (_older.Count > 0)
-            _older.Remove(gate);
-        Set(gate, stamp);
+            _older.Remove(gateKey);
+        Set(gateKey, stamp);
         _newest = Version.Max(_newest, stamp);
         return PromiseOutcome.Given;
     }
@@ -210,17 +210,17 @@ internal sealed class Promises : IResumable
     /// </summary>
     public bool TrySuspend(in RecordKey key, out Version promised)
     {
-        ulong gate = GateOf(key);
+        ulong gateKey = GateKeyOf(key);
         promised = Version.None;
-        return !_pinned.ContainsKey(gate) && TryRemove(gate, out promised);
+        return !_pinned.ContainsKey(gateKey) && TryRemove(gateKey, out promised);
     }
 
     public void Reinstate(in RecordKey key, Version promised, bool wasBypassed)
     {
-        ulong gate = GateOf(key);
-        Set(gate, promised);
+        ulong gateKey = GateKeyOf(key);
+        Set(gateKey, promised);
         if (wasBypassed)
-            _bypassed[gate] = new Bypass(key.Partition);
+            _bypassed[gateKey] = new Bypass(key.Partition);
     }
 
     /// <summary>Whether a row of the partition was stored below a promise whose operation may still write.</summary>
@@ -230,16 +230,16 @@ internal sealed class Promises : IResumable
     public void OnWritten(in RecordKey key, Version version)
     {
         if (!IsEmpty && Of(key) is { IsNone: false } promised && promised <= version)
-            Forget(GateOf(key));
+            Forget(GateKeyOf(key));
     }
 
     public void OnTick(Instant now)
     {
-        foreach ((ulong gate, Bypass bypass) in _bypassed)
+        foreach ((ulong gateKey, Bypass bypass) in _bypassed)
         {
             bypass.UntilMicros ??= now.MonotonicMicros + _lifeMicros;
             if (now.MonotonicMicros > bypass.UntilMicros)
-                _bypassed.Remove(gate);
+                _bypassed.Remove(gateKey);
         }
         if (!_restartBound.IsNone)
         {
@@ -251,24 +251,24 @@ internal sealed class Promises : IResumable
         if (now.MonotonicMicros - _rotatedMicros < _lifeMicros)
             return;
         _rotatedMicros = now.MonotonicMicros;
-        foreach ((ulong gate, Version promised) in _older)
-            _expired.Add(gate, promised);
+        foreach ((ulong gateKey, Version promised) in _older)
+            _expired.Add(gateKey, promised);
         (_older, _recent) = (_recent, _older);
         _recent.Clear();
         _last.Promised = _older.GetValueOrDefault(_last.Gate);
     }
 
-    private bool TryRemove(ulong gate, out Version promised)
+    private bool TryRemove(ulong gateKey, out Version promised)
     {
-        _last = (gate, Version.None);
-        return _recent.Remove(gate, out promised) || _older.Remove(gate, out promised);
+        _last = (gateKey, Version.None);
+        return _recent.Remove(gateKey, out promised) || _older.Remove(gateKey, out promised);
     }
 
-    private void Forget(ulong gate)
+    private void Forget(ulong gateKey)
     {
-        TryRemove(gate, out _);
+        TryRemove(gateKey, out _);
         if (_bypassed.Count > 0)
-            _bypassed.Remove(gate);
+            _bypassed.Remove(gateKey);
     }
 
     private bool TryReserve(ulong stamp, ColdRead? finished, out ColdRead? cold)
@@ -276,7 +276,7 @@ internal sealed class Promises : IResumable
         // The store requires a Find before a Put.
         if (_store.Find(Key, finished, out _, out cold) == FindOutcome.Cold)
             return false;
-        ulong reserved = Math.Max(stamp, _expired.OfEarlierRuns.Stamp) + (AheadMs << Version.CounterBits);
+        ulong reserved = Math.Max(stamp, _expired.OfEarlierRuns.Stamp) + (ReservationAheadMs << Version.CounterBits);
         if (_store.PutMetadata(Key, Encode(reserved, stackalloc byte[RecordBytes])) != PutOutcome.Done)
             return false;
         _reserved = reserved;
@@ -294,7 +294,7 @@ internal sealed class Promises : IResumable
     public static RecordKey Key => new(KeyspaceSettings.LocalId, 0, RecordName);
 
     /// <summary>Returns the gate key: the hash of a key and its keyspace, which indexes per-key state.</summary>
-    internal static ulong GateOf(in RecordKey key) => Request.GateKeyOf(key.Keyspace, key.Hash);
+    internal static ulong GateKeyOf(in RecordKey key) => Request.GateKeyOf(key.Keyspace, key.Hash);
 
     private sealed class Bypass(ushort partition)
     {

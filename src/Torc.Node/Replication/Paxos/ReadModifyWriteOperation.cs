@@ -89,9 +89,9 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
 
     public new ShardForPaxos Shard { get; }
 
-    protected override ConsistencyLevel ReadLevel => Request.HasLocalOrder
+    protected override ConsistencyLevel ReadLevel => Request.IsOrderedPerDataCenter
         ? ConsistencyLevel.LocalQuorum
-        : Levels.AtLeastQuorumOfAll(IsRead ? Request.ReadLevel : Request.WriteLevel);
+        : Levels.AtLeastGlobalQuorum(IsRead ? Request.ReadLevel : Request.WriteLevel);
 
     /// <summary>
     /// A read writes back to a quorum for the sake of later readers, whatever its connection's write level is.
@@ -99,7 +99,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     protected override ConsistencyLevel EffectiveWriteLevel => IsRead ? QuorumLevel : Request.WriteLevel;
 
     private ConsistencyLevel QuorumLevel =>
-        Request.HasLocalOrder ? ConsistencyLevel.LocalQuorum : ConsistencyLevel.Quorum;
+        Request.IsOrderedPerDataCenter ? ConsistencyLevel.LocalQuorum : ConsistencyLevel.Quorum;
 
     protected override WriteRoute Route =>
         Phase == UpdatePhase.Batched ? WriteRoute.Batched : _maySkipRead ? WriteRoute.LastWriter : WriteRoute.TwoRounds;
@@ -116,13 +116,13 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     /// <summary>
     /// The request ID to send with the promise request, or none if no other attempt can have been committed.
     /// </summary>
-    protected virtual RequestId PromiseRequestId => IsNew ? RequestId.None : Request.RequestId;
+    protected virtual RequestId PromiseRequestId => IsKnownUncommitted ? RequestId.None : Request.RequestId;
 
-    private bool IsNew => _earlier != EarlierOutcome.Unknown;
+    private bool IsKnownUncommitted => _earlier != EarlierOutcome.Unknown;
 
     /// <summary>No other node can be running the request: it is a superseded write, or too young for a retry.</summary>
     private bool IsOnlyCoordinator =>
-        Request.RequestId.Node == RequestId.ByVersion || (IsFresh && !Request.MayBeApplied);
+        Request.RequestId.Node == RequestId.PlainWriteNode || (IsTooRecentForRetry && !Request.MayBeApplied);
 
     protected override bool MayBeApplied => WasSent || Request.MayBeApplied;
 
@@ -130,19 +130,19 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
 
     /// <summary>Whether this command can share a write with others in the key's queue.</summary>
     internal virtual bool CanBatch => Request.Kind == CommandKind.ReadModifyWrite && !MayBeApplied
-        && Request.RequestId.Node != RequestId.ByClient && !IsRewriteCommand;
+        && Request.RequestId.Node != RequestId.ClientSuppliedNode && !IsRewriteCommand;
 
     private bool IsRewriteCommand =>
         ReferenceEquals(Request.Spec.Name, HoldCommands.Rewrite)
-            || ReferenceEquals(Request.Spec.Name, OrderCommand.Name);
+            || ReferenceEquals(Request.Spec.Name, NameOrderCommand.Name);
 
     protected override void Reset()
     {
         base.Reset();
-        _row.ClearAndKeep(RetainedBytesMax);
-        _requestIds.ClearAndKeep(RetainedBytesMax);
-        _difference.ClearAndKeep(RetainedBytesMax);
-        _isCounted = Request.Session is null && Request.Attempt.IsCounted;
+        _row.ClearAndTrim(RetainedBytesMax);
+        _requestIds.ClearAndTrim(RetainedBytesMax);
+        _difference.ClearAndTrim(RetainedBytesMax);
+        _isCounted = Request.Session is null && Request.Attempt.IsCountedInStatistics;
         _expired = default;
         _earlier = EarlierOutcome.Unknown;
         _batch.Clear();
@@ -159,7 +159,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
             AnswerCommitted();
             return;
         }
-        if (!Shard.Gate.Acquire(this))
+        if (!Shard.KeyGate.Acquire(this))
             return;
         Shard.InDoubt.AssignId(Request);
         Run(null);
@@ -169,7 +169,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
 
     protected override void OnMoved()
     {
-        if (Phase is UpdatePhase.Reading or UpdatePhase.CheckingOutcome || Writing.IsActive)
+        if (Phase is UpdatePhase.Reading or UpdatePhase.CheckingOutcome || WritePhase.IsActive)
             RetryAbove(Version.None);
     }
 
@@ -218,8 +218,8 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         else if (IsReplacedBy(row))
             AnswerUnknown(ReplacedReason);
         else if (Shard.Chunks.NeedsLoad(Request, row))
-            Adopt(row);
-        else if (!TryKeepTotals(row))
+            AdoptChunkedRow(row);
+        else if (!TryDelegateCounterExpiry(row))
             OnReady(row, _promise);
     }
 
@@ -227,10 +227,10 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     /// Hands the change of a counter's TTL to a <see cref="LocalUpdateOperation"/>, because writing the entire row
     /// would discard the increments that other data centers are making.
     /// </summary>
-    private bool TryKeepTotals(in RowView row)
+    private bool TryDelegateCounterExpiry(in RowView row)
     {
-        if (!Request.HasLocalOrder || !Request.Spec.Has(CommandTraits.ChangesOnlyExpiry) || !row.HasTotals
-            || MayBeApplied || Request.RequestId.Node == RequestId.ByClient)
+        if (!Request.IsOrderedPerDataCenter || !Request.Spec.Has(CommandTraits.ChangesOnlyExpiry) || !row.HasCounterTotals
+            || MayBeApplied || Request.RequestId.Node == RequestId.ClientSuppliedNode)
             return false;
         Shard.Pool.TakeLocalUpdate().Begin(Request, isNext: true);
         End();
@@ -241,7 +241,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     /// Another replica has a newer chunked row, which can be loaded only when it is stored here. This replica has
     /// promised to accept nothing that old, so the row is rewritten at the promised version.
     /// </summary>
-    private void Adopt(in RowView row)
+    private void AdoptChunkedRow(in RowView row)
     {
         LargeEdit edit = RowWriter.Rewrite(Delta, _promise, row)!;
         AppliedRequests.Write(Shard, Request, row, null, _requestIds);
@@ -251,7 +251,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         edit.AddRequestIds(_promise, _requestIds.Written, out RowView newRow);
         PreviousWrite previous = LastWriter.Describe(Shard, row, newRow, Version.None, edit, _difference);
         if (Shard.ApplyReplicated(RecordKey, newRow, CompletedRead).Outcome == ApplyOutcome.Applied)
-            Writing.SendAhead(_promise, previous);
+            WritePhase.SendAhead(_promise, previous);
         Wait();
     }
 
@@ -267,13 +267,13 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     /// <summary>Called with the merged row of a quorum that has promised this timestamp.</summary>
     protected virtual void OnReady(in RowView row, Version stamp)
     {
-        if (!Map.Feeds.Covers(Request.Keyspace, Request.Key) || !Registers.DropsExpirations(this, row))
+        if (!Map.Feeds.Covers(Request.Keyspace, Request.Key) || !ChosenVersions.MustRemoveExpiredData(this, row))
         {
             RunAndWrite(row, stamp, last: default);
             return;
         }
         Request.MayBeApplied |= WasSent && !IsRead;
-        Shard.Diverted.RunAfterExpiry(Request); // a rewrite would remove the expired data without a feed entry
+        Shard.DivertedWrites.RunAfterExpiry(Request); // a rewrite would remove the expired data without a feed entry
         End();
     }
 
@@ -327,7 +327,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
             Reply.Clear();
             Reply.Write(RecordedReply.ReplyOf(recorded));
         }
-        AppliedRequests.Translate(Reply, Request.Protocol);
+        AppliedRequests.ConvertNullReply(Reply, Request.Protocol);
         if (Reply.Length == 0)
             AnswerResultLost();
         else
@@ -366,7 +366,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     {
         _batch.OnAcknowledged();
         if (_expired != default)
-            Registers.OnExpired(this, _expired);
+            ChosenVersions.OnExpired(this, _expired);
     }
 
     /// <summary>No quorum accepted the write, but some replicas may have it, so retry instead of failing.</summary>
@@ -380,7 +380,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         // finish. Yield instead, except on an update's first preemption, which is usually caused by an old promise
         // whose write will never come.
         bool hasRival = !above.IsNone && above.Actor.NodeId != Shard.View.Self;
-        if (hasRival && !Request.HasLocalOrder && (IsRead || _attempts > 0))
+        if (hasRival && !Request.IsOrderedPerDataCenter && (IsRead || _attempts > 0))
             _yieldsUntilMicros = Shard.Deadline(RivalRoundTrips * Shard.View.SiteRoundTripMs);
         AbandonAttempt();
         if (!MayCoordinate)
@@ -415,8 +415,8 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         Phase = UpdatePhase.Local;
         _maySkipRead = false;
         _batch.Clear();
-        Writing.Reset();
-        Shard.Operations.Renew(this);
+        WritePhase.Reset();
+        Shard.Operations.AssignNewId(this);
     }
 
     /// <summary>
@@ -450,7 +450,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
             Park(null); // until the next tick times it out, or the write batch is resolved
             return;
         }
-        if (!WasSent && Shard.Diverted.MustDivert(Request))
+        if (!WasSent && Shard.DivertedWrites.NeedsFeedTransaction(Request))
         {
             OnMovedAway();
             return;
@@ -462,7 +462,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
             OnMovedAway(); // the request is deferred until the key's write batch has finished
             return;
         }
-        if (!TryRead(finished, out RowView row, out _) || TryKeepTotals(row))
+        if (!TryRead(finished, out RowView row, out _) || TryDelegateCounterExpiry(row))
             return;
         if (Shard.Now.MonotonicMicros < _yieldsUntilMicros && row.MaxVersion < VersionLowerBound)
         {
@@ -471,15 +471,15 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         }
         if (_earlier == EarlierOutcome.NoneBelowCheck && !HoldsCheckedPromise(row))
             _earlier = EarlierOutcome.Unknown;
-        if (!IsNew
+        if (!IsKnownUncommitted
             && (Shard.ReplacedRequests.TryFind(RecordKey, row, Request.RequestId, out byte[] answer) || WasFlushed))
         {
             OnAlreadyApplied(answer);
             return;
         }
-        if (Replicas.Length > 1 && _maySkipRead && IsFresh && !IsRead && !MayBeApplied && LastWriter.MaySkipRead(this, row))
+        if (Replicas.Length > 1 && _maySkipRead && IsTooRecentForRetry && !IsRead && !MayBeApplied && LastWriter.MaySkipRead(this, row))
         {
-            RunAndWrite(row, row.MaxVersion.Following, row.MaxVersion);
+            RunAndWrite(row, row.MaxVersion.SecondSuccessor, row.MaxVersion);
             return;
         }
         _maySkipRead = false;
@@ -503,7 +503,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         if (mayHaveMoved && !TryRead(finished, out row, out _))
             return;
         Phase = UpdatePhase.Reading;
-        Reading.Begin(row, RuleOf(ReadLevel), _promise, PromiseRequestId, checksFlush: !IsNew && ChecksFlush);
+        ReadPhase.Begin(row, RuleOf(ReadLevel), _promise, PromiseRequestId, checksFlush: !IsKnownUncommitted && ChecksFlush);
     }
 
     /// <summary>
@@ -512,11 +512,11 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     private bool TryProposeInstead(in RowView row)
     {
         Request request = Request;
-        bool isFirst = !request.Attempt.IsPastOneRound && _earlier == EarlierOutcome.Unknown && CanBatch;
-        request.Attempt.IsPastOneRound = true;
+        bool isFirst = !request.Attempt.HasTriedOneRound && _earlier == EarlierOutcome.Unknown && CanBatch;
+        request.Attempt.HasTriedOneRound = true;
         if (!isFirst || !Shard.OneRound.CanTakeOver(this, row))
             return false;
-        request.Attempt.IsCounted = _isCounted;
+        request.Attempt.IsCountedInStatistics = _isCounted;
         Shard.OneRound.Begin(request, EndForSuccessor());
         return true;
     }
@@ -542,7 +542,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
 
     /// <summary>The version to tag this attempt's reply with, or none for a request's first attempt.</summary>
     private Version TagOf(Version stamp) =>
-        (MayBeApplied || Request.RequestId.Node == RequestId.ByClient) && Map.Level >= ClusterLevel.AttemptTags
+        (MayBeApplied || Request.RequestId.Node == RequestId.ClientSuppliedNode) && Map.Level >= ClusterLevel.AttemptTags
             ? stamp
             : Version.None;
 
@@ -557,34 +557,34 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         Check.That(HoldsKey && !Request.RequestId.IsNone); // the queue orders commands, and the ID makes retries safe
         Check.That(last.IsNone || !MayBeApplied); // only a quorum read can find an earlier attempt
         _batch.Clear(); // left over from an attempt that found the log full
-        bool isRelative = false;
+        bool isUnconditionalUpdate = false;
         bool isApplied = BeginChange(row, out ReadOnlySpan<byte> answer);
         bool isAgreed = IsSettled(row, hasRead: last.IsNone, isApplied);
-        bool changes = !isApplied && TryRunHandler(row, stamp, out isRelative);
+        bool changes = !isApplied && TryRunHandler(row, stamp, out isUnconditionalUpdate);
         if (_fault is not null)
         {
             RunAgainWithPage(_fault, maySkipRead: !last.IsNone);
             return;
         }
-        var earlier = new EarlierAttempt(Request.RequestId, MayBeApplied, IsFresh, WasSent ? Stamp.Stamp : Request.RequestId.Number);
+        var earlier = new EarlierAttempt(Request.RequestId, MayBeApplied, IsTooRecentForRetry, WasSent ? Stamp.Stamp : Request.RequestId.Number);
         if (!IsRead && (earlier.MayBeMergedInto(row) || (isApplied ? answer.IsEmpty : earlier.IsUndecidableFrom(row, changes))))
         {
             AnswerResultLost();
             return;
         }
         // Record even a command that changes nothing, if another attempt could otherwise find something to do.
-        bool mustRecord = changes || (!isApplied && !IsRead && (Request.MayBeApplied || Request.RequestId.Node == RequestId.ByClient));
+        bool mustRecord = changes || (!isApplied && !IsRead && (Request.MayBeApplied || Request.RequestId.Node == RequestId.ClientSuppliedNode));
         // If the reply to a forwarded command is lost, its retry must not run on top of a later command of its client.
         bool mayBeRetried = !isApplied && !IsRead && Request.Session is null;
         // Counters with per-node totals always differ among replicas, and a rewrite would lose concurrent increments.
-        if (!mustRecord && (isAgreed || row.HasTotals))
+        if (!mustRecord && (isAgreed || row.HasCounterTotals))
         {
             if (mayBeRetried)
                 Shard.InDoubt.AnsweredWithoutWrite(Request, Reply.Written);
             AnswerCommitted();
             return;
         }
-        if (!isRelative && !last.IsNone)
+        if (!isUnconditionalUpdate && !last.IsNone)
         {
             // Only a quorum can say whether a conditional command has anything to do, so do not skip the read.
             _maySkipRead = false;
@@ -593,7 +593,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         }
         _expired = default;
         if (!changes)
-            _edit = Registers.Rewrite(this, Delta, stamp, row, out _expired);
+            _edit = ChosenVersions.Rewrite(this, Delta, stamp, row, out _expired);
         _row.Clear();
         AppliedRequests.Write(Shard, Request, row, mustRecord || mayBeRetried ? Reply : null, _requestIds, TagOf(stamp));
         if (!changes || IsRewriteCommand)
@@ -611,19 +611,19 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
             if (changes && CanBatch && Replicas.Length > 1)
                 _batch.Take(ref newRow, stamp, skippedRead: !last.IsNone, _row);
         }
-        if (Request.Spec.Name == InternalCommands.Head) // WATCH needs the version after the rewrite
+        if (Request.Spec.Name == InternalCommands.ReadMetadata) // WATCH needs the version after the rewrite
             ReadOperation.Answer(Shard.ForQuorum, Request, newRow, Reply);
         if (!HasRoom(newRow, row))
             return;
         PreviousWrite previous = LastWriter.Describe(Shard, row, newRow, last, _edit, _difference);
-        ApplyResult applied = ApplyHere(newRow, row, _batch.Count > 0 ? 0 : Request.Author);
+        ApplyResult applied = ApplyHere(newRow, row, _batch.Count > 0 ? 0 : Request.WriterClientId);
         if (applied.Outcome != ApplyOutcome.Applied)
         {
             OnNotApplied(applied);
             return;
         }
         if (_edit is not null && changes && CanBatch && Replicas.Length > 1)
-            _batch.TakeAsEdits(Writing, skippedRead: !last.IsNone, ref stamp, ref applied, ref previous);
+            _batch.TakeAsEdits(WritePhase, skippedRead: !last.IsNone, ref stamp, ref applied, ref previous);
         _batch.OnSent();
         Send(stamp, _row, applied, previous);
     }
@@ -633,8 +633,8 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     /// may have reached the quorum inside another data center's row, which bypasses promises and so commits nothing.
     /// </summary>
     private bool IsSettled(in RowView row, bool hasRead, bool hasEarlierAttempt) =>
-        (Replicas.Length == 1 || (hasRead && (Reading.IsAgreed || Reading.IsRepaired)))
-        && Shard.Registers.MayShow(this, row)
+        (Replicas.Length == 1 || (hasRead && (ReadPhase.IsAgreed || ReadPhase.IsRepaired)))
+        && Shard.ChosenVersions.MayShow(this, row)
         && !(hasEarlierAttempt && Shard.Conflicts.MayHaveBypassedPromises(Request, row));
 
     /// <summary>
@@ -649,20 +649,20 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         bool isApplied = RowRequestIds.TryFind(row.RequestIds, Request.RequestId, out answer);
         answer = RecordedReply.ReplyOf(answer);
         Reply.Write(answer);
-        AppliedRequests.Translate(Reply, Request.Protocol);
+        AppliedRequests.ConvertNullReply(Reply, Request.Protocol);
         return isApplied;
     }
 
     private ApplyResult ApplyHere(in RowView newRow, in RowView row, long author)
     {
-        Shard.Rows.Author = author;
+        Shard.Rows.WriterClientId = author;
         // The entire row is rewritten even for a new TTL. A write that does not grow the value may use the memory
         // reserve.
         bool needsMemory = Request.Spec.Has(CommandFlags.DenyOutOfMemory) || _batch.NeedMemory;
         ApplyResult applied = needsMemory && IsLonger(newRow, row)
             ? Shard.Apply(RecordKey, newRow, CompletedRead)
             : Shard.ApplyReplicated(RecordKey, newRow, CompletedRead);
-        Shard.Rows.Author = 0;
+        Shard.Rows.WriterClientId = 0;
         return applied;
     }
 
@@ -670,25 +670,25 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         AnswerUnknown("the command was retried or overlapped a FLUSHDB, and its result is no longer known");
 
     /// <summary>Runs the command's handler, and returns whether it changed the row.</summary>
-    private bool TryRunHandler(in RowView row, Version stamp, out bool isRelative)
+    private bool TryRunHandler(in RowView row, Version stamp, out bool isUnconditionalUpdate)
     {
-        isRelative = false;
+        isUnconditionalUpdate = false;
         if (IsRead)
         {
             ReadOperation.Answer(Shard.ForQuorum, Request, row, Reply);
             return false;
         }
         var context = new WriteContext(Shard.ForHandlers, Request, WriteMode.FullRow, Shard.Now, Delta, Reply);
-        context.Found = row;
+        context.MutableRow = row;
         WriteResult result = context.Run(stamp, Faults);
         _fault = result.Fault;
         if (_fault is not null)
             return false;
         if (!_isCounted)
-            result.Statistics.AddTo(Shard.Keys);
+            result.Statistics.AddTo(Shard.KeyStats);
         _isCounted = true;
         // No plain write can intervene in a linearizable database.
-        isRelative = result.IsRelative || (result.IsChanged && (Request.IsLinearizable || IsUnconditionalSet));
+        isUnconditionalUpdate = result.DependsOnOldValue || (result.IsChanged && (Request.IsLinearizable || IsUnconditionalSet));
         _edit = result.Edit;
         Events = result.Events;
         return result.IsChanged;
@@ -706,7 +706,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     /// Like <see cref="WriteWithRequestIds"/>, for a row that this node has just computed and so need not validate.
     /// </summary>
     private void AddRequestIds(Version stamp) =>
-        RowWriter.WithRequestIds(_row, RowView.OfDecoded(stamp, Delta.Written), _requestIds.Written);
+        RowWriter.WithRequestIds(_row, RowView.FromValidated(stamp, Delta.Written), _requestIds.Written);
 
     /// <summary>
     /// Applies this command on top of a row that is about to be written. Returns false if it must wait for its own
@@ -756,15 +756,15 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         Delta.Clear();
         Reply.Clear();
         _row.Clear();
-        changes = TryRunHandler(row, stamp, out bool isRelative);
+        changes = TryRunHandler(row, stamp, out bool isUnconditionalUpdate);
         // A forwarded command that changes nothing cannot join, because it might go unrecorded and then be retried by
         // its node.
-        if (_fault is not null || (skippedRead && !isRelative) || (!changes && Request.Session is null))
+        if (_fault is not null || (skippedRead && !isUnconditionalUpdate) || (!changes && Request.Session is null))
             return false;
         if (changes)
             AppliedRequests.WriteBatched(Shard, Request, row, stamp, unrecorded, Reply, _requestIds);
         else
-            AppliedRequests.WriteOwn(Shard, Request, Reply, unrecorded);
+            AppliedRequests.WriteEntry(Shard, Request, Reply, unrecorded);
         return true;
     }
 }

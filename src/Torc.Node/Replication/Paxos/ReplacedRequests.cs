@@ -22,7 +22,7 @@ internal sealed class ReplacedRequests(long lifeMicros, long clientIdLifeMicros)
 
     private readonly record struct Record(byte[] Answer, long UntilMicros);
 
-    private readonly Queue<Entry> _inOrder = new(), _byClients = new();
+    private readonly Queue<Entry> _inOrder = new(), _clientIdsInOrder = new();
     private long _nowMicros, _wallMs;
     // Indexed by gate key (a hash of the database and the key) and request ID.
     private readonly Dictionary<(ulong Key, RequestId Name), Record> _answers = [];
@@ -32,8 +32,8 @@ internal sealed class ReplacedRequests(long lifeMicros, long clientIdLifeMicros)
     /// <summary>Remembers the request IDs of a row that has been removed.</summary>
     public void Add(in RecordKey key, ReadOnlySpan<byte> requestIds)
     {
-        while (RowRequestIds.TryRead(ref requestIds, out RowRequestEntry change))
-            Add(key, change);
+        while (RowRequestIds.TryRead(ref requestIds, out RowRequestEntry entry))
+            Add(key, entry);
     }
 
     /// <summary>
@@ -43,10 +43,10 @@ internal sealed class ReplacedRequests(long lifeMicros, long clientIdLifeMicros)
     public void OnOverwritten(in RecordKey key, ReadOnlySpan<byte> requestIds, in RowView newer)
     {
         bool followsPlainWrite = RowRequestIds.FollowsPlainWrite(newer, requestIds);
-        while (RowRequestIds.TryRead(ref requestIds, out RowRequestEntry change))
+        while (RowRequestIds.TryRead(ref requestIds, out RowRequestEntry entry))
         {
-            if (WasReplaced(change, newer, followsPlainWrite))
-                Add(key, change);
+            if (WasReplaced(entry, newer, followsPlainWrite))
+                Add(key, entry);
         }
     }
 
@@ -55,12 +55,12 @@ internal sealed class ReplacedRequests(long lifeMicros, long clientIdLifeMicros)
         ReadOnlySpan<byte> requestIds, scoped in RowView newer, RequestId id, out ReadOnlySpan<byte> recorded)
     {
         bool followsPlainWrite = RowRequestIds.FollowsPlainWrite(newer, requestIds);
-        while (RowRequestIds.TryRead(ref requestIds, out RowRequestEntry change))
+        while (RowRequestIds.TryRead(ref requestIds, out RowRequestEntry entry))
         {
-            if (change.Id != id)
+            if (entry.Id != id)
                 continue;
-            recorded = change.Reply;
-            return !RowRequestIds.TryFind(newer.RequestIds, id, out _) && WasReplaced(change, newer, followsPlainWrite);
+            recorded = entry.Reply;
+            return !RowRequestIds.TryFind(newer.RequestIds, id, out _) && WasReplaced(entry, newer, followsPlainWrite);
         }
         recorded = default;
         return false;
@@ -80,7 +80,7 @@ internal sealed class ReplacedRequests(long lifeMicros, long clientIdLifeMicros)
     public bool TryFind(in RecordKey key, in RowView row, RequestId id, out byte[] answer)
     {
         answer = [];
-        if (IsEmpty || !_answers.TryGetValue((Promises.GateOf(key), id), out Record known)
+        if (IsEmpty || !_answers.TryGetValue((Promises.GateKeyOf(key), id), out Record known)
             || RowRequestIds.TryFind(row.RequestIds, id, out _))
             return false;
         answer = known.Answer;
@@ -101,11 +101,11 @@ internal sealed class ReplacedRequests(long lifeMicros, long clientIdLifeMicros)
     {
         (_nowMicros, _wallMs) = (now.MonotonicMicros, now.WallMs);
         Forget(_inOrder);
-        Forget(_byClients);
+        Forget(_clientIdsInOrder);
     }
 
-    private bool WasReplaced(in RowRequestEntry change, in RowView newer, bool followsPlainWrite) =>
-        (followsPlainWrite || MayFollowUnrecordedWrite(change, newer)) && !RowRequestIds.RulesOut(newer, change.Reply);
+    private bool WasReplaced(in RowRequestEntry entry, in RowView newer, bool followsPlainWrite) =>
+        (followsPlainWrite || MayFollowUnrecordedWrite(entry, newer)) && !RowRequestIds.ProvesUncommitted(newer, entry.Reply);
 
     /// <summary>
     /// Returns whether an unrecorded plain write may have removed the ID. A client-supplied ID lives longer than a
@@ -113,24 +113,24 @@ internal sealed class ReplacedRequests(long lifeMicros, long clientIdLifeMicros)
     /// between although the row does not show it. The row's version says nothing about its age, because an update that
     /// skips the read keeps the timestamp.
     /// </summary>
-    private bool MayFollowUnrecordedWrite(in RowRequestEntry change, in RowView newer)
+    private bool MayFollowUnrecordedWrite(in RowRequestEntry entry, in RowView newer)
     {
-        if (change.Id.Node != RequestId.ByClient)
+        if (entry.Id.Node != RequestId.ClientSuppliedNode)
             return false;
-        long ageMicros = (_wallMs - change.WrittenMs) * Instant.MicrosPerMs;
+        long ageMicros = (_wallMs - entry.WrittenMs) * Instant.MicrosPerMs;
         return ageMicros >= lifeMicros / 2 // leaves room for clocks that differ
-            && ageMicros < clientIdLifeMicros && !RowRequestIds.TryFind(newer.RequestIds, change.Id, out _);
+            && ageMicros < clientIdLifeMicros && !RowRequestIds.TryFind(newer.RequestIds, entry.Id, out _);
     }
 
-    private void Add(in RecordKey key, in RowRequestEntry change)
+    private void Add(in RecordKey key, in RowRequestEntry entry)
     {
-        ulong keyHash = Promises.GateOf(key);
-        if (_answers.TryGetValue((keyHash, change.Id), out Record known) && change.Reply.SequenceEqual(known.Answer))
+        ulong keyHash = Promises.GateKeyOf(key);
+        if (_answers.TryGetValue((keyHash, entry.Id), out Record known) && entry.Reply.SequenceEqual(known.Answer))
             return;
-        bool isByClient = change.Id.Node == RequestId.ByClient;
+        bool isByClient = entry.Id.Node == RequestId.ClientSuppliedNode;
         long untilMicros = _nowMicros + (isByClient ? clientIdLifeMicros : lifeMicros);
-        _answers[(keyHash, change.Id)] = new Record(change.Reply.ToArray(), untilMicros);
-        (isByClient ? _byClients : _inOrder).Enqueue(new Entry(keyHash, change.Id, untilMicros));
+        _answers[(keyHash, entry.Id)] = new Record(entry.Reply.ToArray(), untilMicros);
+        (isByClient ? _clientIdsInOrder : _inOrder).Enqueue(new Entry(keyHash, entry.Id, untilMicros));
     }
 
     private void Forget(Queue<Entry> inOrder)

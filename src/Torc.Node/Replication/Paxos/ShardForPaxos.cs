@@ -24,42 +24,42 @@ namespace Torc.Node.Replication.Paxos;
 internal sealed class ShardForPaxos(Shard shard) : ShardCore(shard)
 {
     // This protocol's own state.
-    public PeerContacts Contacts => Shard.Contacts;
+    public PeerContacts PeerContacts => Shard.PeerContacts;
     public InDoubtRequests InDoubt => Shard.InDoubt;
     public OneRoundCommands OneRound => Shard.OneRound;
     public Promises Promises => Shard.Promises;
-    public Registers Registers => Shard.Registers;
+    public ChosenVersions ChosenVersions => Shard.ChosenVersions;
     public ReplacedRequests ReplacedRequests => Shard.ReplacedRequests;
 
     // Other components of the shard.
     public ChunkedRows Chunks => Shard.Chunks;
     public ShardCommits Commits => Shard.Commits;
     public ConflictDetector Conflicts => Shard.Conflicts;
-    public DivertedWrites Diverted => Shard.Diverted;
+    public DivertedWrites DivertedWrites => Shard.DivertedWrites;
     public Fallbacks Fallbacks => Shard.Fallbacks;
-    public KeyGate Gate => Shard.Gate;
+    public KeyGate KeyGate => Shard.KeyGate;
     public GcWatermarks GcWatermarks => Shard.GcWatermarks;
     public HintStore Hints => Shard.Hints;
-    public KeyCounters Keys => Shard.Keys;
+    public KeyCounters KeyStats => Shard.KeyStats;
     public PendingBatches LegacyBatches => Shard.LegacyBatches;
     public KeyLocks Locks => Shard.Locks;
     public OperationPool Pool => Shard.Pool;
     public KeyQueues Queues => Shard.Queues;
-    public ReplicaRequests Replicas => Shard.Replicas;
+    public ReplicaRequests ReplicaRequests => Shard.ReplicaRequests;
     public RequestReplies Replies => Shard.Replies;
     public WriteCounters WriteCounts => Shard.WriteCounts;
 
     // The shard's state and functions.
-    public ByteWriter Delta => Shard.Delta;
+    public ByteWriter ScratchRow => Shard.ScratchRow;
     public bool WaitsForSync => Shard.WaitsForSync;
     public ApplyResult Apply(in RecordKey key, in RowView delta, ColdRead? finished) =>
         Shard.Apply(key, delta, finished);
     public ApplyResult ApplyReplicated(in RecordKey key, in RowView delta, ColdRead? finished) =>
         Shard.ApplyReplicated(key, delta, finished);
-    public bool IsLogSafe(long offset) => Shard.IsLogSafe(offset);
+    public bool IsLogDurableUpTo(long offset) => Shard.IsLogDurableUpTo(offset);
     public bool IsStorageFull() => Shard.IsStorageFull();
     public void Notify(Request request, KeyEventList events) => Shard.Notify(request, events);
-    public void Offer(Request request, ushort proposer) => Shard.Offer(request, proposer);
+    public void OfferToProposer(Request request, ushort proposer) => Shard.OfferToProposer(request, proposer);
     public void OnDamagedRecord(ushort partition) => Shard.OnDamagedRecord(partition);
     public void Route(Request request, int coordinator = Router.None) => Shard.Route(request, coordinator);
     public void RunReadModifyWrite(Request request) => Shard.RunReadModifyWrite(request);

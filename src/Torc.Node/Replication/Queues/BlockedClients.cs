@@ -44,11 +44,11 @@ internal sealed class BlockedClients(AwaitedKeys awaited, KeyGate gate)
     /// <summary>Returns the waiting operation with the given hold ID, or null.</summary>
     public HoldOperation? Find(ulong key, ulong holdId) =>
         _byKey.TryGetValue(key, out List<HoldOperation>? waiting)
-        ? waiting.Find(operation => operation.LockId == holdId)
+        ? waiting.Find(operation => operation.HoldId == holdId)
         : null;
 
     /// <summary>Makes all waits end by the deadline, so that the clients' nodes request them again.</summary>
-    public void EndSoon(long deadlineMicros)
+    public void EndWaitsBy(long deadlineMicros)
     {
         foreach (HoldOperation operation in All)
             operation.DeadlineMicros = Math.Min(operation.DeadlineMicros, deadlineMicros);
@@ -74,7 +74,7 @@ internal sealed class BlockedClients(AwaitedKeys awaited, KeyGate gate)
         {
             Request request = operation.Request;
             int coordinator = Router.Coordinator(
-                shard.View, request.RoutedKind, request.Partition, shard.CanServe(request), request.IsLocal);
+                shard.View, request.RoutedKind, request.Partition, shard.CanServe(request), request.HasLocalLevel);
             if (coordinator != shard.View.Self && coordinator != Router.None)
                 operation.DeadlineMicros = shard.Now.MonotonicMicros;
         }

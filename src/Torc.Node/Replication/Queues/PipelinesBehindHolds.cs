@@ -18,7 +18,7 @@ internal sealed class PipelinesBehindHolds(ShardForQueues shard) : IReplyListene
     private readonly Queue<long> _answered = new();
 
     /// <summary>A cheap precheck. If it is false, <see cref="TryTake"/> would return false for any request.</summary>
-    public bool MayTake => shard.Operations.Holds > 0 || _bySession.Count > 0;
+    public bool IsActive => shard.Operations.HoldCount > 0 || _bySession.Count > 0;
 
     /// <summary>
     /// Takes over a request that must wait for a held key, or that follows such a request in its pipeline. Returns
@@ -26,8 +26,8 @@ internal sealed class PipelinesBehindHolds(ShardForQueues shard) : IReplyListene
     /// </summary>
     public bool TryTake(Request request)
     {
-        Request call = request.Call ?? request;
-        if (request is not { IsOrdered: true, Session.Id: long session } || call.Plan is { IsExclusive: true })
+        Request call = request.ClientCommand ?? request;
+        if (request is not { KeepsKeyOrder: true, Session.Id: long session } || call.Plan is { IsExclusive: true })
             return false;
         if (_bySession.TryGetValue(session, out List<Request>? later))
         {
@@ -36,7 +36,7 @@ internal sealed class PipelinesBehindHolds(ShardForQueues shard) : IReplyListene
         }
         // Nothing to do if the connection needs only per-key order, or if no operation holds the key's queue (gate).
         if (call.Order == PipelineOrder.Key || !shard.View.IsStandalone || shard.ShardCount > 1
-            || shard.Gate.HolderOf(request.GateKey) is null)
+            || shard.KeyGate.HolderOf(request.GateKey) is null)
             return false;
         _bySession.Add(session, []);
         request.ReplyListener = this;

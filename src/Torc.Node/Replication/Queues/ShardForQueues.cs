@@ -11,7 +11,7 @@ namespace Torc.Node.Replication.Queues;
 internal sealed class ShardForQueues(Shard shard) : ShardCore(shard)
 {
     // This protocol's own state.
-    public KeyGate Gate => Shard.Gate;
+    public KeyGate KeyGate => Shard.KeyGate;
     public KeyQueues Queues => Shard.Queues;
 
     // Other components of the shard.

@@ -31,7 +31,7 @@ internal static class ContextText
         byte[] bytes = Base64Url.DecodeFromUtf8(text);
         var from = new ByteReader(bytes);
         context.Read(ref from);
-        return from.ReadUInt32() == ChecksumOf(bytes.AsSpan(..^sizeof(uint)), keyspace, key) && from.Complete ? context : null;
+        return from.ReadUInt32() == ChecksumOf(bytes.AsSpan(..^sizeof(uint)), keyspace, key) && from.IsFullyRead ? context : null;
     }
 
     private static uint ChecksumOf(ReadOnlySpan<byte> bytes, byte keyspace, ReadOnlySpan<byte> key) =>

@@ -105,7 +105,7 @@ internal abstract class KeyOperation(ShardForQuorum shard) : Operation(shard), I
             ReplicaSet inSync = ReplicaSet.Empty;
             for (int i = 0; i < Replicas.Length; i++)
             {
-                bool counts = Replicas[i] == Shard.View.Self ? Counts(i, IsSelfInSync) : CanAsk(i);
+                bool counts = Replicas[i] == Shard.View.Self ? CountsTowardQuorum(i, IsSelfInSync) : CanAsk(i);
                 if (counts)
                     inSync = inSync.With(i);
             }
@@ -116,14 +116,14 @@ internal abstract class KeyOperation(ShardForQuorum shard) : Operation(shard), I
     /// <summary>Whether a peer is up and its answer can count.</summary>
     public bool CanAsk(int replica) => Shard.View.IsUp(Replicas[replica])
         && Shard.View.PeerOf(Replicas[replica]) is { } peer
-        && Counts(replica, peer.IsInSync(Request.Partition), peer.IsLocallyInSync(Request.Partition));
+        && CountsTowardQuorum(replica, peer.IsInSync(Request.Partition), peer.IsLocallyInSync(Request.Partition));
 
     /// <summary>Whether a replica's data counts toward a quorum; see <see cref="JointRules"/>.</summary>
-    public bool Counts(int replica, bool isInSync, bool isLocallyInSync = false) =>
-        JointRules.Counts(Map, Request.Partition, Replicas[replica], isInSync || (isLocallyInSync && HasLocalQuorums));
+    public bool CountsTowardQuorum(int replica, bool isInSync, bool isLocallyInSync = false) =>
+        JointRules.CountsTowardQuorum(Map, Request.Partition, Replicas[replica], isInSync || (isLocallyInSync && HasLocalQuorums));
 
     /// <summary>Every quorum of this operation lies within this data center.</summary>
-    protected virtual bool HasLocalQuorums => Request.IsLocal;
+    protected virtual bool HasLocalQuorums => Request.HasLocalLevel;
 
     /// <summary>The local replica has caught up far enough to count toward this operation's quorums.</summary>
     public bool IsSelfInSync =>
@@ -153,7 +153,7 @@ internal abstract class KeyOperation(ShardForQuorum shard) : Operation(shard), I
     protected string QuorumError(string subject, ConsistencyLevel level, ReplicaSet failed = default)
     {
         ReplicaSet inSync = InSyncReplicas;
-        ReplicaSet? hintable = HintsCount ? Shard.Fallbacks.Hintable(Map, Request.Partition) : null;
+        ReplicaSet? hintable = HintsCountTowardQuorum ? Shard.Fallbacks.Hintable(Map, Request.Partition) : null;
         var shortage = new ReplicaShortage(Map, Request.Partition, inSync, failed, hintable);
         QuorumRule rule = RuleOf(level);
         if (ActiveActiveRules.EffectiveLevel(Map, Request.Keyspace, level) != level)
@@ -171,10 +171,10 @@ internal abstract class KeyOperation(ShardForQuorum shard) : Operation(shard), I
     /// <summary>Whether the request runs at QUORUM or above, whatever level the client has set.</summary>
     protected bool AlwaysNeedsQuorum =>
         Request.IsLinearizable || Request.Keyspace == KeyspaceSettings.SystemId || Request.Spec.Has(CommandFlags.Internal)
-        || (Request.Kind != CommandKind.Read && Request.Spec.Level > 0);
+        || (Request.Kind != CommandKind.Read && Request.Spec.MinClusterLevel > 0);
 
     /// <summary>Whether a fallback's hint counts towards the request's level.</summary>
-    public virtual bool HintsCount => false;
+    public virtual bool HintsCountTowardQuorum => false;
 
     /// <summary>Enters the key's queue, and starts at once if no operation is ahead.</summary>
     /// <param name="request">The request to run.</param>
@@ -191,7 +191,7 @@ internal abstract class KeyOperation(ShardForQuorum shard) : Operation(shard), I
         Map = Shard.View.Map!;
         GateKey = request.GateKey;
         Reset();
-        switch (isNext ? Shard.Gate.EnterFirst(this) : Shard.Gate.Enter(this))
+        switch (isNext ? Shard.KeyGate.EnterFirst(this) : Shard.KeyGate.Enter(this))
         {
             case KeyGate.Entry.Entered when Shard.IsLocallyInSync(request.Partition):
                 Start(); // the operation may have taken over from one with local quorums
@@ -207,7 +207,7 @@ internal abstract class KeyOperation(ShardForQuorum shard) : Operation(shard), I
             Register();
     }
 
-    public override Request? Subject => Request;
+    public override Request? KeyRequest => Request;
 
     public override void Prefetch() => CpuCache.Prefetch(Request, Request.PrefetchBytes);
 
@@ -241,7 +241,7 @@ internal abstract class KeyOperation(ShardForQuorum shard) : Operation(shard), I
     /// a network partition that has not been detected yet.
     /// </summary>
     private int TimeoutMs =>
-        Request is { Policy: KeyspacePolicy.ActiveActive, Owner: not null, HasLocalOrder: false }
+        Request is { Policy: KeyspacePolicy.ActiveActive, Owner: not null, IsOrderedPerDataCenter: false }
             ? Shard.Options.OperationTimeoutMs / 2
             : Shard.Options.OperationTimeoutMs;
 
@@ -270,7 +270,7 @@ internal abstract class KeyOperation(ShardForQuorum shard) : Operation(shard), I
     private bool IsStillHere()
     {
         Map = Shard.View.Map!;
-        if (Map.IsReplica(Request.Partition, Shard.View.Self) && Shard.View.Refusal is null)
+        if (Map.IsReplica(Request.Partition, Shard.View.Self) && Shard.View.NotMemberError is null)
             return true;
         OnMovedAway();
         return false;
@@ -330,7 +330,7 @@ internal abstract class KeyOperation(ShardForQuorum shard) : Operation(shard), I
     protected void Park(ColdRead? cold)
     {
         IsParked = true;
-        if (!Shard.Gate.Acquire(this))
+        if (!Shard.KeyGate.Acquire(this))
         {
             // The operation passed a holder when it entered. It is now queued behind it, and will start over.
             IsParked = false;
@@ -350,7 +350,7 @@ internal abstract class KeyOperation(ShardForQuorum shard) : Operation(shard), I
         _faults.Add(fault, Shard.Now);
         Park(Shard.Paging.Load(RecordKey, fault));
         int count = 0;
-        foreach (KeyOperation waiter in Shard.Gate.WaitersOf(GateKey))
+        foreach (KeyOperation waiter in Shard.KeyGate.WaitersOf(GateKey))
         {
             if (++count > ReadAheadRequestsMax)
                 break;
@@ -370,7 +370,7 @@ internal abstract class KeyOperation(ShardForQuorum shard) : Operation(shard), I
     }
 
     /// <summary>Reserves the key for this operation, after the write batch that has currently locked it.</summary>
-    protected virtual void ClaimKey() => Shard.Commits.Writes.ProtectRunning(GateKey);
+    protected virtual void ClaimKey() => Shard.Commits.WriteClaims.ClaimForRunningWrites(GateKey);
 
     /// <summary>
     /// Reads the local row. Returns false if the operation was parked, or has ended because the record is corrupt.
@@ -458,10 +458,10 @@ internal abstract class KeyOperation(ShardForQuorum shard) : Operation(shard), I
         Check.That(!IsEnded);
         IsEnded = true;
         if (HoldsKey)
-            Shard.Gate.Release(this);
+            Shard.KeyGate.Release(this);
         else
-            Shard.Gate.RemoveWaiter(this);
-        Leave();
+            Shard.KeyGate.RemoveWaiter(this);
+        Unregister();
         OnEnded();
         if (CompletedRead is not null)
             Shard.ReleaseAfterTurn(CompletedRead);

@@ -11,7 +11,7 @@ internal sealed class LaggingReplicas
 
     private readonly SortedDictionary<ushort, long> _until = [];
 
-    public void Note(ushort node, Instant now) => _until[node] = now.MonotonicMicros + RememberedMicros;
+    public void MarkLagging(ushort node, Instant now) => _until[node] = now.MonotonicMicros + RememberedMicros;
 
     public bool Has(ushort node, Instant now) => _until.Count > 0 && _until.TryGetValue(node, out long until) && now.MonotonicMicros < until;
 }

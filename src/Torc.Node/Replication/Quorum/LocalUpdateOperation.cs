@@ -30,11 +30,11 @@ internal sealed class LocalUpdateOperation(ShardForQuorum shard) : ReadThenWrite
     /// Nonzero if counters keep one total per coordinator, so that concurrent increments merge. A new counter must
     /// begin above the cutoff of tombstone garbage collection.
     /// </summary>
-    protected override ulong CountsAbove => Map.Level >= ClusterLevel.Totals && Replicas.Length > 1 ? Shard.GcWatermarks.Of(Request.Partition).Closed + 1 : 0;
+    protected override ulong CounterStampMin => Map.Level >= ClusterLevel.CounterTotals && Replicas.Length > 1 ? Shard.GcWatermarks.Of(Request.Partition).ClosedUpTo + 1 : 0;
 
     protected override void OnStart()
     {
-        Shard.Gate.Acquire(this);
+        Shard.KeyGate.Acquire(this);
         Run(null);
     }
 
@@ -74,8 +74,8 @@ internal sealed class LocalUpdateOperation(ShardForQuorum shard) : ReadThenWrite
             OnReadLost(RuleOf(Request.WriteLevel).Required);
             return true;
         }
-        Request.WriteLevel = Levels.AtLeastQuorumOfAll(Request.WriteLevel);
-        Request.Attempt.IsUpgraded = true;
+        Request.WriteLevel = Levels.AtLeastGlobalQuorum(Request.WriteLevel);
+        Request.Attempt.IsUpgradedToGlobalQuorum = true;
         Shard.Pool.TakeReadModifyWrite().Begin(Request, isNext: true);
         End();
         return true;
@@ -97,8 +97,8 @@ internal sealed class LocalUpdateOperation(ShardForQuorum shard) : ReadThenWrite
     private void EndReading()
     {
         Phase = UpdatePhase.Local;
-        Reading.Reset(RetainedBytesMax);
-        Shard.Operations.Renew(this);
+        ReadPhase.Reset(RetainedBytesMax);
+        Shard.Operations.AssignNewId(this);
     }
 
     private void Run(ColdRead? finished)
@@ -115,8 +115,8 @@ internal sealed class LocalUpdateOperation(ShardForQuorum shard) : ReadThenWrite
         }
         Phase = UpdatePhase.Reading;
         if (rule.Required == 1)
-            Reading.BeginForValue(row);
+            ReadPhase.BeginForValue(row);
         else
-            Reading.Begin(row, rule);
+            ReadPhase.Begin(row, rule);
     }
 }

@@ -36,9 +36,9 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
     private readonly ByteWriter _reply = new();
     private ByteWriter? _earlierReply; // created by the first retry
     private Version _stamp, _localWinner;
-    private bool _wasRelative, _wasExpiry;
+    private bool _dependedOnOldValue, _changedOnlyExpiry;
     private int _restamps;
-    private bool _wasSent, _knowsNewest;
+    private bool _wasSent, _hasFinishedFirstRound;
 
     protected MutationOperation(ShardForQuorum shard)
         : base(shard) => _write = new WritePhase(this, this);
@@ -51,42 +51,42 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
     public static bool TryApply(ShardForQuorum shard, Request request)
     {
         if (request.Policy != KeyspacePolicy.Lww || shard.View.Map!.ReplicasPerPartition > 1
-            || shard.View.Map!.IsPending(request.Partition) || !shard.IsInSync(request.Partition)
+            || shard.View.Map!.IsMoving(request.Partition) || !shard.IsInSync(request.Partition)
             || !shard.View.ClockIsTrusted)
             return false;
         var key = new RecordKey(request.Keyspace, request.Partition, request.KeyHash, request.Key);
         ByteWriter reply = shard.Replies.Begin(request);
         int replyStart = reply.Length;
         var context =
-            new WriteContext(shard.ForHandlers, request, WriteMode.OnlyReplica, shard.Now, shard.Delta, reply);
+            new WriteContext(shard.ForHandlers, request, WriteMode.OnlyReplica, shard.Now, shard.ScratchRow, reply);
         FindOutcome found = shard.Rows.Read(
-            key, null, shard.Outbox, out context.Found, out RecordView record, out _,
+            key, null, shard.Outbox, out context.MutableRow, out RecordView record, out _,
             request.Spec.Has(CommandFlags.UpdatesRange));
         if (found is not (FindOutcome.Found or FindOutcome.NotFound) || context.Row.LacksValue || !context.Row.IsLoaded)
             return false;
         Version stamp = shard.Clock.Stamp(shard.Now, context.Row.MaxVersion);
-        shard.Delta.Clear();
+        shard.ScratchRow.Clear();
         WriteResult result = context.Run(stamp);
         if (result.Fault is not null)
             return false;
         if (result.IsChanged)
         {
-            shard.Rows.Author = request.Author;
+            shard.Rows.WriterClientId = request.WriterClientId;
             // Commands that Redis allows when memory is full may use the memory reserve.
             ApplyResult applied = request.Spec.Has(CommandFlags.DenyOutOfMemory)
                 ? shard.Rows.Apply(key, result.Delta, context.Row, record.Location, shard.Outbox)
                 : shard.Rows.ApplyReplicated(key, result.Delta, context.Row, record.Location, shard.Outbox);
-            shard.Rows.Author = 0;
-            if (applied.Outcome != ApplyOutcome.Applied || !applied.Reflected)
+            shard.Rows.WriterClientId = 0;
+            if (applied.Outcome != ApplyOutcome.Applied || !applied.IncludesWrite)
             {
                 reply.Truncate(replyStart);
                 return false;
             }
             shard.Notify(request, result.Events);
             shard.TraceStamped(request, stamp, result.Version);
-            shard.TraceLevelMet(request, shard.View.Map!, result.Version, ReplicaSet.FirstOf(1), required: 1);
+            shard.TraceLevelMet(request, shard.View.Map!, result.Version, ReplicaSet.FirstN(1), required: 1);
         }
-        result.Statistics.AddTo(shard.Keys);
+        result.Statistics.AddTo(shard.KeyStats);
         shard.WriteCounts.Count(WriteRoute.OnlyReplica, request);
         shard.Replies.End(request);
         return true;
@@ -101,13 +101,13 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
     protected override void Reset()
     {
         _write.Reset();
-        _delta.ClearAndKeep(RetainedBytesMax);
-        _reply.ClearAndKeep(RetainedBytesMax);
-        _earlierReply?.ClearAndKeep(RetainedBytesMax);
+        _delta.ClearAndTrim(RetainedBytesMax);
+        _reply.ClearAndTrim(RetainedBytesMax);
+        _earlierReply?.ClearAndTrim(RetainedBytesMax);
         _stamp = VersionLowerBound = Version.None;
         _restamps = 0;
         Events = default;
-        _wasRelative = _wasExpiry = _wasSent = _knowsNewest = IsAcknowledged = false;
+        _dependedOnOldValue = _changedOnlyExpiry = _wasSent = _hasFinishedFirstRound = IsAcknowledged = false;
     }
 
     /// <summary>The keyspace notifications to publish when the write is acknowledged.</summary>
@@ -124,7 +124,7 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
     /// <summary>The version of the latest attempt.</summary>
     protected Version Stamp => _stamp;
 
-    protected WritePhase Writing => _write;
+    protected WritePhase WritePhase => _write;
 
     /// <summary>The encoded change that the handler has written.</summary>
     protected ByteWriter Delta => _delta;
@@ -138,7 +138,7 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
     {
         if (!_write.IsActive)
             return;
-        Shard.Operations.Renew(this);
+        Shard.Operations.AssignNewId(this);
         _write.Begin(_stamp, _delta, _localWinner, RuleOf(Request.WriteLevel), last: default);
     }
 
@@ -167,9 +167,9 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
     public void OnAcknowledged()
     {
         if (Request.IsLinearizable)
-            Shard.Registers.OnChosen(GateKey, _stamp);
-        bool mayMissRows = Request.Kind == CommandKind.PartitionFlush && !_knowsNewest;
-        _knowsNewest = true;
+            Shard.ChosenVersions.OnChosen(GateKey, _stamp);
+        bool mayMissRows = Request.Kind == CommandKind.PartitionFlush && !_hasFinishedFirstRound;
+        _hasFinishedFirstRound = true;
         if (mayMissRows && _write.Winner > _stamp)
             OnSuperseded(_write.Winner);
         else
@@ -205,7 +205,7 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
     {
         VersionLowerBound = winner;
         Shard.Clock.Observe(winner);
-        Shard.Operations.Renew(this);
+        Shard.Operations.AssignNewId(this);
         if (TryJoinLater())
             return;
         if (++_restamps > Shard.Options.RestampsMax)
@@ -255,7 +255,7 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
     protected virtual string UnavailableError() => QuorumError($"the {RequestNoun}", Request.WriteLevel);
 
     private bool CanBeHinted(in QuorumRule rule) =>
-        HintsCount && rule.IsMetBy(InSyncReplicas.Or(Shard.Fallbacks.Hintable(Map, Request.Partition)));
+        HintsCountTowardQuorum && rule.IsMetBy(InSyncReplicas.Or(Shard.Fallbacks.Hintable(Map, Request.Partition)));
 
     /// <summary>
     /// Runs the handler on the row that a quorum read returned, and replicates its change. The view is invalid after
@@ -268,18 +268,18 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
 
     private void RunUpdate(in RowView row, bool isLocal, in RecordLocation place)
     {
-        if ((_wasRelative && TryEndRelative(row)) || TryLeaveForFeed())
+        if ((_dependedOnOldValue && TryEndWithoutRerun(row)) || TryLeaveForFeed())
             return;
-        RememberAttempt();
+        SaveEarlierReply();
         Version stamp = Shard.Clock.Stamp(Shard.Now, Version.Max(VersionLowerBound, row.MaxVersion));
         _delta.Clear();
         _reply.Clear();
         WriteMode mode = isLocal && Replicas.Length == 1 ? WriteMode.OnlyReplica : WriteMode.Delta;
         var context = new WriteContext(Shard.ForHandlers, Request, mode, Shard.Now, _delta, _reply)
         {
-            CounterStampMin = CountsAbove,
+            CounterStampMin = CounterStampMin,
         };
-        context.Found = row;
+        context.MutableRow = row;
         WriteResult result = context.Run(stamp, Faults);
         if (result.Fault is { } fault)
         {
@@ -287,13 +287,13 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
             return;
         }
         if (!_wasSent)
-            result.Statistics.AddTo(Shard.Keys);
+            result.Statistics.AddTo(Shard.KeyStats);
         if (!result.IsChanged)
         {
             // On a retry, DEL finds the key gone and SET NX finds it present, because the first attempt took effect
             // before the superseding write. So the first reply stands. That does not hold for a change of the TTL: the
             // key may have expired under its old TTL, which looks the same as a delete.
-            if (_wasSent && _wasExpiry)
+            if (_wasSent && _changedOnlyExpiry)
                 AnswerUnknown("the key expired or was deleted while its expiry time was being changed");
             else if (_wasSent)
                 AnswerCommitted(_earlierReply!.Written);
@@ -310,19 +310,19 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
         Events = result.Events;
         if (!HasRoom(delta, row))
             return;
-        Shard.Rows.Author = Request.Author;
+        Shard.Rows.WriterClientId = Request.WriterClientId;
         ApplyResult applied = isLocal
             ? Shard.Rows.Apply(RecordKey, delta, row, place, Shard.Outbox)
             : Shard.Apply(RecordKey, delta, CompletedRead);
-        Shard.Rows.Author = 0;
+        Shard.Rows.WriterClientId = 0;
         if (applied.Outcome != ApplyOutcome.Applied)
         {
             OnNotApplied(applied);
             return;
         }
         Shard.TraceStamped(Request, stamp, result.Version);
-        _wasRelative = result.IsRelative;
-        _wasExpiry = delta.BaseVersion != delta.MaxVersion && delta.ExpiryVersion == delta.MaxVersion;
+        _dependedOnOldValue = result.DependsOnOldValue;
+        _changedOnlyExpiry = delta.BaseVersion != delta.MaxVersion && delta.ExpiryVersion == delta.MaxVersion;
         Send(result.Version, _delta, applied, last: default);
     }
 
@@ -332,7 +332,7 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
     /// </summary>
     private bool TryLeaveForFeed()
     {
-        if (!Shard.Diverted.MustDivert(Request))
+        if (!Shard.DivertedWrites.NeedsFeedTransaction(Request))
             return false;
         if (_wasSent)
             AnswerUnknown(DivertedWrites.Reason);
@@ -357,18 +357,18 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
     /// Ends a superseded INCR or APPEND that must not run again, because the superseding write may be built on it. A
     /// retry is safe only if a later write replaced the value (<see cref="RowView.MayBeBuiltOn"/>).
     /// </summary>
-    private bool TryEndRelative(in RowView row)
+    private bool TryEndWithoutRerun(in RowView row)
     {
         if (!row.MayBeBuiltOn(_stamp))
             return false;
-        if (row.ValueVersion == _stamp || Totals.Has(row, _stamp))
+        if (row.ValueVersion == _stamp || Totals.IncludesIncrement(row, _stamp))
             AnswerCommitted();
         else
             AnswerUnknown("another node updated the key at the same time");
         return true;
     }
 
-    private void RememberAttempt()
+    private void SaveEarlierReply()
     {
         if (!_wasSent)
             return;
@@ -379,7 +379,7 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
 
     protected void OnNotApplied(in ApplyResult applied)
     {
-        if (applied.Outcome == ApplyOutcome.Promised)
+        if (applied.Outcome == ApplyOutcome.RejectedByPromise)
         {
             OnSuperseded(applied.Winner);
             return;
@@ -429,7 +429,7 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
         OnSending();
         _wasSent = true;
         _stamp = version;
-        if (!applied.Reflected)
+        if (!applied.IncludesWrite)
         {
             OnSuperseded(applied.Winner);
             return;
@@ -446,7 +446,7 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
     /// Nonzero if other coordinators may increment the key concurrently, so that a counter stores this node's
     /// increments instead of the sum. See <see cref="WriteContext.CounterStampMin"/>.
     /// </summary>
-    protected virtual ulong CountsAbove => 0;
+    protected virtual ulong CounterStampMin => 0;
 
     /// <summary>The consistency level that the write phase must meet.</summary>
     protected virtual ConsistencyLevel EffectiveWriteLevel => Request.WriteLevel;
@@ -472,6 +472,6 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
             if (Replicas[replica] != Shard.View.Self && Shard.View.PeerOf(Replicas[replica]) is { HasFullDisk: true })
                 writable = writable.Without(replica);
         }
-        return RuleOf(Request.WriteLevel).IsMetBy(HintsCount ? writable.Or(Shard.Fallbacks.Hintable(Map, Request.Partition)) : writable);
+        return RuleOf(Request.WriteLevel).IsMetBy(HintsCountTowardQuorum ? writable.Or(Shard.Fallbacks.Hintable(Map, Request.Partition)) : writable);
     }
 }

@@ -52,7 +52,7 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
     protected override void Reset()
     {
         _read.Reset(RetainedBytesMax);
-        _earlyReply.ClearAndKeep(RetainedBytesMax);
+        _earlyReply.ClearAndTrim(RetainedBytesMax);
         _followers.Clear();
         _followersEnded = 0;
         _isFollowing = _lackedChunks = false;
@@ -66,7 +66,7 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
         if (!_read.IsActive && !_isFollowing)
             return;
         Reset();
-        Shard.Operations.Renew(this);
+        Shard.Operations.AssignNewId(this);
         if (MayCoordinate)
             Run(null);
         else
@@ -80,24 +80,24 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
     public static bool TryAnswer(ShardForQuorum shard, Request request)
     {
         bool isEnough = Levels.Required(request.ReadLevel, shard.View.Map!.ReplicasPerPartition) == 1;
-        if (!isEnough || shard.View.Map!.IsPending(request.Partition))
+        if (!isEnough || shard.View.Map!.IsMoving(request.Partition))
             return false;
         var key = new RecordKey(request.Keyspace, request.Partition, request.KeyHash, request.Key);
         var context = new ReadContext(shard.ForHandlers, request, shard.Replies.Begin(request));
-        FindOutcome outcome = shard.Rows.Read(key, null, shard.Outbox, out context.Found, out RecordView record, out _);
+        FindOutcome outcome = shard.Rows.Read(key, null, shard.Outbox, out context.MutableRow, out RecordView record, out _);
         if (outcome is not (FindOutcome.Found or FindOutcome.NotFound) || context.Row.LacksValue || !context.Row.IsLoaded)
             return false;
         if (request.Owner is ExpirySweep || (request.IsLinearizable && Expirations.HasExpiredData(context.Row, shard.Now.WallMs)))
             return false;
         context.EvaluateLiveness();
         if (KeyAccessTracker.IsAccess(request))
-            shard.Store.NoteUse(record.Location, shard.Accesses.Second);
+            shard.Store.RecordAccess(record.Location, shard.Accesses.NowSeconds);
         else
-            (context.UnusedSeconds, context.Uses) = (shard.Accesses.SecondsSince(shard.Store.LastUse(record.Location)), KeyAccessTracker.FrequencyOf(shard, request));
+            (context.UnusedSeconds, context.AccessFrequency) = (shard.Accesses.SecondsSince(shard.Store.LastAccessTime(record.Location)), KeyAccessTracker.FrequencyOf(shard, request));
         // Runs the handler, including for a GET of a chunked string. A non-null result is a page fault.
-        if (LongGet.Read(shard, context, default) is not null)
+        if (ChunkedGetPlan.Read(shard, context, default) is not null)
             return false;
-        Count(shard, request, context.IsLive);
+        CountHitOrMiss(shard, request, context.IsLive);
         shard.Replies.End(request);
         return true;
     }
@@ -107,18 +107,18 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
     {
         reply.Clear();
         var context = new ReadContext(shard.ForHandlers, request, reply);
-        context.Found = row;
+        context.MutableRow = row;
         context.EvaluateLiveness();
-        if (LongGet.Read(shard, context, PageFaults.Blocking) is not null)
+        if (ChunkedGetPlan.Read(shard, context, PageFaults.Blocking) is not null)
             PageFaults.WriteRetryError(reply);
     }
 
     /// <summary>Counts a hit or a miss. The internal reads of commands such as RENAME and COPY do not count.</summary>
-    public static void Count(ShardForQuorum shard, Request request, bool found)
+    public static void CountHitOrMiss(ShardForQuorum shard, Request request, bool found)
     {
         if (request.Spec.Has(CommandFlags.Internal))
             return;
-        shard.Keys.CountLookup(found);
+        shard.KeyStats.CountLookup(found);
         if (!found && shard.WantedEvents != KeyEventKinds.None)
             shard.Notify(request, KeyEvents.Missed);
     }
@@ -155,8 +155,8 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
     {
         // A linearizable row may be shown only if it is chosen, as in Paxos. Agreement of all replicas proves that.
         if (_asksAllUntilMicros > 0)
-            Shard.Registers.OnChosen(GateKey, row.MaxVersion);
-        if (!Shard.Registers.MayShow(this, row))
+            Shard.ChosenVersions.OnChosen(GateKey, row.MaxVersion);
+        if (!Shard.ChosenVersions.MayShow(this, row))
         {
             ReadAsReadModifyWrite();
             return;
@@ -175,7 +175,7 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
         else if (Answer(row, reply, PageFaults.Blocking, out isLive) is not null)
             PageFaults.WriteRetryError(reply);
         if (isConfirmed)
-            Count(Shard, Request, isLive);
+            CountHitOrMiss(Shard, Request, isLive);
         Shard.Replies.End(Request, unconfirmed: isConfirmed ? null : new(row.Digest, isLive));
         while (NextFollower() is { } follower)
         {
@@ -189,12 +189,12 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
     private PageFaultException? Answer(in RowView row, ByteWriter reply, in PageFaults faults, out bool isLive)
     {
         var context = new ReadContext(Shard.ForHandlers, Request, reply);
-        context.Found = row;
+        context.MutableRow = row;
         context.EvaluateLiveness();
-        if (Request.Spec.Has(CommandFlags.Passive) && Shard.Store.Find(RecordKey, CompletedRead, out RecordView record, out _) == FindOutcome.Found)
-            (context.UnusedSeconds, context.Uses) = (Shard.Accesses.SecondsSince(Shard.Store.LastUse(record.Location)), KeyAccessTracker.FrequencyOf(Shard, Request));
+        if (Request.Spec.Has(CommandFlags.NoTouch) && Shard.Store.Find(RecordKey, CompletedRead, out RecordView record, out _) == FindOutcome.Found)
+            (context.UnusedSeconds, context.AccessFrequency) = (Shard.Accesses.SecondsSince(Shard.Store.LastAccessTime(record.Location)), KeyAccessTracker.FrequencyOf(Shard, Request));
         isLive = context.IsLive;
-        return LongGet.Read(Shard, context, faults);
+        return ChunkedGetPlan.Read(Shard, context, faults);
     }
 
     /// <summary>
@@ -243,7 +243,7 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
         if (Request.Policy == KeyspacePolicy.Siblings ? MayCoordinate : _preemptions < PreemptionsMax && !Request.IsLinearizable)
         {
             _read.Reset(RetainedBytesMax);
-            Shard.Operations.Renew(this);
+            Shard.Operations.AssignNewId(this);
             Park(null);
             return;
         }
@@ -261,7 +261,7 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
             return false;
         _seen = localVersion;
         _read.Reset(RetainedBytesMax);
-        Shard.Operations.Renew(this);
+        Shard.Operations.AssignNewId(this);
         Park(null);
         return true;
     }
@@ -303,7 +303,7 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
         if (!TryRead(finished, out RowView row, out RecordView record))
             return;
         if (KeyAccessTracker.IsAccess(Request))
-            Shard.Store.NoteUse(record.Location, Shard.Accesses.Second);
+            Shard.Store.RecordAccess(record.Location, Shard.Accesses.NowSeconds);
         QuorumRule rule = RuleOf(Request.ReadLevel);
         if (rule.Required > 1 && TryWaitForMove(rule))
             return;
@@ -329,7 +329,7 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
         if (Shard.ReadsThisTurn.TryGetValue(GateKey, out ReadOperation? first) && first.TryAdd(this))
             return;
         Shard.ReadsThisTurn[GateKey] = this;
-        long waitMicros = Request.IsLinearizable && !Shard.Registers.IsChosen(this, row) ? Registers.WaitForAllMicros(this) : 0;
+        long waitMicros = Request.IsLinearizable && !Shard.ChosenVersions.IsChosen(this, row) ? ChosenVersions.WaitForAllMicros(this) : 0;
         _asksAllUntilMicros = waitMicros == 0 ? 0 : Shard.Now.MonotonicMicros + waitMicros;
         _read.Begin(row, waitMicros == 0 ? rule : RuleOf(ConsistencyLevel.All));
     }
@@ -363,7 +363,7 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
             return false;
         (follower._isFollowing, follower._asksAllUntilMicros) = (true, 0);
         follower.Register();
-        follower.RememberObserved();
+        follower.RememberLogDependency();
         _followers.Add((follower, follower.Id));
         return true;
     }

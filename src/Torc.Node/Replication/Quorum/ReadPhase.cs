@@ -80,9 +80,9 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
     /// <summary>Clears the state of the previous read.</summary>
     public void Reset(int keptBytesMax)
     {
-        _local.ClearAndKeep(keptBytesMax);
-        _merged.ClearAndKeep(keptBytesMax);
-        _scratch.ClearAndKeep(keptBytesMax);
+        _local.ClearAndTrim(keptBytesMax);
+        _merged.ClearAndTrim(keptBytesMax);
+        _scratch.ClearAndTrim(keptBytesMax);
         _hasMerged = _isActive = false;
     }
 
@@ -121,20 +121,20 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
         _hasUncovered = false;
         _localVersion = RowWriter.Copy(_local, local.WithoutElements);
         _asksAll = false;
-        _watermarks = Shard.Replicas.Fence.WatermarksToSend(operation.Map, operation.Request.Partition);
+        _watermarks = Shard.ReplicaRequests.GcFence.WatermarksToSend(operation.Map, operation.Request.Partition);
         Begin(rule);
     }
 
     /// <summary>Starts a read from all reachable replicas, for a row that lacks its value.</summary>
     public void BeginForValue(in RowView row)
     {
-        Shard.Operations.Renew(operation); // answers in flight belong to the previous round
+        Shard.Operations.AssignNewId(operation); // answers in flight belong to the previous round
         _scratch.Clear();
         _localVersion = RowWriter.Copy(_scratch, row);
         _local.Clear();
         _local.Write(_scratch.Written);
         _asksAll = true;
-        _watermarks = Shard.Replicas.Fence.WatermarksToSend(operation.Map, operation.Request.Partition);
+        _watermarks = Shard.ReplicaRequests.GcFence.WatermarksToSend(operation.Map, operation.Request.Partition);
         _isHeaderOnly = false;
         ReplicaSet inSync = operation.InSyncReplicas.With(operation.LocalIndex);
         Begin(QuorumRule.Of(inSync, inSync.Count));
@@ -157,7 +157,7 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
         _siteRoundTripMs = 0;
         IsAgreed = false;
         operation.Register();
-        operation.RememberObserved();
+        operation.RememberLogDependency();
         RowView local = View(_localVersion, _local);
         _hasMerged = false;
         _rule = rule;
@@ -188,7 +188,7 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
             owner.OnPreempted(reply.MaxVersion);
             return;
         }
-        if (reply.Status == ReadStatus.Made && !_promise.IsNone)
+        if (reply.Status == ReadStatus.AlreadyApplied && !_promise.IsNone)
         {
             owner.OnAlreadyApplied(reply.Answer);
             return;
@@ -204,7 +204,7 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
             MergeRow(reply.Row);
         if (RowRequestIds.TryFind(reply.Row.RequestIds, _requestId, out _))
             _idsWithRequest = reply.Row.RequestIds.ToArray();
-        bool counts = operation.Counts(replica, reply.IsInSync, reply.IsLocallyInSync);
+        bool counts = operation.CountsTowardQuorum(replica, reply.IsInSync, reply.IsLocallyInSync);
         if (counts && _isHeaderOnly && _promise.IsNone && TryEndWithCurrentRow(replica, reply.Digest))
             return;
         bool isCovered = _isHeaderOnly && reply.MaxVersion < _localVersion; // a large row covers all its older versions
@@ -235,8 +235,8 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
             return;
         }
         // The repair lost to a newer promise, or to a newer update that was built without the repaired row.
-        if (reply.Status is WriteStatus.Promised or WriteStatus.Overlooked
-            || (reply.Status == WriteStatus.Superseded && MayLack(reply.Winner)))
+        if (reply.Status is WriteStatus.Promised or WriteStatus.MissedByLaterUpdate
+            || (reply.Status == WriteStatus.Superseded && MayLackMergedRow(reply.Winner)))
         {
             owner.OnPreempted(reply.Winner);
             return;
@@ -246,7 +246,7 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
             Fail(replica);
             return;
         }
-        _quorum.RepairAcknowledged(replica, operation.Counts(replica, reply.IsInSync, reply.IsLocallyInSync));
+        _quorum.RepairAcknowledged(replica, operation.CountsTowardQuorum(replica, reply.IsInSync, reply.IsLocallyInSync));
         Decide();
     }
 
@@ -260,7 +260,7 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
     }
 
     private bool IsRemote(Version version, ByteWriter row) =>
-        operation.Request.HasLocalOrder && Shard.Conflicts.IsRemote(operation.Request.Keyspace, View(version, row));
+        operation.Request.IsOrderedPerDataCenter && Shard.Conflicts.IsRemote(operation.Request.Keyspace, View(version, row));
 
     /// <summary>
     /// Returns whether a replica has a full disk and the others can form a quorum without it. A repair that a promise
@@ -279,7 +279,7 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
     /// quorum did not see was never committed, and must not be shown. Versions that its own coordinator wrote right
     /// after it do include it.
     /// </summary>
-    private bool MayLack(Version newer) =>
+    private bool MayLackMergedRow(Version newer) =>
         View(_mergedVersion, _merged).HasRequestIds && !IsRemote(_mergedVersion, _merged)
         && (newer.Stamp != _mergedVersion.Stamp || newer.ActorValue - _mergedVersion.ActorValue > ushort.MaxValue);
 
@@ -315,10 +315,10 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
             return;
         }
         long waited = Shard.Now.MonotonicMicros - _startedMicros - (_siteRoundTripMs * Instant.MicrosPerMs);
-        long patienceMicros = Shard.Options.SpeculativeReadMs * Instant.MicrosPerMs;
-        if (!_isActive || !MayAskAnother || waited < patienceMicros / EarlySpeculationFactor)
+        long speculationDelayMicros = Shard.Options.SpeculativeReadMs * Instant.MicrosPerMs;
+        if (!_isActive || !MayAskAnother || waited < speculationDelayMicros / EarlySpeculationFactor)
             return;
-        if (waited < patienceMicros && !HasFasterReplica())
+        if (waited < speculationDelayMicros && !HasFasterReplica())
             return;
         _startedMicros = Shard.Now.MonotonicMicros;
         if (AskAnother())
@@ -401,7 +401,7 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
     /// </summary>
     private bool AskAnother()
     {
-        ReplicaSet lacking = _rule.Lacking(_asked.Except(_skipped)).Except(_asked);
+        ReplicaSet lacking = _rule.StillUseful(_asked.Except(_skipped)).Except(_asked);
         return AskOneOf(lacking) || AskOneOf(_rule.Members.Except(_asked).Except(lacking));
     }
 
@@ -440,10 +440,10 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
     private void Ask(ushort node, bool wantsData)
     {
         // The local promise counts toward the quorum, so it must survive a restart before any write relies on it.
-        bool waits = !_promise.IsNone && !Shard.IsLogSafe(Shard.Promises.EndOffset);
+        bool waits = !_promise.IsNone && !Shard.IsLogDurableUpTo(Shard.Promises.EndOffset);
         if (waits)
-            Shard.Outbox.Observe(Shard.Promises.EndOffset);
-        PeerBuffer to = waits ? Shard.Outbox.Gated(node) : Shard.Outbox.Immediate(node);
+            Shard.Outbox.RequireDurable(Shard.Promises.EndOffset);
+        PeerBuffer to = waits ? Shard.Outbox.WhenDurable(node) : Shard.Outbox.Immediate(node);
         Request request = operation.Request;
         if (_promise.IsNone)
             ReadMessage.Write(to, request.Partition, operation.Id, request.Keyspace, wantsData, request.Key, _watermarks);
@@ -571,17 +571,17 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
             localChanged = true;
             Shard.Clock.Observe(_mergedVersion);
             ApplyResult applied = Shard.ApplyReplicated(operation.RecordKey, merged, operation.CompletedRead);
-            operation.RememberObserved();
+            operation.RememberLogDependency();
             if (applied.Outcome != ApplyOutcome.Applied && TryEndWithoutRepair())
                 return false;
-            bool isPreempted = (applied.Outcome == ApplyOutcome.Promised && !IsFullAndDispensable(replica))
-                || (applied is { Outcome: ApplyOutcome.Applied, Reflected: false }
-                    && (MayLack(applied.Winner)
+            bool isPreempted = (applied.Outcome == ApplyOutcome.RejectedByPromise && !IsFullAndDispensable(replica))
+                || (applied is { Outcome: ApplyOutcome.Applied, IncludesWrite: false }
+                    && (MayLackMergedRow(applied.Winner)
                         || OverlookedWrites.IsOverlooked(Shard, operation.RecordKey, merged, operation.CompletedRead)));
             // A lock is brief. Skipping this replica would make the read depend on a peer that may be frozen or down.
             // The chunks of a remote row are worth waiting for too, because other local replicas may also lack them.
             bool mustWait = applied.Outcome == ApplyOutcome.Stalled
-                && (Shard.Locks.Blocks(operation.RecordKey) || operation.Request.HasLocalOrder);
+                && (Shard.Locks.Blocks(operation.RecordKey) || operation.Request.IsOrderedPerDataCenter);
             if ((isPreempted || mustWait) && _quorum.Decision == ReadDecision.Repair)
             {
                 owner.OnPreempted(applied.Winner);
@@ -606,7 +606,7 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
             _hasMerged = true;
             return;
         }
-        if (!_promise.IsNone && operation.Request.HasLocalOrder)
+        if (!_promise.IsNone && operation.Request.IsOrderedPerDataCenter)
             Shard.Conflicts.CompareAnswers(operation.RecordKey, View(_mergedVersion, _merged), row);
         _scratch.Clear();
         MergeOutcome outcome = RowMerge.Merge(View(_mergedVersion, _merged), row, _scratch, out Version max);

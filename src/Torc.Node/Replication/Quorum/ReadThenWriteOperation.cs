@@ -15,9 +15,9 @@ namespace Torc.Node.Replication.Quorum;
 internal abstract class ReadThenWriteOperation : MutationOperation, IReadPhaseOwner
 {
     protected ReadThenWriteOperation(ShardForQuorum shard)
-        : base(shard) => Reading = new ReadPhase(this, this);
+        : base(shard) => ReadPhase = new ReadPhase(this, this);
 
-    protected ReadPhase Reading { get; }
+    protected ReadPhase ReadPhase { get; }
 
     internal UpdatePhase Phase { get; set; }
 
@@ -36,7 +36,7 @@ internal abstract class ReadThenWriteOperation : MutationOperation, IReadPhaseOw
     /// Whether the request is too recent for another node to have completed it. Otherwise its ID might already be gone
     /// from the local row, and only other replicas would know that it was applied.
     /// </summary>
-    internal bool IsFresh => Request.RequestId.HasTime
+    internal bool IsTooRecentForRetry => Request.RequestId.HasTime
         && Shard.Now.WallMs - (long)(Request.RequestId.Number >> Version.CounterBits) < Shard.Options.ForwardTimeoutMs / 4
         && !MayHaveSeenHedge;
 
@@ -50,18 +50,18 @@ internal abstract class ReadThenWriteOperation : MutationOperation, IReadPhaseOw
     /// Whether a FLUSHDB has run since the request began. The flush would have erased all evidence of an earlier
     /// attempt.
     /// </summary>
-    internal bool WasFlushed => ChecksFlush && Shard.FlushWatermarks.IsAbove(Request.Keyspace, Request.Partition, Request.RequestId);
+    internal bool WasFlushed => ChecksFlush && Shard.FlushWatermarks.WasFlushedSince(Request.Keyspace, Request.Partition, Request.RequestId);
 
     /// <summary>
     /// Whether to check for such a flush. The other replicas check too, because this replica may have missed it.
     /// </summary>
-    internal bool ChecksFlush => (Request.Session is null || !IsFresh) && Request.RequestId.HasTime;
+    internal bool ChecksFlush => (Request.Session is null || !IsTooRecentForRetry) && Request.RequestId.HasTime;
 
     protected override void Reset()
     {
         base.Reset();
         Phase = UpdatePhase.Local;
-        Reading.Reset(RetainedBytesMax);
+        ReadPhase.Reset(RetainedBytesMax);
     }
 
     protected override void OnSending()
@@ -74,13 +74,13 @@ internal abstract class ReadThenWriteOperation : MutationOperation, IReadPhaseOw
     public override void OnReadReply(ushort from, in ReadReply reply)
     {
         if (Phase == UpdatePhase.Reading)
-            Reading.OnReply(from, reply);
+            ReadPhase.OnReply(from, reply);
     }
 
     public override void OnWriteReply(ushort from, in WriteReply reply)
     {
         if (Phase == UpdatePhase.Reading)
-            Reading.OnRepairReply(from, reply);
+            ReadPhase.OnRepairReply(from, reply);
         else
             base.OnWriteReply(from, reply);
     }
@@ -88,7 +88,7 @@ internal abstract class ReadThenWriteOperation : MutationOperation, IReadPhaseOw
     public override void OnPeerDown(ushort node)
     {
         if (Phase == UpdatePhase.Reading)
-            Reading.OnPeerDown(node);
+            ReadPhase.OnPeerDown(node);
         else
             base.OnPeerDown(node);
     }
@@ -96,14 +96,14 @@ internal abstract class ReadThenWriteOperation : MutationOperation, IReadPhaseOw
     public override void OnTick()
     {
         if (Phase == UpdatePhase.Reading)
-            Reading.OnTick();
+            ReadPhase.OnTick();
     }
 
     public override void OnTimeout()
     {
         // During the first read, no write has been sent yet.
         if (Phase == UpdatePhase.Reading && !WasSent)
-            AnswerTimeout(ReadPhaseNoun, Reading.Answered, Reading.Required);
+            AnswerTimeout(ReadPhaseNoun, ReadPhase.Answered, ReadPhase.Required);
         else
             base.OnTimeout();
     }
@@ -111,13 +111,13 @@ internal abstract class ReadThenWriteOperation : MutationOperation, IReadPhaseOw
     public void OnRow(in RowView row)
     {
         Phase = UpdatePhase.Local;
-        Shard.Operations.Renew(this);
+        Shard.Operations.AssignNewId(this);
         if (row.IsChunked
             && Shard.Rows.Read(RecordKey, CompletedRead, Shard.Outbox, out RowView local, out _)
             == Torc.Storage.FindOutcome.Found
             && local.Digest == row.Digest)
             OnRead(local);
-        else if (!Reading.LacksElements)
+        else if (!ReadPhase.LacksElements)
             OnRead(row);
         else if (TryRead(CompletedRead, out RowView large, out _) && large.MaxVersion == row.MaxVersion)
             OnRead(large);
@@ -133,7 +133,7 @@ internal abstract class ReadThenWriteOperation : MutationOperation, IReadPhaseOw
         if (MayBeApplied)
             OnReadLost(required);
         else
-            Refuse(QuorumError($"the {ReadPhaseNoun}", ReadLevel, Reading.Unusable));
+            Refuse(QuorumError($"the {ReadPhaseNoun}", ReadLevel, ReadPhase.Unusable));
     }
 
     protected override ConsistencyLevel LowestLevel =>

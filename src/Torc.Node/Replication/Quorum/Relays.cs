@@ -57,13 +57,13 @@ internal sealed class Relays(ShardCore shard)
     {
         ReadOnlySpan<ushort> replicas = operation.Replicas;
         ushort partition = operation.Request.Partition;
-        _body.ClearAndKeep(RetainedBytesMax);
+        _body.ClearAndTrim(RetainedBytesMax);
         WriteMessage.WriteBody(_body, operation.Id, operation.Request.Keyspace, operation.Request.Key, version, delta);
         Relayed? relayed = null;
         Span<ushort> others = stackalloc ushort[ReplicaSet.ReplicasMax];
         while (!remote.IsEmpty)
         {
-            ReplicaSet sameDataCenter = LevelRules.In(operation.Map, replicas, remote, operation.Map.DataCenterOf(replicas[remote.First]));
+            ReplicaSet sameDataCenter = LevelRules.InDataCenter(operation.Map, replicas, remote, operation.Map.DataCenterOf(replicas[remote.First]));
             remote = remote.Except(sameDataCenter);
             int relay = sameDataCenter.Count == 1 ? -1 : ChooseRelay(replicas, sameDataCenter);
             if (relay < 0)
@@ -254,7 +254,7 @@ internal sealed class Relays(ShardCore shard)
             _body.Write(body);
         }
 
-        public void End(int keptBytesMax) => _body.ClearAndKeep(keptBytesMax);
+        public void End(int keptBytesMax) => _body.ClearAndTrim(keptBytesMax);
 
         public void Add(ushort node, ushort relay) => _waiting[Count++] = (node, relay);
 

@@ -53,7 +53,7 @@ internal readonly record struct ReplicaShortage(
         if (rule.IsMetBy(InSync))
             return "try again";
         ReadOnlySpan<ushort> members = Map.MembersOf(Partition);
-        ReplicaSet local = LevelRules.In(Map, members, ReplicaSet.FirstOf(members.Length), Map.DataCenterOf(view.Self));
+        ReplicaSet local = LevelRules.InDataCenter(Map, members, ReplicaSet.FirstN(members.Length), Map.DataCenterOf(view.Self));
         return (rule.IsMetBy(local) ? null : view.OutageAdvice) ?? "wait for nodes to come back";
     }
 
@@ -62,9 +62,9 @@ internal readonly record struct ReplicaShortage(
         ReadOnlySpan<ushort> members = Map.MembersOf(Partition);
         ushort first = members[set.First];
         bool isInOneDataCenter = Map.DataCenterCount > 1
-            && LevelRules.In(Map, members, set, Map.DataCenterOf(first)).Count == set.Count;
+            && LevelRules.InDataCenter(Map, members, set, Map.DataCenterOf(first)).Count == set.Count;
         string dataCenter = isInOneDataCenter ? $" in data center {Map.NodeOf(first)?.DataCenter}" : "";
-        bool isTarget = !set.Except(ReplicaSet.FirstOf(Map.ReplicasOf(Partition).Length)).IsEmpty;
+        bool isTarget = !set.Except(ReplicaSet.FirstN(Map.ReplicasOf(Partition).Length)).IsEmpty;
         return isTarget ? $"{dataCenter} among the nodes that the partition is moving to" : dataCenter;
     }
 }

@@ -79,7 +79,7 @@ internal sealed class ScanOperation : Operation, IResumable
         _hasRange = false;
         _joined.Clear();
         _flushWatermark = Version.None;
-        Shard.Operations.Renew(this);
+        Shard.Operations.AssignNewId(this);
         Begin();
     }
 
@@ -119,7 +119,7 @@ internal sealed class ScanOperation : Operation, IResumable
             AskInsteadOf(Replicas.IndexOf(Shard.View.Self));
             return;
         }
-        RememberObserved();
+        RememberLogDependency();
         Join(_scan.Entries, _scan.End, Shard.FlushWatermarks.Of(_request.Keyspace, _request.Partition).Version);
         Answered(Replicas.IndexOf(Shard.View.Self));
     }
@@ -129,7 +129,7 @@ internal sealed class ScanOperation : Operation, IResumable
         int replica = Replicas.IndexOf(from);
         if (replica < 0 || _answered.Contains(replica))
             return;
-        bool canServe = reply.IsInSync || (reply.IsLocallyInSync && _request.IsLocal);
+        bool canServe = reply.IsInSync || (reply.IsLocallyInSync && _request.HasLocalLevel);
         if (reply.Status != ReadStatus.Answered || !Counts(replica, canServe))
         {
             AskInsteadOf(replica);
@@ -149,7 +149,7 @@ internal sealed class ScanOperation : Operation, IResumable
 
     public override void OnTick()
     {
-        int patienceMs = Shard.View.WithRoundTrips(Shard.Options.SpeculativeReadMs, _request.IsLocal ? 0 : 1);
+        int patienceMs = Shard.View.AddSiteRoundTrips(Shard.Options.SpeculativeReadMs, _request.HasLocalLevel ? 0 : 1);
         if (_askedMicros <= Shard.Deadline(-patienceMs) && AskAnother())
             Shard.Emit(new NodeEvent(NodeEventKind.SpeculativeRead, _request.Partition));
     }
@@ -181,7 +181,7 @@ internal sealed class ScanOperation : Operation, IResumable
     private bool AskAnother()
     {
         QuorumRule rule = Rule;
-        ReplicaSet lacking = rule.Lacking(_asked.Except(_failed)).Except(_asked);
+        ReplicaSet lacking = rule.StillUseful(_asked.Except(_failed)).Except(_asked);
         return AskOneOf(HealthyAmong(lacking)) || AskOneOf(lacking) || AskOneOf(rule.Members.Except(_asked).Except(lacking));
     }
 
@@ -216,10 +216,10 @@ internal sealed class ScanOperation : Operation, IResumable
     /// replica set even while it is catching up; see <see cref="JointRules"/>.
     /// </summary>
     private bool Counts(int replica, bool isInSync) =>
-        JointRules.Counts(Shard.View.Map!, _request.Partition, Replicas[replica], isInSync);
+        JointRules.CountsTowardQuorum(Shard.View.Map!, _request.Partition, Replicas[replica], isInSync);
 
     private bool CanAsk(int replica) => Shard.View.IsUp(Replicas[replica])
-        && Counts(replica, Shard.View.CanPeerServe(Replicas[replica], _request.Partition, _request.IsLocal));
+        && Counts(replica, Shard.View.CanPeerServe(Replicas[replica], _request.Partition, _request.HasLocalLevel));
 
     private void Refuse()
     {
@@ -239,7 +239,7 @@ internal sealed class ScanOperation : Operation, IResumable
     private void End()
     {
         _isEnded = true;
-        Leave();
+        Unregister();
         _joined.Dispose();
         _next.Dispose();
     }

@@ -35,27 +35,27 @@ internal sealed class ShardForQuorum(Shard shard) : ShardCore(shard)
     public ChunkedRows Chunks => Shard.Chunks;
     public ShardCommits Commits => Shard.Commits;
     public ConflictDetector Conflicts => Shard.Conflicts;
-    public DivertedWrites Diverted => Shard.Diverted;
+    public DivertedWrites DivertedWrites => Shard.DivertedWrites;
     public Fallbacks Fallbacks => Shard.Fallbacks;
     public FlushWatermarks FlushWatermarks => Shard.FlushWatermarks;
-    public KeyGate Gate => Shard.Gate;
+    public KeyGate KeyGate => Shard.KeyGate;
     public GcWatermarks GcWatermarks => Shard.GcWatermarks;
     public HintStore Hints => Shard.Hints;
     public InDoubtRequests InDoubt => Shard.InDoubt;
-    public KeyCounters Keys => Shard.Keys;
+    public KeyCounters KeyStats => Shard.KeyStats;
     public KeyLocks Locks => Shard.Locks;
     public PagedRows Paging => Shard.Paging;
     public OperationPool Pool => Shard.Pool;
     public Promises Promises => Shard.Promises;
-    public Registers Registers => Shard.Registers;
+    public ChosenVersions ChosenVersions => Shard.ChosenVersions;
     public ReplacedRequests ReplacedRequests => Shard.ReplacedRequests;
-    public ReplicaRequests Replicas => Shard.Replicas;
+    public ReplicaRequests ReplicaRequests => Shard.ReplicaRequests;
     public RequestReplies Replies => Shard.Replies;
     public StallDetector Stalls => Shard.Stalls;
     public WriteCounters WriteCounts => Shard.WriteCounts;
 
     // The shard's state and functions.
-    public ByteWriter Delta => Shard.Delta;
+    public ByteWriter ScratchRow => Shard.ScratchRow;
     public Dictionary<ulong, ReadOperation> ReadsThisTurn => Shard.ReadsThisTurn;
     public ulong Turn => Shard.Turn;
     public KeyEventKinds WantedEvents => Shard.WantedEvents;
@@ -66,7 +66,7 @@ internal sealed class ShardForQuorum(Shard shard) : ShardCore(shard)
     public bool CanServe(Request request) => Shard.CanServe(request);
     public bool HasJustMoved(int partition) => Shard.HasJustMoved(partition);
     public bool IsLocallyInSync(int partition) => Shard.IsLocallyInSync(partition);
-    public bool IsLogSafe(long offset) => Shard.IsLogSafe(offset);
+    public bool IsLogDurableUpTo(long offset) => Shard.IsLogDurableUpTo(offset);
     public bool IsRemote(ClusterMap map, ushort node) => Shard.IsRemote(map, node);
     public void Notify(Request request, KeyEventList events) => Shard.Notify(request, events);
     public void Notify(byte keyspace, ReadOnlySpan<byte> key, KeyEventList events) =>

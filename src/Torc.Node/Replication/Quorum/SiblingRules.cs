@@ -40,7 +40,7 @@ internal static class SiblingRules
     /// </summary>
     public static bool Refuses(Request request) => request.Policy == KeyspacePolicy.Siblings && request.Kind switch
     {
-        CommandKind.Write => request.Spec.Name is InternalCommands.SetLong or InternalCommands.Set,
+        CommandKind.Write => request.Spec.Name is InternalCommands.SetChunked or InternalCommands.Set,
         CommandKind.ReadModifyWrite => !request.RequestId.IsNone || !request.Spec.Has(CommandTraits.DeletesKeys),
         _ => false,
     };
@@ -50,10 +50,10 @@ internal static class SiblingRules
     /// may not have received.
     /// </summary>
     public static Version NewestSeenBy(Request put, long wallMs) =>
-        SeenBy(put, put.Keyspace)?.Newest is { } newest && newest.WallMs <= wallMs + AheadMsMax
+        CausalContextOf(put, put.Keyspace)?.Newest is { } newest && newest.WallMs <= wallMs + AheadMsMax
         ? newest
         : Version.None;
 
-    public static CausalContext? SeenBy(Request put, byte keyspace) =>
+    public static CausalContext? CausalContextOf(Request put, byte keyspace) =>
         ContextText.Read(put.Arguments.Count > ContextAt ? put.Arguments[ContextAt] : default, keyspace, put.Arguments[1]);
 }

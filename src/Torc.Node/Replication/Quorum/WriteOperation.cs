@@ -23,7 +23,7 @@ internal sealed class WriteOperation(ShardForQuorum shard) : MutationOperation(s
     private MergedWrites? _merged; // created on first use
 
     /// <summary>Hints count in a database with sloppy quorums, except at the level ALL.</summary>
-    public override bool HintsCount => Request.WriteLevel != ConsistencyLevel.All && Map.IsSloppy(Request.Keyspace);
+    public override bool HintsCountTowardQuorum => Request.WriteLevel != ConsistencyLevel.All && Map.IsSloppy(Request.Keyspace);
 
     protected override WriteRoute Route => WriteRoute.Plain;
 
@@ -37,7 +37,7 @@ internal sealed class WriteOperation(ShardForQuorum shard) : MutationOperation(s
 
     protected override bool TryJoinLater()
     {
-        if (!IsRegistered || Request.Kind != CommandKind.Write || SiblingRules.IsPut(Request) || Shard.Operations.LastAfter(this) is not { } later)
+        if (!IsRegistered || Request.Kind != CommandKind.Write || SiblingRules.IsPut(Request) || Shard.Operations.FindLatestOverwriteOf(this) is not { } later)
             return false;
         (later._merged ??= new MergedWrites(Shard.Operations, Shard.Pool)).Add(this);
         return true;
@@ -74,7 +74,7 @@ internal sealed class WriteOperation(ShardForQuorum shard) : MutationOperation(s
             request.MayBeApplied = true;
         }
         // The operations in the key's queue (its gate) arrived after this write, unless they are superseded writes too.
-        bool isNext = Shard.Gate.WaitersOf(GateKey).First?.Value is not SupersededWriteOperation;
+        bool isNext = Shard.KeyGate.WaitersOf(GateKey).First?.Value is not SupersededWriteOperation;
         var update = new SupersededWriteOperation(
             Shard.ForPaxos, WasSent ? Stamp : Shard.Clock.Stamp(Shard.Now, VersionLowerBound), _merged);
         _merged = null;
@@ -95,7 +95,7 @@ internal sealed class WriteOperation(ShardForQuorum shard) : MutationOperation(s
         bool isConnecting = false;
         foreach (ushort node in Replicas)
             isConnecting |= Shard.Hints.IsConnectingTo(node);
-        if (!isConnecting || WasSent || !HintsCount || Map.Nodes.Count <= Map.ReplicasPerPartition
+        if (!isConnecting || WasSent || !HintsCountTowardQuorum || Map.Nodes.Count <= Map.ReplicasPerPartition
             || RuleOf(Request.WriteLevel).IsMetBy(InSyncReplicas))
             return false;
         if (Request is { Session: null, Owner: null })

@@ -89,7 +89,7 @@ internal sealed class WritePhase(KeyOperation operation, IWritePhaseOwner owner)
         _version = version;
         _last = last;
         _delta = delta;
-        operation.RememberObserved();
+        operation.RememberLogDependency();
         if (replicas.Length > 1)
             operation.Register();
         _quorum.Begin(replicas.Length, rule);
@@ -97,7 +97,7 @@ internal sealed class WritePhase(KeyOperation operation, IWritePhaseOwner owner)
         {
             ushort node = replicas[i];
             if (node == Shard.View.Self)
-                _quorum.Acknowledge(i, reflected: true, localWinner, operation.Counts(i, operation.IsSelfInSync));
+                _quorum.Acknowledge(i, reflected: true, localWinner, operation.CountsTowardQuorum(i, operation.IsSelfInSync));
             else if (!Shard.View.IsUp(node))
                 FailOver(i);
             else if (relays && Shard.IsRemote(operation.Map, node))
@@ -150,7 +150,7 @@ internal sealed class WritePhase(KeyOperation operation, IWritePhaseOwner owner)
         foreach (ushort node in operation.Replicas)
         {
             if (node != Shard.View.Self && Shard.View.IsUp(node))
-                SendDifference(Shard.Outbox.Immediate(node), HintMessage.NoOperation, version, last);
+                SendDifference(Shard.Outbox.Immediate(node), HintMessage.NoReplyWanted, version, last);
         }
     }
 
@@ -159,7 +159,7 @@ internal sealed class WritePhase(KeyOperation operation, IWritePhaseOwner owner)
         int replica = operation.Replicas.IndexOf(from);
         if (!_isActive || replica < 0)
             return;
-        if (reply.Status == WriteStatus.NeedsWhole)
+        if (reply.Status == WriteStatus.NeedsFullRow)
         {
             if (TryEncodeFullRow(out Version newer))
             {
@@ -172,7 +172,7 @@ internal sealed class WritePhase(KeyOperation operation, IWritePhaseOwner owner)
         }
         // A newer flush watermark deletes everything that this one would have deleted.
         bool isReflected = reply.Status == WriteStatus.Applied || operation.Request.Kind == CommandKind.PartitionFlush;
-        bool isRemoteConflict = !isReflected && operation.Request.HasLocalOrder && Shard.IsRemote(operation.Map, from);
+        bool isRemoteConflict = !isReflected && operation.Request.IsOrderedPerDataCenter && Shard.IsRemote(operation.Map, from);
         if (reply.Status == WriteStatus.Refused || isRemoteConflict)
             _quorum.Fail(replica);
         else
@@ -259,10 +259,10 @@ internal sealed class WritePhase(KeyOperation operation, IWritePhaseOwner owner)
         _fallbacks[replica] = fallback == Fallbacks.None ? Fallbacks.NoNode : (ushort)fallback;
         if (fallback == Fallbacks.None)
             return false;
-        bool counts = operation.HintsCount && Fallbacks.Counts(operation.Map, (ushort)fallback, target)
+        bool counts = operation.HintsCountTowardQuorum && Fallbacks.CountsTowardQuorum(operation.Map, (ushort)fallback, target)
             && !Shard.Hints.IsConnectingTo(target);
         HintMessage.Write(
-            Shard.Outbox.Immediate((ushort)fallback), partition, counts ? operation.Id : HintMessage.NoOperation, target,
+            Shard.Outbox.Immediate((ushort)fallback), partition, counts ? operation.Id : HintMessage.NoReplyWanted, target,
             operation.Request.Keyspace, operation.Request.Key, _version, _delta.Written);
         if (counts)
             _quorum.AwaitHint(replica);
@@ -294,5 +294,5 @@ internal sealed class WritePhase(KeyOperation operation, IWritePhaseOwner owner)
     }
 
     private bool Counts(int replica, in WriteReply reply) =>
-        operation.Counts(replica, reply.IsInSync, reply.IsLocallyInSync);
+        operation.CountsTowardQuorum(replica, reply.IsInSync, reply.IsLocallyInSync);
 }

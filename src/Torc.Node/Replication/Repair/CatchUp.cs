@@ -38,12 +38,12 @@ internal sealed class CatchUp(ShardForRepair shard)
     private readonly HashSet<ushort> _damagedDuringExchange = [];
     private readonly SortedDictionary<ushort, SortedSet<ushort>> _toRefresh = [];
     private readonly SortedDictionary<ushort, (long Offset, ExchangeOperation Exchange)> _awaitingLog = [];
-    private readonly List<ushort> _inLog = [];
+    private readonly List<ushort> _durablePartitions = [];
     private readonly LocalCatchUp _local = new(shard);
     private int _refreshes, _localExchanges;
-    private int _scale = 1;
+    private int _concurrencyMultiplier = 1;
 
-    private int ExchangesMax => shard.Options.ExchangesMax * _scale;
+    private int ExchangesMax => shard.Options.ExchangesMax * _concurrencyMultiplier;
 
     private ClusterMap Map => shard.View.Map!;
 
@@ -134,13 +134,13 @@ internal sealed class CatchUp(ShardForRepair shard)
     public bool IsInProgress(ushort partition) => _inProgress.ContainsKey(partition);
 
     /// <summary>A partition that waits for its Merkle trees to be built, or null.</summary>
-    public ushort? AwaitsTrees { get; private set; }
+    public ushort? PartitionAwaitingTrees { get; private set; }
 
     public bool AwaitsLog => _awaitingLog.Count > 0;
 
     public void Run()
     {
-        AwaitsTrees = null;
+        PartitionAwaitingTrees = null;
         FinishLoggedExchanges();
         if (_local.IsEnabled)
             StartLocalExchanges();
@@ -148,22 +148,22 @@ internal sealed class CatchUp(ShardForRepair shard)
         {
             if (_inProgress.Count >= ExchangesMax)
                 break;
-            bool isWanted = shard.IsHere(partition) && (!shard.IsInSync(partition) || shard.IsBehind(partition));
+            bool isWanted = shard.OwnsPartition(partition) && (!shard.IsInSync(partition) || shard.IsBehind(partition));
             isWanted = isWanted && !(_local.IsEnabled && _local.IsDue(partition));
             if (isWanted && !_inProgress.ContainsKey(partition) && !_awaitingLog.ContainsKey(partition) && IsReady(partition))
-                Start(partition, SourcesOf(partition), shard.IsInSync(partition) ? ExchangePurpose.CatchUp : ExchangePurpose.Complete);
+                Start(partition, SourcesOf(partition), shard.IsInSync(partition) ? ExchangePurpose.CatchUp : ExchangePurpose.RestoreSync);
         }
         // In an active-active database, no quorum masks the writes that a data center has missed, so refreshes are
         // urgent.
         int refreshesMax = Map.HasActiveActive ? Math.Max(RefreshesMax, shard.Options.ExchangesMax - 1) : RefreshesMax;
-        while (_toRefresh.Count > 0 && _refreshes < refreshesMax * _scale && _inProgress.Count < ExchangesMax)
+        while (_toRefresh.Count > 0 && _refreshes < refreshesMax * _concurrencyMultiplier && _inProgress.Count < ExchangesMax)
         {
             (ushort partition, SortedSet<ushort> peers) = _toRefresh.First();
             if (shard.IsInSync(partition) && !_inProgress.ContainsKey(partition) && !IsReady(partition))
                 break;
             // Wait for a running comparison. It is short, but cannot replace the refresh, because it may have begun
             // before the outage ended, or use another peer.
-            if (_inProgress.GetValueOrDefault(partition) is { EndsByRule: false })
+            if (_inProgress.GetValueOrDefault(partition) is { RunsUntilCaughtUp: false })
                 break;
             _toRefresh.Remove(partition);
             // A catch-up schedules its own refresh from the remaining peers when it ends.
@@ -192,7 +192,7 @@ internal sealed class CatchUp(ShardForRepair shard)
                 continue;
             _localExchanges++;
             _local.OnStarted(partition);
-            Start(partition, Array.FindAll(SourcesOf(partition), _local.IsNear), ExchangePurpose.CompleteLocally);
+            Start(partition, Array.FindAll(SourcesOf(partition), _local.IsInSameDataCenter), ExchangePurpose.RestoreLocalSync);
         }
     }
 
@@ -211,12 +211,12 @@ internal sealed class CatchUp(ShardForRepair shard)
     {
         ushort partition = exchange.Partition;
         _inProgress.Remove(partition);
-        if (exchange.Purpose is ExchangePurpose.Complete or ExchangePurpose.CatchUp or ExchangePurpose.Refresh)
-            _scale = exchange.WasAbandoned ? 1 : ScaleAfter(partition);
+        if (exchange.Purpose is ExchangePurpose.RestoreSync or ExchangePurpose.CatchUp or ExchangePurpose.Refresh)
+            _concurrencyMultiplier = exchange.WasAbandoned ? 1 : ScaleAfter(partition);
         bool wasDamaged = _damagedDuringExchange.Remove(partition);
-        bool isLocal = exchange.Purpose == ExchangePurpose.CompleteLocally;
+        bool isLocal = exchange.Purpose == ExchangePurpose.RestoreLocalSync;
         _localExchanges -= isLocal ? 1 : 0;
-        if (!exchange.EndsByRule && !(isLocal && exchange.IsLocallyComplete))
+        if (!exchange.RunsUntilCaughtUp && !(isLocal && exchange.IsLocallyComplete))
         {
             _refreshes -= exchange.Purpose == ExchangePurpose.Refresh ? 1 : 0;
             return;
@@ -232,7 +232,7 @@ internal sealed class CatchUp(ShardForRepair shard)
 
     private int ScaleAfter(ushort partition)
     {
-        int scale = Math.Min(Map.PartitionScale, ScaleMax);
+        int scale = Math.Min(Map.PartitionLimitMultiplier, ScaleMax);
         long bytes = 0;
         for (int keyspace = 0; scale > 1 && keyspace <= byte.MaxValue; keyspace++)
             bytes += shard.Store.Counts((byte)keyspace, partition).Bytes;
@@ -247,29 +247,29 @@ internal sealed class CatchUp(ShardForRepair shard)
     {
         if (_awaitingLog.Count == 0)
             return;
-        _inLog.Clear();
+        _durablePartitions.Clear();
         foreach ((ushort partition, (long offset, _)) in _awaitingLog)
         {
             // Also wait for the end of any Paxos promise that the catch-up has ignored (see PromisedRows).
-            if (shard.IsLogSafe(offset) && !shard.Promises.IsAnyBypassed(partition))
-                _inLog.Add(partition);
+            if (shard.IsLogDurableUpTo(offset) && !shard.Promises.IsAnyBypassed(partition))
+                _durablePartitions.Add(partition);
         }
-        foreach (ushort partition in _inLog)
+        foreach (ushort partition in _durablePartitions)
         {
             ExchangeOperation exchange = _awaitingLog[partition].Exchange;
             // Adopt the peers' GC watermark first, because an in-sync replica must enforce it too.
             if (exchange.RestoresSync
-                && !shard.GcWatermarks.TryComplete(
-                    shard.ForTombstoneGc, partition, exchange.PeerWatermarkMax, exchange.PeerProvenMax))
+                && !shard.GcWatermarks.TryAdoptFromPeers(
+                    shard.ForTombstoneGc, partition, exchange.PeerWatermarkMax, exchange.PeerProvenLiveMax))
                 continue;
             _awaitingLog.Remove(partition);
-            if (exchange.Purpose == ExchangePurpose.CompleteLocally)
+            if (exchange.Purpose == ExchangePurpose.RestoreLocalSync)
             {
                 shard.Rows.OnCaughtUp(partition);
                 shard.SetLocallyInSync(partition, true);
                 continue;
             }
-            if (exchange.Purpose == ExchangePurpose.Complete)
+            if (exchange.Purpose == ExchangePurpose.RestoreSync)
             {
                 shard.Rows.OnCaughtUp(partition);
                 shard.SetInSync(partition, true);
@@ -280,7 +280,7 @@ internal sealed class CatchUp(ShardForRepair shard)
                 continue;
             }
             shard.SetBehind(partition, false);
-            Refresh(partition, exchange.Unasked);
+            Refresh(partition, exchange.UnaskedSources);
         }
     }
 
@@ -288,7 +288,7 @@ internal sealed class CatchUp(ShardForRepair shard)
     {
         bool isReady = shard.Trees.IsReady(partition);
         if (!isReady)
-            AwaitsTrees ??= partition;
+            PartitionAwaitingTrees ??= partition;
         return isReady;
     }
 
@@ -318,8 +318,8 @@ internal sealed class CatchUp(ShardForRepair shard)
 
     private ExchangeOperation Start(ushort partition, ushort[] sources, ExchangePurpose purpose)
     {
-        int replicas = purpose == ExchangePurpose.CompleteLocally
-            ? Map.ReplicasOf(partition).ToArray().Count(_local.IsNear)
+        int replicas = purpose == ExchangePurpose.RestoreLocalSync
+            ? Map.ReplicasOf(partition).ToArray().Count(_local.IsInSameDataCenter)
             : Map.ReplicasOf(partition).Length;
         var exchange = new ExchangeOperation(shard, partition, sources, replicas, purpose);
         _inProgress.Add(partition, exchange);

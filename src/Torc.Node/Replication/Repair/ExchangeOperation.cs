@@ -20,7 +20,7 @@ internal enum ExchangePurpose
     /// <summary>
     /// Brings a replica into sync. It pulls until the completion rule is met, and waits for peers that are down.
     /// </summary>
-    Complete,
+    RestoreSync,
 
     /// <summary>
     /// Updates an in-sync replica that stays in a shrinking replica set. It pulls until no acknowledged write can be
@@ -41,7 +41,7 @@ internal enum ExchangePurpose
     Watermark,
 
     /// <summary>Pulls once from the replicas in this data center; see <see cref="LocalCatchUp"/>.</summary>
-    CompleteLocally,
+    RestoreLocalSync,
 
     /// <summary>Pulls once from all replicas, before a change feed starts.</summary>
     StartFeed,
@@ -100,15 +100,15 @@ internal sealed class ExchangeOperation(
     public ulong PeerWatermarkMax { get; private set; }
 
     /// <summary>The highest timestamp up to which one of those peers is proven to store no deleted data.</summary>
-    public ulong PeerProvenMax { get; private set; }
+    public ulong PeerProvenLiveMax { get; private set; }
 
     /// <summary>
     /// Whether the exchange continues, waiting for peers if necessary, until a completion rule is met.
     /// </summary>
-    public bool EndsByRule => purpose is ExchangePurpose.Complete or ExchangePurpose.CatchUp;
+    public bool RunsUntilCaughtUp => purpose is ExchangePurpose.RestoreSync or ExchangePurpose.CatchUp;
 
     /// <summary>Whether the local replica is out of sync, and so uses the GC watermarks of its in-sync peers.</summary>
-    public bool RestoresSync => purpose is ExchangePurpose.Complete or ExchangePurpose.CompleteLocally;
+    public bool RestoresSync => purpose is ExchangePurpose.RestoreSync or ExchangePurpose.RestoreLocalSync;
 
     /// <summary>Whether all peers that the exchange still needs are down.</summary>
     public bool IsWaitingForPeers => _exchange is null;
@@ -116,12 +116,12 @@ internal sealed class ExchangeOperation(
     public bool IsLocallyComplete => CompletionRule.IsLocallyInSync(replicas, _finished.And(_inSyncAtStart).Count);
 
     private bool IsInSync(bool complete, bool isLocallyInSync) =>
-        complete || (isLocallyInSync && purpose == ExchangePurpose.CompleteLocally);
+        complete || (isLocallyInSync && purpose == ExchangePurpose.RestoreLocalSync);
 
     public bool TryGetTree(byte keyspace, out MerkleTree? tree) => Shard.Trees.TryGetTree(keyspace, partition, out tree);
 
     /// <summary>The sources that the exchange has not pulled from.</summary>
-    public IEnumerable<ushort> Unasked => sources.Where((_, index) => !_finished.Contains(index));
+    public IEnumerable<ushort> UnaskedSources => sources.Where((_, index) => !_finished.Contains(index));
 
     /// <summary>
     /// Ends the exchange if its rule is met. Otherwise starts pulling from the next peer that is up, or waits for one.
@@ -129,13 +129,13 @@ internal sealed class ExchangeOperation(
     public void Begin()
     {
         EndPeerExchange();
-        bool isComplete = EndsByRule && IsComplete();
+        bool isComplete = RunsUntilCaughtUp && IsComplete();
         if (isComplete && !PullsFromRest)
         {
             End();
             return;
         }
-        Shard.Operations.Renew(this);
+        Shard.Operations.AssignNewId(this);
         if (RestoresSync)
             Shard.GcWatermarks.ObservePeer(partition, PeerWatermarkMax);
         for (int tried = 0; tried < sources.Length; tried++)
@@ -145,12 +145,12 @@ internal sealed class ExchangeOperation(
                 continue;
             _exchange = new PartitionExchange(
                 partition, sources[i], KeyspaceOrder, this, onlyTrees: purpose is ExchangePurpose.CompareTrees or ExchangePurpose.Watermark);
-            _proposedWatermark = Shard.Tombstones.Participant.HoldStampOf(partition);
+            _proposedWatermark = Shard.Tombstones.Participant.ProposedWatermarkOf(partition);
             break;
         }
         if (_exchange is not null)
             Advance();
-        else if (EndsByRule && !isComplete)
+        else if (RunsUntilCaughtUp && !isComplete)
             ExtendDeadline();
         else
             End();
@@ -160,7 +160,7 @@ internal sealed class ExchangeOperation(
     /// Whether to keep pulling after the rule is met. A new replica tries all current replicas that are up, because a
     /// write acknowledged at ONE may exist only on a replica that is dropped after the move.
     /// </summary>
-    private bool PullsFromRest => _restFailures < RestFailuresMax && Shard.View.Map!.IsNewcomer(partition, Shard.View.Self);
+    private bool PullsFromRest => _restFailures < RestFailuresMax && Shard.View.Map!.IsIncomingReplica(partition, Shard.View.Self);
 
     private bool IsComplete()
     {
@@ -241,7 +241,7 @@ internal sealed class ExchangeOperation(
             Shard.GcWatermarks.ObservePeer(partition, Math.Max(PeerWatermarkMax, _peerWatermark));
         ulong own = Math.Max(Shard.GcWatermarks.InEffect(partition), PeerWatermarkMax);
         var watermarks = new ExchangeWatermarks(own, _peerProven, RestoresSync ? _peerWatermark : 0);
-        if (exchange.PeerRoots(isInSync, roots, watermarks))
+        if (exchange.OnPeerRoots(isInSync, roots, watermarks))
             Advance();
         else
             StartOver();
@@ -269,7 +269,7 @@ internal sealed class ExchangeOperation(
     {
         if (_exchange is not { Step: ExchangeStep.AskNodes } exchange || exchange.Peer != from)
             return;
-        exchange.PeerNodes(reply.Answered, reply.Hashes);
+        exchange.OnPeerNodes(reply.Answered, reply.Hashes);
         Advance();
     }
 
@@ -301,7 +301,7 @@ internal sealed class ExchangeOperation(
         Shard.RepairBudget.Take(rowBytes);
         if (exchange != _exchange)
             return;
-        if (++_merged < exchange.ToFetch)
+        if (++_merged < exchange.FetchCount)
         {
             FetchMore();
             return;
@@ -343,7 +343,7 @@ internal sealed class ExchangeOperation(
             {
                 case ExchangeStep.AskRoots:
                     _wantsWatermarks = Shard.View.Map!.Level >= ClusterLevel.GcWatermarks;
-                    _wantsPromises = Shard.View.Map!.Level >= ClusterLevel.Policies && (EndsByRule || RestoresSync);
+                    _wantsPromises = Shard.View.Map!.Level >= ClusterLevel.ConflictPolicies && (RunsUntilCaughtUp || RestoresSync);
                     new TreeRootsMessage(Id, _wantsWatermarks, _wantsPromises).Write(Shard.Outbox.Immediate(exchange.Peer), partition);
                     break;
                 case ExchangeStep.AskNodes:
@@ -411,16 +411,16 @@ internal sealed class ExchangeOperation(
         if (!exchange.PeerWasInSync || exchange.SkippedKeyspace)
             return;
         PeerWatermarkMax = Math.Max(PeerWatermarkMax, _peerWatermark);
-        PeerProvenMax = Math.Max(PeerProvenMax, _peerProven);
+        PeerProvenLiveMax = Math.Max(PeerProvenLiveMax, _peerProven);
         Shard.Tombstones.Participant.OnPulled(partition, exchange.Peer, _proposedWatermark);
     }
 
     /// <summary>Handles a failed pull from the current peer, by retrying or ending according to the purpose.</summary>
     private void StartOver()
     {
-        if (EndsByRule || purpose is ExchangePurpose.Refresh or ExchangePurpose.CompleteLocally)
+        if (RunsUntilCaughtUp || purpose is ExchangePurpose.Refresh or ExchangePurpose.RestoreLocalSync)
         {
-            _restFailures += EndsByRule && IsComplete() ? 1 : 0;
+            _restFailures += RunsUntilCaughtUp && IsComplete() ? 1 : 0;
             Begin();
             return;
         }
@@ -487,7 +487,7 @@ internal sealed class ExchangeOperation(
     /// (<see cref="ExchangeWatermarks.UntrustedBelow"/>). It uses the current GC watermark, which may have risen since
     /// the exchange began.
     /// </summary>
-    public ulong DoubtedBelow(PartitionExchange exchange)
+    public ulong UntrustedBelow(PartitionExchange exchange)
     {
         ulong own = Math.Max(Shard.GcWatermarks.InEffect(partition), exchange.Watermarks.Own);
         return (exchange.Watermarks with { Own = own }).UntrustedBelow;
@@ -496,7 +496,7 @@ internal sealed class ExchangeOperation(
     private void FetchMore()
     {
         PartitionExchange exchange = _exchange!;
-        while (_nextFetch < exchange.ToFetch && _nextFetch - _merged < FetchesOutstandingMax
+        while (_nextFetch < exchange.FetchCount && _nextFetch - _merged < FetchesOutstandingMax
             && _fetchedInTick < Shard.Options.ExchangeRowsPerTickMax && Shard.RepairBudget.HasRoom)
         {
             _fetchedInTick++;
@@ -509,8 +509,8 @@ internal sealed class ExchangeOperation(
     {
         EndPeerExchange();
         _isEnded = true;
-        Leave();
-        Shard.OnExchanged(this);
+        Unregister();
+        Shard.OnRepairExchangeEnded(this);
     }
 
     private void ExtendDeadline() => DeadlineMicros = Shard.Now.MonotonicMicros + Shard.Options.ExchangeTimeoutMs * Instant.MicrosPerMs;

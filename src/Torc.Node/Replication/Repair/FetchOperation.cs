@@ -33,7 +33,7 @@ internal sealed class FetchOperation(ExchangeOperation owner, PartitionExchange 
     {
         if (from != exchange.Peer)
             return;
-        Leave();
+        Unregister();
         if (reply.Status != ReadStatus.Answered)
         {
             Finish(merged: false);
@@ -73,7 +73,7 @@ internal sealed class FetchOperation(ExchangeOperation owner, PartitionExchange 
             throw new InvariantException("a fetched row does not decode");
         var key = new RecordKey(_keyspace, owner.Partition, _key);
         // A row below the untrusted timestamp may be deleted data whose tombstone has already been collected.
-        ApplyResult applied = Shard.Restore(key, row, owner.DoubtedBelow(exchange), finished);
+        ApplyResult applied = Shard.ApplyRepaired(key, row, owner.UntrustedBelow(exchange), finished);
         _transfer = applied.Outcome == ApplyOutcome.Stalled ? Shard.Chunks.TransferOf(key) : null;
         if (applied.Outcome is ApplyOutcome.Cold or ApplyOutcome.Stalled)
             Shard.Park(this, applied.Cold);
@@ -89,7 +89,7 @@ internal sealed class FetchOperation(ExchangeOperation owner, PartitionExchange 
 
     public override void OnTimeout()
     {
-        Leave();
+        Unregister();
         Finish(merged: false);
     }
 

@@ -23,11 +23,11 @@ internal sealed class LocalCatchUp(ShardForRepair shard)
 
     private ClusterMap Map => shard.View.Map!;
 
-    public bool IsNear(ushort node) => Map.DataCenterOf(node) == Map.DataCenterOf(shard.View.Self);
+    public bool IsInSameDataCenter(ushort node) => Map.DataCenterOf(node) == Map.DataCenterOf(shard.View.Self);
 
     public void OnOutageEnded(ushort partition, ushort node)
     {
-        if (IsNear(node) && !shard.IsInSync(partition))
+        if (IsInSameDataCenter(node) && !shard.IsInSync(partition))
             _stale.Add(partition);
     }
 
@@ -45,7 +45,7 @@ internal sealed class LocalCatchUp(ShardForRepair shard)
         int sources = 0, near = 0, nearInSync = 0;
         foreach (ushort node in replicas)
         {
-            near += IsNear(node) ? 1 : 0;
+            near += IsInSameDataCenter(node) ? 1 : 0;
             if (node == view.Self || Map.NodeOf(node)!.State == NodeState.Gone)
                 continue;
             int source = sources++;
@@ -53,7 +53,7 @@ internal sealed class LocalCatchUp(ShardForRepair shard)
                 continue;
             up = up.With(source);
             inSync = view.IsPeerInSync(node, partition) ? inSync.With(source) : inSync;
-            nearInSync += IsNear(node) && view.CanPeerServe(node, partition, isLocal: true) ? 1 : 0;
+            nearInSync += IsInSameDataCenter(node) && view.CanPeerServe(node, partition, isLocal: true) ? 1 : 0;
         }
         return CompletionRule.IsLocallyInSync(near, nearInSync)
             && !CompletionRule.IsInSync(replicas.Length, sources, up, inSync);

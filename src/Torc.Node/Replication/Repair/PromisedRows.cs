@@ -27,13 +27,13 @@ internal sealed class PromisedRows(ShardForRepair shard) : IRequestOwner
     private readonly HashSet<ulong> _beingRead = []; // by gate key (hash of database and key)
 
     /// <summary>
-    /// Merges a fetched row. The outcome is <see cref="ApplyOutcome.Promised"/> if it must wait. A row at or below
-    /// <paramref name="doubtedBelow"/> may be deleted data, and is accepted only if this replica has the key.
+    /// Merges a fetched row. The outcome is <see cref="ApplyOutcome.RejectedByPromise"/> if it must wait. A row at or below
+    /// <paramref name="untrustedBelow"/> may be deleted data, and is accepted only if this replica has the key.
     /// </summary>
-    public ApplyResult Restore(in RecordKey key, in RowView fetched, ulong doubtedBelow, ColdRead? finished)
+    public ApplyResult ApplyRepaired(in RecordKey key, in RowView fetched, ulong untrustedBelow, ColdRead? finished)
     {
-        ApplyResult applied = shard.Rows.Restore(key, fetched, doubtedBelow, finished, shard.Outbox);
-        if (applied.Outcome != ApplyOutcome.Promised)
+        ApplyResult applied = shard.Rows.Restore(key, fetched, untrustedBelow, finished, shard.Outbox);
+        if (applied.Outcome != ApplyOutcome.RejectedByPromise)
             return applied;
         if (shard.IsInSync(key.Partition))
         {
@@ -41,7 +41,7 @@ internal sealed class PromisedRows(ShardForRepair shard) : IRequestOwner
         }
         else if (shard.Promises.TrySuspend(key, out Version promised))
         {
-            applied = shard.Rows.Restore(key, fetched, doubtedBelow, finished, shard.Outbox);
+            applied = shard.Rows.Restore(key, fetched, untrustedBelow, finished, shard.Outbox);
             shard.Promises.Reinstate(key, promised, wasBypassed: applied.Outcome == ApplyOutcome.Applied);
             if (applied.Outcome == ApplyOutcome.Applied)
                 shard.SetLocallyInSync(key.Partition, false);
@@ -53,10 +53,10 @@ internal sealed class PromisedRows(ShardForRepair shard) : IRequestOwner
 
     private void RepairByReading(in RecordKey key)
     {
-        if (key.Keyspace >= KeyspaceSettings.DataKeyspacesMax || !_beingRead.Add(Promises.GateOf(key)))
+        if (key.Keyspace >= KeyspaceSettings.DataKeyspacesMax || !_beingRead.Add(Promises.GateKeyOf(key)))
             return;
         ClusterMap map = shard.View.Map!;
-        CommandSpec spec = shard.Commands.Find(InternalCommands.Head)!;
+        CommandSpec spec = shard.Commands.Find(InternalCommands.ReadMetadata)!;
         var request = new Request { Spec = spec, Kind = spec.Kind, Keyspace = key.Keyspace, Owner = this };
         // A row that was written at a low consistency level may be on one replica only.
         request.ReadLevel = CanAskAll(map, key.Partition) ? ConsistencyLevel.All : ConsistencyLevel.Quorum;

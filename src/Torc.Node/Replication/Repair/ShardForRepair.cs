@@ -28,12 +28,12 @@ internal sealed class ShardForRepair(Shard shard) : ShardCore(shard)
     // The shard's state and functions.
     public bool IsBehind(int partition) => Shard.IsBehind(partition);
     public bool IsLocallyInSync(int partition) => Shard.IsLocallyInSync(partition);
-    public bool IsLogSafe(long offset) => Shard.IsLogSafe(offset);
-    public void OnDamageScanned(ushort partition) => Shard.OnDamageScanned(partition);
+    public bool IsLogDurableUpTo(long offset) => Shard.IsLogDurableUpTo(offset);
+    public void OnDamageFoundByScan(ushort partition) => Shard.OnDamageFoundByScan(partition);
     public void OnDamagedRecord(ushort partition) => Shard.OnDamagedRecord(partition);
-    public void OnExchanged(ExchangeOperation exchange) => Shard.OnExchanged(exchange);
-    public ApplyResult Restore(in RecordKey key, in RowView fetched, ulong doubtedBelow, ColdRead? finished) =>
-        Shard.Restore(key, fetched, doubtedBelow, finished);
+    public void OnRepairExchangeEnded(ExchangeOperation exchange) => Shard.OnRepairExchangeEnded(exchange);
+    public ApplyResult ApplyRepaired(in RecordKey key, in RowView fetched, ulong doubtedBelow, ColdRead? finished) =>
+        Shard.ApplyRepaired(key, fetched, doubtedBelow, finished);
     public void RunHere(Request request) => Shard.RunHere(request);
     public void SetBehind(int partition, bool behind) => Shard.SetBehind(partition, behind);
     public void SetInSync(ushort partition, bool isInSync) => Shard.SetInSync(partition, isInSync);

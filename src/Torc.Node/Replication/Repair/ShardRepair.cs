@@ -16,19 +16,19 @@ internal sealed class ShardRepair
     private readonly ShardForRepair _shard;
     private readonly AntiEntropy _antiEntropy;
     private readonly TreeBuilder _builder;
-    private int _nextRoot, _earlyStartsLeft;
+    private int _nextRoot, _startsBetweenTicksLeft;
     private bool _hasExchangeEnded;
 
     public ShardRepair(ShardForRepair shard)
     {
         _shard = shard;
         CatchUp = new CatchUp(shard);
-        Promised = new PromisedRows(shard);
+        PromisedRows = new PromisedRows(shard);
         _antiEntropy = new AntiEntropy(shard, CatchUp);
         _builder = new TreeBuilder(shard);
     }
 
-    public PromisedRows Promised { get; }
+    public PromisedRows PromisedRows { get; }
 
     public CatchUp CatchUp { get; }
 
@@ -37,11 +37,11 @@ internal sealed class ShardRepair
     /// <summary>Called on each tick once the cluster has formed.</summary>
     public void Run()
     {
-        _shard.Trees.Switch(_shard.View.Map!.ReplicasPerPartition > 1);
-        int scale = _shard.View.Map.PartitionScale;
-        _earlyStartsLeft = (scale - 1) * _shard.Options.ExchangesMax;
+        _shard.Trees.SetEnabled(_shard.View.Map!.ReplicasPerPartition > 1);
+        int scale = _shard.View.Map.PartitionLimitMultiplier;
+        _startsBetweenTicksLeft = (scale - 1) * _shard.Options.ExchangesMax;
         StartExchanges();
-        _builder.Awaited = CatchUp.AwaitsTrees;
+        _builder.PriorityPartition = CatchUp.PartitionAwaitingTrees;
         _builder.Run();
         // Damaged log segments may be cleaned up once their lost records have been restored from other replicas.
         _shard.Store.MaySalvage = _shard.Store.HasDamage && IsDamageRepaired();
@@ -59,13 +59,13 @@ internal sealed class ShardRepair
     /// </summary>
     public void OnTurnEnding()
     {
-        if (_earlyStartsLeft == 0 || !_hasExchangeEnded || _shard.View.Refusal is not null)
+        if (_startsBetweenTicksLeft == 0 || !_hasExchangeEnded || _shard.View.NotMemberError is not null)
             return;
-        _earlyStartsLeft--;
+        _startsBetweenTicksLeft--;
         StartExchanges();
     }
 
-    public void OnExchanged(ExchangeOperation exchange)
+    public void OnRepairExchangeEnded(ExchangeOperation exchange)
     {
         _hasExchangeEnded = true;
         CatchUp.OnExchanged(exchange);

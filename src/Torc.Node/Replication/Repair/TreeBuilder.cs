@@ -20,7 +20,7 @@ internal sealed class TreeBuilder(ShardForRepair shard) : IScanVisitor, IResumab
     /// The number of rows scanned per tick. The higher limit applies while a partition waits to catch up.
     /// </summary>
     private const int RowsPerTickMax = 2_048;
-    private const int RowsPerTickAwaitedMax = 8_192;
+    private const int PriorityRowsPerTickMax = 8_192;
 
     /// <summary>
     /// The rows per tick when an existing tree is rebuilt. It is low because each may need a disk read.
@@ -45,7 +45,7 @@ internal sealed class TreeBuilder(ShardForRepair shard) : IScanVisitor, IResumab
     private bool _isParked, _foundNewDamage, _isRebuild;
 
     /// <summary>The partition whose catch-up waits for its trees, if any. It is set on every tick.</summary>
-    public ushort? Awaited { get; set; }
+    public ushort? PriorityPartition { get; set; }
 
     public void Run()
     {
@@ -54,7 +54,7 @@ internal sealed class TreeBuilder(ShardForRepair shard) : IScanVisitor, IResumab
         bool builds = (IsBuilding && !_isRebuild) || TryBeginNext();
         if (!builds && !IsBuilding && !TryBeginRebuild())
             return;
-        _budget = _isRebuild ? RebuildRowsPerTick : Awaited is null ? RowsPerTickMax : RowsPerTickAwaitedMax;
+        _budget = _isRebuild ? RebuildRowsPerTick : PriorityPartition is null ? RowsPerTickMax : PriorityRowsPerTickMax;
         Work(null);
     }
 
@@ -79,8 +79,8 @@ internal sealed class TreeBuilder(ShardForRepair shard) : IScanVisitor, IResumab
         Version flushWatermark = shard.FlushWatermarks.Of(_keyspace, _partition).Version;
         if (row.MaxVersion <= flushWatermark)
             return;
-        shard.Rows.JoinFlushWatermark(_keyspace, _partition, ref row, shard.Outbox);
-        _tree!.Count(record.Hash, RowHash.Of(record.Hash, row, flushWatermark));
+        shard.Rows.ApplyFlushWatermark(_keyspace, _partition, ref row, shard.Outbox);
+        _tree!.AddScannedRow(record.Hash, RowHash.Of(record.Hash, row, flushWatermark));
     }
 
     public void VisitUnreadable(long offset) => _foundNewDamage |= shard.Rows.OnUnreadable(offset);
@@ -101,17 +101,17 @@ internal sealed class TreeBuilder(ShardForRepair shard) : IScanVisitor, IResumab
 
     private bool TryBeginNext()
     {
-        for (int index = 0; Awaited is { } awaited && index < RowTrees.Keyspaces; index++)
+        for (int index = 0; PriorityPartition is { } awaited && index < RowTrees.KeyspaceCount; index++)
         {
             if (TryBegin(awaited, RowTrees.KeyspaceAt(index)))
                 return true;
         }
-        int pairs = shard.View.Map!.PartitionCount * RowTrees.Keyspaces;
-        int examinedMax = Math.Min(pairs, PairsPerSearchMax * shard.View.Map.PartitionScale);
+        int pairs = shard.View.Map!.PartitionCount * RowTrees.KeyspaceCount;
+        int examinedMax = Math.Min(pairs, PairsPerSearchMax * shard.View.Map.PartitionLimitMultiplier);
         for (int examined = 0; examined < examinedMax; examined++)
         {
             _buildCursor = (_buildCursor + 1) % pairs;
-            if (TryBegin((ushort)(_buildCursor / RowTrees.Keyspaces), RowTrees.KeyspaceAt(_buildCursor % RowTrees.Keyspaces)))
+            if (TryBegin((ushort)(_buildCursor / RowTrees.KeyspaceCount), RowTrees.KeyspaceAt(_buildCursor % RowTrees.KeyspaceCount)))
                 return true;
         }
         return false;
@@ -128,12 +128,12 @@ internal sealed class TreeBuilder(ShardForRepair shard) : IScanVisitor, IResumab
     /// <summary>Starts to rebuild the next existing tree. Returns false if it finds none.</summary>
     private bool TryBeginRebuild()
     {
-        int pairs = shard.View.Map!.PartitionCount * RowTrees.Keyspaces;
+        int pairs = shard.View.Map!.PartitionCount * RowTrees.KeyspaceCount;
         for (int examined = 0; examined < PairsPerSearchMax; examined++)
         {
             _rebuildCursor = (_rebuildCursor + 1) % pairs;
-            var partition = (ushort)(_rebuildCursor / RowTrees.Keyspaces);
-            byte keyspace = RowTrees.KeyspaceAt(_rebuildCursor % RowTrees.Keyspaces);
+            var partition = (ushort)(_rebuildCursor / RowTrees.KeyspaceCount);
+            byte keyspace = RowTrees.KeyspaceAt(_rebuildCursor % RowTrees.KeyspaceCount);
             if (!shard.IsMemberOf(partition) || shard.Trees.Find(keyspace, partition)?.Tree is null)
                 continue;
             Begin(partition, keyspace, isRebuild: true);
@@ -159,14 +159,14 @@ internal sealed class TreeBuilder(ShardForRepair shard) : IScanVisitor, IResumab
         _flushWatermarks.Clear();
         _foundNewDamage = false;
         ScanOutcome outcome = shard.Store.Scan(
-            _keyspace, _partition, _tree!.Reached, _isRebuild ? RebuildRowsPerTick : RowsPerStepMax, finished, this, out ulong end, out ColdRead? cold);
+            _keyspace, _partition, _tree!.ScanPosition, _isRebuild ? RebuildRowsPerTick : RowsPerStepMax, finished, this, out ulong end, out ColdRead? cold);
         if (outcome == ScanOutcome.Cold)
         {
             _isParked = true;
             shard.Park(this, cold);
             return false;
         }
-        _tree.RangeCounted(end);
+        _tree.OnRangeScanned(end);
         foreach ((byte keyspace, Version version) in _flushWatermarks)
             shard.Rows.RaiseFlushWatermark(keyspace, _partition, version);
         _budget -= Math.Max(_visited, 1);
@@ -177,7 +177,7 @@ internal sealed class TreeBuilder(ShardForRepair shard) : IScanVisitor, IResumab
         if (_isRebuild)
             shard.OnDamagedRecord(_partition);
         else
-            shard.OnDamageScanned(_partition);
+            shard.OnDamageFoundByScan(_partition);
         return true;
     }
 }

@@ -46,8 +46,8 @@ internal sealed class LocalState(int partitionCount, int oldShards)
             _wasInSync[partition] = sync.LacksOnlyLogTail(partition);
             _watermarks[partition] = watermarks.Of(partition);
         }
-        _runs.Add(sync.Runs);
-        _isLogProvedComplete &= sync.IsProved;
+        _runs.Add(sync.ProcessRuns);
+        _isLogProvedComplete &= sync.IsLogProvedComplete;
         _promised = Version.Max(_promised, Promises.ReadBound(store, disk));
         _unwritten.AddRange(TurnLog.ReadUnwritten(store, disk, watermarks));
         PrepareMessage[] prepared =

@@ -36,7 +36,7 @@ public sealed class Resharder(StorageOptions options, int partitionCount, Instan
         {
             using ShardStore store = OpenSource("checking", sources, shard, out RecoveryReport report);
             state.Read(shard, store, sources[shard], report);
-            neededBytes += store.GetLiveRecords().CopyBytes;
+            neededBytes += store.GetLiveRecords().EstimatedCopyBytes;
             offsets += report.EndOffset;
         }
         if (targets[0].FreeBytes is long freeBytes && freeBytes < neededBytes)
@@ -72,7 +72,7 @@ public sealed class Resharder(StorageOptions options, int partitionCount, Instan
     /// need repair.
     /// </summary>
     internal static CopyRefusedException Damaged(int shard) =>
-        new($"the log of shard {shard} is damaged; wait until it is repaired, or replace the node") { IsDamage = true };
+        new($"the log of shard {shard} is damaged; wait until it is repaired, or replace the node") { IsCausedByCorruption = true };
 
     private void Copy(IReadOnlyList<IDisk> sources, int shard, LogBuilder[] logs)
     {
@@ -101,7 +101,7 @@ public sealed class Resharder(StorageOptions options, int partitionCount, Instan
         ShardStore store = Open(step, sources, shard, out OpenOutcome outcome, out report)
             ?? throw new CopyRefusedException($"the log of shard {shard} cannot be opened: {report.Refusal}")
             {
-                IsDamage = outcome == OpenOutcome.Unreadable,
+                IsCausedByCorruption = outcome == OpenOutcome.Unreadable,
             };
         if (report.Damages.Count == 0)
             return store;

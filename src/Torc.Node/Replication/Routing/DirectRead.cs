@@ -48,7 +48,7 @@ internal sealed class DirectRead(ShardForRouting shard)
 
     public void Reset()
     {
-        _reply.ClearAndKeep(RetainedBytesMax);
+        _reply.ClearAndTrim(RetainedBytesMax);
         _map = null;
         _digest = null;
         _isUnconfirmable = false;
@@ -61,7 +61,7 @@ internal sealed class DirectRead(ShardForRouting shard)
         bool qualifies = request is { Kind: CommandKind.Read, Session: not null, IsLinearizable: false }
             && map.Level >= ClusterLevel.DirectReads
             && !request.Spec.Has(CommandFlags.Internal)
-            && !map.IsPending(request.Partition)
+            && !map.IsMoving(request.Partition)
             && !map.IsReplica(request.Partition, shard.View.Self);
         ReplicaSet witnesses = qualifies ? ChooseWitnesses(request, coordinator) : ReplicaSet.Empty;
         if (witnesses.IsEmpty)
@@ -126,7 +126,7 @@ internal sealed class DirectRead(ShardForRouting shard)
         {
             int best = -1;
             (int Distance, ulong Rank) bestCost = (int.MaxValue, ulong.MaxValue);
-            foreach (int replica in rule.Lacking(chosen).Except(chosen))
+            foreach (int replica in rule.StillUseful(chosen).Except(chosen))
             {
                 ushort node = replicas[replica];
                 if (!IsSuitable(node, request.Partition))

@@ -86,7 +86,7 @@ public static class ForwardMessage
             return false;
         for (uint i = 0; i < count && !reader.Failed; i++)
             into.Arguments.Add(reader.ReadBlob());
-        if (!reader.Complete || keyIndex >= into.Arguments.Count || table.Find(into.Arguments[0]) is not { } spec)
+        if (!reader.IsFullyRead || keyIndex >= into.Arguments.Count || table.Find(into.Arguments[0]) is not { } spec)
             return false;
         into.Spec = into.Arguments.Count > 1 ? spec.FindSubcommand(into.Arguments[1]) ?? spec : spec;
         if (into.IsPartitionRequest)
@@ -173,6 +173,6 @@ public readonly ref struct ForwardReply
             Reply = reader.ReadBlob(),
             Unconfirmed = code == UnconfirmedCode ? new(reader.ReadUInt64(), reader.ReadByte() != 0) : null,
         };
-        return reader.Complete;
+        return reader.IsFullyRead;
     }
 }

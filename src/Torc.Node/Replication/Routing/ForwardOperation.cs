@@ -64,7 +64,7 @@ internal sealed class ForwardOperation(ShardForRouting shard) : Operation(shard)
     /// </summary>
     public bool IsReusable { get; private set; }
 
-    public override Request? Subject => _request;
+    public override Request? KeyRequest => _request;
 
     /// <summary>Whether the request waits in <see cref="RefusedForwards"/> instead of being in flight.</summary>
     public bool IsWaiting { get; private set; }
@@ -85,7 +85,7 @@ internal sealed class ForwardOperation(ShardForRouting shard) : Operation(shard)
     /// <summary>
     /// The first coordinator's reply to a hedged request: null while it is pending, empty if that attempt failed.
     /// </summary>
-    public byte[]? FirstReply { get; private set; }
+    public byte[]? OriginalCoordinatorReply { get; private set; }
 
     public void Assign(Request request)
     {
@@ -178,7 +178,7 @@ internal sealed class ForwardOperation(ShardForRouting shard) : Operation(shard)
         }
         _request.MayBeApplied |= reply.MayBeApplied;
         if (_isHedged)
-            FirstReply = reply.Refused || CoalescedWrites.IsUnknown(reply.Reply) ? [] : reply.Reply.ToArray();
+            OriginalCoordinatorReply = reply.Refused || CoalescedWrites.IsTimeoutReply(reply.Reply) ? [] : reply.Reply.ToArray();
         else if (_isOffer && reply.Refused)
             ForwardNormally();
         else if (!Shard.RefusedForwards.Defer(this, reply))
@@ -197,7 +197,7 @@ internal sealed class ForwardOperation(ShardForRouting shard) : Operation(shard)
     {
         if (_direct is { IsConfirmed: true })
         {
-            Shard.Keys.CountLookup(_direct.FoundKey);
+            Shard.KeyStats.CountLookup(_direct.FoundKey);
             OnForwardReply(_node, new ForwardReply { Reply = _direct.Reply });
         }
         else if (_direct is { HasFailed: true })
@@ -247,7 +247,7 @@ internal sealed class ForwardOperation(ShardForRouting shard) : Operation(shard)
     public bool TryWaitForMove() => _waitsForMove =
         _refusal.AsSpan().StartsWith("-UNAVAILABLE "u8) && AgeMs < Shard.Options.ForwardTimeoutMs / 2
         && (Shard.HasJustMoved(_request.Partition)
-            || (Shard.View.Map!.IsPending(_request.Partition) && AgeMs < Shard.Options.MoveSettlingMs));
+            || (Shard.View.Map!.IsMoving(_request.Partition) && AgeMs < Shard.Options.MoveSettlingMs));
 
     /// <summary>
     /// Moves a read-only request to another coordinator. A request for a hold fails instead, and its transaction asks
@@ -258,7 +258,7 @@ internal sealed class ForwardOperation(ShardForRouting shard) : Operation(shard)
         if (HoldCommands.IsHold(_request.Spec))
         {
             Shard.HoldLocations.OnAbandoned(_request, _node);
-            Shard.Replies.SendReady(_request, HoldCommands.Nothing);
+            Shard.Replies.SendReady(_request, HoldCommands.WaitTimedOutReply);
             End();
         }
         else if (CoordinatorWithout(_excluded) is not Router.None and int next && !Shard.View.IsStalled((ushort)next))
@@ -279,7 +279,7 @@ internal sealed class ForwardOperation(ShardForRouting shard) : Operation(shard)
     public void EndHedging(ReadOnlySpan<byte> reply, bool isLocal)
     {
         if (isLocal)
-            Shard.Outbox.Observe(Shard.Store.AppendedOffset);
+            Shard.Outbox.RequireDurable(Shard.Store.AppendedOffset);
         Shard.Replies.Send(_request, reply, refused: false, isReady: !isLocal);
         End();
     }
@@ -295,7 +295,7 @@ internal sealed class ForwardOperation(ShardForRouting shard) : Operation(shard)
         Shard.HoldLocations.OnAbandoned(_request, _node);
         _excluded.Add(_node);
         if (_isHedged)
-            FirstReply ??= [];
+            OriginalCoordinatorReply ??= [];
         else if (_hasRequestId)
             TryAnotherCoordinator();
         else if (ChangesNothing && NextCoordinator() is not Router.None and int next)
@@ -344,7 +344,7 @@ internal sealed class ForwardOperation(ShardForRouting shard) : Operation(shard)
         _wasRetried = true;
         _direct = null;
         SetRerouted(true);
-        Shard.Operations.Renew(this);
+        Shard.Operations.AssignNewId(this);
         if (refusal.IsEmpty)
             return;
         _refusal = refusal.ToArray();
@@ -354,14 +354,14 @@ internal sealed class ForwardOperation(ShardForRouting shard) : Operation(shard)
     /// <summary>Returns the next coordinator to try, which may be this node, or <see cref="Router.None"/>.</summary>
     public int NextCoordinator()
     {
-        if (Shard.Diverted.Wants(_request))
+        if (Shard.DivertedWrites.MustDivertOrQueue(_request))
             return Shard.View.Self;
         int next = _forwards >= Shard.Options.ForwardsMax ? Router.None : CoordinatorWithout(_excluded);
         return next == Router.None && _request.MayBeApplied ? CoordinatorWithout([]) : next;
     }
 
     private int CoordinatorWithout(List<ushort> excluded) => Router.Coordinator(
-        Shard.View, _request.RoutedKind, _request.Partition, Shard.CanServe(_request), _request.IsLocal,
+        Shard.View, _request.RoutedKind, _request.Partition, Shard.CanServe(_request), _request.HasLocalLevel,
         CollectionsMarshal.AsSpan(excluded));
 
     /// <param name="next">The result of <see cref="NextCoordinator"/>.</param>
@@ -376,13 +376,13 @@ internal sealed class ForwardOperation(ShardForRouting shard) : Operation(shard)
         else if (next == Shard.View.Self)
         {
             SetRerouted(false);
-            Leave();
+            Unregister();
             Shard.RunHere(_request);
         }
         else
         {
             SetRerouted(next != _request.Coordinator);
-            Shard.Operations.Renew(this);
+            Shard.Operations.AssignNewId(this);
             Send((ushort)next);
         }
     }
@@ -425,7 +425,7 @@ internal sealed class ForwardOperation(ShardForRouting shard) : Operation(shard)
     private void End()
     {
         SetRerouted(false);
-        Leave();
+        Unregister();
         Shard.RefusedForwards.Resume(Sequence);
     }
 }

@@ -56,7 +56,7 @@ internal sealed class HedgedWrites(ShardForRouting shard, Queue<ForwardOperation
         if (_phase == Phase.Sent)
         {
             Shard.Stalls.Watch(_node);
-            if (Shard.View.IsStalled(_node) && Shard.StalledForwards.CanAvoidStalls(writes.Peek().Subject!))
+            if (Shard.View.IsStalled(_node) && Shard.StalledForwards.CanAvoidStalls(writes.Peek().KeyRequest!))
                 Abandon();
         }
         Advance();
@@ -83,7 +83,7 @@ internal sealed class HedgedWrites(ShardForRouting shard, Queue<ForwardOperation
         }
         _mayHaveWritten |= reply.MayBeApplied;
         _refusers.Add(from);
-        EndAttempt(CoalescedWrites.IsUnknown(reply.Reply) ? Phase.Undecided : Phase.Unsent);
+        EndAttempt(CoalescedWrites.IsTimeoutReply(reply.Reply) ? Phase.Undecided : Phase.Unsent);
     }
 
     private void Advance()
@@ -91,10 +91,10 @@ internal sealed class HedgedWrites(ShardForRouting shard, Queue<ForwardOperation
         while (writes.TryPeek(out ForwardOperation? write))
         {
             long ageMs = write.AgeMs;
-            bool isLost = _phase == Phase.Undecided && (_mayHaveWritten || write.FirstReply is not null);
-            if (_phase != Phase.Sent && CanUse(write.FirstReply))
+            bool isLost = _phase == Phase.Undecided && (_mayHaveWritten || write.OriginalCoordinatorReply is not null);
+            if (_phase != Phase.Sent && CanUse(write.OriginalCoordinatorReply))
             {
-                TakeFirst().EndHedging(write.FirstReply, isLocal: false);
+                TakeFirst().EndHedging(write.OriginalCoordinatorReply, isLocal: false);
             }
             else if (isLost || ageMs >= 2L * Shard.Options.ForwardTimeoutMs)
             {
@@ -104,11 +104,11 @@ internal sealed class HedgedWrites(ShardForRouting shard, Queue<ForwardOperation
             else
             {
                 if (_phase == Phase.Unsent && ageMs >= DelayMs)
-                    Send(write.Subject!);
+                    Send(write.KeyRequest!);
                 return;
             }
         }
-        Leave();
+        Unregister();
     }
 
     /// <summary>
@@ -123,7 +123,7 @@ internal sealed class HedgedWrites(ShardForRouting shard, Queue<ForwardOperation
     private void Send(Request request)
     {
         int node = Router.Coordinator(
-            Shard.View, request.RoutedKind, request.Partition, Shard.CanServe(request), request.IsLocal,
+            Shard.View, request.RoutedKind, request.Partition, Shard.CanServe(request), request.HasLocalLevel,
             CollectionsMarshal.AsSpan(_refusers));
         if (node == Router.None || Shard.View.IsStalled((ushort)node))
         {
@@ -150,7 +150,7 @@ internal sealed class HedgedWrites(ShardForRouting shard, Queue<ForwardOperation
     {
         _phase = next;
         DeadlineMicros = long.MaxValue;
-        Shard.Operations.Renew(this);
+        Shard.Operations.AssignNewId(this);
     }
 
     private ForwardOperation TakeFirst()

@@ -32,7 +32,7 @@ public static class IdentifiedForwardMessage
         PeerBuffer to, ulong operation, Request request, ulong firstUnsettled, ReadOnlySpan<ulong> repeated,
         bool isOffer = false)
     {
-        ByteWriter body = to.Begin(PeerMessageKind.NamedForward, request.Partition);
+        ByteWriter body = to.Begin(PeerMessageKind.IdentifiedForward, request.Partition);
         WriteBody(body, operation, request, firstUnsettled, repeated, isHedge: false, isOffer);
         to.End();
     }
@@ -66,13 +66,13 @@ public static class IdentifiedForwardMessage
         var reader = new ByteReader(message.Body);
         byte attempt = reader.ReadByte();
         into.MayBeApplied = attempt is not (0 or OfferCode);
-        into.Attempt.IsOffer = attempt == OfferCode;
+        into.Attempt.IsOneRoundOnly = attempt == OfferCode;
         into.Attempt.IsUnwrittenHedge = attempt == HedgeCode;
         into.RequestId = new RequestId(reader.ReadUInt16(), reader.ReadUInt64());
         into.Attempt.FirstUnsettled = reader.ReadUInt64();
         int count = reader.ReadByte();
         for (int index = 0; index < count; index++)
-            into.Attempt.Repeated.Add(reader.ReadUInt64());
+            into.Attempt.ResentRequests.Add(reader.ReadUInt64());
         return !reader.Failed && !into.RequestId.IsNone
             && ForwardMessage.TryRead(new PeerMessage(message.Kind, message.Partition, message.Epoch, reader.TakeRest()), table, map, into);
     }

@@ -114,7 +114,7 @@ internal sealed class RefusedForwards(OperationTable operations)
                 return; // a request for another node waits until those ahead of it are answered
             target = next;
             _waiting.RemoveAt(index);
-            _resumed = waiting.Subject;
+            _resumed = waiting.KeyRequest;
             waiting.Resend(next);
             _resumed = null;
         }

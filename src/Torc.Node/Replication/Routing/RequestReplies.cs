@@ -39,11 +39,11 @@ internal sealed class RequestReplies(ShardForRouting shard, RequestRouting routi
     /// </param>
     public void End(Request request, bool refused = false, bool isReady = false, UnconfirmedRow? unconfirmed = null)
     {
-        shard.InDoubt.Ended(request);
+        shard.InDoubt.OnAnswered(request);
         if (request.Session is not null)
         {
             Outbox outbox = shard.Outbox;
-            if (request.IsWatched && NotifyWatchers(request, outbox.ReplyBytes.Written[_start..], isReady))
+            if (request.IsReplyObserved && NotifyWatchers(request, outbox.ReplyBytes.Written[_start..], isReady))
             {
                 outbox.ReplyBytes.Truncate(_start);
                 return;
@@ -58,7 +58,7 @@ internal sealed class RequestReplies(ShardForRouting shard, RequestRouting routi
             owner.OnEnded(request, _forwarded.Written);
             return;
         }
-        int waitingBytes = request.OriginNode == shard.View.Self ? 0 : shard.Outbox.Gated(request.OriginNode).Length;
+        int waitingBytes = request.OriginNode == shard.View.Self ? 0 : shard.Outbox.WhenDurable(request.OriginNode).Length;
         if (waitingBytes > _bytesMax || _forwarded.Length > PeerFrame.PayloadBytesMax)
             Drop(request, _forwarded, 0);
         routing.AnswerForwarded(request, refused, _forwarded.Written, isReady, unconfirmed);
@@ -81,8 +81,8 @@ internal sealed class RequestReplies(ShardForRouting shard, RequestRouting routi
             Send(request, reply, refused: false);
             return;
         }
-        shard.InDoubt.Ended(request);
-        if (request.IsWatched && NotifyWatchers(request, reply, isReady: true))
+        shard.InDoubt.OnAnswered(request);
+        if (request.IsReplyObserved && NotifyWatchers(request, reply, isReady: true))
             return;
         ByteWriter bytes = shard.Outbox.ReplyBytes;
         shard.Outbox.ReadyReplies.Add(new SessionReply(request, bytes.Length, reply.Length));
@@ -98,7 +98,7 @@ internal sealed class RequestReplies(ShardForRouting shard, RequestRouting routi
     {
         // The client's node retries a refused write at another coordinator. That is unsafe if the write may have been
         // applied and only this node knows its request ID.
-        if (refused && request is { MayBeApplied: true } and ({ Session: not null } or { Attempt.IsUpgraded: true }))
+        if (refused && request is { MayBeApplied: true } and ({ Session: not null } or { Attempt.IsUpgradedToGlobalQuorum: true }))
             (error, refused) = ($"TIMEOUT the outcome is not known: {error}", false);
         Begin(request).Error(error);
         End(request, refused);
@@ -115,7 +115,7 @@ internal sealed class RequestReplies(ShardForRouting shard, RequestRouting routi
     }
 
     /// <summary>
-    /// Passes the reply of a request with <see cref="Request.IsWatched"/> to hot-key sampling and coalescing. Returns
+    /// Passes the reply of a request with <see cref="Request.IsReplyObserved"/> to hot-key sampling and coalescing. Returns
     /// true for a coalesced request, whose reply goes to no client directly.
     /// </summary>
     /// <param name="request">A request that originated on this node.</param>

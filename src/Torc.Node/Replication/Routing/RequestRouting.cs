@@ -51,8 +51,8 @@ internal sealed class RequestRouting(ShardForRouting shard, Action<Request> runT
     private const string PausedError =
         "UNAVAILABLE the coordinator was paused and refused the write, because it may be outdated; try again";
 
-    private long _freshFromMicros;
-    private long _gatesRepliesUntilMicros;
+    private long _refusesWritesUntilMicros;
+    private long _repliesWaitForLogUntilMicros;
 
     /// <summary>The number of requests from other nodes that have not been answered yet.</summary>
     public int Forwarded { get; private set; }
@@ -64,7 +64,7 @@ internal sealed class RequestRouting(ShardForRouting shard, Action<Request> runT
     public void OnTurn(Instant previous, Instant now)
     {
         if (now.MonotonicMicros - previous.MonotonicMicros > PauseMs * Instant.MicrosPerMs && previous.MonotonicMicros > 0)
-            _freshFromMicros = now.MonotonicMicros + StaleForwardsMs * Instant.MicrosPerMs;
+            _refusesWritesUntilMicros = now.MonotonicMicros + StaleForwardsMs * Instant.MicrosPerMs;
     }
 
     /// <summary>
@@ -83,7 +83,7 @@ internal sealed class RequestRouting(ShardForRouting shard, Action<Request> runT
     /// </summary>
     public static bool SupportsAtomicUpdate(ClusterMap map, Request request) =>
         map.Level >= ClusterLevel.AtomicUpdates && !StaysInDataCenter(map, request)
-            && request.Owner is null or OrderCommand
+            && request.Owner is null or NameOrderCommand
         && request.Keyspace < KeyspaceSettings.DataKeyspacesMax && request.Policy != KeyspacePolicy.Siblings;
 
     /// <summary>
@@ -92,7 +92,7 @@ internal sealed class RequestRouting(ShardForRouting shard, Action<Request> runT
     /// Such a cluster has one data center, so a local quorum is a majority.
     /// </summary>
     private static bool StaysInDataCenter(ClusterMap map, Request request) =>
-        request.IsLocal && !ActiveActiveRules.UsesLocalPromises(request)
+        request.HasLocalLevel && !ActiveActiveRules.UsesLocalPromises(request)
         && !(request.Kind == CommandKind.ReadModifyWrite && OneRoundCommands.AreEnabled(map));
 
     /// <summary>Runs, forwards or refuses a request.</summary>
@@ -103,7 +103,7 @@ internal sealed class RequestRouting(ShardForRouting shard, Action<Request> runT
     /// <param name="chosen">A replica to use instead of the usual coordinator.</param>
     public void Route(Request request, bool mayForwardAgain, int chosen = Router.None)
     {
-        if ((shard.View.Refusal ?? (IsTooBusyFor(request) ? BusyError : null)) is { } refusal)
+        if ((shard.View.NotMemberError ?? (IsTooBusyFor(request) ? BusyError : null)) is { } refusal)
         {
             shard.Replies.Error(request, refusal, refused: true);
             return;
@@ -111,7 +111,7 @@ internal sealed class RequestRouting(ShardForRouting shard, Action<Request> runT
         if (request.Work is { } work)
         {
             work.Start(shard.ForExecution, request);
-            shard.WakeWaiting();
+            shard.WakeBlockedClients();
             return;
         }
         if (request.Kind == CommandKind.ShardTask)
@@ -126,13 +126,13 @@ internal sealed class RequestRouting(ShardForRouting shard, Action<Request> runT
         int coordinator = chosen != Router.None
             ? chosen
             : Router.Coordinator(
-            shard.View, request.RoutedKind, request.Partition, shard.CanServe(request), request.IsLocal);
+            shard.View, request.RoutedKind, request.Partition, shard.CanServe(request), request.HasLocalLevel);
         bool runsHere = coordinator == shard.View.Self || request.Kind == CommandKind.Tick
-            || ReferenceEquals(request.Spec.Name, HoldCommands.Logged)
+            || ReferenceEquals(request.Spec.Name, HoldCommands.WaitUntilLogged)
             || (forwarded && (request.Kind == CommandKind.Chunk || CanRunForwarded(request)));
         bool mustWait = chosen == Router.None && shard.RefusedForwards.CouldOvertake(request, coordinator);
         // Behind a write that is still forwarded, this one is forwarded and refused too, which keeps their order.
-        if (!runsHere && !mustWait && shard.Diverted.Wants(request))
+        if (!runsHere && !mustWait && shard.DivertedWrites.MustDivertOrQueue(request))
             runsHere = !shard.Operations.IsForwarding(ForwardSequence.Of(request));
         if (runsHere && !mustWait)
             shard.RunHere(request);
@@ -142,7 +142,7 @@ internal sealed class RequestRouting(ShardForRouting shard, Action<Request> runT
             shard.Replies.Error(request, NotCoordinatorError, refused: true);
         else if (coordinator == Router.None && (forwarded || !shard.HasJustMoved(request.Partition)))
             shard.Replies.Error(request, NoCoordinatorError(request), refused: true);
-        else if (request.Arguments.HeldBytes > PeerFrame.PayloadBytesMax)
+        else if (request.Arguments.BytesWithOverhead > PeerFrame.PayloadBytesMax)
             shard.Replies.Error(request, TooLargeError(request), refused: true);
         else if (coordinator == Router.None)
             WaitForCoordinator(request);
@@ -166,16 +166,16 @@ internal sealed class RequestRouting(ShardForRouting shard, Action<Request> runT
         if (request.Kind != CommandKind.Lock)
             return operations.IsFull && !IsCommit(request);
         if (HoldCommands.IsHold(request.Spec))
-            return operations.IsFull || operations.Holds - ExtraHoldsMax >= shard.Options.OperationsMax;
+            return operations.IsFull || operations.HoldCount - ExtraHoldsMax >= shard.Options.OperationsMax;
         return operations.IsFull && request.Work is not null;
     }
 
     private static string NoCoordinatorError(Request request) =>
-        $"UNAVAILABLE no replica of this key{(request.IsLocal ? " in this data center" : "")} is up and in sync; "
+        $"UNAVAILABLE no replica of this key{(request.HasLocalLevel ? " in this data center" : "")} is up and in sync; "
         + "wait for nodes to come back (torc status lists them)";
 
     private static string TooLargeError(Request request) =>
-        $"ERR the command has {request.Arguments.HeldBytes} bytes, and the limit for forwarding it to another node is "
+        $"ERR the command has {request.Arguments.BytesWithOverhead} bytes, and the limit for forwarding it to another node is "
         + $"{PeerFrame.PayloadBytesMax}; send less at a time";
 
     public void OnForward(ushort from, in PeerMessage message)
@@ -186,7 +186,7 @@ internal sealed class RequestRouting(ShardForRouting shard, Action<Request> runT
             return;
         }
         Request request = FreeList<Request>.Rent();
-        bool runnable = message.Kind == PeerMessageKind.NamedForward
+        bool runnable = message.Kind == PeerMessageKind.IdentifiedForward
             ? IdentifiedForwardMessage.TryRead(message, shard.Commands, shard.View.Map!, request)
             : ForwardMessage.TryRead(message, shard.Commands, shard.View.Map!, request);
         if (!runnable)
@@ -197,7 +197,7 @@ internal sealed class RequestRouting(ShardForRouting shard, Action<Request> runT
         request.OriginNode = from;
         shard.InDoubt.OnForwarded(request);
         Forwarded++;
-        if (request.Spec.IsWrite && shard.Now.MonotonicMicros < _freshFromMicros)
+        if (request.Spec.IsWrite && shard.Now.MonotonicMicros < _refusesWritesUntilMicros)
             shard.Replies.Error(request, PausedError, refused: true);
         else
             Route(request, mayForwardAgain: !request.IsUnwrittenHedge && shard.Placement.IsStale(from, message));
@@ -213,11 +213,11 @@ internal sealed class RequestRouting(ShardForRouting shard, Action<Request> runT
     /// <summary>Refuses a request because this node has no map yet. The sender can try another replica.</summary>
     private void RefuseForward(ushort from, in PeerMessage message)
     {
-        var reader = new ByteReader(message.Kind == PeerMessageKind.NamedForward ? IdentifiedForwardMessage.ForwardBodyOf(message.Body) : message.Body);
+        var reader = new ByteReader(message.Kind == PeerMessageKind.IdentifiedForward ? IdentifiedForwardMessage.ForwardBodyOf(message.Body) : message.Body);
         ulong operation = reader.ReadUInt64();
         if (!reader.Failed)
             ForwardReply.Write(
-                shard.Outbox.Gated(from), message.Partition, operation, refused: true,
+                shard.Outbox.WhenDurable(from), message.Partition, operation, refused: true,
                 "-UNAVAILABLE the coordinator is still starting; try again\r\n"u8);
     }
 
@@ -228,14 +228,14 @@ internal sealed class RequestRouting(ShardForRouting shard, Action<Request> runT
         Forwarded--;
         // A reply must not overtake a refusal that waits for the log, or the sender would retry out of order.
         if (refused)
-            _gatesRepliesUntilMicros = shard.Deadline(shard.Options.ForwardTimeoutMs);
-        isReady &= shard.Now.MonotonicMicros >= _gatesRepliesUntilMicros;
+            _repliesWaitForLogUntilMicros = shard.Deadline(shard.Options.ForwardTimeoutMs);
+        isReady &= shard.Now.MonotonicMicros >= _repliesWaitForLogUntilMicros;
         bool mayBeApplied = request.MayBeApplied && !request.IsUnwrittenHedge;
         if (request.OriginNode == shard.View.Self)
             shard.StalledForwards.OnLocalReply(request.OriginOperation, refused, mayBeApplied, reply);
         else
             ForwardReply.Write(
-                isReady ? shard.Outbox.Immediate(request.OriginNode) : shard.Outbox.Gated(request.OriginNode),
+                isReady ? shard.Outbox.Immediate(request.OriginNode) : shard.Outbox.WhenDurable(request.OriginNode),
                 request.Partition, request.OriginOperation, refused, reply, mayBeApplied, unconfirmed);
         request.Reset();
         FreeList<Request>.Return(request);
@@ -249,7 +249,7 @@ internal sealed class RequestRouting(ShardForRouting shard, Action<Request> runT
     }
 
     /// <summary>Forwards an update to a replica that either commits it in one round or declines it.</summary>
-    public void Offer(Request request, ushort proposer) => NewForward(request).BeginOffer(proposer);
+    public void OfferToProposer(Request request, ushort proposer) => NewForward(request).BeginOffer(proposer);
 
     private ForwardOperation NewForward(Request request)
     {

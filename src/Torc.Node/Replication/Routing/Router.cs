@@ -55,7 +55,7 @@ public static class Router
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static bool IsBestChoice(ClusterView view, CommandKind kind, int partition)
     {
-        if (!view.IsSelfFit)
+        if (!view.IsSelfHealthy)
             return false;
         bool needsFirst = kind is CommandKind.ReadModifyWrite or CommandKind.Lock;
         foreach (ushort node in view.Map!.ReplicasOf(partition))
@@ -73,11 +73,11 @@ public static class Router
     {
         ClusterMap map = view.Map!;
         ReadOnlySpan<ushort> replicas = map.ReplicasOf(partition);
-        bool first = kind is CommandKind.ReadModifyWrite or CommandKind.Lock;
+        bool needsFirst = kind is CommandKind.ReadModifyWrite or CommandKind.Lock;
         int ownDataCenter = map.DataCenterOf(view.Self);
         int best = None;
         bool bestIsNear = false;
-        int bestReluctance = 0;
+        int bestPenalty = 0;
         long bestLatency = long.MaxValue;
         foreach (ushort node in replicas)
         {
@@ -89,18 +89,18 @@ public static class Router
                 : view.IsUp(node) && view.CanPeerServe(node, partition, isLocal);
             if (!qualifies)
                 continue;
-            int reluctance = view.RoutingPenaltyOf(node);
-            if (reluctance == 0 && (first || node == view.Self))
+            int penalty = view.RoutingPenaltyOf(node);
+            if (penalty == 0 && (needsFirst || node == view.Self))
                 return node;
             long latency = view.PeerOf(node) is { IsRelayed: false } peer ? peer.LatencyMicros : long.MaxValue;
-            bool isBetter = best == None || (first
-                ? reluctance < bestReluctance
-                : isNear != bestIsNear ? isNear : reluctance != bestReluctance ? reluctance < bestReluctance : latency < bestLatency);
+            bool isBetter = best == None || (needsFirst
+                ? penalty < bestPenalty
+                : isNear != bestIsNear ? isNear : penalty != bestPenalty ? penalty < bestPenalty : latency < bestLatency);
             if (!isBetter)
                 continue;
             best = node;
             bestIsNear = isNear;
-            bestReluctance = reluctance;
+            bestPenalty = penalty;
             bestLatency = latency;
         }
         return best == None ? NewReplica(view, partition, isLocal, excluded) : best;

@@ -23,10 +23,10 @@ internal sealed class ShardForRouting(Shard shard) : ShardCore(shard)
     // Other components of the shard.
     public PeerAffinities Affinities => Shard.Affinities;
     public CommandTable Commands => Shard.Commands;
-    public DivertedWrites Diverted => Shard.Diverted;
-    public LockLocations HoldLocations => Shard.HoldLocations;
+    public DivertedWrites DivertedWrites => Shard.DivertedWrites;
+    public HoldLocations HoldLocations => Shard.HoldLocations;
     public InDoubtRequests InDoubt => Shard.InDoubt;
-    public KeyCounters Keys => Shard.Keys;
+    public KeyCounters KeyStats => Shard.KeyStats;
     public PlacementGate Placement => Shard.Placement;
     public OperationPool Pool => Shard.Pool;
     public HotKeySampler Sampler => Shard.Sampler;
@@ -39,7 +39,7 @@ internal sealed class ShardForRouting(Shard shard) : ShardCore(shard)
     public bool HasJustMoved(int partition) => Shard.HasJustMoved(partition);
     public bool IsRemote(ClusterMap map, ushort node) => Shard.IsRemote(map, node);
     public void RunHere(Request request) => Shard.RunHere(request);
-    public void WakeWaiting() => Shard.WakeWaiting();
+    public void WakeBlockedClients() => Shard.WakeBlockedClients();
 
     // Only for passing to the protocols that this one calls.
     public ShardForExecution ForExecution => Shard.For.Execution;

@@ -23,7 +23,7 @@ internal sealed class StalledForwards(ShardForRouting shard, RequestRouting rout
                 forward.LeaveStalledCoordinator();
         }
         IEnumerable<ForwardOperation> ordered =
-            forwards.Where(static forward => forward.IsRegistered && forward.Subject!.IsOrdered);
+            forwards.Where(static forward => forward.IsRegistered && forward.KeyRequest!.KeepsKeyOrder);
         foreach (IGrouping<ForwardSequence, ForwardOperation> sequence in ordered.GroupBy(static forward => forward.Sequence))
             Hedge([.. sequence]);
     }
@@ -32,7 +32,7 @@ internal sealed class StalledForwards(ShardForRouting shard, RequestRouting rout
     public bool CanAvoidStalls(Request request)
     {
         int node = Router.Coordinator(
-            shard.View, request.RoutedKind, request.Partition, shard.CanServe(request), request.IsLocal);
+            shard.View, request.RoutedKind, request.Partition, shard.CanServe(request), request.HasLocalLevel);
         return node != Router.None && !shard.View.IsStalled((ushort)node);
     }
 
@@ -44,11 +44,11 @@ internal sealed class StalledForwards(ShardForRouting shard, RequestRouting rout
     {
         if (node == shard.View.Self)
         {
-            routing.OnForward(node, new PeerMessage(PeerMessageKind.NamedForward, partition, 0, body));
+            routing.OnForward(node, new PeerMessage(PeerMessageKind.IdentifiedForward, partition, 0, body));
             return;
         }
         PeerBuffer to = shard.Outbox.Immediate(node);
-        to.Begin(PeerMessageKind.NamedForward, partition).Write(body);
+        to.Begin(PeerMessageKind.IdentifiedForward, partition).Write(body);
         to.End();
     }
 
@@ -67,7 +67,7 @@ internal sealed class StalledForwards(ShardForRouting shard, RequestRouting rout
     }
 
     private bool IsStuck(ForwardOperation forward) => forward is { IsRegistered: true, IsWaiting: false }
-        && shard.View.IsStalled(forward.Coordinator) && CanAvoidStalls(forward.Subject!);
+        && shard.View.IsStalled(forward.Coordinator) && CanAvoidStalls(forward.KeyRequest!);
 
     /// <summary>
     /// Hedges all or none of one connection's in-flight requests on a key, so that they stay in order.

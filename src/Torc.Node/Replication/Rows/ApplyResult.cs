@@ -24,7 +24,7 @@ internal enum ApplyOutcome
     /// This replica has promised, as in Paxos, to reject writes of the key below a newer version.
     /// <see cref="ApplyResult.Winner"/> is that version.
     /// </summary>
-    Promised,
+    RejectedByPromise,
 
     /// <summary>
     /// The delta is a difference from a row that this replica lacks, or refers to chunks that are unavailable.
@@ -48,9 +48,9 @@ internal static class ApplyOutcomes
 /// The result of merging a delta into the local replica, which <see cref="LocalRows"/> returns to the coordinator's
 /// operation or to <see cref="ReplicaRequests"/>.
 /// </summary>
-/// <param name="Reflected">The merged row includes the delta. False means that a newer version supersedes it.</param>
+/// <param name="IncludesWrite">The merged row includes the delta. False means that a newer version supersedes it.</param>
 /// <param name="Winner">
 /// The merged row's greatest version. For a flush watermark (the write that implements FLUSHDB), it is the greatest
 /// version in the database, which may have rows that the watermark does not cover.
 /// </param>
-internal readonly record struct ApplyResult(ApplyOutcome Outcome, bool Reflected, Version Winner, bool WasDamaged, ColdRead? Cold);
+internal readonly record struct ApplyResult(ApplyOutcome Outcome, bool IncludesWrite, Version Winner, bool WasDamaged, ColdRead? Cold);

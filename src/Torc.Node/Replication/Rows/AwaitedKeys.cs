@@ -35,7 +35,7 @@ internal sealed class AwaitedKeys
     public void OnStored(in RecordKey key, RowKind kind)
     {
         if (_keys.Count > 0 && kind != RowKind.None)
-            MarkReady(Promises.GateOf(key), kind);
+            MarkReady(Promises.GateKeyOf(key), kind);
     }
 
     /// <summary>Marks a key as possibly having data for its next blocked client.</summary>

@@ -17,7 +17,7 @@ namespace Torc.Node.Replication.Rows;
 internal sealed class ExpirySweep(ShardForRows shard) : IScanVisitor, IRequestOwner
 {
     /// <summary>The number of (keyspace, partition) pairs examined per tick.</summary>
-    private const int PairsPerTickMax = 16 * RowTrees.Keyspaces;
+    private const int PairsPerTickMax = 16 * RowTrees.KeyspaceCount;
 
     /// <summary>The length of the longest 64-bit integer in decimal.</summary>
     private const int NumberBytesMax = 20;
@@ -48,14 +48,14 @@ internal sealed class ExpirySweep(ShardForRows shard) : IScanVisitor, IRequestOw
     /// Removes the expired data of a key that a change feed covers. It uses a transaction, which also writes the feed
     /// entry.
     /// </summary>
-    public void DeleteCovered(byte keyspace, byte[] key, ExpiredParts parts)
+    public void DeleteWithFeedEntry(byte keyspace, byte[] key, ExpiredParts parts)
     {
         ulong gateKey = Request.GateKeyOf(keyspace, StableHash.Hash64(key));
         if (!_inProgress.TryAdd(gateKey, parts))
             return;
         Outstanding++;
         var partition = (ushort)shard.View.Map!.PartitionOf(Slots.Of(key));
-        shard.Diverted.Expire(keyspace, key, reply => OnEnded(keyspace, partition, gateKey, reply));
+        shard.DivertedWrites.Expire(keyspace, key, reply => OnEnded(keyspace, partition, gateKey, reply));
     }
 
     public void OnEnded(Request request, ReadOnlySpan<byte> reply) =>
@@ -67,7 +67,7 @@ internal sealed class ExpirySweep(ShardForRows shard) : IScanVisitor, IRequestOw
         _inProgress.Remove(gateKey, out ExpiredParts parts);
         if (!reply.SequenceEqual(":1\r\n"u8) || keyspace == KeyspaceSettings.SystemId)
             return;
-        shard.Keys.Expire(parts, isBySweep: true);
+        shard.KeyStats.CountExpiry(parts, isBySweep: true);
         shard.Emit(new NodeEvent(NodeEventKind.Expired, partition));
     }
 
@@ -76,17 +76,17 @@ internal sealed class ExpirySweep(ShardForRows shard) : IScanVisitor, IRequestOw
     {
         OnDisk.OnTick();
         int budget = shard.Options.ExpiryRecordsPerTickMax;
-        int pairs = shard.View.Map!.PartitionCount * RowTrees.Keyspaces;
-        int examinedMax = Math.Min(pairs, PairsPerTickMax * shard.View.Map.PartitionScale);
+        int pairs = shard.View.Map!.PartitionCount * RowTrees.KeyspaceCount;
+        int examinedMax = Math.Min(pairs, PairsPerTickMax * shard.View.Map.PartitionLimitMultiplier);
         // The extra bit is a sentinel that stops the skipping of unused keyspaces at the end of each partition.
-        int used = RowTrees.UsedKeyspaces(shard.Store) | (1 << RowTrees.Keyspaces);
+        int used = RowTrees.UsedKeyspaces(shard.Store) | (1 << RowTrees.KeyspaceCount);
         for (int examined = 0; examined < examinedMax && budget > 0;)
         {
             if (Outstanding >= shard.Options.ExpiriesOutstandingMax)
                 return;
-            var partition = (ushort)(_position / RowTrees.Keyspaces);
-            byte keyspace = RowTrees.KeyspaceAt(_position % RowTrees.Keyspaces);
-            int unused = int.TrailingZeroCount(used >> (_position % RowTrees.Keyspaces));
+            var partition = (ushort)(_position / RowTrees.KeyspaceCount);
+            byte keyspace = RowTrees.KeyspaceAt(_position % RowTrees.KeyspaceCount);
+            int unused = int.TrailingZeroCount(used >> (_position % RowTrees.KeyspaceCount));
             if (unused == 0)
                 budget -= ScanPartition(keyspace, partition, budget);
             int passed = Math.Clamp(unused, 1, examinedMax - examined);
@@ -103,17 +103,17 @@ internal sealed class ExpirySweep(ShardForRows shard) : IScanVisitor, IRequestOw
             return;
         ExpiredParts parts = Expirations.Find(row, shard.Now.WallMs);
         if (parts != default)
-            _expired.Add((record.Key.ToArray(), MayHaveTotals(shard, row), parts));
+            _expired.Add((record.Key.ToArray(), MayHaveCounterTotals(shard, row), parts));
         else if (row.HasExpiry && _keyspace < KeyspaceSettings.UserKeyspacesMax)
-            shard.Keys.SampleTtl(_keyspace, row.ExpiryMs - shard.Now.WallMs);
+            shard.KeyStats.SampleTtl(_keyspace, row.ExpiryMs - shard.Now.WallMs);
     }
 
     /// <summary>
     /// Returns whether the row may be a counter with per-coordinator totals, either here or in a data center whose
     /// writes have not arrived yet.
     /// </summary>
-    public static bool MayHaveTotals(ShardCore shard, in RowView row) =>
-        row.HasTotals || (shard.View.Map?.DataCenterCount > 1 && row is { Kind: RowKind.String, IsLoaded: true }
+    public static bool MayHaveCounterTotals(ShardCore shard, in RowView row) =>
+        row.HasCounterTotals || (shard.View.Map?.DataCenterCount > 1 && row is { Kind: RowKind.String, IsLoaded: true }
             && row.ValueLength <= NumberBytesMax && ArgumentText.TryInteger(row.Value, out _));
 
     private int ScanPartition(byte keyspace, ushort partition, int budget)
@@ -149,13 +149,13 @@ internal sealed class ExpirySweep(ShardForRows shard) : IScanVisitor, IRequestOw
     {
         if (shard.View.Map!.Feeds.Covers(keyspace, key))
         {
-            DeleteCovered(keyspace, key, parts);
+            DeleteWithFeedEntry(keyspace, key, parts);
             return;
         }
         // For a linearizable key, or a hash that still has live fields, a read removes the expired data by writing the
         // row back without it.
-        bool isByRead = !parts.EndsKey || shard.View.Map!.PolicyAt(keyspace) == KeyspacePolicy.Linearizable;
-        CommandSpec spec = shard.Commands.Find(isByRead ? InternalCommands.Head : InternalCommands.Expire)!;
+        bool isByRead = !parts.IsWholeKey || shard.View.Map!.PolicyAt(keyspace) == KeyspacePolicy.Linearizable;
+        CommandSpec spec = shard.Commands.Find(isByRead ? InternalCommands.ReadMetadata : InternalCommands.Expire)!;
         var request = new Request { Spec = spec, Kind = spec.Kind, Keyspace = keyspace, Protocol = RespProtocol.Resp2 };
         if (hasTotals)
             request.WriteLevel = ConsistencyLevel.EachQuorum;

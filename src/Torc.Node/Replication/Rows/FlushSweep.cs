@@ -26,7 +26,7 @@ internal sealed class FlushSweep(ShardForRows shard) : IScanVisitor, IResumable
     public void Run()
     {
         long scannedMax = shard.Store.ScannedTotal + RecordsPerTickMax;
-        for (int step = 0; step < shard.View.Map!.PartitionScale && shard.Store.ScannedTotal < scannedMax; step++)
+        for (int step = 0; step < shard.View.Map!.PartitionLimitMultiplier && shard.Store.ScannedTotal < scannedMax; step++)
             Step();
     }
 
@@ -51,10 +51,10 @@ internal sealed class FlushSweep(ShardForRows shard) : IScanVisitor, IResumable
             if (shard.Store.Find(record, _finished, out _, out _) == FindOutcome.Found)
                 shard.Store.Forget(record);
         }
-        shard.Keys.Flush(live - shard.Store.Counts(keyspace, partition).Live);
+        shard.KeyStats.CountFlushed(live - shard.Store.Counts(keyspace, partition).Live);
         foreach (byte[] key in _coveredInPart)
         {
-            if (!shard.Rows.TryStoreJoined(new RecordKey(keyspace, partition, key), _finished, shard.Outbox))
+            if (!shard.Rows.TryApplyFlushWatermark(new RecordKey(keyspace, partition, key), _finished, shard.Outbox))
                 return; // the log is stalled, so retry this range on the next tick
         }
         _finished = null;

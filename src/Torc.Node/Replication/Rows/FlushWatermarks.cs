@@ -36,7 +36,7 @@ internal sealed class FlushWatermarks(ShardStore store, KeyCounters keys)
     }
 
     /// <summary>Returns whether the partition was flushed after the request ID was issued.</summary>
-    public bool IsAbove(byte keyspace, ushort partition, RequestId requestId) => Of(keyspace, partition).Version.Stamp > requestId.Number;
+    public bool WasFlushedSince(byte keyspace, ushort partition, RequestId requestId) => Of(keyspace, partition).Version.Stamp > requestId.Number;
 
     /// <summary>
     /// Raises a watermark after its row was read or written. The partition's records are dropped immediately if all of
@@ -56,7 +56,7 @@ internal sealed class FlushWatermarks(ShardStore store, KeyCounters keys)
         bool allOlder = counts.VersionMax <= version.ToNumber();
         if (allOlder && store.DropPartition(keyspace, partition) == PutOutcome.Done)
         {
-            keys.Flush(counts.Live);
+            keys.CountFlushed(counts.Live);
             return;
         }
         if (!_toSweep.Contains(index))

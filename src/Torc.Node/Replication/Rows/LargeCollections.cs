@@ -72,7 +72,7 @@ public sealed class LargeCollections(int rowBytesMin = LargeCollections.RowBytes
 
     public int BytesMin => rowBytesMin;
 
-    public bool HoldsChunks(byte keyspace) => keyspace is KeyspaceSettings.ChunksId or KeyspaceSettings.NodesId;
+    public bool HoldsChunks(byte keyspace) => keyspace is KeyspaceSettings.ChunksId or KeyspaceSettings.TreeNodesId;
 
     public bool IsManifest(ReadOnlySpan<byte> row) => ChunkManifest.IsManifest(row);
 

@@ -54,7 +54,7 @@ internal sealed class LocalRows(
     public IKeyListener? Listener { get; set; }
 
     /// <summary>Is notified of every tombstone in a user database.</summary>
-    public required YoungTombstones Young { private get; init; }
+    public required YoungTombstones YoungTombstones { private get; init; }
 
     public required RowObservers Observers { get; init; }
 
@@ -70,18 +70,18 @@ internal sealed class LocalRows(
     public required WatchedWrites Watched { get; init; }
 
     /// <summary>The ID of the local client whose write is being stored, or 0.</summary>
-    public long Author { get; set; }
+    public long WriterClientId { get; set; }
 
     /// <summary>Deletes leave no tombstone, because there is no other replica and no log on disk.</summary>
-    public bool ForgetsDeletes { get; set; }
+    public bool SkipsTombstones { get; set; }
 
     /// <summary>The cluster level allows <see cref="RecordFlags.HasFieldDeadlines"/> in the log.</summary>
     public bool FlagsFieldDeadlines { get; set; }
 
     /// <summary>Whether any replicated row of the partition is stored here.</summary>
-    public bool Has(ushort partition)
+    public bool HasRowsIn(ushort partition)
     {
-        for (int index = 0; index < RowTrees.Keyspaces; index++)
+        for (int index = 0; index < RowTrees.KeyspaceCount; index++)
         {
             if (store.Counts(RowTrees.KeyspaceAt(index), partition).Records > 0)
                 return true;
@@ -95,7 +95,7 @@ internal sealed class LocalRows(
     /// </summary>
     public bool TryDrop(ushort partition)
     {
-        for (int index = 0; index < RowTrees.Keyspaces; index++)
+        for (int index = 0; index < RowTrees.KeyspaceCount; index++)
         {
             byte keyspace = RowTrees.KeyspaceAt(index);
             if (store.DropPartition(keyspace, partition) != PutOutcome.Done)
@@ -134,8 +134,8 @@ internal sealed class LocalRows(
         FindOutcome outcome = store.Find(key, finished, out record, out cold);
         if (outcome != FindOutcome.Found || !_damaged.IsEmpty || !TryDecodeSmall(record, out row))
             return ReadSlowPath(key, outcome, finished, outbox, out row, ref record, ref cold, forRangeUpdate);
-        outbox.Observe(record.EndOffset);
-        JoinFlushWatermark(key, ref row, outbox);
+        outbox.RequireDurable(record.EndOffset);
+        ApplyFlushWatermark(key, ref row, outbox);
         return FindOutcome.Found;
     }
 
@@ -175,7 +175,7 @@ internal sealed class LocalRows(
     {
         if (outcome == FindOutcome.Found)
         {
-            outbox.Observe(record.EndOffset);
+            outbox.RequireDurable(record.EndOffset);
             bool isRow = TryDecode(record, out row);
             bool shouldEnlarge = row.Large is null
                 ? record.Row.Length >= store.LargeBytesMin && row.Kind != RowKind.Json
@@ -191,7 +191,7 @@ internal sealed class LocalRows(
             }
             else if (shouldEnlarge && finished is not null)
             {
-                chunks.OnReadWhole(key, row, finished);
+                chunks.OnReadAsOneRecord(key, row, finished);
             }
             if (row.IsChunked && record.Large is LargeCollection used)
                 chunks.NoteUse(key, used);
@@ -203,12 +203,12 @@ internal sealed class LocalRows(
         else
         {
             row = RowView.Absent;
-            outbox.Observe(_evictedOffset);
+            outbox.RequireDurable(_evictedOffset);
         }
         if (outcome == FindOutcome.Damaged)
             outcome = OnDamaged(key);
         if (outcome is FindOutcome.Found or FindOutcome.NotFound)
-            JoinFlushWatermark(key, ref row, outbox);
+            ApplyFlushWatermark(key, ref row, outbox);
         return outcome;
     }
 
@@ -216,7 +216,7 @@ internal sealed class LocalRows(
     /// Turns a record into a large row in order to page it, even if it is on disk or memory is short. Returns the disk
     /// read to wait for, if any.
     /// </summary>
-    public ColdRead? Enlarge(scoped in RecordKey key, ColdRead? finished)
+    public ColdRead? ConvertToLargeRow(scoped in RecordKey key, ColdRead? finished)
     {
         if (store.Find(key, finished, out RecordView record, out ColdRead? cold) != FindOutcome.Found)
             return cold;
@@ -244,7 +244,7 @@ internal sealed class LocalRows(
         return true;
     }
 
-    private void JoinFlushWatermark(scoped in RecordKey key, ref RowView row, Outbox outbox)
+    private void ApplyFlushWatermark(scoped in RecordKey key, ref RowView row, Outbox outbox)
     {
         FlushWatermark watermark = flushWatermarks.Of(key.Keyspace, key.Partition);
         if (!watermark.Version.IsNone)
@@ -323,9 +323,9 @@ internal sealed class LocalRows(
         ulong gcWatermark = gcWatermarks.InEffect(key.Partition);
         if (gcWatermark != 0 && delta.BaseVersion.Stamp <= gcWatermark && IsBelowGcWatermark(key, delta, current, gcWatermark))
         {
-            outbox.Observe(gcWatermarks.EndOffset);
+            outbox.RequireDurable(gcWatermarks.EndOffset);
             RowView collected = RowView.Tombstone(GcWatermarks.VersionOf(gcWatermark));
-            JoinFlushWatermark(key.Keyspace, key.Partition, ref collected, outbox);
+            ApplyFlushWatermark(key.Keyspace, key.Partition, ref collected, outbox);
             return Merge(key, delta, collected, RowView.Absent, place, outbox);
         }
         return current.IsAbsent ? MergeWithFlushWatermark(key, delta, place, outbox) : Merge(key, delta, current, current, place, outbox);
@@ -337,15 +337,15 @@ internal sealed class LocalRows(
     private bool IsPromised(in RecordKey key, in RowView delta, in RowView current, Outbox outbox, out ApplyResult refused)
     {
         // Counter totals from other coordinators can be merged at any time, so promises do not apply to them.
-        bool isFree = promises.IsEmpty || delta.HasTotals
+        bool isFree = promises.IsEmpty || delta.HasCounterTotals
             || (delta.MaxVersion <= current.MaxVersion
             && !(IsEviction(delta, current) && promises.ProtectsValueOf(key)));
         Version promised = isFree ? Version.None : promises.Of(key);
-        refused = new ApplyResult(ApplyOutcome.Promised, false, promised, false, null);
+        refused = new ApplyResult(ApplyOutcome.RejectedByPromise, false, promised, false, null);
         // Nor do they apply to a write that another data center has already acknowledged by itself.
         if (promised <= delta.MaxVersion || Conflicts.IsRemote(key.Keyspace, delta))
             return false;
-        outbox.Observe(promises.EndOffset);
+        outbox.RequireDurable(promises.EndOffset);
         return true;
     }
 
@@ -358,16 +358,16 @@ internal sealed class LocalRows(
     private ApplyResult MergeWithFlushWatermark(in RecordKey key, in RowView delta, in RecordLocation place, Outbox outbox)
     {
         RowView watermark = RowView.Absent;
-        JoinFlushWatermark(key.Keyspace, key.Partition, ref watermark, outbox);
+        ApplyFlushWatermark(key.Keyspace, key.Partition, ref watermark, outbox);
         return Merge(key, delta, watermark, watermark, place, outbox);
     }
 
     /// <summary>
     /// Merges a row that an exchange has fetched. The peer may have missed deletes at or below
-    /// <paramref name="doubtedBelow"/>, so such an old row is accepted only if this replica has the key; 0 accepts rows
+    /// <paramref name="untrustedBelow"/>, so such an old row is accepted only if this replica has the key; 0 accepts rows
     /// of any age. A tombstone that would only be collected again is ignored.
     /// </summary>
-    public ApplyResult Restore(in RecordKey key, in RowView fetched, ulong doubtedBelow, ColdRead? finished, Outbox outbox)
+    public ApplyResult Restore(in RecordKey key, in RowView fetched, ulong untrustedBelow, ColdRead? finished, Outbox outbox)
     {
         FindOutcome found = Read(key, finished, outbox, out RowView current, out RecordView record, out ColdRead? cold);
         if (found == FindOutcome.Cold)
@@ -380,9 +380,9 @@ internal sealed class LocalRows(
         if (IsPromised(key, fetched, current, outbox, out ApplyResult refused))
             return refused;
         ulong watermark = gcWatermarks.InEffect(key.Partition);
-        if (fetched.MaxVersion.Stamp <= doubtedBelow || (fetched.MaxVersion.Stamp <= watermark && IsTombstone(fetched)))
+        if (fetched.MaxVersion.Stamp <= untrustedBelow || (fetched.MaxVersion.Stamp <= watermark && IsTombstone(fetched)))
             return new ApplyResult(ApplyOutcome.Applied, false, current.MaxVersion, false, null);
-        if (doubtedBelow != 0 && !isDamaged)
+        if (untrustedBelow != 0 && !isDamaged)
             return Apply(key, fetched, current, record.Location, outbox);
         return MergeWithFlushWatermark(key, fetched, record.Location, outbox);
     }
@@ -420,8 +420,8 @@ internal sealed class LocalRows(
         replaced.AddIfRecent(key, row);
         if (store.Forget(key) != PutOutcome.Done)
             return false;
-        outbox.Observe(store.AppendedOffset);
-        trees.Removed(key, before);
+        outbox.RequireDurable(store.AppendedOffset);
+        trees.OnRowRemoved(key, before);
         chunks.OnReplaced(key, row.Large);
         Observers.OnRemoved(key);
         return true;
@@ -434,7 +434,7 @@ internal sealed class LocalRows(
         bool isFound = store.Find(key, null, out RecordView record, out _) == FindOutcome.Found && TryDecode(record, out row) && !IsDamaged(key, ref row);
         place = record.Location;
         if (isFound)
-            JoinFlushWatermark(key, ref row, outbox);
+            ApplyFlushWatermark(key, ref row, outbox);
         return isFound && row.Kind != RowKind.None;
     }
 
@@ -455,7 +455,7 @@ internal sealed class LocalRows(
     /// <summary>
     /// Stores a row merged with its flush watermark. Returns false if the caller must try again later.
     /// </summary>
-    public bool TryStoreJoined(in RecordKey key, ColdRead? finished, Outbox outbox)
+    public bool TryApplyFlushWatermark(in RecordKey key, ColdRead? finished, Outbox outbox)
     {
         FindOutcome found = Read(key, finished, outbox, out RowView row, out RecordView record, out _);
         return found switch
@@ -474,7 +474,7 @@ internal sealed class LocalRows(
     /// Whether the tombstone may be the remains of an expired or evicted row with the same version. A delete by a
     /// read-modify-write is not, and records its request ID.
     /// </summary>
-    public static bool IsUnstampedDelete(in RowView row) => IsTombstone(row) && !row.HasRequestIds;
+    public static bool MayBeExpiredOrEvicted(in RowView row) => IsTombstone(row) && !row.HasRequestIds;
 
     private static bool IsDataKeyspace(byte keyspace) => keyspace < KeyspaceSettings.DataKeyspacesMax;
 
@@ -491,7 +491,7 @@ internal sealed class LocalRows(
     private bool IsBelowGcWatermark(in RecordKey key, in RowView delta, in RowView current, ulong watermark) =>
         IsDataKeyspace(key.Keyspace) && HasNoRecord(key, current)
         && (delta.MaxVersion.Stamp <= watermark || syncState.IsInSync(key.Partition)
-            || syncState.LocalFlags[key.Partition]);
+            || syncState.LocallyInSyncFlags[key.Partition]);
 
     /// <summary>Merges the delta and stores the result.</summary>
     /// <param name="key">The row's key.</param>
@@ -508,14 +508,14 @@ internal sealed class LocalRows(
         if (merge == MergeOutcome.KeptLeft)
         {
             NotifyWatchers(key, delta.MaxVersion); // a flush may have overtaken the write
-            return new ApplyResult(ApplyOutcome.Applied, RowMerge.Reflects(current, delta), Version.Max(newest, current.MaxVersion), false, null);
+            return new ApplyResult(ApplyOutcome.Applied, RowMerge.ContainsWrite(current, delta), Version.Max(newest, current.MaxVersion), false, null);
         }
 
         if (merge == MergeOutcome.TookRight)
             return StoreMerged(key, place, counted, delta, isReflected: true, newest, outbox);
         if (!RowView.TryDecode(max, _merged.Written, out RowView merged))
             throw new InvariantException("a merge of two rows does not decode");
-        return StoreMerged(key, place, counted, merged, RowMerge.Reflects(merged, delta), newest, outbox);
+        return StoreMerged(key, place, counted, merged, RowMerge.ContainsWrite(merged, delta), newest, outbox);
     }
 
     private ApplyResult StoreMerged(
@@ -540,7 +540,7 @@ internal sealed class LocalRows(
             Version.Max(promises.Newest, locks.Newest));
 
     /// <summary>Merges a row with its flush watermark. The result may point into a buffer of this object.</summary>
-    public void JoinFlushWatermark(byte keyspace, ushort partition, ref RowView row, Outbox outbox)
+    public void ApplyFlushWatermark(byte keyspace, ushort partition, ref RowView row, Outbox outbox)
     {
         FlushWatermark watermark = flushWatermarks.Of(keyspace, partition);
         if (!watermark.Version.IsNone)
@@ -550,7 +550,7 @@ internal sealed class LocalRows(
     [MethodImpl(MethodImplOptions.NoInlining)]
     private void Join(FlushWatermark watermark, ref RowView row, Outbox outbox)
     {
-        outbox.Observe(watermark.EndOffset);
+        outbox.RequireDurable(watermark.EndOffset);
         RowView tombstone = RowView.Tombstone(watermark.Version);
         _joined.Clear();
         MergeOutcome outcome = RowMerge.Merge(row, tombstone, _joined, out Version max);
@@ -624,17 +624,17 @@ internal sealed class LocalRows(
         trees.ReadHash(key, current, out RowHashInput before);
         trees.ReadHash(key, row, out RowHashInput after);
         bool isData = IsDataKeyspace(key.Keyspace), isTombstone = IsTombstone(row);
-        bool forgets = _isOnlyReplica || (ForgetsDeletes && isData && isTombstone && row.MaxVersion == row.BaseVersion);
+        bool forgets = _isOnlyReplica || (SkipsTombstones && isData && isTombstone && row.MaxVersion == row.BaseVersion);
         bool isObserved = Observers.Observes(key.Keyspace);
         bool hasSameContent = isObserved && HaveSameContent(current, row);
-        LostWrites lost = Conflicts.Covers(key.Keyspace) ? Conflicts.Compare(current, row) : default;
+        LostWrites lost = Conflicts.IsActiveActive(key.Keyspace) ? Conflicts.FindLostWrites(current, row) : default;
         if (forgets || current.HasRequestIds)
             RememberRequests(key, current, row, forgets);
         ApplyOutcome outcome = forgets ? ApplyOutcomes.Of(store.Forget(key)) : row.Large is null ? Put(key, place, row) : StoreLarge(key, place, current, row);
-        outbox.Observe(store.AppendedOffset);
+        outbox.RequireDurable(store.AppendedOffset);
         if (outcome == ApplyOutcome.Applied)
         {
-            trees.Changed(key, before, after);
+            trees.OnRowStored(key, before, after);
             Conflicts.Report(key, lost);
             if (isObserved)
                 Observers.OnStored(key, row, hasSameContent);
@@ -650,9 +650,9 @@ internal sealed class LocalRows(
             if (isData && !isTombstone)
                 store.Cache.CountUse(key.Hash);
             else if (isData && !forgets)
-                Young.OnStored(key, row.MaxVersion);
+                YoungTombstones.OnStored(key, row.MaxVersion);
             if (Listener is { } listener && key.Keyspace < KeyspaceSettings.UserKeyspacesMax)
-                listener.OnStored(key.Key, Author, outbox);
+                listener.OnStored(key.Key, WriterClientId, outbox);
         }
         return outcome;
     }
@@ -683,7 +683,7 @@ internal sealed class LocalRows(
         ReadOnlySpan<byte> encoded = row.Encoded;
         PutOutcome outcome = store.Put(key, place, flags, row.MaxVersion.ToNumber(), encoded, _isReplicated);
         if (encoded.Length >= store.LargeBytesMin && outcome == PutOutcome.Done && IsDataKeyspace(key.Keyspace))
-            chunks.OnWrittenWhole(key, row);
+            chunks.OnWrittenAsOneRecord(key, row);
         return ApplyOutcomes.Of(outcome);
     }
 

@@ -39,9 +39,9 @@ internal sealed class MovedPartitionCleanup(ShardForRows shard)
         }
         if (map.IsChanging && (shard.Now.MonotonicMicros < _dropPostponedMicros || !shard.HasFullDisk))
             return;
-        for (int left = map.PartitionScale; _next < map.PartitionCount; _next++)
+        for (int left = map.PartitionLimitMultiplier; _next < map.PartitionCount; _next++)
         {
-            if (!shard.IsHere(_next) || !IsUnused(map, _next) || !shard.Rows.Has(_next))
+            if (!shard.OwnsPartition(_next) || !IsUnused(map, _next) || !shard.Rows.HasRowsIn(_next))
                 continue;
             if (!shard.Rows.TryDrop(_next))
                 return;

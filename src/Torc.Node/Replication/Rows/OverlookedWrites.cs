@@ -14,7 +14,7 @@ internal static class OverlookedWrites
     /// <summary>Whether the local row, which has just superseded a write, was built without that write.</summary>
     public static bool IsOverlooked(ShardCore shard, in RecordKey key, in RowView superseded, ColdRead? finished)
     {
-        if (superseded is not { Kind: RowKind.String, HasRequestIds: false, HasTotals: false })
+        if (superseded is not { Kind: RowKind.String, HasRequestIds: false, HasCounterTotals: false })
             return false;
         RequestId id = RequestId.OfWrite(superseded.BaseVersion);
         return shard.Rows.Read(key, finished, shard.Outbox, out RowView row, out _) == FindOutcome.Found

@@ -24,17 +24,17 @@ internal sealed class ParkedMessage(ShardForRows shard, ushort from, in PeerMess
     public ChunkFetch? Transfer { get; init; }
 
     /// <summary>Drops the message after its wait has timed out. The sender no longer expects an answer.</summary>
-    public void GiveUp() => shard.Replicas.Parked--;
+    public void GiveUp() => shard.ReplicaRequests.ParkedCount--;
 
     public void Resume(ColdRead? finished)
     {
-        if (Transfer is { IsTransferring: true } && Transfer.Delays(from))
+        if (Transfer is { IsTransferring: true } && Transfer.DelaysMessagesFrom(from))
         {
             shard.Park(this, null);
             return;
         }
-        shard.Replicas.Parked--;
-        shard.Replicas.Handle(from, new PeerMessage(_kind, _partition, _epoch, _body), finished);
-        shard.Contacts.OnHandled(from); // records when this peer's last message was handled
+        shard.ReplicaRequests.ParkedCount--;
+        shard.ReplicaRequests.Handle(from, new PeerMessage(_kind, _partition, _epoch, _body), finished);
+        shard.PeerContacts.OnHandled(from); // records when this peer's last message was handled
     }
 }

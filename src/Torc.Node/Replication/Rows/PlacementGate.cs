@@ -38,7 +38,7 @@ internal sealed class PlacementGate(ShardForRows shard)
             return false;
         }
         AskForMap(from);
-        if (!shard.Replicas.TryPark(from, message, null))
+        if (!shard.ReplicaRequests.TryPark(from, message, null))
             shard.Emit(new NodeEvent(NodeEventKind.StaleRefused, message.Partition, Node: from));
         return false;
     }
@@ -58,7 +58,7 @@ internal sealed class PlacementGate(ShardForRows shard)
     /// <summary>
     /// Returns whether both nodes have the same epoch. If not, the node with the older map gets the newer one.
     /// </summary>
-    public bool Agrees(ushort from, ushort partition, ulong epoch)
+    public bool HasSameEpoch(ushort from, ushort partition, ulong epoch)
     {
         ulong own = EpochOf(partition);
         if (epoch < own && from != shard.View.Self)

@@ -82,10 +82,10 @@ internal sealed class RangeScan(ShardForRows shard) : IScanVisitor
             VisitUnreadable(record.Offset);
             return;
         }
-        shard.Outbox.Observe(record.EndOffset);
+        shard.Outbox.RequireDurable(record.EndOffset);
         if (row.MaxVersion <= shard.FlushWatermarks.Of(_keyspace, _partition).Version)
             return;
-        shard.Rows.JoinFlushWatermark(_keyspace, _partition, ref row, shard.Outbox);
+        shard.Rows.ApplyFlushWatermark(_keyspace, _partition, ref row, shard.Outbox);
         ScanReply.WriteEntry(_entries, record.Hash, record.Key, row);
         Count++;
     }

@@ -44,15 +44,15 @@ internal sealed class ReplicaRequests(ShardForRows shard)
 
     public PendingBatches LegacyBatches { get; } = new(shard.ForLegacyCommits);
 
-    public GcFence Fence { get; } = new(shard.ForTombstoneGc);
+    public GcFence GcFence { get; } = new(shard.ForTombstoneGc);
 
     /// <summary>The number of parked and deferred messages.</summary>
-    public int Parked { get; set; }
+    public int ParkedCount { get; set; }
 
     public void Handle(ushort from, in PeerMessage message, ColdRead? finished)
     {
         if (IsCatchUp(message))
-            shard.Commits.CatchUps.Add(message.Partition, from);
+            shard.Commits.ServedCatchUps.Add(message.Partition, from);
         if (!shard.Placement.Admits(from, message)
             || (!shard.Locks.IsEmpty && TryWaitForLocks(from, message, finished)))
             return;
@@ -60,7 +60,7 @@ internal sealed class ReplicaRequests(ShardForRows shard)
         {
             PeerMessageKind.Write => TryWrite(from, message, finished),
             PeerMessageKind.Relay => TryRelay(from, message),
-            PeerMessageKind.Follow => TryFollow(from, message, finished),
+            PeerMessageKind.Follow => TryLastWriterUpdate(from, message, finished),
             PeerMessageKind.Proposal => ProposalAcceptor.TryHandle(shard.ForPaxos, from, message, finished),
             PeerMessageKind.EditProposal => ProposalAcceptor.TryHandleEdit(shard.ForPaxos, from, message, finished),
             PeerMessageKind.ProposalChain => ChainedProposals.TryHandle(shard.ForPaxos, from, message, finished),
@@ -105,9 +105,9 @@ internal sealed class ReplicaRequests(ShardForRows shard)
         bool needsPartition = (message.Kind == PeerMessageKind.Scan && finished is null) || IsCatchUp(message);
         if (holder is null && !(needsPartition && shard.Commits.Parts.MustWaitForLocks(message.Partition)))
             return false;
-        if (Parked >= shard.Options.ParkedMessagesMax)
+        if (ParkedCount >= shard.Options.ParkedMessagesMax)
             return true; // the sender asks another replica, or times out
-        Parked++;
+        ParkedCount++;
         if (holder is not null)
             holder.AddWaiter(new ParkedMessage(shard, from, message));
         else
@@ -120,15 +120,15 @@ internal sealed class ReplicaRequests(ShardForRows shard)
         if (message.Kind == PeerMessageKind.Promise && PromiseMessage.TryRead(message.Body, out PromiseMessage promise))
         {
             ulong gateKey = Request.GateKeyOf(promise.Read.Keyspace, StableHash.Hash64(promise.Read.Key));
-            return shard.Locks.WaitToWrite(gateKey);
+            return shard.Locks.RegisterWaitingWriter(gateKey);
         }
         // A proposal does not wait, because a refusal tells its coordinator for certain that nothing was applied.
         if (message.Kind is PeerMessageKind.Proposal or PeerMessageKind.EditProposal
             || !TryKeyOf(message, out RecordKey key, out _))
             return null;
         if (message.Kind != PeerMessageKind.Read)
-            return shard.Locks.WaitToWrite(Promises.GateOf(key));
-        PreparedPart? holder = shard.Locks.HolderOf(Promises.GateOf(key), onlyWrites: true);
+            return shard.Locks.RegisterWaitingWriter(Promises.GateKeyOf(key));
+        PreparedPart? holder = shard.Locks.HolderOf(Promises.GateKeyOf(key), onlyWrites: true);
         // The sender of a request for the data has already waited for the digest, or is repairing a replica.
         return holder is not null && ReadMessage.TryRead(message.Body, out ReadMessage read) && read.WantsData
             ? null
@@ -178,12 +178,12 @@ internal sealed class ReplicaRequests(ShardForRows shard)
             return false;
         shard.Clock.Observe(write.Delta.MaxVersion);
         var key = new RecordKey(write.Keyspace, message.Partition, write.Key);
-        Version least = MinWriteVersion(key);
-        bool isPreempted = write.Delta.MaxVersion < least && !shard.Conflicts.IsRemote(key.Keyspace, write.Delta);
-        if (isPreempted || Fence.Rejects(key, write.Delta, finished))
+        Version minVersion = MinWriteVersion(key);
+        bool isPreempted = write.Delta.MaxVersion < minVersion && !shard.Conflicts.IsRemote(key.Keyspace, write.Delta);
+        if (isPreempted || GcFence.Rejects(key, write.Delta, finished))
         {
-            Version promised = Version.Max(least, Fence.Of(key.Partition));
-            AnswerWrite(from, message, write.Operation, new ApplyResult(ApplyOutcome.Promised, false, promised, false, null));
+            Version promised = Version.Max(minVersion, GcFence.Of(key.Partition));
+            AnswerWrite(from, message, write.Operation, new ApplyResult(ApplyOutcome.RejectedByPromise, false, promised, false, null));
             return true;
         }
         // A local Paxos proposal for the same key must learn of this write.
@@ -191,11 +191,11 @@ internal sealed class ReplicaRequests(ShardForRows shard)
         ApplyResult applied = shard.ApplyReplicated(key, write.Delta, finished);
         proposer?.OnPeerWrite(write.Delta, applied);
         // A write is overlooked if a newer read-modify-write has superseded it without having seen it.
-        if (applied is { Outcome: ApplyOutcome.Applied, Reflected: false }
+        if (applied is { Outcome: ApplyOutcome.Applied, IncludesWrite: false }
             && shard.View.Map!.Level >= ClusterLevel.OverlookedWrites
             && OverlookedWrites.IsOverlooked(shard, key, write.Delta, finished))
         {
-            Answer(from, message, ReplyTo(message, write.Operation, WriteStatus.Overlooked, applied.Winner));
+            Answer(from, message, ReplyTo(message, write.Operation, WriteStatus.MissedByLaterUpdate, applied.Winner));
             return true;
         }
         AnswerApplied(from, message, write.Operation, applied);
@@ -219,7 +219,7 @@ internal sealed class ReplicaRequests(ShardForRows shard)
     /// Applies a write that skipped the quorum read (<see cref="Paxos.LastWriter"/>), unless this
     /// replica has something newer than the sender's previous write.
     /// </summary>
-    private bool TryFollow(ushort from, in PeerMessage message, ColdRead? finished)
+    private bool TryLastWriterUpdate(ushort from, in PeerMessage message, ColdRead? finished)
     {
         if (!FollowMessage.TryRead(message.Body, out FollowMessage follow) || !IsReplicated(follow.Write.Keyspace))
             return false;
@@ -232,8 +232,8 @@ internal sealed class ReplicaRequests(ShardForRows shard)
             AnswerApplied(from, message, follow.Write.Operation, new ApplyResult(ApplyOutcome.Cold, false, Version.None, false, cold));
         else if (found == FindOutcome.Damaged)
             AnswerApplied(from, message, follow.Write.Operation, shard.ApplyReplicated(key, delta, finished));
-        else if (newest > follow.Last && row.MaxVersion != delta.MaxVersion)
-            AnswerWrite(from, message, follow.Write.Operation, new ApplyResult(ApplyOutcome.Promised, false, newest, false, null));
+        else if (newest > follow.BaseVersion && row.MaxVersion != delta.MaxVersion)
+            AnswerWrite(from, message, follow.Write.Operation, new ApplyResult(ApplyOutcome.RejectedByPromise, false, newest, false, null));
         else
             AnswerApplied(from, message, follow.Write.Operation, shard.Rows.ApplyReplicated(key, delta, row, record.Location, shard.Outbox));
         return true;
@@ -245,8 +245,8 @@ internal sealed class ReplicaRequests(ShardForRows shard)
     /// </summary>
     private Version NewestFor(in RecordKey key, in RowView row) =>
         Version.Max(
-            Version.Max(shard.Promises.MinUpdateVersion(key), Fence.Of(key.Partition)),
-            LocalRows.IsUnstampedDelete(row) ? row.MaxVersion.Next : row.MaxVersion);
+            Version.Max(shard.Promises.MinUpdateVersion(key), GcFence.Of(key.Partition)),
+            LocalRows.MayBeExpiredOrEvicted(row) ? row.MaxVersion.Next : row.MaxVersion);
 
     /// <summary>
     /// Applies a write that is sent as a difference from the previous row, which this replica may lack.
@@ -258,11 +258,11 @@ internal sealed class ReplicaRequests(ShardForRows shard)
         shard.Clock.Observe(edit.Version);
         var key = new RecordKey(edit.Keyspace, message.Partition, edit.Key);
         FindOutcome found = shard.Rows.Read(key, finished, shard.Outbox, out RowView row, out RecordView record, out ColdRead? cold, forRangeUpdate: edit.IsLarge);
-        Version newest = edit.IsPromised ? Version.Max(MinWriteVersion(key), Fence.Of(key.Partition)) : NewestFor(key, row);
+        Version newest = edit.IsPromised ? Version.Max(MinWriteVersion(key), GcFence.Of(key.Partition)) : NewestFor(key, row);
         if (found == FindOutcome.Cold)
             AnswerApplied(from, message, edit.Operation, new ApplyResult(ApplyOutcome.Cold, false, Version.None, false, cold));
-        else if (newest > (edit.IsPromised ? edit.Version : edit.Last) && row.MaxVersion != edit.Version)
-            AnswerWrite(from, message, edit.Operation, new ApplyResult(ApplyOutcome.Promised, false, newest, false, null));
+        else if (newest > (edit.IsPromised ? edit.Version : edit.BaseVersion) && row.MaxVersion != edit.Version)
+            AnswerWrite(from, message, edit.Operation, new ApplyResult(ApplyOutcome.RejectedByPromise, false, newest, false, null));
         else if (row.Large is not null && row.MaxVersion == edit.Version)
             // A repair has already delivered this version.
             AnswerWrite(from, message, edit.Operation, new ApplyResult(ApplyOutcome.Applied, true, row.MaxVersion, false, null));
@@ -278,7 +278,7 @@ internal sealed class ReplicaRequests(ShardForRows shard)
     /// row that changes constantly.
     /// </summary>
     private bool TryWaitForChunks(ushort from, in PeerMessage message, in RecordKey key) =>
-        shard.Chunks.IsFetching(key, from) && Parked < shard.Options.ParkedMessagesMax / 2
+        shard.Chunks.IsFetching(key, from) && ParkedCount < shard.Options.ParkedMessagesMax / 2
         && TryPark(from, message, null);
 
     /// <summary>
@@ -288,7 +288,7 @@ internal sealed class ReplicaRequests(ShardForRows shard)
     /// </summary>
     private void AskForFullRow(ushort from, in PeerMessage message, in EditMessage edit, Version localVersion)
     {
-        Answer(from, message, ReplyTo(message, edit.Operation, WriteStatus.NeedsWhole, localVersion));
+        Answer(from, message, ReplyTo(message, edit.Operation, WriteStatus.NeedsFullRow, localVersion));
         var key = new RecordKey(edit.Keyspace, message.Partition, edit.Key);
         if (!edit.IsLarge || shard.Chunks.IsFetching(key, from))
             return;
@@ -297,8 +297,8 @@ internal sealed class ReplicaRequests(ShardForRows shard)
             _nextRowRequestMicros = shard.Deadline(RowRequestIntervalMs);
             _wanted.Clear();
         }
-        bool isUrgent = shard.Conflicts.Covers(edit.Keyspace) && localVersion < edit.Version;
-        if (_wanted.Count < (isUrgent ? UrgentRowsMax : 1) && _wanted.Add(Promises.GateOf(key)))
+        bool isUrgent = shard.Conflicts.IsActiveActive(edit.Keyspace) && localVersion < edit.Version;
+        if (_wanted.Count < (isUrgent ? UrgentRowsMax : 1) && _wanted.Add(Promises.GateKeyOf(key)))
             RequestRow(from, key, onlyIfChunked: !isUrgent);
     }
 
@@ -307,7 +307,7 @@ internal sealed class ReplicaRequests(ShardForRows shard)
     {
         PeerBuffer to = shard.Outbox.Immediate(node);
         ByteWriter body = to.Begin(PeerMessageKind.RowWanted, key.Partition);
-        ReadMessage.WriteBody(body, HintMessage.NoOperation, key.Keyspace, wantsData: onlyIfChunked, key.Key);
+        ReadMessage.WriteBody(body, HintMessage.NoReplyWanted, key.Keyspace, wantsData: onlyIfChunked, key.Key);
         to.End();
     }
 
@@ -318,7 +318,7 @@ internal sealed class ReplicaRequests(ShardForRows shard)
             return;
         PeerBuffer to = shard.Outbox.Immediate(node);
         WriteMessage.Write(
-            to, key.Partition, HintMessage.NoOperation, key.Keyspace, key.Key, row.MaxVersion, row.Encoded);
+            to, key.Partition, HintMessage.NoReplyWanted, key.Keyspace, key.Key, row.MaxVersion, row.Encoded);
     }
 
     /// <summary>Sends a chunked row on the same channel as its edits, so that the next edit builds on it.</summary>
@@ -346,17 +346,17 @@ internal sealed class ReplicaRequests(ShardForRows shard)
 
     private void AnswerWrite(ushort from, in PeerMessage message, ulong operation, in ApplyResult applied)
     {
-        WriteStatus status = applied.Outcome == ApplyOutcome.Promised ? WriteStatus.Promised
+        WriteStatus status = applied.Outcome == ApplyOutcome.RejectedByPromise ? WriteStatus.Promised
             : applied.Outcome != ApplyOutcome.Applied ? WriteStatus.Refused
-            : applied.Reflected ? WriteStatus.Applied
+            : applied.IncludesWrite ? WriteStatus.Applied
             : WriteStatus.Superseded;
         Answer(from, message, ReplyTo(message, operation, status, applied.Winner));
     }
 
     private void Answer(ushort from, in PeerMessage message, in WriteReply reply)
     {
-        if (reply.Operation != HintMessage.NoOperation)
-            reply.Write(shard.Outbox.Gated(from), message.Partition);
+        if (reply.Operation != HintMessage.NoReplyWanted)
+            reply.Write(shard.Outbox.WhenDurable(from), message.Partition);
     }
 
     /// <summary>
@@ -390,7 +390,7 @@ internal sealed class ReplicaRequests(ShardForRows shard)
         ReadMessage read = promise.Read;
         shard.Clock.Observe(promise.Stamp);
         var key = new RecordKey(read.Keyspace, message.Partition, read.Key);
-        if (!LegacyBatches.IsEmpty && LegacyBatches.BlocksPromise(Promises.GateOf(key), promise.RequestId) && TryDefer(from, message, key))
+        if (!LegacyBatches.IsEmpty && LegacyBatches.BlocksPromise(Promises.GateKeyOf(key), promise.RequestId) && TryDefer(from, message, key))
             return true;
         if (shard.OneRound.ProposerOf(key)?.TryDeferPromise(from, message) == true)
             return true;
@@ -402,12 +402,12 @@ internal sealed class ReplicaRequests(ShardForRows shard)
                 return TryRead(from, message, read, promise, finished);
             case PromiseOutcome.Preempted:
                 ReadReply.WriteFailure(
-                    shard.Outbox.Gated(from), message.Partition, read.Operation, ReadStatus.Preempted, isInSync: true,
+                    shard.Outbox.WhenDurable(from), message.Partition, read.Operation, ReadStatus.Preempted, isInSync: true,
                     shard.Promises.MinUpdateVersion(key));
                 return true;
             default:
                 if (!TryPark(from, message, cold))
-                    ReadReply.WriteFailure(shard.Outbox.Gated(from), message.Partition, read.Operation, ReadStatus.Refused, isInSync: false);
+                    ReadReply.WriteFailure(shard.Outbox.WhenDurable(from), message.Partition, read.Operation, ReadStatus.Refused, isInSync: false);
                 return true;
         }
     }
@@ -427,39 +427,39 @@ internal sealed class ReplicaRequests(ShardForRows shard)
             return false;
         var key = new RecordKey(read.Keyspace, message.Partition, read.Key);
         // A request for the data is never deferred: its sender has already seen the digest, or is repairing a replica.
-        if (promise.Stamp.IsNone && !read.WantsData && !LegacyBatches.IsEmpty && LegacyBatches.BlocksRead(Promises.GateOf(key)) && TryDefer(from, message, key))
+        if (promise.Stamp.IsNone && !read.WantsData && !LegacyBatches.IsEmpty && LegacyBatches.BlocksRead(Promises.GateKeyOf(key)) && TryDefer(from, message, key))
             return true;
         FindOutcome outcome = shard.Rows.Read(key, finished, shard.Outbox, out RowView row, out ColdRead? cold);
         if (outcome == FindOutcome.Cold)
         {
             if (!TryPark(from, message, cold))
-                ReadReply.WriteFailure(shard.Outbox.Gated(from), message.Partition, read.Operation, ReadStatus.Refused, isInSync: false);
+                ReadReply.WriteFailure(shard.Outbox.WhenDurable(from), message.Partition, read.Operation, ReadStatus.Refused, isInSync: false);
             return true;
         }
         if (outcome == FindOutcome.Damaged)
         {
             shard.OnDamagedRecord(message.Partition);
-            ReadReply.WriteFailure(shard.Outbox.Gated(from), message.Partition, read.Operation, ReadStatus.Damaged, isInSync: false);
+            ReadReply.WriteFailure(shard.Outbox.WhenDurable(from), message.Partition, read.Operation, ReadStatus.Damaged, isInSync: false);
             return true;
         }
-        if (read.Watermarks is { } requester && !Fence.MayAnswer(from, message.Partition, requester, hasRecord: outcome == FindOutcome.Found))
+        if (read.Watermarks is { } requester && !GcFence.MayAnswer(from, message.Partition, requester, hasRecord: outcome == FindOutcome.Found))
         {
-            ReadReply.WriteFailure(shard.Outbox.Gated(from), message.Partition, read.Operation, ReadStatus.Refused, isInSync: false);
+            ReadReply.WriteFailure(shard.Outbox.WhenDurable(from), message.Partition, read.Operation, ReadStatus.Refused, isInSync: false);
             return true;
         }
         if (!read.WantsData && promise.Stamp.IsNone && row.HasValue)
             shard.Store.Cache.CountUse(key.Hash);
         bool mayHaveForgotten = read.ChecksFlush
-            && shard.FlushWatermarks.IsAbove(read.Keyspace, message.Partition, promise.RequestId)
+            && shard.FlushWatermarks.WasFlushedSince(read.Keyspace, message.Partition, promise.RequestId)
             && !RowRequestIds.TryFind(row.RequestIds, promise.RequestId, out _);
         // Reading the row may have revealed that it was replaced. An empty reply means that the outcome is unknown.
         if (shard.ReplacedRequests.TryFind(key, row, promise.RequestId, out byte[] answer) || mayHaveForgotten)
-            ReadReply.WriteAlreadyApplied(shard.Outbox.Gated(from), message.Partition, read.Operation, answer);
+            ReadReply.WriteAlreadyApplied(shard.Outbox.WhenDurable(from), message.Partition, read.Operation, answer);
         else if (!promise.Stamp.IsNone && row.MaxVersion >= promise.Stamp)
-            ReadReply.WriteFailure(shard.Outbox.Gated(from), message.Partition, read.Operation, ReadStatus.Preempted, isInSync: true, row.MaxVersion);
+            ReadReply.WriteFailure(shard.Outbox.WhenDurable(from), message.Partition, read.Operation, ReadStatus.Preempted, isInSync: true, row.MaxVersion);
         else
             ReadReply.Write(
-                shard.Outbox.Gated(from), message.Partition, read.Operation, shard.IsInSync(message.Partition),
+                shard.Outbox.WhenDurable(from), message.Partition, read.Operation, shard.IsInSync(message.Partition),
                 read.WantsData, row, shard.IsLocallyInSync(message.Partition));
         return true;
     }
@@ -471,8 +471,8 @@ internal sealed class ReplicaRequests(ShardForRows shard)
         HintResult taken = shard.Hints.Accept(hint, message.Partition, finished);
         if (taken.Waits && TryPark(from, message, taken.Cold))
             return true;
-        if (hint.Operation != HintMessage.NoOperation)
-            new HintReply(hint.Operation, hint.Target, taken.Status, taken.Winner).Write(shard.Outbox.Gated(from), message.Partition);
+        if (hint.Operation != HintMessage.NoReplyWanted)
+            new HintReply(hint.Operation, hint.Target, taken.Status, taken.Winner).Write(shard.Outbox.WhenDurable(from), message.Partition);
         return true;
     }
 
@@ -484,11 +484,11 @@ internal sealed class ReplicaRequests(ShardForRows shard)
         if (outcome == ScanOutcome.Cold)
         {
             if (!TryPark(from, message, cold))
-                ScanReply.Write(shard.Outbox.Gated(from), message.Partition, scan.Operation, ReadStatus.Refused, isInSync: false, 0, Version.None, 0, default);
+                ScanReply.Write(shard.Outbox.WhenDurable(from), message.Partition, scan.Operation, ReadStatus.Refused, isInSync: false, 0, Version.None, 0, default);
             return true;
         }
         ScanReply.Write(
-            shard.Outbox.Gated(from), message.Partition, scan.Operation, ReadStatus.Answered, shard.IsInSync(message.Partition),
+            shard.Outbox.WhenDurable(from), message.Partition, scan.Operation, ReadStatus.Answered, shard.IsInSync(message.Partition),
             _scan.End, shard.FlushWatermarks.Of(scan.Keyspace, message.Partition).Version, _scan.Count, _scan.Entries,
             shard.IsLocallyInSync(message.Partition));
         return true;
@@ -507,10 +507,10 @@ internal sealed class ReplicaRequests(ShardForRows shard)
         }
         _scan.CopyTo(_listing);
         ByteWriter body = ListReply.Begin(
-            shard.Outbox.Gated(from), message.Partition, list.Operation, ReadStatus.Answered,
+            shard.Outbox.WhenDurable(from), message.Partition, list.Operation, ReadStatus.Answered,
             shard.IsInSync(message.Partition), _scan.End, shard.IsLocallyInSync(message.Partition));
         _listing.Encode(body);
-        shard.Outbox.Gated(from).End();
+        shard.Outbox.WhenDurable(from).End();
         return true;
     }
 
@@ -519,14 +519,14 @@ internal sealed class ReplicaRequests(ShardForRows shard)
         if (!TreeRootsMessage.TryRead(message.Body, out TreeRootsMessage roots))
             return false;
         // The watermarks must be in the log before other nodes act on them.
-        PeerBuffer to = shard.Outbox.Gated(from);
-        shard.Outbox.Observe(shard.GcWatermarks.EndOffset);
+        PeerBuffer to = shard.Outbox.WhenDurable(from);
+        shard.Outbox.RequireDurable(shard.GcWatermarks.EndOffset);
         ByteWriter body = TreeRootsReply.Begin(
             to, message.Partition, roots, shard.IsInSync(message.Partition), shard.GcWatermarks.Of(message.Partition),
             shard.IsLocallyInSync(message.Partition));
         if (roots.WantsPromises)
             body.WriteVersion(shard.Promises.Highest(message.Partition));
-        for (int index = 0; index < RowTrees.Keyspaces; index++)
+        for (int index = 0; index < RowTrees.KeyspaceCount; index++)
         {
             byte keyspace = RowTrees.KeyspaceAt(index);
             bool isBuilt = shard.Trees.TryGetTree(keyspace, message.Partition, out MerkleTree? tree);
@@ -563,10 +563,10 @@ internal sealed class ReplicaRequests(ShardForRows shard)
     /// </summary>
     private bool TryDefer(ushort from, in PeerMessage message, in RecordKey key)
     {
-        if (Parked < shard.Options.ParkedMessagesMax)
+        if (ParkedCount < shard.Options.ParkedMessagesMax)
         {
-            Parked++;
-            LegacyBatches.Defer(Promises.GateOf(key), new ParkedMessage(shard, from, message));
+            ParkedCount++;
+            LegacyBatches.Defer(Promises.GateKeyOf(key), new ParkedMessage(shard, from, message));
         }
         return true;
     }
@@ -579,9 +579,9 @@ internal sealed class ReplicaRequests(ShardForRows shard)
     {
         ChunkFetch? transfer = cold is null && message.Kind is PeerMessageKind.Write or PeerMessageKind.Edit
             && TryKeyOf(message, out RecordKey key, out _) ? shard.Chunks.TransferOf(key, from) : null;
-        if (Parked >= shard.Options.ParkedMessagesMax || transfer?.TryAddWaiter(message.Body.Length) == false)
+        if (ParkedCount >= shard.Options.ParkedMessagesMax || transfer?.TryAddWaiter(message.Body.Length) == false)
             return false;
-        Parked++;
+        ParkedCount++;
         shard.Park(new ParkedMessage(shard, from, message) { Transfer = transfer }, cold);
         return true;
     }

@@ -17,12 +17,12 @@ namespace Torc.Node.Replication.Rows;
 /// </remarks>
 internal static class RewriteMarks
 {
-    private const ushort Node = RequestId.ByVersion - 1; // 0xFFFD, just below the other reserved node IDs
+    private const ushort Node = RequestId.PlainWriteNode - 1; // 0xFFFD, just below the other reserved node IDs
 
-    public static bool IsMark(in RowRequestEntry change) => change.Id.Node == Node;
+    public static bool IsMark(in RowRequestEntry entry) => entry.Id.Node == Node;
 
-    public static bool IsMarkFor(Version version, in RowRequestEntry change) =>
-        IsMark(change) && new ByteReader(change.Reply) is var reader && reader.ReadVersion() == version;
+    public static bool IsMarkFor(Version version, in RowRequestEntry entry) =>
+        IsMark(entry) && new ByteReader(entry.Reply) is var reader && reader.ReadVersion() == version;
 
     /// <summary>Appends a mark to the request IDs of a rewritten row.</summary>
     public static void Write(ByteWriter requestIds, Version rewrite, Version lastChange)
@@ -38,10 +38,10 @@ internal static class RewriteMarks
 
     public static Version LastChangeOf(Version version, ReadOnlySpan<byte> requestIds)
     {
-        while (RowRequestIds.TryRead(ref requestIds, out RowRequestEntry change))
+        while (RowRequestIds.TryRead(ref requestIds, out RowRequestEntry entry))
         {
-            var reader = new ByteReader(change.Reply);
-            if (IsMark(change) && reader.ReadVersion() == version)
+            var reader = new ByteReader(entry.Reply);
+            if (IsMark(entry) && reader.ReadVersion() == version)
                 return reader.ReadVersion();
         }
         return version;

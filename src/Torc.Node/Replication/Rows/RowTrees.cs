@@ -33,7 +33,7 @@ internal sealed class RowTrees(ShardStore store, FlushWatermarks flushWatermarks
 
     private readonly DeferredChange[] _deferred = new DeferredChange[DeferredMax];
     private readonly ulong[] _differences = new ulong[DeferredMax]; // each change's old hash XOR its new hash
-    private readonly PartitionTree?[]?[] _trees = new PartitionTree?[Keyspaces][];
+    private readonly PartitionTree?[]?[] _trees = new PartitionTree?[KeyspaceCount][];
     private readonly byte[] _drops = new byte[partitions];
     private int _deferredCount;
 
@@ -44,7 +44,7 @@ internal sealed class RowTrees(ShardStore store, FlushWatermarks flushWatermarks
     /// <summary>
     /// The number of replicated keyspaces: the databases, the undelivered change feed entries, and the system keyspace.
     /// </summary>
-    public const int Keyspaces = KeyspaceSettings.DataKeyspacesMax + 1;
+    public const int KeyspaceCount = KeyspaceSettings.DataKeyspacesMax + 1;
 
     public static byte KeyspaceAt(int index) =>
         index == KeyspaceSettings.DataKeyspacesMax ? KeyspaceSettings.SystemId : (byte)index;
@@ -53,14 +53,14 @@ internal sealed class RowTrees(ShardStore store, FlushWatermarks flushWatermarks
     public static int UsedKeyspaces(ShardStore store)
     {
         int used = 0;
-        for (int index = 0; index < Keyspaces; index++)
-            used |= store.HasUsed(KeyspaceAt(index)) ? 1 << index : 0;
+        for (int index = 0; index < KeyspaceCount; index++)
+            used |= store.HasUsedKeyspace(KeyspaceAt(index)) ? 1 << index : 0;
         return used;
     }
 
     public bool IsOn { get; private set; }
 
-    public void Switch(bool isOn)
+    public void SetEnabled(bool isOn)
     {
         if (IsOn == isOn)
             return;
@@ -79,7 +79,7 @@ internal sealed class RowTrees(ShardStore store, FlushWatermarks flushWatermarks
     }
 
     /// <summary>Updates the tree after a key's record was stored.</summary>
-    public void Changed(in RecordKey key, in RowHashInput before, in RowHashInput after)
+    public void OnRowStored(in RecordKey key, in RowHashInput before, in RowHashInput after)
     {
         if (!IsCompared(key.Keyspace))
             return;
@@ -97,7 +97,7 @@ internal sealed class RowTrees(ShardStore store, FlushWatermarks flushWatermarks
     /// <summary>
     /// Updates the tree after a key's record was removed. <paramref name="before"/> is its old contribution.
     /// </summary>
-    public void Removed(in RecordKey key, in RowHashInput before)
+    public void OnRowRemoved(in RecordKey key, in RowHashInput before)
     {
         if (IsCompared(key.Keyspace) && HasTree(key))
             Defer(key, before, default);
@@ -139,7 +139,7 @@ internal sealed class RowTrees(ShardStore store, FlushWatermarks flushWatermarks
     public bool NeedsBuild(byte keyspace, ushort partition)
     {
         long rows = store.Counts(keyspace, partition).Records;
-        return rows > 0 && (Find(keyspace, partition)?.IsShallow(rows) ?? true);
+        return rows > 0 && (Find(keyspace, partition)?.NeedsBuild(rows) ?? true);
     }
 
     public PartitionTree BeginBuild(byte keyspace, ushort partition)

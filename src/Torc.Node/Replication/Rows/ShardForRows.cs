@@ -23,7 +23,7 @@ internal sealed class ShardForRows(Shard shard) : ShardCore(shard)
     // This protocol's own state.
     public FlushWatermarks FlushWatermarks => Shard.FlushWatermarks;
     public PlacementGate Placement => Shard.Placement;
-    public ReplicaRequests Replicas => Shard.Replicas;
+    public ReplicaRequests ReplicaRequests => Shard.ReplicaRequests;
     public RowTrees Trees => Shard.Trees;
 
     // Other components of the shard.
@@ -31,11 +31,11 @@ internal sealed class ShardForRows(Shard shard) : ShardCore(shard)
     public CommandTable Commands => Shard.Commands;
     public ShardCommits Commits => Shard.Commits;
     public ConflictDetector Conflicts => Shard.Conflicts;
-    public PeerContacts Contacts => Shard.Contacts;
-    public DivertedWrites Diverted => Shard.Diverted;
+    public PeerContacts PeerContacts => Shard.PeerContacts;
+    public DivertedWrites DivertedWrites => Shard.DivertedWrites;
     public GcWatermarks GcWatermarks => Shard.GcWatermarks;
     public HintStore Hints => Shard.Hints;
-    public KeyCounters Keys => Shard.Keys;
+    public KeyCounters KeyStats => Shard.KeyStats;
     public KeyLocks Locks => Shard.Locks;
     public OneRoundCommands OneRound => Shard.OneRound;
     public Promises Promises => Shard.Promises;

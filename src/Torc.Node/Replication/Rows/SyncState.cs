@@ -36,9 +36,9 @@ internal sealed class SyncState : IResumable
     {
         _store = store;
         _durability = durability;
-        Runs = new LogRuns(run);
+        ProcessRuns = new LogRuns(run);
         Flags = new bool[partitionCount];
-        LocalFlags = new bool[partitionCount];
+        LocallyInSyncFlags = new bool[partitionCount];
         _wasInSync = new bool[partitionCount];
     }
 
@@ -52,10 +52,10 @@ internal sealed class SyncState : IResumable
     /// The flags of replicas that are in sync only within their data center, and so count only toward the local
     /// consistency levels. These flags are not stored.
     /// </summary>
-    public bool[] LocalFlags { get; }
+    public bool[] LocallyInSyncFlags { get; }
 
     /// <summary>The current process run, and the earlier runs recorded in the log.</summary>
-    public LogRuns Runs { get; private set; }
+    public LogRuns ProcessRuns { get; private set; }
 
     /// <summary>
     /// The log offset that must be durable before this run is advertised to peers, or <see cref="long.MaxValue"/> until
@@ -87,7 +87,7 @@ internal sealed class SyncState : IResumable
         bool proved = report.Damages.Count == 0 && report.LogProvedComplete && (report.CleanStop || previous == Durability.Always);
         if (known && proved)
             inSync!.CopyTo(state.Flags, 0);
-        state.IsProved = known && proved;
+        state.IsLogProvedComplete = known && proved;
         // An undamaged log is complete up to some point in time, even if its tail is lost.
         if (known && report.Damages.Count == 0)
             inSync!.CopyTo(state._wasInSync, 0);
@@ -106,7 +106,7 @@ internal sealed class SyncState : IResumable
     }
 
     /// <summary>Whether the log is proved complete, so that replicas that were in sync at its end still are.</summary>
-    public bool IsProved { get; private set; }
+    public bool IsLogProvedComplete { get; private set; }
 
     /// <summary>
     /// Returns whether the replica was in sync at some point of the previous run, and the log is intact up to that
@@ -116,7 +116,7 @@ internal sealed class SyncState : IResumable
 
     public bool IsInSync(int partition) => Flags[partition];
 
-    public void Set(int partition, bool inSync)
+    public void SetInSync(int partition, bool inSync)
     {
         if (Flags[partition] == inSync)
             return;
@@ -152,9 +152,9 @@ internal sealed class SyncState : IResumable
             return;
         }
         using var row = new ByteWriter();
-        Encode(row, _durability, Flags.AsSpan(0, shard.ClusterPartitionCount), Runs, _isAdvertised);
+        Encode(row, _durability, Flags.AsSpan(0, shard.ClusterPartitionCount), ProcessRuns, _isAdvertised);
         _unsaved = _store.PutMetadata(Key, row.Written) != PutOutcome.Done;
-        shard.Outbox.Observe(_store.AppendedOffset);
+        shard.Outbox.RequireDurable(_store.AppendedOffset);
         if (!_unsaved && _isAdvertised && _runsEndOffset == long.MaxValue)
             Volatile.Write(ref _runsEndOffset, _store.AppendedOffset);
     }
@@ -178,13 +178,13 @@ internal sealed class SyncState : IResumable
         for (int index = 0; index < runs.Length; index++)
             runs[index] = LogRun.Decode(ref row);
         bool wasAdvertised = format == FormatVersion && row.ReadByte() != 0;
-        if (!row.Complete || runs.Length > LogRuns.CountMax || format is not (FormatVersion or FormatWithoutRuns))
+        if (!row.IsFullyRead || runs.Length > LogRuns.CountMax || format is not (FormatVersion or FormatWithoutRuns))
             return false;
         inSync = new bool[Flags.Length];
         for (int i = 0; i < inSync.Length; i++)
             inSync[i] = (bits[i / 8] & 1 << i % 8) != 0;
         if (runs.Length > 0)
-            Runs = wasAdvertised ? new LogRuns(runs).Append(Runs.Newest) : new LogRuns(runs).ReplaceNewest(Runs.Newest.Incarnation);
+            ProcessRuns = wasAdvertised ? new LogRuns(runs).Append(ProcessRuns.Newest) : new LogRuns(runs).ReplaceNewest(ProcessRuns.Newest.Incarnation);
         return true;
     }
 

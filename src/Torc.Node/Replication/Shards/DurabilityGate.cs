@@ -40,7 +40,7 @@ public readonly record struct HeldTurn(Outbox Outbox, object? State);
 
 /// <summary>
 /// Holds the replies and peer messages of one shard's turns until the log is safe up to each turn's
-/// <see cref="Outbox.Barrier"/>. The server and the simulator both use it. It is the last stop of a request:
+/// <see cref="Outbox.RequiredLogOffset"/>. The server and the simulator both use it. It is the last stop of a request:
 /// <see cref="Routing.RequestReplies"/> puts the reply into the outbox, and the host passes that outbox here.
 /// </summary>
 /// <remarks>
@@ -84,7 +84,7 @@ public sealed class DurabilityGate(GateMode mode, bool repliesMayOvertake, Actio
     {
         if (!outbox.HasGated)
             return GateDecision.Nothing;
-        if (!IsOpen(outbox.Barrier))
+        if (!IsOpen(outbox.RequiredLogOffset))
             return GateDecision.Hold;
         if (!HoldsAny)
             return GateDecision.Release;
@@ -110,7 +110,7 @@ public sealed class DurabilityGate(GateMode mode, bool repliesMayOvertake, Actio
         turn = default;
         if (_oldest.Outbox is null && !_held.TryDequeue(out _oldest))
             return false;
-        if (!IsOpen(_oldest.Outbox.Barrier))
+        if (!IsOpen(_oldest.Outbox.RequiredLogOffset))
             return false;
         turn = _oldest;
         _oldest = default;

@@ -46,7 +46,7 @@ public sealed class KeyCounters
     private readonly double[] _meanMsToLive = new double[KeyspaceSettings.UserKeyspacesMax];
     private long _hits, _misses, _expired, _changes, _evicted, _expiredFields, _expiredBySweep, _flushed, _lostWrites;
 
-    public KeyCounts Now => new(Volatile.Read(ref _hits), Volatile.Read(ref _misses), Volatile.Read(ref _expired),
+    public KeyCounts Current => new(Volatile.Read(ref _hits), Volatile.Read(ref _misses), Volatile.Read(ref _expired),
         Volatile.Read(ref _changes), Volatile.Read(ref _evicted), Volatile.Read(ref _expiredFields),
         Volatile.Read(ref _expiredBySweep), Volatile.Read(ref _flushed), Volatile.Read(ref _lostWrites));
 
@@ -75,26 +75,26 @@ public sealed class KeyCounters
             Interlocked.Add(ref _misses, misses);
     }
 
-    internal void Expire() => _expired++;
+    internal void CountExpiry() => _expired++;
 
     /// <summary>
     /// Counts an expired key or expired hash fields. As in Redis, a hash that is deleted because its last field expired
     /// does not count as an expired key.
     /// </summary>
-    internal void Expire(ExpiredParts parts, bool isBySweep = false)
+    internal void CountExpiry(ExpiredParts parts, bool isBySweep = false)
     {
         _expiredBySweep += isBySweep && parts.Fields == 0 ? 1 : 0;
         _expired += parts.Fields == 0 ? 1 : 0;
         _expiredFields += parts.Fields;
     }
 
-    internal void Flush(long keys) => _flushed += keys;
+    internal void CountFlushed(long keys) => _flushed += keys;
 
     internal void CountLostWrites(int writes) => _lostWrites += writes;
 
-    internal void Evict() => _evicted++;
+    internal void CountEviction() => _evicted++;
 
-    internal void Change(int count = 1) => _changes += count;
+    internal void CountChanges(int count = 1) => _changes += count;
 
     internal void SampleTtl(byte keyspace, long msToLive)
     {

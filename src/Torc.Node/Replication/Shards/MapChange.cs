@@ -37,7 +37,7 @@ internal sealed class MapChange(Shard shard)
     {
         for (ushort partition = 0; partition < map.PartitionCount; partition++)
         {
-            if (shard.IsHere(partition))
+            if (shard.OwnsPartition(partition))
                 UpdateSyncState(previous, map, partition);
         }
         Volatile.Write(ref _epoch, map.Epoch);
@@ -74,7 +74,7 @@ internal sealed class MapChange(Shard shard)
     /// </summary>
     private void OnSwapped()
     {
-        shard.BlockedClients.EndSoon(shard.Deadline(shard.View.WithRoundTrips(MapPropagationMs, 1)));
+        shard.BlockedClients.EndWaitsBy(shard.Deadline(shard.View.AddSiteRoundTrips(MapPropagationMs, 1)));
         shard.Rows.Listener?.OnFlushed(shard.Outbox);
     }
 
@@ -87,10 +87,10 @@ internal sealed class MapChange(Shard shard)
     {
         ushort self = shard.View.Self;
         bool changed = previous is null || previous.EpochOf(partition) != map.EpochOf(partition);
-        if (!map.IsMember(partition, self) || (changed && map.IsNewcomer(partition, self)))
+        if (!map.IsMember(partition, self) || (changed && map.IsIncomingReplica(partition, self)))
         {
             shard.SetInSync(partition, false);
-            shard.GcWatermarks.OnUnknown(partition);
+            shard.GcWatermarks.Invalidate(partition);
         }
         if (changed)
         {

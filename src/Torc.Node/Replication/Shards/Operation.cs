@@ -29,7 +29,7 @@ internal abstract class Operation(ShardCore shard)
     /// <summary>The size of the part of an operation that is prefetched before an answer is handled.</summary>
     public const int PrefetchBytes = 192;
 
-    private long _observed;
+    private long _logBarrier;
 
     public ulong Id { get; set; }
 
@@ -45,7 +45,7 @@ internal abstract class Operation(ShardCore shard)
     public long DeadlineMicros { get; set; }
 
     /// <summary>The single-key request that this operation runs or has forwarded, if any.</summary>
-    public virtual Request? Subject => null;
+    public virtual Request? KeyRequest => null;
 
     /// <summary>Prefetches the other objects that handling an answer will touch.</summary>
     public virtual void Prefetch()
@@ -112,15 +112,15 @@ internal abstract class Operation(ShardCore shard)
     /// Records the log offset that the reply depends on. Call it after reading or writing the local replica if the
     /// reply may be sent in a later turn.
     /// </summary>
-    internal void RememberObserved() => _observed = Math.Max(_observed, shard.Outbox.Barrier);
+    internal void RememberLogDependency() => _logBarrier = Math.Max(_logBarrier, shard.Outbox.RequiredLogOffset);
 
     /// <summary>
     /// Ends the operation, and makes this turn's replies wait for the records that it saw in earlier turns.
     /// </summary>
-    protected void Leave()
+    protected void Unregister()
     {
-        shard.Outbox.Observe(_observed);
-        _observed = 0;
+        shard.Outbox.RequireDurable(_logBarrier);
+        _logBarrier = 0;
         if (IsRegistered)
             shard.Operations.Remove(this);
     }

@@ -22,7 +22,7 @@ internal sealed class OperationTable(int operationsMax)
     private const int PrefetchDistance = 16;
 
     /// <summary>The bytes to prefetch per operation: enough to cover its ID and deadline at any alignment.</summary>
-    private const int TickBytes = 128;
+    private const int PrefetchBytes = 128;
 
     private readonly Stack<int> _free = new();
     private readonly List<Operation> _snapshot = [];
@@ -37,14 +37,14 @@ internal sealed class OperationTable(int operationsMax)
     /// <summary>
     /// The sequence number of the most recently added operation. Later operations get higher numbers.
     /// </summary>
-    public ulong LastNumber => _added;
+    public ulong LastSequenceNumber => _added;
 
     /// <summary>
     /// The number of operations that hold (reserve) a key for a transaction. They have a separate limit.
     /// </summary>
-    public int Holds { get; private set; }
+    public int HoldCount { get; private set; }
 
-    public bool IsFull => Count - Holds >= operationsMax;
+    public bool IsFull => Count - HoldCount >= operationsMax;
 
     public void Add(Operation operation, long deadlineMicros)
     {
@@ -64,7 +64,7 @@ internal sealed class OperationTable(int operationsMax)
         operation.IsRegistered = true;
         operation.Number = ++_added;
         Count++;
-        Holds += IsHold(operation) ? 1 : 0;
+        HoldCount += IsHold(operation) ? 1 : 0;
         if (operation is ForwardOperation forward)
             CountForward(forward.Sequence.GateKey, 1);
     }
@@ -86,7 +86,7 @@ internal sealed class OperationTable(int operationsMax)
     /// <summary>
     /// Whether a single-key operation or a hint delivery with this sequence number or a lower one is still in progress.
     /// </summary>
-    public bool HasKeyOperation(ulong number)
+    public bool HasKeyOperationUpTo(ulong number)
     {
         for (int slot = 0; slot < _used; slot++)
         {
@@ -111,7 +111,7 @@ internal sealed class OperationTable(int operationsMax)
     /// <summary>
     /// Returns the newest write in progress that overwrites the given write, or null if there is none.
     /// </summary>
-    public WriteOperation? LastAfter(WriteOperation write)
+    public WriteOperation? FindLatestOverwriteOf(WriteOperation write)
     {
         WriteOperation? last = null;
         for (int slot = 0; slot < _used; slot++)
@@ -126,11 +126,11 @@ internal sealed class OperationTable(int operationsMax)
     /// Whether a request of the given sequence (one connection's or peer's requests on one key) has been forwarded to
     /// another node and is still unanswered.
     /// </summary>
-    public bool IsForwarding(in ForwardSequence line)
+    public bool IsForwarding(in ForwardSequence sequence)
     {
         for (int slot = 0; slot < _used; slot++)
         {
-            if (_operations[slot] is ForwardOperation { IsWaiting: false } forward && forward.Sequence == line)
+            if (_operations[slot] is ForwardOperation { IsWaiting: false } forward && forward.Sequence == sequence)
                 return true;
         }
         return false;
@@ -141,7 +141,7 @@ internal sealed class OperationTable(int operationsMax)
     {
         for (int slot = 0; slot < _used; slot++)
         {
-            if (_operations[slot]?.Subject is { } request && request.GateKey == gateKey)
+            if (_operations[slot]?.KeyRequest is { } request && request.GateKey == gateKey)
                 yield return request;
         }
     }
@@ -155,7 +155,7 @@ internal sealed class OperationTable(int operationsMax)
     }
 
     /// <summary>Gives an operation a new ID, so that answers to its earlier messages no longer reach it.</summary>
-    public void Renew(Operation operation)
+    public void AssignNewId(Operation operation)
     {
         if (!operation.IsRegistered)
             return;
@@ -173,7 +173,7 @@ internal sealed class OperationTable(int operationsMax)
         _generations[slot]++;
         _free.Push(slot);
         Count--;
-        Holds -= IsHold(operation) ? 1 : 0;
+        HoldCount -= IsHold(operation) ? 1 : 0;
         if (operation is ForwardOperation forward)
             CountForward(forward.Sequence.GateKey, -1);
     }
@@ -226,7 +226,7 @@ internal sealed class OperationTable(int operationsMax)
         for (int slot = 0; slot < _used; slot++)
         {
             if (slot + PrefetchDistance < _used && _operations[slot + PrefetchDistance] is { } ahead)
-                CpuCache.Prefetch(ahead, TickBytes);
+                CpuCache.Prefetch(ahead, PrefetchBytes);
             if (_operations[slot] is { } operation)
                 _snapshot.Add(operation);
         }

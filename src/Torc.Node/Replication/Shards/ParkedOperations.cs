@@ -16,7 +16,7 @@ internal sealed class ParkedOperations(OperationPool pool)
     private List<IResumable> _resuming = [];
 
     /// <summary>Whether any work is waiting for space in the log.</summary>
-    public bool HasStalled => _stalled.Count > 0;
+    public bool IsWaitingForLogSpace => _stalled.Count > 0;
 
     /// <summary>Parks work until <paramref name="cold"/> finishes or, if it is null, until the log has space.</summary>
     public void Park(IResumable resumable, ColdRead? cold, Outbox outbox)

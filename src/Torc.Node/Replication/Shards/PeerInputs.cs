@@ -22,13 +22,13 @@ internal sealed class PeerInputs(Shard shard, RequestRouting routing)
                 or PeerMessageKind.Promise or PeerMessageKind.Hint or PeerMessageKind.Scan or PeerMessageKind.List
                 or PeerMessageKind.TreeRoots or PeerMessageKind.TreeNodes or PeerMessageKind.Floor
                 or PeerMessageKind.Relay or PeerMessageKind.ChangeSet or PeerMessageKind.RowWanted:
-                shard.Replicas.Handle(from, message, null);
+                shard.ReplicaRequests.Handle(from, message, null);
                 break;
             case PeerMessageKind.PassedWrite: // a write relayed within this data center
-                shard.Replicas.HandleRelayed(from, message);
+                shard.ReplicaRequests.HandleRelayed(from, message);
                 break;
             // A client's command, without or with a request ID.
-            case PeerMessageKind.Forward or PeerMessageKind.NamedForward:
+            case PeerMessageKind.Forward or PeerMessageKind.IdentifiedForward:
                 routing.OnForward(from, message);
                 break;
             case PeerMessageKind.Barrier or PeerMessageKind.BarrierReply: // a step in starting a change feed

@@ -18,8 +18,8 @@ internal sealed class PeerReplies(Shard shard)
                     shard.RemoteWrites.Answered(write.Operation, from);
                 if (!shard.Relays.IsEmpty)
                     shard.Relays.Answered(write.Operation, from);
-                if (write.Status == WriteStatus.NeedsWhole) // the replica lacked the base row of a diff
-                    shard.LaggingReplicas.Note(from, shard.Now);
+                if (write.Status == WriteStatus.NeedsFullRow) // the replica lacked the base row of a diff
+                    shard.LaggingReplicas.MarkLagging(from, shard.Now);
                 Operation? writing = shard.Operations.Find(write.Operation);
                 writing?.OnWriteReply(from, write);
                 shard.Pool.Return(writing);

@@ -52,7 +52,7 @@ public sealed class Prefetcher
             Request request = next[index];
             var key = new RecordKey(request.Keyspace, request.Partition, request.KeyHash, request.Key);
             Begin(key, request.Spec.IsWrite ? RecordUse.Write : RecordUse.Read, ref prefetches[index]);
-            namesElements |= request.Spec.ElementName is not null;
+            namesElements |= request.Spec.ElementArgumentIndex is not null;
         }
         _shard.Store.FinishPrefetch(prefetches[..count]);
         _shard.Rows.Observers.FinishPrefetch();
@@ -118,7 +118,7 @@ public sealed class Prefetcher
     {
         foreach (Request request in requests)
         {
-            if (request.Spec.ElementName is not { } name)
+            if (request.Spec.ElementArgumentIndex is not { } name)
                 continue;
             var key = new RecordKey(request.Keyspace, request.Partition, request.KeyHash, request.Key);
             if (_shard.Store.PeekLarge(key) is LargeCollection large)
@@ -133,7 +133,7 @@ public sealed class Prefetcher
             Begin(key, use, ref prefetch);
         else if (message.Kind == PeerMessageKind.Forward)
             BeginForwarded(message.Partition, message.Body, ref prefetch);
-        else if (message.Kind == PeerMessageKind.NamedForward) // a forward with a request ID
+        else if (message.Kind == PeerMessageKind.IdentifiedForward) // a forward with a request ID
             BeginForwarded(message.Partition, IdentifiedForwardMessage.ForwardBodyOf(message.Body), ref prefetch);
         else if (PeerReplies.TryOperationOf(message, out ulong operation))
             BeginAnswered(operation);

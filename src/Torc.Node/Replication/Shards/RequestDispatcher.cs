@@ -25,7 +25,7 @@ internal sealed class RequestDispatcher(Shard shard)
     /// <summary>Runs a request with this node as its coordinator.</summary>
     public void Run(Request request)
     {
-        if (shard.Diverted.TryTake(request))
+        if (shard.DivertedWrites.TryTake(request))
             return;
         if (shard.View.Map!.HasFences
             && (TryJoinWaitingWrites(request) || KeyspaceFence.TryDelay(shard.For.Queues, request)))
@@ -44,17 +44,17 @@ internal sealed class RequestDispatcher(Shard shard)
         switch (request.Kind)
         {
             case CommandKind.Read:
-                if (!shard.Gate.IsEmpty || !ReadOperation.TryAnswer(shard.For.Quorum, request))
+                if (!shard.KeyGate.IsEmpty || !ReadOperation.TryAnswer(shard.For.Quorum, request))
                     Begin(shard.Pool.TakeRead(), request);
                 break;
             case CommandKind.PartitionFlush when TryRefuseFlush(request):
                 break;
             case CommandKind.Write or CommandKind.PartitionFlush:
-                if (!shard.Gate.IsEmpty || !MutationOperation.TryApply(shard.For.Quorum, request))
+                if (!shard.KeyGate.IsEmpty || !MutationOperation.TryApply(shard.For.Quorum, request))
                     Begin(shard.Pool.TakeWrite(), request);
                 break;
-            case CommandKind.Lock when ReferenceEquals(request.Spec.Name, HoldCommands.Logged):
-                shard.Outbox.Observe(shard.Store.AppendedOffset);
+            case CommandKind.Lock when ReferenceEquals(request.Spec.Name, HoldCommands.WaitUntilLogged):
+                shard.Outbox.RequireDurable(shard.Store.AppendedOffset);
                 shard.Replies.Send(request, "+OK\r\n"u8, refused: false);
                 break;
             case CommandKind.Lock:
@@ -71,7 +71,7 @@ internal sealed class RequestDispatcher(Shard shard)
             case CommandKind.ReadModifyWrite:
                 if (RequestRouting.NeedsAtomicUpdate(shard.View.Map!, request))
                     RunReadModifyWrite(request);
-                else if (!shard.Gate.IsEmpty || !MutationOperation.TryApply(shard.For.Quorum, request))
+                else if (!shard.KeyGate.IsEmpty || !MutationOperation.TryApply(shard.For.Quorum, request))
                     Begin(shard.Pool.TakeLocalUpdate(), request);
                 break;
             case CommandKind.PartitionScan:
@@ -106,8 +106,8 @@ internal sealed class RequestDispatcher(Shard shard)
     /// </summary>
     private bool TryJoinWaitingWrites(Request request) =>
         request.Kind is CommandKind.Read or CommandKind.Write or CommandKind.ReadModifyWrite
-        && shard.Commits.Writes.HasWaiting(request.GateKey) && !IsForHeldKey(request)
-        && shard.Commits.Writes.TryDefer(request);
+        && shard.Commits.WriteClaims.HasWaiting(request.GateKey) && !IsForHeldKey(request)
+        && shard.Commits.WriteClaims.TryDefer(request);
 
     /// <summary>
     /// Rejects the flush of a database that has a change feed. The client's node checks this too, but may not have
@@ -117,7 +117,7 @@ internal sealed class RequestDispatcher(Shard shard)
     {
         ClusterMap map = shard.View.Map!;
         byte database = map.StorageIds.DatabaseOf(FlushWatermarks.KeyspaceOf(request.Key));
-        if (map.Feeds.FindObstacle(database, "be flushed") is not { } obstacle)
+        if (map.Feeds.FindRefusalReason(database, "be flushed") is not { } obstacle)
             return false;
         shard.Replies.Error(request, $"TIMEOUT the flush may have emptied some partitions: {obstacle}", refused: false);
         return true;
@@ -136,7 +136,7 @@ internal sealed class RequestDispatcher(Shard shard)
             HoldOperation.RunRemote(shard.For.Holds, request);
         else if (request.Policy == KeyspacePolicy.Siblings)
             shard.Replies.Error(request, SiblingRules.OtherWriteError, refused: false);
-        else if (HoldCommands.IsNoWait(request) && shard.Gate.IsWantedByTransactions(request.GateKey))
+        else if (HoldCommands.IsNoWait(request) && shard.KeyGate.IsWantedByTransactions(request.GateKey))
             shard.Replies.Error(request, ErrorKinds.KeyLocked, refused: false);
         else
             Begin(shard.Pool.TakeHold(), request);

@@ -124,12 +124,12 @@ public sealed class Shard
         RecordBytesMax = storage.RecordBytesMax;
         View = node.View;
         Clock = new HybridClock(node.Actor);
-        FlushWatermarks = new FlushWatermarks(store, Keys);
+        FlushWatermarks = new FlushWatermarks(store, KeyStats);
         Trees = new RowTrees(store, FlushWatermarks, node.PartitionCount);
         _syncState = SyncState.Open(store, disk, storage.Durability, node.PartitionCount, report, node.Identity.Incarnation);
         // Without a stored map, the log is not suspect yet. Peers may still report that this node was a member before
         // (see OnViewChanged).
-        _isLogSuspect = !_syncState.IsProved && node.Identity.Map is not null;
+        _isLogSuspect = !_syncState.IsLogProvedComplete && node.Identity.Map is not null;
         _behind = new bool[node.PartitionCount];
         GcWatermarks = GcWatermarks.Open(store, disk, Clock, _syncState);
         Tombstones = new Tombstones(For.TombstoneGc);
@@ -141,10 +141,10 @@ public sealed class Shard
         Conflicts = new ConflictDetector(For.ActiveActive);
         FeedRelays = new ShardRelays(For.Feeds);
         Rows = new LocalRows(
-            store, FlushWatermarks, Trees, GcWatermarks, _syncState, Promises, ReplacedRequests, Awaited,
+            store, FlushWatermarks, Trees, GcWatermarks, _syncState, Promises, ReplacedRequests, AwaitedKeys,
             new ChunkedRows(For.Chunks), Locks)
         {
-            Young = Tombstones.Young,
+            YoungTombstones = Tombstones.YoungTombstones,
             Conflicts = Conflicts,
             Outboxes = FeedRelays.Outboxes,
             Watched = node.WatchedWrites,
@@ -153,7 +153,7 @@ public sealed class Shard
         Paging = new PagedRows(For.Chunks, node.Options.Paging, isLogDamaged: report.Damages.Count > 0);
         Eviction = new ShardEviction(For.Eviction);
         _trackingNotifier = new TrackingNotifier(node.Broker.Changes);
-        Replicas = new ReplicaRequests(For.Rows);
+        ReplicaRequests = new ReplicaRequests(For.Rows);
         Placement = new PlacementGate(For.Rows);
         _routing = new RequestRouting(For.Routing, TorcNode.NewTaskRunner(this));
         _dispatcher = new RequestDispatcher(this);
@@ -165,15 +165,15 @@ public sealed class Shard
         _mapChange = new MapChange(this);
         Operations = new OperationTable(node.Options.OperationsMax);
         RepairBudget = new RepairBudget(RepairBytesPerSecond);
-        Gate = new KeyGate(node.Options.WaitersPerKeyMax);
+        KeyGate = new KeyGate(node.Options.WaitersPerKeyMax);
         Queues = new KeyQueues(For.Queues);
-        BlockedClients = new BlockedClients(Awaited, Gate);
+        BlockedClients = new BlockedClients(AwaitedKeys, KeyGate);
         Pool = new OperationPool(this);
         _parked = new ParkedOperations(Pool);
         RefusedForwards = new RefusedForwards(Operations);
         StalledForwards = new StalledForwards(For.Routing, _routing);
-        HoldLocations = new LockLocations(For.Holds);
-        Contacts = new PeerContacts(For.Core);
+        HoldLocations = new HoldLocations(For.Holds);
+        PeerContacts = new PeerContacts(For.Core);
         InDoubt = new InDoubtRequests(For.Paxos);
         OneRound = new OneRoundCommands(For.Paxos);
         Hints = new HintStore(For.Hints);
@@ -187,12 +187,12 @@ public sealed class Shard
         Background = TorcNode.NewBackgroundCommands(this);
         _repair = new ShardRepair(For.Repair);
         _expiry = new ExpirySweep(For.Rows);
-        Diverted = new DivertedWrites(For.Feeds);
+        DivertedWrites = new DivertedWrites(For.Feeds);
         _flushSweep = new FlushSweep(For.Rows);
         _movedPartitions = new MovedPartitionCleanup(For.Rows);
         FeedMonitor = new FeedMonitor(For.Feeds);
         FeedLifecycle = new FeedLifecycle(For.Feeds, _repair.CatchUp);
-        Turns = new TurnLog(For.Execution);
+        TurnLog = new TurnLog(For.Execution);
         Recover(disk);
     }
 
@@ -204,10 +204,10 @@ public sealed class Shard
         ShardRecovery.Run(Store, disk, this, _syncState, ClusterPartitionCount);
         Hints.Load(disk, ClusterPartitionCount);
         LegacyBatches.Load(disk);
-        Turns.Load(disk);
+        TurnLog.Load(disk);
         bool hasAllLocks = Commits.Parts.TryLoad(disk);
         for (ushort partition = 0; !hasAllLocks && partition < ClusterPartitionCount; partition++)
-            _syncState.Set(partition, false);
+            _syncState.SetInSync(partition, false);
     }
 
     internal TorcNode Node { get; }
@@ -242,14 +242,14 @@ public sealed class Shard
     public int OperationsInProgress => Operations.Count;
 
     /// <summary>The number of requests that other nodes have forwarded here and that are not answered yet.</summary>
-    public int ForwardedInProgress => _routing.Forwarded + Homes.Guests;
+    public int ForwardedInProgress => _routing.Forwarded + Homes.UnansweredEnvelopes;
 
-    public bool HasStalled => _parked.HasStalled;
+    public bool IsWaitingForLogSpace => _parked.IsWaitingForLogSpace;
 
     /// <summary>
     /// Whether work other than a reply waits for the log to be synced, so that the host should not delay the sync.
     /// </summary>
-    public bool AwaitsSync => HasStalled || _repair.CatchUp.AwaitsLog || AdvertisedOffset == 0;
+    public bool AwaitsSync => IsWaitingForLogSpace || _repair.CatchUp.AwaitsLog || AdvertisedOffset == 0;
 
     /// <summary>
     /// Whether each partition is in sync. Only this shard's entries are meaningful. Any thread may read it.
@@ -257,7 +257,7 @@ public sealed class Shard
     public IReadOnlyList<bool> InSyncPartitions => _syncState.Flags;
 
     /// <summary>The history of process starts that the log records, including the current one.</summary>
-    public LogRuns Runs => _syncState.Runs;
+    public LogRuns ProcessRuns => _syncState.ProcessRuns;
 
     /// <summary>
     /// The log offset up to which records survive the crashes that the durability setting covers. Any thread may read
@@ -269,7 +269,7 @@ public sealed class Shard
     /// <see cref="SafeOffset"/> as reported to peers. It is 0 until this run is recorded in the log. Any thread may
     /// read it.
     /// </summary>
-    public long AdvertisedOffset => IsLogSafe(_syncState.RunsEndOffset) ? SafeOffset : 0;
+    public long AdvertisedOffset => IsLogDurableUpTo(_syncState.RunsEndOffset) ? SafeOffset : 0;
 
     /// <summary>
     /// True if the log found at startup is not trusted as proof that any replica is in sync. Any thread may read it.
@@ -296,14 +296,14 @@ public sealed class Shard
     public ShardEviction Eviction { get; }
 
     /// <summary>Statistics for the requests that this shard has coordinated. Any thread may read them.</summary>
-    public KeyCounters Keys { get; } = new();
+    public KeyCounters KeyStats { get; } = new();
 
     /// <summary>The routes that this shard's writes have taken. Any thread may read them.</summary>
     internal WriteCounters WriteCounts { get; } = new();
 
     internal ClusterView View { get; private set; }
 
-    public SyncTime Syncs { get; } = new();
+    public SyncTime SyncTime { get; } = new();
 
     /// <summary>
     /// The time at which the turn began. It is corrected to the time that most nodes agree on, so a wrong local clock
@@ -332,7 +332,7 @@ public sealed class Shard
     /// <summary>The timestamps up to which tombstones may be collected.</summary>
     internal GcWatermarks GcWatermarks { get; }
 
-    internal ReplicaRequests Replicas { get; }
+    internal ReplicaRequests ReplicaRequests { get; }
 
     /// <summary>Checks that the sender of a message uses the same placement of the partition.</summary>
     internal PlacementGate Placement { get; }
@@ -355,12 +355,12 @@ public sealed class Shard
     /// <summary>Ranks peers by how much traffic already goes to them, to choose replicas for reads.</summary>
     internal PeerAffinities Affinities { get; } = new();
 
-    internal KeyGate Gate { get; }
+    internal KeyGate KeyGate { get; }
 
     internal KeyQueues Queues { get; }
 
     /// <summary>Keys that blocked clients wait for.</summary>
-    internal AwaitedKeys Awaited { get; } = new();
+    internal AwaitedKeys AwaitedKeys { get; } = new();
 
     internal BlockedClients BlockedClients { get; }
 
@@ -372,10 +372,10 @@ public sealed class Shard
     internal StalledForwards StalledForwards { get; }
 
     /// <summary>Remembers at which node each key is reserved for a local client's transaction.</summary>
-    internal LockLocations HoldLocations { get; }
+    internal HoldLocations HoldLocations { get; }
 
     /// <summary>Records when each peer's last message was handled.</summary>
-    internal PeerContacts Contacts { get; }
+    internal PeerContacts PeerContacts { get; }
 
     internal StallDetector Stalls => Node.Control.Stalls;
 
@@ -393,14 +393,14 @@ public sealed class Shard
     internal ConflictDetector Conflicts { get; }
 
     /// <summary>Caches which versions of linearizable keys Paxos is known to have chosen.</summary>
-    internal Registers Registers { get; } = new();
+    internal ChosenVersions ChosenVersions { get; } = new();
 
-    internal PendingBatches LegacyBatches => Replicas.LegacyBatches;
+    internal PendingBatches LegacyBatches => ReplicaRequests.LegacyBatches;
 
     /// <summary>Turns writes into transactions if a change feed covers their key.</summary>
-    internal DivertedWrites Diverted { get; }
+    internal DivertedWrites DivertedWrites { get; }
 
-    internal TurnLog Turns { get; }
+    internal TurnLog TurnLog { get; }
 
     internal KeyLocks Locks { get; } = new();
 
@@ -442,7 +442,7 @@ public sealed class Shard
     internal int ShardCount => Node.Shards.Count;
 
     /// <summary>A scratch buffer for a delta that is applied immediately.</summary>
-    internal ByteWriter Delta { get; } = new();
+    internal ByteWriter ScratchRow { get; } = new();
 
     /// <summary>
     /// The quorum read that this turn has started for each key, which later reads of the turn may share.
@@ -491,21 +491,21 @@ public sealed class Shard
         {
             Commits.Drain();
             StalledForwards.OnTurnEnding();
-            if (Locks.HasReleased)
+            if (Locks.ShouldWakeWaiters)
                 OnKeysReleased();
-            WakeWaiting();
-            Commits.Writes.Advance();
+            WakeBlockedClients();
+            Commits.WriteClaims.Advance();
             Coalescing.OnTurnEnding();
             FeedRelays.Advance();
         }
-        while (_behindHolds.Advance() || Locks.HasReleased || Transactions.Advance() || Homes.Advance()
-            || Commits.HasWork || Diverted.Advance() || Background.Advance() || FeedRelays.Outboxes.HasChanges);
+        while (_behindHolds.Advance() || Locks.ShouldWakeWaiters || Transactions.Advance() || Homes.Advance()
+            || Commits.HasWork || DivertedWrites.Advance() || Background.Advance() || FeedRelays.Outboxes.HasChanges);
     }
 
     private void OnKeysReleased()
     {
-        bool hasParked = Locks.HasParked;
-        Locks.HasReleased = Locks.HasParked = false;
+        bool hasParked = Locks.HasParkedWaiters;
+        Locks.ShouldWakeWaiters = Locks.HasParkedWaiters = false;
         if (hasParked)
             OnStorageProgress();
         Transactions.Rescan();
@@ -517,7 +517,7 @@ public sealed class Shard
     /// <summary>Runs a request from a client of this node.</summary>
     public void Execute(Request request)
     {
-        if (_behindHolds.MayTake && _behindHolds.TryTake(request))
+        if (_behindHolds.IsActive && _behindHolds.TryTake(request))
             return;
         if (Sampler.IsDue())
             ExecuteSampled(request);
@@ -536,16 +536,16 @@ public sealed class Shard
 
     private void CoalesceOrRoute(Request request)
     {
-        if (request.Call is not null && Diverted.MustDivert(request))
+        if (request.ClientCommand is not null && DivertedWrites.NeedsFeedTransaction(request))
         {
             Route(request); // coalesced writes would share one feed entry
             return;
         }
-        if (request.IsCrowded || (request.Kind == CommandKind.ReadModifyWrite && Coalescing.NeedsBatches(request)))
+        if (request.HasBacklogOnKey || (request.Kind == CommandKind.ReadModifyWrite && Coalescing.NeedsBatches(request)))
             Coalescing.OnHot(request, Heat.Writes);
-        if (request.IsDelayed)
+        if (request.FollowsRequestOnKey)
             Coalescing.OnDelayed(request);
-        if ((Coalescing.IsEmpty && !request.IsAhead) || !Coalescing.TryTake(request))
+        if ((Coalescing.IsEmpty && !request.NeedsOrderingByShard) || !Coalescing.TryTake(request))
             RouteNew(request);
     }
 
@@ -560,7 +560,7 @@ public sealed class Shard
     internal void Route(Request request, int coordinator = Router.None) => _routing.Route(request, mayForwardAgain: false, coordinator);
 
     /// <summary>Forwards an update to a replica that either commits it in one round trip or declines it.</summary>
-    internal void Offer(Request request, ushort proposer) => _routing.Offer(request, proposer);
+    internal void OfferToProposer(Request request, ushort proposer) => _routing.OfferToProposer(request, proposer);
 
     public void OnPeerMessage(ushort from, in PeerMessage message)
     {
@@ -570,8 +570,8 @@ public sealed class Shard
             HandleSampled(from, message);
         else
             _peerInputs.Handle(from, message);
-        Contacts.OnHandled(from);
-        WakeWaiting();
+        PeerContacts.OnHandled(from);
+        WakeBlockedClients();
     }
 
     private void HandleSampled(ushort from, in PeerMessage message)
@@ -613,24 +613,24 @@ public sealed class Shard
     }
 
     /// <summary>
-    /// Call this every <see cref="NodeOptions.TickIntervalMs"/>, or call <see cref="TickOthers"/> and
+    /// Call this every <see cref="NodeOptions.TickIntervalMs"/>, or call <see cref="TickWithoutExpiry"/> and
     /// <see cref="SweepExpired"/> separately.
     /// </summary>
     public void Tick()
     {
-        TickOthers();
+        TickWithoutExpiry();
         SweepExpired();
     }
 
     /// <summary>Checks some keys, and deletes the expired ones. It is separate so that the host can time it.</summary>
     public void SweepExpired()
     {
-        if (View.Refusal is null && Node.DeletesExpired)
+        if (View.NotMemberError is null && Node.DeletesExpired)
             _expiry.Run();
     }
 
     /// <summary>Does all the work of a tick except deleting expired keys.</summary>
-    public void TickOthers()
+    public void TickWithoutExpiry()
     {
         Eviction.OnTick();
         Sampler.OnTick();
@@ -642,7 +642,7 @@ public sealed class Shard
         Operations.Tick(Now, Pool);
         Queues.OnTick();
         StalledForwards.OnTick();
-        WakeWaiting();
+        WakeBlockedClients();
         BlockedClients.OnTick(Now, 2L * Options.ForwardTimeoutMs * Instant.MicrosPerMs);
         _syncState.OnTick(View);
         Promises.OnTick(Now);
@@ -653,7 +653,7 @@ public sealed class Shard
         Homes.OnTick();
         if (View.Map?.Level >= ClusterLevel.Collections)
             Store.AllowEdits();
-        if (View.Refusal is not null)
+        if (View.NotMemberError is not null)
             return;
         _repair.Run();
         FeedLifecycle.OnTick();
@@ -672,18 +672,18 @@ public sealed class Shard
     }
 
     /// <summary>Whether a peer message is for this shard, and not for another shard or the control plane.</summary>
-    public bool IsFor(in PeerMessage message) => PeerFrame.IsForShard(message.Partition) && IsHere(message.Partition);
+    public bool IsFor(in PeerMessage message) => PeerFrame.IsForShard(message.Partition) && OwnsPartition(message.Partition);
 
     /// <summary>Whether the partition maps to this shard, regardless of whether this node is a replica of it.</summary>
-    internal bool IsHere(int partition) => partition % Node.Shards.Count == Index;
+    internal bool OwnsPartition(int partition) => partition % Node.Shards.Count == Index;
 
-    internal bool IsReplicaOf(int partition) => IsHere(partition) && View.Map!.IsReplica(partition, View.Self);
+    internal bool IsReplicaOf(int partition) => OwnsPartition(partition) && View.Map!.IsReplica(partition, View.Self);
 
     /// <summary>Whether this shard is a current or future replica of the partition. Both receive writes.</summary>
-    internal bool IsMemberOf(int partition) => IsHere(partition) && View.Map!.IsMember(partition, View.Self);
+    internal bool IsMemberOf(int partition) => OwnsPartition(partition) && View.Map!.IsMember(partition, View.Self);
 
     /// <summary>Whether the log is as durable up to this offset as the durability setting promises.</summary>
-    internal bool IsLogSafe(long offset) => SafeOffset >= offset;
+    internal bool IsLogDurableUpTo(long offset) => SafeOffset >= offset;
 
     /// <summary>
     /// Whether the log survives a power loss up to this offset. Only <c>everysec</c> has to wait: with <c>always</c>
@@ -694,7 +694,7 @@ public sealed class Shard
     internal bool IsInSync(int partition) => _syncState.IsInSync(partition);
 
     /// <summary>Whether the replica is not in sync, but has caught up within its data center.</summary>
-    internal bool IsLocallyInSync(int partition) => _syncState.LocalFlags[partition];
+    internal bool IsLocallyInSync(int partition) => _syncState.LocallyInSyncFlags[partition];
 
     /// <summary>
     /// Whether the replica counts toward a consistency level. For a level that is local to a data center, being in sync
@@ -704,13 +704,13 @@ public sealed class Shard
         IsInSync(partition) || (isLocal && IsLocallyInSync(partition));
 
     internal bool CanServe(Request request) =>
-        IsInSync(request.Partition) || (IsLocallyInSync(request.Partition) && request.IsLocal);
+        IsInSync(request.Partition) || (IsLocallyInSync(request.Partition) && request.HasLocalLevel);
 
     internal void SetLocallyInSync(ushort partition, bool isInSync)
     {
         if (IsLocallyInSync(partition) == isInSync)
             return;
-        _syncState.LocalFlags[partition] = isInSync;
+        _syncState.LocallyInSyncFlags[partition] = isInSync;
         Emit(new NodeEvent(NodeEventKind.LocalSyncChanged, partition, Count: isInSync ? 1 : 0));
     }
 
@@ -724,13 +724,13 @@ public sealed class Shard
         SetLocallyInSync(partition, false);
         if (_syncState.IsInSync(partition) == isInSync)
             return;
-        _syncState.Set(partition, isInSync);
+        _syncState.SetInSync(partition, isInSync);
         if (!isInSync)
             Tombstones.OnOutOfSync(partition);
         Emit(new NodeEvent(isInSync ? NodeEventKind.PartitionComplete : NodeEventKind.PartitionIncomplete, partition));
     }
 
-    internal void OnExchanged(ExchangeOperation exchange) => _repair.OnExchanged(exchange);
+    internal void OnRepairExchangeEnded(ExchangeOperation exchange) => _repair.OnRepairExchangeEnded(exchange);
 
     /// <inheritdoc cref="Absence.Of"/>
     internal Absence AbsenceOf(byte keyspace, ushort partition, in RowView row) =>
@@ -762,10 +762,10 @@ public sealed class Shard
 
     /// <summary>
     /// Like <see cref="Apply"/>, for a row that a repair exchange has fetched. A row at or below
-    /// <paramref name="doubtedBelow"/> may be deleted data, and is accepted only if this replica has the key.
+    /// <paramref name="untrustedBelow"/> may be deleted data, and is accepted only if this replica has the key.
     /// </summary>
-    internal ApplyResult Restore(in RecordKey key, in RowView fetched, ulong doubtedBelow, ColdRead? finished) =>
-        NoteDamage(key.Partition, _repair.Promised.Restore(key, fetched, doubtedBelow, finished));
+    internal ApplyResult ApplyRepaired(in RecordKey key, in RowView fetched, ulong untrustedBelow, ColdRead? finished) =>
+        NoteDamage(key.Partition, _repair.PromisedRows.ApplyRepaired(key, fetched, untrustedBelow, finished));
 
     private ApplyResult NoteDamage(ushort partition, in ApplyResult applied)
     {
@@ -781,19 +781,19 @@ public sealed class Shard
     internal void OnDamagedRecord(ushort partition)
     {
         Trees.OnDamaged(partition);
-        OnDamageScanned(partition);
+        OnDamageFoundByScan(partition);
     }
 
     /// <summary>
     /// Handles an unreadable record that the tree builder has found. The new tree omits it, and so can be kept.
     /// </summary>
-    internal void OnDamageScanned(ushort partition)
+    internal void OnDamageFoundByScan(ushort partition)
     {
         ReportDamage(partition);
         if (View.Map!.MembersOf(partition).Length == 1)
             return;
         SetInSync(partition, false);
-        GcWatermarks.OnUnknown(partition);
+        GcWatermarks.Invalidate(partition);
         Rows.Observers.OnDamaged(partition);
         _repair.CatchUp.OnDamaged(partition);
     }
@@ -819,13 +819,13 @@ public sealed class Shard
     {
         HoldLocations.OnRouted(request, View.Self);
         _dispatcher.Run(request);
-        WakeWaiting();
+        WakeBlockedClients();
     }
 
     /// <summary>Wakes the clients that are blocked on a key that has just been written.</summary>
-    internal void WakeWaiting()
+    internal void WakeBlockedClients()
     {
-        if (Awaited.HasChanged)
+        if (AwaitedKeys.HasChanged)
             BlockedClients.Wake();
     }
 
@@ -931,12 +931,12 @@ public sealed class Shard
         bool isFirst = _mapChange.Epoch == 0;
         if (isFirst)
             Clock.SetActor(Node.Actor);
-        Rows.ForgetsDeletes = !IsPersistent && map is { ReplicasPerPartition: 1, Nodes.Count: 1 };
+        Rows.SkipsTombstones = !IsPersistent && map is { ReplicasPerPartition: 1, Nodes.Count: 1 };
         Rows.FlagsFieldDeadlines = map.Level >= ClusterLevel.FieldExpiryFlags;
         Rows.Observers.OnMap(map);
         _mapChange.Apply(isFirst ? null : previous, map);
         if (isFirst)
-            _repair.CatchUp.OnFormed(Node.Control.IsFoundingRun);
+            _repair.CatchUp.OnFormed(Node.Control.HasRunSinceFormation);
         else
             _repair.CatchUp.OnMapChanged(previous!);
         OnStorageProgress();

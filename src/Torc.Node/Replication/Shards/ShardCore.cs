@@ -33,7 +33,7 @@ internal class ShardCore(Shard shard)
     public int Index => Shard.Index;
     public int ShardCount => Shard.ShardCount;
     public int ClusterPartitionCount => Shard.ClusterPartitionCount;
-    public bool IsHere(int partition) => Shard.IsHere(partition);
+    public bool OwnsPartition(int partition) => Shard.OwnsPartition(partition);
     public bool IsReplicaOf(int partition) => Shard.IsReplicaOf(partition);
     public bool IsMemberOf(int partition) => Shard.IsMemberOf(partition);
     public bool IsInSync(int partition) => Shard.IsInSync(partition);

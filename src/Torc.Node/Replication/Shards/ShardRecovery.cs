@@ -42,8 +42,8 @@ internal static class ShardRecovery
             FindOutcome outcome = Find(store, disk, key, out RecordView record, out _);
             if (outcome == FindOutcome.Damaged)
             {
-                syncState.Set(partition, false);
-                shard.GcWatermarks.OnUnknown(partition);
+                syncState.SetInSync(partition, false);
+                shard.GcWatermarks.Invalidate(partition);
             }
             if (outcome == FindOutcome.Found && RowView.TryDecode(Version.FromNumber(record.Version), record.Row, out RowView row))
                 shard.FlushWatermarks.Raise(keyspace, partition, row.BaseVersion, record.EndOffset);

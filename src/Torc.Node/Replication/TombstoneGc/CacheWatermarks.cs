@@ -53,7 +53,7 @@ internal sealed class CacheWatermarks(ShardForTombstoneGc shard)
         if (!shard.Store.Cache.Evicts)
             return;
         bool isMemoryShort = TombstonesExceed(RaiseDivisor);
-        int scale = isMemoryShort ? map.PartitionScale : 1;
+        int scale = isMemoryShort ? map.PartitionLimitMultiplier : 1;
         int examinedMax = Math.Min(PartitionsPerTickMax * scale, map.PartitionCount);
         for (int examined = 0; examined < examinedMax && attempts.InProgress < AttemptsMax * scale; examined++)
         {
@@ -64,7 +64,7 @@ internal sealed class CacheWatermarks(ShardForTombstoneGc shard)
         }
     }
 
-    private bool TombstonesExceed(int divisor) => shard.Tombstones.Young.Bytes > shard.Store.Cache.BytesMax / divisor;
+    private bool TombstonesExceed(int divisor) => shard.Tombstones.YoungTombstones.Bytes > shard.Store.Cache.BytesMax / divisor;
 
     /// <summary>
     /// Returns whether a quiet partition needs one more watermark. A replica collects only the tombstones that it had
@@ -72,7 +72,7 @@ internal sealed class CacheWatermarks(ShardForTombstoneGc shard)
     /// </summary>
     private bool HasLeftovers(ushort partition)
     {
-        long watermarkMs = (long)(shard.GcWatermarks.Of(partition).Floor >> Version.CounterBits), arrivalMs = shard.Tombstones.Young.LastArrivalMs(partition);
+        long watermarkMs = (long)(shard.GcWatermarks.Of(partition).GcWatermark >> Version.CounterBits), arrivalMs = shard.Tombstones.YoungTombstones.LastArrivalMs(partition);
         return watermarkMs > 0 && watermarkMs <= arrivalMs && shard.Now.WallMs - arrivalMs >= QuietMs;
     }
 
@@ -82,8 +82,8 @@ internal sealed class CacheWatermarks(ShardForTombstoneGc shard)
         foreach (ushort node in map.ReplicasOf(partition)[..map.ReplicasOf(partition).IndexOf(shard.View.Self)])
             rank += _leftOut.Contains(node) ? 0 : 1;
         // The timestamp that the latest attempt proposed, whether or not it succeeded.
-        long closedMs = (long)(shard.GcWatermarks.Of(partition).Closed >> Version.CounterBits);
-        return shard.Now.WallMs - _ageMs - closedMs >= StepMs + (rank * StaggerMs) && shard.Tombstones.Young.CountTombstones(partition) > 0;
+        long closedMs = (long)(shard.GcWatermarks.Of(partition).ClosedUpTo >> Version.CounterBits);
+        return shard.Now.WallMs - _ageMs - closedMs >= StepMs + (rank * StaggerMs) && shard.Tombstones.YoungTombstones.CountTombstones(partition) > 0;
     }
 
     /// <summary>Finds the nodes that cannot take part. Returns false if the attempt has to wait for them.</summary>
@@ -100,7 +100,7 @@ internal sealed class CacheWatermarks(ShardForTombstoneGc shard)
             _leftOut.Add(node.Id);
         }
         ReadOnlySpan<ushort> leftOut = System.Runtime.InteropServices.CollectionsMarshal.AsSpan(_leftOut);
-        bool mayLoseKeys = !shard.Options.Eviction.NeedsExpiry && map.LinearizableMask == 0;
+        bool mayLoseKeys = !shard.Options.Eviction.OnlyKeysWithTtl && map.LinearizableMask == 0;
         return leftOut.IsEmpty || (LeftOutRule.LeavesMajority(map, partition, leftOut) && (mayLoseKeys || LeftOutRule.KeepsAllWrites(map, partition, leftOut)));
     }
 }

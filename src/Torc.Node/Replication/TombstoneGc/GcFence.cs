@@ -40,9 +40,9 @@ internal sealed class GcFence(ShardForTombstoneGc shard)
     {
         ReplicaWatermark own = shard.GcWatermarks.Of(partition);
         // An agreement has three steps, and the replica stores a timestamp for each.
-        foreach (ulong stamp in (ReadOnlySpan<ulong>)[own.Floor, own.Held, own.Closed])
+        foreach (ulong stamp in (ReadOnlySpan<ulong>)[own.GcWatermark, own.MergedUpTo, own.ClosedUpTo])
         {
-            if (LeftOutRule.IsWithoutGone(stamp))
+            if (LeftOutRule.WasAgreedWithoutGoneNodes(stamp))
                 Raise(partition, stamp);
         }
     }
@@ -65,7 +65,7 @@ internal sealed class GcFence(ShardForTombstoneGc shard)
 
     /// <summary>Returns this replica's current watermarks, which a read sends to the other replicas.</summary>
     public RequesterWatermarks? WatermarksToSend(ClusterMap map, ushort partition) =>
-        map.Level >= ClusterLevel.MajorityWatermarks && shard.GcWatermarks.Of(partition) is var own ? new RequesterWatermarks(own.Floor, own.Proven) : null;
+        map.Level >= ClusterLevel.MajorityWatermarks && shard.GcWatermarks.Of(partition) is var own ? new RequesterWatermarks(own.GcWatermark, own.ProvenLiveUpTo) : null;
 
     /// <summary>
     /// Returns whether this replica's row may be merged with the requester's. If either replica was left out of a
@@ -80,15 +80,15 @@ internal sealed class GcFence(ShardForTombstoneGc shard)
         ReplicaWatermark own = shard.GcWatermarks.Of(partition);
         // A replica was left out if the other's watermark is above the timestamp up to which its own rows are proven
         // not to be deleted.
-        if (requester.Watermark > own.Proven && shard.IsReplicaOf(partition))
+        if (requester.Watermark > own.ProvenLiveUpTo && shard.IsReplicaOf(partition))
         {
             shard.Tombstones.Participant.OnPeerWatermark(partition, requester.Watermark);
             return false;
         }
-        if (own.Floor <= requester.Proven)
+        if (own.GcWatermark <= requester.Proven)
             return true;
-        shard.Outbox.Observe(shard.GcWatermarks.EndOffset);
-        new WatermarkMessage(HintMessage.NoOperation, WatermarkStep.Raise, own.Floor).Write(shard.Outbox.Gated(from), partition);
+        shard.Outbox.RequireDurable(shard.GcWatermarks.EndOffset);
+        new WatermarkMessage(HintMessage.NoReplyWanted, WatermarkStep.Raise, own.GcWatermark).Write(shard.Outbox.WhenDurable(from), partition);
         return hasRecord;
     }
 
@@ -104,7 +104,7 @@ internal sealed class GcFence(ShardForTombstoneGc shard)
         {
             Restore(partition);
             if (_isRestoredForEviction)
-                Raise(partition, shard.GcWatermarks.Of(partition).Closed);
+                Raise(partition, shard.GcWatermarks.Of(partition).ClosedUpTo);
         }
     }
 }

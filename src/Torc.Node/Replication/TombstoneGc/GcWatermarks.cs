@@ -64,7 +64,7 @@ internal sealed class GcWatermarks
     /// late write to a range that was already compared could resurrect a key whose tombstone the peers have collected.
     /// This is not logged, because after a restart the comparison starts over.
     /// </summary>
-    public void ObservePeer(int partition, ulong watermark) => _inEffect[partition] = Math.Max(_watermarks[partition].Floor, watermark);
+    public void ObservePeer(int partition, ulong watermark) => _inEffect[partition] = Math.Max(_watermarks[partition].GcWatermark, watermark);
 
     /// <summary>
     /// Returns the version of the implicit delete that replaces all tombstones collected under a watermark.
@@ -92,13 +92,13 @@ internal sealed class GcWatermarks
             FindOutcome outcome = Find(disk, partition, out ReplicaWatermark watermark);
             LoadedRecords += outcome == FindOutcome.Found ? 1 : 0;
             if (outcome == FindOutcome.Damaged)
-                syncState.Set(partition, false);
+                syncState.SetInSync(partition, false);
             Set(partition, watermark);
             if (!syncState.IsInSync(partition) && syncState.LacksOnlyLogTail(partition))
                 OnOutOfSync(partition);
             else if (!syncState.IsInSync(partition))
-                OnUnknown(partition);
-            clock.Observe(VersionOf(Math.Max(watermark.Closed, watermark.Proven)));
+                Invalidate(partition);
+            clock.Observe(VersionOf(Math.Max(watermark.ClosedUpTo, watermark.ProvenLiveUpTo)));
         }
         EndOffset = _store.AppendedOffset;
     }
@@ -128,7 +128,7 @@ internal sealed class GcWatermarks
         if (_store.PutMetadata(key, Encode(watermark, stackalloc byte[RecordBytes])) != PutOutcome.Done)
             return false;
         EndOffset = _store.AppendedOffset;
-        shard.Outbox.Observe(EndOffset);
+        shard.Outbox.RequireDurable(EndOffset);
         Set(partition, watermark);
         _differsFromLog[partition] = false;
         return true;
@@ -144,20 +144,20 @@ internal sealed class GcWatermarks
     /// Clears the watermark of a partition that has left this node, is new to it, or has a damaged record. As in
     /// <see cref="OnOutOfSync"/>, this is not logged.
     /// </summary>
-    public void OnUnknown(int partition) => SetUnlogged(partition, _watermarks[partition].BecameUnknown());
+    public void Invalidate(int partition) => SetUnlogged(partition, _watermarks[partition].ResetAfterDataLoss());
 
     /// <summary>
     /// Adopts and logs the peers' watermarks at the end of a catch-up, before the replica is declared in sync. Returns
     /// false if the caller must try again later.
     /// </summary>
-    public bool TryComplete(ShardForTombstoneGc shard, int partition, ulong peerWatermark, ulong peerProven)
+    public bool TryAdoptFromPeers(ShardForTombstoneGc shard, int partition, ulong peerWatermark, ulong peerProven)
     {
         ReplicaWatermark watermark = _watermarks[partition].CaughtUp(peerWatermark, peerProven);
         if (!TrySave(shard, partition, watermark))
             return false;
-        shard.Clock.Observe(VersionOf(watermark.Closed));
+        shard.Clock.Observe(VersionOf(watermark.ClosedUpTo));
         // If the watermark was agreed without failed nodes, their old writes must be rejected here too.
-        shard.Replicas.Fence.Restore((ushort)partition);
+        shard.ReplicaRequests.GcFence.Restore((ushort)partition);
         return true;
     }
 
@@ -170,7 +170,7 @@ internal sealed class GcWatermarks
     private void Set(int partition, in ReplicaWatermark watermark)
     {
         _watermarks[partition] = watermark;
-        _inEffect[partition] = watermark.Floor;
+        _inEffect[partition] = watermark.GcWatermark;
     }
 
     private FindOutcome Find(IDisk disk, int partition, out ReplicaWatermark watermark)
@@ -194,9 +194,9 @@ internal sealed class GcWatermarks
     private static Span<byte> Encode(ReplicaWatermark watermark, Span<byte> row)
     {
         row[0] = FormatVersion;
-        BinaryPrimitives.WriteUInt64LittleEndian(row[1..], watermark.Floor);
-        BinaryPrimitives.WriteUInt64LittleEndian(row[9..], watermark.Held);
-        BinaryPrimitives.WriteUInt64LittleEndian(row[17..], watermark.Closed);
+        BinaryPrimitives.WriteUInt64LittleEndian(row[1..], watermark.GcWatermark);
+        BinaryPrimitives.WriteUInt64LittleEndian(row[9..], watermark.MergedUpTo);
+        BinaryPrimitives.WriteUInt64LittleEndian(row[17..], watermark.ClosedUpTo);
         return row;
     }
 

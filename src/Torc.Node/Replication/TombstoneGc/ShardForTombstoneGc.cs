@@ -19,7 +19,7 @@ internal sealed class ShardForTombstoneGc(Shard shard) : ShardCore(shard)
     public HintStore Hints => Shard.Hints;
     public PendingBatches LegacyBatches => Shard.LegacyBatches;
     public Relays Relays => Shard.Relays;
-    public ReplicaRequests Replicas => Shard.Replicas;
+    public ReplicaRequests ReplicaRequests => Shard.ReplicaRequests;
     public RowTrees Trees => Shard.Trees;
 
     // The shard's state and functions.

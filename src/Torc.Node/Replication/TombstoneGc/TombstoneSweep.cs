@@ -30,7 +30,7 @@ internal sealed class TombstoneSweep(ShardForTombstoneGc shard) : IScanVisitor, 
 
     private readonly SortedDictionary<ushort, (ulong Floor, long Offset)> _toSweep = [];
     private readonly List<(byte[] Key, Version Version, ulong Digest)> _found = [];
-    private readonly Dictionary<ushort, ulong> _begun = [];
+    private readonly Dictionary<ushort, ulong> _coveredUpTo = [];
     private readonly Dictionary<ushort, int> _repeats = []; // consecutive sweeps that left young tombstones
     private readonly HashSet<ulong> _young = [];
     private ColdRead? _finished;
@@ -39,7 +39,7 @@ internal sealed class TombstoneSweep(ShardForTombstoneGc shard) : IScanVisitor, 
     private ushort _partition;
     private byte _keyspace;
     private int _collected;
-    private bool _isSweeping, _isParked, _hasLeftYoung;
+    private bool _isSweeping, _isParked, _hasSkippedYoung;
 
     /// <summary>Tombstones collected since the start. Read by other threads.</summary>
     public long Collected => Volatile.Read(ref _collectedTotal);
@@ -55,13 +55,13 @@ internal sealed class TombstoneSweep(ShardForTombstoneGc shard) : IScanVisitor, 
     public void Begin(ushort partition, ulong watermark, long offset)
     {
         _toSweep[partition] = (watermark, offset);
-        _begun[partition] = watermark;
+        _coveredUpTo[partition] = watermark;
     }
 
     /// <summary>
     /// Returns whether this process has swept, or is about to sweep, up to the watermark, and skipped nothing.
     /// </summary>
-    public bool Covers(ushort partition, ulong watermark) => _begun.GetValueOrDefault(partition) >= watermark;
+    public bool Covers(ushort partition, ulong watermark) => _coveredUpTo.GetValueOrDefault(partition) >= watermark;
 
     /// <summary>
     /// Cancels a partition's sweep, because the replica's state has changed since the watermark was agreed.
@@ -69,7 +69,7 @@ internal sealed class TombstoneSweep(ShardForTombstoneGc shard) : IScanVisitor, 
     public void Abandon(ushort partition)
     {
         _toSweep.Remove(partition);
-        _begun.Remove(partition);
+        _coveredUpTo.Remove(partition);
         if (_partition == partition)
             _isSweeping = false;
     }
@@ -77,7 +77,7 @@ internal sealed class TombstoneSweep(ShardForTombstoneGc shard) : IScanVisitor, 
     /// <summary>Called on each tick. A node with many partitions sweeps several small partitions per tick.</summary>
     public void Run()
     {
-        int stepsLeft = shard.View.Map!.PartitionScale;
+        int stepsLeft = shard.View.Map!.PartitionLimitMultiplier;
         do
             Step();
         while (--stepsLeft > 0 && _from == 0);
@@ -99,7 +99,7 @@ internal sealed class TombstoneSweep(ShardForTombstoneGc shard) : IScanVisitor, 
     {
         _isParked = false;
         _finished = finished;
-        if (finished is not null && shard.Store.Cache.Evicts && shard.View.Refusal is null)
+        if (finished is not null && shard.Store.Cache.Evicts && shard.View.NotMemberError is null)
             Step(); // by the next tick other records of the range would have left memory
     }
 
@@ -109,19 +109,19 @@ internal sealed class TombstoneSweep(ShardForTombstoneGc shard) : IScanVisitor, 
             return;
         if (_young.Contains(record.Hash))
         {
-            _hasLeftYoung = true; // peers that received this tombstone earlier are collecting it now
+            _hasSkippedYoung = true; // peers that received this tombstone earlier are collecting it now
             return;
         }
         if (record.EndOffset > _offset)
         {
             // Compaction may have moved the record, so only the next sweep can prove that it is old.
-            _begun.Remove(_partition);
+            _coveredUpTo.Remove(_partition);
             return;
         }
         if (!RowView.TryDecode(Version.FromNumber(record.Version), record.Row, out RowView row)
             || !LocalRows.IsTombstone(row))
             return;
-        shard.Rows.JoinFlushWatermark(_keyspace, _partition, ref row, shard.Outbox);
+        shard.Rows.ApplyFlushWatermark(_keyspace, _partition, ref row, shard.Outbox);
         if (row.MaxVersion.Stamp <= _watermark)
             _found.Add((record.Key.ToArray(), row.MaxVersion, row.Digest));
     }
@@ -137,7 +137,7 @@ internal sealed class TombstoneSweep(ShardForTombstoneGc shard) : IScanVisitor, 
         _keyspace = 0;
         _from = 0;
         _collected = 0;
-        _hasLeftYoung = false;
+        _hasSkippedYoung = false;
         return true;
     }
 
@@ -156,7 +156,7 @@ internal sealed class TombstoneSweep(ShardForTombstoneGc shard) : IScanVisitor, 
     private void SweepRange()
     {
         _found.Clear();
-        shard.Tombstones.Young.CopyHashes(_partition, _young);
+        shard.Tombstones.YoungTombstones.CopyHashes(_partition, _young);
         ScanOutcome outcome = shard.Store.Scan(_keyspace, _partition, _from, RecordsPerTickMax, _finished, this, out ulong end, out ColdRead? cold);
         ColdRead? finished = _finished;
         _finished = null;
@@ -173,8 +173,8 @@ internal sealed class TombstoneSweep(ShardForTombstoneGc shard) : IScanVisitor, 
                 _collected++;
                 continue;
             }
-            shard.Tombstones.Young.OnLeftOver(_partition); // the log may be full
-            _begun.Remove(_partition);
+            shard.Tombstones.YoungTombstones.OnRemovalFailed(_partition); // the log may be full
+            _coveredUpTo.Remove(_partition);
         }
         _from = end;
         if (end == 0)
@@ -184,10 +184,10 @@ internal sealed class TombstoneSweep(ShardForTombstoneGc shard) : IScanVisitor, 
     private void End()
     {
         _isSweeping = false;
-        if (!_hasLeftYoung)
+        if (!_hasSkippedYoung)
             _repeats.Remove(_partition);
         else if (++CollectionsMarshal.GetValueRefOrAddDefault(_repeats, _partition, out _) <= RepeatsMax)
-            _begun.Remove(_partition);
+            _coveredUpTo.Remove(_partition);
         Volatile.Write(ref _collectedTotal, _collectedTotal + _collected);
         if (_collected > 0)
             shard.Emit(new NodeEvent(NodeEventKind.TombstonesCollected, _partition, Count: _collected));

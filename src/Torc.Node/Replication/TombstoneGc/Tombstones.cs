@@ -16,11 +16,11 @@ public sealed class Tombstones
         Participant = new WatermarkParticipant(shard);
         Scheduler = new WatermarkScheduler(shard);
         Sweep = new TombstoneSweep(shard);
-        Young = new YoungTombstones(shard);
+        YoungTombstones = new YoungTombstones(shard);
     }
 
     /// <summary>The number of tombstones collected since the process started.</summary>
-    public long Collected => Sweep.Collected + Young.Collected;
+    public long Collected => Sweep.Collected + YoungTombstones.Collected;
 
     /// <summary>
     /// Returns the wall-clock time up to which a partition's tombstones are collected, or 0 if it has no GC watermark.
@@ -35,12 +35,12 @@ public sealed class Tombstones
     internal TombstoneSweep Sweep { get; }
 
     /// <summary>The recently arrived tombstones, which other replicas may not have yet.</summary>
-    internal YoungTombstones Young { get; }
+    internal YoungTombstones YoungTombstones { get; }
 
     /// <summary>Called each tick.</summary>
     internal void Run()
     {
-        Young.OnTick();
+        YoungTombstones.OnTick();
         Scheduler.Run();
         Sweep.Run();
     }
@@ -58,7 +58,7 @@ public sealed class Tombstones
     internal void Abandon(ushort partition)
     {
         Participant.Abandon(partition);
-        Young.Abandon(partition);
+        YoungTombstones.Abandon(partition);
         Sweep.Abandon(partition);
     }
 }

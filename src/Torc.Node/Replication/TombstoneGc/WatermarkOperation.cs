@@ -110,20 +110,20 @@ internal sealed class WatermarkOperation : Operation
             return;
         }
         // This node's own answer must be durable before other nodes act on it.
-        Shard.Outbox.Observe(Shard.GcWatermarks.EndOffset);
+        Shard.Outbox.RequireDurable(Shard.GcWatermarks.EndOffset);
         // Pulls between data centers take seconds. Keep asking the replicas that have finished, or they would start a
         // competing attempt.
         bool asksAll = _agreement.Step == WatermarkStep.Hold && Shard.View.SiteRoundTripMs > 0;
         foreach (ushort node in _agreement.Participants)
         {
             if (node != Shard.View.Self && (asksAll || _agreement.Awaits(node)))
-                new WatermarkMessage(Id, _agreement.Step, _agreement.Stamp, AnnouncedLeftOut).Write(Shard.Outbox.Gated(node), _partition);
+                new WatermarkMessage(Id, _agreement.Step, _agreement.Stamp, AnnouncedLeftOut).Write(Shard.Outbox.WhenDurable(node), _partition);
         }
     }
 
     private void End()
     {
-        Leave();
+        Unregister();
         WatermarkScheduler attempts = Shard.Tombstones.Scheduler;
         if (_kind == WatermarkAttemptKind.DrainHints && _agreement.IsFinished)
             attempts.OnHintsDrained(_partition, _agreement.Stamp, _leftOut);

@@ -27,16 +27,16 @@ internal sealed class WatermarkParticipant(ShardForTombstoneGc shard)
     /// of the last operation that began before that request.
     /// </summary>
     private readonly Dictionary<ushort, (ulong Stamp, ulong LastOperation)> _asked = [];
-    private readonly List<ushort> _walk = [];
-    private int _walkStart;
+    private readonly List<ushort> _pullingSnapshot = [];
+    private int _rotation;
 
     public void OnMessage(ushort from, in WatermarkMessage message, ushort partition)
     {
-        shard.Tombstones.Scheduler.OnAsked(partition);
-        WatermarkAnswer answer = Answer(message.Step, partition, message.Stamp, message.LeftOut ?? []);
-        shard.Outbox.Observe(shard.GcWatermarks.EndOffset);
-        if (message.Operation != HintMessage.NoOperation)
-            new WatermarkReply(message.Operation, message.Step, answer).Write(shard.Outbox.Gated(from), partition);
+        shard.Tombstones.Scheduler.OnPeerAttempt(partition);
+        WatermarkAnswer answer = Answer(message.Step, partition, message.Stamp, message.ExcludedNodes ?? []);
+        shard.Outbox.RequireDurable(shard.GcWatermarks.EndOffset);
+        if (message.Operation != HintMessage.NoReplyWanted)
+            new WatermarkReply(message.Operation, message.Step, answer).Write(shard.Outbox.WhenDurable(from), partition);
     }
 
     /// <summary>
@@ -49,7 +49,7 @@ internal sealed class WatermarkParticipant(ShardForTombstoneGc shard)
         bool isReplica = map.IsReplica(partition, shard.View.Self);
         bool canParticipate = !isReplica || shard.IsInSync(partition);
         // At an older cluster level, this node's repair exchanges would ignore watermarks.
-        if (map.Level < ClusterLevel.GcWatermarks || map.IsPending(partition) || !canParticipate
+        if (map.Level < ClusterLevel.GcWatermarks || map.IsMoving(partition) || !canParticipate
             || (leftOut.Length > 0 && !LeftOutRule.LeavesMajority(map, partition, leftOut)))
             return WatermarkAnswer.Refused;
         return step switch
@@ -65,7 +65,7 @@ internal sealed class WatermarkParticipant(ShardForTombstoneGc shard)
     /// Returns the timestamp of the partition's Hold step, or 0 if there is none. An exchange that begins now counts
     /// toward that step.
     /// </summary>
-    public ulong HoldStampOf(ushort partition) => _holds.TryGetValue(partition, out Hold? hold) ? hold.Stamp : 0;
+    public ulong ProposedWatermarkOf(ushort partition) => _holds.TryGetValue(partition, out Hold? hold) ? hold.Stamp : 0;
 
     /// <summary>
     /// Records a finished pull from an in-sync peer. It counts only if it began during the current Hold step, which
@@ -81,7 +81,7 @@ internal sealed class WatermarkParticipant(ShardForTombstoneGc shard)
     public void OnPeerWatermark(ushort partition, ulong watermark)
     {
         ReplicaWatermark own = shard.GcWatermarks.Of(partition);
-        if (watermark <= own.Floor || !shard.CanServe(partition, isLocal: true) || !shard.IsReplicaOf(partition))
+        if (watermark <= own.GcWatermark || !shard.CanServe(partition, isLocal: true) || !shard.IsReplicaOf(partition))
             return;
         if (own.MayRaise(watermark))
             PutIntoEffect(partition, watermark);
@@ -104,13 +104,13 @@ internal sealed class WatermarkParticipant(ShardForTombstoneGc shard)
     /// <summary>Called on each tick. Starts the pulls that unfinished Hold steps need.</summary>
     public void Run(CatchUp catchUp)
     {
-        _walk.Clear();
-        _walk.AddRange(_pulling);
+        _pullingSnapshot.Clear();
+        _pullingSnapshot.AddRange(_pulling);
         // Start elsewhere each tick, so that pulls that keep failing for lack of space do not starve the others.
-        _walkStart = _walkStart + 1 < _walk.Count ? _walkStart + 1 : 0;
-        for (int index = 0; index < _walk.Count; index++)
+        _rotation = _rotation + 1 < _pullingSnapshot.Count ? _rotation + 1 : 0;
+        for (int index = 0; index < _pullingSnapshot.Count; index++)
         {
-            ushort partition = _walk[(_walkStart + index) % _walk.Count];
+            ushort partition = _pullingSnapshot[(_rotation + index) % _pullingSnapshot.Count];
             if (!_holds.TryGetValue(partition, out Hold? hold) || catchUp.IsInProgress(partition))
                 continue;
             foreach (ushort peer in shard.View.Map!.ReplicasOf(partition))
@@ -127,7 +127,7 @@ internal sealed class WatermarkParticipant(ShardForTombstoneGc shard)
         // A timestamp in the future comes from a wrong clock, and adopting it would skew this node's clock too.
         if ((long)(stamp >> Version.CounterBits) > shard.Now.WallMs)
             return WatermarkAnswer.Refused;
-        if (HasHints(partition, leftOut) || shard.LegacyBatches.HasUpTo(partition, stamp) || (!isReplica && MayStillSend(partition, stamp)))
+        if (HasHints(partition, leftOut) || shard.LegacyBatches.HasWritesUpTo(partition, stamp) || (!isReplica && MayStillSend(partition, stamp)))
             return WatermarkAnswer.NotYet;
         if (shard.Commits.Parts.HasLock(key =>
             key.Partition == partition && key.IsWrite && key.Entry.Stamp.Stamp <= stamp))
@@ -136,8 +136,8 @@ internal sealed class WatermarkParticipant(ShardForTombstoneGc shard)
         if (!shard.GcWatermarks.TrySave(shard, partition, shard.GcWatermarks.Of(partition).Close(stamp)))
             return WatermarkAnswer.NotYet;
         if (leftOut.Length > 0)
-            shard.Replicas.Fence.Raise(partition, stamp); // rejects old writes from those nodes
-        YoungTombstones young = shard.Tombstones.Young;
+            shard.ReplicaRequests.GcFence.Raise(partition, stamp); // rejects old writes from those nodes
+        YoungTombstones young = shard.Tombstones.YoungTombstones;
         if (isReplica && !(_closed.GetValueOrDefault(partition)?.Stamp >= stamp))
             _closed[partition] = new Closing(stamp, young.MarkOf(partition), young.ListsAll ? long.MaxValue : shard.Store.AppendedOffset, leftOut);
         return WatermarkAnswer.Done;
@@ -157,12 +157,12 @@ internal sealed class WatermarkParticipant(ShardForTombstoneGc shard)
         {
             if (hold?.Stamp > stamp || !_closed.TryGetValue(partition, out Closing? closed) || closed.Stamp != stamp)
                 return WatermarkAnswer.Refused;
-            _holds[partition] = hold = new Hold(closed, shard.Operations.LastNumber);
+            _holds[partition] = hold = new Hold(closed, shard.Operations.LastSequenceNumber);
             _pulling.Add(partition);
         }
         // A later agreement may include a replica that this agreement leaves out. That replica has already pulled from
         // this node, and would miss the rows that are pulled now.
-        if (!hold.IsHeld && hold.Closed.LeftOut.Length > 0 && shard.GcWatermarks.Of(partition).Closed > stamp)
+        if (!hold.IsHeld && hold.Closed.LeftOut.Length > 0 && shard.GcWatermarks.Of(partition).ClosedUpTo > stamp)
         {
             _holds.Remove(partition);
             _pulling.Remove(partition);
@@ -199,16 +199,16 @@ internal sealed class WatermarkParticipant(ShardForTombstoneGc shard)
     private bool MayStillSend(ushort partition, ulong stamp)
     {
         if (!_asked.TryGetValue(partition, out (ulong Stamp, ulong LastOperation) asked) || asked.Stamp != stamp)
-            _asked[partition] = asked = (stamp, shard.Operations.LastNumber);
+            _asked[partition] = asked = (stamp, shard.Operations.LastSequenceNumber);
         return HasOperationsUpTo(asked.LastOperation);
     }
 
-    private bool HasOperationsUpTo(ulong lastOperation) => shard.Operations.HasKeyOperation(lastOperation) || shard.Relays.HasWriteOf(lastOperation);
+    private bool HasOperationsUpTo(ulong lastOperation) => shard.Operations.HasKeyOperationUpTo(lastOperation) || shard.Relays.HasWriteOf(lastOperation);
 
     private WatermarkAnswer Raise(ushort partition, ulong stamp)
     {
         ReplicaWatermark own = shard.GcWatermarks.Of(partition);
-        if (own.Floor >= stamp)
+        if (own.GcWatermark >= stamp)
             return WatermarkAnswer.Done;
         if (own.MayRaise(stamp))
             return PutIntoEffect(partition, stamp) ? WatermarkAnswer.Done : WatermarkAnswer.NotYet;
@@ -224,7 +224,7 @@ internal sealed class WatermarkParticipant(ShardForTombstoneGc shard)
         // Only the tombstones that this replica had when it closed the timestamp are certain to be on all other
         // replicas.
         if (_holds.TryGetValue(partition, out Hold? hold) && hold.Stamp == stamp)
-            shard.Tombstones.Young.OnRaised(partition, stamp, hold.Closed.Mark, hold.Closed.Offset);
+            shard.Tombstones.YoungTombstones.OnRaised(partition, stamp, hold.Closed.Mark, hold.Closed.Offset);
         return true;
     }
 

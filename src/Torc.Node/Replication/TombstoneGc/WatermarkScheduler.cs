@@ -74,7 +74,7 @@ internal sealed class WatermarkScheduler(ShardForTombstoneGc shard)
 
     public bool MayBegin(ClusterMap map, ushort partition) =>
         shard.Now.MonotonicMicros >= _notBeforeMicros[partition] && shard.IsReplicaOf(partition)
-            && shard.IsInSync(partition) && !map.IsPending(partition) && !_inProgress.Contains(partition);
+            && shard.IsInSync(partition) && !map.IsMoving(partition) && !_inProgress.Contains(partition);
 
     /// <summary>
     /// Starts an attempt. The proposed watermark includes the replica's index, so attempts in the same millisecond have
@@ -101,7 +101,7 @@ internal sealed class WatermarkScheduler(ShardForTombstoneGc shard)
     }
 
     /// <summary>Defers this node's next attempt, because another replica is running one.</summary>
-    public void OnAsked(ushort partition) => Wait(partition, YieldMs);
+    public void OnPeerAttempt(ushort partition) => Wait(partition, YieldMs);
 
     /// <summary>Called each tick.</summary>
     public void Run()
@@ -113,8 +113,8 @@ internal sealed class WatermarkScheduler(ShardForTombstoneGc shard)
             (_notBeforeMicros, _seenCleanMs) = (new long[map.PartitionCount], new long[map.PartitionCount]);
         NoteShortage();
         _cache.Run(this, map);
-        int startsLeft = map.PartitionScale;
-        int attemptsMax = (IsSpaceShort ? AttemptsWhenFullMax : 1) * map.PartitionScale;
+        int startsLeft = map.PartitionLimitMultiplier;
+        int attemptsMax = (IsSpaceShort ? AttemptsWhenFullMax : 1) * map.PartitionLimitMultiplier;
         int examinedMax = Math.Min(PartitionsPerTickMax, map.PartitionCount);
         for (int examined = 0; _inProgress.Count < attemptsMax && examined < examinedMax; examined++)
         {
@@ -188,9 +188,9 @@ internal sealed class WatermarkScheduler(ShardForTombstoneGc shard)
     /// </summary>
     private bool HasMissedEarlySweep(ushort partition)
     {
-        ulong watermark = shard.GcWatermarks.Of(partition).Floor;
+        ulong watermark = shard.GcWatermarks.Of(partition).GcWatermark;
         bool isEarly = (long)(watermark >> Version.CounterBits) > shard.Now.WallMs - (shard.Options.TombstoneAgeMs / 2);
-        return isEarly && !shard.Tombstones.Young.ListsAll && !shard.Tombstones.Sweep.Covers(partition, watermark);
+        return isEarly && !shard.Tombstones.YoungTombstones.ListsAll && !shard.Tombstones.Sweep.Covers(partition, watermark);
     }
 
     private bool IsDue(ClusterMap map, ushort partition)
@@ -198,7 +198,7 @@ internal sealed class WatermarkScheduler(ShardForTombstoneGc shard)
         if (!MayBegin(map, partition))
             return false;
         int rank = OwnIndex(partition);
-        long watermarkMs = (long)(shard.GcWatermarks.Of(partition).Floor >> Version.CounterBits);
+        long watermarkMs = (long)(shard.GcWatermarks.Of(partition).GcWatermark >> Version.CounterBits);
         long risesByMs = shard.Now.WallMs - AgeMs(partition) - watermarkMs, stepMs = StepMs(partition);
         return risesByMs >= stepMs * (rank + 1) && MayHaveOldTombstones(partition)
             && IsWorthReading(partition, risesByMs >= stepMs * StepsMax);
@@ -243,7 +243,7 @@ internal sealed class WatermarkScheduler(ShardForTombstoneGc shard)
         {
             if (node.Id == shard.View.Self || IsReady(shard, map, partition, node.Id))
                 continue;
-            if (node.State != NodeState.Gone || map.Level < ClusterLevel.WatermarksWithoutGone)
+            if (node.State != NodeState.Gone || map.Level < ClusterLevel.WatermarksWithoutGoneNodes)
                 return false;
             gone = [.. gone, node.Id];
         }

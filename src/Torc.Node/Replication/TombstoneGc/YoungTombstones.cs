@@ -37,7 +37,7 @@ internal sealed class YoungTombstones(ShardForTombstoneGc shard)
 
     private readonly Dictionary<ushort, Arrivals> _byPartition = [];
     private readonly Queue<(ushort Partition, ulong Floor, long Mark, long Offset)> _due = [];
-    private int _credit;
+    private int _extraEntryBudget;
     private double _meanKeyBytes;
     private int _cleanupCursor;
     private long _listsAllSinceMs;
@@ -57,20 +57,20 @@ internal sealed class YoungTombstones(ShardForTombstoneGc shard)
 
     public void OnStored(in RecordKey key, Version version)
     {
-        if (!ListsAll && version.Stamp > shard.GcWatermarks.Of(key.Partition).Closed)
+        if (!ListsAll && version.Stamp > shard.GcWatermarks.Of(key.Partition).ClosedUpTo)
             return;
         Arrivals arrivals = ArrivalsOf(key.Partition);
         arrivals.Entries.Enqueue(new Entry(key.Hash, version.Stamp, (uint)version.ActorValue, key.Keyspace));
         arrivals.LastArrivalMs = shard.Now.WallMs;
         _meanKeyBytes += (key.Key.Length - _meanKeyBytes) / MeanWindow;
-        _credit += 2;
+        _extraEntryBudget += 2;
     }
 
     /// <summary>
     /// Called when a tombstone could not be removed. It counts as a new arrival, so that <see cref="CacheWatermarks"/>
     /// raises the watermark once more.
     /// </summary>
-    public void OnLeftOver(ushort partition) => ArrivalsOf(partition).LastArrivalMs = shard.Now.WallMs;
+    public void OnRemovalFailed(ushort partition) => ArrivalsOf(partition).LastArrivalMs = shard.Now.WallMs;
 
     /// <summary>Returns a mark: the position in the partition's list after all arrivals so far.</summary>
     public long MarkOf(ushort partition) => _byPartition.TryGetValue(partition, out Arrivals? arrivals) ? arrivals.Taken + arrivals.Entries.Count : 0;
@@ -95,7 +95,7 @@ internal sealed class YoungTombstones(ShardForTombstoneGc shard)
     public void OnRaised(ushort partition, ulong watermark, long mark, long offset)
     {
         _due.Enqueue((partition, watermark, mark, offset));
-        _credit = Math.Max(_credit, EntriesPerTick);
+        _extraEntryBudget = Math.Max(_extraEntryBudget, EntriesPerTick);
     }
 
     /// <summary>
@@ -114,16 +114,16 @@ internal sealed class YoungTombstones(ShardForTombstoneGc shard)
     {
         if (!ListsAll && shard.Store.Cache.Evicts)
             (ListsAll, _listsAllSinceMs) = (true, shard.Now.WallMs);
-        _credit = Math.Max(_credit, EntriesPerTick);
+        _extraEntryBudget = Math.Max(_extraEntryBudget, EntriesPerTick);
         _cleanupCursor = (_cleanupCursor + 1) % shard.ClusterPartitionCount;
-        if (!shard.IsMemberOf(_cleanupCursor) && !shard.Rows.Has((ushort)_cleanupCursor))
+        if (!shard.IsMemberOf(_cleanupCursor) && !shard.Rows.HasRowsIn((ushort)_cleanupCursor))
             _byPartition.Remove((ushort)_cleanupCursor);
     }
 
     public void OnTurnEnded()
     {
-        int entries = EntriesPerTurn + _credit;
-        _credit = 0;
+        int entries = EntriesPerTurn + _extraEntryBudget;
+        _extraEntryBudget = 0;
         while (entries > 0 && _due.TryPeek(out (ushort Partition, ulong Floor, long Mark, long Offset) due))
         {
             Arrivals? arrivals = _byPartition.GetValueOrDefault(due.Partition);
@@ -167,7 +167,7 @@ internal sealed class YoungTombstones(ShardForTombstoneGc shard)
         if (!LocalRows.TryDecode(record, out RowView row) || !LocalRows.IsTombstone(row)
             || (row.MaxVersion.Stamp, (uint)row.MaxVersion.ActorValue) != (entry.Stamp, entry.Actor))
             return; // the row has changed, and a newer tombstone has its own entry
-        shard.Rows.JoinFlushWatermark(entry.Keyspace, partition, ref row, shard.Outbox);
+        shard.Rows.ApplyFlushWatermark(entry.Keyspace, partition, ref row, shard.Outbox);
         if (row.MaxVersion.Stamp > watermark)
             arrivals.Entries.Enqueue(entry);
         else if (shard.Rows.TryForget(key, row.MaxVersion, row.Digest, null, shard.Outbox))

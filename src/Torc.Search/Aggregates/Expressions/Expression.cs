@@ -94,7 +94,7 @@ internal sealed class Arithmetic(Operator kind, Expression left, Expression righ
     public static bool TryNumber(in Value value, Budget budget, out double number)
     {
         number = value.Number;
-        if (value.IsNumber || (budget.SpendBytes(value.Text.Length) && value.TryOperand(out number)))
+        if (value.IsNumber || (budget.SpendBytes(value.Text.Length) && value.TryCoerceToNumber(out number)))
             return true;
         if (!value.IsMissing)
             budget.Fail($"Could not convert value to a number: '{value}'");
@@ -118,7 +118,7 @@ internal sealed class Comparison(Operator kind, Expression left, Expression righ
             return Compare(leftValue.IsNullOrMissing ? 0 : 1, rightValue.IsNullOrMissing ? 0 : 1);
         if (!leftValue.IsNumber && !rightValue.IsNumber)
             return Compare(Values.Compare(leftValue, rightValue), 0);
-        if (leftValue.TryOperand(out double first) && rightValue.TryOperand(out double second))
+        if (leftValue.TryCoerceToNumber(out double first) && rightValue.TryCoerceToNumber(out double second))
             return Compare(first, second);
         return kind is Operator.Equal or Operator.Unequal
             ? Value.Of(kind == Operator.Unequal)

@@ -19,7 +19,7 @@ internal sealed class ExpressionParser
     private const int DepthMax = 100;
     private const int TextBytesMax = 1 << 20, NameBytesMax = 4096;
     private const int ShownBytesMax = 20;
-    private const int ComparisonStrength = 3, PowerStrength = 6;
+    private const int ComparisonPrecedence = 3, PowerPrecedence = 6;
 
     /// <summary>
     /// The binary operators and their binding strength (precedence). The first match wins, so an operator must come
@@ -64,19 +64,19 @@ internal sealed class ExpressionParser
         return parser.Next < 0 ? expression : throw parser.SyntaxError(parser._at, "expected an operator or the end");
     }
 
-    private Expression ReadOperations(int strengthMin)
+    private Expression ReadOperations(int precedenceMin)
     {
         if (++_depth > DepthMax)
             throw SyntaxError(_at, $"expected less nesting: the limit is {DepthMax}");
         Expression left = ReadOperand();
-        while (FindOperator() is { } found && found.Strength >= strengthMin)
+        while (FindOperator() is { } found && found.Strength >= precedenceMin)
         {
             _at += found.Text.Length;
             Expression right = ReadOperations(found.Kind == Operator.Power ? found.Strength : found.Strength + 1);
             left = found.Strength switch
             {
-                < ComparisonStrength => new Logic(found.Kind, left, right),
-                ComparisonStrength => new Comparison(found.Kind, left, right),
+                < ComparisonPrecedence => new Logic(found.Kind, left, right),
+                ComparisonPrecedence => new Comparison(found.Kind, left, right),
                 _ => new Arithmetic(found.Kind, left, right),
             };
         }
@@ -113,9 +113,9 @@ internal sealed class ExpressionParser
                 Expression inner = ReadOperations(0);
                 return Take(')') ? inner : throw SyntaxError(_at, "expected an operator or ')'");
             case '!':
-                return new Not(ReadOperations(ComparisonStrength));
+                return new Not(ReadOperations(ComparisonPrecedence));
             case '-' or '+':
-                return new Arithmetic(Operator.Times, new Literal(Value.Of(first == '-' ? -1.0 : 1.0)), ReadOperations(PowerStrength));
+                return new Arithmetic(Operator.Times, new Literal(Value.Of(first == '-' ? -1.0 : 1.0)), ReadOperations(PowerPrecedence));
             case '"' or '\'':
                 return ReadText(first);
             case '@':

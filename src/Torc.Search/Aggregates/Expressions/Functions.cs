@@ -32,7 +32,7 @@ internal static class Functions
         new("strlen", 1, 1, (arguments, _) => Value.Of(arguments[0].Text.Length), StringArguments: 1),
         new("substr", 3, 3, TextFunctions.Substring, StringArguments: 1),
         new("to_number", 1, 1, (arguments, budget) =>
-            arguments[0].TryOperand(out double number)
+            arguments[0].TryCoerceToNumber(out double number)
                 ? Value.Of(number)
                 : budget.Fail($"to_number: cannot convert string '{arguments[0]}'")),
         new("to_str", 1, 1, (arguments, _) => arguments[0].IsText ? arguments[0] : Value.Of(arguments[0].AsText().ToArray())),
@@ -59,11 +59,11 @@ internal static class Functions
 
     private static Function NumberFunction(string name, Func<double, double> body) =>
         new(name, 1, 1, (arguments, _) =>
-            Value.Of(arguments[0].TryOperand(out double number) ? body(number) : double.NaN));
+            Value.Of(arguments[0].TryCoerceToNumber(out double number) ? body(number) : double.NaN));
 
     private static Function TimeFunction(string name, Func<DateTime, long> body) =>
         new(name, 1, 1, (arguments, _) =>
-            arguments[0].TryOperand(out double seconds) && seconds >= 0
+            arguments[0].TryCoerceToNumber(out double seconds) && seconds >= 0
             && TimeText.TryTime(arguments[0], out DateTime time) ? Value.Of(body(time)) : Value.Null);
 
     /// <summary>
@@ -75,7 +75,7 @@ internal static class Functions
         if (!TryTakePoint(ref arguments, out double longitude, out double latitude)
             || !TryTakePoint(ref arguments, out double toLongitude, out double toLatitude) || !arguments.IsEmpty)
             return Value.Of(double.NaN);
-        return Value.Of(Math.Round(Earth.Meters(longitude, latitude, toLongitude, toLatitude) * 100, MidpointRounding.AwayFromZero) / 100);
+        return Value.Of(Math.Round(Earth.DistanceMeters(longitude, latitude, toLongitude, toLatitude) * 100, MidpointRounding.AwayFromZero) / 100);
     }
 
     private static bool TryTakePoint(ref ReadOnlySpan<Value> arguments, out double longitude, out double latitude)

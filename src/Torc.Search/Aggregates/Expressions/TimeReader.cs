@@ -79,7 +79,7 @@ internal ref struct TimeReader(ReadOnlySpan<byte> text)
             case '%':
                 return Take('%');
             default:
-                return TimeText.Expand(letter) is { IsEmpty: false } expansion && Read(expansion);
+                return TimeText.ExpandSpecifier(letter) is { IsEmpty: false } expansion && Read(expansion);
         }
     }
 

@@ -17,7 +17,7 @@ internal static class TimeText
 
     public static bool TryTime(in Value value, out DateTime time)
     {
-        bool isTime = value.TryOperand(out double seconds) && seconds is >= SecondsMin and <= SecondsMax;
+        bool isTime = value.TryCoerceToNumber(out double seconds) && seconds is >= SecondsMin and <= SecondsMax;
         time = DateTime.UnixEpoch.AddTicks(isTime ? (long)seconds * TimeSpan.TicksPerSecond : 0);
         return isTime;
     }
@@ -25,7 +25,7 @@ internal static class TimeText
     /// <summary>
     /// Returns the expansion of a composite specifier such as <c>%F</c>, or an empty span for any other specifier.
     /// </summary>
-    public static ReadOnlySpan<byte> Expand(char letter) => letter switch
+    public static ReadOnlySpan<byte> ExpandSpecifier(char letter) => letter switch
     {
         'c' => "%a %b %e %H:%M:%S %Y"u8,
         'D' or 'x' => "%m/%d/%y"u8,
@@ -60,7 +60,7 @@ internal static class TimeText
             int start = at;
             char flag = format[at + 1] is (byte)'-' or (byte)'_' or (byte)'0' or (byte)'E' or (byte)'O' && at + 2 < format.Length ? (char)format[++at] : ' ';
             char letter = (char)format[++at];
-            if (Expand(letter) is { IsEmpty: false } expansion)
+            if (ExpandSpecifier(letter) is { IsEmpty: false } expansion)
                 Append(to, time, expansion);
             else if (NumberOf(letter, time) is (long number, int width, char padding))
                 to.Append(number.ToString(CultureInfo.InvariantCulture).PadLeft(flag == '-' ? 0 : width, flag switch { '_' => ' ', '0' => '0', _ => padding }));

@@ -19,7 +19,7 @@ internal sealed record GroupClause(List<string> Properties, List<ReduceClause> R
 /// The <c>SORTBY</c> and <c>LIMIT</c> clauses that no <c>GROUPBY</c> separates. As in RediSearch, they form a single
 /// step at the position of the first of them.
 /// </summary>
-internal sealed record ArrangeClause : Clause
+internal sealed record SortLimitClause : Clause
 {
     public List<(string Name, bool IsDescending)>? Keys { get; set; }
 
@@ -37,7 +37,7 @@ internal sealed class Clauses
     private const int CursorCountDefault = 1000;
 
     private readonly ArgumentReader _arguments;
-    private ArrangeClause? _arrange;
+    private SortLimitClause? _sortLimit;
 
     /// <exception cref="SearchException">An argument is invalid.</exception>
     public Clauses(ArgumentReader arguments)
@@ -46,7 +46,7 @@ internal sealed class Clauses
         while (!arguments.AtEnd)
         {
             if (!TryReadStep() && !TryReadOption() && !Options.TryRead(arguments))
-                throw arguments.Unknown();
+                throw arguments.UnknownArgumentError();
             if (Steps.Count > AggregateLimits.StepsMax)
                 throw new SearchException($"ERR the pipeline is too long: the limit is {AggregateLimits.StepsMax} steps");
         }
@@ -62,13 +62,13 @@ internal sealed class Clauses
 
     public long? CursorIdleMs { get; private set; }
 
-    private ArrangeClause Arrange
+    private SortLimitClause SortLimit
     {
         get
         {
-            if (_arrange is null)
-                Steps.Add(_arrange = new ArrangeClause());
-            return _arrange;
+            if (_sortLimit is null)
+                Steps.Add(_sortLimit = new SortLimitClause());
+            return _sortLimit;
         }
     }
 
@@ -120,7 +120,7 @@ internal sealed class Clauses
 
     private List<string> ReadWords(string what, int countMax)
     {
-        int count = _arguments.Count(what);
+        int count = _arguments.ReadCount(what);
         if (count > countMax)
             throw new SearchException($"ERR Bad arguments for {what}: the limit is {countMax} of them");
         var words = new List<string>(count);
@@ -168,12 +168,12 @@ internal sealed class Clauses
             reducers.Add(new ReduceClause(function, arguments, name));
         }
         Steps.Add(new GroupClause([.. properties.Select(Planner.StripAtSign)], reducers));
-        _arrange = null;
+        _sortLimit = null;
     }
 
     private void ReadSort()
     {
-        if (Arrange.Keys is not null)
+        if (SortLimit.Keys is not null)
             throw new SearchException("ERR Multiple SORTBY steps are not allowed. Sort multiple fields in a single step");
         var keys = new List<(string Name, bool IsDescending)>();
         foreach (string word in ReadWords("SORTBY", AggregateLimits.StepsMax))
@@ -185,16 +185,16 @@ internal sealed class Clauses
             else
                 throw new SearchException($"ERR MISSING ASC or DESC after sort field ({word}): expected a @property, ASC or DESC");
         }
-        Arrange.Keys = keys.Count > 0 ? keys : null;
+        SortLimit.Keys = keys.Count > 0 ? keys : null;
         if (_arguments.Take("MAX") && _arguments.Integer("MAX", 0, long.MaxValue) is > 0 and long count)
-            Arrange.Count = count;
+            SortLimit.Count = count;
     }
 
     private void ReadLimit()
     {
-        Arrange.Offset = _arguments.Integer("LIMIT", 0, long.MaxValue);
-        Arrange.Count = _arguments.Integer("LIMIT", 0, long.MaxValue);
-        if (Arrange is { Count: 0, Offset: > 0 })
+        SortLimit.Offset = _arguments.Integer("LIMIT", 0, long.MaxValue);
+        SortLimit.Count = _arguments.Integer("LIMIT", 0, long.MaxValue);
+        if (SortLimit is { Count: 0, Offset: > 0 })
             throw new SearchException("ERR The `offset` of the LIMIT must be 0 when `num` is 0");
     }
 

@@ -18,11 +18,11 @@ internal delegate RowStore RowStoreFactory(Budget budget, SeededRandom random);
 internal sealed record PipelineStage(RowStep[] Steps, RowStoreFactory? NewStore)
 {
     /// <summary>Runs the steps on a row. Returns false if the row is filtered out, or an error occurs.</summary>
-    public bool Passes(Span<Value> row, Budget budget)
+    public bool TryApply(Span<Value> row, Budget budget)
     {
         foreach (ref readonly RowStep step in Steps.AsSpan())
         {
-            budget.Count(step.Work);
+            budget.AddWork(step.Work);
             Value value = step.Expression.Evaluate(row, budget);
             if (budget.Error is not null || (step.Slot < 0 && !value.IsTrue))
                 return false;
@@ -34,20 +34,20 @@ internal sealed record PipelineStage(RowStep[] Steps, RowStoreFactory? NewStore)
 }
 
 /// <summary>
-/// The execution plan of an aggregation. A row has <paramref name="Width"/> slots, each of which is written by only one
+/// The execution plan of an aggregation. A row has <paramref name="SlotCount"/> slots, each of which is written by only one
 /// source or step. The first stage runs on each shard, and its store becomes that shard's partial result. The other
 /// stages run after the partial results have been merged.
 /// </summary>
-/// <param name="Early">The values that the first stage needs from every matching document.</param>
-/// <param name="Late">The values that are loaded only for the documents that pass the first stage.</param>
-/// <param name="EarlyKeys">
-/// The number of leading sort keys of the first store that are known before <paramref name="Late"/> is loaded.
+/// <param name="EagerSources">The values that the first stage needs from every matching document.</param>
+/// <param name="DeferredSources">The values that are loaded only for the documents that pass the first stage.</param>
+/// <param name="EagerSortKeyCount">
+/// The number of leading sort keys of the first store that are known before <paramref name="DeferredSources"/> is loaded.
 /// </param>
-/// <param name="Names">The columns of the result.</param>
-/// <param name="Outputs">
+/// <param name="ColumnNames">The columns of the result.</param>
+/// <param name="OutputSlots">
 /// The slots of those columns, followed by the slot of the entire document if the query has <c>LOAD *</c>.
 /// </param>
-internal sealed record Pipeline(int Width, Source[] Early, Source[] Late, int EarlyKeys, PipelineStage[] Stages, byte[][] Names, int[] Outputs)
+internal sealed record Pipeline(int SlotCount, Source[] EagerSources, Source[] DeferredSources, int EagerSortKeyCount, PipelineStage[] Stages, byte[][] ColumnNames, int[] OutputSlots)
 {
     /// <summary>The first field that an expression uses without the LOAD that Redis requires; otherwise null.</summary>
     public string? UnloadedField { get; init; }

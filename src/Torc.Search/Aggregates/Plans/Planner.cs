@@ -35,8 +35,8 @@ internal sealed class Planner : IExpressionScope
     private OrderedDictionary<string, (int Slot, int Shown)> _columns = [];
 
     private SortKey[] _order;
-    private int _loadAllSlot = -1, _earlyKeys;
-    private bool _isGrouped, _isArranged;
+    private int _loadAllSlot = -1, _eagerSortKeyCount;
+    private bool _isGrouped, _isSorted;
     private string? _unloadedField;
 
     private Planner(IndexDefinition definition, QueryOptions options)
@@ -44,7 +44,7 @@ internal sealed class Planner : IExpressionScope
         _definition = definition;
         _options = options;
         _keySlot = AddSource(SourceKind.Key);
-        _order = [new(AddSource(SourceKind.StampHigh)), new(AddSource(SourceKind.StampLow)), new(_keySlot)];
+        _order = [new(AddSource(SourceKind.TimestampHigh)), new(AddSource(SourceKind.TimestampLow)), new(_keySlot)];
     }
 
     public bool AllowsMissing => false;
@@ -88,7 +88,7 @@ internal sealed class Planner : IExpressionScope
             if (_isGrouped || (_definition.Find(name) is null && name != "__key" && (_loadAllSlot < 0 || _definition.IsJson)))
                 return -1;
             bool isLower = !_definition.IsJson && _definition.Find(name)
-                is { Type: FieldType.Text or FieldType.Tag, IsSortable: true, IsUnnormalized: false, IsCaseSensitive: false };
+                is { Type: FieldType.Text or FieldType.Tag, IsSortable: true, SortsCaseSensitively: false, IsCaseSensitive: false };
             BindColumn(name, isLower ? AddSource(SourceKind.LowerText, _definition.Find(name)) : Load(name));
         }
         return MarkRead(_columns[name].Slot);
@@ -101,10 +101,10 @@ internal sealed class Planner : IExpressionScope
         if (addsScores)
             BindColumn("__score", AddSource(SourceKind.Score));
         if (query.NearestCount is { } count)
-            Arrange([new SortKey(MarkRead(AddSource(SourceKind.Distance)))], 0, count);
+            AddSortStage([new SortKey(MarkRead(AddSource(SourceKind.Distance)))], 0, count);
         // Force another sort stage, so that a KNN query's total counts the overall nearest documents, and not those of
         // every shard.
-        _isArranged = false;
+        _isSorted = false;
     }
 
     private void Add(Clause clause)
@@ -118,7 +118,7 @@ internal sealed class Planner : IExpressionScope
                 break;
             case LoadClause load:
                 foreach ((string path, string name) in load.Fields.Where(field => !_columns.ContainsKey(field.Name)))
-                    _columns[name] = (Load(path), _definition.IsJson && path != "__key" ? AddSource(SourceKind.Formatted, path: PathOf(path)) : _slots.Count - 1);
+                    _columns[name] = (Load(path), _definition.IsJson && path != "__key" ? AddSource(SourceKind.FormattedPath, path: PathOf(path)) : _slots.Count - 1);
                 break;
             case ApplyClause apply:
                 Expression expression = ExpressionParser.Parse(apply.Expression, this, out int nodes);
@@ -127,24 +127,24 @@ internal sealed class Planner : IExpressionScope
             case GroupClause group:
                 Group(group);
                 break;
-            case ArrangeClause arrange:
-                SortKey[] keys = [.. (arrange.Keys ?? []).Select(key => new SortKey(RequireSlot(key.Name), key.IsDescending))];
-                Arrange(keys, arrange.Offset, arrange.Count ?? (keys.Length > 0 ? SortedRowsDefault : long.MaxValue));
+            case SortLimitClause sortLimit:
+                SortKey[] keys = [.. (sortLimit.Keys ?? []).Select(key => new SortKey(RequireSlot(key.Name), key.IsDescending))];
+                AddSortStage(keys, sortLimit.Offset, sortLimit.Count ?? (keys.Length > 0 ? SortedRowsDefault : long.MaxValue));
                 break;
         }
     }
 
     private Pipeline End()
     {
-        if (!_isArranged)
-            Arrange([], 0, long.MaxValue);
+        if (!_isSorted)
+            AddSortStage([], 0, long.MaxValue);
         int[] outputs = [.. _columns.Values.Select(column => MarkRead(column.Shown)), .. _loadAllSlot < 0 ? [] : new[] { MarkRead(_loadAllSlot) }];
         EndStage(null);
         return new Pipeline(
             _slots.Count,
-            [.. _sources.Where(source => _slots[source.Slot].IsReadEarly)],
-            [.. _sources.Where(source => _slots[source.Slot] is { IsReadEarly: false, LastRead: >= 0 })],
-            _earlyKeys,
+            [.. _sources.Where(source => _slots[source.Slot].IsReadInFirstStage)],
+            [.. _sources.Where(source => _slots[source.Slot] is { IsReadInFirstStage: false, LastReadInStage: >= 0 })],
+            _eagerSortKeyCount,
             [.. _stages],
             [.. _columns.Keys.Select(Encoding.UTF8.GetBytes)],
             outputs)
@@ -156,7 +156,7 @@ internal sealed class Planner : IExpressionScope
     private void Group(GroupClause group)
     {
         int[] inputs = [.. group.Properties.Select(RequireSlot)];
-        ReducerFactory[] reducers = [.. group.Reducers.Select(reduce => ReducerTable.Parse(reduce, RequireSlot, TakeOrder))];
+        ReducerFactory[] reducers = [.. group.Reducers.Select(reduce => ReducerTable.Parse(reduce, RequireSlot, UseSortKeys))];
         int first = _slots.Count;
         _columns = [];
         foreach (string name in group.Properties.Concat(group.Reducers.Select(reduce => reduce.Name)))
@@ -167,34 +167,34 @@ internal sealed class Planner : IExpressionScope
         }
         EndStage((budget, random) => new Groups(inputs, first, [.. reducers.Select(make => make(budget, random))], budget));
         _order = [.. Enumerable.Range(first, inputs.Length).Select(slot => new SortKey(slot))];
-        (_isGrouped, _isArranged, _loadAllSlot) = (true, false, -1);
+        (_isGrouped, _isSorted, _loadAllSlot) = (true, false, -1);
     }
 
     /// <summary>
     /// Returns the current sort keys and marks them as read. It omits the document's key, which would cost a copy for
     /// each document although timestamps seldom tie.
     /// </summary>
-    private SortKey[] TakeOrder() => [.. _order.Where(key => key.Slot != _keySlot).Select(key => key with { Slot = MarkRead(key.Slot) })];
+    private SortKey[] UseSortKeys() => [.. _order.Where(key => key.Slot != _keySlot).Select(key => key with { Slot = MarkRead(key.Slot) })];
 
-    private void Arrange(SortKey[] keys, long offset, long count)
+    private void AddSortStage(SortKey[] keys, long offset, long count)
     {
-        int stage = _stages.Count, known = keys.Length + TakeOrder().Length;
+        int stage = _stages.Count, eagerKeyCount = keys.Length + UseSortKeys().Length;
         if (stage == 0)
-            _earlyKeys = known;
-        _slots[_keySlot].LastRead = _isGrouped ? _slots[_keySlot].LastRead : stage;
+            _eagerSortKeyCount = eagerKeyCount;
+        _slots[_keySlot].LastReadInStage = _isGrouped ? _slots[_keySlot].LastReadInStage : stage;
         var order = new RowOrder(_order = [.. keys, .. _order]);
         List<SlotUse> slots = _slots;
 
         // The slots to keep are computed when the store is created, because the later steps have not been planned yet.
         EndStage((budget, _) => new TopRows(order, KeptSlots(order, slots, stage), offset, count, budget));
-        _isArranged = true;
+        _isSorted = true;
     }
 
     private static int[] KeptSlots(RowOrder order, List<SlotUse> slots, int stage) =>
         [
             .. order.Slots,
             .. Enumerable.Range(0, slots.Count)
-                .Where(slot => slots[slot].Written <= stage && slots[slot].LastRead > stage).Except(order.Slots)
+                .Where(slot => slots[slot].WrittenInStage <= stage && slots[slot].LastReadInStage > stage).Except(order.Slots)
         ];
 
     private void EndStage(RowStoreFactory? store)
@@ -206,7 +206,7 @@ internal sealed class Planner : IExpressionScope
     private int Load(string name) => _definition.Find(name) switch
     {
         null when name == "__key" => AddSource(SourceKind.Key),
-        { IsStored: true } field => AddSource(field.Type == FieldType.Numeric ? SourceKind.Number : SourceKind.Text, field),
+        { IsStoredInIndex: true } field => AddSource(field.Type == FieldType.Numeric ? SourceKind.Number : SourceKind.Text, field),
         _ => AddSource(SourceKind.Path, path: PathOf(name)),
     };
 
@@ -219,8 +219,8 @@ internal sealed class Planner : IExpressionScope
 
     private int MarkRead(int slot)
     {
-        _slots[slot].LastRead = _stages.Count;
-        _slots[slot].IsReadEarly |= _stages.Count == 0;
+        _slots[slot].LastReadInStage = _stages.Count;
+        _slots[slot].IsReadInFirstStage |= _stages.Count == 0;
         return slot;
     }
 
@@ -250,10 +250,10 @@ internal sealed class Planner : IExpressionScope
     /// </summary>
     private sealed class SlotUse(int written)
     {
-        public int Written => written;
+        public int WrittenInStage => written;
 
-        public int LastRead { get; set; } = -1;
+        public int LastReadInStage { get; set; } = -1;
 
-        public bool IsReadEarly { get; set; }
+        public bool IsReadInFirstStage { get; set; }
     }
 }

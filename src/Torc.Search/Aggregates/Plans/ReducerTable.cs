@@ -56,7 +56,7 @@ internal static class ReducerTable
     private static ReducerFactory OfOneProperty(string function, int slot) => function switch
     {
         "SUM" or "AVG" => OfNumbers(slot, new SumState(isAverage: function == "AVG")),
-        "MIN" or "MAX" => OfNumbers(slot, new ExtremeState(isMin: function == "MIN")),
+        "MIN" or "MAX" => OfNumbers(slot, new MinMaxState(isMin: function == "MIN")),
         "STDDEV" => OfNumbers(slot, default(DeviationState)),
         "COUNT_DISTINCTISH" => (budget, _) => new EstimateReducer(slot, budget),
         _ => (budget, _) => new DistinctReducer(slot, isList: function == "TOLIST", budget),

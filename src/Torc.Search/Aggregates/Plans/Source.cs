@@ -23,8 +23,8 @@ internal enum SourceKind : byte
     /// <summary>
     /// The upper half of the document's 64-bit write timestamp, which is split because a double cannot hold it exactly.
     /// </summary>
-    StampHigh,
-    StampLow,
+    TimestampHigh,
+    TimestampLow,
 
     /// <summary>
     /// A value from the document, for use in computations. This kind and the following ones must read the stored
@@ -33,14 +33,14 @@ internal enum SourceKind : byte
     Path,
 
     /// <summary>A value from the document, formatted for the reply according to the query's DIALECT.</summary>
-    Formatted,
+    FormattedPath,
 
     /// <summary>All fields of the document, as a list of alternating names and values (<c>LOAD *</c>).</summary>
     AllFields,
 }
 
 /// <summary>Describes how one slot of an aggregation row is filled from a document.</summary>
-internal sealed record Source(int Slot, SourceKind Kind, Field? Field = null, FieldPath? Path = null, int Distance = 0)
+internal sealed record Source(int Slot, SourceKind Kind, Field? Field = null, FieldPath? Path = null, int DistanceIndex = 0)
 {
     public bool NeedsDocument => Kind >= SourceKind.Path;
 }

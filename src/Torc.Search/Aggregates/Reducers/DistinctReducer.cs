@@ -37,7 +37,7 @@ internal sealed class DistinctReducer(int slot, bool isList, Budget budget) : Re
 
     public void AddItem(int group, in Value item)
     {
-        int number = _items.NumberOf([Value.Of(group), item], out bool isNew);
+        int number = _items.FindOrAdd([Value.Of(group), item], out bool isNew);
         if (!isNew)
             return;
         _earlier.Add(_groups[group].Last);
@@ -60,7 +60,7 @@ internal sealed class DistinctReducer(int slot, bool isList, Budget budget) : Re
         var items = new Value[count];
         for (; count > 0; number = _earlier[number])
             items[--count] = _items[number][1];
-        budget.Count(items.Length);
+        budget.AddWork(items.Length);
         return Value.Of(items);
     }
 }

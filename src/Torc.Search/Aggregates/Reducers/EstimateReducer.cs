@@ -56,7 +56,7 @@ internal sealed class EstimateReducer(int slot, Budget budget) : Reducer
     {
         if (_groups[group].Registers is not { } registers)
             return Value.Of(_groups[group].Hashes.Count);
-        budget.Count(Registers);
+        budget.AddWork(Registers);
         // The constants are from the paper, which also falls back to linear counting for small estimates.
         double estimate = 0.7213 / (1 + 1.079 / Registers) * Registers * Registers / registers.Sum(rank => Math.ScaleB(1, -rank));
         int empty = registers.AsSpan().Count((byte)0);

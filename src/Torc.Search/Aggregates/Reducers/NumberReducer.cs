@@ -90,7 +90,7 @@ internal struct SumState(bool isAverage) : INumberState
     public readonly double Result(Budget budget) => _count == 0 ? double.NaN : isAverage ? _sum / _count : _sum;
 }
 
-internal struct ExtremeState(bool isMin) : INumberState
+internal struct MinMaxState(bool isMin) : INumberState
 {
     private double _best = isMin ? double.PositiveInfinity : double.NegativeInfinity;
 

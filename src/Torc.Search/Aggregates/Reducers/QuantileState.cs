@@ -51,7 +51,7 @@ internal struct QuantileState(double quantile) : INumberState
         double[] numbers = [.. _levels.SelectMany(level => level)];
         double[] weights = [.. _levels.SelectMany((level, height) => Enumerable.Repeat(Math.ScaleB(1, height), level.Count))];
         Array.Sort(numbers, weights);
-        budget.Count(20 + numbers.Length * 8L);
+        budget.AddWork(20 + numbers.Length * 8L);
         double rank = Math.Ceiling(quantile * weights.Sum());
         int at = 0;
         while (at < numbers.Length - 1 && (rank -= weights[at]) > 0)
@@ -72,7 +72,7 @@ internal struct QuantileState(double quantile) : INumberState
         if (level.Count < LevelCapacity)
             return;
         level.Sort();
-        budget.Count(LevelCapacity * 6);
+        budget.AddWork(LevelCapacity * 6);
         _parities ^= 1UL << height;
         for (int at = (int)(_parities >> height) & 1; at < LevelCapacity; at += 2)
             Add(height + 1, level[at], budget);

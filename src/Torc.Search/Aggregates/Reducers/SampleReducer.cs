@@ -44,7 +44,7 @@ internal sealed class SampleReducer(int slot, int size, SeededRandom random, Bud
 
     public override Value Result(int group)
     {
-        budget.Count(_samples[group].Count);
+        budget.AddWork(_samples[group].Count);
         return Value.Of([.. _samples[group].UnorderedItems.Select(item => item.Element)]);
     }
 

@@ -4,7 +4,7 @@ using static Torc.Search.Json.Patterns.TextPattern;
 
 namespace Torc.Search.Json.Patterns;
 
-internal enum PatternUse
+internal enum RegexMode
 {
     /// <summary><c>=~</c> matches anywhere in the string.</summary>
     Operator,
@@ -36,13 +36,13 @@ internal sealed class PatternParser
     ];
 
     private readonly PatternScanner _scanner;
-    private readonly PatternUse _use;
+    private readonly RegexMode _mode;
     private Options _options;
 
-    private PatternParser(string source, PatternUse use)
+    private PatternParser(string source, RegexMode mode)
     {
         _scanner = new PatternScanner(source);
-        _use = use;
+        _mode = mode;
     }
 
     [Flags]
@@ -50,15 +50,15 @@ internal sealed class PatternParser
 
     /// <summary>Takes time and memory in proportion to the length of the source.</summary>
     /// <exception cref="JsonRefusalException">The pattern is invalid, unsupported or too large.</exception>
-    public static PatternNode Parse(string source, PatternUse use)
+    public static PatternNode Parse(string source, RegexMode mode)
     {
         if (source.Length > StatesMax)
             throw PatternScanner.TooLarge();
-        var parser = new PatternParser(source, use);
+        var parser = new PatternParser(source, mode);
         PatternNode pattern = parser.ReadChoice();
         if (!parser._scanner.Rest.IsEmpty)
             throw parser._scanner.Invalid("')' closes no group");
-        return use == PatternUse.Match ? new PatternNode.Sequence([Start, pattern, End]) : pattern;
+        return mode == RegexMode.Match ? new PatternNode.Sequence([Start, pattern, End]) : pattern;
     }
 
     private static bool IsWord(int rune) => rune != NoRune && NamedClasses.IsWord(new Rune(rune));
@@ -135,7 +135,7 @@ internal sealed class PatternParser
 
     private Predicate<Rune> Dot() =>
         _options.HasFlag(Options.DotMatchesAll) ? static _ => true
-        : _use == PatternUse.Operator ? static rune => rune.Value != '\n'
+        : _mode == RegexMode.Operator ? static rune => rune.Value != '\n'
         : static rune => rune.Value is not ('\n' or '\r');
 
     private PatternNode.Choice? ReadGroup()

@@ -20,24 +20,24 @@ internal sealed class TextPattern
     private readonly int _start;
 
     /// <exception cref="JsonRefusalException">The pattern is invalid, unsupported or too large.</exception>
-    public TextPattern(string source, PatternUse use, JsonLimits limits)
+    public TextPattern(string source, RegexMode mode, JsonLimits limits)
     {
-        _start = Compile(PatternParser.Parse(source, use), Accepted);
-        limits.Spend(8 * (source.Length + _states.Count));
+        _start = Compile(PatternParser.Parse(source, mode), Accepted);
+        limits.SpendSteps(8 * (source.Length + _states.Count));
     }
 
     /// <summary>Whether the pattern matches anywhere in a UTF-8 text.</summary>
     public bool IsMatch(ReadOnlySpan<byte> text, JsonLimits limits)
     {
-        limits.Spend(4 + (_states.Count / 8));
+        limits.SpendSteps(4 + (_states.Count / 8));
         var seenAt = new int[_states.Count];
-        Stack<int> open = [], moved = [];
+        Stack<int> activeStates = [], nextStates = [];
         for (int round = 1, before = NoRune; ; round++)
         {
             Rune.DecodeFromUtf8(text, out Rune rune, out int length);
             int here = text.IsEmpty ? NoRune : rune.Value;
-            open.Push(_start);
-            while (open.TryPop(out int number))
+            activeStates.Push(_start);
+            while (activeStates.TryPop(out int number))
             {
                 if (number == Accepted)
                     return true;
@@ -45,17 +45,17 @@ internal sealed class TextPattern
                     continue;
                 seenAt[number] = round;
                 State state = _states[number];
-                limits.Spend(state.Consumes?.Steps ?? 1);
+                limits.SpendSteps(state.Consumes?.Steps ?? 1);
                 if (state.Consumes is null && state.Holds?.Invoke(before, here) != false)
-                    open.Push(state.Next);
+                    activeStates.Push(state.Next);
                 else if (state.Consumes is not null && here != NoRune && state.Consumes.Contains(rune))
-                    moved.Push(state.Next);
+                    nextStates.Push(state.Next);
                 if (state.Other is { } other)
-                    open.Push(other);
+                    activeStates.Push(other);
             }
             if (text.IsEmpty)
                 return false;
-            (open, moved) = (moved, open);
+            (activeStates, nextStates) = (nextStates, activeStates);
             before = here;
             text = text[length..];
         }

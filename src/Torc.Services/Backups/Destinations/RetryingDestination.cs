@@ -14,7 +14,7 @@ internal sealed record RetryPolicy(int RetriesMax)
     internal static RetryPolicy ForRestore { get; } = new(11);
 
     /// <summary>Called with each failure that is retried, from any thread.</summary>
-    internal Action<BackupException>? Retrying { get; init; }
+    internal Action<BackupException>? OnRetry { get; init; }
 
     internal Func<int, CancellationToken, Task> Delay { get; init; } = Task.Delay;
 
@@ -76,7 +76,7 @@ internal sealed class RetryingDestination(IBackupDestination inner, RetryPolicy 
             }
             catch (BackupException error) when (error.IsTransient && retry < policy.RetriesMax)
             {
-                policy.Retrying?.Invoke(error);
+                policy.OnRetry?.Invoke(error);
             }
             await policy.Delay(RetryPolicy.PauseMs(retry), cancelled);
         }

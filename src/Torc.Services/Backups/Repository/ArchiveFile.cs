@@ -15,11 +15,11 @@ internal readonly record struct ArchiveFile(long FromMs, long ToMs)
 
     internal bool IsBase => FromMs == ToMs;
 
-    private string Id => $"{Digits(ToMs)}-{(IsBase ? BaseSuffix : Digits(FromMs))}";
+    private string Id => $"{FormatTime(ToMs)}-{(IsBase ? BaseSuffix : FormatTime(FromMs))}";
 
     internal string PathIn(string node) => BackupFolder.FileOf(BackupFolder.ArchiveOf(node), Id);
 
-    internal static string Digits(long ms) => ms.ToString("d13", CultureInfo.InvariantCulture);
+    internal static string FormatTime(long ms) => ms.ToString("d13", CultureInfo.InvariantCulture);
 
     /// <summary>Lists a node's archive in order of end time, fetching pages lazily.</summary>
     /// <param name="afterBaseMs">Only the files that end after this time are listed.</param>

@@ -60,7 +60,7 @@ internal sealed record ArchiveIndex(List<long> Bases, List<Period> Runs)
     {
         try
         {
-            return await folder.Find<ArchiveIndex>(PathOf(node));
+            return await folder.ReadIfExists<ArchiveIndex>(PathOf(node));
         }
         catch (CorruptFileException)
         {

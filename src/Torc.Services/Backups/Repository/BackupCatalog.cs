@@ -30,7 +30,7 @@ internal sealed record BackupCatalog(
     /// When the next scheduled backup is due, or null if there is no schedule. Backups are due at multiples of the
     /// interval since the Unix epoch.
     /// </summary>
-    internal long? NextMs => Policy.EveryMs == 0 ? null
+    internal long? NextBackupMs => Policy.EveryMs == 0 ? null
         : Backups is not [.., Manifest last] ? 0
         : Math.Min(((last.AskedMs / Policy.EveryMs) + 1) * Policy.EveryMs, IsGood(last) ? long.MaxValue : last.EndedMs + RetryMs);
 
@@ -131,7 +131,7 @@ internal sealed class BackupCatalogReader(BackupFolder folder) : IDisposable
     internal async Task<BackupRequest> RequestBackup(BackupCatalog known, long nowMs, bool isScheduled)
     {
         long requestedMs = Math.Max(nowMs, known.Backups is [.., Manifest last] ? last.AskedMs + 1 : 0);
-        var request = new BackupRequest(TimeFormat.Id(requestedMs), requestedMs, isScheduled);
+        var request = new BackupRequest(TimeFormat.BackupId(requestedMs), requestedMs, isScheduled);
         await folder.Write(BackupFolder.FileOf(BackupFolder.Requests, request.Id), request);
         await NotifyChanged();
         return request;
@@ -144,7 +144,7 @@ internal sealed class BackupCatalogReader(BackupFolder folder) : IDisposable
     internal async Task SetCut(BackupRequest request, long cutMs)
     {
         string file = BackupFolder.FileOf(BackupFolder.Requests, request.Id);
-        if (await folder.Find<BackupRequest>(file) is { CutMs: null })
+        if (await folder.ReadIfExists<BackupRequest>(file) is { CutMs: null })
             await folder.Write(file, request with { CutMs = cutMs });
         await NotifyChanged();
     }
@@ -189,7 +189,7 @@ internal sealed class BackupCatalogReader(BackupFolder folder) : IDisposable
     {
         try
         {
-            return await folder.Find<T>(name);
+            return await folder.ReadIfExists<T>(name);
         }
         catch (CorruptFileException error)
         {

@@ -23,7 +23,7 @@ internal sealed record BackupFolder(IBackupDestination Destination, string Clust
     internal const int ParallelRequestsMax = 16;
 
     /// <summary>Awaited before each page of a listing, so that other work need not wait for a long one.</summary>
-    internal Func<Task> BeforePage { get; init; } = static () => Task.CompletedTask;
+    internal Func<Task> BeforeListPage { get; init; } = static () => Task.CompletedTask;
 
     internal static string NameOf(ulong clusterId) => clusterId.ToString("x16", CultureInfo.InvariantCulture);
 
@@ -68,13 +68,13 @@ internal sealed record BackupFolder(IBackupDestination Destination, string Clust
     }
 
     /// <summary>The pieces that a node's folder lacks. Pages that can hold none of them are skipped.</summary>
-    internal async Task<HashSet<SegmentChunk>> MissingPieces(string node, IEnumerable<SegmentChunk> pieces)
+    internal async Task<HashSet<SegmentPiece>> MissingPieces(string node, IEnumerable<SegmentPiece> pieces)
     {
-        SegmentChunk[] wanted = [.. pieces.OrderBy(static piece => piece.Name, StringComparer.Ordinal)];
-        HashSet<SegmentChunk> missing = [];
+        SegmentPiece[] wanted = [.. pieces.OrderBy(static piece => piece.Name, StringComparer.Ordinal)];
+        HashSet<SegmentPiece> missing = [];
         HashSet<DestinationFile> listed = [];
         DestinationPage? page = null;
-        foreach (SegmentChunk piece in wanted)
+        foreach (SegmentPiece piece in wanted)
         {
             while (page is null || (!page.IsLast && string.CompareOrdinal(page.Files[^1].Name, piece.Name) < 0))
             {
@@ -95,7 +95,7 @@ internal sealed record BackupFolder(IBackupDestination Destination, string Clust
         [.. (await Files(folder).ToListAsync()).Select(IdOf).OfType<string>().Order(StringComparer.Ordinal)];
 
     /// <summary>Reads and decodes a JSON file. Returns null if it does not exist.</summary>
-    internal async Task<T?> Find<T>(string name)
+    internal async Task<T?> ReadIfExists<T>(string name)
         where T : class
     {
         using var bytes = new MemoryStream();
@@ -105,7 +105,7 @@ internal sealed record BackupFolder(IBackupDestination Destination, string Clust
     }
 
     internal async Task<T> Read<T>(string name)
-        where T : class => await Find<T>(name) ?? throw new CorruptFileException($"{PathOf(name)} is missing");
+        where T : class => await ReadIfExists<T>(name) ?? throw new CorruptFileException($"{PathOf(name)} is missing");
 
     internal Task Write<T>(string name, T value) => Destination.Write(PathOf(name), ChecksummedJson.Encode(value), Cancelled);
 
@@ -121,7 +121,7 @@ internal sealed record BackupFolder(IBackupDestination Destination, string Clust
         {
             try
             {
-                if (await Find<Manifest>(FileOf(Backups, id)) is { } manifest)
+                if (await ReadIfExists<Manifest>(FileOf(Backups, id)) is { } manifest)
                     manifests.Add(manifest);
             }
             catch (CorruptFileException error)
@@ -136,7 +136,7 @@ internal sealed record BackupFolder(IBackupDestination Destination, string Clust
     /// Reads the node snapshots of a backup. A node whose snapshot is missing or damaged is listed as absent, but a
     /// failure of the destination throws.
     /// </summary>
-    internal async Task<RestorePoint> Open(Manifest backup)
+    internal async Task<RestorePoint> OpenRestorePoint(Manifest backup)
     {
         (List<NodeSnapshot> nodes, List<string> absent) = ([], []);
         foreach (NodeOutcome node in backup.Nodes)
@@ -160,7 +160,7 @@ internal sealed record BackupFolder(IBackupDestination Destination, string Clust
     }
 
     /// <summary>Reads a piece into the buffer, verifies its checksum, and returns its bytes.</summary>
-    internal async Task<ArraySegment<byte>> ReadPiece(string node, SegmentChunk piece, MemoryStream buffer)
+    internal async Task<ArraySegment<byte>> ReadPiece(string node, SegmentPiece piece, MemoryStream buffer)
     {
         string name = PathOf($"{PiecesOf(node)}/{piece.Name}");
         bool exists = await ReadChecked(name, buffer, content =>
@@ -193,7 +193,7 @@ internal sealed record BackupFolder(IBackupDestination Destination, string Clust
         if (LogFiles.SequenceOf(StoredName.Parse(segment.Name).Name) == 0)
             throw new CorruptFileException($"{node} lists '{segment.Name}', which is not a segment");
         int done = 0;
-        foreach (SegmentChunk piece in segment.Pieces)
+        foreach (SegmentPiece piece in segment.Pieces)
         {
             int end = Math.Min(piece.End, segment.Bytes);
             if (piece.Offset > done || end <= done)
@@ -208,7 +208,7 @@ internal sealed record BackupFolder(IBackupDestination Destination, string Clust
 
     private async Task<DestinationPage> Page(string folder, string after)
     {
-        await BeforePage();
+        await BeforeListPage();
         return await Destination.ListPage(PathOf(folder), after, Cancelled);
     }
 

@@ -33,10 +33,10 @@ internal static class Coverage
     internal static List<NodeSnapshot> WithoutLostNodes(List<NodeSnapshot> nodes, params List<ClusterMap> otherMaps)
     {
         List<ClusterMap> maps = [.. nodes.Select(MapOf), .. otherMaps];
-        return [.. nodes.Where((node, index) => !maps.Exists(other => LeavesOut(other, maps[index], node.Id)))];
+        return [.. nodes.Where((node, index) => !maps.Exists(other => DeclaresLost(other, maps[index], node.Id)))];
 
         // Whether the later map has a newer failover, and no longer lists the node with its data directory (Birth).
-        static bool LeavesOut(ClusterMap later, ClusterMap own, ushort node) =>
+        static bool DeclaresLost(ClusterMap later, ClusterMap own, ushort node) =>
             later.Failovers.Id != own.Failovers.Id && later.Failovers.Includes(own.Failovers)
             && !later.HasMember(node, own.NodeOf(node)?.Birth ?? 0);
     }
@@ -44,7 +44,7 @@ internal static class Coverage
     /// <summary>Returns the partitions that may lack acknowledged writes.</summary>
     /// <param name="partitions">The number of partitions in the cluster.</param>
     /// <param name="atMs">The point in time, or when the backup was requested. No log was cut (ended) earlier.</param>
-    internal static int[] Uncovered(IReadOnlyList<NodeSnapshot> nodes, int partitions, long atMs)
+    internal static int[] UncoveredPartitions(IReadOnlyList<NodeSnapshot> nodes, int partitions, long atMs)
     {
         // Whole lists the partitions for which a shard was in sync.
         SavedNode[] savedNodes = [.. nodes.Select(static node => new SavedNode(node.Id, MapOf(node), [.. node.Shards.SelectMany(static shard => shard.Whole)]))];
@@ -56,9 +56,9 @@ internal static class Coverage
         long firstCutMs = nodes.Select(static node => node.TakenMs).Append(atMs).Min();
         return [.. Enumerable.Range(0, partitions).Where(partition =>
         {
-            NodeInfo[] hintsInDoubt =
+            NodeInfo[] mayLackHints =
                 [.. members.Where(member => !logs[member.Id].Any(node => HasAllHints(node, partition, firstCutMs)))];
-            return !maps.Any(map => IsCovered(map, partition, savedNodes, hintsInDoubt));
+            return !maps.Any(map => IsCovered(map, partition, savedNodes, mayLackHints));
         })];
     }
 
@@ -71,7 +71,7 @@ internal static class Coverage
         nodes.Any(static node => node.CutMs is null)
             ? null
             : nodes.GroupBy(static node => node.CutMs).OrderByDescending(static cut => cut.Count())
-                .FirstOrDefault(cut => Uncovered([.. cut], partitions, atMs).Length == 0)?.Key;
+                .FirstOrDefault(cut => UncoveredPartitions([.. cut], partitions, atMs).Length == 0)?.Key;
 
     /// <summary>
     /// Whether each of the node's hints is still in its log, or reached its target before any log was cut.
@@ -83,18 +83,18 @@ internal static class Coverage
     /// Whether a partition is covered under one cluster map. Nodes can be an epoch apart, so a replica counts only if
     /// its own map had the same replica set.
     /// </summary>
-    private static bool IsCovered(ClusterMap map, int partition, SavedNode[] savedNodes, NodeInfo[] hintsInDoubt)
+    private static bool IsCovered(ClusterMap map, int partition, SavedNode[] savedNodes, NodeInfo[] mayLackHints)
     {
         ushort[] replicas = map.ReplicasOf(partition).ToArray();
-        ReplicaSet missing = ReplicaSet.FirstOf(replicas.Length);
+        ReplicaSet missing = ReplicaSet.FirstN(replicas.Length);
         foreach (SavedNode saved in savedNodes.Where(saved => saved.InSync.Contains(partition)
             && saved.Map.ReplicasOf(partition).ToArray().Order().SequenceEqual(replicas.Order())))
             missing = missing.Without(Array.IndexOf(replicas, saved.Node));
 
         // While a partition moves, the coordinator may be a node of the new set.
-        ushort[] coordinators = [.. replicas.Where((_, index) => missing.Contains(index) || map.IsPending(partition))];
+        ushort[] coordinators = [.. replicas.Where((_, index) => missing.Contains(index) || map.IsMoving(partition))];
         if (map.Keyspaces.Any(static keyspace => keyspace.Sloppy))
-            missing = WithHinted(missing, map, replicas, hintsInDoubt);
+            missing = WithHinted(missing, map, replicas, mayLackHints);
         return !map.Keyspaces.Select(static keyspace => keyspace.Write).Append(ConsistencyLevel.Quorum).Distinct()
             .Any(level => coordinators.Any(node => LevelRules.Of(map, level, partition, node).IsMetBy(missing)));
     }
@@ -103,11 +103,11 @@ internal static class Coverage
     /// Adds the replicas for which a missing hint could have stood in. A fallback node stores at most one hint per
     /// write, which counts only in its own data center.
     /// </summary>
-    private static ReplicaSet WithHinted(ReplicaSet missing, ClusterMap map, ushort[] replicas, NodeInfo[] hintsInDoubt)
+    private static ReplicaSet WithHinted(ReplicaSet missing, ClusterMap map, ushort[] replicas, NodeInfo[] mayLackHints)
     {
-        foreach (NodeInfo fallback in hintsInDoubt.Where(node => !replicas.Contains(node.Id)))
+        foreach (NodeInfo fallback in mayLackHints.Where(node => !replicas.Contains(node.Id)))
         {
-            foreach (int replica in ReplicaSet.FirstOf(replicas.Length).Except(missing))
+            foreach (int replica in ReplicaSet.FirstN(replicas.Length).Except(missing))
             {
                 if (map.NodeOf(replicas[replica])!.DataCenter != fallback.DataCenter)
                     continue;

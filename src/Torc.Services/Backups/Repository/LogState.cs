@@ -17,14 +17,14 @@ internal sealed record LogState(int Shard, long EndOffset, LogExtent[] Segments,
     /// How often the node's causal (Lamport) clock had failed to preserve causal order so far, for example by rejecting
     /// a peer's time.
     /// </summary>
-    internal long ClockBreaks { get; init; }
+    internal long ClockOrderViolations { get; init; }
 
     /// <summary>
     /// Whether the clock has ordered every effect after its cause since an earlier state. This requires that all nodes
     /// support causal time, and that no violation has occurred since.
     /// </summary>
     internal bool IsCausalSince(LogState earlier) =>
-        earlier.Map.Level >= ClusterLevel.CausalCuts && ClockBreaks == earlier.ClockBreaks;
+        earlier.Map.Level >= ClusterLevel.CausalCuts && ClockOrderViolations == earlier.ClockOrderViolations;
 
     internal ShardSnapshot ToSnapshot(IReadOnlyList<StoredSegment> segments) =>
         new(Shard, EndOffset, InSync, segments) { HintsSettledMs = HintsSettledMs };

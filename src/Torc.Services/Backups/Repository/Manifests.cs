@@ -17,7 +17,7 @@ namespace Torc.Services.Backups.Repository;
 /// The file name: the time of the upload's snapshot or increment, a hyphen, and the SHA-256 of the bytes.
 /// </param>
 /// <param name="Offset">The offset in the segment.</param>
-internal sealed record SegmentChunk(string Name, int Offset, int Bytes)
+internal sealed record SegmentPiece(string Name, int Offset, int Bytes)
 {
     internal int End => Offset + Bytes;
 
@@ -28,7 +28,7 @@ internal sealed record SegmentChunk(string Name, int Offset, int Bytes)
 /// <param name="Name">The file name on the node's disk, which includes the key ID and salt if it is encrypted.</param>
 /// <param name="Bytes">The valid length. The last piece may extend beyond it.</param>
 /// <param name="Pieces">The pieces in order of offset. They may overlap.</param>
-internal sealed record StoredSegment(string Name, long Sequence, int Bytes, IReadOnlyList<SegmentChunk> Pieces);
+internal sealed record StoredSegment(string Name, long Sequence, int Bytes, IReadOnlyList<SegmentPiece> Pieces);
 
 /// <summary>One shard's log up to the end of a turn.</summary>
 /// <param name="EndOffset">The log offset at which the snapshot ends.</param>

@@ -41,7 +41,7 @@ internal sealed class RecoveryWindows(BackupFolder folder, Action<string, int, i
     /// Returns the restore point for a time. To within clock skew, it contains every write that was acknowledged before
     /// that time, and none that was sent after it.
     /// </summary>
-    internal async Task<RestorePoint> At(long wallMs)
+    internal async Task<RestorePoint> RestorePointAt(long wallMs)
     {
         (List<NodeSnapshot> nodes, Dictionary<string, string> problems) = ([], []);
         foreach ((string node, ArchiveIndex index) in await Indexes())
@@ -61,14 +61,14 @@ internal sealed class RecoveryWindows(BackupFolder folder, Action<string, int, i
                 problems.Values.Prepend("no node's archive covers this point in time")));
         List<NodeSnapshot> survivors = Coverage.WithoutLostNodes(nodes, await LastMapsOfAbsent(nodes, wallMs));
         if (survivors.Count == 0)
-            return new RestorePoint(wallMs, nodes, [OnlyLostNodes]).Revised(static (_, shard) => shard.AsDamaged());
+            return new RestorePoint(wallMs, nodes, [OnlyLostNodes]).WithShards(static (_, shard) => shard.AsDamaged());
         nodes = survivors;
         var point = new RestorePoint(wallMs, nodes, []);
         IEnumerable<NodeInfo> absent = point.Map.Nodes.Where(member => !nodes.Exists(node => node.Id == member.Id));
         return point
             with
         {
-            Absent = [.. absent.Select(member => $"node {member.Id}: "
+            AbsenceReasons = [.. absent.Select(member => $"node {member.Id}: "
             + $"{problems.GetValueOrDefault(BackupFolder.NameOf(member), "its archive does not cover this point in time")}")]
         };
     }
@@ -121,15 +121,15 @@ internal sealed class RecoveryWindows(BackupFolder folder, Action<string, int, i
         // If a base is missing, an earlier base and its increments still reach this time.
         foreach (long baseMs in index.Bases.Where(ms => ms < wallMs).Reverse())
         {
-            if (await folder.Find<NodeSnapshot>(new ArchiveFile(baseMs, baseMs).PathIn(node)) is { } start)
-                return await Chain(node, baseMs, wallMs) is { } files ? await Replay(node, start, files, wallMs) : null;
+            if (await folder.ReadIfExists<NodeSnapshot>(new ArchiveFile(baseMs, baseMs).PathIn(node)) is { } start)
+                return await IncrementsBetween(node, baseMs, wallMs) is { } files ? await Replay(node, start, files, wallMs) : null;
         }
         return null;
     }
 
     private async Task<NodeSnapshot> Replay(string node, NodeSnapshot snapshot, List<ArchiveFile> files, long wallMs)
     {
-        Log[] logs = [.. snapshot.Shards.Select(static shard => new Log(shard))];
+        ShardLogBuilder[] logs = [.. snapshot.Shards.Select(static shard => new ShardLogBuilder(shard))];
         int done = 0;
         foreach (ArchiveFile[] batch in files.Chunk(BackupFolder.ParallelRequestsMax))
         {
@@ -139,7 +139,7 @@ internal sealed class RecoveryWindows(BackupFolder folder, Action<string, int, i
                     : Read(node, file)));
             foreach ((ArchiveFile file, ArchiveRange increment) in batch.Zip(increments))
             {
-                foreach ((Log log, ShardArchiveRange shard) in logs.Zip(increment.Shards))
+                foreach ((ShardLogBuilder log, ShardArchiveRange shard) in logs.Zip(increment.Shards))
                     log.Add(shard, wallMs);
                 snapshot = snapshot with
                 {
@@ -157,7 +157,7 @@ internal sealed class RecoveryWindows(BackupFolder folder, Action<string, int, i
     }
 
     /// <summary>The increments that lead from a base to a point in time; null if there is a gap.</summary>
-    private async Task<List<ArchiveFile>?> Chain(string node, long baseMs, long wallMs)
+    private async Task<List<ArchiveFile>?> IncrementsBetween(string node, long baseMs, long wallMs)
     {
         var files = new List<ArchiveFile>();
         long reachedMs = baseMs;
@@ -182,7 +182,7 @@ internal sealed class RecoveryWindows(BackupFolder folder, Action<string, int, i
         const int triesMax = 20;
         for (int tries = 1; tries < triesMax; tries++)
         {
-            if (await folder.Find<ArchiveRange>(file.PathIn(node)) is { } increment)
+            if (await folder.ReadIfExists<ArchiveRange>(file.PathIn(node)) is { } increment)
                 return increment;
             file = await ArchiveFile.List(folder, node, file.ToMs).Where(static later => !later.IsBase)
                 .TakeWhile(later => later.FromMs == file.FromMs).LastOrDefaultAsync(file);
@@ -190,7 +190,7 @@ internal sealed class RecoveryWindows(BackupFolder folder, Action<string, int, i
         return await folder.Read<ArchiveRange>(file.PathIn(node));
     }
 
-    private sealed class Log(ShardSnapshot start)
+    private sealed class ShardLogBuilder(ShardSnapshot start)
     {
         private readonly List<StoredSegment> _segments = [.. start.Segments];
         private readonly HashSet<long> _inBase = [.. start.Segments.Select(static segment => segment.Sequence)];

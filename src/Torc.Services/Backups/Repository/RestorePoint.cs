@@ -5,14 +5,14 @@ namespace Torc.Services.Backups.Repository;
 /// <summary>The logs of a cluster as stored in a backup, or as they were at a point in time.</summary>
 /// <param name="AtMs">The point in time, or the time at which the backup was requested.</param>
 /// <param name="Nodes">The snapshots of the nodes. There is at least one.</param>
-/// <param name="Absent">An explanation for each member that has no snapshot.</param>
-internal sealed record RestorePoint(long AtMs, IReadOnlyList<NodeSnapshot> Nodes, IReadOnlyList<string> Absent)
+/// <param name="AbsenceReasons">An explanation for each member that has no snapshot.</param>
+internal sealed record RestorePoint(long AtMs, IReadOnlyList<NodeSnapshot> Nodes, IReadOnlyList<string> AbsenceReasons)
 {
     /// <summary>The newest cluster map in any of the snapshots.</summary>
     internal ClusterMap Map => field ??= Nodes.Select(Coverage.MapOf).MaxBy(static map => map.Epoch)!;
 
     /// <summary>Partitions that may lack acknowledged writes.</summary>
-    internal IReadOnlyList<int> Uncovered => field ??= Coverage.Uncovered(Nodes, Map.PartitionCount, AtMs);
+    internal IReadOnlyList<int> IncompletePartitions => field ??= Coverage.UncoveredPartitions(Nodes, Map.PartitionCount, AtMs);
 
     /// <summary>
     /// The time at which enough nodes cut (ended) their logs to give a consistent state of every partition, or null if
@@ -24,11 +24,11 @@ internal sealed record RestorePoint(long AtMs, IReadOnlyList<NodeSnapshot> Nodes
     /// Returns the partitions that could lack acknowledged writes if each shard snapshot were replaced by the
     /// function's result.
     /// </summary>
-    internal IReadOnlyList<int> UncoveredIf(Func<NodeSnapshot, ShardSnapshot, ShardSnapshot> revise) =>
-        Revised(revise).Uncovered;
+    internal IReadOnlyList<int> IncompletePartitionsAssuming(Func<NodeSnapshot, ShardSnapshot, ShardSnapshot> transform) =>
+        WithShards(transform).IncompletePartitions;
 
-    internal RestorePoint Revised(Func<NodeSnapshot, ShardSnapshot, ShardSnapshot> revise) => new(
+    internal RestorePoint WithShards(Func<NodeSnapshot, ShardSnapshot, ShardSnapshot> transform) => new(
         AtMs,
-        [.. Nodes.Select(node => node with { Shards = [.. node.Shards.Select(shard => revise(node, shard))] })],
-        Absent);
+        [.. Nodes.Select(node => node with { Shards = [.. node.Shards.Select(shard => transform(node, shard))] })],
+        AbsenceReasons);
 }

@@ -10,7 +10,7 @@ internal static class TimeFormat
     private static readonly (char Letter, long Ms)[] Units = [('d', 86_400_000), ('h', 3_600_000), ('m', 60_000), ('s', 1_000)];
 
     /// <summary>Returns the ID of a backup that is requested at this time. IDs sort chronologically.</summary>
-    internal static string Id(long wallMs) => Format(wallMs, "yyyyMMdd'T'HHmmss.fff'Z'");
+    internal static string BackupId(long wallMs) => Format(wallMs, "yyyyMMdd'T'HHmmss.fff'Z'");
 
     internal static string Timestamp(long wallMs) => Format(wallMs, "yyyy-MM-dd'T'HH:mm:ss.fff'Z'");
 

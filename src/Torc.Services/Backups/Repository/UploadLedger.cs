@@ -5,7 +5,7 @@ namespace Torc.Services.Backups.Repository;
 
 /// <summary>The pieces (uploaded byte ranges) of one log segment that the destination has.</summary>
 /// <param name="Pieces">Contiguous pieces, beginning at the start of the segment.</param>
-internal sealed record LedgerEntry(int Shard, long Sequence, List<SegmentChunk> Pieces)
+internal sealed record LedgerEntry(int Shard, long Sequence, List<SegmentPiece> Pieces)
 {
     /// <summary>The number of bytes that were read back and verified.</summary>
     public int VerifiedBytes { get; set; }
@@ -53,7 +53,7 @@ internal sealed class UploadLedger
         }
     }
 
-    internal IEnumerable<SegmentChunk> Pieces => _entries.Values.SelectMany(static entry => entry.Pieces);
+    internal IEnumerable<SegmentPiece> Pieces => _entries.Values.SelectMany(static entry => entry.Pieces);
 
     internal LedgerEntry Of(int shard, long sequence)
     {
@@ -63,7 +63,7 @@ internal sealed class UploadLedger
     }
 
     /// <summary>Forgets pieces that the destination does not have, and the later ones of their segments.</summary>
-    internal void Forget(HashSet<SegmentChunk> missing)
+    internal void Forget(HashSet<SegmentPiece> missing)
     {
         foreach (LedgerEntry entry in _entries.Values)
             entry.TruncateAt(entry.Pieces.FindIndex(missing.Contains));

@@ -18,12 +18,12 @@ namespace Torc.Services.Backups.Scheduling;
 /// </remarks>
 internal sealed class BackupEvaluator(BackupFolder folder, BackupRequest request)
 {
-    private const long DownMs = 5_000, FirstReportMs = 10_000, SilentMs = 90_000, BusyMs = 60_000;
+    private const long DownTimeoutMs = 5_000, FirstReportTimeoutMs = 10_000, SilentMs = 90_000, BusyTimeoutMs = 60_000;
 
     /// <summary>
     /// A member that only seems down because of a network partition sees the request within this time.
     /// </summary>
-    private const long PartitionedMs = 2_000;
+    private const long PartitionedTimeoutMs = 2_000;
 
     /// <summary>By node folder: what the node said in its last report, and how long that has been unchanged.</summary>
     private readonly Dictionary<string, (NodeOutcome? Report, long SilentMs)> _reports = [];
@@ -63,7 +63,7 @@ internal sealed class BackupEvaluator(BackupFolder folder, BackupRequest request
         List<NodeSnapshot> snapshots = Coverage.WithoutLostNodes([.. _snapshots.Values]);
         HashSet<string> lost = [.. _snapshots.Keys.Except(snapshots.Select(static snapshot => snapshot.Folder))];
         outcomes = Array.FindAll(outcomes, outcome => !lost.Contains(outcome.Folder));
-        int[] uncovered = Coverage.Uncovered(snapshots, map.PartitionCount, request.AskedMs);
+        int[] uncovered = Coverage.UncoveredPartitions(snapshots, map.PartitionCount, request.AskedMs);
         if (!map.Nodes.All(member => IsDoneWaiting(member, view, uncovered.Length == 0)))
             return null;
         return new Manifest(request.Id, request.AskedMs, nowMs, request.IsScheduled, outcomes, uncovered)
@@ -76,8 +76,8 @@ internal sealed class BackupEvaluator(BackupFolder folder, BackupRequest request
     private bool DelaysCut(NodeInfo member, ClusterView view) => _reports[BackupFolder.NameOf(member)].Report switch
     {
         { IsUnderWay: false } or { EarliestCutMs: not null } => false,
-        null => _waitedMs < (view.IsAlive(member.Id) ? FirstReportMs : PartitionedMs),
-        _ => _waitedMs < (view.IsAlive(member.Id) ? BusyMs : DownMs),
+        null => _waitedMs < (view.IsAlive(member.Id) ? FirstReportTimeoutMs : PartitionedTimeoutMs),
+        _ => _waitedMs < (view.IsAlive(member.Id) ? BusyTimeoutMs : DownTimeoutMs),
     };
 
     private async Task ReadReport(NodeInfo member, long elapsedMs)
@@ -89,7 +89,7 @@ internal sealed class BackupEvaluator(BackupFolder folder, BackupRequest request
         NodeOutcome? report;
         try
         {
-            report = await folder.Find<NodeOutcome>(BackupFolder.FileOf(BackupFolder.OutcomesOf(node), request.Id));
+            report = await folder.ReadIfExists<NodeOutcome>(BackupFolder.FileOf(BackupFolder.OutcomesOf(node), request.Id));
             if (report is { IsUnderWay: false, Problem: "" })
                 _snapshots[node] = await folder.Read<NodeSnapshot>(BackupFolder.FileOf(BackupFolder.SnapshotsOf(node), request.Id));
         }
@@ -108,8 +108,8 @@ internal sealed class BackupEvaluator(BackupFolder folder, BackupRequest request
         // lost. Only its snapshots would show that, so wait for them.
         bool mayHaveFailedOver = report is not null && view.Map!.Level >= ClusterLevel.Failovers
             && view.Map.DataCenterOf(member.Id) != view.Map.DataCenterOf(view.Self);
-        long timeoutMs = !view.IsAlive(member.Id) ? (isCovered && !mayHaveFailedOver ? 0 : DownMs)
-            : report is null && isCovered ? FirstReportMs : SilentMs;
+        long timeoutMs = !view.IsAlive(member.Id) ? (isCovered && !mayHaveFailedOver ? 0 : DownTimeoutMs)
+            : report is null && isCovered ? FirstReportTimeoutMs : SilentMs;
         return report is { IsUnderWay: false } || silentMs >= timeoutMs;
     }
 

@@ -49,7 +49,7 @@ internal sealed class BackupScheduler(BackupCatalogReader reader, Action<Manifes
             await reader.Remove(expired, nowMs);
     }
 
-    private static bool IsBackupDue(BackupCatalog catalog, long nowMs) => catalog.Requests.Count == 0 && catalog.NextMs <= nowMs;
+    private static bool IsBackupDue(BackupCatalog catalog, long nowMs) => catalog.Requests.Count == 0 && catalog.NextBackupMs <= nowMs;
 
     private async Task Evaluate(BackupRequest request, ClusterView view, int pollMs, long nowMs)
     {

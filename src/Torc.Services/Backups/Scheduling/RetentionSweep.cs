@@ -13,13 +13,13 @@ namespace Torc.Services.Backups.Scheduling;
 /// <remarks>The archive consists of bases (full snapshots) and increments (the log data written since).</remarks>
 internal sealed class RetentionSweep(BackupFolder folder, string node, Func<Task> yieldToArchive)
 {
-    private readonly BackupFolder _folder = folder with { BeforePage = yieldToArchive };
+    private readonly BackupFolder _folder = folder with { BeforeListPage = yieldToArchive };
 
     /// <param name="oldestMs">Points in time up to and including this one have expired.</param>
     /// <param name="isArchiving">Whether the node is still archiving, and therefore needs its last base.</param>
     /// <param name="inUse">Pieces that the node's future snapshots may refer to.</param>
     /// <param name="keepFromMs">Pieces whose name starts with this time or a later one are kept.</param>
-    internal async Task Run(long oldestMs, bool isArchiving, IEnumerable<SegmentChunk> inUse, long keepFromMs)
+    internal async Task Run(long oldestMs, bool isArchiving, IEnumerable<SegmentPiece> inUse, long keepFromMs)
     {
         HashSet<string> used = [.. inUse.Select(static piece => piece.Name)];
         List<string> snapshots = await SweepBackups();
@@ -27,10 +27,10 @@ internal sealed class RetentionSweep(BackupFolder folder, string node, Func<Task
 
         // An increment refers only to pieces that are in the preceding base, or were uploaded after it.
         keepFromMs = Math.Min(keepFromMs, bases.FirstOrDefault(long.MaxValue));
-        string end = ArchiveFile.Digits(keepFromMs);
+        string end = ArchiveFile.FormatTime(keepFromMs);
         HashSet<string> unused = await _folder.Files(BackupFolder.PiecesOf(node)).Select(static piece => piece.Name)
             .TakeWhile(name => string.CompareOrdinal(name, end) < 0)
-            .Where(name => !used.Contains(name) && SegmentUploader.LabelOf(name) < keepFromMs).ToHashSetAsync();
+            .Where(name => !used.Contains(name) && SegmentUploader.TimeOfPiece(name) < keepFromMs).ToHashSetAsync();
         foreach (string snapshot in bases.Select(ms => new ArchiveFile(ms, ms).PathIn(node)).Concat(snapshots))
         {
             if (unused.Count == 0)
@@ -40,7 +40,7 @@ internal sealed class RetentionSweep(BackupFolder folder, string node, Func<Task
             // its pieces may still be needed.
             IEnumerable<StoredSegment> segments = snapshots.Contains(snapshot)
                 ? (await _folder.Read<NodeSnapshot>(snapshot)).Segments
-                : (await _folder.Find<NodeSnapshot>(snapshot))?.Segments ?? [];
+                : (await _folder.ReadIfExists<NodeSnapshot>(snapshot))?.Segments ?? [];
             unused.ExceptWith(segments.SelectMany(static segment => segment.Pieces).Select(static piece => piece.Name));
             await yieldToArchive();
         }
@@ -91,7 +91,7 @@ internal sealed class RetentionSweep(BackupFolder folder, string node, Func<Task
     {
         foreach (long ms in bases.Skip(1).Where(ms => ms <= oldestMs).Reverse())
         {
-            if (await _folder.Find<NodeSnapshot>(new ArchiveFile(ms, ms).PathIn(node)) is not null)
+            if (await _folder.ReadIfExists<NodeSnapshot>(new ArchiveFile(ms, ms).PathIn(node)) is not null)
                 return ms;
         }
         return bases[0];

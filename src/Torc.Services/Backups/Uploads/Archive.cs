@@ -23,30 +23,30 @@ internal sealed class Archive(
 {
     private readonly List<ShardCapture> _captures = [];
     private LogState[] _sent = start;
-    private ArchiveFile? _idle, _replaced;
+    private ArchiveFile? _idleIncrement, _replacedIncrement;
     private bool _wasCausal;
     private long _toMs, _sentMicros = HostClock.MonotonicMicros;
 
     /// <summary>The end time of the last uploaded increment.</summary>
-    internal long SentMs { get; private set; } = startMs;
+    internal long UploadedUntilMs { get; private set; } = startMs;
 
     /// <summary>
     /// The time of the latest base snapshot. It is 0 until the first base is uploaded, and the increments cannot be
     /// restored until then.
     /// </summary>
-    internal long BaseMs { get; set; }
+    internal long LastBaseMs { get; set; }
 
     internal long MsSinceUpload => (HostClock.MonotonicMicros - _sentMicros) / 1_000;
 
     /// <summary>Whether time marks were dropped because their buffer was full, which ends this run.</summary>
-    internal bool IsOverrun { get; private set; }
+    internal bool HasDroppedMarks { get; private set; }
 
     /// <summary>Uploads all log data up to the current time.</summary>
     internal async Task CatchUp(BackupFolder folder)
     {
-        if (_toMs > SentMs)
+        if (_toMs > UploadedUntilMs)
             await Send(folder);
-        _toMs = uploader.LatestMs = await NextMs(uploader, logs.Clock, folder.Cancelled);
+        _toMs = uploader.LatestMs = await NextUniqueTimeMs(uploader, logs.Clock, folder.Cancelled);
         await Send(folder);
     }
 
@@ -54,7 +54,7 @@ internal sealed class Archive(
     /// Waits until the clock has passed every time used so far, and returns its value. The times must increase, because
     /// they become file names.
     /// </summary>
-    internal static async Task<long> NextMs(SegmentUploader uploader, CausalClock clock, CancellationToken cancelled)
+    internal static async Task<long> NextUniqueTimeMs(SegmentUploader uploader, CausalClock clock, CancellationToken cancelled)
     {
         const int waitMsMax = 1_000;
         for (long now = clock.Read(); ; now = clock.Read())
@@ -71,9 +71,9 @@ internal sealed class Archive(
 
     private async Task Send(BackupFolder folder)
     {
-        while (_captures.Count < logs.Count)
+        while (_captures.Count < logs.ShardCount)
             _captures.Add(await Capture(_captures.Count, folder.Cancelled));
-        if (IsOverrun)
+        if (HasDroppedMarks)
             throw new BackupException("the backup destination has accepted no uploads for too long");
         var shards = new List<ShardArchiveRange>();
         foreach (ShardCapture capture in _captures)
@@ -86,16 +86,16 @@ internal sealed class Archive(
         // An idle node replaces its last increment with a longer one. The shorter file is deleted one step later, so
         // that a concurrent listing cannot miss both.
         bool isCausal = _captures.TrueForAll(static capture => capture.IsCausal);
-        ArchiveFile? shorter = isIdle && isCausal == _wasCausal ? _idle : null;
-        var file = new ArchiveFile(shorter?.FromMs ?? SentMs, _toMs);
+        ArchiveFile? shorter = isIdle && isCausal == _wasCausal ? _idleIncrement : null;
+        var file = new ArchiveFile(shorter?.FromMs ?? UploadedUntilMs, _toMs);
         var increment = new ArchiveRange(file.FromMs, file.ToMs, maps, shards) { IsCausal = isCausal };
         await folder.Write(file.PathIn(node), increment);
         _wasCausal = isCausal;
-        (_sent, SentMs, _sentMicros, _idle) = ([.. _captures.Select(static capture => capture.Log)], _toMs, HostClock.MonotonicMicros, isIdle ? file : null);
+        (_sent, UploadedUntilMs, _sentMicros, _idleIncrement) = ([.. _captures.Select(static capture => capture.Log)], _toMs, HostClock.MonotonicMicros, isIdle ? file : null);
         _captures.Clear();
         foreach (LogState log in _sent)
             logs.Retained.RetainFrom(log.Shard, log.EndOffset / logs.SegmentBytes);
-        (ArchiveFile? obsolete, _replaced) = (_replaced, shorter);
+        (ArchiveFile? obsolete, _replacedIncrement) = (_replacedIncrement, shorter);
         if (obsolete is { } old)
             await folder.Delete(old.PathIn(node));
     }
@@ -104,7 +104,7 @@ internal sealed class Archive(
     {
         (LogState log, LogState before) = (capture.Log, _sent[capture.Log.Shard]);
         await logs.WhenWritten(log, folder.Cancelled);
-        foreach (LogExtent segment in logs.Since(before.EndOffset, log).Skip(capture.Segments.Count))
+        foreach (LogExtent segment in logs.SegmentsSince(before.EndOffset, log).Skip(capture.Segments.Count))
         {
             capture.Segments.Add(await uploader.SendTail(folder, log.Shard, segment, before.EndOffset - (segment.Sequence * logs.SegmentBytes)));
             logs.Retained.RetainFrom(log.Shard, segment.Sequence);
@@ -121,8 +121,8 @@ internal sealed class Archive(
         LogState log = await logs.Capture(index, (_, state) =>
         {
             long end = state.EndOffset;
-            taken = marks[index].Take(_toMs, ref end);
-            IsOverrun |= marks[index].IsOverrun;
+            taken = marks[index].TakeUpTo(_toMs, ref end);
+            HasDroppedMarks |= marks[index].HasDroppedMarks;
             // After the clock has gone backward, no marks are recorded until it passes the last mark again.
             isCausal = state.IsCausalSince(_sent[index]) && marks[index].LastMs <= logs.Clock.Read();
             return state with { EndOffset = end };

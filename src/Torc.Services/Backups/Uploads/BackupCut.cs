@@ -35,12 +35,12 @@ internal sealed class BackupCut(string backupId, NodeLogs logs)
     /// The time marks of each shard, which map times to log offsets. The caller starts recording when it lists the
     /// segments, and stops afterward.
     /// </summary>
-    internal TurnMarks[] Marks { get; } = new TurnMarks[logs.Count];
+    internal TurnMarks[] Marks { get; } = new TurnMarks[logs.ShardCount];
 
     /// <summary>
     /// The earliest time at which this node can cut its logs, or null until it is ready. Any thread may read it.
     /// </summary>
-    internal long? EarliestMs => Volatile.Read(ref _earliestMs) is > 0 and long ms ? ms : null;
+    internal long? EarliestCutMs => Volatile.Read(ref _earliestMs) is > 0 and long ms ? ms : null;
 
     /// <summary>
     /// Waits for the agreed time, and cuts the logs there. A retried upload reuses the first attempt's cut, as long as
@@ -48,7 +48,7 @@ internal sealed class BackupCut(string backupId, NodeLogs logs)
     /// </summary>
     /// <param name="start">The logs when recording began. The caller retains all segments from then on.</param>
     /// <param name="whileWaiting">Keeps the archive going.</param>
-    internal async Task<CutLogs> Take(BackupFolder folder, LogState[] start, Func<Task> whileWaiting)
+    internal async Task<CutLogs> WaitAndCut(BackupFolder folder, LogState[] start, Func<Task> whileWaiting)
     {
         if (_result is not null && _result.States.All(cut => !Sequences(cut).Except(Sequences(start[cut.Shard])).Any()))
             return _result;
@@ -65,7 +65,7 @@ internal sealed class BackupCut(string backupId, NodeLogs logs)
         foreach (LogState before in start)
         {
             states[before.Shard] = await Cut(before, cutMs, folder.Cancelled);
-            isCausal &= states[before.Shard].IsCausalSince(before) && !Marks[before.Shard].IsOverrun;
+            isCausal &= states[before.Shard].IsCausalSince(before) && !Marks[before.Shard].HasDroppedMarks;
         }
         logs.Retained.ThrowIfLost();
         return _result = new CutLogs(states, isCausal ? cutMs : null);
@@ -78,7 +78,7 @@ internal sealed class BackupCut(string backupId, NodeLogs logs)
         long deadline = HostClock.MonotonicMicros + WaitMicrosMax;
         while (true)
         {
-            BackupRequest? request = await folder.Find<BackupRequest>(BackupFolder.FileOf(BackupFolder.Requests, backupId));
+            BackupRequest? request = await folder.ReadIfExists<BackupRequest>(BackupFolder.FileOf(BackupFolder.Requests, backupId));
             if (request is not { CutMs: null } || HostClock.MonotonicMicros > deadline)
                 return request?.CutMs;
             await whileWaiting();
@@ -91,13 +91,13 @@ internal sealed class BackupCut(string backupId, NodeLogs logs)
         LogState log = await logs.Capture(before.Shard, (_, now) =>
         {
             long end = now.EndOffset;
-            List<(long AtMs, ClusterMap Map)> maps = Marks[now.Shard].Take(cutMs - 1, ref end).Maps;
+            List<(long AtMs, ClusterMap Map)> maps = Marks[now.Shard].TakeUpTo(cutMs - 1, ref end).Maps;
             return now with { EndOffset = end, Map = maps.FindLast(map => map.AtMs < cutMs).Map ?? before.Map };
         }, cancelled);
         return log with
         {
             InSync = [.. log.InSync.Intersect(before.InSync)],
-            Segments = NodeLogs.Union(logs.Needed(before), logs.Since(before.EndOffset, log)),
+            Segments = NodeLogs.Union(logs.LiveSegments(before), logs.SegmentsSince(before.EndOffset, log)),
         };
     }
 }

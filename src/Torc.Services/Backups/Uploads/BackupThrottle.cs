@@ -24,14 +24,14 @@ internal sealed class BackupThrottle(Func<long> bytesPerSecondMax, Func<bool> is
     /// Waits as long as the given number of bytes takes at the current rate. A rate change takes effect during the
     /// wait.
     /// </summary>
-    /// <param name="mayYield">
+    /// <param name="slowsWhenBusy">
     /// Whether to slow down on a busy node. False for the archive, which must keep up with the log.
     /// </param>
-    internal async Task Take(long bytes, bool mayYield, CancellationToken cancelled)
+    internal async Task Take(long bytes, bool slowsWhenBusy, CancellationToken cancelled)
     {
         while (bytes > 0)
         {
-            long rate = Math.Min(bytesPerSecondMax(), mayYield && isBusy() ? BusyBytesPerSecondAndProcessor * Environment.ProcessorCount : long.MaxValue);
+            long rate = Math.Min(bytesPerSecondMax(), slowsWhenBusy && isBusy() ? BusyBytesPerSecondAndProcessor * Environment.ProcessorCount : long.MaxValue);
             long step = Math.Min(bytes, rate / StepsPerSecond), now = HostClock.MonotonicMicros, due;
             lock (_gate)
                 due = _nextFreeMicros = Math.Max(_nextFreeMicros, now - CatchUpMicros) + (step * MicrosPerSecond / rate);

@@ -23,7 +23,7 @@ internal sealed class NodeLogs(NodeHost host, RetainedSegments retained, int seg
     /// <summary>Stands in for the time of the last hint delivery before the restart, which is not persisted.</summary>
     private readonly long _startedMs = HostClock.Now.WallMs;
 
-    internal int Count => host.Shards.Count;
+    internal int ShardCount => host.Shards.Count;
 
     internal int SegmentBytes => segmentBytes;
 
@@ -56,7 +56,7 @@ internal sealed class NodeLogs(NodeHost host, RetainedSegments retained, int seg
     internal async Task<LogState[]> CaptureAll(
         Func<ShardHost, LogState, LogState> underLock, CancellationToken cancelled)
     {
-        var states = new LogState[Count];
+        var states = new LogState[ShardCount];
         await Until(() => TryCaptureAll(states, underLock), "finish its work and apply the cluster map", cancelled);
         return Array.ConvertAll(states, WithLinkedSegments);
     }
@@ -72,14 +72,14 @@ internal sealed class NodeLogs(NodeHost host, RetainedSegments retained, int seg
     /// Starts recording time marks on a locked shard, and replaces the recorder from any earlier attempt to lock all
     /// shards.
     /// </summary>
-    internal static void StartMarks(ShardHost shard, LogState state, TurnMarks[] marks)
+    internal static void StartTimeMarks(ShardHost shard, LogState state, TurnMarks[] marks)
     {
         shard.Observers.Remove(marks[shard.Index]);
         marks[shard.Index] = new TurnMarks(state.Map);
         shard.Observers.Add(marks[shard.Index]);
     }
 
-    internal void StopMarks(TurnMarks[] marks)
+    internal void StopTimeMarks(TurnMarks[] marks)
     {
         foreach (ShardHost shard in host.Shards)
         {
@@ -91,7 +91,7 @@ internal sealed class NodeLogs(NodeHost host, RetainedSegments retained, int seg
     /// <summary>
     /// Returns the segments with records between an offset and the state's end, truncated at that end.
     /// </summary>
-    internal LogExtent[] Since(long fromOffset, LogState state) =>
+    internal LogExtent[] SegmentsSince(long fromOffset, LogState state) =>
     [
         .. state.Segments
             .Select(segment => segment with { UsedBytes = (int)Math.Clamp(state.EndOffset - (segment.Sequence * segmentBytes), 0, segment.UsedBytes) })
@@ -101,7 +101,7 @@ internal sealed class NodeLogs(NodeHost host, RetainedSegments retained, int seg
     /// <summary>
     /// Returns the segments needed to restore this state, without those that compaction has replaced.
     /// </summary>
-    internal LogExtent[] Needed(LogState state) => [.. Since(0, state).Where(static segment => !segment.IsReplaced)];
+    internal LogExtent[] LiveSegments(LogState state) => [.. SegmentsSince(0, state).Where(static segment => !segment.IsCompacted)];
 
     /// <summary>
     /// Merges two segment lists. Each segment gets the greater of its lengths, and counts as needed even if it has
@@ -110,7 +110,7 @@ internal sealed class NodeLogs(NodeHost host, RetainedSegments retained, int seg
     internal static LogExtent[] Union(LogExtent[] first, LogExtent[] second) =>
     [
         .. first.Concat(second).GroupBy(static segment => segment.Sequence).OrderBy(static versions => versions.Key)
-            .Select(static versions => versions.MaxBy(static segment => segment.UsedBytes) with { IsReplaced = false }),
+            .Select(static versions => versions.MaxBy(static segment => segment.UsedBytes) with { IsCompacted = false }),
     ];
 
     private static async Task Until(Func<bool> condition, string action, CancellationToken cancelled)
@@ -125,7 +125,7 @@ internal sealed class NodeLogs(NodeHost host, RetainedSegments retained, int seg
 
     private LogState WithLinkedSegments(LogState state)
     {
-        IEnumerable<LogExtent> all = state.Segments.UnionBy(retained.Linked(state.Shard), static segment => segment.Sequence);
+        IEnumerable<LogExtent> all = state.Segments.UnionBy(retained.HardLinkedSegments(state.Shard), static segment => segment.Sequence);
         return state with { Segments = [.. all.OrderBy(static segment => segment.Sequence)] };
     }
 
@@ -137,14 +137,14 @@ internal sealed class NodeLogs(NodeHost host, RetainedSegments retained, int seg
         int locked = 0;
         try
         {
-            while (locked < Count && host.Shards[locked].Gate.TryEnter(LockWaitMs))
+            while (locked < ShardCount && host.Shards[locked].Gate.TryEnter(LockWaitMs))
             {
                 ShardHost shard = host.Shards[locked++];
                 if (TryCapture(shard, underLock) is not { } state)
                     return false;
                 states[shard.Index] = state;
             }
-            return locked == Count && Array.TrueForAll(states, state => state.Map.Epoch == states[0].Map.Epoch);
+            return locked == ShardCount && Array.TrueForAll(states, state => state.Map.Epoch == states[0].Map.Epoch);
         }
         finally
         {
@@ -164,12 +164,12 @@ internal sealed class NodeLogs(NodeHost host, RetainedSegments retained, int seg
             if (view.Map is not { } map || host.Parts.Node.Shards[shard.Index].MapEpoch != map.Epoch)
                 return null;
             int[] inSync = [.. Enumerable.Range(0, map.PartitionCount).Where(partition =>
-                partition % Count == shard.Index && shard.InSyncPartitions[partition]
+                partition % ShardCount == shard.Index && shard.InSyncPartitions[partition]
                 && map.IsReplica(partition, view.Self))];
             var state = new LogState(shard.Index, shard.Store.AppendedOffset, shard.Store.ListSegments(), inSync, map)
             {
                 HintsSettledMs = HintsSettledMs(shard.Index),
-                ClockBreaks = Clock.Breaks,
+                ClockOrderViolations = Clock.OrderViolations,
             };
             return underLock?.Invoke(shard, state) ?? state;
         }

@@ -26,7 +26,7 @@ internal sealed class RetainedSegments(IReadOnlyList<string> shardPaths, string 
 
     internal long Bytes => Interlocked.Read(ref _bytes);
 
-    internal bool IsLost => _lossReason.Length > 0;
+    internal bool HasLostSegments => _lossReason.Length > 0;
 
     /// <summary>
     /// Whether the links use more than half of their limit, so that uploads should not slow down for clients.
@@ -41,18 +41,18 @@ internal sealed class RetainedSegments(IReadOnlyList<string> shardPaths, string 
     }
 
     /// <summary>
-    /// Called by compaction before it removes a segment; see <see cref="IDisk.Retire"/>. Returns whether the file may
+    /// Called by compaction before it removes a segment; see <see cref="IDisk.ReleaseForReuse"/>. Returns whether the file may
     /// be reused.
     /// </summary>
     /// <param name="name">The segment's file name on disk.</param>
-    internal bool Retire(int shard, string name, int usedBytes)
+    internal bool BeforeRemoval(int shard, string name, int usedBytes)
     {
         lock (_gate)
         {
             Log log = _logs[shard];
             long sequence = SequenceOf(name);
             log.Names.Remove(sequence);
-            if (IsLost || !log.Needs(sequence))
+            if (HasLostSegments || !log.Needs(sequence))
                 return true;
             try
             {
@@ -62,7 +62,7 @@ internal sealed class RetainedSegments(IReadOnlyList<string> shardPaths, string 
             {
                 DropAll(error.Message);
             }
-            return IsLost;
+            return HasLostSegments;
         }
     }
 
@@ -77,10 +77,10 @@ internal sealed class RetainedSegments(IReadOnlyList<string> shardPaths, string 
     internal void Release(int shard, long sequence) => Change(shard, log => log.Snapshot?.Remove(sequence));
 
     /// <summary>Returns the compacted segments that survive only as hard links.</summary>
-    internal LogExtent[] Linked(int shard)
+    internal LogExtent[] HardLinkedSegments(int shard)
     {
         lock (_gate)
-            return [.. _logs[shard].Links.Select(static link => new LogExtent(link.Key, link.Value.UsedBytes, IsReplaced: true))];
+            return [.. _logs[shard].Links.Select(static link => new LogExtent(link.Key, link.Value.UsedBytes, IsCompacted: true))];
     }
 
     /// <summary>
@@ -109,7 +109,7 @@ internal sealed class RetainedSegments(IReadOnlyList<string> shardPaths, string 
 
     internal void ThrowIfLost()
     {
-        if (IsLost)
+        if (HasLostSegments)
             throw new BackupException($"segments were removed before they were uploaded: {_lossReason}");
     }
 
@@ -149,9 +149,9 @@ internal sealed class RetainedSegments(IReadOnlyList<string> shardPaths, string 
     private bool DropIfOverLimit(long bytes)
     {
         if (bytes > 0 && bytesMax(Bytes) is long limit && bytes > limit)
-            DropAll($"keeping them would need more than {limit} bytes (the smaller of {BackupSettings.HeldBytesMax.Name} "
+            DropAll($"keeping them would need more than {limit} bytes (the smaller of {BackupSettings.RetainedBytesMax.Name} "
                 + "and half of the free disk space)");
-        return IsLost;
+        return HasLostSegments;
     }
 
     private void DropAll(string why)

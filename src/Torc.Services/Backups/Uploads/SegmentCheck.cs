@@ -32,8 +32,8 @@ internal sealed class SegmentCheck(BackupFolder folder, KeyRing keys, BackupThro
         var verifier = new SegmentVerifier(segment.Sequence, segment.Bytes);
         int done = 0;
         await folder.CopySegment(
-            node, segment, Verify, _piece, bytes => throttle.Take(bytes, mayYield: true, folder.Cancelled));
-        return canRead && verifier.Damage is int offset ? $"{name.Name} is damaged at offset {offset}" : null;
+            node, segment, Verify, _piece, bytes => throttle.Take(bytes, slowsWhenBusy: true, folder.Cancelled));
+        return canRead && verifier.DamageOffset is int offset ? $"{name.Name} is damaged at offset {offset}" : null;
 
         ValueTask Verify(Memory<byte> part)
         {

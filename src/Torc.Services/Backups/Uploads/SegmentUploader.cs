@@ -37,7 +37,7 @@ internal sealed class SegmentUploader(string node, RetainedSegments retained, Up
     internal long LatestMs { get; set; }
 
     /// <summary>Parses the time at the start of a piece's name. Returns null for any other name.</summary>
-    internal static long? LabelOf(string piece) => long.TryParse(piece.Split('-')[0], out long label) ? label : null;
+    internal static long? TimeOfPiece(string piece) => long.TryParse(piece.Split('-')[0], out long label) ? label : null;
 
     /// <summary>Uploads a segment for a snapshot, and returns all of its pieces.</summary>
     internal Task<StoredSegment> Send(BackupFolder folder, int shard, LogExtent segment)
@@ -45,12 +45,12 @@ internal sealed class SegmentUploader(string node, RetainedSegments retained, Up
         LedgerEntry entry = ledger.Of(shard, segment.Sequence);
         if (entry.Pieces.Count > PiecesMax + (segment.UsedBytes / PieceBytesMax))
             entry.TruncateAt(entry.Pieces.FindIndex(static piece => piece.Bytes < PieceBytesMax));
-        return Send(folder, entry, segment, from: 0, mayYield: true);
+        return Send(folder, entry, segment, from: 0, slowsWhenBusy: true);
     }
 
     /// <summary>Uploads a segment for an archive increment, and returns its pieces from an offset on.</summary>
     internal Task<StoredSegment> SendTail(BackupFolder folder, int shard, LogExtent segment, long from) =>
-        Send(folder, ledger.Of(shard, segment.Sequence), segment, from, mayYield: false);
+        Send(folder, ledger.Of(shard, segment.Sequence), segment, from, slowsWhenBusy: false);
 
     /// <summary>Releases the buffer, and saves the ledger.</summary>
     internal void EndUpload()
@@ -59,7 +59,7 @@ internal sealed class SegmentUploader(string node, RetainedSegments retained, Up
         Save();
     }
 
-    private async Task<StoredSegment> Send(BackupFolder folder, LedgerEntry entry, LogExtent segment, long from, bool mayYield)
+    private async Task<StoredSegment> Send(BackupFolder folder, LedgerEntry entry, LogExtent segment, long from, bool slowsWhenBusy)
     {
         (string name, SafeFileHandle file) = retained.Open(entry.Shard, segment.Sequence);
         using (file)
@@ -70,13 +70,13 @@ internal sealed class SegmentUploader(string node, RetainedSegments retained, Up
             {
                 int bytes = Math.Min(PieceBytesMax, segment.UsedBytes - entry.SentBytes);
                 ArraySegment<byte> content = Read(file, entry.SentBytes, bytes);
-                var piece = new SegmentChunk($"{ArchiveFile.Digits(LatestMs)}-{ChecksummedJson.Checksum(content)}", entry.SentBytes, bytes);
+                var piece = new SegmentPiece($"{ArchiveFile.FormatTime(LatestMs)}-{ChecksummedJson.Checksum(content)}", entry.SentBytes, bytes);
                 await folder.Destination.Write(folder.PathOf($"{BackupFolder.PiecesOf(node)}/{piece.Name}"), content, folder.Cancelled);
                 entry.Pieces.Add(piece);
                 Interlocked.Add(ref _sentBytes, bytes);
                 if (HostClock.MonotonicMicros - _savedMicros > SaveIntervalMicros)
                     Save();
-                await throttle.Take(bytes, mayYield, folder.Cancelled);
+                await throttle.Take(bytes, slowsWhenBusy, folder.Cancelled);
             }
         }
         return new StoredSegment(name, segment.Sequence, segment.UsedBytes,
@@ -90,9 +90,9 @@ internal sealed class SegmentUploader(string node, RetainedSegments retained, Up
     private async Task ValidateEntry(LedgerEntry entry, SafeFileHandle file, LogExtent segment, CancellationToken cancelled)
     {
         entry.TruncateAt(entry.Pieces.FindIndex(piece => piece.End > segment.UsedBytes));
-        if (entry.Pieces is [.., SegmentChunk last])
+        if (entry.Pieces is [.., SegmentPiece last])
         {
-            await throttle.Take(last.Bytes, mayYield: true, cancelled);
+            await throttle.Take(last.Bytes, slowsWhenBusy: true, cancelled);
             if (!last.Name.EndsWith(ChecksummedJson.Checksum(Read(file, last.Offset, last.Bytes)), StringComparison.Ordinal))
                 entry.TruncateAt(0);
         }

@@ -21,7 +21,7 @@ internal sealed record SnapshotProgress(long Bytes, long DoneBytes, long SentByt
 /// </remarks>
 internal sealed class Snapshots(NodeInfo self, NodeLogs logs, UploadLedger ledger, BackupThrottle throttle, KeyRing keys, Func<int> archiveIntervalMs)
 {
-    private readonly TurnMarks[] _archiveMarks = new TurnMarks[logs.Count];
+    private readonly TurnMarks[] _archiveMarks = new TurnMarks[logs.ShardCount];
     private volatile Archive? _archive;
     private volatile SnapshotProgress _progress = new(0, 0, 0, "");
 
@@ -42,7 +42,7 @@ internal sealed class Snapshots(NodeInfo self, NodeLogs logs, UploadLedger ledge
     internal void EndArchive()
     {
         _archive = null;
-        logs.StopMarks(_archiveMarks);
+        logs.StopTimeMarks(_archiveMarks);
         logs.Retained.Reset();
     }
 
@@ -50,25 +50,25 @@ internal sealed class Snapshots(NodeInfo self, NodeLogs logs, UploadLedger ledge
     /// Takes and uploads a snapshot. If an archive is running, the snapshot also becomes a new base from which the
     /// archive can be replayed.
     /// </summary>
-    /// <param name="archives">Whether to start an archive from this snapshot, if none is running.</param>
+    /// <param name="startArchive">Whether to start an archive from this snapshot, if none is running.</param>
     /// <param name="verifyCutoffMs">
     /// Segments that have not been verified since this time are read back. Null skips verification.
     /// </param>
     /// <param name="cut">
     /// Set for a backup, whose logs are cut at a cluster-wide time instead of the base's time.
     /// </param>
-    internal async Task<NodeSnapshot> Take(BackupFolder folder, bool archives, long? verifyCutoffMs, BackupCut? cut = null)
+    internal async Task<NodeSnapshot> Take(BackupFolder folder, bool startArchive, long? verifyCutoffMs, BackupCut? cut = null)
     {
         _progress = new SnapshotProgress(0, 0, 0, "");
-        await Prepare(folder, archives);
+        await Prepare(folder, startArchive);
         using SegmentCheck? check = verifyCutoffMs is null ? null : new SegmentCheck(folder, keys, throttle);
         try
         {
-            (LogState[] states, long takenMs, CutLogs cutLogs) = await CaptureAndCut(folder, archives, cut);
+            (LogState[] states, long takenMs, CutLogs cutLogs) = await CaptureAndCut(folder, startArchive, cut);
             LogState[] merged = [.. states.Zip(cutLogs.States, Union)];
             foreach (LogState state in merged)
                 logs.Retained.Retain(state.Shard, state.Segments.Select(static segment => segment.Sequence));
-            long bytes = merged.SelectMany(logs.Needed).Sum(static segment => (long)segment.UsedBytes);
+            long bytes = merged.SelectMany(logs.LiveSegments).Sum(static segment => (long)segment.UsedBytes);
             _progress = _progress with { Bytes = bytes };
             long verifiedSinceMs = Math.Max(verifyCutoffMs ?? 0, takenMs - BackupCatalog.ReverifyAfterMs);
             var sent = new List<SentLog>();
@@ -77,13 +77,13 @@ internal sealed class Snapshots(NodeInfo self, NodeLogs logs, UploadLedger ledge
             if (Archive is { } archive)
             {
                 await folder.Write(new ArchiveFile(takenMs, takenMs).PathIn(Node), Describe(states, sent, takenMs));
-                archive.BaseMs = takenMs;
+                archive.LastBaseMs = takenMs;
             }
             return Describe(cutLogs.States, sent, takenMs) with { CutMs = cutLogs.CutMs };
         }
         finally
         {
-            for (int shard = 0; shard < logs.Count; shard++)
+            for (int shard = 0; shard < logs.ShardCount; shard++)
                 logs.Retained.Retain(shard, []);
             if (Archive is null)
                 EndArchive();
@@ -95,48 +95,48 @@ internal sealed class Snapshots(NodeInfo self, NodeLogs logs, UploadLedger ledge
     /// Checks the ledger against the destination before any segment is retained. The archive catches up first, so that
     /// its next increment refers to no data file from before the snapshot.
     /// </summary>
-    private async Task Prepare(BackupFolder folder, bool archives)
+    private async Task Prepare(BackupFolder folder, bool startArchive)
     {
-        BackupFolder yielding = folder with { BeforePage = () => KeepArchiving(folder) };
-        ledger.Forget(await yielding.MissingPieces(Node, ledger.Pieces));
+        BackupFolder archivingFolder = folder with { BeforeListPage = () => KeepArchiving(folder) };
+        ledger.Forget(await archivingFolder.MissingPieces(Node, ledger.Pieces));
         if (Archive is { } archive)
             await archive.CatchUp(folder);
-        else if (archives)
+        else if (startArchive)
             Uploader.LatestMs = Math.Max(Uploader.LatestMs, (await ArchiveIndex.Read(folder, Node)).LatestMs);
         else
             Uploader.LatestMs = 0;
     }
 
     private async Task<(LogState[] States, long TakenMs, CutLogs Part)> CaptureAndCut(
-        BackupFolder folder, bool archives, BackupCut? cut)
+        BackupFolder folder, bool startArchive, BackupCut? cut)
     {
         try
         {
-            (LogState[] states, long takenMs) = await Capture(archives, cut, folder.Cancelled);
+            (LogState[] states, long takenMs) = await Capture(startArchive, cut, folder.Cancelled);
             return cut is null || states[0].Map.Level < ClusterLevel.CausalCuts
                 ? (states, takenMs, new CutLogs(states, CutMs: null))
-                : (states, takenMs, await cut.Take(folder, states, () => KeepArchiving(folder)));
+                : (states, takenMs, await cut.WaitAndCut(folder, states, () => KeepArchiving(folder)));
         }
         finally
         {
             if (cut is not null)
-                logs.StopMarks(cut.Marks);
+                logs.StopTimeMarks(cut.Marks);
         }
     }
 
     /// <summary>Captures all shards under one cluster map, and leaves all segments retained.</summary>
     private async Task<(LogState[] States, long TakenMs)> Capture(
-        bool archives, BackupCut? cut, CancellationToken cancelled)
+        bool startArchive, BackupCut? cut, CancellationToken cancelled)
     {
-        bool startsArchive = archives && Archive is null;
-        for (int index = 0; index < logs.Count; index++)
+        bool startsArchive = startArchive && Archive is null;
+        for (int index = 0; index < logs.ShardCount; index++)
             logs.Retained.Retain(index, null);
         LogState[] states = await logs.CaptureAll((shard, found) =>
         {
             if (startsArchive)
-                NodeLogs.StartMarks(shard, found, _archiveMarks);
+                NodeLogs.StartTimeMarks(shard, found, _archiveMarks);
             if (cut is not null)
-                NodeLogs.StartMarks(shard, found, cut.Marks);
+                NodeLogs.StartTimeMarks(shard, found, cut.Marks);
             return found;
         }, cancelled);
         foreach (LogState state in states)
@@ -145,7 +145,7 @@ internal sealed class Snapshots(NodeInfo self, NodeLogs logs, UploadLedger ledge
                 logs.Retained.RetainFrom(state.Shard, state.EndOffset / logs.SegmentBytes);
             ledger.Prune(state);
         }
-        long takenMs = Uploader.LatestMs = await Archive.NextMs(Uploader, logs.Clock, cancelled);
+        long takenMs = Uploader.LatestMs = await Archive.NextUniqueTimeMs(Uploader, logs.Clock, cancelled);
         if (startsArchive)
             _archive = new Archive(Node, logs, Uploader, _archiveMarks, states, takenMs);
         return (states, takenMs);
@@ -154,14 +154,14 @@ internal sealed class Snapshots(NodeInfo self, NodeLogs logs, UploadLedger ledge
     private LogState Union(LogState first, LogState second) => first with
     {
         EndOffset = Math.Max(first.EndOffset, second.EndOffset),
-        Segments = NodeLogs.Union(logs.Needed(first), logs.Needed(second)),
+        Segments = NodeLogs.Union(logs.LiveSegments(first), logs.LiveSegments(second)),
     };
 
     private NodeSnapshot Describe(LogState[] states, List<SentLog> sent, long takenMs)
     {
         IEnumerable<ShardSnapshot> shards = states.Zip(sent, (state, log) =>
         {
-            ShardSnapshot shard = state.ToSnapshot([.. logs.Needed(state).Select(log.PrefixOf)]);
+            ShardSnapshot shard = state.ToSnapshot([.. logs.LiveSegments(state).Select(log.PrefixOf)]);
             return log.IsDamaged ? shard.AsDamaged() : shard;
         });
         return new NodeSnapshot(Node, self.Id, takenMs, logs.SegmentBytes, NodeLogs.Encode(states[0].Map), [.. shards]);
@@ -176,7 +176,7 @@ internal sealed class Snapshots(NodeInfo self, NodeLogs logs, UploadLedger ledge
         await logs.WhenWritten(state, folder.Cancelled);
         var segments = new List<StoredSegment>();
         bool isDamaged = false;
-        foreach (LogExtent extent in logs.Needed(state))
+        foreach (LogExtent extent in logs.LiveSegments(state))
         {
             long sentBefore = Uploader.SentBytes;
             StoredSegment segment = await Uploader.Send(folder, state.Shard, extent);

@@ -23,22 +23,22 @@ internal sealed class TurnMarks(ClusterMap map) : ITurnObserver
     private ClusterMap _map = map;
 
     /// <summary>Whether marks were dropped because they were not collected in time.</summary>
-    internal bool IsOverrun { get; private set; }
+    internal bool HasDroppedMarks { get; private set; }
 
     /// <summary>The time of the newest mark.</summary>
     internal long LastMs { get; private set; }
 
     /// <summary>Records a turn, given the log's end offset before and after it, and the current cluster map.</summary>
-    public void OnTurn(long timeMs, long before, long after, ClusterMap? now)
+    public void OnTurn(long timeMs, long before, long after, ClusterMap? map)
     {
-        if (now is not null && now != _map && !IsOverrun)
-            _maps.Add((timeMs, _map = now));
+        if (map is not null && map != _map && !HasDroppedMarks)
+            _maps.Add((timeMs, _map = map));
         if (timeMs <= LastMs || before == after)
             return;
         LastMs = timeMs;
         if (_lists.Count == 0 || _lists[^1].Count == MarksPerList)
         {
-            if (IsOverrun |= _lists.Count == ListsMax)
+            if (HasDroppedMarks |= _lists.Count == ListsMax)
                 return;
             _lists.Add([]);
         }
@@ -49,7 +49,7 @@ internal sealed class TurnMarks(ClusterMap map) : ITurnObserver
     /// Removes and returns the recorded maps, and the marks up to a time that the clock has already reached.
     /// </summary>
     /// <param name="endOffset">On entry, the end of the log. It is lowered to exclude any later turns.</param>
-    internal (IEnumerable<TimeMark> Marks, List<(long AtMs, ClusterMap Map)> Maps) Take(long toMs, ref long endOffset)
+    internal (IEnumerable<TimeMark> Marks, List<(long AtMs, ClusterMap Map)> Maps) TakeUpTo(long toMs, ref long endOffset)
     {
         var later = new List<TimeMark>();
         while (_lists.Count > 0 && _lists[^1][^1] is var last && last.TimeMs > toMs)

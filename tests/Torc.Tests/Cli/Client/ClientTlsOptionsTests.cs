@@ -40,5 +40,5 @@ public sealed class ClientTlsOptionsTests
     [InlineData("--key some.key", "--key requires --cert")]
     [InlineData("--tls-only peers", "Use clients or http")]
     public void An_invalid_option_is_reported_with_its_cause(string options, string cause) =>
-        Should.Throw<SettingException>(() => ShellOptions.Read(options.Split(' '), static _ => null).Tls.Open()).Message.ShouldContain(cause);
+        Should.Throw<SettingException>(() => ShellOptions.Read(options.Split(' '), static _ => null).Tls.LoadAccess()).Message.ShouldContain(cause);
 }

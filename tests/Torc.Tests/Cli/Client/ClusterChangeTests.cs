@@ -12,7 +12,7 @@ public sealed class ClusterChangeTests
     public async Task The_outcome_is_reported_as_unknown_if_the_node_dies_before_the_decision()
     {
         var server = new ScriptedServer(["+PONG\r\n", ":1\r\n", "*2\r\n$8\r\ndeciding\r\n$0\r\n\r\n"]);
-        using NodeConnection node = NodeConnection.Open($"{server.Address}", NodeAccess.Plain);
+        using NodeConnection node = NodeConnection.Open($"{server.Address}", NodeAccess.Plaintext);
         IOException error = await Should.ThrowAsync<IOException>(new ClusterChange(node, CancellationToken.None).Cancel());
         error.Message.ShouldStartWith("the node closed the connection. The change may have been accepted");
         error.Message.ShouldContain("torc progress");
@@ -26,7 +26,7 @@ public sealed class ClusterChangeTests
     {
         var server = new ScriptedServer([answer]);
         Should.Throw<IOException>(() => NodeConnection.Open($"{server.Address}",
-            NodeAccess.Plain)).Message.ShouldStartWith(
+            NodeAccess.Plaintext)).Message.ShouldStartWith(
                 $"the server at {server.Address} does not speak the Redis protocol");
         await server.Served;
     }
@@ -35,7 +35,7 @@ public sealed class ClusterChangeTests
     public async Task A_redirection_from_the_port_for_cluster_clients_is_explained()
     {
         var server = new ScriptedServer(["+PONG\r\n", "-MOVED 866 127.0.0.1:1\r\n"]);
-        using NodeConnection node = NodeConnection.Open($"{server.Address}", NodeAccess.Plain);
+        using NodeConnection node = NodeConnection.Open($"{server.Address}", NodeAccess.Plaintext);
         Should.Throw<RefusedException>(() => node.Call("GET", "hello"))
             .Message.ShouldStartWith($"{server.Address} is the port for cluster clients");
         await server.Served;
@@ -50,7 +50,7 @@ public sealed class ClusterChangeTests
         var http = new ScriptedServer(
             ["HTTP/1.1 400 Bad Request\r\n\r\n"],
             [$"HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nContent-Length: {node.Length}\r\n\r\n{node}"]);
-        using NodeConnection connection = NodeConnection.Open($"{http.Address}", NodeAccess.Plain);
+        using NodeConnection connection = NodeConnection.Open($"{http.Address}", NodeAccess.Plaintext);
         await clients.Served;
         await http.Served;
     }

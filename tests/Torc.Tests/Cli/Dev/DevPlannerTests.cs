@@ -140,7 +140,7 @@ public sealed class DevPlannerTests
     [Fact]
     public void A_restarted_cluster_excludes_the_nodes_that_left_it()
     {
-        var data = new DevData("/d", "127.0.0.1:7379,127.0.0.1:7380,127.0.0.1:7381", [0, 1], [], 3) { Departed = [2] };
+        var data = new DevData("/d", "127.0.0.1:7379,127.0.0.1:7380,127.0.0.1:7381", [0, 1], [], 3) { DepartedFounders = [2] };
         DevStart.NodesOf(null, data).ShouldBe([0, 1]);
         DevStart.NodesOf(2, data).ShouldBe([0, 1]);
     }

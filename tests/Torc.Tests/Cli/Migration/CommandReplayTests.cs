@@ -28,12 +28,12 @@ public sealed class CommandReplayTests
             bool isKilled = Record.Exception(() => Replay(replay, command)) is OperationCanceledException;
 
             cluster.CallsLeft = int.MaxValue;
-            OpenImport open = OpenImport.Read(cluster).ShouldNotBeNull($"after {callsLeft} calls");
+            UnfinishedImport open = UnfinishedImport.Read(cluster).ShouldNotBeNull($"after {callsLeft} calls");
             open.Source.ShouldBe(Source);
             phases.Add(open.Phase);
-            new ClusterSweeps(cluster).FinishReplay(Source);
-            OpenImport.Read(cluster).ShouldBeNull();
-            cluster.Require(1, "TTL", "held").Integer.ShouldBeLessThanOrEqualTo(100);
+            new BulkKeyOperations(cluster).FinishReplay(Source);
+            UnfinishedImport.Read(cluster).ShouldBeNull();
+            cluster.CallOrThrow(1, "TTL", "held").Integer.ShouldBeLessThanOrEqualTo(100);
             if (!isKilled)
                 break;
         }
@@ -46,10 +46,10 @@ public sealed class CommandReplayTests
         var cluster = new LoopChannel();
         using CommandReplay replay = Begin(cluster);
 
-        cluster.Require(0, "DEL", Checkpoint.KeyOf(0));
+        cluster.CallOrThrow(0, "DEL", Checkpoint.KeyOf(0));
 
-        OpenImport.Read(cluster).ShouldBe(new OpenImport(ImportPhase.Ended, Source));
-        Should.Throw<MigrationException>(() => OpenImport.RequireNone(cluster)).Message.ShouldContain("--finish");
+        UnfinishedImport.Read(cluster).ShouldBe(new UnfinishedImport(ImportPhase.Ended, Source));
+        Should.Throw<MigrationException>(() => UnfinishedImport.RequireNone(cluster)).Message.ShouldContain("--finish");
     }
 
     [Theory]
@@ -77,15 +77,15 @@ public sealed class CommandReplayTests
         // Replies that are nested, null, or look like an error must not count as failures.
         Replay(replay, "RPUSH list -ERR\r\n-a b", "LPOP list 1", "LPOP none", "LPOP none 1", "SELECT 3", "INCR count");
 
-        cluster.Require(3, "GET", "count").Text.ShouldBe("1");
+        cluster.CallOrThrow(3, "GET", "count").Text.ShouldBe("1");
         Checkpoint.Read(cluster, 0).ShouldBe(new Checkpoint(Source, "id", Offset: 6, Database: 3));
     }
 
     private static CommandReplay Begin(LoopChannel cluster)
     {
-        Checkpoint start = new ClusterSweeps(cluster).BeginReplay(Source, flushes: false);
+        Checkpoint start = new BulkKeyOperations(cluster).BeginReplay(Source, flushes: false);
         var options = new ImportOptions(ExistingKeys.Refuse, SkipsUnsupported: false, OnlyDatabase: null);
-        var replay = new CommandReplay(cluster, 1 << 18, SlotShare.Everything, start, options, new ImportReport());
+        var replay = new CommandReplay(cluster, 1 << 18, PrimarySlots.Everything, start, options, new ImportReport());
         replay.StartAt(start with { ReplicationId = "id" });
         return replay;
     }

@@ -24,7 +24,7 @@ public sealed class HeldExpiryTests
     {
         byte[][] arguments = [.. command.Split(' ').Select(Encoding.ASCII.GetBytes)];
 
-        HeldExpiry.Hold(command.Split(' ')[0], arguments, nowMs: 1_000);
+        PostponedExpiry.Postpone(command.Split(' ')[0], arguments, nowMs: 1_000);
 
         string.Join(' ', arguments.Select(Encoding.ASCII.GetString)).ShouldBe(expected);
     }
@@ -34,15 +34,15 @@ public sealed class HeldExpiryTests
     {
         foreach (KeyRecord key in RandomKeys.Make(new SeededRandom(1), 1_000))
         {
-            SavedValue held = HeldExpiry.Hold(key.Value);
+            SavedValue held = PostponedExpiry.Postpone(key.Value);
 
-            held.Head.EarliestExpiryMs(held.Bytes).ShouldBeGreaterThan(HeldExpiry.ShiftMs);
-            RandomKeys.Describe([key with { Value = HeldExpiry.Release(HeldExpiry.Release(held)) }])
+            held.Head.EarliestExpiryMs(held.Bytes).ShouldBeGreaterThan(PostponedExpiry.ShiftMs);
+            RandomKeys.Describe([key with { Value = PostponedExpiry.Undo(PostponedExpiry.Undo(held)) }])
                 .ShouldBe(RandomKeys.Describe([key]));
         }
     }
 
     [Fact]
     public void An_expiry_time_that_is_already_in_the_shifted_range_is_refused() =>
-        Should.Throw<InvalidDataException>(() => HeldExpiry.Hold(HeldExpiry.ShiftMs + 1));
+        Should.Throw<InvalidDataException>(() => PostponedExpiry.Postpone(PostponedExpiry.ShiftMs + 1));
 }

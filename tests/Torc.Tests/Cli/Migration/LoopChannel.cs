@@ -55,7 +55,7 @@ internal sealed class LoopChannel(int nodes = 3, int segmentBytes = 1 << 20) : I
     /// <summary>Runs a space-separated command, and returns the reply even if it is an error.</summary>
     public RespValue Execute(string command, int database = 0)
     {
-        using CommandBatch batch = CommandBatch.In(database).Add(command.Split(' ').AsSpan());
+        using CommandBatch batch = CommandBatch.InDatabase(database).Add(command.Split(' ').AsSpan());
         return Call(batch)[1];
     }
 

@@ -52,7 +52,7 @@ internal static class RandomKeys
         for (int left = 1 + random.Below(4); left > 0; left--)
         {
             byte[] name = Bytes(random);
-            double score = random.Chance(0.1) ? double.NegativeInfinity : random.Unit();
+            double score = random.Chance(0.1) ? double.NegativeInfinity : random.NextDouble();
             if (kind == RowKind.Hash && elements.Find(name) < 0)
                 elements.Add(name, Bytes(random), expiryMs: RandomExpiry(random));
             else if (kind == RowKind.List || elements.Find(name) < 0)

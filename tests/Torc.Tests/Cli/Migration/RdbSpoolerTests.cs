@@ -18,7 +18,7 @@ namespace Torc.Tests.Cli.Migration;
 /// </summary>
 public sealed class RdbSpoolerTests
 {
-    private static readonly SpoolOptions Tiny = new(static () => new MemoryStream(), FlatBytesMax: 0, BatchBytes: 1);
+    private static readonly SpoolOptions Tiny = new(static () => new MemoryStream(), InMemoryBytesMax: 0, BatchBytes: 1);
 
     private int _spooled;
 
@@ -41,7 +41,7 @@ public sealed class RdbSpoolerTests
             var input = new SourceInput(source);
             using var scratch = new WatchedFile(input);
 
-            Read(input, new SpoolOptions(() => scratch, FlatBytesMax: 30_000, BatchBytes: 12_000))
+            Read(input, new SpoolOptions(() => scratch, InMemoryBytesMax: 30_000, BatchBytes: 12_000))
                 .ShouldBe(Read(file, spool: null), $"seed {seed}");
 
             scratch.RetainedBytesMax.ShouldBeInRange(1, file.Length / 4, $"seed {seed}");
@@ -175,14 +175,14 @@ public sealed class RdbSpoolerTests
     {
         if (record is not KeyRecord(long database, SavedValue value))
             return (record as UnsupportedRecord)?.Reason ?? record.GetType().Name;
-        _spooled += value.Trees is null ? 0 : 1;
+        _spooled += value.PagedContent is null ? 0 : 1;
         byte[] content = value.Bytes;
         if (ValueTrees.Supports(value.Head.Kind, value.Bytes))
         {
-            ValueTrees trees = value.Trees?.ForUpload() ?? ValueTrees.Of(value.Head.Kind, value.Bytes);
+            ValueTrees trees = value.PagedContent?.ForUpload() ?? ValueTrees.Of(value.Head.Kind, value.Bytes);
             content = [.. trees.Nodes.SelectMany(static node => node), .. trees.Manifest()];
         }
-        value.Trees?.Pieces().Sum(static piece => (long)piece.Length).ShouldBe(value.Trees.ContentLength);
+        value.PagedContent?.Pieces().Sum(static piece => (long)piece.Length).ShouldBe(value.PagedContent.ContentLength);
         return $"{database} {Convert.ToHexString(value.Key)} {value.Head} {XxHash128.HashToUInt128(content)}";
     }
 

@@ -143,7 +143,7 @@ public sealed class RefusedWriteTests
         harness.Receive();
 
         harness.ShouldMatch();
-        harness.Target.Execute("PEXPIRETIME u").Integer.ShouldBe(HeldExpiry.Hold(9_000_000_000_000));
+        harness.Target.Execute("PEXPIRETIME u").Integer.ShouldBe(PostponedExpiry.Postpone(9_000_000_000_000));
     }
 
     [Fact]

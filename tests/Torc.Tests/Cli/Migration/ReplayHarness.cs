@@ -29,7 +29,7 @@ internal sealed class ReplayHarness : IDisposable
         _isFile = isFile;
         _options = new ImportOptions(ExistingKeys.Refuse, skipsUnsupported, OnlyDatabase: null);
         Target = new LoopChannel(nodes);
-        Replay = NewReplay(new ClusterSweeps(Target).BeginReplay(Name, flushes: false));
+        Replay = NewReplay(new BulkKeyOperations(Target).BeginReplay(Name, flushes: false));
         Replay.StartAt(new Checkpoint(Name, StreamId));
     }
 
@@ -89,9 +89,9 @@ internal sealed class ReplayHarness : IDisposable
             Replay.Reset();
             foreach ((int database, SavedValue value) in ValuesOf(Source))
             {
-                using var batch = CommandBatch.In(database);
-                LoadCommand.Write(batch.Next(), value, ArgumentBytes);
-                Target.Require(batch);
+                using var batch = CommandBatch.InDatabase(database);
+                LoadCommand.Write(batch.BeginCommand(), value, ArgumentBytes);
+                Target.CallOrThrow(batch);
             }
             start = new Checkpoint(Name, StreamId, _stream.Count);
         }
@@ -113,16 +113,16 @@ internal sealed class ReplayHarness : IDisposable
         var reader = new ClusterReader(cluster);
         return Enumerable.Range(0, 2).SelectMany(database => reader
             .Read(database, [.. reader.Scan(database).SelectMany(static keys => keys)])
-            .Where(value => !Checkpoint.IsKey(database, value!.Key)).Select(value => (database, value!)));
+            .Where(value => !Checkpoint.IsCheckpointKey(database, value!.Key)).Select(value => (database, value!)));
     }
 
     private static string[] Describe(LoopChannel cluster) => [.. ValuesOf(cluster)
-        .Select(static entry => (entry.Database, Value: HeldExpiry.Release(entry.Value)))
+        .Select(static entry => (entry.Database, Value: PostponedExpiry.Undo(entry.Value)))
         .Select(static entry => $"{KeyText.Of(entry.Value.Key, entry.Database)} {entry.Value.Head} "
             + ValueFingerprint.Of(entry.Value, nowMs: 0)).Order(StringComparer.Ordinal)];
 
     private CommandReplay NewReplay(Checkpoint start) => new(
-        Target, ArgumentBytes, SlotShare.Everything, start, _options, Report,
+        Target, ArgumentBytes, PrimarySlots.Everything, start, _options, Report,
         _isFile ? null : new SourceKeys(() => new Primary(this), new ValueLimits(ArgumentBytes, 1 << 26, 1 << 30)));
 
     /// <summary>

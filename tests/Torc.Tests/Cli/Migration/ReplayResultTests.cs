@@ -136,7 +136,7 @@ public sealed class ReplayResultTests
         cluster.Execute("XTRIM x MAXLEN 60");
 
         RespValue dump = cluster.Execute("DUMP x");
-        cluster.Require(0, "RESTORE", "y", 0, dump.Bytes.ToArray());
+        cluster.CallOrThrow(0, "RESTORE", "y", 0, dump.Bytes.ToArray());
 
         cluster.Execute("XTRIM y MAXLEN ~ 45").Integer.ShouldBe(10);
     }

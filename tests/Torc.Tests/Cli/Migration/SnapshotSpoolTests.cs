@@ -45,7 +45,7 @@ public sealed class SnapshotSpoolTests
     public void A_directory_that_cannot_be_used_does_not_stop_the_transfer()
     {
         var body = new SnapshotBody(new SourceInput(new MemoryStream([7])), "$1");
-        using SnapshotSpool spool = SnapshotSpool.In("/no/such/directory", spoolsAtOnce: 1, body.Next);
+        using SnapshotSpool spool = SnapshotSpool.CreateIn("/no/such/directory", spoolsAtOnce: 1, body.Next);
 
         (spool.ReadByte(), spool.ReadByte()).ShouldBe((7, -1));
     }
@@ -56,7 +56,7 @@ public sealed class SnapshotSpoolTests
         const int spools = 8;
         string directory = Path.GetTempPath();
 
-        using SnapshotSpool spool = SnapshotSpool.In(directory, spools, static () => []);
+        using SnapshotSpool spool = SnapshotSpool.CreateIn(directory, spools, static () => []);
 
         (spools * spool.CapacityBytes).ShouldBeLessThan(new DriveInfo(directory).AvailableFreeSpace);
     }

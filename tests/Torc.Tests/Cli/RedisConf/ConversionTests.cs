@@ -45,7 +45,7 @@ public sealed class ConversionTests : IDisposable
         Convert(conf, ExitCode.Done);
 
         Setting setting = SettingTable.Find(name)!;
-        setting.Write(Load().Written(setting).Value).ShouldBe(expected);
+        setting.Write(Load().EntryOf(setting).Value).ShouldBe(expected);
         Load().ClusterSecrets.ShouldHaveSingleItem();
     }
 

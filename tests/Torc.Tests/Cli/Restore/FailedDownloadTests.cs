@@ -41,7 +41,7 @@ public sealed class FailedDownloadTests : IDisposable
     public async Task A_chunk_that_cannot_be_downloaded_is_not_reported_as_damaged()
     {
         byte[] bytes = [1, 2, 3];
-        var chunk = new SegmentChunk($"1-{ChecksummedJson.Checksum(bytes)}", 0, bytes.Length);
+        var chunk = new SegmentPiece($"1-{ChecksummedJson.Checksum(bytes)}", 0, bytes.Length);
         string path = _folder.PathOf($"{BackupFolder.PiecesOf("node")}/{chunk.Name}");
         await _folder.Destination.Write(path, bytes, _folder.Cancelled);
 
@@ -61,8 +61,8 @@ public sealed class FailedDownloadTests : IDisposable
         foreach (NodeSnapshot snapshot in (NodeSnapshot[])[Samples.Snapshot(Map, 0), Samples.Snapshot(Map, 1)])
             await _folder.Write(BackupFolder.FileOf(BackupFolder.SnapshotsOf(snapshot.Folder), backup.Id), snapshot);
 
-        await ShouldFailToDownload(() => _folder.Open(backup));
-        (await _folder.Open(backup)).Absent.ShouldHaveSingleItem().ShouldMatch("^node 2: .* is missing$");
+        await ShouldFailToDownload(() => _folder.OpenRestorePoint(backup));
+        (await _folder.OpenRestorePoint(backup)).AbsenceReasons.ShouldHaveSingleItem().ShouldMatch("^node 2: .* is missing$");
     }
 
     [Fact]
@@ -77,8 +77,8 @@ public sealed class FailedDownloadTests : IDisposable
 
         var archive = new RecoveryWindows(_folder);
         await archive.Periods();
-        await ShouldFailToDownload(() => archive.At(5));
-        (await new RecoveryWindows(_folder).At(5)).Nodes
+        await ShouldFailToDownload(() => archive.RestorePointAt(5));
+        (await new RecoveryWindows(_folder).RestorePointAt(5)).Nodes
             .Select(static node => node.Shards[0].HintsSettledMs).ShouldBe([7L, 7L]);
     }
 
@@ -86,7 +86,7 @@ public sealed class FailedDownloadTests : IDisposable
     public async Task A_404_from_a_proxy_is_not_treated_as_a_missing_file()
     {
         _server.IsUnrouted = true;
-        BackupException error = await Should.ThrowAsync<BackupException>(() => _folder.Find<BackupPolicy>("policy.json"));
+        BackupException error = await Should.ThrowAsync<BackupException>(() => _folder.ReadIfExists<BackupPolicy>("policy.json"));
         error.Message.ShouldContain("returned 404");
     }
 
@@ -98,7 +98,7 @@ public sealed class FailedDownloadTests : IDisposable
     }
 
     /// <summary>Returns the damage that was found, or the empty string.</summary>
-    private async Task<string> Stage(SegmentChunk chunk)
+    private async Task<string> Stage(SegmentPiece chunk)
     {
         using var work = WorkDirectory.Open(_work.Path, "source");
         var segment = new StoredSegment("segment-0000000000000001.torc", 1, chunk.Bytes, [chunk]);

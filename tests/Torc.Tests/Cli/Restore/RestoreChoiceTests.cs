@@ -42,7 +42,7 @@ public sealed class RestoreChoiceTests
     public void Values_that_the_cluster_would_refuse_are_detected_in_advance(RowKind kind, int bytes, string? expected)
     {
         var value = new SavedValue([1], new ValueHead(kind, 0), [(byte)'"', .. Enumerable.Repeat((byte)'x', bytes), (byte)'"']);
-        string? reason = new ValueLimits(RecordBytes: 4_096, ChunkedBytes: 40_000, CommandBytes: 20_000).WhyRefused(value);
+        string? reason = new ValueLimits(RecordBytes: 4_096, ChunkedBytesMax: 40_000, CommandBytes: 20_000).WhyRefused(value);
         (expected is null ? reason is null : reason?.Contains(expected, StringComparison.Ordinal) == true).ShouldBeTrue(reason);
     }
 
@@ -53,7 +53,7 @@ public sealed class RestoreChoiceTests
     [Fact]
     public void The_expected_checksum_covers_the_keys_that_expire_after_the_horizon()
     {
-        var expected = new ExpectedRoots(partitions: 1, PointInTimeMs);
+        var expected = new ExpectedChecksums(partitions: 1, PointInTimeMs);
         long[] expiries = [PointInTimeMs - 5, PointInTimeMs + 1_000, PointInTimeMs + 1_001, PointInTimeMs + 8_000, PointInTimeMs + 8_001, PointInTimeMs + 86_400_000, long.MaxValue - 1, 0];
         SavedValue[] values = [.. expiries.Select(static (expiry, key) => new SavedValue([(byte)key], new ValueHead(RowKind.String, expiry), [1]))];
         Array.ForEach(values, value => expected.Add(0, value));

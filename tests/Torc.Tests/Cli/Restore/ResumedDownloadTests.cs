@@ -21,7 +21,7 @@ public sealed class ResumedDownloadTests : IDisposable
     private readonly TemporaryDirectory _parent = new();
     private readonly FakeDestination _destination = new();
     private readonly BackupFolder _folder;
-    private readonly List<SegmentChunk> _chunks = [];
+    private readonly List<SegmentPiece> _chunks = [];
 
     public ResumedDownloadTests()
     {
@@ -71,7 +71,7 @@ public sealed class ResumedDownloadTests : IDisposable
     [Fact]
     public async Task Chunks_are_fetched_in_parallel_and_redundant_chunks_only_replace_missing_ones()
     {
-        SegmentChunk large = Upload(0, 3 * ChunkBytes);
+        SegmentPiece large = Upload(0, 3 * ChunkBytes);
         _chunks.Insert(0, large);
         _destination.MustOverlap = static _ => true;
         (await Download(keepsFiles: false)).Bytes.ShouldBe(Log[..SegmentBytes]);
@@ -110,12 +110,12 @@ public sealed class ResumedDownloadTests : IDisposable
             .ShouldMatch("cannot be written to /proc .*--work-dir");
     }
 
-    private string PathOf(SegmentChunk chunk) => _folder.PathOf($"{BackupFolder.PiecesOf(Node)}/{chunk.Name}");
+    private string PathOf(SegmentPiece chunk) => _folder.PathOf($"{BackupFolder.PiecesOf(Node)}/{chunk.Name}");
 
-    private SegmentChunk Upload(int offset, int bytes)
+    private SegmentPiece Upload(int offset, int bytes)
     {
         byte[] content = Log[offset..(offset + bytes)];
-        var chunk = new SegmentChunk($"1-{ChecksummedJson.Checksum(content)}", offset, bytes);
+        var chunk = new SegmentPiece($"1-{ChecksummedJson.Checksum(content)}", offset, bytes);
         _destination.Write(PathOf(chunk), content, _folder.Cancelled).GetAwaiter().GetResult();
         return chunk;
     }

@@ -46,7 +46,7 @@ public sealed class PipedCommandsTests
         Requires.Linux();
         var server = new ScriptedServer(["+PONG\r\n", ":1\r\n"]);
         using var full = new FileStream("/dev/full", FileMode.Open, FileAccess.Write, FileShare.ReadWrite, bufferSize: 0);
-        Should.Throw<UnwrittenReplyException>(() => Run(server, "incr a\nincr a\n", full)).Message.ShouldStartWith("line 1 was answered");
+        Should.Throw<ReplyOutputException>(() => Run(server, "incr a\nincr a\n", full)).Message.ShouldStartWith("line 1 was answered");
     }
 
     private static int Run(ScriptedServer server, string input, Stream output)

@@ -21,12 +21,12 @@ public sealed class SecretsTests
     {
         using var command = new CommandBuffer();
         command.TryAddLine(Encoding.UTF8.GetBytes(line)).ShouldBeTrue();
-        Secrets.IsIn(command).ShouldBe(isSecret);
+        Secrets.AppearIn(command).ShouldBe(isSecret);
     }
 
     [Theory]
     [InlineData("Auth \"my pass", true)]
     [InlineData("config set requirepass 'x", true)]
     [InlineData("set greeting \"hello", false)]
-    public void Unparsable_lines_that_may_contain_a_password_are_detected(string line, bool expected) => Secrets.MayBeIn(line).ShouldBe(expected);
+    public void Unparsable_lines_that_may_contain_a_password_are_detected(string line, bool expected) => Secrets.MayAppearIn(line).ShouldBe(expected);
 }

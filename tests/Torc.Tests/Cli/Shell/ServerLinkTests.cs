@@ -32,7 +32,7 @@ public sealed class ServerLinkTests
         Should.Throw<LostReplyException>(() => Call(link, "GET", "n"));
         await first.Served;
 
-        link.Others = [second.Address];
+        link.FailoverNodes = [second.Address];
         Call(link, "INCR", "n").Integer.ShouldBe(1);
 
         await second.Served;

@@ -10,8 +10,8 @@ public sealed class ShellOptionsTests
     public void Options_end_where_the_command_begins()
     {
         ShellOptions options = Read("-h", "db1", "-p", "7000", "-3", "-n", "2", "--user=ada", "set", "-p", "-1");
-        (options.Host, options.Port, options.IsResp3, options.Database, options.User, options.OptionWords).ShouldBe(("db1", 7000, true, 2, "ada", 8));
-        Read("--", "-x").OptionWords.ShouldBe(1);
+        (options.Host, options.Port, options.IsResp3, options.Database, options.User, options.OptionWordCount).ShouldBe(("db1", 7000, true, 2, "ada", 8));
+        Read("--", "-x").OptionWordCount.ShouldBe(1);
     }
 
     [Theory]

@@ -18,7 +18,7 @@ public sealed class SettingsCommandTests
         File.WriteAllText(shown, Show("--config", given, "--secrets"));
         SettingValues before = SettingSources.Read(None, None, given), after = SettingSources.Read(None, None, shown);
         foreach (Setting setting in SettingTable.All)
-            setting.IsSame(after.Written(setting).Value, before.Written(setting).Value).ShouldBeTrue(setting.Name);
+            setting.IsSame(after.EntryOf(setting).Value, before.EntryOf(setting).Value).ShouldBeTrue(setting.Name);
         after.Passwords.ShouldBeEmpty();
         after.ClusterSecrets[0].ShouldBe("#1 \"x");
         Show("--config", given).ShouldNotContain("\"#1");

@@ -122,7 +122,7 @@ public sealed class BloomFilterTests
         {
             using ByteWriter patch = new(), changed = new();
             var row = new BloomRow(value);
-            bool isAdded = BloomFilter.Add(ref row, "new"u8) is BloomAddition.Added or BloomAddition.Present;
+            bool isAdded = BloomFilter.Add(ref row, "new"u8) is BloomAddResult.Added or BloomAddResult.Present;
             row.WritePatch(patch);
             row.Dispose();
             ValuePatch.Apply(RowKind.Bloom, value, patch.Written, changed);

@@ -119,7 +119,7 @@ public sealed class PolicyChangeTests
     }
 
     [Theory]
-    [InlineData(ClusterLevel.Policies)]
+    [InlineData(ClusterLevel.ConflictPolicies)]
     [InlineData(ClusterLevel.Newest)]
     public void SWAPDB_cannot_add_keys_after_the_database_was_found_empty(byte level)
     {
@@ -161,7 +161,7 @@ public sealed class PolicyChangeTests
     [Fact]
     public void The_policy_can_still_be_changed_before_all_nodes_are_upgraded()
     {
-        var cluster = new IndexedCluster(3, levelMax: ClusterLevel.Policies);
+        var cluster = new IndexedCluster(3, levelMax: ClusterLevel.ConflictPolicies);
 
         cluster.Ask(AdminNode, "TORC.CLUSTER POLICY 0 siblings").ShouldBe("+OK");
 

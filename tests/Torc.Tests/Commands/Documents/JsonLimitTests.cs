@@ -115,14 +115,14 @@ public sealed class JsonLimitTests
         for (int round = 0; round < 400; round++)
         {
             string source = random.Pick("", "(?i)", "^") + RandomPattern(2) + random.Pick("", "$");
-            var pattern = new TextPattern(source, PatternUse.Operator, new JsonLimits());
+            var pattern = new TextPattern(source, RegexMode.Operator, new JsonLimits());
             var reference = new Regex(source);
             foreach (string text in Enumerable.Range(0, 8).Select(_ => string.Concat(
                 Enumerable.Range(0, random.Below(6)).Select(_ => random.Pick("a", "b", "B", "1", " ", "é")))))
                 pattern.IsMatch(Encoding.UTF8.GetBytes(text), new JsonLimits()).ShouldBe(reference.IsMatch(text), $"'{source}' in '{text}'");
         }
         foreach (string wrong in new[] { "(", "a)", "[a", "*a", "a{2", "a{3,1}", "[b-a]", "\\", "\\q", "(?=a)" })
-            Should.Throw<JsonRefusalException>(() => PatternParser.Parse(wrong, PatternUse.Operator), wrong);
+            Should.Throw<JsonRefusalException>(() => PatternParser.Parse(wrong, RegexMode.Operator), wrong);
 
         string RandomPattern(int depth) => string.Concat(Enumerable.Range(0, 1 + random.Below(3)).Select(_ =>
             (depth > 0 && random.Chance(0.3)

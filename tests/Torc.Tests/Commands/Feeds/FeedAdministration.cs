@@ -45,7 +45,7 @@ internal sealed class FeedAdministration(LoopCluster cluster)
             while (_submittedCount < requests.Count)
             {
                 var request = new ClusterRequest(_submittedCount + 1, requests[_submittedCount++]);
-                cluster[Node].ControlTurn((control, outbox) => control.Ask(request, cluster.Now, outbox));
+                cluster[Node].ControlTurn((control, outbox) => control.Submit(request, cluster.Now, outbox));
             }
             cluster.ElapseOneHop();
         }

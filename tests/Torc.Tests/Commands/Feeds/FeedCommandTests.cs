@@ -76,7 +76,7 @@ public sealed class FeedCommandTests
 
         foreach (OperatorRequest change in changes)
         {
-            node.ControlTurn((control, outbox) => control.Ask(new(9, change), _admin.Cluster.Now, outbox));
+            node.ControlTurn((control, outbox) => control.Submit(new(9, change), _admin.Cluster.Now, outbox));
             _admin.Cluster.Elapse(100);
             node.Node.Control.Requests[^1].Text.ShouldStartWith("database 0 has the change feed f");
         }

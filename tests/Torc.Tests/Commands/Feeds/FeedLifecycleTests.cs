@@ -111,7 +111,7 @@ public sealed class FeedLifecycleTests
         _admin.Until(() =>
         {
             _cluster[0].DeliverOneOwnFrame();
-            return _admin.Feed!.SnapshotPartitions > 0;
+            return _admin.Feed!.SnapshotPartitionsDone > 0;
         });
         _admin.Feed!.State.ShouldBe(FeedState.Snapshot);
 
@@ -126,7 +126,7 @@ public sealed class FeedLifecycleTests
     {
         _admin.Run(SetKeys(50)).ShouldBe("+OK");
 
-        _cluster.AddFeed("f", "p:", adjust: feed => feed with { State = FeedState.Snapshot, SnapshotPartitions = 20 });
+        _cluster.AddFeed("f", "p:", adjust: feed => feed with { State = FeedState.Snapshot, SnapshotPartitionsDone = 20 });
 
         _admin.Entries().Order()
             .ShouldBe(SnapshotOf(Enumerable.Range(0, 50).Where(key => _cluster[0].PartitionOf($"p:{key}") >= 20)));

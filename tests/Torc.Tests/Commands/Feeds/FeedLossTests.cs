@@ -124,8 +124,8 @@ public sealed class FeedLossTests
         var admin = new FeedAdministration(cluster);
         ((TestHost)cluster.NodeHost).RequestedChanges.Clear();
         var leave = new ClusterRequest(long.MaxValue, new OperatorRequest.Change(new ChangeRequest.Leave([3])));
-        cluster[0].ControlTurn((control, outbox) => control.Ask(leave, cluster.Now, outbox));
-        admin.Until(() => Enumerable.Range(0, 32).Any(cluster[0].Node.View.Map!.IsPending));
+        cluster[0].ControlTurn((control, outbox) => control.Submit(leave, cluster.Now, outbox));
+        admin.Until(() => Enumerable.Range(0, 32).Any(cluster[0].Node.View.Map!.IsMoving));
 
         cluster[0].SendPipelined("MSET k1 v k2 v k3 v k4 v", "TORC.FEED DROP f");
         admin.Until(() => admin.Feed!.State == FeedState.Dropping);
@@ -153,7 +153,7 @@ public sealed class FeedLossTests
     private static void Ask(LoopCluster cluster, OperatorRequest request, int node = 0)
     {
         cluster[node].ControlTurn(
-            (control, outbox) => control.Ask(new ClusterRequest(cluster.WallMs, request), cluster.Now, outbox));
+            (control, outbox) => control.Submit(new ClusterRequest(cluster.WallMs, request), cluster.Now, outbox));
         cluster.Elapse(10_000);
     }
 }

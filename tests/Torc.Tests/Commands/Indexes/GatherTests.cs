@@ -129,7 +129,7 @@ public sealed class GatherTests
         cluster.Loop.Elapse(3_000);
         cluster.Loop.Kill(2);
         (cluster.Count(0), cluster.Count(1, index: "j")).ShouldBe(("40", "40"));
-        cluster[0].Node.TaskLayouts.ShardsOf(1).ShouldBe(3);
+        cluster[0].Node.TaskLayouts.ShardCountOf(1).ShouldBe(3);
     }
 
     [Fact]

@@ -78,13 +78,13 @@ public sealed class IndexPathTests
         cluster.Ask(0, $"FT.CREATE i ON JSON SCHEMA {Costly} AS f TAG").ShouldBe("+OK");
         cluster.Loop.Elapse(200);
         ShardIndexes indexes = cluster[0].Node.Shards[0]!.Indexes;
-        indexes.PathSteps.ShouldBeInRange(1, 2 * ShardIndexes.PathStepsInTurnMax);
+        indexes.PathSteps.ShouldBeInRange(1, 2 * ShardIndexes.PathStepsPerSliceMax);
         var held = cluster[0].HeldReads!;
         cluster[0].HeldReads = null;
         while (held.TryDequeue(out (int Shard, ColdRead Read) work))
             cluster[0].Read(work.Shard, work.Read);
         cluster.Count(0).ShouldBe("18");
-        indexes.PathSteps.ShouldBeGreaterThan(3 * ShardIndexes.PathStepsInTurnMax);
+        indexes.PathSteps.ShouldBeGreaterThan(3 * ShardIndexes.PathStepsPerSliceMax);
     }
 
     [Theory]

@@ -60,7 +60,7 @@ internal sealed class IndexedCluster
         while (_submittedCount < _host.RequestedChanges.Count)
         {
             var request = new ClusterRequest(_submittedCount + 1, _host.RequestedChanges[_submittedCount++]);
-            this[node].ControlTurn((control, outbox) => control.Ask(request, Loop.Now, outbox));
+            this[node].ControlTurn((control, outbox) => control.Submit(request, Loop.Now, outbox));
         }
     }
 

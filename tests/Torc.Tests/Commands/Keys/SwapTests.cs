@@ -77,7 +77,7 @@ public sealed class SwapTests
     {
         var cluster = new LoopCluster(
             3, nodeHost: _host,
-            options: new Torc.Node.NodeOptions { KeyEvents = KeyEventKinds.ToKeys | KeyEventKinds.String });
+            options: new Torc.Node.NodeOptions { KeyEvents = KeyEventKinds.KeyspaceChannel | KeyEventKinds.String });
         ClusterMap swapped = Torc.Core.Topology.ChangeSteps.SwapKeyspaces(cluster[0].Node.View.Map!, 0, 3);
         swapped.KeyspaceOf(0).ShouldBe(cluster[0].Node.View.Map!.KeyspaceOf(0));
         cluster[1].Call("SUBSCRIBE", "__keyspace@0__:k").ShouldContain(":1");
@@ -119,7 +119,7 @@ public sealed class SwapTests
     {
         string reply = send();
         OperatorRequest request = _host.RequestedChanges[_swaps++];
-        cluster[node].ControlTurn((control, outbox) => control.Ask(new ClusterRequest(_swaps, request), cluster.Now, outbox));
+        cluster[node].ControlTurn((control, outbox) => control.Submit(new ClusterRequest(_swaps, request), cluster.Now, outbox));
         for (int waits = 0; waits < 300 && !cluster[node].IsIdle; waits++)
             cluster.Elapse(50);
         return $"{reply} {cluster[node].TakeOutput()}".Trim();

@@ -221,7 +221,7 @@ public sealed class MapReduceTests
         string expected = WriteSales(20);
         _cluster.Begin(0, "ACL SETUSER ada on >secret %R~sale:* %W~other:* +@all".Split(' '));
         _cluster.Until(() => host.RequestedChanges.Count > 0);
-        _cluster.Cluster[0].ControlTurn((control, outbox) => control.Ask(new ClusterRequest(1, host.RequestedChanges[0]), _cluster.Cluster.Now, outbox));
+        _cluster.Cluster[0].ControlTurn((control, outbox) => control.Submit(new ClusterRequest(1, host.RequestedChanges[0]), _cluster.Cluster.Now, outbox));
         _cluster.Await(0).Text.ShouldBe("OK");
         Do("AUTH ada secret");
         Run(Sums, "sale:").ShouldBe(expected);

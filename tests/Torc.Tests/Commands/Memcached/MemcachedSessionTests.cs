@@ -209,7 +209,7 @@ public sealed class MemcachedSessionTests
         var host = new ScriptedHost("closed");
         var cluster = new LoopCluster(1, replicas: 1, nodeHost: host);
         cluster[0].CallPipelined("AUTH closed", "ACL SETUSER shop on >secret ~shop:* %R~prices:* +@string");
-        cluster[0].ControlTurn((control, outbox) => control.Ask(new ClusterRequest(1, host.RequestedChanges[0]), cluster.Now, outbox));
+        cluster[0].ControlTurn((control, outbox) => control.Submit(new ClusterRequest(1, host.RequestedChanges[0]), cluster.Now, outbox));
         cluster.Elapse(3_000);
         cluster[0].TakeOutput().ShouldBe("+OK");
         cluster[0].Reconnect();

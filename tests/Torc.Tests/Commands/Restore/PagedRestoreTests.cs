@@ -47,14 +47,14 @@ public sealed class PagedRestoreTests
         LoopCluster source = Source(), target = Cluster(3);
         target.MakeCold(1, new SeededRandom(1), missChance: 0.5);
         using SavedCluster saved = source.Open(source.BackUpLog(0));
-        saved.FlatBytesMax = flatBytesMax;
+        saved.InMemoryBytesMax = flatBytesMax;
 
         foreach (SavedValue value in saved.Values(0, 0))
         {
-            (value.Trees is not null).ShouldBe(flatBytesMax == 0);
+            (value.PagedContent is not null).ShouldBe(flatBytesMax == 0);
             if (value.Head.Kind == RowKind.Stream)
-                StreamGroups.NamesIn(value.Bytes, value.Trees?.Pieces() ?? []).Single().ShouldBe("group"u8.ToArray());
-            if (value.Trees is null)
+                StreamGroups.NamesIn(value.Bytes, value.PagedContent?.Pieces() ?? []).Single().ShouldBe("group"u8.ToArray());
+            if (value.PagedContent is null)
                 target.Load(value, isLong: true).ShouldBe("+OK");
             else
                 Upload(target, value);
@@ -102,7 +102,7 @@ public sealed class PagedRestoreTests
         source.Elapse(30_000);
 
         using SavedCluster saved = source.Open(source.BackUpLog(0).UpTo(end));
-        saved.FlatBytesMax = 0;
+        saved.InMemoryBytesMax = 0;
 
         saved.Root().ShouldBe(root);
         source.RootOf(0).ShouldNotBe(root);
@@ -135,13 +135,13 @@ public sealed class PagedRestoreTests
 
         foreach (SavedValue value in ValuesOf(source, flatBytesMax: 1 << 20))
         {
-            NameOrder.IsFlagged(value.Head.Kind, value.Bytes).ShouldBeFalse();
+            NameOrder.IsOrderedByName(value.Head.Kind, value.Bytes).ShouldBeFalse();
             target.Load(value, isLong: true).ShouldBe("+OK");
             root += ContentRoot.Of(value, Level);
         }
 
         target.RootOf(0).ShouldEndWith(root.HashText);
-        ValueLimits limits = ValueLimits.Of(new Channel(target).Require(0, "TORC.RESTORE", "TARGET"));
+        ValueLimits limits = ValueLimits.Of(new Channel(target).CallOrThrow(0, "TORC.RESTORE", "TARGET"));
         foreach (SavedValue value in ValuesOf(source, flatBytesMax: 0))
         {
             limits.WhyRefused(value)!.ShouldContain("level 9");
@@ -149,7 +149,7 @@ public sealed class PagedRestoreTests
         }
         byte[] flagged = [.. NameOrder.WithFlag(RowKind.Set, [2]), 1, (byte)'a'];
         target.Load(new SavedValue([1], new ValueHead(RowKind.Set, 0), flagged))
-            .ShouldBe("-" + RestoreCommands.ValueError);
+            .ShouldBe("-" + RestoreCommands.InvalidValueError);
     }
 
     [Fact]
@@ -159,9 +159,9 @@ public sealed class PagedRestoreTests
 
         foreach (SavedValue value in ValuesOf(source, flatBytesMax: 0))
         {
-            ValueTrees trees = value.Trees!.ForUpload();
+            ValueTrees trees = value.PagedContent!.ForUpload();
             target.Cut(0, 2);
-            new Channel(target).Require(0, ["TORC.RESTORE", "NODES", value.Key, .. trees.Nodes]);
+            new Channel(target).CallOrThrow(0, ["TORC.RESTORE", "NODES", value.Key, .. trees.Nodes]);
             target.Lose(0, 2);
             target.Heal(0, 2);
             target.Elapse(10_000);
@@ -183,11 +183,11 @@ public sealed class PagedRestoreTests
         var roots = Torc.Core.Rows.Trees.TreeAudit.ReadManifest(trees.Manifest())!.Manifest!.Trees!;
 
         Commit(target, value, trees.Manifest()).Text.ShouldContain("cannot get or store all pages");
-        channel.Require(0, "TORC.RESTORE", "NODES", value.Key, leaf);
+        channel.CallOrThrow(0, "TORC.RESTORE", "NODES", value.Key, leaf);
         byte[] miscounted =
             ValueTrees.ManifestOf(RowKind.List, [6], roots with { Main = roots.Main with { Count = 3 } }, 4);
         foreach (byte[] manifest in (byte[][])[miscounted, ValueTrees.ManifestOf(RowKind.List, [6], roots, 4), [7, 1], []])
-            Commit(target, value, manifest).Text.ShouldBe(RestoreCommands.ValueError);
+            Commit(target, value, manifest).Text.ShouldBe(RestoreCommands.InvalidValueError);
 
         target.Ask(0, "EXISTS", "list").ShouldBe(":0");
     }
@@ -204,7 +204,7 @@ public sealed class PagedRestoreTests
         Send(target, TreeDefects.All[defect](false)).ShouldBe("1");
         string root = target.RootOf(0);
 
-        Send(target, TreeDefects.All[defect](true)).ShouldBe(RestoreCommands.ValueError);
+        Send(target, TreeDefects.All[defect](true)).ShouldBe(RestoreCommands.InvalidValueError);
 
         root.ShouldStartWith(":1 ");
         target.RootOf(0).ShouldBe(root);
@@ -234,7 +234,7 @@ public sealed class PagedRestoreTests
     public void An_export_in_pieces_produces_the_same_file_and_reports_an_oversized_stream()
     {
         LoopCluster source = Source();
-        var tiny = new ReadLimits(JoinedBytesMax: 1_000, AtOnceBytesMax: 500, PieceBytes: 333);
+        var tiny = new ReadLimits(AssembledBytesMax: 1_000, SingleReadBytesMax: 500, PieceBytes: 333);
         source.Do("DEL series");
         Fill(source, 2 * Elements, 10 * Elements, "hash", "set", "sorted", "list", "stream");
 
@@ -290,7 +290,7 @@ public sealed class PagedRestoreTests
     private static IEnumerable<SavedValue> ValuesOf(LoopCluster cluster, int flatBytesMax)
     {
         using SavedCluster saved = cluster.Open(cluster.BackUpLog(0));
-        saved.FlatBytesMax = flatBytesMax;
+        saved.InMemoryBytesMax = flatBytesMax;
         foreach (SavedValue value in saved.Values(0, 0))
             yield return value;
     }
@@ -319,7 +319,7 @@ public sealed class PagedRestoreTests
     {
         var value = new SavedValue("key"u8.ToArray(), new ValueHead(trees.Kind, 0), []);
         foreach (byte[] node in trees.Nodes)
-            new Channel(cluster).Require(0, "TORC.RESTORE", "NODES", value.Key, node);
+            new Channel(cluster).CallOrThrow(0, "TORC.RESTORE", "NODES", value.Key, node);
         RespValue reply = Commit(cluster, value, trees.Manifest());
         return reply.IsError ? reply.Text : $"{reply.Integer}";
     }

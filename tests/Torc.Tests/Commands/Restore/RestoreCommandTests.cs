@@ -115,7 +115,7 @@ public sealed class RestoreCommandTests
                 byte[] bytes = round % 8 == 0 ? value.Bytes[..(int)(1 + random.Below(value.Bytes.Length - 1))] : [.. value.Bytes];
                 bytes[random.Below(bytes.Length)] = (byte)random.Below(round % 2 == 0 ? 8 : 256);
                 string reply = target.Load(value with { Bytes = bytes }, isLong: round % 5 == 0);
-                reply.ShouldBeOneOf("+OK", "-" + RestoreCommands.ValueError);
+                reply.ShouldBeOneOf("+OK", "-" + RestoreCommands.InvalidValueError);
                 _ = reply == "+OK" ? accepted++ : refused++;
                 foreach (string[] command in CheckCommands.Select(static command => command.Split(' '))
                     .Where(command => reply == "+OK" && command.Contains(Encoding.ASCII.GetString(value.Key))))
@@ -124,7 +124,7 @@ public sealed class RestoreCommandTests
         }
 
         Math.Min(refused, accepted).ShouldBeGreaterThan(300);
-        target[0].Call("TORC.LOAD", "key", "no head", "value").ShouldBe("-" + RestoreCommands.HeadError);
+        target[0].Call("TORC.LOAD", "key", "no head", "value").ShouldBe("-" + RestoreCommands.InvalidHeaderError);
     }
 
     [Theory]

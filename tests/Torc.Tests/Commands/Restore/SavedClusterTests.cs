@@ -179,7 +179,7 @@ public sealed class SavedClusterTests
         LoopCluster cluster = SavedClusters.Cluster(1);
         cluster.Do("SET a 1");
         cluster[0].Call("SWAPDB", "0", "5");
-        cluster[0].ControlTurn((control, outbox) => control.Ask(new ClusterRequest(1, ((TestHost)cluster.NodeHost).RequestedChanges[0]), cluster.Now, outbox));
+        cluster[0].ControlTurn((control, outbox) => control.Submit(new ClusterRequest(1, ((TestHost)cluster.NodeHost).RequestedChanges[0]), cluster.Now, outbox));
         cluster.Elapse(500);
 
         using SavedCluster saved = cluster.Open(cluster.BackUpLog(0));

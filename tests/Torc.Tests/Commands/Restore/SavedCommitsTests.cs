@@ -40,7 +40,7 @@ public sealed class SavedCommitsTests
         LogBackup[] logs = BackupsAfterEachMessage(cluster, 5).First(_ => cluster[0].TakeOutput() == "+OK");
         ushort commitPartition;
         using (SavedCluster saved = cluster.Open(logs))
-            commitPartition = saved.Logs.SelectMany(static log => log.Prepared).First().Batch.Home;
+            commitPartition = saved.Logs.SelectMany(static log => log.PreparedBatches).First().Batch.RecordPartition;
         string tag = "abcdef".Select(static key => $"{key}").First(key => cluster[0].PartitionOf(key) == commitPartition);
         int node = cluster[0].ReplicasOf(tag)[0];
         cluster.Elapse(200);

@@ -13,7 +13,7 @@ namespace Torc.Tests.Commands.Restore;
 /// </summary>
 internal sealed record TestTree(NodeRef Top, int Level, byte[][] Nodes)
 {
-    public TreeRoot Root => new(new NodeAddress(Top.Id, Level), Top.Length, Top.Count, Top.Sum);
+    public TreeRoot Root => new(new NodeAddress(Top.Id, Level), Top.Length, Top.Count, Top.HashSum);
 
     /// <summary>Builds a single leaf, or a branch over several leaves.</summary>
     public static TestTree Of(TreeLayout layout, params byte[][] leaves) =>
@@ -26,14 +26,14 @@ internal sealed record TestTree(NodeRef Top, int Level, byte[][] Nodes)
         using var branch = new ByteWriter();
         NodeCodec.WriteBranch(branch, level, references);
         byte[] node = branch.Written.ToArray();
-        NodeRef top = NodeCodec.Summarize(references) with { UnreadId = ChunkId.Of(node) };
+        NodeRef top = NodeCodec.Summarize(references) with { StoredId = ChunkId.Of(node) };
         return new TestTree(top, level, [node, .. children.SelectMany(static child => child.Nodes).Distinct()]);
     }
 
     private static TestTree Leaf(TreeLayout layout, byte[] packed)
     {
         byte[] node = [0, .. packed];
-        return new TestTree(layout.Summarize(packed) with { UnreadId = ChunkId.Of(node) }, 0, [node]);
+        return new TestTree(layout.Summarize(packed) with { StoredId = ChunkId.Of(node) }, 0, [node]);
     }
 }
 
@@ -49,7 +49,7 @@ internal sealed record TestValue(RowKind Kind, byte[] Header, long ContentLength
     public static TestValue Of(RowKind kind, TestTree main, TestTree? side = null)
     {
         using var header = new ByteWriter();
-        ElementWriter.Header(header, main.Top.Count);
+        ElementWriter.WriteHeader(header, main.Top.Count);
         return new TestValue(kind, NameOrder.WithFlag(kind, header.Written), main.Top.Length, main, side);
     }
 

@@ -18,7 +18,7 @@ internal static class TreeDefects
 
     /// <summary>Length-prefixed one-letter names, sorted in <see cref="NameOrder"/>.</summary>
     private static readonly byte[][] Names =
-        [.. "abcd".Select(letter => new byte[] { 1, (byte)letter }).OrderBy(name => NameOrder.KeyOf(name.AsSpan(1)))];
+        [.. "abcd".Select(letter => new byte[] { 1, (byte)letter }).OrderBy(name => NameOrder.SortKeyOf(name.AsSpan(1)))];
 
     private static readonly byte[] A = Names[0], B = Names[1], C = Names[2], D = Names[3];
 
@@ -80,9 +80,9 @@ internal static class TreeDefects
         var header = new StreamHeader
         {
             BlocksLength = main.Top.Length,
-            LastBlock = lastBlock,
+            LastBlockOffset = lastBlock,
             Count = count,
-            Added = count,
+            EntriesAdded = count,
             LastId = new StreamId(lastMs, 0),
         };
         return new TestValue(RowKind.Stream, Written(header.Write), main.Top.Length + groups.Length, main, side);
@@ -94,7 +94,7 @@ internal static class TreeDefects
     public static TestTree BlocksClaiming(params int[] entries) => TestTree.Branch(
     [
         .. entries.Select(static (_, index) => TestTree.Of(TreeLayout.MainOf(RowKind.Stream), Block(ms: index + 1)))
-            .Zip(entries, static (leaf, claimed) => leaf with { Top = leaf.Top with { Entries = claimed } }),
+            .Zip(entries, static (leaf, claimed) => leaf with { Top = leaf.Top with { StreamEntryCount = claimed } }),
     ]);
 
     /// <summary>See <see cref="StreamView"/> for the format.</summary>
@@ -120,7 +120,7 @@ internal static class TreeDefects
         isBad ? tree with { Top = tree.Top with { Key = tree.Top.Key with { Low = 1 } } } : tree;
 
     private static TestTree WithHugeId(TestTree tree, bool isBad) =>
-        isBad ? tree with { Top = tree.Top with { UnreadId = tree.Top.Id with { Length = int.MaxValue } } } : tree;
+        isBad ? tree with { Top = tree.Top with { StoredId = tree.Top.Id with { Length = int.MaxValue } } } : tree;
 
     /// <summary>
     /// Builds a list in which each branch repeats one child. The widths give the repetitions on each level.
@@ -151,18 +151,18 @@ internal static class TreeDefects
     /// <summary>Builds a sorted set with one leaf per member. By default, the side tree has the same members.</summary>
     private static TestValue Sorted((double Score, byte[] Name)[] main, (double Score, byte[] Name)[]? side = null)
     {
-        side ??= [.. main.OrderBy(static member => NameOrder.KeyOf(member.Name.AsSpan(1)))];
+        side ??= [.. main.OrderBy(static member => NameOrder.SortKeyOf(member.Name.AsSpan(1)))];
         return TestValue.Of(
             RowKind.SortedSet,
             TestTree.Of(TreeLayout.MainOf(RowKind.SortedSet), [.. main.Select(Pack)]),
             TestTree.Of(TreeLayout.SideOf(RowKind.SortedSet), [.. side.Select(Pack)]));
 
         static byte[] Pack((double Score, byte[] Name) member) =>
-            Written(to => ElementWriter.Scored(to, member.Score, member.Name.AsSpan(1)));
+            Written(to => ElementWriter.WriteScoredMember(to, member.Score, member.Name.AsSpan(1)));
     }
 
     private static TestValue Series(params byte[][] elements) =>
-        Plain(RowKind.Series, [.. elements.Select(static element => Written(to => ElementWriter.Bytes(to, element)))]);
+        Plain(RowKind.Series, [.. elements.Select(static element => Written(to => ElementWriter.WriteBytes(to, element)))]);
 
     private static byte[] Samples(long time) =>
         Written(to => SampleBlock.Write([new Sample(time, 1), new Sample(time + 1, 2)], to));

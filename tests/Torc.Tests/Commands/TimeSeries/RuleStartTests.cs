@@ -58,7 +58,7 @@ public sealed class RuleStartTests
     [Fact]
     public void A_cluster_with_older_nodes_keeps_the_rule_in_their_format()
     {
-        _node = new LoopCluster(1, replicas: 1, levelMax: ClusterLevel.RuleStarts - 1)[0];
+        _node = new LoopCluster(1, replicas: 1, levelMax: ClusterLevel.RollUpStartTimes - 1)[0];
         CreateRuleAfterSamples("sum");
 
         _node.Samples("TS.RANGE rolled - + LATEST").ShouldBe([(10, 12)]);

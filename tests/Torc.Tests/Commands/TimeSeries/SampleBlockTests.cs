@@ -23,7 +23,7 @@ public sealed class SampleBlockTests
                 samples.Add(new Sample(
                     time,
                     round % 3 == 0 && random.Chance(0.1) ? specialValues[random.Below(specialValues.Length)]
-                    : round % 7 == 0 ? (float)random.Unit() : random.Between(-99_999, 99_999) / scale));
+                    : round % 7 == 0 ? (float)random.NextDouble() : random.Between(-99_999, 99_999) / scale));
 
             new SampleBlock(Packed(samples)).TryRead(read).ShouldBeTrue($"round {round}");
 

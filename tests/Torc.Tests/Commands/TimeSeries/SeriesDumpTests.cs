@@ -28,7 +28,7 @@ public sealed class SeriesDumpTests
         for (long count = 0, time = 0; count < 600; count++)
         {
             time += random.Between(1, 2L << random.Below(random.Chance(0.5) ? 2 : 45));
-            double value = random.Chance(0.6) ? random.Below(3) : Math.ScaleB(random.Unit() - 0.5, random.Below(900));
+            double value = random.Chance(0.6) ? random.Below(3) : Math.ScaleB(random.NextDouble() - 0.5, random.Below(900));
             Run($"TS.ADD s {time} {value:R}");
         }
 
@@ -96,7 +96,7 @@ public sealed class SeriesDumpTests
         Comparable("other").ShouldNotBe(Comparable("s"));
 
         byte[] Comparable(string key) =>
-            [.. DataTypes.Of(RowKind.Series).Comparable(ModuleDumps.Load(_node.Dump(key)))];
+            [.. DataTypes.Of(RowKind.Series).NormalizeForComparison(ModuleDumps.Load(_node.Dump(key)))];
     }
 
     [Fact]
@@ -154,7 +154,7 @@ public sealed class SeriesDumpTests
         for (int chunk = 0; chunk < chunks; chunk++)
         {
             dump.WriteNumberItems(bytes, samples, 8 * bytes, 0, chunk, 0, 0, 0, 0, 0);
-            dump.Write([ModuleItems.TextOpcode, DumpReader.Compressed, (byte)zeros.Length]);
+            dump.Write([ModuleItems.TextOpcode, DumpReader.CompressedMarker, (byte)zeros.Length]);
             DumpWriter.Number(dump, bytes);
             dump.Write(zeros);
         }

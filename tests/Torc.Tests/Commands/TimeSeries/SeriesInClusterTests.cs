@@ -95,7 +95,7 @@ public sealed class SeriesInClusterTests
         cluster.Ask(0, "TS.CREATE", "s", "LABELS", "room", "hall").ShouldBe("+OK");
         for (int batch = 0; batch < 60; batch++)
             cluster.Ask(0, ["TS.MADD", .. Enumerable.Range(batch * 500, 500)
-                .SelectMany(time => (string[])["s", $"{time}", $"{random.Unit()}"])])
+                .SelectMany(time => (string[])["s", $"{time}", $"{random.NextDouble()}"])])
                 .ShouldStartWith("*500 :");
         cluster.Elapse(3_000);
         cluster.ChunksOf(1).ShouldBeGreaterThan(0);

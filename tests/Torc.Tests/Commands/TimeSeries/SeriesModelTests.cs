@@ -65,7 +65,7 @@ public sealed class SeriesModelTests(ITestOutputHelper output)
                     ? _model.Samples.Keys[^(1 + random.Below(Math.Min(second, 20_000)))]
                     + (500 * random.Below(2))
                     : First + (1_000L * second++) + random.Below(8);
-                double value = _model.Samples[time] = Math.Round(20 + (5 * Math.Sin((time - First) / 1e7)) + (random.Unit() / 10), 2);
+                double value = _model.Samples[time] = Math.Round(20 + (5 * Math.Sin((time - First) / 1e7)) + (random.NextDouble() / 10), 2);
                 command.AddRange("s", $"{time}", $"{value}");
             }
             _cluster[batch % 3].Ask([.. command]).Items.ShouldAllBe(static reply => !reply.IsError);
@@ -119,7 +119,7 @@ public sealed class SeriesModelTests(ITestOutputHelper output)
         string AddRandomSample()
         {
             long time = random.Chance(0.15) ? random.Between(0, _model.Newest + 2) : _model.Newest + (random.Chance(0.01) ? 3_000 : random.Between(1, 30));
-            return $"s {time} {_model.Samples[time] = (random.Chance(0.02) ? random.Unit() : random.Between(-5_000, 5_000) / 100.0)}";
+            return $"s {time} {_model.Samples[time] = (random.Chance(0.02) ? random.NextDouble() : random.Between(-5_000, 5_000) / 100.0)}";
         }
 
         if (random.Chance(0.08))

@@ -22,7 +22,7 @@ public sealed class ConsensusTests
         {
             var random = new SeededRandom(seed);
             int voters = 1 + random.Below(5);
-            var world = new VotingWorld(seed, voters, random.Below(3)) { LossRate = random.Unit() * 0.5, DuplicateRate = random.Unit() * 0.5 };
+            var world = new VotingWorld(seed, voters, random.Below(3)) { LossRate = random.NextDouble() * 0.5, DuplicateRate = random.NextDouble() * 0.5 };
             int wipedMax = (voters - 1) / 2, wiped = 0;
             for (int step = 0; step < 120; step++)
             {
@@ -105,11 +105,11 @@ public sealed class ConsensusTests
         acceptor.TakeUnsaved(out AcceptorState first, out ulong number).ShouldBeTrue();
         first.Promised.Round.ShouldBe(5UL);
         acceptor.Receive(Request(ConsensusKind.Accept, 6, One), 0);
-        acceptor.Saved(number);
+        acceptor.OnSaved(number);
         AnswersOf(acceptor).Select(answer => answer.Kind).ShouldBe([ConsensusKind.Promised, ConsensusKind.Preempted]);
         acceptor.TakeUnsaved(out _, out number).ShouldBeTrue();
         acceptor.TakeUnsaved(out _, out _).ShouldBeFalse();
-        acceptor.Saved(number);
+        acceptor.OnSaved(number);
         AnswersOf(acceptor).ShouldHaveSingleItem().Kind.ShouldBe(ConsensusKind.Accepted);
     }
 
@@ -123,7 +123,7 @@ public sealed class ConsensusTests
         again.Receive(Request(ConsensusKind.Prepare, 4), 0);
         again.Receive(Request(ConsensusKind.Prepare, 6), 0);
         again.TakeUnsaved(out _, out ulong number);
-        again.Saved(number);
+        again.OnSaved(number);
         ConsensusMessage[] answers = AnswersOf(again);
         answers[0].Kind.ShouldBe(ConsensusKind.Preempted);
         answers[1].Value.ToArray().ShouldBe(One);
@@ -154,7 +154,7 @@ public sealed class ConsensusTests
         acceptor.Advance(new Electorate(8, Three.Voters));
         acceptor.Receive(Request(ConsensusKind.Prepare, 5), 0);
         acceptor.TakeUnsaved(out _, out ulong number);
-        acceptor.Saved(number);
+        acceptor.OnSaved(number);
         ConsensusMessage ahead = AnswersOf(acceptor).ShouldHaveSingleItem();
         (ahead.Kind, ahead.Epoch).ShouldBe((ConsensusKind.OtherEpoch, 8UL));
 

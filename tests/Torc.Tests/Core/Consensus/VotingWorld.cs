@@ -119,7 +119,7 @@ internal sealed class VotingWorld
                 return;
             }
             machine.Disk = bytes.Written.ToArray();
-            machine.Acceptor.Saved(number);
+            machine.Acceptor.OnSaved(number);
         }
         while (machine.Acceptor.TakeAnswer(out ushort to, out ConsensusMessage message))
             Send(machine, to, message);

@@ -52,8 +52,8 @@ public sealed class RackCorrectionTests
         Plan(map, static member => member with { IsAlive = member.Id != 2 }).ShouldBeNull();
         Plan(map, static member => member with { IsInSync = member.Id != 0 }).ShouldBeNull();
         Plan(map, static member => member with { IsFull = member.Id == 1 }).ShouldBeNull();
-        Plan(ChangePlanner.Plan(map, new ChangeRequest.Weight(1, 3)).First!).ShouldBeNull();
-        Plan(ScalingSteps.Set(map, ScalingState.Of(map) with { Task = ScalingTask.Weighing })).ShouldBeNull();
+        Plan(ChangePlanner.Plan(map, new ChangeRequest.Weight(1, 3)).FirstMap!).ShouldBeNull();
+        Plan(ScalingSteps.NextMapWith(map, ScalingState.Of(map) with { Task = ScalingTask.MovingWeight })).ShouldBeNull();
         Plan(ChangeSteps.Readmit(map, 0, birth: 4711)).ShouldBeNull();
     }
 

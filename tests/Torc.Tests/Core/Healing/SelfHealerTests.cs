@@ -148,7 +148,7 @@ public sealed class SelfHealerTests : IMachineCheck
     {
         _map = situation switch
         {
-            "changing" => ChangePlanner.Plan(_map, new ChangeRequest.Weight(0, 2)).First!,
+            "changing" => ChangePlanner.Plan(_map, new ChangeRequest.Weight(0, 2)).FirstMap!,
             "one replica" => MapOf(nodes: 5, replicas: 1),
             "three nodes" => MapOf(nodes: 3, replicas: 3),
             _ => _map,

@@ -65,16 +65,16 @@ public class AddressCorrectionTests
         foreach (int id in (int[])[1, 2])
             moved = AddressCorrection.Correct(
                 moved, SampleCluster.Node(id) with { PeerAddress = $"new:{id}" },
-                FirstNodes(originalAddresses) with { Founders = originalAddresses }, NoLinks)!;
+                FirstNodes(originalAddresses) with { OriginalFirstNodes = originalAddresses }, NoLinks)!;
         NodeInfo last = SampleCluster.Node(0) with { PeerAddress = "new:0" };
-        AddressCorrection.HaveAllMoved(moved, last, FirstNodes(originalAddresses) with { Founders = originalAddresses }).ShouldBeFalse();
+        AddressCorrection.HaveAllMoved(moved, last, FirstNodes(originalAddresses) with { OriginalFirstNodes = originalAddresses }).ShouldBeFalse();
     }
 
     [Fact]
     public void Changing_addresses_one_at_a_time_keeps_those_of_the_other_nodes()
     {
         string[] originalAddresses = [.. Map.Nodes.Select(static node => node.PeerAddress)];
-        FormationSettings settings = FirstNodes("a:1", "b:1", "c:1") with { Founders = originalAddresses };
+        FormationSettings settings = FirstNodes("a:1", "b:1", "c:1") with { OriginalFirstNodes = originalAddresses };
         ClusterMap next = AddressCorrection.Correct(Map, SampleCluster.Node(2) with { PeerAddress = "c:1" }, settings, peer => originalAddresses[peer])!;
         next.Nodes.Select(static node => node.PeerAddress).ShouldBe([originalAddresses[0], originalAddresses[1], "c:1"]);
     }

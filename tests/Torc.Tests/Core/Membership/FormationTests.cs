@@ -123,7 +123,7 @@ public sealed class FormationTests
         member.Receive(other.Greet());
         other.Receive(member.Greet());
         member.Receive(other.Greet()).ShouldBe(FormationOutcome.Adopted);
-        ClusterMapDraft draft = ClusterMapDraft.After(member.Map!);
+        ClusterMapDraft draft = ClusterMapDraft.SuccessorOf(member.Map!);
         draft.Removed = [new RemovedNode(1, draft.Nodes[1].Birth)];
         draft.Nodes = [draft.Nodes[0]];
         Array.Fill(draft.Replicas, [0]);

@@ -113,7 +113,7 @@ internal sealed class GossipCluster
     /// </summary>
     public static ClusterMap Next(ClusterMap map)
     {
-        var draft = ClusterMapDraft.After(map);
+        var draft = ClusterMapDraft.SuccessorOf(map);
         draft.Replicas[7].AsSpan().Reverse();
         draft.PartitionEpochs[7] = draft.Epoch;
         return draft.ToMap();

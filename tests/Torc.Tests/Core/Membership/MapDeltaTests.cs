@@ -48,7 +48,7 @@ public sealed class MapDeltaTests
 
     private static ClusterMap WithNode(ClusterMap map)
     {
-        var draft = ClusterMapDraft.After(map);
+        var draft = ClusterMapDraft.SuccessorOf(map);
         draft.Nodes = [.. map.Nodes, map.Nodes[0] with { Id = 100, PeerAddress = "10.9.9.9:7379", Birth = 99 }];
         draft.Replicas[3][0] = 100;
         draft.PartitionEpochs[3] = draft.Epoch;

@@ -178,7 +178,7 @@ public sealed class ChangePlannerTests(ITestOutputHelper output)
         ClusterMap map = ChangeSamples.Cluster(new SeededRandom(5), out _);
         ClusterMap.TryDecode(map.Bytes(), out ClusterMap? read).ShouldBeTrue();
         var request = new ChangeRequest.Leave([map.Nodes[1].Id]);
-        ChangePlanner.Plan(read!, request).First!.Bytes().ShouldBe(ChangePlanner.Plan(map, request).First!.Bytes());
+        ChangePlanner.Plan(read!, request).FirstMap!.Bytes().ShouldBe(ChangePlanner.Plan(map, request).FirstMap!.Bytes());
     }
 
     [Fact]
@@ -188,9 +188,9 @@ public sealed class ChangePlannerTests(ITestOutputHelper output)
         KeyspaceSettings changed = SampleCluster.Keyspaces[1] with { Read = ConsistencyLevel.All };
         PlacementPlan plan = ChangePlanner.Plan(map, new ChangeRequest.Keyspaces([changed]));
         plan.Moves.ShouldBeEmpty();
-        plan.First!.IsChanging.ShouldBeFalse();
-        plan.First.KeyspaceOf(1).ShouldBe(changed);
-        plan.First.EpochOf(0).ShouldBe(1UL, "no partition changed");
+        plan.FirstMap!.IsChanging.ShouldBeFalse();
+        plan.FirstMap.KeyspaceOf(1).ShouldBe(changed);
+        plan.FirstMap.EpochOf(0).ShouldBe(1UL, "no partition changed");
     }
 
     [Fact]
@@ -205,7 +205,7 @@ public sealed class ChangePlannerTests(ITestOutputHelper output)
         Refusal(map, new ChangeRequest.Weight(1, 0)).ShouldContain("weight");
         Refusal(map,
             new ChangeRequest.Keyspaces([SampleCluster.Keyspaces[0] with { Id = 9 }])).ShouldContain("does not exist");
-        ClusterMap changing = ChangePlanner.Plan(map, new ChangeRequest.Join([SampleCluster.Node(9)])).First!;
+        ClusterMap changing = ChangePlanner.Plan(map, new ChangeRequest.Join([SampleCluster.Node(9)])).FirstMap!;
         Refusal(changing, new ChangeRequest.Leave([0])).ShouldContain("in progress");
 
         ClusterMap without = ChangeSamples.Run(ChangePlanner.Plan(map, new ChangeRequest.Leave([2])), "two are left");
@@ -240,7 +240,7 @@ public sealed class ChangePlannerTests(ITestOutputHelper output)
     private static string Refusal(ClusterMap map, ChangeRequest request)
     {
         PlacementPlan plan = ChangePlanner.Plan(map, request);
-        plan.First.ShouldBeNull();
+        plan.FirstMap.ShouldBeNull();
         return plan.Refusal.ShouldNotBeNull();
     }
 }

@@ -41,14 +41,14 @@ internal static class ChangeSamples
     public static ClusterMap Run(PlacementPlan plan, string context)
     {
         plan.Refusal.ShouldBeNull(context);
-        ClusterMap map = plan.First!;
+        ClusterMap map = plan.FirstMap!;
         foreach (PartitionChange[] batch in plan.Moves.Chunk(256))
         {
             int[] partitions = [.. batch.Select(move => move.Partition)];
             ulong epoch = map.Epoch;
             map = ChangeSteps.Begin(map, partitions);
             map.EpochOf(partitions[0]).ShouldBe(epoch + 1, context);
-            map.PendingOf(partitions[0]).Length.ShouldBePositive(context);
+            map.MoveTargetsOf(partitions[0]).Length.ShouldBePositive(context);
             map = ChangeSteps.Complete(map, partitions);
             map.EpochOf(partitions[0]).ShouldBe(epoch + 2, context);
         }

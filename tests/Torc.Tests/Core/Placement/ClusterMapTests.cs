@@ -130,8 +130,8 @@ public sealed class ClusterMapTests
     {
         ClusterMap map = Changing();
         ClusterMap.TryDecode(map.Bytes(), out ClusterMap? read).ShouldBeTrue();
-        read!.PendingOf(0).ToArray().ShouldBe([3, 1, 2]);
-        read.PendingOf(1).ToArray().ShouldBeEmpty("it is planned only");
+        read!.MoveTargetsOf(0).ToArray().ShouldBe([3, 1, 2]);
+        read.MoveTargetsOf(1).ToArray().ShouldBeEmpty("it is planned only");
         read.MoveOf(1)!.Replicas.ToArray().ShouldBe([0, 1, 2, 3]);
         read.IsChanging.ShouldBeTrue();
         read.NodeOf(3)!.State.ShouldBe(NodeState.Joining);
@@ -151,7 +151,7 @@ public sealed class ClusterMapTests
         {
             replicas = 0;
             for (int time = 0; time < 1_000; time++)
-                replicas += map.ReplicasOf(time % 2).Length + map.PendingOf(time % 2).Length;
+                replicas += map.ReplicasOf(time % 2).Length + map.MoveTargetsOf(time % 2).Length;
         }).ShouldBe(0);
         replicas.ShouldBe(500 * 6 + 500 * 3);
     }
@@ -176,7 +176,7 @@ public sealed class ClusterMapTests
     [MemberData(nameof(Faults))]
     public void Inconsistent_maps_are_refused(string fault)
     {
-        ClusterMapDraft draft = ClusterMapDraft.After(Changing());
+        ClusterMapDraft draft = ClusterMapDraft.SuccessorOf(Changing());
         switch (fault)
         {
             case "removed member": draft.Removed = [new RemovedNode(2, 1_002)]; break;
@@ -268,7 +268,7 @@ public sealed class ClusterMapTests
     /// </summary>
     private static ClusterMap Changing()
     {
-        ClusterMapDraft draft = ClusterMapDraft.After(Planner.Create(SampleCluster.Nodes(3), 2, 3, SampleCluster.Keyspaces, out _));
+        ClusterMapDraft draft = ClusterMapDraft.SuccessorOf(Planner.Create(SampleCluster.Nodes(3), 2, 3, SampleCluster.Keyspaces, out _));
         draft.Nodes = [.. draft.Nodes, SampleCluster.Node(3) with { State = NodeState.Joining }];
         draft.Removed = [new RemovedNode(9, 77)];
         draft.Moves[0] = new ReplicaMove(MoveStage.Pending, [3, 1, 2]);

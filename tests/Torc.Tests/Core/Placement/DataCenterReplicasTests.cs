@@ -186,7 +186,7 @@ public sealed class DataCenterReplicasTests(ITestOutputHelper output)
             foreach (IGrouping<string, NodeInfo> center in map.Nodes.GroupBy(node => node.DataCenter))
             {
                 NodeInfo[] local = [.. replicas.Where(node => node.DataCenter == center.Key)];
-                local.Length.ShouldBe(Math.Min(map.WantedReplicas.In(center.Key), center.Count()), $"{context}: partition {partition} in {center.Key}");
+                local.Length.ShouldBe(Math.Min(map.WantedReplicas.ReplicasIn(center.Key), center.Count()), $"{context}: partition {partition} in {center.Key}");
                 int racks = center.Select(node => node.Rack).Distinct().Count();
                 if (local.Length <= racks)
                     local.Select(node => node.Rack).Distinct().Count().ShouldBe(local.Length, $"{context}: racks of partition {partition} in {center.Key}");
@@ -212,13 +212,13 @@ public sealed class DataCenterReplicasTests(ITestOutputHelper output)
     {
         foreach (PartitionChange move in plan.Moves)
         {
-            foreach (string center in move.Added.Concat(move.Dropped).Select(id => plan.First!.NodeOf(id)!.DataCenter).Distinct())
+            foreach (string center in move.Added.Concat(move.Dropped).Select(id => plan.FirstMap!.NodeOf(id)!.DataCenter).Distinct())
             {
-                int added = move.Added.Count(id => plan.First!.NodeOf(id)!.DataCenter == center),
-                    dropped = move.Dropped.Count(id => plan.First!.NodeOf(id)!.DataCenter == center);
+                int added = move.Added.Count(id => plan.FirstMap!.NodeOf(id)!.DataCenter == center),
+                    dropped = move.Dropped.Count(id => plan.FirstMap!.NodeOf(id)!.DataCenter == center);
                 int local = before.ReplicasOf(move.Partition).ToArray().Count(id => before.NodeOf(id)!.DataCenter == center);
-                (local + added - dropped).ShouldBeLessThanOrEqualTo(before.WantedReplicas.In(center), context);
-                if (local == before.WantedReplicas.In(center))
+                (local + added - dropped).ShouldBeLessThanOrEqualTo(before.WantedReplicas.ReplicasIn(center), context);
+                if (local == before.WantedReplicas.ReplicasIn(center))
                     added.ShouldBeLessThanOrEqualTo(dropped, context);
             }
         }

@@ -31,7 +31,7 @@ public sealed class FailoverPlannerTests
         ClusterMap map = Map(replicas);
         (Plan(map, "west").Refusal is null).ShouldBe(isSafe);
 
-        ClusterMap after = Finish(Plan(map, "west", isForced: true).First!);
+        ClusterMap after = Finish(Plan(map, "west", isForced: true).FirstMap!);
         ClusterMap back = FailBack(after);
 
         after.Nodes.ShouldAllBe(node => node.DataCenter == "east");
@@ -46,7 +46,7 @@ public sealed class FailoverPlannerTests
     [InlineData("6", 2, 5)]
     public void A_failback_does_not_add_replicas_that_were_already_replaced(string before, int interim, int after)
     {
-        ClusterMap map = Finish(Plan(Map(before), "west", isForced: true).First!);
+        ClusterMap map = Finish(Plan(Map(before), "west", isForced: true).FirstMap!);
         map = MoveAll(ChangePlanner.Plan(map, new ChangeRequest.ReplicationFactor(interim)));
 
         FailBack(map).WantedReplicas.Total.ShouldBe(after);
@@ -60,7 +60,7 @@ public sealed class FailoverPlannerTests
     public void Each_site_that_a_forced_failover_gives_up_can_fail_back(string replicas, string order)
     {
         ClusterMap before = Map(replicas, lastSite: "third");
-        ClusterMap map = Finish(Plan(before, "west", isForced: true, alsoDown: "third").First!);
+        ClusterMap map = Finish(Plan(before, "west", isForced: true, alsoDown: "third").FirstMap!);
 
         foreach (string site in order.Split(' '))
         {
@@ -78,8 +78,8 @@ public sealed class FailoverPlannerTests
     {
         ClusterMap map = Map("east:2,west:2,third:1", lastSite: "third");
 
-        Plan(map, "west", isForced: true, alsoDown: "third").First!.Failovers.Id
-            .ShouldNotBe(Plan(map, "west", isForced: true, alsoDown: "east").First!.Failovers.Id);
+        Plan(map, "west", isForced: true, alsoDown: "third").FirstMap!.Failovers.Id
+            .ShouldNotBe(Plan(map, "west", isForced: true, alsoDown: "east").FirstMap!.Failovers.Id);
     }
 
     [Fact]
@@ -92,17 +92,17 @@ public sealed class FailoverPlannerTests
     [Fact]
     public void Survivors_without_the_voters_must_all_have_the_same_map()
     {
-        Plan(Map(), "west", reportedEpoch: 2).First!.Epoch.ShouldBe(2UL);
+        Plan(Map(), "west", reportedEpoch: 2).FirstMap!.Epoch.ShouldBe(2UL);
         Plan(Map(), "east", reportedEpoch: 2).Refusal!.ShouldContain("Try again");
-        Plan(Map(), "east").First!.Epoch.ShouldBe(1 + ChangeSteps.RecoveryEpochs);
+        Plan(Map(), "east").FirstMap!.Epoch.ShouldBe(1 + ChangeSteps.RecoveryEpochs);
     }
 
     [Fact]
     public void A_failover_replaces_a_failback_in_progress()
     {
-        ClusterMap joining = ChangeSteps.Begin(FailBack(Finish(Plan(Map(), "west").First!)), [0, 1]);
+        ClusterMap joining = ChangeSteps.Begin(FailBack(Finish(Plan(Map(), "west").FirstMap!)), [0, 1]);
 
-        ClusterMap after = Finish(Plan(ChangeSteps.Complete(joining, [0]), "west").First!);
+        ClusterMap after = Finish(Plan(ChangeSteps.Complete(joining, [0]), "west").FirstMap!);
 
         after.ReplicasPerPartition.ShouldBe(3);
         after.Failovers.AwaitingFailback.ShouldHaveSingleItem().Replicas.ShouldBe(3);
@@ -114,7 +114,7 @@ public sealed class FailoverPlannerTests
     public void A_canceled_failback_can_be_resumed(string replicas)
     {
         ClusterMap map = Map(replicas);
-        ClusterMap joining = ChangeSteps.Begin(FailBack(Finish(Plan(map, "west").First!)), [0, 1]);
+        ClusterMap joining = ChangeSteps.Begin(FailBack(Finish(Plan(map, "west").FirstMap!)), [0, 1]);
         var again = new ChangeRequest.Failback("west", []);
 
         PlacementPlan resumed = ChangePlanner.Plan(ChangeSteps.Cancel(ChangeSteps.Complete(joining, [0])), again);
@@ -128,8 +128,8 @@ public sealed class FailoverPlannerTests
     [Fact]
     public void A_failback_admits_no_node_that_the_autoscaler_may_be_deleting()
     {
-        ClusterMap map = Finish(Plan(Map(), "west").First!);
-        map = ScalingSteps.Set(map, ScalingState.Of(map) with { Task = ScalingTask.Withdrawing });
+        ClusterMap map = Finish(Plan(Map(), "west").FirstMap!);
+        map = ScalingSteps.NextMapWith(map, ScalingState.Of(map) with { Task = ScalingTask.ReleasingUnjoined });
 
         ScalingSteps.PlanOperatorChange(map, new ChangeRequest.Failback("west", [Node(13), Node(14), Node(15)]))
             .Refusal.ShouldNotBeNull().ShouldContain("autoscaler");
@@ -138,7 +138,7 @@ public sealed class FailoverPlannerTests
     [Fact]
     public void The_history_survives_encoding_and_a_truncated_one_is_refused()
     {
-        ClusterMap map = Plan(Map(), "west").First!;
+        ClusterMap map = Plan(Map(), "west").FirstMap!;
         using var bytes = new ByteWriter();
         map.Encode(bytes);
 
@@ -146,7 +146,7 @@ public sealed class FailoverPlannerTests
 
         decoded!.Failovers.Id.ShouldBe(map.Failovers.Id);
         decoded.Failovers.LostNodes.ShouldBe(map.Failovers.LostNodes);
-        decoded.Failovers.All[0].FormerTotal.ShouldBe(6);
+        decoded.Failovers.All[0].FormerReplicationFactor.ShouldBe(6);
         byte[] history = map.Failovers.Encode();
         for (int length = 0; length < history.Length; length++)
             FailoverHistory.TryDecode(history.AsSpan(0, length), out _).ShouldBeFalse();
@@ -156,20 +156,20 @@ public sealed class FailoverPlannerTests
     public void A_node_that_joined_the_lost_site_is_not_mistaken_for_the_member_with_the_same_ID()
     {
         NodeInfo stranger = Node(99) with { Id = 6 };
-        ClusterMap east = FailBack(Finish(Plan(Map(), "west").First!));
-        ClusterMap west = ChangePlanner.Plan(Map(), new ChangeRequest.Join([stranger])).First!;
+        ClusterMap east = FailBack(Finish(Plan(Map(), "west").FirstMap!));
+        ClusterMap west = ChangePlanner.Plan(Map(), new ChangeRequest.Join([stranger])).FirstMap!;
         var policy = new LinkPolicy(Node(0), MembershipState.Member, east, FirstNodes: 6);
 
         policy.IsGuest((policy with { Self = stranger, Map = west }).Greet(1, 0, 1, 0)).ShouldBeTrue();
         policy.IsGuest((policy with { Self = Node(1), Map = Map() }).Greet(1, 0, 1, 0)).ShouldBeFalse();
         FailoverFence.DeclaresLost(west, east, stranger, sender: Node(0)).ShouldBeTrue();
-        AddressCorrection.Find(FailoverFence.MapToSave(east, stranger), stranger).ShouldBeNull();
+        AddressCorrection.FindOwnEntry(FailoverFence.MapToSave(east, stranger), stranger).ShouldBeNull();
     }
 
     [Fact]
     public void A_copy_of_the_cluster_forgets_the_addresses_of_the_lost_nodes()
     {
-        ClusterMap copy = ChangeSteps.Move(Finish(Plan(Map(), "west").First!), Node(0), lost: [1, 2]);
+        ClusterMap copy = ChangeSteps.UpdateAddresses(Finish(Plan(Map(), "west").FirstMap!), Node(0), lost: [1, 2]);
 
         copy.Failovers.LostNodes.Select(node => node.PeerAddress).ShouldBe(["", "", ""]);
     }
@@ -177,7 +177,7 @@ public sealed class FailoverPlannerTests
     [Fact]
     public void A_restore_ignores_what_the_lost_side_archived_after_the_failover()
     {
-        List<NodeSnapshot> logs = [LogOf(0, Plan(Map(), "west").First!), LogOf(1, Map()), LogOf(3, Map())];
+        List<NodeSnapshot> logs = [LogOf(0, Plan(Map(), "west").FirstMap!), LogOf(1, Map()), LogOf(3, Map())];
 
         Coverage.WithoutLostNodes(logs).ShouldBe(logs[..2]);
         Coverage.WithoutLostNodes(logs[1..]).ShouldBe(logs[1..]);
@@ -212,16 +212,16 @@ public sealed class FailoverPlannerTests
     }
 
     private static ClusterMap FailBack(ClusterMap map) =>
-        ChangePlanner.Plan(map, new ChangeRequest.Failback("west", [Node(13), Node(14), Node(15)])).First!;
+        ChangePlanner.Plan(map, new ChangeRequest.Failback("west", [Node(13), Node(14), Node(15)])).FirstMap!;
 
     private static ClusterMap MoveAll(PlacementPlan plan)
     {
         plan.Refusal.ShouldBeNull();
-        int[] moving = [.. Enumerable.Range(0, 16).Where(partition => plan.First!.MoveOf(partition) is not null)];
-        ClusterMap map = ChangeSteps.Complete(ChangeSteps.Begin(plan.First!, moving), moving);
+        int[] moving = [.. Enumerable.Range(0, 16).Where(partition => plan.FirstMap!.MoveOf(partition) is not null)];
+        ClusterMap map = ChangeSteps.Complete(ChangeSteps.Begin(plan.FirstMap!, moving), moving);
         return map.IsChanging ? ChangeSteps.Finish(map) : map;
     }
 
     private static ClusterMap Finish(ClusterMap map) =>
-        ChangeSteps.Finish(ChangeSteps.Complete(map, [.. Enumerable.Range(0, 16).Where(map.IsPending)]));
+        ChangeSteps.Finish(ChangeSteps.Complete(map, [.. Enumerable.Range(0, 16).Where(map.IsMoving)]));
 }

@@ -20,8 +20,8 @@ public sealed class JointRulesTests
         ClusterMap map = Moving([0, 1, 2], [0, 3, 4]);
         QuorumRule rule = JointRules.Of(map, ConsistencyLevel.Quorum, 0, 0);
         map.MembersOf(0).ToArray().ShouldBe([0, 1, 2, 3, 4]);
-        map.IsNewcomer(0, 3).ShouldBeTrue();
-        map.IsNewcomer(0, 1).ShouldBeFalse();
+        map.IsIncomingReplica(0, 3).ShouldBeTrue();
+        map.IsIncomingReplica(0, 1).ShouldBeFalse();
         rule.IsMetBy(Set(0, 1)).ShouldBeFalse("only one member of the new set");
         rule.IsMetBy(Set(0, 3, 4)).ShouldBeFalse("only one member of the old set");
         rule.IsMetBy(Set(1, 2, 3, 4)).ShouldBeTrue();
@@ -52,7 +52,7 @@ public sealed class JointRulesTests
                 {
                     var written = new ReplicaSet((ushort)mask);
                     if (joint.IsMetBy(written))
-                        single.IsMetBy(ReplicaSet.FirstOf(count).Except(written))
+                        single.IsMetBy(ReplicaSet.FirstN(count).Except(written))
                             .ShouldBeFalse($"seed {seed}: the replicas that missed a write must not form a quorum");
                 }
             }
@@ -93,7 +93,7 @@ public sealed class JointRulesTests
         QuorumRule joint = JointRules.Of(map, ConsistencyLevel.Quorum, 0, 0), single = LevelRules.Of(map, ConsistencyLevel.Quorum, 0, 0);
         for (int replicas = 0; replicas < 1 << 3; replicas++)
             joint.IsMetBy(new ReplicaSet((ushort)replicas)).ShouldBe(single.IsMetBy(new ReplicaSet((ushort)replicas)));
-        ClusterMap planned = ChangePlanner.Plan(map, new ChangeRequest.ReplicationFactor(2)).First!;
+        ClusterMap planned = ChangePlanner.Plan(map, new ChangeRequest.ReplicationFactor(2)).FirstMap!;
         JointRules.Of(planned, ConsistencyLevel.All, 0, 0).Required.ShouldBe(3, "a move that has not begun changes nothing");
     }
 
@@ -107,7 +107,7 @@ public sealed class JointRulesTests
 
     private static ClusterMap Moving(ushort[] oldSet, ushort[] newSet)
     {
-        ClusterMapDraft draft = ClusterMapDraft.After(Planner.Create(Nodes(), 1, 3, [], out _));
+        ClusterMapDraft draft = ClusterMapDraft.SuccessorOf(Planner.Create(Nodes(), 1, 3, [], out _));
         draft.Replicas[0] = oldSet;
         draft.Moves[0] = new ReplicaMove(MoveStage.Pending, newSet);
         return draft.ToMap();

@@ -55,7 +55,7 @@ public sealed class LevelRulesTests
             [SampleCluster.Node(0, dataCenter: "east"), SampleCluster.Node(1, dataCenter: "west")], 16, 1, SampleCluster.Keyspaces, out _);
         int partition = Enumerable.Range(0, 16).First(index => map.ReplicasOf(index)[0] == 1);
         LevelRules.Of(map, ConsistencyLevel.LocalOne, partition, 0).IsMetBy(new ReplicaSet(ushort.MaxValue)).ShouldBeFalse();
-        LevelRules.Of(map, ConsistencyLevel.LocalOne, partition, 1).IsMetBy(ReplicaSet.FirstOf(1)).ShouldBeTrue();
+        LevelRules.Of(map, ConsistencyLevel.LocalOne, partition, 1).IsMetBy(ReplicaSet.FirstN(1)).ShouldBeTrue();
     }
 
     private static ReplicaSet IndicesOf(ushort[] replicas, params ushort[] nodes)

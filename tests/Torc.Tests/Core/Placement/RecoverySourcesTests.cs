@@ -27,9 +27,9 @@ public sealed class RecoverySourcesTests
     private static IEnumerable<ushort> FirstSources(ClusterMap map, ushort dead, int moves)
     {
         PlacementPlan plan = ChangePlanner.Plan(map, new ChangeRequest.Remove([dead]));
-        List<int> order = RecoverySources.Interleave(plan.First!, plan.Moves.Select(move => move.Partition));
-        ClusterMap begun = ChangeSteps.Begin(plan.First!, [.. order.Take(moves)]);
-        return plan.Moves.Where(move => begun.IsPending(move.Partition))
+        List<int> order = RecoverySources.Interleave(plan.FirstMap!, plan.Moves.Select(move => move.Partition));
+        ClusterMap begun = ChangeSteps.Begin(plan.FirstMap!, [.. order.Take(moves)]);
+        return plan.Moves.Where(move => begun.IsMoving(move.Partition))
             .Select(move => RecoverySources.FirstSource(begun, move.Partition, move.Added[0])!.Value);
     }
 }

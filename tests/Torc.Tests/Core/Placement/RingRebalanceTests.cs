@@ -39,7 +39,7 @@ public sealed class RingRebalanceTests(ITestOutputHelper output)
         static long AllocatedBytes(int nodes)
         {
             NodeInfo[] members = [.. Enumerable.Range(0, nodes).Select(id => SampleCluster.Node(id, rack: $"r{id}"))];
-            var draft = ClusterMapDraft.After(Planner.Create(members, 4_096, 3, [], out _));
+            var draft = ClusterMapDraft.SuccessorOf(Planner.Create(members, 4_096, 3, [], out _));
             Array.Fill(draft.Replicas, draft.Replicas[^1], 0, 100);
             ClusterMap uneven = draft.ToMap();
             long before = GC.GetAllocatedBytesForCurrentThread();

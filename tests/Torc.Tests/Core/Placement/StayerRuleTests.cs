@@ -76,7 +76,7 @@ public sealed class StayerRuleTests
     private static ClusterMap Pending(int[] current, int[] next, int dataCenters)
     {
         NodeInfo[] nodes = [.. Enumerable.Range(0, 10).Select(id => SampleCluster.Node(id, 1, $"dc{id % dataCenters}"))];
-        ClusterMapDraft draft = ClusterMapDraft.After(Planner.Create(nodes, 1, 3, [], out _));
+        ClusterMapDraft draft = ClusterMapDraft.SuccessorOf(Planner.Create(nodes, 1, 3, [], out _));
         draft.Replicas[0] = [.. current.Select(id => (ushort)id)];
         if (current.ToHashSet().SetEquals(next))
             return draft.ToMap();

@@ -137,7 +137,7 @@ public sealed class StepRulesTests
     private static ClusterMap Pending(ushort[] oldSet, ushort[] newSet, int gone = -1)
     {
         NodeInfo[] nodes = [.. Enumerable.Range(0, 10).Select(id => SampleCluster.Node(id, 1, id < 6 ? "near" : "far"))];
-        ClusterMapDraft draft = ClusterMapDraft.After(Planner.Create(nodes, 1, 3, [], out _));
+        ClusterMapDraft draft = ClusterMapDraft.SuccessorOf(Planner.Create(nodes, 1, 3, [], out _));
         draft.Replicas[Partition] = oldSet;
         draft.Moves[Partition] = new ReplicaMove(MoveStage.Planned, newSet);
         draft.Nodes = [.. draft.Nodes.Select(node =>

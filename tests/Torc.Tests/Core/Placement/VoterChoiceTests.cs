@@ -73,7 +73,7 @@ public sealed class VoterChoiceTests
         ClusterMap map = Planner.Create(SampleCluster.Nodes(1), 8, 1, SampleCluster.Keyspaces, out _);
         PlacementPlan plan = ChangePlanner.Plan(map, new ChangeRequest.Replace(0, SampleCluster.Node(7)));
         int[] partitions = [.. plan.Moves.Select(move => move.Partition)];
-        ClusterMap pending = ChangeSteps.Begin(plan.First!, partitions);
+        ClusterMap pending = ChangeSteps.Begin(plan.FirstMap!, partitions);
         pending.Voters.ShouldBe([0]);
         ChangeSteps.Complete(pending, partitions[1..]).Voters.ShouldBe([0]);
         ClusterMap moved = ChangeSteps.Complete(pending, partitions);

@@ -22,11 +22,11 @@ public sealed class CompletionRuleTests
     [InlineData(4, 2, 2, true)]
     [InlineData(5, 4, 0, true)]
     public void A_replica_must_pull_from_all_others_or_from_an_in_sync_member_of_every_quorum(int replicas, int finished, int inSync, bool expected) =>
-        CompletionRule.IsInSync(replicas, replicas - 1, ReplicaSet.FirstOf(finished), ReplicaSet.FirstOf(inSync)).ShouldBe(expected);
+        CompletionRule.IsInSync(replicas, replicas - 1, ReplicaSet.FirstN(finished), ReplicaSet.FirstN(inSync)).ShouldBe(expected);
 
     [Fact]
     public void Only_finished_exchanges_count() =>
-        CompletionRule.IsInSync(5, 4, ReplicaSet.FirstOf(2), ReplicaSet.FirstOf(4)).ShouldBeFalse();
+        CompletionRule.IsInSync(5, 4, ReplicaSet.FirstN(2), ReplicaSet.FirstN(4)).ShouldBeFalse();
 
     /// <summary>
     /// A new replica is not a member of the current set, so it must pull even if that set has only one replica.
@@ -40,7 +40,7 @@ public sealed class CompletionRuleTests
     [InlineData(3, 2, 2, true)]
     [InlineData(3, 3, 0, true)]
     public void A_new_replica_must_pull_from_a_member_of_every_quorum_of_the_current_set(int replicas, int finished, int inSync, bool expected) =>
-        CompletionRule.IsInSync(replicas, replicas, ReplicaSet.FirstOf(finished), ReplicaSet.FirstOf(inSync)).ShouldBe(expected);
+        CompletionRule.IsInSync(replicas, replicas, ReplicaSet.FirstN(finished), ReplicaSet.FirstN(inSync)).ShouldBe(expected);
 
     /// <summary>
     /// A write at LOCAL_QUORUM is only on a majority of one data center, which may have included this replica.

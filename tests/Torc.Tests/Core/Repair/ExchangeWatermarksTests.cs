@@ -17,13 +17,13 @@ public sealed class ExchangeWatermarksTests
     [Fact]
     public void An_old_row_is_skipped_if_the_peer_may_have_missed_its_delete()
     {
-        var watermarks = new ExchangeWatermarks(Own: 100, PeerProof: 90, PruneBelow: 0);
+        var watermarks = new ExchangeWatermarks(Own: 100, PeerProvenLiveUpTo: 90, PruneBelow: 0);
         watermarks.UntrustedBelow.ShouldBe(100UL);
         watermarks.Skips(Live(95)).ShouldBeTrue();
         watermarks.Skips(Live(101)).ShouldBeFalse("newer than the watermark");
-        (watermarks with { PeerProof = 100 }).Skips(Live(95)).ShouldBeFalse("the peer has seen every delete up to 100");
-        (watermarks with { PeerProof = 100 }).Skips(Deleted(95)).ShouldBeTrue("it would be collected again");
-        (watermarks with { PeerProof = 100 }).Skips(Deleted(101)).ShouldBeFalse();
+        (watermarks with { PeerProvenLiveUpTo = 100 }).Skips(Live(95)).ShouldBeFalse("the peer has seen every delete up to 100");
+        (watermarks with { PeerProvenLiveUpTo = 100 }).Skips(Deleted(95)).ShouldBeTrue("it would be collected again");
+        (watermarks with { PeerProvenLiveUpTo = 100 }).Skips(Deleted(101)).ShouldBeFalse();
     }
 
     [Theory]
@@ -36,18 +36,18 @@ public sealed class ExchangeWatermarksTests
         List(exchange, Live(39, "a"), Deleted(39, "b"));
         using var local = new RangeListing();
         exchange.LocalListed(0, local);
-        Enumerable.Range(0, exchange.ToFetch).Select(index => (int)exchange.KeyToFetch(index)[0] - 'a' + 1).ShouldBe(fetched);
+        Enumerable.Range(0, exchange.FetchCount).Select(index => (int)exchange.KeyToFetch(index)[0] - 'a' + 1).ShouldBe(fetched);
         exchange.ToPrune.ShouldBeEmpty();
     }
 
     [Fact]
     public void A_row_that_exists_locally_is_compared_regardless_of_its_age()
     {
-        using var exchange = Exchange(new ExchangeWatermarks(Own: 100, PeerProof: 0, PruneBelow: 0), peerHasRows: true);
+        using var exchange = Exchange(new ExchangeWatermarks(Own: 100, PeerProvenLiveUpTo: 0, PruneBelow: 0), peerHasRows: true);
         List(exchange, Deleted(39, "a"));
         using RangeListing local = Listing(Live(30, "a"));
         exchange.LocalListed(0, local);
-        exchange.ToFetch.ShouldBe(1);
+        exchange.FetchCount.ShouldBe(1);
     }
 
     [Fact]
@@ -59,7 +59,7 @@ public sealed class ExchangeWatermarksTests
         exchange.LocalListed(0, local);
         exchange.ToPrune.Select(index => (char)local.KeyOf(index)[0]).Order().ToArray()
             .ShouldBe(['b', 'c', 'd'], "even a newer row may contain data from below the watermark");
-        exchange.ToFetch.ShouldBe(0);
+        exchange.FetchCount.ShouldBe(0);
     }
 
     [Fact]
@@ -94,7 +94,7 @@ public sealed class ExchangeWatermarksTests
         {
             var descent = new TreeDescent();
             descent.Begin(1, 1, bothWays);
-            descent.Answer(answer.Written, mine).ShouldBeTrue();
+            descent.TryAcceptReply(answer.Written, mine).ShouldBeTrue();
             descent.Ranges.Count.ShouldBe(bothWays ? 1 : 0);
         }
     }
@@ -114,7 +114,7 @@ public sealed class ExchangeWatermarksTests
         using var roots = new ByteWriter();
         if (peerHasRows)
             PeerRoot.Write(roots, 0, null);
-        exchange.PeerRoots(true, roots.Written, watermarks).ShouldBeTrue();
+        exchange.OnPeerRoots(true, roots.Written, watermarks).ShouldBeTrue();
         return exchange;
     }
 
@@ -132,7 +132,7 @@ public sealed class ExchangeWatermarksTests
         foreach (RangeEntry entry in entries)
         {
             byte[] key = [(byte)entry.Hash];
-            listing.Add(StableHash.Hash64(key), key, entry.Max, entry.Digest).ShouldBeTrue();
+            listing.Add(StableHash.Hash64(key), key, entry.MaxVersion, entry.Digest).ShouldBeTrue();
         }
         listing.Sort();
         return listing;

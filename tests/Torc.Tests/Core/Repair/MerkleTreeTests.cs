@@ -93,7 +93,7 @@ public sealed class MerkleTreeTests
         var descent = new TreeDescent();
         descent.Begin(mine.Depth, theirs.Depth);
         while (!descent.IsFinished)
-            descent.Answer(Answer(descent, theirs), mine).ShouldBeTrue();
+            descent.TryAcceptReply(Answer(descent, theirs), mine).ShouldBeTrue();
         foreach (ulong key in differing)
             descent.Ranges.Count(range => HashRange.Contains(range.From, range.End, key)).ShouldBe(1, $"seed {seed}");
         int common = Math.Min(mine.Depth, theirs.Depth);
@@ -127,14 +127,14 @@ public sealed class MerkleTreeTests
         using var exchange = new PartitionExchange(0, 1, Keyspaces, new LocalTrees(mine));
         using var bytes = new ByteWriter();
         PeerRoot.Write(bytes, 0, theirs);
-        exchange.PeerRoots(peerIsInSync: true, bytes.Written).ShouldBeTrue();
+        exchange.OnPeerRoots(peerIsInSync: true, bytes.Written).ShouldBeTrue();
         long requestBytes = 0;
         while (exchange.Step == ExchangeStep.AskNodes)
         {
             requestBytes += 10 + exchange.NodesToExpand.Length * sizeof(int);
             bytes.Clear();
             TreeDescent.TryAnswer(theirs, exchange.Level, EncodeRequest(exchange.NodesToExpand), bytes).ShouldBeTrue();
-            exchange.PeerNodes(answered: true, bytes.Written);
+            exchange.OnPeerNodes(answered: true, bytes.Written);
         }
         exchange.Step.ShouldBe(ExchangeStep.AskPeer);
         HashRange.Contains(exchange.From, exchange.To, changed).ShouldBeTrue();
@@ -152,17 +152,17 @@ public sealed class MerkleTreeTests
         using var roots = new ByteWriter();
         PeerRoot.Write(roots, 0, tree);
         using var equal = new PartitionExchange(0, 1, Keyspaces, new LocalTrees(tree));
-        equal.PeerRoots(true, roots.Written).ShouldBeTrue();
+        equal.OnPeerRoots(true, roots.Written).ShouldBeTrue();
         equal.Step.ShouldBe(ExchangeStep.Finished);
         equal.PeerWasInSync.ShouldBeTrue();
 
         using var unbuilt = new PartitionExchange(0, 1, Keyspaces, new LocalTrees(null, isBuilt: false));
-        unbuilt.PeerRoots(true, roots.Written).ShouldBeTrue();
+        unbuilt.OnPeerRoots(true, roots.Written).ShouldBeTrue();
         unbuilt.Step.ShouldBe(ExchangeStep.AskPeer);
         (unbuilt.From, unbuilt.To).ShouldBe((0UL, 0UL));
 
         using var treesOnly = new PartitionExchange(0, 1, Keyspaces, new LocalTrees(null, isBuilt: false), onlyTrees: true);
-        treesOnly.PeerRoots(true, roots.Written).ShouldBeTrue();
+        treesOnly.OnPeerRoots(true, roots.Written).ShouldBeTrue();
         treesOnly.Step.ShouldBe(ExchangeStep.Finished);
         treesOnly.SkippedKeyspace.ShouldBeTrue();
     }
@@ -171,11 +171,11 @@ public sealed class MerkleTreeTests
     public void Malformed_roots_and_nodes_are_refused()
     {
         using var exchange = new PartitionExchange(0, 1, Keyspaces, new LocalTrees(new MerkleTree(1)));
-        exchange.PeerRoots(true, [0, 1, 2]).ShouldBeFalse();
-        exchange.PeerRoots(true, [9, 1, 1, 1, 1, 1, 1, 1, 1, 1]).ShouldBeFalse();
-        exchange.PeerRoots(true, [0, 99, 1, 1, 1, 1, 1, 1, 1, 1]).ShouldBeFalse();
-        exchange.PeerRoots(true, [0, 1, 1, 1, 1, 1, 1, 1, 1, 1]).ShouldBeTrue();
-        exchange.PeerNodes(answered: true, [1, 2, 3]);
+        exchange.OnPeerRoots(true, [0, 1, 2]).ShouldBeFalse();
+        exchange.OnPeerRoots(true, [9, 1, 1, 1, 1, 1, 1, 1, 1, 1]).ShouldBeFalse();
+        exchange.OnPeerRoots(true, [0, 99, 1, 1, 1, 1, 1, 1, 1, 1]).ShouldBeFalse();
+        exchange.OnPeerRoots(true, [0, 1, 1, 1, 1, 1, 1, 1, 1, 1]).ShouldBeTrue();
+        exchange.OnPeerNodes(answered: true, [1, 2, 3]);
         exchange.Step.ShouldBe(ExchangeStep.AskPeer, "the exchange falls back to listing keys");
         using var answer = new ByteWriter();
         TreeDescent.TryAnswer(new MerkleTree(1), 1, [], answer).ShouldBeFalse();
@@ -199,11 +199,11 @@ public sealed class MerkleTreeTests
 
     private static void CountRange(PartitionTree tree, SortedDictionary<ulong, ulong> rows, SeededRandom random)
     {
-        var range = rows.SkipWhile(row => row.Key < tree.Reached).Take(1 + random.Below(200)).ToList();
+        var range = rows.SkipWhile(row => row.Key < tree.ScanPosition).Take(1 + random.Below(200)).ToList();
         ulong end = range.Count == 0 || range[^1].Key == rows.Keys.Last() ? 0 : range[^1].Key + 1;
         foreach ((ulong key, ulong hash) in range)
-            tree.Count(key, hash);
-        tree.RangeCounted(end);
+            tree.AddScannedRow(key, hash);
+        tree.OnRangeScanned(end);
     }
 
     private sealed class LocalTrees(MerkleTree? own, bool isBuilt = true) : IOwnTrees

@@ -108,7 +108,7 @@ public sealed class PartitionExchangeTests
         }
         else
         {
-            for (int index = 0; index < exchange.ToFetch; index++)
+            for (int index = 0; index < exchange.FetchCount; index++)
             {
                 (byte, ulong) key = (exchange.Keyspace, BitConverter.ToUInt64(exchange.KeyToFetch(index)));
                 mine[key] = mine.GetValueOrDefault(key) | theirs[key];

@@ -18,7 +18,7 @@ public sealed class RangeListingTests
         for (int index = 0; index < 20; index++)
         {
             read.KeyOf(index).SequenceEqual(listing.KeyOf(index)).ShouldBeTrue();
-            (read[index].Hash, read[index].Max, read[index].Digest).ShouldBe((listing[index].Hash, listing[index].Max, listing[index].Digest));
+            (read[index].Hash, read[index].MaxVersion, read[index].Digest).ShouldBe((listing[index].Hash, listing[index].MaxVersion, listing[index].Digest));
             if (index > 0)
                 read[index].Hash.ShouldBeGreaterThan(read[index - 1].Hash);
         }

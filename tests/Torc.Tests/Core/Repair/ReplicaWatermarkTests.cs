@@ -17,9 +17,9 @@ public sealed class ReplicaWatermarkTests
         Should.Throw<Exception>(() => watermark.Hold(10));
         Should.Throw<Exception>(() => watermark.Raise(10));
         watermark = watermark.Close(10);
-        watermark.Proven.ShouldBe(0UL);
+        watermark.ProvenLiveUpTo.ShouldBe(0UL);
         watermark = watermark.Hold(10);
-        (watermark.Proven, watermark.Floor).ShouldBe((10UL, 0UL));
+        (watermark.ProvenLiveUpTo, watermark.GcWatermark).ShouldBe((10UL, 0UL));
         watermark.Raise(10).ShouldBe(new ReplicaWatermark(10, 10, 10));
     }
 
@@ -42,7 +42,7 @@ public sealed class ReplicaWatermarkTests
     [Fact]
     public void A_new_or_damaged_replica_resets_its_watermark_and_adopts_that_of_its_sources()
     {
-        ReplicaWatermark watermark = new ReplicaWatermark(10, 15, 20).BecameUnknown();
+        ReplicaWatermark watermark = new ReplicaWatermark(10, 15, 20).ResetAfterDataLoss();
         watermark.ShouldBe(new ReplicaWatermark(0, 0, 20));
         watermark.CaughtUp(30, 40)
             .ShouldBe(new ReplicaWatermark(30, 40, 40), "it must issue no timestamp below the proven one");

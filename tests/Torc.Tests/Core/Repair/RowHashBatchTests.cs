@@ -45,14 +45,14 @@ public sealed class RowHashBatchTests
         if (random.Chance(0.1))
             return random.Chance(0.5) ? RowView.Absent : RowView.Tombstone(version);
         if (random.Chance(0.1))
-            return RowView.OfDecoded(RowWriter.StringCell(bytes, version, new Version(1, 0), "v"u8), bytes.Written);
+            return RowView.FromValidated(RowWriter.StringCell(bytes, version, new Version(1, 0), "v"u8), bytes.Written);
         long deadlineMs = random.Chance(0.5) ? 0 : 1 + random.Below(int.MaxValue);
         RowWriter.Value(bytes, version, Kinds[random.Below(Kinds.Length)], "value"u8, deadlineMs);
-        RowView row = RowView.OfDecoded(version, bytes.Written);
+        RowView row = RowView.FromValidated(version, bytes.Written);
         if (random.Chance(0.5))
             return row;
         var withIds = new ByteWriter();
         RowWriter.WithRequestIds(withIds, row, requestIds: default);
-        return RowView.OfDecoded(version, withIds.Written);
+        return RowView.FromValidated(version, withIds.Written);
     }
 }

@@ -42,7 +42,7 @@ internal sealed class WatermarkModel
         _replicas = [.. Enumerable.Range(0, replicas).Select(id => new Replica(id))];
         _random = new SeededRandom(seed);
         _pullPercent = 1 + _random.Below(15);
-        _lossRate = _random.Unit() / 2;
+        _lossRate = _random.NextDouble() / 2;
         _skipsHolding = skipsHolding;
     }
 
@@ -141,7 +141,7 @@ internal sealed class WatermarkModel
     {
         // A replica that was left out of a watermark is not checked, because GcFence excludes it from quorum reads
         // until it has caught up.
-        foreach (Replica replica in _replicas.Where(one => one.IsInSync && one.Watermark.Proven >= one.LeftOutOf))
+        foreach (Replica replica in _replicas.Where(one => one.IsInSync && one.Watermark.ProvenLiveUpTo >= one.LeftOutOf))
         {
             foreach ((int key, Row row) in replica.Rows)
             {
@@ -195,7 +195,7 @@ internal sealed class WatermarkModel
         node.Clock = Math.Max(node.Clock, version);
         if (version <= node.Fence && !isDelete)
             return;
-        if (!node.Rows.ContainsKey(key) && version <= node.Watermark.Floor)
+        if (!node.Rows.ContainsKey(key) && version <= node.Watermark.GcWatermark)
             return;
         Merge(node, key, version, isDelete);
         if (!node.IsInSync)
@@ -227,14 +227,14 @@ internal sealed class WatermarkModel
         if (!Reaches(node, from))
             return;
         int incarnation = node.Incarnation, peerIncarnation = from.Incarnation;
-        ulong holding = node.Hold?.Stamp ?? 0, watermark = from.IsInSync ? from.Watermark.Floor : 0, proven = from.IsInSync ? from.Watermark.Proven : 0;
+        ulong holding = node.Hold?.Stamp ?? 0, watermark = from.IsInSync ? from.Watermark.GcWatermark : 0, proven = from.IsInSync ? from.Watermark.ProvenLiveUpTo : 0;
         bool wasInSync = from.IsInSync;
         OnPeerWatermark(node, watermark);
         bool prunes = !node.IsInSync;
         Send(() =>
         {
             // An exchange that relies on the peer's watermark checks at the end that it has not changed.
-            bool hasRisen = from.IsInSync && from.Watermark.Floor != watermark && (prunes || holding != 0);
+            bool hasRisen = from.IsInSync && from.Watermark.GcWatermark != watermark && (prunes || holding != 0);
             if (node.Incarnation == incarnation && from.Incarnation == peerIncarnation && from.IsInSync == wasInSync && node.IsInSync != prunes && !hasRisen)
                 FinishPull(node, from, wasInSync, watermark, proven, holding);
         });
@@ -242,7 +242,7 @@ internal sealed class WatermarkModel
 
     private void OnPeerWatermark(Replica node, ulong watermark)
     {
-        if (watermark <= node.Watermark.Floor || !node.IsInSync)
+        if (watermark <= node.Watermark.GcWatermark || !node.IsInSync)
             return;
         if (node.Watermark.MayRaise(watermark))
             node.Watermark = node.Watermark.Raise(watermark);
@@ -254,7 +254,7 @@ internal sealed class WatermarkModel
 
     private void FinishPull(Replica node, Replica from, bool wasInSync, ulong watermark, ulong proven, ulong holding)
     {
-        ulong own = Math.Max(node.Watermark.Floor, node.HighestPeerWatermark);
+        ulong own = Math.Max(node.Watermark.GcWatermark, node.HighestPeerWatermark);
         var watermarks = new ExchangeWatermarks(own, proven, node.IsInSync ? 0 : watermark);
         foreach ((int key, Row row) in from.Rows.OrderBy(row => row.Key))
         {
@@ -290,7 +290,7 @@ internal sealed class WatermarkModel
     /// </summary>
     private void RestoreFence(Replica node)
     {
-        foreach (ulong stamp in (ulong[])[node.Watermark.Floor, node.Watermark.Held, node.Watermark.Closed])
+        foreach (ulong stamp in (ulong[])[node.Watermark.GcWatermark, node.Watermark.MergedUpTo, node.Watermark.ClosedUpTo])
         {
             if (_stampsWithoutGone.Contains(stamp))
                 node.Fence = Math.Max(node.Fence, stamp);
@@ -305,7 +305,7 @@ internal sealed class WatermarkModel
             // A leader usually backs off while another leader's attempt is in progress.
             bool yields = _replicas.Any(other => other != leader && Reaches(leader, other)
                 && other.Attempt is { IsFinished: false, HasFailed: false }) && !_random.Chance(0.02);
-            if (!leader.IsInSync || stamp <= leader.Watermark.Floor || yields || !_random.Chance(0.3))
+            if (!leader.IsInSync || stamp <= leader.Watermark.GcWatermark || yields || !_random.Chance(0.3))
                 return;
             bool leavesOut = _isLastGone && leader != Last;
             // Agreements with and without the last replica never use the same timestamp.
@@ -359,7 +359,7 @@ internal sealed class WatermarkModel
                         return WatermarkAnswer.Refused;
                     node.Hold = new HoldStepState(stamp, node.Closed.Appended);
                 }
-                if (leavesOut && node.Watermark.Held < stamp && node.Watermark.Closed > stamp)
+                if (leavesOut && node.Watermark.MergedUpTo < stamp && node.Watermark.ClosedUpTo > stamp)
                     return WatermarkAnswer.Refused;
                 int pulled = node.Hold.Pulled.Count(id => !leavesOut || id != Last.Id);
                 if (pulled < Nodes - (leavesOut ? 2 : 1) && !_skipsHolding)
@@ -484,12 +484,12 @@ internal sealed class WatermarkModel
             Closed = default;
             Hold = null;
             SweepLimit = default;
-            Clock = Math.Max(Watermark.Closed, Rows.Count == 0 ? 0 : Rows.Values.Max(row => row.Version));
+            Clock = Math.Max(Watermark.ClosedUpTo, Rows.Count == 0 ? 0 : Rows.Values.Max(row => row.Version));
         }
 
         public void StartCatchingUp(bool isDamaged = false)
         {
-            Watermark = isDamaged ? Watermark.BecameUnknown() : Watermark.FellOutOfSync();
+            Watermark = isDamaged ? Watermark.ResetAfterDataLoss() : Watermark.FellOutOfSync();
             IsInSync = false;
             Closed = default;
             Hold = null;
@@ -502,7 +502,7 @@ internal sealed class WatermarkModel
         public void BecomeInSync()
         {
             Watermark = Watermark.CaughtUp(HighestPeerWatermark, HighestPeerProven);
-            Clock = Math.Max(Clock, Watermark.Closed);
+            Clock = Math.Max(Clock, Watermark.ClosedUpTo);
             IsInSync = true;
         }
 

@@ -67,7 +67,7 @@ public sealed class QuorumReadTests
         Answer(0, New, data: true);
         Answer(1, Other, data: true);
         _read.Merged(MergedDigest);
-        _read.TakeRepairsNeeded().ShouldBe(ReplicaSet.FirstOf(2));
+        _read.TakeRepairsNeeded().ShouldBe(ReplicaSet.FirstN(2));
         _read.RepairAcknowledged(0, true);
         _read.Decision.ShouldBe(ReadDecision.Repair);
         _read.RepairAcknowledged(0, true);

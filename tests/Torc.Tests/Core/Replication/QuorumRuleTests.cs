@@ -24,9 +24,9 @@ public sealed class QuorumRuleTests
     {
         QuorumRule rule = QuorumRule.Of(East, 2);
         rule.Require(West, 2);
-        rule.Lacking(new ReplicaSet(0b000011)).ShouldBe(West);
-        rule.Lacking(new ReplicaSet(0b001001)).ShouldBe(new ReplicaSet(0b110110));
-        rule.Lacking(new ReplicaSet(0b011011)).ShouldBe(ReplicaSet.Empty);
+        rule.StillUseful(new ReplicaSet(0b000011)).ShouldBe(West);
+        rule.StillUseful(new ReplicaSet(0b001001)).ShouldBe(new ReplicaSet(0b110110));
+        rule.StillUseful(new ReplicaSet(0b011011)).ShouldBe(ReplicaSet.Empty);
     }
 
     [Fact]
@@ -34,7 +34,7 @@ public sealed class QuorumRuleTests
     {
         QuorumRule rule = QuorumRule.Of(ReplicaSet.Empty, 1);
         rule.IsMetBy(new ReplicaSet(ushort.MaxValue)).ShouldBeFalse();
-        rule.Lacking(ReplicaSet.Empty).ShouldBe(ReplicaSet.Empty);
+        rule.StillUseful(ReplicaSet.Empty).ShouldBe(ReplicaSet.Empty);
     }
 
     [Fact]

@@ -8,8 +8,8 @@ namespace Torc.Tests.Core.Replication;
 internal static class QuorumTestExtensions
 {
     public static void Begin(this QuorumWrite write, int replicas, int required) =>
-        write.Begin(replicas, QuorumRule.Of(ReplicaSet.FirstOf(replicas), required));
+        write.Begin(replicas, QuorumRule.Of(ReplicaSet.FirstN(replicas), required));
 
     public static void Begin(this QuorumRead read, int replicas, int required, int localIndex = -1) =>
-        read.Begin(replicas, QuorumRule.Of(ReplicaSet.FirstOf(replicas), required), localIndex);
+        read.Begin(replicas, QuorumRule.Of(ReplicaSet.FirstN(replicas), required), localIndex);
 }

@@ -27,9 +27,9 @@ public sealed class ReplicaSetTests
     [Fact]
     public void A_set_holds_at_most_sixteen_replicas()
     {
-        ReplicaSet.FirstOf(16).Count.ShouldBe(16);
-        ReplicaSet.FirstOf(16).Contains(16).ShouldBeFalse();
-        ReplicaSet.FirstOf(16).Contains(-1).ShouldBeFalse();
+        ReplicaSet.FirstN(16).Count.ShouldBe(16);
+        ReplicaSet.FirstN(16).Contains(16).ShouldBeFalse();
+        ReplicaSet.FirstN(16).Contains(-1).ShouldBeFalse();
         Should.Throw<InvariantException>(() => ReplicaSet.Empty.With(16));
     }
 

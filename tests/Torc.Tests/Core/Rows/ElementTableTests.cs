@@ -42,8 +42,8 @@ public sealed class ElementTableTests
 
         new ElementReader(RowKind.Hash, packed, NowMs).Count().ShouldBe(1);
         new ElementReader(RowKind.Hash, packed, 0).Count().ShouldBe(2);
-        ElementReader.HasLive(packed, NowMs).ShouldBeTrue();
-        ElementReader.HasLive(packed, NowMs + 1).ShouldBeFalse();
+        ElementReader.HasLiveField(packed, NowMs).ShouldBeTrue();
+        ElementReader.HasLiveField(packed, NowMs + 1).ShouldBeFalse();
         byte[] later = Pack(RowKind.Hash, packed, static (ref ElementTable fields) => fields.SetExpiry(fields.Find("new"u8), 0));
         ElementReader.HasExpiries(later).ShouldBeFalse("no remaining field has a TTL");
         Read(RowKind.Hash, later).ShouldBe([new ModelElement("new", "2", 0, 0)]);

@@ -46,7 +46,7 @@ internal sealed record EncodedRow(Version Max, byte[] Bytes)
         return new EncodedRow(max, bytes);
     }
 
-    public bool Reflects(EncodedRow delta) => RowMerge.Reflects(View, delta.View);
+    public bool Reflects(EncodedRow delta) => RowMerge.ContainsWrite(View, delta.View);
 
     public bool Equals(EncodedRow? other) => other is not null && Max == other.Max && Bytes.AsSpan().SequenceEqual(other.Bytes);
 

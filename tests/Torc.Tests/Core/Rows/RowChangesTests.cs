@@ -10,7 +10,7 @@ namespace Torc.Tests.Core.Rows;
 /// </summary>
 public sealed class RowChangesTests
 {
-    private static readonly RequestId First = new(3, 0x0102030405060708), Second = new(RequestId.ByClient, 9);
+    private static readonly RequestId First = new(3, 0x0102030405060708), Second = new(RequestId.ClientSuppliedNode, 9);
 
     [Theory]
     [InlineData(0)]

@@ -120,10 +120,10 @@ public sealed class RowDecodeHostileTests
         foreach (RowCell cell in row.Cells)
             cells.Add(new CellModel(cell.Kind, Text(cell.SubKey), cell.Version, cell.IsTombstone ? null : Text(cell.Value)));
         var model = new RowModel(
-            row.BaseVersion.IsNone ? [] : [(row.BaseVersion, row.Head.Item.IsNone ? row.Kind : RowKind.Counter)],
+            row.BaseVersion.IsNone ? [] : [(row.BaseVersion, row.Head.Attributes.IsNone ? row.Kind : RowKind.Counter)],
             row.ExpiryVersion.IsNone ? [] : [(row.ExpiryVersion, row.ExpiryMs)],
             cells);
-        (model with { Item = row.Head.Item }).Encode().ShouldBe(new EncodedRow(max, bytes));
+        (model with { Item = row.Head.Attributes }).Encode().ShouldBe(new EncodedRow(max, bytes));
     }
 
     private static byte[] Mutate(byte[] bytes, SeededRandom random)

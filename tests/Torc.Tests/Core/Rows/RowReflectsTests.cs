@@ -63,9 +63,9 @@ public sealed class RowReflectsTests
     {
         EncodedRow row = Write(to => RowWriter.String(to, V(1), "mine"u8, 500)), persist = Write(to => RowWriter.Expiry(to, V(3), V(1), RowKind.String, 0));
         EncodedRow newer = Write(to => RowWriter.String(to, V(2), "theirs"u8, 500)), deleted = Write(to => RowWriter.Tombstone(to, V(2)));
-        RowMerge.Reflects(row.Merge(persist).View, persist.View).ShouldBeTrue();
-        RowMerge.Reflects(newer.Merge(persist).View, persist.View).ShouldBeTrue("PERSIST applies to the newer value");
-        RowMerge.Reflects(deleted.Merge(persist).View, persist.View).ShouldBeFalse();
+        RowMerge.ContainsWrite(row.Merge(persist).View, persist.View).ShouldBeTrue();
+        RowMerge.ContainsWrite(newer.Merge(persist).View, persist.View).ShouldBeTrue("PERSIST applies to the newer value");
+        RowMerge.ContainsWrite(deleted.Merge(persist).View, persist.View).ShouldBeFalse();
     }
 
     private static EncodedRow Fields(Version version, params string[] fields) =>

@@ -19,7 +19,7 @@ public sealed class RowViewTests
     {
         var version = new Version(0x1234_5678_9ABC, 77);
         byte[] ids = [13, 1, 0, 9, 0, 0, 0, 0, 0, 0, 0, 2, 5, 6];
-        byte[] simpleFlags = [.. Enumerable.Range(0, 256).Select(i => (byte)i).Where(flags => SimpleRow.Is([flags]))];
+        byte[] simpleFlags = [.. Enumerable.Range(0, 256).Select(i => (byte)i).Where(flags => SimpleRow.IsSimple([flags]))];
         simpleFlags.Length.ShouldBe(24);
         foreach (byte flags in simpleFlags)
         {
@@ -177,7 +177,7 @@ public sealed class RowViewTests
                 RowView.TryDecode(old.Max, old.Bytes, out RowView left);
                 RowView.TryDecode(expiry.Max, expiry.Bytes, out RowView right);
                 RowMerge.Merge(left, right, into, out _);
-                sum += left.Digest + right.Digest + (RowMerge.Reflects(left, right) ? 1UL : 0UL);
+                sum += left.Digest + right.Digest + (RowMerge.ContainsWrite(left, right) ? 1UL : 0UL);
             }
         }).ShouldBe(0, $"sum {sum}");
     }

@@ -17,7 +17,7 @@ public sealed class SimpleRowTests
             byte[] bytes = new byte[1 + random.Below(14)];
             for (int at = 0; at < bytes.Length; at++)
                 bytes[at] = (byte)(random.Chance(0.2) ? 0 : random.Below(256));
-            if (!SimpleRow.Is(bytes))
+            if (!SimpleRow.IsSimple(bytes))
                 continue;
             var rest = new ByteReader(bytes);
             bool isValid = RowCodec.TryReadHead(ref rest, version, out RowHead head, out _, out ReadOnlySpan<byte> ids)

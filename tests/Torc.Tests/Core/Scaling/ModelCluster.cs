@@ -70,7 +70,7 @@ internal sealed class ModelCluster : IProvisioner
 
     public void SetPolicy(Func<ScalingPolicy, ScalingPolicy> change) => Map = ScalingSteps.SetPolicy(Map, change(State.Policy), new ScalingNote(0, "said"));
 
-    public void ApplyOperatorChange(ChangeRequest request) => Map = ScalingSteps.PlanOperatorChange(Map, request).First!;
+    public void ApplyOperatorChange(ChangeRequest request) => Map = ScalingSteps.PlanOperatorChange(Map, request).FirstMap!;
 
     /// <summary>
     /// Restarts all nodes: the controllers lose their state, and the map is decoded from its stored form.
@@ -105,7 +105,7 @@ internal sealed class ModelCluster : IProvisioner
     {
         Demand = demand;
         Run(2 * CoolDown);
-        State.Added.ShouldNotBeEmpty();
+        State.AddedNodes.ShouldNotBeEmpty();
         return this;
     }
 
@@ -119,10 +119,10 @@ internal sealed class ModelCluster : IProvisioner
 
     public void Fulfill(ProvisionerCall call)
     {
-        call.Released.Intersect(Map.Nodes.Select(static node => node.PeerAddress)).ShouldBeEmpty();
-        if (call.Wanted > 0 && _orders.TryAdd(call.Order, []))
-            Candidates.AddRange(_orders[call.Order] = [.. Enumerable.Range(0, call.Wanted).Select(_ => SampleCluster.Node(_nextNodeId++, weight: 100, "dc0"))]);
-        call.Succeed(call.Wanted > 0 ? [.. _orders[call.Order].Select(static node => node.PeerAddress)] : []);
+        call.AddressesToRemove.Intersect(Map.Nodes.Select(static node => node.PeerAddress)).ShouldBeEmpty();
+        if (call.NodesToAdd > 0 && _orders.TryAdd(call.OrderId, []))
+            Candidates.AddRange(_orders[call.OrderId] = [.. Enumerable.Range(0, call.NodesToAdd).Select(_ => SampleCluster.Node(_nextNodeId++, weight: 100, "dc0"))]);
+        call.Succeed(call.NodesToAdd > 0 ? [.. _orders[call.OrderId].Select(static node => node.PeerAddress)] : []);
     }
 
     private void Step()
@@ -144,7 +144,7 @@ internal sealed class ModelCluster : IProvisioner
 
     private NodeLoad LoadOf(ushort node, double share) => AdjustLoad(node, new NodeLoad
     {
-        Processor = Demand * share,
+        CpuUsage = Demand * share,
         RequestsPerSecond = 1_000 * Demand * share,
         P99Micros = 1_000
     });

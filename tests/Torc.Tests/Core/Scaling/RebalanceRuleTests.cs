@@ -78,7 +78,7 @@ public sealed class RebalanceRuleTests
     public void A_rebalance_waits_for_CPU_and_latency_headroom(double processor, long p99Micros)
     {
         ModelCluster cluster = Scattered();
-        cluster.AdjustLoad = (_, load) => load with { Processor = processor, P99Micros = p99Micros };
+        cluster.AdjustLoad = (_, load) => load with { CpuUsage = processor, P99Micros = p99Micros };
         cluster.Run(2 * CoolDown);
 
         IsRing(cluster).ShouldBeFalse();
@@ -104,7 +104,7 @@ public sealed class RebalanceRuleTests
     public void A_rebalance_is_canceled_when_the_cluster_stays_overloaded(double processor, long p99Micros)
     {
         ModelCluster cluster = Stalled();
-        cluster.AdjustLoad = (_, load) => load with { Processor = processor, P99Micros = p99Micros };
+        cluster.AdjustLoad = (_, load) => load with { CpuUsage = processor, P99Micros = p99Micros };
         cluster.Run(3);
         cluster.Map.IsChanging.ShouldBeTrue();
         cluster.Run(2 * CoolDown);
@@ -140,7 +140,7 @@ public sealed class RebalanceRuleTests
     {
         var cluster = new ModelCluster(10) { Demand = 6.2, HasProvisioner = static _ => false };
         ClusterMap old = Planner.Create(cluster.Map.Nodes, 64, 3, [], out _, ClusterLevel.RingPlacement - 1);
-        cluster.Map = ScalingSteps.Set(ChangeSteps.RaiseLevel(old, ClusterLevel.Rebalancing), cluster.State);
+        cluster.Map = ScalingSteps.NextMapWith(ChangeSteps.RaiseLevel(old, ClusterLevel.Rebalancing), cluster.State);
         return cluster;
     }
 

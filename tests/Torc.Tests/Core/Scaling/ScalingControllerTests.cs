@@ -15,10 +15,10 @@ public sealed class ScalingControllerTests
 {
     [Theory]
     [InlineData(ScalingTask.Ordering)]
-    [InlineData(ScalingTask.Awaiting)]
+    [InlineData(ScalingTask.AwaitingNodes)]
     [InlineData(ScalingTask.Joining)]
     [InlineData(ScalingTask.Draining)]
-    [InlineData(ScalingTask.GivingBack)]
+    [InlineData(ScalingTask.Releasing)]
     public void A_new_controller_finishes_the_task_of_the_old_one_without_repeating_it(ScalingTask task)
     {
         ModelCluster cluster = ClusterInTask(task);
@@ -35,7 +35,7 @@ public sealed class ScalingControllerTests
     [Theory]
     [InlineData(ScalingTask.Ordering)]
     [InlineData(ScalingTask.Joining)]
-    [InlineData(ScalingTask.GivingBack)]
+    [InlineData(ScalingTask.Releasing)]
     public void A_task_finishes_even_after_a_restart_with_autoscaling_turned_off(ScalingTask task)
     {
         ModelCluster cluster = ClusterInTask(task);
@@ -62,10 +62,10 @@ public sealed class ScalingControllerTests
     [Fact]
     public void A_controller_without_a_voter_majority_does_not_call_the_provisioner()
     {
-        ModelCluster cluster = ClusterInTask(ScalingTask.GivingBack);
+        ModelCluster cluster = ClusterInTask(ScalingTask.Releasing);
         cluster.HasNoVoters = true;
         cluster.Run(3 * CoolDown);
-        cluster.Calls.ShouldAllBe(static call => call.Wanted > 0);
+        cluster.Calls.ShouldAllBe(static call => call.NodesToAdd > 0);
     }
 
     [Fact]
@@ -101,7 +101,7 @@ public sealed class ScalingControllerTests
         (cluster.Nodes, cluster.Reason).ShouldBe((4, "Waiting for 10.0.0.101:7379 to ask to join."));
         cluster.RunUntil(() => cluster.State.Task == ScalingTask.None);
 
-        cluster.Calls[^1].Released.ShouldBe(["10.0.0.101:7379"]);
+        cluster.Calls[^1].AddressesToRemove.ShouldBe(["10.0.0.101:7379"]);
         cluster.State.Notes[^2].Text.ShouldStartWith("10.0.0.101:7379 did not ask to join within 10 minutes");
     }
 
@@ -123,7 +123,7 @@ public sealed class ScalingControllerTests
 
         cluster.Calls.Count.ShouldBe(6);
         cluster.Sizes.ShouldBe([3, 4]);
-        cluster.Calls.DistinctBy(static call => call.Order).Count().ShouldBe(why.Contains("member", StringComparison.Ordinal) ? 2 : 1);
+        cluster.Calls.DistinctBy(static call => call.OrderId).Count().ShouldBe(why.Contains("member", StringComparison.Ordinal) ? 2 : 1);
         cluster.Candidates.ShouldBeEmpty();
     }
 
@@ -148,17 +148,17 @@ public sealed class ScalingControllerTests
         cluster.Run(4 * CoolDown);
 
         (cluster.Nodes, cluster.State.Policy.StatusText).ShouldBe((4, "paused"));
-        cluster.Calls.ShouldAllBe(static call => call.Wanted > 0);
+        cluster.Calls.ShouldAllBe(static call => call.NodesToAdd > 0);
     }
 
     [Fact]
     public void An_ordered_node_that_the_operator_admits_still_belongs_to_the_autoscaler()
     {
-        ModelCluster cluster = ClusterInTask(ScalingTask.Awaiting);
+        ModelCluster cluster = ClusterInTask(ScalingTask.AwaitingNodes);
         cluster.ApplyOperatorChange(new ChangeRequest.Join([.. cluster.Candidates]));
         cluster.Run(CoolDown);
-        cluster.State.Added.ShouldBe([(ushort)3]);
-        ShouldHaveDoneOnce(cluster, ScalingTask.Awaiting);
+        cluster.State.AddedNodes.ShouldBe([(ushort)3]);
+        ShouldHaveDoneOnce(cluster, ScalingTask.AwaitingNodes);
     }
 
     [Fact]
@@ -166,31 +166,31 @@ public sealed class ScalingControllerTests
     {
         var cluster = new ModelCluster(3) { Demand = 2.7, CallHandler = static call => call.Succeed(["db4:7379"]) };
         cluster.Candidates.Add(SampleCluster.Node(4, weight: 100, "dc0"));
-        cluster.RunUntil(() => cluster.State.Task == ScalingTask.Awaiting);
+        cluster.RunUntil(() => cluster.State.Task == ScalingTask.AwaitingNodes);
         cluster.Run(1);
         cluster.Reason.ShouldBe("Waiting for db4:7379 to ask to join. 10.0.0.4:7379 is asking to join: "
             + "if that is the new node, make the provisioner return this address.");
         cluster.ApplyOperatorChange(new ChangeRequest.Join([.. cluster.Candidates]));
         cluster.RunUntil(() => cluster.State.Task == ScalingTask.None);
 
-        cluster.Calls.ShouldAllBe(static call => call.Wanted > 0);
+        cluster.Calls.ShouldAllBe(static call => call.NodesToAdd > 0);
         cluster.State.Notes[^1].Text.ShouldStartWith("Leaving db4:7379 running: it may be node 3,");
     }
 
     [Theory]
-    [InlineData(ScalingTask.GivingBack)]
-    [InlineData(ScalingTask.Withdrawing)]
+    [InlineData(ScalingTask.Releasing)]
+    [InlineData(ScalingTask.ReleasingUnjoined)]
     public void A_node_that_the_provisioner_may_be_stopping_cannot_join(ScalingTask task)
     {
-        ModelCluster cluster = ClusterInTask(task == ScalingTask.GivingBack ? task : ScalingTask.Awaiting);
+        ModelCluster cluster = ClusterInTask(task == ScalingTask.Releasing ? task : ScalingTask.AwaitingNodes);
         cluster.CallHandler = static _ => { };
         cluster.Candidates.Clear();
-        cluster.RunUntil(() => cluster.Calls[^1].Wanted == 0);
+        cluster.RunUntil(() => cluster.Calls[^1].NodesToAdd == 0);
         NodeInfo other = SampleCluster.Node(50), late = other with { PeerAddress = cluster.State.Addresses.Single() };
 
         Refusal(new ChangeRequest.Join([late]))!.ShouldStartWith("The autoscaler is shutting down 10.0.0.100:7379");
         Refusal(new ChangeRequest.Replace(2, late)).ShouldNotBeNull();
-        (Refusal(new ChangeRequest.Join([other])) is null).ShouldBe(task == ScalingTask.GivingBack);
+        (Refusal(new ChangeRequest.Join([other])) is null).ShouldBe(task == ScalingTask.Releasing);
         cluster.Calls[^1].Succeed([]);
         cluster.Run(1);
         Refusal(new ChangeRequest.Join([late])).ShouldBeNull();
@@ -201,15 +201,15 @@ public sealed class ScalingControllerTests
     [Fact]
     public void A_controller_that_was_paused_checks_with_the_voters_before_stopping_a_node()
     {
-        ModelCluster cluster = ClusterInTask(ScalingTask.GivingBack);
+        ModelCluster cluster = ClusterInTask(ScalingTask.Releasing);
         cluster.RunUntil(() => cluster.State.Attempts == 1);
         cluster.Sleep(600);
         cluster.HasNoVoters = true;
         cluster.Run(CoolDown);
-        cluster.Calls.ShouldAllBe(static call => call.Wanted > 0);
+        cluster.Calls.ShouldAllBe(static call => call.NodesToAdd > 0);
         cluster.HasNoVoters = false;
         cluster.Run(CoolDown);
-        ShouldHaveDoneOnce(cluster, ScalingTask.GivingBack);
+        ShouldHaveDoneOnce(cluster, ScalingTask.Releasing);
     }
 
     [Theory]
@@ -217,15 +217,15 @@ public sealed class ScalingControllerTests
     [InlineData(false)]
     public void An_isolated_or_replaced_controller_revokes_its_call_to_stop_nodes(bool isCutOff)
     {
-        ModelCluster cluster = ClusterInTask(ScalingTask.GivingBack);
+        ModelCluster cluster = ClusterInTask(ScalingTask.Releasing);
         cluster.CallHandler = static _ => { };
         cluster.Run(CoolDown);
         ProvisionerCall call = cluster.Calls[^1];
-        (call.Wanted, call.IsRevoked).ShouldBe((0, false));
+        (call.NodesToAdd, call.IsRevoked).ShouldBe((0, false));
         if (isCutOff)
             cluster.Down.UnionWith([1, 2]);
         else
-            cluster.Map = ScalingSteps.Set(cluster.Map, cluster.State with { Controller = 1 });
+            cluster.Map = ScalingSteps.NextMapWith(cluster.Map, cluster.State with { Controller = 1 });
         cluster.Run(1);
         call.IsRevoked.ShouldBeTrue();
     }
@@ -246,13 +246,13 @@ public sealed class ScalingControllerTests
         cluster.SetPolicy(policy => policy with { NodesMax = bound });
         cluster.RunUntil(() => cluster.Nodes > 3);
 
-        (cluster.Nodes, cluster.Calls.DistinctBy(static call => call.Order).Count()).ShouldBe((nodes, orders));
+        (cluster.Nodes, cluster.Calls.DistinctBy(static call => call.OrderId).Count()).ShouldBe((nodes, orders));
     }
 
     [Fact]
     public void A_task_is_abandoned_if_no_node_has_a_provisioner_anymore()
     {
-        ModelCluster cluster = ClusterInTask(ScalingTask.GivingBack);
+        ModelCluster cluster = ClusterInTask(ScalingTask.Releasing);
         cluster.HasProvisioner = static _ => false;
         cluster.RestartAll();
         cluster.RunUntil(() => cluster.State.Task == ScalingTask.None);
@@ -288,28 +288,28 @@ public sealed class ScalingControllerTests
                 ProcessorPercent = 70
             },
             Controller = 1,
-            Task = ScalingTask.GivingBack,
-            Orders = 4,
-            Calls = 7,
+            Task = ScalingTask.Releasing,
+            ClosedOrders = 4,
+            AuthorizedCalls = 7,
             Attempts = 2,
-            Wanted = 5,
-            FirstIdOfOrder = 8,
-            StrainedPercent = 55,
-            StrainedNodes = 6,
+            OrderedNodes = 5,
+            FirstNodeIdAfterOrder = 8,
+            CpuPercentAtHighLatency = 55,
+            NodesAtHighLatency = 6,
             Addresses = ["a:1"],
-            Added = [2],
-            Weights = [new OriginalWeight(1, 100)],
+            AddedNodes = [2],
+            OriginalWeights = [new OriginalWeight(1, 100)],
             Notes = [new ScalingNote(258, "x")],
         };
-        ClusterMap.TryDecode(ScalingSteps.Set(new ModelCluster(3).Map, state).Bytes(), out ClusterMap? map).ShouldBeTrue();
+        ClusterMap.TryDecode(ScalingSteps.NextMapWith(new ModelCluster(3).Map, state).Bytes(), out ClusterMap? map).ShouldBeTrue();
 
         Convert.ToHexString(map!.Scaling.Span).ShouldBe(
             "020103000900140000003C00000046" + "0100060400000007000000020500080037000600"
             + "010003000000613A31" + "01000200" + "0100010064000000" + "010002010000000000000100000078");
-        ScalingSteps.Set(map, ScalingState.Of(map)).Scaling.ToArray().ShouldBe(map.Scaling.ToArray());
+        ScalingSteps.NextMapWith(map, ScalingState.Of(map)).Scaling.ToArray().ShouldBe(map.Scaling.ToArray());
         Enum.GetValues<ScalingTask>().Select(static task => $"{(int)task} {task}").ShouldBe(
-            ["0 None", "1 Ordering", "2 Awaiting", "3 Joining", "4 Weighing", "5 Draining",
-            "6 GivingBack", "7 Withdrawing", "8 Rebalancing"]);
+            ["0 None", "1 Ordering", "2 Awaiting", "3 Joining", "4 MovingWeight", "5 Draining",
+            "6 Releasing", "7 Withdrawing", "8 Rebalancing"]);
     }
 
     /// <summary>
@@ -328,8 +328,8 @@ public sealed class ScalingControllerTests
     private static void ShouldHaveDoneOnce(ModelCluster cluster, ScalingTask task)
     {
         cluster.Sizes.ShouldBe(task >= ScalingTask.Draining ? [3, 4, 3] : [3, 4]);
-        cluster.Calls.Where(static call => call.Wanted > 0).Select(static call => call.Order).Distinct().ShouldHaveSingleItem();
-        cluster.Calls.Count(static call => call.Wanted == 0).ShouldBe(task >= ScalingTask.Draining ? 1 : 0);
+        cluster.Calls.Where(static call => call.NodesToAdd > 0).Select(static call => call.OrderId).Distinct().ShouldHaveSingleItem();
+        cluster.Calls.Count(static call => call.NodesToAdd == 0).ShouldBe(task >= ScalingTask.Draining ? 1 : 0);
         cluster.Candidates.ShouldBeEmpty();
     }
 }

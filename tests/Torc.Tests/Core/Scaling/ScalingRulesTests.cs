@@ -28,7 +28,7 @@ public sealed class ScalingRulesTests
         cluster.Run(4 * CoolDown);
 
         cluster.Sizes.ShouldBe([3, 4, 3]);
-        cluster.Calls[^1].Released.ShouldBe(["10.0.0.100:7379"]);
+        cluster.Calls[^1].AddressesToRemove.ShouldBe(["10.0.0.100:7379"]);
         cluster.Reason.ShouldBe("Nodes are 13 % busy on average. 3 replicas need 3 nodes.");
     }
 
@@ -71,7 +71,7 @@ public sealed class ScalingRulesTests
         var cluster = new ModelCluster(3);
         for (int second = 0; second < 10 * CoolDown; second += 5)
         {
-            cluster.Demand = demand * (0.94 + 0.12 * random.Unit());
+            cluster.Demand = demand * (0.94 + 0.12 * random.NextDouble());
             cluster.Run(5);
         }
         cluster.Sizes.ShouldBeInOrder();
@@ -81,7 +81,7 @@ public sealed class ScalingRulesTests
     [Fact]
     public void Weight_moves_from_a_slow_node_before_any_node_is_added()
     {
-        var cluster = new ModelCluster(6) { Demand = 3.3, AdjustLoad = static (node, load) => load with { Processor = load.Processor * (node == 2 ? 1.6 : 1) } };
+        var cluster = new ModelCluster(6) { Demand = 3.3, AdjustLoad = static (node, load) => load with { CpuUsage = load.CpuUsage * (node == 2 ? 1.6 : 1) } };
         cluster.Run(10 * CoolDown);
 
         cluster.Calls.ShouldBeEmpty();
@@ -95,7 +95,7 @@ public sealed class ScalingRulesTests
     [Fact]
     public void Weight_also_moves_in_a_cluster_that_is_larger_than_the_node_limit()
     {
-        var cluster = new ModelCluster(11) { AdjustLoad = static (node, load) => node == 1 ? load with { Processor = 0.9 } : load };
+        var cluster = new ModelCluster(11) { AdjustLoad = static (node, load) => node == 1 ? load with { CpuUsage = 0.9 } : load };
         cluster.Run(CoolDown);
         (cluster.Nodes, cluster.Map.NodeOf(1)!.Weight < 100).ShouldBe((11, true));
     }
@@ -103,7 +103,7 @@ public sealed class ScalingRulesTests
     [Fact]
     public void A_node_that_stays_busy_regardless_of_its_data_keeps_half_its_weight_and_is_reported()
     {
-        var cluster = new ModelCluster(6) { AdjustLoad = static (node, load) => node == 1 ? load with { Processor = 0.9 } : load };
+        var cluster = new ModelCluster(6) { AdjustLoad = static (node, load) => node == 1 ? load with { CpuUsage = 0.9 } : load };
         cluster.Run(10 * CoolDown);
 
         cluster.Map.NodeOf(1)!.Weight.ShouldBe(50);
@@ -117,7 +117,7 @@ public sealed class ScalingRulesTests
     public void Memory_or_disk_usage_adds_nodes_and_prevents_their_removal(bool isMemory, string words)
     {
         var cluster = new ModelCluster(3) { Demand = 0.1 };
-        cluster.AdjustLoad = (_, load) => isMemory ? load with { MemoryFill = load.Processor * 26 } : load with { DiskFill = load.Processor * 26 };
+        cluster.AdjustLoad = (_, load) => isMemory ? load with { MemoryFill = load.CpuUsage * 26 } : load with { DiskFill = load.CpuUsage * 26 };
         cluster.Run(4 * CoolDown);
         cluster.State.Notes[1].Text.ShouldStartWith($"Nodes are 87 % {words} on average, and the limit is 80 %.");
         cluster.SetPolicy(static policy => policy with { NodesMax = 3 });
@@ -130,7 +130,7 @@ public sealed class ScalingRulesTests
     [Fact]
     public void One_full_disk_adds_a_node_if_every_node_stores_all_data()
     {
-        var cluster = new ModelCluster(3) { AdjustLoad = static (node, load) => load with { DiskFill = load.Processor * (node == 0 ? 2.7 : 0.3) } };
+        var cluster = new ModelCluster(3) { AdjustLoad = static (node, load) => load with { DiskFill = load.CpuUsage * (node == 0 ? 2.7 : 0.3) } };
         cluster.Run(CoolDown);
         cluster.State.Notes[1].Text.ShouldBe("Node 0 is 90 % full (disk), the limit is 80 %, and no weight can be moved. Decided to add 1 node.");
     }
@@ -138,7 +138,7 @@ public sealed class ScalingRulesTests
     [Fact]
     public void A_node_added_for_latency_stays_as_long_as_the_load_does()
     {
-        var cluster = new ModelCluster(3) { Demand = 1.7, AdjustLoad = static (_, load) => load with { P99Micros = load.Processor > 0.5 ? 80_000 : 9_000 } };
+        var cluster = new ModelCluster(3) { Demand = 1.7, AdjustLoad = static (_, load) => load with { P99Micros = load.CpuUsage > 0.5 ? 80_000 : 9_000 } };
         cluster.Run(10 * CoolDown);
         cluster.State.Notes[1].Text.ShouldBe(
             "p99 is 80 ms, and the goal is 50 ms; nodes are 57 % busy on average. Decided to add 1 node.");
@@ -219,7 +219,7 @@ public sealed class ScalingRulesTests
     public void The_autoscaler_only_makes_suggestions_while_a_data_center_awaits_its_failback()
     {
         var cluster = new ModelCluster(3) { Demand = 3 };
-        ClusterMapDraft draft = ClusterMapDraft.After(cluster.Map);
+        ClusterMapDraft draft = ClusterMapDraft.SuccessorOf(cluster.Map);
         draft.Failovers = draft.Failovers.Add(new Failover(1, "west", 3, [new LostNode(9, 999, "west:7379")]));
         cluster.Map = draft.ToMap();
 

@@ -84,9 +84,9 @@ public sealed class ClientBudgetTests
     {
         _residentBytes = 2 * Limit;
         Advance(MemoryBrake.HeldMicrosMax);
-        _brake.IsOn(Burst).ShouldBeTrue();
+        _brake.ShouldWait(Burst).ShouldBeTrue();
         Advance(1);
-        _brake.IsOn(Burst).ShouldBeFalse();
+        _brake.ShouldWait(Burst).ShouldBeFalse();
     }
 
     private ClientBudget.Charge RequestAdmission(string name)

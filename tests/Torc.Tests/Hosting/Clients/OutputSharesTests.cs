@@ -19,11 +19,11 @@ public sealed class OutputSharesTests
     [Fact]
     public void Without_free_memory_only_the_client_with_the_most_output_continues() =>
         OutputShares.Divide([new(40 * Mb), new(30 * Mb), new(90 * Mb)], sharedBytes: 60 * Mb)
-            .ShouldBe([PipeSender.BehindBytesDefault, PipeSender.BehindBytesDefault, long.MaxValue]);
+            .ShouldBe([PipeSender.BackpressureBytesDefault, PipeSender.BackpressureBytesDefault, long.MaxValue]);
 
     [Theory]
     [InlineData(40, long.MaxValue)]
-    [InlineData(41, PipeSender.BehindBytesDefault)]
+    [InlineData(41, PipeSender.BackpressureBytesDefault)]
     public void The_next_client_is_also_exempt_while_stalled_output_is_within_its_limit(long stalledMb, long share) =>
         OutputShares.Divide([new(stalledMb * Mb, IsStalled: true), new(20 * Mb)], sharedBytes: 10 * Mb)
             .ShouldBe([long.MaxValue, share]);

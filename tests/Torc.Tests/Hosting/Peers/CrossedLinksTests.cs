@@ -57,7 +57,7 @@ public sealed class CrossedLinksTests
         Answers(greeting, HostClock.MonotonicMicros + 5_000_000).ShouldBeTrue();
 
         bool Answers(PeerGreeting second, long micros) =>
-            crossed.TryAnswer(self, peer, isLast: false, () => link.MayHaveOvertaken(second, micros));
+            crossed.TryAnswer(self, peer, isLast: false, () => link.MayBeNewerThan(second, micros));
     }
 
     [Fact]

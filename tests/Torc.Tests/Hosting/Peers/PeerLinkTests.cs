@@ -62,7 +62,7 @@ public sealed class PeerLinkTests
 
         (await receiving.WaitAsync(MaxWait)).ShouldBe("enough");
         times.ShouldBe([expectedMs, expectedMs]);
-        receiver.Breaks.ShouldBe(breaks);
+        receiver.OrderViolations.ShouldBe(breaks);
         from.Traffic.Output.ShouldBe((2 * frame.Length) + (isShared ? CausalTimeMessage.FrameBytes : 0));
     }
 

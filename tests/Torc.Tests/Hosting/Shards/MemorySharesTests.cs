@@ -32,7 +32,7 @@ public sealed class MemorySharesTests
     public void Stores_keep_a_minimum_share_if_the_limit_is_too_low()
     {
         ComputeShare(other: 2 * Limit, 0).ShouldBe(Limit / 8);
-        _shares.IsTooLow.ShouldBeTrue();
+        _shares.IsLimitTooLow.ShouldBeTrue();
     }
 
     private long ComputeShare(long other, params long[] used) => _shares.Update(Limit, long.MaxValue, other + used.Sum(), used);

@@ -38,7 +38,7 @@ internal static class RelayedFeed
             while (asked < changes.Count)
             {
                 var change = new ClusterRequest(asked + 1, changes[asked++]);
-                cluster[node].ControlTurn((control, outbox) => control.Ask(change, cluster.Now, outbox));
+                cluster[node].ControlTurn((control, outbox) => control.Submit(change, cluster.Now, outbox));
             }
             cluster.Elapse(20);
             reply += cluster[node].TakeOutput();

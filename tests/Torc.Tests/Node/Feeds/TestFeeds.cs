@@ -45,7 +45,7 @@ internal static class TestFeeds
     public static void ChangeFeeds(this LoopCluster cluster, Func<ClusterMap, ClusterMap?> next)
     {
         var request = new ClusterRequest(long.MaxValue, new OperatorRequest.ChangeFeeds(next));
-        cluster[0].ControlTurn((control, outbox) => control.Ask(request, cluster.Now, outbox));
+        cluster[0].ControlTurn((control, outbox) => control.Submit(request, cluster.Now, outbox));
         cluster.Elapse(500);
     }
 }

@@ -60,7 +60,7 @@ public sealed class DataDirectoryTests : IDisposable
     {
         using (DataDirectory directory = Open(DefaultOptions))
         {
-            directory.BeginStart(new SeededRandom(1));
+            directory.RecordStart(new SeededRandom(1));
             directory.SaveMap([1, 2, 3]);
         }
         using DataDirectory again = Open(DefaultOptions);
@@ -88,7 +88,7 @@ public sealed class DataDirectoryTests : IDisposable
         DataDirectoryOptions corrected = DefaultOptions with { FirstNodes = "a:7379,c:7379" };
         using (DataDirectory directory = Open(corrected))
         {
-            directory.BeginStart(new SeededRandom(1));
+            directory.RecordStart(new SeededRandom(1));
             using var map = new ByteWriter();
             Planner.Create(SampleCluster.Nodes(2), 8, 3, SampleCluster.Keyspaces, out _).Encode(map);
             directory.SaveMap(map.Written);
@@ -168,7 +168,7 @@ public sealed class DataDirectoryTests : IDisposable
         using (DataDirectory directory = Open(DefaultOptions))
         {
             directory.UseKeys(Torc.Tests.Platform.Encryption.TestKeys.Ring(1));
-            directory.BeginStart(new SeededRandom(3));
+            directory.RecordStart(new SeededRandom(3));
         }
         using DataDirectory again = Open(DefaultOptions);
         again.Identity.Format.ShouldBe(Identity.EncryptedFormat);
@@ -184,7 +184,7 @@ public sealed class DataDirectoryTests : IDisposable
         using DataDirectory directory = Open(DefaultOptions);
         directory.IsNew.ShouldBeTrue();
         directory.ReadVote(isAlone: false).ShouldBeNull();
-        directory.BeginStart(new SeededRandom(3));
+        directory.RecordStart(new SeededRandom(3));
         directory.SaveVote(new AcceptorState(7, 8, Ballot.None, Ballot.None, ReadOnlyMemory<byte>.Empty));
         Directory.GetFiles(Data).Select(Path.GetFileName).Order(StringComparer.Ordinal).ShouldBe(["IDENTITY", "LOCK", "RESERVE", "VOTE"]);
     }
@@ -204,7 +204,7 @@ public sealed class DataDirectoryTests : IDisposable
     private ulong Start(DataDirectoryOptions options, out Identity identity)
     {
         using DataDirectory directory = Open(options);
-        directory.BeginStart(new SeededRandom(12));
+        directory.RecordStart(new SeededRandom(12));
         identity = directory.Identity;
         return identity.Incarnation;
     }

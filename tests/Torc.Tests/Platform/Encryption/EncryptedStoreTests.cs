@@ -128,7 +128,7 @@ public sealed class EncryptedStoreTests
         EncryptedDisk disk = _rawDisk.EncryptedWith(keys);
         disk.CheckKeys();
         harness.Reopen(disk);
-        disk.RenewSpares();
+        disk.EraseOutdatedSpares();
         return disk;
     }
 

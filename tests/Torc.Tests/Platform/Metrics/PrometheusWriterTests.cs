@@ -11,7 +11,7 @@ public sealed class PrometheusWriterTests
             .Family("torc_commands_total", MetricType.Counter, "Commands, by name.")
             .Sample(3, ("command", "get"), ("outcome", "ok"))
             .Sample(1, ("command", "a\"b\\c\nd"))
-            .Single("torc_keys", MetricType.Gauge, "Live keys.", 12_345_678_901)
+            .WriteMetric("torc_keys", MetricType.Gauge, "Live keys.", 12_345_678_901)
             .ToString();
         text.ShouldBe(
             "# HELP torc_commands_total Commands, by name.\n# TYPE torc_commands_total counter\n"

@@ -12,7 +12,7 @@ public sealed class DescriptorBudgetTests
     [InlineData(long.MaxValue)]
     public void File_descriptor_shares_are_positive_and_fit_within_the_limit(long limit)
     {
-        DescriptorBudget shares = DescriptorBudget.Share(limit);
+        DescriptorBudget shares = DescriptorBudget.ForLimit(limit);
         new[] { shares.Files, shares.Peers, shares.Http, shares.Clients }.ShouldAllBe(static share => share > 0);
         (shares.Files + 2L * shares.Peers + 2L * shares.Http + shares.Clients + DescriptorBudget.RejectionSlots).ShouldBeLessThan(limit);
     }
@@ -20,14 +20,14 @@ public sealed class DescriptorBudgetTests
     [Fact]
     public void Clients_have_most_of_the_limit()
     {
-        DescriptorBudget.Share(65_536).Clients.ShouldBeGreaterThan(40_000);
-        DescriptorBudget.Share(1_024).Clients.ShouldBeInRange(512, 800);
+        DescriptorBudget.ForLimit(65_536).Clients.ShouldBeGreaterThan(40_000);
+        DescriptorBudget.ForLimit(1_024).Clients.ShouldBeInRange(512, 800);
     }
 
     [Fact]
     public void The_client_limit_drops_before_log_files_use_up_their_share()
     {
-        DescriptorBudget shares = DescriptorBudget.Share(1_024);
+        DescriptorBudget shares = DescriptorBudget.ForLimit(1_024);
         shares.ClientsMaxWith(0).ShouldBe(shares.Clients);
         shares.ClientsMaxWith(shares.Files / 2).ShouldBe(shares.Clients);
         shares.ClientsMaxWith(shares.Files).ShouldBe(shares.Clients - shares.Files / 2);
@@ -36,5 +36,5 @@ public sealed class DescriptorBudgetTests
 
     [Fact]
     public void The_error_for_a_low_descriptor_limit_suggests_ulimit() =>
-        Should.Throw<SettingException>(() => DescriptorBudget.Share(256)).Message.ShouldContain("ulimit -n");
+        Should.Throw<SettingException>(() => DescriptorBudget.ForLimit(256)).Message.ShouldContain("ulimit -n");
 }

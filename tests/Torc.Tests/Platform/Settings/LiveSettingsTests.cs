@@ -13,9 +13,9 @@ public sealed class LiveSettingsTests
         var changes = new List<(int Before, int Now)>();
         live.Changed += (before, now) => changes.Add((before.Get(SettingTable.MaxClients), now.Get(SettingTable.MaxClients)));
         live.Configure(Pairs(("MaxClients", "7"), ("timeout", "30"))).ShouldBeNull();
-        live.Now.Get(SettingTable.MaxClients).ShouldBe(7);
-        live.Now.Get(SettingTable.Timeout).ShouldBe(30);
-        live.Now.SourceOf(SettingTable.MaxClients).ShouldBe("CONFIG SET");
+        live.Current.Get(SettingTable.MaxClients).ShouldBe(7);
+        live.Current.Get(SettingTable.Timeout).ShouldBe(30);
+        live.Current.SourceOf(SettingTable.MaxClients).ShouldBe("CONFIG SET");
         changes.ShouldBe([(10_000, 7)]);
     }
 
@@ -30,7 +30,7 @@ public sealed class LiveSettingsTests
     {
         LiveSettings live = Start();
         live.Configure(Pairs(("maxclients", "7"), (name, value)))!.ShouldContain(error);
-        live.Now.Get(SettingTable.MaxClients).ShouldBe(10_000);
+        live.Current.Get(SettingTable.MaxClients).ShouldBe(10_000);
     }
 
     [Fact]
@@ -49,11 +49,11 @@ public sealed class LiveSettingsTests
 
         File.WriteAllText(file, "maxclients = 6\nport = 7001\n");
         live.Reload().ShouldBe([$"port ({file}, line 2) is now 7001, but the node keeps using 7000: it is read only when the node starts"]);
-        (live.Now.Get(SettingTable.MaxClients), live.Now.Get(SettingTable.Timeout), live.Now.Get(SettingTable.Port)).ShouldBe((6, 30, 7000));
+        (live.Current.Get(SettingTable.MaxClients), live.Current.Get(SettingTable.Timeout), live.Current.Get(SettingTable.Port)).ShouldBe((6, 30, 7000));
 
         File.WriteAllText(file, "maxclients = 7\nport = x\n");
         live.Reload().Single().ShouldStartWith("nothing was changed: port");
-        live.Now.Get(SettingTable.MaxClients).ShouldBe(6);
+        live.Current.Get(SettingTable.MaxClients).ShouldBe(6);
     }
 
     /// <summary>An editor on a full disk can leave an empty file, and applying it would remove the password.</summary>
@@ -67,7 +67,7 @@ public sealed class LiveSettingsTests
         var live = new LiveSettings(Read(), Read);
         File.WriteAllText(file, "");
         live.Reload().Single().ShouldStartWith("nothing was changed: ");
-        live.Now.Get(SettingTable.RequirePass).ShouldBe("s3cret");
+        live.Current.Get(SettingTable.RequirePass).ShouldBe("s3cret");
     }
 
     [Fact]

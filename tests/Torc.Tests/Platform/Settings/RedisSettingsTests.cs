@@ -45,7 +45,7 @@ public sealed class RedisSettingsTests
     {
         foreach ((string name, string value) in _process.Configuration)
             Set((name, value)).ShouldBeNull(name);
-        _live.Now.Get(SettingTable.ClusterSecret).ShouldBe("the secret of this test");
+        _live.Current.Get(SettingTable.ClusterSecret).ShouldBe("the secret of this test");
     }
 
     [Theory]
@@ -66,8 +66,8 @@ public sealed class RedisSettingsTests
         Set(("script-time-max-ms", "20000"), ("script-memory-max", "100mb"), ("lua-time-limit", "10")).ShouldBeNull();
         _process.Configuration["lua-time-limit"].ShouldBe("10");
         _process.Configuration["busy-reply-threshold"].ShouldBe("10");
-        NodeConfiguration.Options(_live.Now).Commands.BusyThresholdMs.ShouldBe(10);
-        NodeConfiguration.Options(_live.Now).Scripts
+        NodeConfiguration.Options(_live.Current).Commands.BusyThresholdMs.ShouldBe(10);
+        NodeConfiguration.Options(_live.Current).Scripts
             .ShouldBe(new ScriptLimits { StepsMax = 20_000L * ScriptLimits.StepsPerMs, MemoryBytesMax = 100 << 20 });
     }
 

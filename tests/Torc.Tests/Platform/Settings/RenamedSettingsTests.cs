@@ -29,7 +29,7 @@ public sealed class RenamedSettingsTests : IDisposable
             [
                 SettingSources.Read(new Dictionary<string, string> { [given] = value }, None, null),
                 ReadVariables((Setting.VariableFor(given), value)),
-                Start($"{given} = {value}").Now,
+                Start($"{given} = {value}").Current,
             ];
             foreach (SettingValues values in results)
             {

@@ -129,7 +129,7 @@ public sealed class SettingSourcesTests
     public void Quotes_comments_and_newlines_are_stripped_from_environment_variables(string variable, string text, string value)
     {
         SettingValues values = SettingSources.Read(None, new Dictionary<string, string> { [variable] = text }, null);
-        SettingTable.Find(variable["TORC_".Length..])!.Write(values.Written(SettingTable.Find(variable["TORC_".Length..])!).Value).ShouldBe(value);
+        SettingTable.Find(variable["TORC_".Length..])!.Write(values.EntryOf(SettingTable.Find(variable["TORC_".Length..])!).Value).ShouldBe(value);
     }
 
     [Fact]

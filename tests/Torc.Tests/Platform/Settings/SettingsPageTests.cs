@@ -99,7 +99,7 @@ public sealed class SettingsPageTests
     private static string Unwrap(string text) => Regex.Replace(text, @"(?<=\S)\n *(?=[A-Za-z])", " ");
 
     private static string TakesEffect(Setting setting) =>
-        setting.IsLive ? "Immediately" : setting.IsFixed ? "At creation" : "On restart";
+        setting.IsRuntimeMutable ? "Immediately" : setting.IsFixedAtCreation ? "At creation" : "On restart";
 
     private static string Code(string text) => text.Length == 0 ? "" : $"`{text}`";
 }

@@ -39,7 +39,7 @@ public sealed class AcceptLoopTests : IAsyncDisposable
         _accepted[0].Closed();
         using Socket fourth = Connect();
         (await accepting.WaitAsync(MaxWait)).ShouldNotBeNull();
-        _limit.Open.ShouldBe(2);
+        _limit.OpenCount.ShouldBe(2);
     }
 
     [Fact]
@@ -54,10 +54,10 @@ public sealed class AcceptLoopTests : IAsyncDisposable
             Task<ConnectionContext?> accepting = _loop.AcceptAsync().AsTask();
             using Socket failing = Connect(), accepted = Connect();
             (await accepting.WaitAsync(MaxWait)).ShouldNotBeNull(failure.Message);
-            _limit.Open.ShouldBe(1);
+            _limit.OpenCount.ShouldBe(1);
             _accepted[^1].Closed();
         }
-        _limit.Problem.ShouldBe("");
+        _limit.AcceptError.ShouldBe("");
     }
 
     [Fact]

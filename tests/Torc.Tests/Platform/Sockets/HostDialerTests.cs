@@ -98,7 +98,7 @@ public sealed class HostDialerTests : IDisposable
     [Fact]
     public async Task A_numeric_address_needs_no_lookup()
     {
-        using Socket socket = await _dialer.ConnectForLoop($"{Working}", _port, _limit.Token);
+        using Socket socket = await _dialer.ConnectSocket($"{Working}", _port, _limit.Token);
 
         _lookups.ShouldBe(0);
     }
@@ -122,7 +122,7 @@ public sealed class HostDialerTests : IDisposable
     {
         using Socket socket = asStream
             ? ((NetworkStream)await _dialer.ConnectStream(Host, _port, _limit.Token)).Socket
-            : await _dialer.ConnectForLoop(Host, _port, _limit.Token);
+            : await _dialer.ConnectSocket(Host, _port, _limit.Token);
         using var copy = new Socket(new SafeSocketHandle(socket.Handle, ownsHandle: false));
         return ((IPEndPoint)copy.RemoteEndPoint!).Address.MapToIPv4();
     }

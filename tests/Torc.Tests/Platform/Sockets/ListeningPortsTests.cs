@@ -14,10 +14,10 @@ public sealed class ListeningPortsTests
     public void Ports_stay_reserved_after_the_availability_check()
     {
         SettingValues settings = OnFreePorts();
-        using (ListeningPorts.Take(settings))
-            Should.Throw<SettingException>(() => ListeningPorts.Take(settings))
+        using (ListeningPorts.OpenAll(settings))
+            Should.Throw<SettingException>(() => ListeningPorts.OpenAll(settings))
                 .Message.ShouldContain($"{settings.Get(SettingTable.Port)} is in use by another process");
-        ListeningPorts.Take(settings).Dispose();
+        ListeningPorts.OpenAll(settings).Dispose();
     }
 
     [Fact]
@@ -31,16 +31,16 @@ public sealed class ListeningPortsTests
         if (SettingValues.AutomaticClusterPort(clientPort) != port)
             clientPort = port + 10_000;
         SettingValues.AutomaticClusterPort(clientPort).ShouldBe(port);
-        using (ListeningPorts ports = ListeningPorts.Take(OnFreePorts(("port", $"{clientPort}"))))
+        using (ListeningPorts ports = ListeningPorts.OpenAll(OnFreePorts(("port", $"{clientPort}"))))
         {
             ports.ClusterPort.ShouldBe(0);
             ports.ClusterPortProblem.ShouldContain($"{port} is in use by another process");
         }
-        Should.Throw<SettingException>(() => ListeningPorts.Take(OnFreePorts(("cluster-port", $"{port}")))).Message.ShouldStartWith("cluster-port");
+        Should.Throw<SettingException>(() => ListeningPorts.OpenAll(OnFreePorts(("cluster-port", $"{port}")))).Message.ShouldStartWith("cluster-port");
         Should.Throw<SettingException>(
-            () => ListeningPorts.Take(OnFreePorts(("cluster-port", $"{port + 1}"), ("advertise", $"db1:{port + 1}"))))
+            () => ListeningPorts.OpenAll(OnFreePorts(("cluster-port", $"{port + 1}"), ("advertise", $"db1:{port + 1}"))))
             .Message.ShouldContain("--advertise-cluster-port");
-        using ListeningPorts none = ListeningPorts.Take(OnFreePorts(("cluster-port", "off")));
+        using ListeningPorts none = ListeningPorts.OpenAll(OnFreePorts(("cluster-port", "off")));
         (none.ClusterPort, none.ClusterPortProblem).ShouldBe((0, ""));
     }
 
@@ -48,10 +48,10 @@ public sealed class ListeningPortsTests
     public void Every_port_listens_on_every_address_and_only_optional_addresses_may_be_missing()
     {
         string[] expected = ["127.0.0.1", "127.0.0.2"];
-        using var ports = ListeningPorts.Take(OnFreePorts(("bind", "127.0.0.1 -127.0.0.2 -203.0.113.9 127.0.0.1")));
+        using var ports = ListeningPorts.OpenAll(OnFreePorts(("bind", "127.0.0.1 -127.0.0.2 -203.0.113.9 127.0.0.1")));
 
-        ports.ForLoops(SettingTable.Port, ConnectionLimit.Unlimited).Select(static at => $"{at.Address}").ShouldBe(expected);
-        ports.ForHttp().Select(static at => $"{at.Address}").ShouldBe(expected);
+        ports.EventLoopEndPoints(SettingTable.Port, ConnectionLimit.Unlimited).Select(static at => $"{at.Address}").ShouldBe(expected);
+        ports.HttpEndPoints().Select(static at => $"{at.Address}").ShouldBe(expected);
         foreach (string bind in new[] { "127.0.0.1 203.0.113.9", "-203.0.113.9" })
             Refusal("bind", bind).ShouldContain("this machine has no address 203.0.113.9");
     }
@@ -73,12 +73,12 @@ public sealed class ListeningPortsTests
     {
         using var directory = new TemporaryDirectory();
         string path = directory.File("torc.sock"), stale = directory.File("stale.sock");
-        using (ListeningPorts.Take(OnFreePorts(("unixsocket", path))))
+        using (ListeningPorts.OpenAll(OnFreePorts(("unixsocket", path))))
         {
             Refusal("unixsocket", path).ShouldContain("another process is listening");
             File.Move(path, stale);
         }
-        ListeningPorts.Take(OnFreePorts(("unixsocket", stale))).Dispose();
+        ListeningPorts.OpenAll(OnFreePorts(("unixsocket", stale))).Dispose();
         File.Exists(stale).ShouldBeFalse();
 
         File.WriteAllText(path, "data");
@@ -91,7 +91,7 @@ public sealed class ListeningPortsTests
     public void A_socket_in_use_is_a_transient_error_and_a_wrong_path_is_not()
     {
         using var directory = new TemporaryDirectory();
-        using ListeningPorts taken = ListeningPorts.Take(OnFreePorts(("unixsocket", directory.File("torc.sock"))));
+        using ListeningPorts taken = ListeningPorts.OpenAll(OnFreePorts(("unixsocket", directory.File("torc.sock"))));
         Failure("unixsocket", directory.File("torc.sock")).IsTransient.ShouldBeTrue();
         Failure("unixsocket", directory.File("missing/torc.sock")).IsTransient.ShouldBeFalse();
     }
@@ -99,7 +99,7 @@ public sealed class ListeningPortsTests
     private static string Refusal(string name, string value) => Failure(name, value).Message;
 
     private static SettingException Failure(string name, string value) =>
-        Should.Throw<SettingException>(() => ListeningPorts.Take(OnFreePorts((name, value))));
+        Should.Throw<SettingException>(() => ListeningPorts.OpenAll(OnFreePorts((name, value))));
 
     private static SettingValues OnFreePorts(params (string Name, string Value)[] others)
     {

@@ -78,9 +78,9 @@ public sealed class PipeSenderTests
         using var sender = new PipeSender(_pipe.Writer, long.MaxValue, _closeReasons.Add, () => resumes++);
         sender.Send(new byte[2 * PipeBytes]);
         sender.Send(new byte[3 << 20]);
-        sender.IsBehind.ShouldBeTrue();
-        sender.BehindBytes = 4 << 20;
-        (sender.IsBehind, resumes).ShouldBe((false, 1));
+        sender.HasBackpressure.ShouldBeTrue();
+        sender.BackpressureBytes = 4 << 20;
+        (sender.HasBackpressure, resumes).ShouldBe((false, 1));
     }
 
     [Fact]

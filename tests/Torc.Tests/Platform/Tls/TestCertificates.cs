@@ -35,9 +35,9 @@ internal sealed class TestCertificates : IDisposable
 
     internal string Logged => _logged.ToString();
 
-    internal CertificatePair Node(string host) => Authority.ForNode([host], DateTimeOffset.UtcNow, Year);
+    internal CertificatePair Node(string host) => Authority.IssueForNode([host], DateTimeOffset.UtcNow, Year);
 
-    internal CertificatePair Client(string name) => Authority.ForClient(name, DateTimeOffset.UtcNow, Year);
+    internal CertificatePair Client(string name) => Authority.IssueForClient(name, DateTimeOffset.UtcNow, Year);
 
     /// <summary>Writes the pair to the node's certificate and key files.</summary>
     internal void Install(CertificatePair pair)

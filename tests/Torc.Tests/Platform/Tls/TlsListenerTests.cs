@@ -96,7 +96,7 @@ public sealed class TlsListenerTests : IDisposable
         using NetworkStream plain = port.Connect();
         RoundTrip(plain, "hello").ShouldBe("hello");
         port.LastConnection!.Transport.Input.ShouldBeOfType<LoopReader>();
-        (port.Listener.Open.Plain, port.Listener.Open.Tls).ShouldBe((1, 1));
+        (port.Listener.Connections.PlaintextCount, port.Listener.Connections.TlsCount).ShouldBe((1, 1));
     }
 
     [Fact]
@@ -108,7 +108,7 @@ public sealed class TlsListenerTests : IDisposable
         malformed.Write([0x16, 3, 1, 0, 4, 9, 9, 9, 9]);
         malformed.CopyTo(Stream.Null);
         port.LastConnection.ShouldBeNull();
-        port.Listener.Refused.ShouldBe(2);
+        port.Listener.RefusedCount.ShouldBe(2);
         await using SslStream client = ConnectTls(port);
         RoundTrip(client, "hello").ShouldBe("hello");
     }
@@ -120,7 +120,7 @@ public sealed class TlsListenerTests : IDisposable
         (CertificatePair? Shown, string Cause)[] cases =
         [
             (null, "requires a client certificate, but none was presented"),
-            (_files.Authority.ForClient("billing", TestCertificates.LongAgo, TestCertificates.Year), "'billing' expired on"),
+            (_files.Authority.IssueForClient("billing", TestCertificates.LongAgo, TestCertificates.Year), "'billing' expired on"),
             (UntrustedCertificate(), "which is not among the CAs in tls-ca-cert-file"),
         ];
         foreach ((CertificatePair? presented, string cause) in cases)
@@ -221,7 +221,7 @@ public sealed class TlsListenerTests : IDisposable
     }
 
     private static CertificatePair UntrustedCertificate() => CertificateAuthority.Create(DateTimeOffset.UtcNow)
-        .ForClient("billing", DateTimeOffset.UtcNow, TestCertificates.Year);
+        .IssueForClient("billing", DateTimeOffset.UtcNow, TestCertificates.Year);
 
     private static string RoundTrip(Stream connection, string line)
     {

@@ -58,10 +58,10 @@ public sealed class TlsPolicyTests : IDisposable
             (good with { Certificate = good.Key }, "contains no certificate"),
             (good with { Certificate = good.Certificate[..200] }, "contains no certificate"),
             (good with { Certificate = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n" }, "contains a damaged certificate"),
-            (_files.Authority.ForNode(["db1"], TestCertificates.LongAgo, TestCertificates.Year), "'db1' expired on"),
-            (_files.Authority.ForNode(["db1"], DateTimeOffset.UtcNow.AddDays(1), TestCertificates.Year), "'db1' is not valid until"),
+            (_files.Authority.IssueForNode(["db1"], TestCertificates.LongAgo, TestCertificates.Year), "'db1' expired on"),
+            (_files.Authority.IssueForNode(["db1"], DateTimeOffset.UtcNow.AddDays(1), TestCertificates.Year), "'db1' is not valid until"),
             (CertificateAuthority.Create(DateTimeOffset.UtcNow)
-                .ForNode(["db1"], DateTimeOffset.UtcNow, TestCertificates.Year),
+                .IssueForNode(["db1"], DateTimeOffset.UtcNow, TestCertificates.Year),
                 "which is not among the CAs in tls-ca-cert-file"),
             (_files.Client("billing"), "contains the client certificate"),
             (SelfSigned(bits: 1_024), "RSA with at least 2048 bits"),
@@ -117,7 +117,7 @@ public sealed class TlsPolicyTests : IDisposable
     {
         (LiveSettings live, TlsReloader reloader) = Start();
         live.Configure([new("tls-mode", "optional"), new("tls-key-file", "/no/such.key")])!.ShouldContain("/no/such.key does not exist");
-        live.Now.Get(TlsSettings.Mode).ShouldBe(TlsMode.Off);
+        live.Current.Get(TlsSettings.Mode).ShouldBe(TlsMode.Off);
 
         live.Configure([new("tls-mode", "optional"), new("tls-http", "off")]).ShouldBeNull();
         reloader.Current.ModeOf(TlsSettings.Clients).ShouldBe(TlsMode.Optional);
@@ -136,7 +136,7 @@ public sealed class TlsPolicyTests : IDisposable
         reloader.Warnings(expiry.AddDays(-31)).ShouldBeEmpty();
         reloader.Warnings(expiry.AddDays(-29)).ShouldHaveSingleItem().ShouldStartWith("the certificate 'db1' expires on");
         reloader.Warnings(expiry.AddDays(1)).ShouldHaveSingleItem().ShouldStartWith("the certificate 'db1' expired on");
-        reloader.Warnings(expiry.AddYears(CertificateAuthority.Years)).Last().ShouldStartWith("the CA 'Torc authority");
+        reloader.Warnings(expiry.AddYears(CertificateAuthority.ValidityYears)).Last().ShouldStartWith("the CA 'Torc authority");
         foreach (int hours in new[] { 0, 1, 23, 25 })
             reloader.Poll(expiry.AddDays(-20).AddHours(hours));
         _files.Logged.Split('\n').Count(static line => line.Contains("expires on")).ShouldBe(2);
@@ -145,7 +145,7 @@ public sealed class TlsPolicyTests : IDisposable
     [Fact]
     public void A_one_day_certificate_causes_a_warning_only_near_its_expiry()
     {
-        _files.Install(_files.Authority.ForNode(["db1"], DateTimeOffset.UtcNow, TimeSpan.FromDays(1)));
+        _files.Install(_files.Authority.IssueForNode(["db1"], DateTimeOffset.UtcNow, TimeSpan.FromDays(1)));
         (_, TlsReloader reloader) = Start(Required);
         reloader.Warnings(DateTime.UtcNow.AddHours(12)).ShouldBeEmpty();
         reloader.Warnings(DateTime.UtcNow.AddHours(18)).ShouldHaveSingleItem();

@@ -13,7 +13,7 @@ public sealed class CommandBufferTests
         command.Count.ShouldBe(3);
         Text(command).ShouldBe("SET||value");
         command.ArgumentBytes.ShouldBe(8);
-        command.HeldBytes.ShouldBe(8 + 3 * CommandBuffer.ArgumentOverheadBytes);
+        command.BytesWithOverhead.ShouldBe(8 + 3 * CommandBuffer.ArgumentOverheadBytes);
     }
 
     [Theory]

@@ -61,7 +61,7 @@ internal sealed class CommandFeed(RespLimits limits) : IDisposable
 
     internal string Finish()
     {
-        if (!Failed && !_reader.AtStart)
+        if (!Failed && !_reader.IsBetweenCommands)
             Transcript.Append('…');
         return Transcript.ToString();
     }

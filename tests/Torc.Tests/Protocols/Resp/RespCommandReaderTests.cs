@@ -40,11 +40,11 @@ public sealed class RespCommandReaderTests
         ReadOnlySpan<byte> rest = input;
         reader.Read(ref rest, command, Limits, out _).ShouldBe(ParseOutcome.Command);
         rest.Length.ShouldBe(input.Length - 6);
-        reader.AtStart.ShouldBeTrue();
+        reader.IsBetweenCommands.ShouldBeTrue();
         reader.Read(ref rest, command, Limits, out _).ShouldBe(ParseOutcome.Command);
         rest.ToArray().ShouldBe("rest"u8.ToArray());
         reader.Read(ref rest, command, Limits, out _).ShouldBe(ParseOutcome.NeedMore);
-        reader.AtStart.ShouldBeFalse();
+        reader.IsBetweenCommands.ShouldBeFalse();
     }
 
     [Fact]

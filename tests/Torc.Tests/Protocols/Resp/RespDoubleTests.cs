@@ -48,7 +48,7 @@ public sealed class RespDoubleTests
             double value = random.Below(3) switch
             {
                 0 => BitConverter.UInt64BitsToDouble(random.Next()),
-                1 => random.Unit() * Math.Pow(10, random.Between(-12, 13)),
+                1 => random.NextDouble() * Math.Pow(10, random.Between(-12, 13)),
                 _ => random.Between(-1_000_000_000, 1_000_000_000) / 1000.0,
             };
             ReadOnlySpan<byte> text = buffer[..RespDouble.Format(value, buffer)];

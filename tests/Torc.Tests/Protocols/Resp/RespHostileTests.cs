@@ -128,7 +128,7 @@ public sealed class RespHostileTests
 
         internal RespError? Error { get; private set; }
 
-        internal bool AtStart => _reader.AtStart;
+        internal bool AtStart => _reader.IsBetweenCommands;
 
         internal void Feed(ReadOnlySpan<byte> piece, RespLimits limits)
         {

@@ -57,7 +57,7 @@ internal sealed class AggregateBench : IDocumentSource
         foreach (string word in content)
             pairs.WriteBlob(Encoding.UTF8.GetBytes(word));
         byte[] name = Encoding.UTF8.GetBytes(key),
-            bytes = _documents[key] = _definition.On == DocumentKind.Hash
+            bytes = _documents[key] = _definition.KeyType == DocumentKind.Hash
             ? pairs.Written.ToArray()
             : Encoding.UTF8.GetBytes(content[0]);
         int part = (int)(StableHash.Hash64(name) % (ulong)Parts.Length);
@@ -134,5 +134,5 @@ internal sealed class AggregateBench : IDocumentSource
         return command;
     }
 
-    private Document View(byte[] bytes) => _definition.On == DocumentKind.Hash ? Document.OfPairs(bytes) : Document.OfJson(bytes);
+    private Document View(byte[] bytes) => _definition.KeyType == DocumentKind.Hash ? Document.OfPairs(bytes) : Document.OfJson(bytes);
 }

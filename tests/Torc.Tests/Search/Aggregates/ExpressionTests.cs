@@ -132,7 +132,7 @@ public sealed class ExpressionTests
     public void An_index_filter_treats_missing_fields_and_errors_as_false(string text, bool accepts)
     {
         DocumentFilter.TryParse(Encoding.UTF8.GetBytes(text), out DocumentFilter? filter, out _).ShouldBeTrue();
-        Value[] values = [.. filter!.Names.Select(name => name switch
+        Value[] values = [.. filter!.FieldNames.Select(name => name switch
         {
             "age" => Value.Of("17"u8.ToArray()),
             "name" => Value.Of("ada"u8.ToArray()),

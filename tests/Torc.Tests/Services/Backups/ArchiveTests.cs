@@ -32,12 +32,12 @@ public sealed class ArchiveTests : IDisposable
             (15, 40, 50)])
             turns.OnTurn(ms, before, after, Map);
         long end = 50;
-        byte[] marks = TimeMarks.Encode(turns.Take(13, ref end).Marks);
+        byte[] marks = TimeMarks.Encode(turns.TakeUpTo(13, ref end).Marks);
 
         end.ShouldBe(30);
         ((long[])[10, 11, 12, 13]).Select(ms => TimeMarks.OffsetAt(marks, ms)).ShouldBe([0, 9, 9, null]);
         end = 50;
-        turns.Take(15, ref end).Marks.ShouldBe([new TimeMark(14, 30), new TimeMark(15, 40)]);
+        turns.TakeUpTo(15, ref end).Marks.ShouldBe([new TimeMark(14, 30), new TimeMark(15, 40)]);
         end.ShouldBe(50);
     }
 
@@ -134,7 +134,7 @@ public sealed class ArchiveTests : IDisposable
 
     private static int BytesAt(int ms) => 100 + (100 * ((ms + 4) / 10));
 
-    private Task Sweep(int oldestMs, IEnumerable<SegmentChunk>? inUse = null) =>
+    private Task Sweep(int oldestMs, IEnumerable<SegmentPiece>? inUse = null) =>
         new RetentionSweep(_folder, Node, static () => Task.CompletedTask)
         .Run(oldestMs, isArchiving: false, inUse ?? [], long.MaxValue);
 
@@ -150,7 +150,7 @@ public sealed class ArchiveTests : IDisposable
             RestorePoint point;
             try
             {
-                point = await archive.At(ms);
+                point = await archive.RestorePointAt(ms);
             }
             catch (BackupException error) when (error.Message == "no node's archive covers this point in time")
             {
@@ -189,7 +189,7 @@ public sealed class ArchiveTests : IDisposable
     private async Task<ShardSnapshot> Upload(int from, int ms)
     {
         byte[] bytes = Log[from..BytesAt(ms)];
-        var chunk = new SegmentChunk($"{ArchiveFile.Digits(ms)}-{ChecksummedJson.Checksum(bytes)}", from, bytes.Length);
+        var chunk = new SegmentPiece($"{ArchiveFile.FormatTime(ms)}-{ChecksummedJson.Checksum(bytes)}", from, bytes.Length);
         await _folder.Destination.Write(_folder.PathOf($"{BackupFolder.PiecesOf(Node)}/{chunk.Name}"), bytes, _folder.Cancelled);
         return new ShardSnapshot(0, SegmentBytes + chunk.End, Samples.AllPartitions, [new StoredSegment(Segment, 1, chunk.End, [chunk])]);
     }

@@ -27,14 +27,14 @@ public sealed class BackupEvaluatorTests
     public void A_backup_covers_a_partition_if_the_missing_replicas_cannot_form_a_write_quorum(int nodes, int dataCenters, ConsistencyLevel level, string present, bool isCovered)
     {
         ClusterMap map = Samples.Map(nodes, level, dataCenters);
-        Coverage.Uncovered([.. present.Select(node => Samples.Snapshot(map, node - '0'))], Samples.Partitions, 1).ShouldBe(isCovered ? [] : Samples.AllPartitions);
+        Coverage.UncoveredPartitions([.. present.Select(node => Samples.Snapshot(map, node - '0'))], Samples.Partitions, 1).ShouldBe(isCovered ? [] : Samples.AllPartitions);
     }
 
     [Fact]
     public void A_replica_that_was_not_in_sync_does_not_count_toward_coverage()
     {
         ClusterMap map = Samples.Map(3);
-        Coverage.Uncovered(
+        Coverage.UncoveredPartitions(
             [Samples.Snapshot(map, 0), Samples.Snapshot(map, 1, [0, 1, 2, 3]), Samples.Snapshot(map, 2, [3, 4, 5])],
             Samples.Partitions, 1).ShouldBe([6, 7]);
     }
@@ -83,10 +83,10 @@ public sealed class BackupEvaluatorTests
     public void Backups_are_scheduled_at_fixed_times_and_an_incomplete_backup_is_retried_soon()
     {
         BackupCatalog daily = BackupCatalog.Empty with { Policy = new BackupPolicy(24 * Hour, 0, false) };
-        BackupCatalog.Empty.NextMs.ShouldBeNull();
-        daily.NextMs.ShouldBe(0);
-        (daily with { Backups = [Backup(30)] }).NextMs.ShouldBe(48 * Hour);
-        (daily with { Backups = [Backup(30, isComplete: false)] }).NextMs.ShouldBe((30 * Hour) + (Hour / 4));
+        BackupCatalog.Empty.NextBackupMs.ShouldBeNull();
+        daily.NextBackupMs.ShouldBe(0);
+        (daily with { Backups = [Backup(30)] }).NextBackupMs.ShouldBe(48 * Hour);
+        (daily with { Backups = [Backup(30, isComplete: false)] }).NextBackupMs.ShouldBe((30 * Hour) + (Hour / 4));
     }
 
     [Fact]

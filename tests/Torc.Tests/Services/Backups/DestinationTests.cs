@@ -96,7 +96,7 @@ public sealed class DestinationTests
     }
 
     [Fact]
-    public void Destination_settings_cannot_be_changed_at_run_time() => BackupSettings.OfDestination.ShouldAllBe(static setting => !setting.IsLive);
+    public void Destination_settings_cannot_be_changed_at_run_time() => BackupSettings.DestinationSettings.ShouldAllBe(static setting => !setting.IsRuntimeMutable);
 
     private static IBackupDestination Open(Dictionary<string, string> settings) =>
         BackupDestination.Open(

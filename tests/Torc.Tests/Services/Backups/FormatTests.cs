@@ -14,7 +14,7 @@ public sealed class FormatTests
     [Fact]
     public void The_backup_file_formats_are_frozen()
     {
-        var log = new ShardSnapshot(1, 4200, [1, 3], [new StoredSegment("s", 1, 104, [new SegmentChunk("p", 0, 104)])]);
+        var log = new ShardSnapshot(1, 4200, [1, 3], [new StoredSegment("s", 1, 104, [new SegmentPiece("p", 0, 104)])]);
         ShouldBe(new NodeSnapshot("n", 2, 5, 4096, [1], [log]), $$"""{"folder":"n","id":2,"takenMs":5,"segmentBytes":4096,"map":"AQ==","shards":[{{Log}}]}""");
         ShouldBe(
             new ArchiveRange(5, 6, [new ArchivedMap(6, [1])], [new ShardArchiveRange(64, [2], log)]),
@@ -27,7 +27,7 @@ public sealed class FormatTests
         TimeMarks.Encode([new TimeMark(300, 64), new TimeMark(301, 200)]).ShouldBe([0xAC, 0x02, 64, 1, 0x88, 0x01]);
         new ArchiveFile(5, 6).PathIn("n").ShouldBe("nodes/n/archive/0000000000006-0000000000005.json");
         new ArchiveFile(5, 5).PathIn("n").ShouldBe("nodes/n/archive/0000000000005-base.json");
-        TimeFormat.Id(86_400_250).ShouldBe("19700102T000000.250Z");
+        TimeFormat.BackupId(86_400_250).ShouldBe("19700102T000000.250Z");
     }
 
     [Fact]

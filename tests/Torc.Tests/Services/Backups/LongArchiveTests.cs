@@ -39,11 +39,11 @@ public sealed class LongArchiveTests(ITestOutputHelper output)
         {
             var archive = new RecoveryWindows(folder);
             foreach (long ms in (long[])[StartMs + (20 * DayMs) - 1, StartMs + (20 * DayMs) - StepMs])
-                (await archive.At(ms)).Nodes.ShouldHaveSingleItem().TakenMs.ShouldBe(ms);
+                (await archive.RestorePointAt(ms)).Nodes.ShouldHaveSingleItem().TakenMs.ShouldBe(ms);
         });
 
-        SegmentChunk lost = ChunkAt(GapMs);
-        SegmentChunk[] uploaded =
+        SegmentPiece lost = ChunkAt(GapMs);
+        SegmentPiece[] uploaded =
             [lost, ChunkAt(StartMs + StepMs),
                 .. Enumerable.Range(1, StepsPerBase).Select(static step => ChunkAt(EndMs - (step * StepMs)))];
         await Measure(destination, "a snapshot", listsMax: 7, getsMax: 0, async () =>
@@ -71,13 +71,13 @@ public sealed class LongArchiveTests(ITestOutputHelper output)
 
         await Sweep(folder, oldestMs: lostMs + StepMs);
 
-        (await new RecoveryWindows(folder).At(lostMs + (2 * StepMs))).Nodes.ShouldHaveSingleItem();
+        (await new RecoveryWindows(folder).RestorePointAt(lostMs + (2 * StepMs))).Nodes.ShouldHaveSingleItem();
     }
 
     private static Task Sweep(BackupFolder folder, long oldestMs) =>
         new RetentionSweep(folder, Node, static () => Task.CompletedTask).Run(oldestMs, isArchiving: true, [], EndMs);
 
-    private static SegmentChunk ChunkAt(long ms) => new($"{ArchiveFile.Digits(ms)}-00", 0, 1);
+    private static SegmentPiece ChunkAt(long ms) => new($"{ArchiveFile.FormatTime(ms)}-00", 0, 1);
 
     private static void Append(FakeDestination destination, BackupFolder folder, long fromMs, long toMs)
     {

@@ -32,10 +32,10 @@ public sealed class LostSiteBackupTests : IDisposable
 
         ChosenBackup chosen =
             await BackupChoice.Of(null, null, BackupChoice.Latest).Find(Folder.Destination, Folder.Cancelled);
-        RestorePoint later = await new RecoveryWindows(Folder).At(StartMs + 6_000);
+        RestorePoint later = await new RecoveryWindows(Folder).RestorePointAt(StartMs + 6_000);
 
         chosen.Point.Nodes.ShouldHaveSingleItem().Id.ShouldBe(Survivor.Id);
-        later.Uncovered.ShouldBe(Samples.AllPartitions);
+        later.IncompletePartitions.ShouldBe(Samples.AllPartitions);
     }
 
     [Fact]
@@ -44,7 +44,7 @@ public sealed class LostSiteBackupTests : IDisposable
         await Archive(Samples.Snapshot(Before, 0), StartMs + 5_000);
         await Archive(Lost, StartMs + 6_000);
 
-        (await new RecoveryWindows(Folder).At(StartMs + 6_000)).Uncovered.ShouldBeEmpty();
+        (await new RecoveryWindows(Folder).RestorePointAt(StartMs + 6_000)).IncompletePartitions.ShouldBeEmpty();
     }
 
     [Fact]
@@ -65,13 +65,13 @@ public sealed class LostSiteBackupTests : IDisposable
         Manifest manifest = (await EvaluateOnLostNode()).ShouldNotBeNull();
 
         manifest.IsComplete.ShouldBeTrue();
-        (await Folder.Open(manifest)).Nodes.ShouldHaveSingleItem().Id.ShouldBe(Survivor.Id);
+        (await Folder.OpenRestorePoint(manifest)).Nodes.ShouldHaveSingleItem().Id.ShouldBe(Survivor.Id);
     }
 
     private static ClusterMap FailOver()
     {
         Dictionary<ushort, LiveMember> alive = new() { [0] = new(Before.Nodes[0].Birth, Before.Epoch, _ => true) };
-        ClusterMap first = new FailoverPlanner(Before, "dc1", alive).Plan(isForced: false).First!;
+        ClusterMap first = new FailoverPlanner(Before, "dc1", alive).Plan(isForced: false).FirstMap!;
         return ChangeSteps.Finish(ChangeSteps.Complete(first, Samples.AllPartitions));
     }
 

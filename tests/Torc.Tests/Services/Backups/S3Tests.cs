@@ -63,7 +63,7 @@ public sealed class S3Tests
     {
         using var server = new S3StandIn { ClockOffset = TimeSpan.FromHours(hours) };
         List<BackupException> failures = [];
-        var policy = RetryPolicy.ForNode with { Retrying = failures.Add, Delay = static (_, _) => Task.CompletedTask };
+        var policy = RetryPolicy.ForNode with { OnRetry = failures.Add, Delay = static (_, _) => Task.CompletedTask };
         using var destination = new RetryingDestination(Open(server, ("backup-s3-endpoint", $"http://{host}")), policy);
 
         await destination.Write("a", new byte[1], Token);

@@ -57,7 +57,7 @@ public sealed class SloppyCoverageTests
     {
         ClusterMap map = new LoopCluster(Nodes, partitions: 1, shards: 1, sloppy: sloppy)[0].Node.View.Map!;
         NodeSnapshot[] twoReplicas = [.. map.ReplicasOf(0)[1..].ToArray().Select(node => SnapshotOf(map, node))];
-        new RestorePoint(1, twoReplicas, []).Uncovered.Count.ShouldBe(isComplete ? 0 : 1);
+        new RestorePoint(1, twoReplicas, []).IncompletePartitions.Count.ShouldBe(isComplete ? 0 : 1);
     }
 
     [Fact]
@@ -68,12 +68,12 @@ public sealed class SloppyCoverageTests
         NodeSnapshot fallback = SnapshotOf(map, map.Nodes.Single(node => !map.IsReplica(0, node.Id)).Id);
         NodeSnapshot damaged = fallback with { Shards = [fallback.Shards[0].AsDamaged()] };
 
-        new RestorePoint(1, [.. twoReplicas, fallback], []).Uncovered.ShouldBeEmpty();
-        new RestorePoint(1, [.. twoReplicas, damaged], []).Uncovered.ShouldBe([0]);
+        new RestorePoint(1, [.. twoReplicas, fallback], []).IncompletePartitions.ShouldBeEmpty();
+        new RestorePoint(1, [.. twoReplicas, damaged], []).IncompletePartitions.ShouldBe([0]);
     }
 
     private static bool IsComplete(long requestedMs, Cut[] cuts) =>
-        new RestorePoint(requestedMs, [.. cuts.Select(static cut => cut.Snapshot)], []).Uncovered.Count == 0;
+        new RestorePoint(requestedMs, [.. cuts.Select(static cut => cut.Snapshot)], []).IncompletePartitions.Count == 0;
 
     private static NodeSnapshot SnapshotOf(ClusterMap map, ushort node) => new(
         $"{node}", node, 1, 4096, NodeLogs.Encode(map), [new ShardSnapshot(0, 0, map.IsReplica(0, node) ? [0] : [], [])]);

@@ -83,8 +83,8 @@ public sealed class UploadTests : IDisposable
         Open(KeyRing.Empty);
         WriteRounds(1);
         LogExtent[] snapshot = RetainSegments();
-        SegmentChunk[] chunks = [.. (await Send(NewSender(), snapshot)).SelectMany(static segment => segment.Pieces)];
-        SegmentChunk lost = chunks[0];
+        SegmentPiece[] chunks = [.. (await Send(NewSender(), snapshot)).SelectMany(static segment => segment.Pieces)];
+        SegmentPiece lost = chunks[0];
         await _folder.Delete($"{BackupFolder.PiecesOf(Node)}/{lost.Name}");
 
         SegmentUploader again = NewSender(await _folder.MissingPieces(Node, chunks));
@@ -133,7 +133,7 @@ public sealed class UploadTests : IDisposable
     private void Open(KeyRing keys)
     {
         _rawDisk = LocalDisk.OpenDirectory(_directory.File("shard"));
-        _rawDisk.Retiring = (name, usedBytes) => _retained.Retire(0, name, usedBytes);
+        _rawDisk.Retiring = (name, usedBytes) => _retained.BeforeRemoval(0, name, usedBytes);
         _disk = keys.IsEmpty ? _rawDisk : new EncryptedDisk(_rawDisk, keys, "shard");
         ShardStore.Open(
             _disk, new StorageOptions { SegmentBytes = SegmentBytes, Durability = Durability.OperatingSystem },
@@ -182,12 +182,12 @@ public sealed class UploadTests : IDisposable
 
     private LogExtent[] RetainSegments()
     {
-        LogExtent[] snapshot = [.. _store.ListSegments().Where(static segment => segment is { HasRecords: true, IsReplaced: false })];
+        LogExtent[] snapshot = [.. _store.ListSegments().Where(static segment => segment is { HasRecords: true, IsCompacted: false })];
         _retained.Retain(0, snapshot.Select(static segment => segment.Sequence));
         return snapshot;
     }
 
-    private SegmentUploader NewSender(HashSet<SegmentChunk>? missing = null)
+    private SegmentUploader NewSender(HashSet<SegmentPiece>? missing = null)
     {
         var ledger = new UploadLedger(_directory.File("backup/ledger.json"));
         ledger.Forget(missing ?? []);

@@ -18,7 +18,7 @@ public sealed class WorkLogTests
         _log.ObserveMap(map, 1);
         _log.All.ShouldBeEmpty();
 
-        map = ChangePlanner.Plan(map, new ChangeRequest.Leave([3])).First!;
+        map = ChangePlanner.Plan(map, new ChangeRequest.Leave([3])).FirstMap!;
         int[] moving = [.. Enumerable.Range(0, map.PartitionCount).Where(partition => map.MoveOf(partition) is not null)];
         _log.ObserveMap(map, 10);
         _log.ObserveMap(map = ChangeSteps.Complete(ChangeSteps.Begin(map, moving), moving[..5]), 20);

@@ -52,7 +52,7 @@ public sealed class HttpCommandGuardTests
     {
         Refusal(RemoteUser).ShouldBeNull();
         Refusal(RemoteUser, "protected-mode=yes")!.ShouldContain("protected mode");
-        RemoteUser.Refusal(Settings("protected-mode=yes"), isOpen: false).ShouldBeNull();
+        RemoteUser.Refusal(Settings("protected-mode=yes"), allowsAnonymous: false).ShouldBeNull();
         Refusal(RemoteUser, "dashboard-commands=off")!.ShouldContain("is off");
     }
 
@@ -79,7 +79,7 @@ public sealed class HttpCommandGuardTests
         Data(RemoteUser, "tls-clients=required", "tls-auth-clients=no", "tls-http=optional")!.ShouldContain("TLS");
 
         static string? Data(HttpCommandGuard request, params string[] settings) =>
-            request.DataRefusal(Settings(settings), isOpen: request.IsGuest);
+            request.DataRefusal(Settings(settings), allowsAnonymous: request.IsGuest);
     }
 
     internal static SettingValues Settings(params string[] given) =>
@@ -88,5 +88,5 @@ public sealed class HttpCommandGuardTests
             .ToDictionary(static pair => pair[0], static pair => pair[1]),
             new Dictionary<string, string>(), null);
 
-    private static string? Refusal(HttpCommandGuard request, params string[] settings) => request.Refusal(Settings(settings), isOpen: true);
+    private static string? Refusal(HttpCommandGuard request, params string[] settings) => request.Refusal(Settings(settings), allowsAnonymous: true);
 }

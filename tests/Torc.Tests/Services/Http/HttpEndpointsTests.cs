@@ -142,6 +142,6 @@ public sealed class HttpEndpointsTests : IAsyncLifetime
 
         public RingStatus? Ring() => null;
 
-        public void WriteMetrics(PrometheusWriter to) => to.Single("torc_ready", MetricType.Gauge, "Whether it is.", 1);
+        public void WriteMetrics(PrometheusWriter to) => to.WriteMetric("torc_ready", MetricType.Gauge, "Whether it is.", 1);
     }
 }

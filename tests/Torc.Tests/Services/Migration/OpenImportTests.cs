@@ -19,7 +19,7 @@ public sealed class OpenImportTests
         for (int command = 0; command < 3; command++)
         {
             using var channel = new FailingChannel(command, $"-{code} try again");
-            Should.Throw<MigrationException>(() => OpenImport.RequireNone(channel)).Message.ShouldContain(code);
+            Should.Throw<MigrationException>(() => UnfinishedImport.RequireNone(channel)).Message.ShouldContain(code);
         }
     }
 
@@ -31,7 +31,7 @@ public sealed class OpenImportTests
         {
             error.ShouldStartWith("-");
             using var channel = new FailingChannel(1, error);
-            Should.NotThrow(() => OpenImport.RequireNone(channel));
+            Should.NotThrow(() => UnfinishedImport.RequireNone(channel));
         }
     }
 

@@ -72,7 +72,7 @@ public sealed class DayTests(ITestOutputHelper output)
         LoadedCluster cluster = scaled.Cluster;
         scaled.Autoscale("BOUNDS", "4", "4");
         scaled.Autoscale("ON");
-        cluster.RunUntil(() => scaled.State.Task == ScalingTask.Awaiting, TimeoutMicros).ShouldBeTrue();
+        cluster.RunUntil(() => scaled.State.Task == ScalingTask.AwaitingNodes, TimeoutMicros).ShouldBeTrue();
         cluster.Machines.All[0].Kill();
         cluster.RunUntil(() => scaled.State.Task == ScalingTask.None, TimeoutMicros).ShouldBeTrue();
         (scaled.State.Controller, cluster.Map.Nodes.Count, cluster.Machines.All.Count).ShouldBe(((ushort)1, 4, 4));

@@ -44,5 +44,5 @@ public class MapCheckerTests
     }
 
     private static ClusterMap With(ConsistencyLevel level) =>
-        ChangePlanner.Plan(First, new ChangeRequest.Keyspaces([new KeyspaceSettings(0, level, ConsistencyLevel.Quorum)])).First!;
+        ChangePlanner.Plan(First, new ChangeRequest.Keyspaces([new KeyspaceSettings(0, level, ConsistencyLevel.Quorum)])).FirstMap!;
 }

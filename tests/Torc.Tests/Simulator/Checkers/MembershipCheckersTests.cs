@@ -98,7 +98,7 @@ public class MembershipCheckersTests
 
     private static ClusterMap With(ClusterMap map, ulong epoch, Action<ClusterMapDraft> change)
     {
-        ClusterMapDraft draft = ClusterMapDraft.After(map);
+        ClusterMapDraft draft = ClusterMapDraft.SuccessorOf(map);
         draft.Epoch = epoch;
         change(draft);
         return draft.ToMap();

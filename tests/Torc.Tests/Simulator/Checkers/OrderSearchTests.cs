@@ -55,7 +55,7 @@ public class OrderSearchTests
             OperationKind kind = kinds[random.Below(kinds.Length)];
             string written = kinds == Counter ? $"{random.Below(3)}" : random.Chance(0.5) ? "a" : "b";
             var call = new RecordedCall(index, index, kind, written, effectTime - random.Below(maxOffset + 1), effectTime + random.Below(maxOffset + 1), OperationOutcome.Done, null);
-            double roll = random.Unit();
+            double roll = random.NextDouble();
             if (roll < 0.1)
             {
                 history.Add(call with { Outcome = OperationOutcome.Refused });

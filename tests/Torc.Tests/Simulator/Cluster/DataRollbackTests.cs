@@ -60,7 +60,7 @@ public sealed class DataRollbackTests
         cluster.Events.Clear();
         Restart(cluster, 2, copy);
         DetectedRollbacks(cluster).ShouldBe([2]);
-        cluster.ControlOf(2).IsFoundingRun.ShouldBeFalse("otherwise its empty replicas would count as in sync");
+        cluster.ControlOf(2).HasRunSinceFormation.ShouldBeFalse("otherwise its empty replicas would count as in sync");
         cluster.Until(() => IsInSync(cluster, 2));
     }
 

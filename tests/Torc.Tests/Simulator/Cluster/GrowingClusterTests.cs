@@ -20,7 +20,7 @@ public sealed class GrowingClusterTests
 
         NodeInfo candidate = cluster.ControlOf(0).View.Candidates.ShouldHaveSingleItem();
         cluster[0].Host!.ControlTurn((control, outbox) =>
-            control.Ask(new ClusterRequest(1, new OperatorRequest.Change(new ChangeRequest.Join([candidate]))), cluster[0].Host!.Now, outbox));
+            control.Submit(new ClusterRequest(1, new OperatorRequest.Change(new ChangeRequest.Join([candidate]))), cluster[0].Host!.Now, outbox));
         cluster.Until(() => cluster.IsMember(3)
             && Enumerable.Range(0, 3).All(node => cluster.ControlOf(node).View.IsUp(3) && cluster.ControlOf(3).View.IsUp((ushort)node)));
         cluster.ControlOf(3).Self.Id.ShouldBe((ushort)3);

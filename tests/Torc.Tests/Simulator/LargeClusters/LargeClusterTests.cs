@@ -76,7 +76,7 @@ public sealed class LargeClusterTests
         NodeHost host = cluster.Machines.All[5].Host!;
         var request = new ClusterRequest(1, new OperatorRequest.Change(new ChangeRequest.Leave([Nodes - 1])));
 
-        host.ControlTurn((control, outbox) => control.Ask(request, host.Now, outbox));
+        host.ControlTurn((control, outbox) => control.Submit(request, host.Now, outbox));
         cluster.RunUntil(() => cluster.Map.Epoch > 3, 30 * Second).ShouldBeTrue();
         Links(cluster).ShouldBe(Nodes * (Nodes - 1));
 

@@ -17,12 +17,12 @@ public sealed class LeftoverMemoryTests
     [Fact]
     public void A_run_with_crashes_leaves_no_node_and_no_native_memory_behind()
     {
-        long before = NativeBalance.BytesOfThread;
+        long before = NativeMemoryCounter.BytesOfThread;
 
         WeakReference options = RunWithCrashes();
         GC.Collect();
 
-        (NativeBalance.BytesOfThread - before).ShouldBe(0);
+        (NativeMemoryCounter.BytesOfThread - before).ShouldBe(0);
         options.IsAlive.ShouldBeFalse("a static field or a pool still refers to a node of the run");
     }
 

@@ -65,7 +65,7 @@ public sealed class FormTests
     {
         string?[][] rows = [[null, ""], ["nil2", "\\N"], ["a,b;c|d\te", "\"'\\"], ["line\r\nend\n", "\\."], ["\\", "grüße"]];
 
-        Read(options, string.Concat(rows.Select(Format(options).Line))).ShouldBe(rows);
+        Read(options, string.Concat(rows.Select(Format(options).FormatLine))).ShouldBe(rows);
     }
 
     [Theory]

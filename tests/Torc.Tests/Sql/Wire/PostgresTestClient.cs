@@ -118,7 +118,7 @@ internal sealed class PostgresTestClient : ISqlHost, IPostgresClient, IDisposabl
 
     private static string[] Values(char kind, MessageReader reader)
     {
-        string[] values = new string[reader.Count()];
+        string[] values = new string[reader.UInt16()];
         for (int index = 0; index < values.Length; index++)
         {
             int number = reader.Int32();

@@ -205,7 +205,7 @@ public sealed class KeyDirectoryTests
     }
 
     private static void Fill(KeyDirectory directory, DirectoryModel model) =>
-        directory.Fill(model.Addresses.Select(address => new DirectoryEntry(model.HashOf(address), address)).OrderBy(entry => entry.Hash).ToArray());
+        directory.BulkLoad(model.Addresses.Select(address => new DirectoryEntry(model.HashOf(address), address)).OrderBy(entry => entry.Hash).ToArray());
 
     private static void RunRandomly(string shape, int steps, ulong seed, double coldChance, int filled = 0)
     {

@@ -63,7 +63,7 @@ public sealed class EditedRowsTests : IDisposable
     [Fact]
     public void Rows_are_written_in_full_while_the_log_must_stay_readable_by_an_older_version()
     {
-        _harness.Options = _harness.Options with { HasEdits = false };
+        _harness.Options = _harness.Options with { SupportsEditRecords = false };
         _harness.Reopen();
         PutLarge("first");
         PutLarge("other");

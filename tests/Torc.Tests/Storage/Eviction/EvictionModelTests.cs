@@ -73,7 +73,7 @@ public sealed class EvictionModelTests : IKeyOwner
     private void ChangeRule(StorageMode mode)
     {
         _harness.ScanAll(Keyspaces, Partitions, 50).ShouldBe(_model);
-        _rule = new EvictionRule((EvictionOrder)_random.Below(5), _random.Chance(0.3), Keyspaces: 1);
+        _rule = new EvictionRule((EvictionOrder)_random.Below(5), _random.Chance(0.3), EvictableKeyspaceCount: 1);
         _limit = mode == StorageMode.Log && _random.Chance(0.2) ? 0 : _random.Between(256 << 10, 512 << 10);
     }
 
@@ -87,7 +87,7 @@ public sealed class EvictionModelTests : IKeyOwner
 
     private void Act(int step)
     {
-        var name = new Name((byte)(_random.Chance(0.01) ? 1 : 0), (ushort)_random.Below(Partitions), $"key{(int)Math.Pow(3_000, _random.Unit())}");
+        var name = new Name((byte)(_random.Chance(0.01) ? 1 : 0), (ushort)_random.Below(Partitions), $"key{(int)Math.Pow(3_000, _random.NextDouble())}");
         if (_random.Chance(0.0002) && _harness.Store.DropPartition(name.Keyspace, name.Partition) == PutOutcome.Done)
         {
             foreach (Name dropped in _model.Keys.Where(other => (other.Keyspace, other.Partition) == (name.Keyspace, name.Partition)).ToList())

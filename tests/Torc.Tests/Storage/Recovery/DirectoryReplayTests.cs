@@ -65,7 +65,7 @@ public sealed class DirectoryReplayTests
             foreach (((_, string key), (long address, _)) in entries)
                 partitions.Get(0, partition)!.Directory.Contains(HashOf(key, hashBits), address).ShouldBeTrue($"seed {seed}, {key}");
         }
-        segments.Ordered.Sum(static segment => segment.LiveRecords).ShouldBe(expected.Count, $"seed {seed}");
+        segments.InLogOrder.Sum(static segment => segment.LiveRecords).ShouldBe(expected.Count, $"seed {seed}");
     }
 
     private static SegmentIndex MakeIndex(SegmentTable segments, Segment segment, int records, int keys,
@@ -81,7 +81,7 @@ public sealed class DirectoryReplayTests
             RecordKind kind = isDrop ? RecordKind.Drop : isForget ? RecordKind.Forget : RecordKind.Put;
             byte[] name = isDrop ? [] : StoreHarness.Bytes(key);
             var header = new RecordHeader(
-                kind, RecordFlags.None, 0, partition, (UInt128)(ulong)(segment.Base + offset), name.Length,
+                kind, RecordFlags.None, 0, partition, (UInt128)(ulong)(segment.BaseOffset + offset), name.Length,
                 isDrop || isForget ? 0 : random.Below(50));
             byte[] record = new byte[header.Size];
             RecordCodec.Write(record, header, name, new byte[header.RowLength]);

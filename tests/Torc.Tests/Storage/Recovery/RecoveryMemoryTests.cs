@@ -31,10 +31,10 @@ public sealed class RecoveryMemoryTests
         foreach (DiskFileInfo hint in Hints().Where(_ => !hasHints))
             _disk.Delete(hint.Name);
 
-        NativeBalance.TakePeak();
+        NativeMemoryCounter.TakePeak();
         harness.Open();
 
-        long temporaryBytes = NativeBalance.TakePeak() - NativeBalance.BytesOfThread;
+        long temporaryBytes = NativeMemoryCounter.TakePeak() - NativeMemoryCounter.BytesOfThread;
         temporaryBytes.ShouldBeLessThan(options.RecoveryBytesMax + (4 * SegmentBytes));
         harness.Report.Damages.ShouldBeEmpty();
         harness.ScanAll(1, Partitions, 1_000).SequenceEqual(_expected).ShouldBeTrue();
@@ -88,7 +88,7 @@ public sealed class RecoveryMemoryTests
         harness.CloseClean();
         harness.Open();
 
-        harness.Store.Cache.LimitLoading(bytesMax);
+        harness.Store.Cache.LimitPreloading(bytesMax);
         harness.Store.Cache.Configure(1 << 20, new EvictionRule(EvictionOrder.Never, false, 1), harness.Now);
         harness.RunUntilIdle();
 

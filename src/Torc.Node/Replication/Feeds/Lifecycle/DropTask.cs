@@ -11,18 +11,18 @@ internal sealed class DropTask(ShardForFeeds shard, FeedDefinition feed)
 {
     public const string CloseCommand = "torc.feed.close", PurgeCommand = "torc.feed.purge";
 
-    private long _lastMs;
+    private long _lastEntryMs;
 
     protected override void Begin() => RunOnStreams(CloseCommand, lastMs =>
     {
-        _lastMs = lastMs;
+        _lastEntryMs = lastMs;
         WalkFrom(partition: 0);
     });
 
     protected override void OnWalked(int partitions)
     {
         if (partitions == Shard.ClusterPartitionCount)
-            Progress = new FeedProgress(Feed.Id, Feed.State) { LastMs = _lastMs };
+            Progress = new FeedProgress(Feed.Id, Feed.State) { LastEntryMs = _lastEntryMs };
     }
 
     /// <summary>Builds a glob for the feed's outbox keys: a two-byte hash tag, the feed ID, and any user key.</summary>

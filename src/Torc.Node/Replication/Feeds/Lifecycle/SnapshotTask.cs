@@ -26,7 +26,7 @@ internal sealed class SnapshotTask(ShardForFeeds shard, FeedDefinition feed)
     protected override bool IsThrottled => _outboxes > OutboxesMax;
 
     private FeedProgress Recorded =>
-        Progress ?? new FeedProgress(Feed.Id, Feed.State) { SnapshotPartitions = Feed.SnapshotPartitions };
+        Progress ?? new FeedProgress(Feed.Id, Feed.State) { SnapshotPartitionsDone = Feed.SnapshotPartitionsDone };
 
     public override void OnTick()
     {
@@ -39,17 +39,17 @@ internal sealed class SnapshotTask(ShardForFeeds shard, FeedDefinition feed)
     protected override void Begin()
     {
         _nextCheckpointMicros = Shard.Deadline(CheckpointIntervalMs);
-        WalkFrom(Feed.SnapshotPartitions);
+        WalkFrom(Feed.SnapshotPartitionsDone);
     }
 
     protected override void OnWalked(int partitions)
     {
         bool isDue = Shard.Now.MonotonicMicros >= _nextCheckpointMicros
-            && partitions > Recorded.SnapshotPartitions;
+            && partitions > Recorded.SnapshotPartitionsDone;
         if (partitions < Shard.ClusterPartitionCount && !isDue)
             return;
         _nextCheckpointMicros = Shard.Deadline(CheckpointIntervalMs);
-        Progress = Recorded with { SnapshotPartitions = partitions };
+        Progress = Recorded with { SnapshotPartitionsDone = partitions };
     }
 
     protected override bool TrySkip(string command, byte[][] arguments, ReadOnlySpan<byte> reply)

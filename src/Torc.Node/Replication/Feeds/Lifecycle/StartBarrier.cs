@@ -32,7 +32,7 @@ internal sealed class StartBarrier(ShardForFeeds shard, CatchUp catchUp)
     /// <summary>Advances a step. The driver repeats its request on every tick, and only success is answered.</summary>
     public void OnRequest(ushort from, in BarrierMessage request)
     {
-        if (shard.View is not { Refusal: null, Map: { } map } || EpochOf(map) != request.Epoch)
+        if (shard.View is not { NotMemberError: null, Map: { } map } || EpochOf(map) != request.Epoch)
             return;
         if (_epoch != request.Epoch)
             Reset(request.Epoch);
@@ -46,7 +46,7 @@ internal sealed class StartBarrier(ShardForFeeds shard, CatchUp catchUp)
     private void Reset(ulong epoch)
     {
         _epoch = epoch;
-        _lastOperation = shard.Operations.LastNumber;
+        _lastOperation = shard.Operations.LastSequenceNumber;
         _isDrained = false;
         _hasBegunPulling = false;
         _toPull.Clear();
@@ -54,7 +54,7 @@ internal sealed class StartBarrier(ShardForFeeds shard, CatchUp catchUp)
     }
 
     private bool IsDrained() =>
-        !shard.Operations.HasKeyOperation(_lastOperation) && shard.LegacyBatches.IsEmpty && shard.HintBytes.Count == 0
+        !shard.Operations.HasKeyOperationUpTo(_lastOperation) && shard.LegacyBatches.IsEmpty && shard.HintBytes.Count == 0
         && !shard.Commits.Parts.HasLock(key => key.Epoch < shard.View.Map!.EpochOf(key.Partition));
 
     private bool TryPull(ClusterMap map)
@@ -69,7 +69,7 @@ internal sealed class StartBarrier(ShardForFeeds shard, CatchUp catchUp)
         {
             _pulling.Remove(ended);
             _pulledOffset = shard.Store.AppendedOffset;
-            if (!ended.ComparedEverything || ended.Unasked.Any())
+            if (!ended.ComparedEverything || ended.UnaskedSources.Any())
                 _toPull.Enqueue(ended.Partition);
         }
         for (int left = _toPull.Count; left > 0 && _pulling.Count < ExchangesMax; left--)
@@ -80,6 +80,6 @@ internal sealed class StartBarrier(ShardForFeeds shard, CatchUp catchUp)
             else
                 _toPull.Enqueue(partition);
         }
-        return _toPull.Count + _pulling.Count == 0 && shard.IsLogSafe(_pulledOffset);
+        return _toPull.Count + _pulling.Count == 0 && shard.IsLogDurableUpTo(_pulledOffset);
     }
 }

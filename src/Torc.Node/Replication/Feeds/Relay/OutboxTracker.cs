@@ -46,7 +46,7 @@ internal sealed class OutboxTracker(ShardForFeeds shard)
         Count >= BacklogMax && !_byHash.ContainsKey(outbox.Hash)
         && FeedStreamId.OfOutbox(shard.View.Map, outbox.Key) is { } stream
         && _backlogs.TryGetValue(stream, out Backlog? backlog) && backlog.Count >= BacklogMax
-        && backlog.EmptiedMicros > shard.Deadline(-shard.View.WithRoundTrips(ProgressMs, 4));
+        && backlog.EmptiedMicros > shard.Deadline(-shard.View.AddSiteRoundTrips(ProgressMs, 4));
 
     /// <summary>Whether the backlog of a key's stream is so large that writes must be refused. Thread-safe.</summary>
     public bool IsOverflowing(FeedDefinition feed, ReadOnlySpan<byte> key) =>
@@ -105,7 +105,7 @@ internal sealed class OutboxTracker(ShardForFeeds shard)
     private bool IsOverLimit(FeedStreamId stream) => _backlogs[stream].Count >= RefusalFactor * BacklogMax;
 
     /// <summary>The time of the next repeated report, which allows for four round trips between data centers.</summary>
-    private long NextRepeat() => shard.Deadline(shard.View.WithRoundTrips(RepeatMs, 4));
+    private long NextRepeat() => shard.Deadline(shard.View.AddSiteRoundTrips(RepeatMs, 4));
 
     private Tracked? TryAdd(in RecordKey key)
     {
@@ -160,18 +160,18 @@ internal sealed class OutboxTracker(ShardForFeeds shard)
         outbox.DueMicros = NextRepeat();
         Report(outbox, isRepeat: true);
         // This replica may have missed the batch that emptied the outbox. A quorum read repairs that.
-        bool isUnchanged = outbox.Repeated == outbox.Report.Version;
-        outbox.Repeated = outbox.Report.Version;
+        bool isUnchanged = outbox.LastRepeatedVersion == outbox.Report.Version;
+        outbox.LastRepeatedVersion = outbox.Report.Version;
         if (!isUnchanged || _repairs >= RepairsMax || !shard.IsInSync(outbox.Partition))
             return;
         _repairs++;
-        shard.Background.Run(FeedKeys.OutboxKeyspace, InternalCommands.Head, [outbox.Report.Key], _ => _repairs--);
+        shard.Background.Run(FeedKeys.OutboxKeyspace, InternalCommands.ReadMetadata, [outbox.Report.Key], _ => _repairs--);
     }
 
     private void Report(Tracked outbox, bool isRepeat)
     {
         ushort streamPartition = outbox.Backlog.StreamPartition;
-        int relay = shard.View.Refusal is null ? RelayPlacement.CoordinatorOf(shard, streamPartition) : Router.None;
+        int relay = shard.View.NotMemberError is null ? RelayPlacement.CoordinatorOf(shard, streamPartition) : Router.None;
         if (relay == Router.None
             || !(isRepeat || RelayPlacement.ReporterOf(shard, outbox.Partition, (ushort)relay) == shard.View.Self))
             return;
@@ -196,6 +196,6 @@ internal sealed class OutboxTracker(ShardForFeeds shard)
         public long DueMicros { get; set; }
 
         /// <summary>The version in the last repeated report.</summary>
-        public Version Repeated { get; set; }
+        public Version LastRepeatedVersion { get; set; }
     }
 }

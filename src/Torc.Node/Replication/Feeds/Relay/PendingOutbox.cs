@@ -24,7 +24,7 @@ internal sealed class PendingOutbox(ClaimedKey id, OutboxReport report)
     public bool IsClaimed { get; set; }
 
     /// <summary>The row version that the current batch has found empty or is emptying, or none.</summary>
-    public Version Emptied { get; set; }
+    public Version EmptiedVersion { get; set; }
 
     /// <summary>Takes the outboxes for one transaction from a queue, and at least one if there is any.</summary>
     public static List<PendingOutbox> Take(Queue<PendingOutbox> queue, int countMax, long bytesMax)

@@ -25,7 +25,7 @@ internal sealed class RelayBatch(ShardForFeeds shard, StreamRelay relay)
     /// </summary>
     private const int AbortsToClaimAll = 2, AbortsMax = 6;
 
-    private static readonly Version Youngest = new(ulong.MaxValue, 0);
+    private static readonly Version LowestPriority = new(ulong.MaxValue, 0);
 
     private readonly Version _priority = shard.Clock.Stamp(shard.Now, Version.None);
     private readonly List<ClaimedKey> _claims = [];
@@ -53,8 +53,8 @@ internal sealed class RelayBatch(ShardForFeeds shard, StreamRelay relay)
     /// Whether a transaction has a hold on the stream (a lock at its coordinator) without a claim. That transaction
     /// began before this batch, and a commit would abort it.
     /// </summary>
-    private bool IsStreamHeld => shard.Gate.HolderOf(relay.Id.GateKey) is HoldOperation
-        && !shard.Commits.Claims.HasOlder(relay.Id.GateKey, Youngest, own: Claimants.Hold, others: Claimants.None);
+    private bool IsStreamHeld => shard.KeyGate.HolderOf(relay.Id.GateKey) is HoldOperation
+        && !shard.Commits.Claims.HasOlder(relay.Id.GateKey, LowestPriority, own: Claimants.Hold, others: Claimants.None);
 
     public void Advance()
     {
@@ -77,7 +77,7 @@ internal sealed class RelayBatch(ShardForFeeds shard, StreamRelay relay)
 
     private bool AwaitsOutbox()
     {
-        if (PhaseMs > shard.View.WithRoundTrips(OutboxWaitMs, 2) + (2 * relay.CommitMs))
+        if (PhaseMs > shard.View.AddSiteRoundTrips(OutboxWaitMs, 2) + (2 * relay.CommitMs))
             _awaited.Clear();
         for (; _awaited.TryPeek(out (PendingOutbox Outbox, FetchedRow? Copy) next); _awaited.Pop())
         {
@@ -93,12 +93,12 @@ internal sealed class RelayBatch(ShardForFeeds shard, StreamRelay relay)
     /// <summary>Whether an outbox is worth waiting for. If so, this requests its copy and renews its claim.</summary>
     private bool MustWait(PendingOutbox outbox, Obstacle obstacle)
     {
-        Fetched.KeepDirectCopies(_copies);
+        Fetched.TakeLocalCopies(_copies);
         if (outbox.IsClaimed)
             Claim(outbox.Id);
         bool waits = obstacle == Obstacle.Fetching
             || (outbox.IsClaimed && obstacle is Obstacle.Queued or Obstacle.Contended);
-        if (waits && Draft.Missing is { } copy && Fetched.Request(copy, _priority))
+        if (waits && Draft.RowToFetch is { } copy && Fetched.Request(copy, _priority))
             _copies.Add(copy);
         return waits;
     }
@@ -116,11 +116,11 @@ internal sealed class RelayBatch(ShardForFeeds shard, StreamRelay relay)
         {
             Obstacle obstacle = Draft.Take(outbox, _priority);
             if (_phase == Phase.AwaitingStream && MustWait(outbox, obstacle))
-                _awaited.Push((outbox, Draft.Missing));
+                _awaited.Push((outbox, Draft.RowToFetch));
             else if (obstacle != Obstacle.None)
                 skipped.Add(outbox.Id.GateKey);
         }
-        Fetched.KeepDirectCopies(_copies);
+        Fetched.TakeLocalCopies(_copies);
         if (_awaited.Count > 0)
         {
             Draft.Clear();
@@ -142,7 +142,7 @@ internal sealed class RelayBatch(ShardForFeeds shard, StreamRelay relay)
     private void Commit(BatchKey[] keys)
     {
         Enter(Phase.Committing);
-        Fetched.Use(keys);
+        Fetched.MarkInUse(keys);
         DropCopies();
         shard.Commits.Commit(new BatchProposal(keys, ConsistencyLevel.Quorum, result => OnResult(keys, result))
         {
@@ -197,7 +197,7 @@ internal sealed class RelayBatch(ShardForFeeds shard, StreamRelay relay)
 
     private void Claim(ClaimedKey key)
     {
-        if (shard.Commits.Claims.Add(key, Claimants.Group, _priority))
+        if (shard.Commits.Claims.Add(key, Claimants.Optimistic, _priority))
             _claims.Add(key);
     }
 
@@ -209,7 +209,7 @@ internal sealed class RelayBatch(ShardForFeeds shard, StreamRelay relay)
 
     private void Succeed()
     {
-        _outboxes!.ForEach(outbox => relay.OnDone(outbox, outbox.Emptied));
+        _outboxes!.ForEach(outbox => relay.OnDone(outbox, outbox.EmptiedVersion));
         End(hasFailed: false);
     }
 
@@ -222,7 +222,7 @@ internal sealed class RelayBatch(ShardForFeeds shard, StreamRelay relay)
     private void End(bool hasFailed)
     {
         DropCopies();
-        _claims.ForEach(key => shard.Commits.Claims.Remove(key, Claimants.Group, _priority));
+        _claims.ForEach(key => shard.Commits.Claims.Remove(key, Claimants.Optimistic, _priority));
         relay.OnBatchEnded(hasFailed);
     }
 }

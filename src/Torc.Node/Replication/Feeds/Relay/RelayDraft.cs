@@ -15,7 +15,7 @@ internal sealed class RelayDraft(ShardForFeeds shard)
     private const int RetainedBytesMax = 128 << 10;
 
     private readonly Workspace _workspace =
-        new(shard.ForExecution, shard.Transactions.Fetched) { EmptiesOutboxes = true };
+        new(shard.ForExecution, shard.Transactions.Fetched) { IsFeedRelay = true };
     private readonly CommandSpec _peek = shard.Commands.Find(RelaySteps.Peek)!;
     private readonly Request _step = new();
     private readonly ByteWriter _reply = new(), _entries = new();
@@ -23,7 +23,7 @@ internal sealed class RelayDraft(ShardForFeeds shard)
     public bool HasEntries => _entries.Length > 0;
 
     /// <summary>The row that must still be fetched from another shard for the last key, if any.</summary>
-    public FetchedRow? Missing => _workspace.MissingRows.FirstOrDefault();
+    public FetchedRow? RowToFetch => _workspace.MissingRows.FirstOrDefault();
 
     /// <summary>Returns the obstacle that prevents the use of a key, if there is one.</summary>
     public Obstacle Check(byte keyspace, byte[] key, Version priority)
@@ -34,12 +34,12 @@ internal sealed class RelayDraft(ShardForFeeds shard)
         return _workspace.Obstacle;
     }
 
-    /// <summary>Takes the entries of an outbox that fit, and sets <see cref="PendingOutbox.Emptied"/>.</summary>
+    /// <summary>Takes the entries of an outbox that fit, and sets <see cref="PendingOutbox.EmptiedVersion"/>.</summary>
     public Obstacle Take(PendingOutbox outbox, Version priority)
     {
         _workspace.Priority = priority;
         _workspace.BeginTransaction();
-        outbox.Emptied = Version.None;
+        outbox.EmptiedVersion = Version.None;
         int before = _entries.Length;
         TransactionRow row = _workspace.Find(FeedKeys.OutboxKeyspace, outbox.Key);
         bool isRead = _workspace.Obstacle == Obstacle.None && TryTake(outbox, row);
@@ -64,11 +64,11 @@ internal sealed class RelayDraft(ShardForFeeds shard)
         BeginStep(shard.Commands.Find(RelaySteps.Append)!, stream);
         _step.Arguments.Add(relay.FeedArgument);
         _step.Arguments.Add(_entries.Written);
-        if (!TryRunStep(stream) || !_workspace.TryEndDrafts())
+        if (!TryRunStep(stream) || !_workspace.TryBuildPatches())
             return null;
         // Moving entries does not count as a change in the keyspace statistics.
         BatchKey[] keys =
-            [.. _workspace.Rows.Select(row => row.ToBatchKey(shard.Now.WallMs, shard.Delta) with { Changes = 0 })];
+            [.. _workspace.Rows.Select(row => row.ToBatchKey(shard.Now.WallMs, shard.ScratchRow) with { Changes = 0 })];
         Array.Reverse(keys); // the commit record is placed with the first key, which is then the stream
         return keys;
     }
@@ -77,8 +77,8 @@ internal sealed class RelayDraft(ShardForFeeds shard)
     {
         _workspace.Clear();
         _step.Arguments.Clear();
-        _reply.ClearAndKeep(RetainedBytesMax);
-        _entries.ClearAndKeep(RetainedBytesMax);
+        _reply.ClearAndTrim(RetainedBytesMax);
+        _entries.ClearAndTrim(RetainedBytesMax);
     }
 
     private bool TryTake(PendingOutbox outbox, TransactionRow row)
@@ -97,7 +97,7 @@ internal sealed class RelayDraft(ShardForFeeds shard)
             return true;
         if (!peeked.HasMore)
         {
-            outbox.Emptied = version;
+            outbox.EmptiedVersion = version;
             row.Replace(default);
             return true;
         }

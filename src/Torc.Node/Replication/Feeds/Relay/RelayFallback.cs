@@ -26,7 +26,7 @@ internal sealed class RelayFallback(ShardForFeeds shard, StreamRelay relay)
         _reads++;
         Version reported = outbox.Report.Version;
         shard.Background.Run(
-            FeedKeys.OutboxKeyspace, InternalCommands.Head, [outbox.Key], reply => OnRead(outbox, reported, reply));
+            FeedKeys.OutboxKeyspace, InternalCommands.ReadMetadata, [outbox.Key], reply => OnRead(outbox, reported, reply));
         return true;
     }
 

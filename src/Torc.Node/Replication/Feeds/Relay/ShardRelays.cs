@@ -95,7 +95,7 @@ internal sealed class ShardRelays
         for (int index = 0; index < feed.Streams; index++)
         {
             byte[] key = FeedKeys.StreamKey(feed, index);
-            if (_shard.IsHere(RelayPlacement.PartitionOf(_shard, key)))
+            if (_shard.OwnsPartition(RelayPlacement.PartitionOf(_shard, key)))
                 _relays.Add(new FeedStreamId(feed.Id, index), new StreamRelay(_shard, feed, key));
         }
     }

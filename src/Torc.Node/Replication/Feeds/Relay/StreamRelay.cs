@@ -34,7 +34,7 @@ internal sealed class StreamRelay(ShardForFeeds shard, FeedDefinition feed, byte
     private long _resumeMicros, _trimMicros = shard.Deadline(TrimIntervalMsMin);
     private ulong _endedTurn; // the shard's event loop iteration in which the last batch ended
     private int _failedBatches;
-    private bool _hasBacklog, _skipsPause, _hasAlarm, _isTrimming, _isStopped;
+    private bool _hasBacklog, _skipsPause, _hasRequestedWakeUp, _isTrimming, _isStopped;
 
     public FeedDefinition Feed => feed;
 
@@ -53,7 +53,7 @@ internal sealed class StreamRelay(ShardForFeeds shard, FeedDefinition feed, byte
     /// Whether this shard may relay. Any in-sync replica of the stream acts on the reports that it gets, because their
     /// sender may be unable to reach another replica.
     /// </summary>
-    public bool CanRun => !_isStopped && shard.View is { Refusal: null, ClockIsTrusted: true }
+    public bool CanRun => !_isStopped && shard.View is { NotMemberError: null, ClockIsTrusted: true }
         && shard.IsReplicaOf(Id.Partition) && shard.IsInSync(Id.Partition);
 
     private RelayFallback Fallback => field ??= new RelayFallback(shard, this);
@@ -88,9 +88,9 @@ internal sealed class StreamRelay(ShardForFeeds shard, FeedDefinition feed, byte
             _batch = new RelayBatch(shard, this);
         _batch?.Advance();
         // Request a wake-up, because the shard might otherwise stay idle until its next tick.
-        if (_batch is not null || _queue.Count == 0 || _hasAlarm)
+        if (_batch is not null || _queue.Count == 0 || _hasRequestedWakeUp)
             return;
-        _hasAlarm = true;
+        _hasRequestedWakeUp = true;
         if (_resumeMicros <= shard.Now.MonotonicMicros)
             shard.Commits.Links.RequestTurn();
         else
@@ -150,7 +150,7 @@ internal sealed class StreamRelay(ShardForFeeds shard, FeedDefinition feed, byte
     public void OnBatchEnded(bool hasFailed)
     {
         _batch = null;
-        _hasAlarm = false;
+        _hasRequestedWakeUp = false;
         _endedTurn = shard.Turn;
         _failedBatches = hasFailed ? Math.Min(_failedBatches + 1, PauseShiftMax) : 0;
         _resumeMicros = shard.Deadline(_skipsPause ? 0 : PauseMs << _failedBatches);

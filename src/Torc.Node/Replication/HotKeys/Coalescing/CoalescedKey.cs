@@ -20,13 +20,13 @@ internal sealed class CoalescedKey
 
     public CoalescedKey(ShardForHotKeys shard, CoalescedKeys all)
     {
-        (Shard, All) = (shard, all);
+        (Shard, Registry) = (shard, all);
         _lane = new KeyLane(this);
     }
 
     public ShardForHotKeys Shard { get; }
 
-    public CoalescedKeys All { get; }
+    public CoalescedKeys Registry { get; }
 
     /// <summary>A hash of the database and the key (<see cref="Request.GateKey"/>).</summary>
     public ulong Id { get; private set; }
@@ -57,7 +57,7 @@ internal sealed class CoalescedKey
     /// Whether a request is for this key. A request for another key with the same hash is ordered by the lane too, but
     /// is never coalesced.
     /// </summary>
-    public bool Is(Request request) => request.Keyspace == Keyspace && request.Key.SequenceEqual(Name);
+    public bool IsKeyOf(Request request) => request.Keyspace == Keyspace && request.Key.SequenceEqual(Name);
 
     public void OnHot(Heat heat, long untilMicros)
     {
@@ -72,7 +72,7 @@ internal sealed class CoalescedKey
     /// <summary>Handles a local client's request for the key.</summary>
     public void Take(Request request)
     {
-        if (request.IsAhead)
+        if (request.NeedsOrderingByShard)
             _lane.Open();
         if (_lane.IsOpen)
             _lane.Take(request);
@@ -85,7 +85,7 @@ internal sealed class CoalescedKey
     /// <summary>Runs a read that does not have to wait for an earlier request, sharing it if possible.</summary>
     public void Read(Request read)
     {
-        bool shares = Shard.Now.MonotonicMicros < _readsHotUntilMicros && SharedReads.MayShare(read) && SharedReads.IsWorthIt(Shard, read) && Is(read);
+        bool shares = Shard.Now.MonotonicMicros < _readsHotUntilMicros && SharedReads.MayShare(read) && SharedReads.IsWorthIt(Shard, read) && IsKeyOf(read);
         if (!shares || !(_reads[(int)read.ReadLevel] ??= new SharedReads(this)).TryTake(read))
             Shard.Route(read);
     }
@@ -95,7 +95,7 @@ internal sealed class CoalescedKey
         .Concat(Shard.Queues.RequestsOn(Id))
         .Concat(_reads.SelectMany(static reads => reads?.Waiting ?? []));
 
-    public void Wake() => All.Wake(this);
+    public void Wake() => Registry.Wake(this);
 
     public void Advance()
     {
@@ -115,7 +115,7 @@ internal sealed class CoalescedKey
     {
         if (IsDue || !_lane.IsUnused || Shard.Now.MonotonicMicros < _readsHotUntilMicros || Array.Exists(_reads, static reads => reads is { IsIdle: false }))
             return false;
-        _name.ClearAndKeep(KeptNameBytesMax);
+        _name.ClearAndTrim(KeptNameBytesMax);
         foreach (SharedReads? reads in _reads)
             reads?.Forget();
         return true;

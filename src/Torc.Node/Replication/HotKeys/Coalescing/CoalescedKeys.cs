@@ -29,7 +29,7 @@ internal sealed class CoalescedKeys(ShardForHotKeys shard, HotKeySampler sampler
 {
     private const uint LanesMax = 1_024;
     private const int SharedBytesDivisor = 16;
-    private const int BurstMin = 12;
+    private const int BurstRequestsMin = 12;
 
     private readonly Dictionary<ulong, CoalescedKey> _byId = []; // by gate key (hash of database and key)
     private readonly List<CoalescedKey> _all = [];
@@ -69,7 +69,7 @@ internal sealed class CoalescedKeys(ShardForHotKeys shard, HotKeySampler sampler
     {
         bool continues = _burst.Turn == shard.Turn && _burst.GateKey == request.GateKey;
         _burst = (shard.Turn, request.GateKey, continues ? _burst.Count + 1 : 1);
-        bool isBusy = _burst.Count == BurstMin || (!continues && IsUsedByGroups(request.GateKey));
+        bool isBusy = _burst.Count == BurstRequestsMin || (!continues && IsUsedByTransactions(request.GateKey));
         return isBusy && HasRoomFor(request) && !CoalescedWrites.MayMerge(request)
             && CommandSeries.MayRun(shard, request);
     }
@@ -79,7 +79,7 @@ internal sealed class CoalescedKeys(ShardForHotKeys shard, HotKeySampler sampler
     /// </summary>
     public void OnDelayed(Request request)
     {
-        if (request.Call is null && _delays.Add(request.GateKey, shard.Now.MonotonicMicros, shard.Options.HotKeys)
+        if (request.ClientCommand is null && _delays.Add(request.GateKey, shard.Now.MonotonicMicros, shard.Options.HotKeys)
             && HasRoomFor(request))
             OnHot(request, Heat.Reads | Heat.Writes);
     }
@@ -88,7 +88,7 @@ internal sealed class CoalescedKeys(ShardForHotKeys shard, HotKeySampler sampler
     public void OnHot(Request request, Heat heat)
     {
         HotKeyOptions options = shard.Options.HotKeys;
-        if (!options.Coalesces || request.Policy != KeyspacePolicy.Lww || shard.View is not { Refusal: null, Map.Level: >= ClusterLevel.HotKeys })
+        if (!options.Coalesces || request.Policy != KeyspacePolicy.Lww || shard.View is not { NotMemberError: null, Map.Level: >= ClusterLevel.HotKeys })
             return;
         heat &= (SharedReads.IsWorthIt(shard, request) ? Heat.Reads : Heat.None) | (CoalescedWrites.IsWorthIt(shard, request) ? Heat.Writes : Heat.None);
         if (heat == Heat.None || (_byId.GetValueOrDefault(request.GateKey) ?? (_all.Count < options.KeysMax ? Add(request) : null)) is not { } key)
@@ -104,7 +104,7 @@ internal sealed class CoalescedKeys(ShardForHotKeys shard, HotKeySampler sampler
     /// </summary>
     public bool TryTake(Request request)
     {
-        CoalescedKey? key = _byId.GetValueOrDefault(request.GateKey) ?? (request.IsAhead ? Add(request) : null);
+        CoalescedKey? key = _byId.GetValueOrDefault(request.GateKey) ?? (request.NeedsOrderingByShard ? Add(request) : null);
         if (key is null || request.Session is null || !KeyLane.IsOrdered(request))
             return false;
         key.Take(request);
@@ -150,7 +150,7 @@ internal sealed class CoalescedKeys(ShardForHotKeys shard, HotKeySampler sampler
         }
     }
 
-    private bool IsUsedByGroups(ulong gateKey) => shard.Commits.Claims.HasGroup(gateKey)
+    private bool IsUsedByTransactions(ulong gateKey) => shard.Commits.Claims.HasOptimisticClaim(gateKey)
         || (!shard.Routes.IsEmpty && shard.Routes.Find(gateKey) is { IsBusy: true });
 
     /// <summary>

@@ -54,7 +54,7 @@ internal sealed class CoalescedWrites(CoalescedKey key, KeyLane lane)
         !HasSubscribers(shard) && shard.View.Map is { Nodes.Count: > 1 } map
         && (map.ReplicasPerPartition > 1 || !map.IsReplica(request.Partition, shard.View.Self));
 
-    public static bool IsUnknown(ReadOnlySpan<byte> reply) => reply.StartsWith("-TIMEOUT"u8);
+    public static bool IsTimeoutReply(ReadOnlySpan<byte> reply) => reply.StartsWith("-TIMEOUT"u8);
 
     /// <summary>Forgets earlier contention when the lane reopens.</summary>
     public void Reset() => _isContended = false;
@@ -66,9 +66,9 @@ internal sealed class CoalescedWrites(CoalescedKey key, KeyLane lane)
         bool isRead = request.Kind == CommandKind.Read;
         bool mayMerge = !waiter.IsAlone
             && (isRead
-                ? _last is not null && _readReplyBytes < key.All.SharedBytesMax && DeterminesRead(_last, request)
+                ? _last is not null && _readReplyBytes < key.Registry.SharedBytesMax && DeterminesRead(_last, request)
                 : MayMerge(request))
-            && key.Is(request);
+            && key.IsKeyOf(request);
         if (_last is null && !isRead)
             _isMerged = mayMerge && !HasSubscribers(Shard);
         else if (isRead ? !(_isMerged && mayMerge) : request.Kind != _last!.Kind || request.WriteLevel != _last.WriteLevel || (_isMerged && !mayMerge))
@@ -133,7 +133,7 @@ internal sealed class CoalescedWrites(CoalescedKey key, KeyLane lane)
         ReadOnlySpan<byte> reply = _reply.Written;
         if (!ReplyReader.IsError(reply))
             AnswerDone(reply);
-        else if (IsUnknown(reply))
+        else if (IsTimeoutReply(reply))
             AnswerUnknown(reply);
         else // nothing was applied, and the error may apply only to the leader
             waiting.InsertRange(0, _members.Where(member => member.Request != _leader).Select(static member => member with { IsAlone = true }));
@@ -213,10 +213,10 @@ internal sealed class CoalescedWrites(CoalescedKey key, KeyLane lane)
     private int NearCoordinatorOf(Request write)
     {
         ClusterMap map = Shard.View.Map!;
-        if (Shard.View.Refusal is not null)
+        if (Shard.View.NotMemberError is not null)
             return Router.None;
         int first = Router.Coordinator(
-            Shard.View, CommandKind.ReadModifyWrite, write.Partition, Shard.CanServe(write), write.IsLocal);
+            Shard.View, CommandKind.ReadModifyWrite, write.Partition, Shard.CanServe(write), write.HasLocalLevel);
         return first == Router.None || Shard.IsRemote(map, (ushort)first) ? Router.None : first;
     }
 
@@ -230,7 +230,7 @@ internal sealed class CoalescedWrites(CoalescedKey key, KeyLane lane)
         {
             if (member.Request == _leader)
                 continue;
-            lane.Leave(member.Request);
+            lane.OnAnswered(member.Request);
             Shard.Replies.Send(member.Request, reply, refused: false, _isReady);
         }
     }
@@ -252,19 +252,19 @@ internal sealed class CoalescedWrites(CoalescedKey key, KeyLane lane)
                 value = request.Arguments[request.Spec.SetForm!.ValueAt];
             if (request == _leader)
                 continue;
-            lane.Leave(request);
+            lane.OnAnswered(request);
             Write(Shard.Replies.Begin(request), isRead, isSum, number, value);
             Shard.Replies.End(request, refused: false, _isReady);
         }
-        Shard.Keys.Change(writes - 1);
+        Shard.KeyStats.CountChanges(writes - 1);
         Shard.WriteCounts.Count(WriteRoute.Coalesced, writes - 1);
-        key.All.CountCoalesced(reads: _members.Count - writes, writes: isSum ? 0 : writes - 1, increments: isSum ? writes - 1 : 0);
+        key.Registry.CountCoalesced(reads: _members.Count - writes, writes: isSum ? 0 : writes - 1, increments: isSum ? writes - 1 : 0);
     }
 
     private void Write(ByteWriter reply, bool isRead, bool isSum, long number, ReadOnlySpan<byte> value)
     {
         if (isRead)
-            Shard.Keys.CountLookup(found: true);
+            Shard.KeyStats.CountLookup(found: true);
         if (isRead && isSum)
             reply.BulkInteger(number);
         else if (isRead)

@@ -28,12 +28,12 @@ internal sealed class CommandSeries : TransactionSeries
         _requests = requests;
         _results = new (int, KeyEventList, bool)[requests.Length];
         Count = requests.Length;
-        _clients = Enumerable.Range(0, Count).Count(index => !Follows(index));
+        _clients = Enumerable.Range(0, Count).Count(index => !HasSameSessionAsPrevious(index));
         Route = key.Shard.Routes.Find(key.Id);
         HomePartition = Route?.Partition ?? requests[0].Partition;
     }
 
-    public override int BusyClients => Route is { IsBusy: true } ? _clients : 0;
+    public override int ClientsOnBusyKeys => Route is { IsBusy: true } ? _clients : 0;
 
     public static bool MayRun(ShardCore shard, Request request) =>
         request is { Kind: CommandKind.ReadModifyWrite, WriteLevel: ConsistencyLevel.Quorum, RequestId.IsNone: true }
@@ -41,12 +41,12 @@ internal sealed class CommandSeries : TransactionSeries
         && !request.Spec.Has(CommandFlags.NoMulti) // memcached's commands derive CAS values from the final version
         && !ReferenceEquals(request.Spec.Name, HoldCommands.Rewrite) // it must send the whole row, not a patch
         && shard.View.Map is { Level: >= ClusterLevel.AtomicCommits, ReplicasPerPartition: > 1 }
-        && (shard.IsInSync(request.Partition) || shard.View.Map.Level >= ClusterLevel.Homes)
-        && request.Session?.Broker.Reads is null; // CLIENT TRACKING NOLOOP needs to know the client of each write.
+        && (shard.IsInSync(request.Partition) || shard.View.Map.Level >= ClusterLevel.TransactionHomes)
+        && request.Session?.Broker.ReadTracker is null; // CLIENT TRACKING NOLOOP needs to know the client of each write.
 
     public override void DeclareKeys(int index, Workspace workspace)
     {
-        if (index == Committed)
+        if (index == CommittedCount)
             workspace.Declare(_requests[index].Keyspace, _requests[index].Key);
     }
 
@@ -54,11 +54,11 @@ internal sealed class CommandSeries : TransactionSeries
     {
         Request request = _requests[index];
         _replies.Truncate(StartOf(index));
-        if (_replies.Length > _key.All.SharedBytesMax || _key.Shard.Diverted.IsCovered(request))
+        if (_replies.Length > _key.Registry.SharedBytesMax || _key.Shard.DivertedWrites.IsCoveredByFeed(request))
             return false;
         TransactionRow row = workspace.Find(request.Keyspace, request.Key);
         KeyEventList events = workspace.Run(row, request, _replies);
-        _results[index] = (_replies.Length, events, row.TakeExpiry());
+        _results[index] = (_replies.Length, events, row.ShouldReportExpiryOnce());
         return true;
     }
 
@@ -66,7 +66,7 @@ internal sealed class CommandSeries : TransactionSeries
     {
         Request request = _requests[index];
         byte database = _key.Shard.View.Map!.StorageIds.DatabaseOf(request.Keyspace);
-        traits &= Follows(index) ? traits : ~CallTraits.Follows;
+        traits &= HasSameSessionAsPrevious(index) ? traits : ~CallTraits.SameConnection;
         PortableCall.WriteHeader(to, traits, user: default, rules: 0, commands: 1);
         PortableCall.WriteCommand(to, database, request.Protocol, request.Arguments);
         return !request.Spec.Has(CommandFlags.Internal);
@@ -86,7 +86,7 @@ internal sealed class CommandSeries : TransactionSeries
     public override void OnEnded(int unknown)
     {
         ShardForHotKeys shard = _key.Shard;
-        for (int index = 0; index < Committed; index++)
+        for (int index = 0; index < CommittedCount; index++)
         {
             Request request = _requests[index];
             if (_results[index].RemovesExpired)
@@ -96,13 +96,13 @@ internal sealed class CommandSeries : TransactionSeries
             shard.Replies.Send(request, reply, refused: false, isReady: shard.WaitsForSync);
         }
         _replies.Dispose();
-        foreach (Request request in _requests.AsSpan(Committed, unknown))
+        foreach (Request request in _requests.AsSpan(CommittedCount, unknown))
             shard.Replies.Error(request, BatchResult.Unknown.Error!, refused: false);
-        foreach (Request request in _requests.AsSpan(Committed + unknown))
+        foreach (Request request in _requests.AsSpan(CommittedCount + unknown))
             shard.Route(request);
     }
 
-    private bool Follows(int index) => index > 0 && _requests[index].Session == _requests[index - 1].Session;
+    private bool HasSameSessionAsPrevious(int index) => index > 0 && _requests[index].Session == _requests[index - 1].Session;
 
     private int StartOf(int index) => index == 0 ? 0 : _results[index - 1].End;
 }

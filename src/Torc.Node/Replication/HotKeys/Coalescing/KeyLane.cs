@@ -76,7 +76,7 @@ internal sealed class KeyLane : IReplyListener
     /// already locked the key, and a batch may be waiting for it.
     /// </summary>
     public static bool IsOrdered(Request request) =>
-        request.IsOrdered && !CommitKeyCommand.Is(request.Spec) && !CommitBatchCommand.Is(request.Spec);
+        request.KeepsKeyOrder && !CommitKeyCommand.Is(request.Spec) && !CommitBatchCommand.Is(request.Spec);
 
     public void Open()
     {
@@ -136,11 +136,11 @@ internal sealed class KeyLane : IReplyListener
     {
         bool isRead = request.Kind == CommandKind.Read;
         if (!request.IsCoalesced)
-            Leave(request, wasQueued: !isRead);
+            OnAnswered(request, wasQueued: !isRead);
         if (isRead)
             return;
         _batch.OnReply(request, reply, isReady);
-        if (!CoalescedWrites.IsUnknown(reply))
+        if (!CoalescedWrites.IsTimeoutReply(reply))
             _progressMicros = Shard.Now.MonotonicMicros;
         _needsScan = true;
         if (--_writesInFlight == 0)
@@ -148,7 +148,7 @@ internal sealed class KeyLane : IReplyListener
     }
 
     /// <summary>Removes an answered request from its connection's counts.</summary>
-    public void Leave(Request request, bool wasQueued = true)
+    public void OnAnswered(Request request, bool wasQueued = true)
     {
         ref LaneClient client = ref ClientOf(request.Session!);
         (wasQueued ? ref client.Queued : ref client.Reads)--;
@@ -188,7 +188,7 @@ internal sealed class KeyLane : IReplyListener
 
     private void Refuse(Request request, string error)
     {
-        Leave(request);
+        OnAnswered(request);
         Shard.Replies.Error(request, error, refused: true);
     }
 
@@ -256,8 +256,8 @@ internal sealed class KeyLane : IReplyListener
         {
             InFlight--;
             lane.ClientOf(request.Session!).InSeries--;
-            lane.Leave(request);
-            if (!CoalescedWrites.IsUnknown(reply))
+            lane.OnAnswered(request);
+            if (!CoalescedWrites.IsTimeoutReply(reply))
                 lane._progressMicros = lane.Shard.Now.MonotonicMicros;
             lane._needsScan = true;
             lane._key.Wake();

@@ -5,13 +5,13 @@ namespace Torc.Node.Replication.HotKeys.Coalescing;
 
 /// <summary>
 /// One read that <see cref="SharedReads"/> sends on behalf of many, and the row that it last returned. The object is
-/// reused, so an unchanged row is not transferred again (<see cref="RoundCommand"/>).
+/// reused, so an unchanged row is not transferred again (<see cref="HotKeyReadCommand"/>).
 /// </summary>
 internal sealed class ReadRound(CoalescedKey key) : IReplyListener
 {
     private const int RetainedBytesMax = 16 * 1024;
 
-    private readonly CommandSpec _spec = key.Shard.Commands.Find(RoundCommand.Name)!;
+    private readonly CommandSpec _spec = key.Shard.Commands.Find(HotKeyReadCommand.Name)!;
     private readonly Request _request = new();
     private readonly ByteWriter _reply = new(0);
     private readonly ByteWriter _row = new(0);
@@ -43,7 +43,7 @@ internal sealed class ReadRound(CoalescedKey key) : IReplyListener
         if (runsCommand)
             _request.Arguments.CopyFrom(first.Arguments);
         else
-            RoundCommand.Write(_request, key.Name, _digest);
+            HotKeyReadCommand.Write(_request, key.Name, _digest);
         _request.RouteByKey(runsCommand ? first.KeyIndex : 1, key.Shard.View.Map!);
         return _request;
     }
@@ -62,7 +62,7 @@ internal sealed class ReadRound(CoalescedKey key) : IReplyListener
     public bool TryRow(out RowView row, out long wallMs)
     {
         row = default;
-        if (!RoundCommand.TryRead(Reply, out wallMs, out bool hasChanged, out RowView newRow))
+        if (!HotKeyReadCommand.TryRead(Reply, out wallMs, out bool hasChanged, out RowView newRow))
             return false;
         if (hasChanged)
         {
@@ -74,14 +74,14 @@ internal sealed class ReadRound(CoalescedKey key) : IReplyListener
 
     public void End()
     {
-        _reply.ClearAndKeep(RetainedBytesMax);
+        _reply.ClearAndTrim(RetainedBytesMax);
         _request.Session = null;
         (IsFree, HasReply) = (true, false);
     }
 
     public void Forget()
     {
-        _row.ClearAndKeep(RetainedBytesMax);
+        _row.ClearAndTrim(RetainedBytesMax);
         (_version, _digest) = (Version.None, 0);
     }
 }

@@ -132,26 +132,26 @@ internal sealed class SharedReads(CoalescedKey key)
     }
 
     private void SendToReplica(Request request, ulong choice) =>
-        Shard.Route(request, Shard.View.Refusal is null
-            ? Router.AnyReader(Shard.View, request.Partition, Shard.CanServe(request), request.IsLocal, choice)
+        Shard.Route(request, Shard.View.NotMemberError is null
+            ? Router.AnyReader(Shard.View, request.Partition, Shard.CanServe(request), request.HasLocalLevel, choice)
             : Router.None);
 
     private void Answer(ReadRound round)
     {
         bool isError = ReplyReader.IsError(round.Reply);
-        long done = 0, fullAt = (long)Shard.Outbox.ReplyBytes.Length + key.All.SharedBytesMax;
+        long done = 0, fullAt = (long)Shard.Outbox.ReplyBytes.Length + key.Registry.SharedBytesMax;
         if (isError || round.RunsCommand)
         {
             for (; Answered < round.CoveredReads && (isError || Shard.Outbox.ReplyBytes.Length <= fullAt); done++)
             {
                 if (done > 0 && !isError)
-                    Shard.Keys.CountLookup(found: true);
+                    Shard.KeyStats.CountLookup(found: true);
                 Shard.Replies.Send(_waiting.Dequeue(), round.Reply, refused: false, round.IsReady);
             }
         }
         else if (round.TryRow(out RowView row, out long wallMs))
         {
-            long doneMax = Math.Max(ReadsPerRoundMin, key.All.SharedBytesMax / Math.Max(row.Length, 1));
+            long doneMax = Math.Max(ReadsPerRoundMin, key.Registry.SharedBytesMax / Math.Max(row.Length, 1));
             for (; Answered < round.CoveredReads && done < doneMax && Shard.Outbox.ReplyBytes.Length <= fullAt; done++)
                 Answer(_waiting.Dequeue(), row, Shard.Now with { WallMs = wallMs }, round.IsReady);
         }
@@ -163,7 +163,7 @@ internal sealed class SharedReads(CoalescedKey key)
         }
         if (Answered < round.CoveredReads)
             _coveredReads = Answered; // the remaining reads need a new round
-        key.All.CountCoalesced(reads: (int)Math.Max(done - 1, 0));
+        key.Registry.CountCoalesced(reads: (int)Math.Max(done - 1, 0));
         round.End();
     }
 
@@ -171,10 +171,10 @@ internal sealed class SharedReads(CoalescedKey key)
     {
         var context = new ReadContext(read, now, Shard.Replies.Begin(read));
         context.MapSource = Shard;
-        context.Found = row;
+        context.MutableRow = row;
         context.EvaluateLiveness();
         read.Spec.OnRead!(context);
-        ReadOperation.Count(Shard.ForQuorum, read, context.IsLive);
+        ReadOperation.CountHitOrMiss(Shard.ForQuorum, read, context.IsLive);
         Shard.Replies.End(read, refused: false, isReady);
     }
 }

@@ -36,7 +36,7 @@ internal sealed class HotKeySampler(ShardForHotKeys shard)
     private const double MicrosPerSecond = 1e6, NanosPerMicro = 1e3;
 
     private Sampler _sampler = new(StableHash.Combine(shard.Identity.Incarnation, (ulong)shard.Index));
-    private long _windowMicros;
+    private long _windowStartMicros;
     private double _seconds;
 
     public KeySketch Sketch { get; } = new();
@@ -68,7 +68,7 @@ internal sealed class HotKeySampler(ShardForHotKeys shard)
         heat = Heat.None;
         if (request.Session is null || !HasKey(request))
             return default;
-        int index = Enter(sample, request.Keyspace, request.Key);
+        int index = AddKeyToSketches(sample, request.Keyspace, request.Key);
         Add(sample, new KeyLoad(IsCall(request) ? 1 : 0, BytesOf(request.Arguments), 0));
         request.SampleWeight = (ushort)sample.Weight;
         bool isBatched = CoalescedWrites.MayMerge(request) || CommandSeries.MayRun(shard, request);
@@ -85,7 +85,7 @@ internal sealed class HotKeySampler(ShardForHotKeys shard)
         int weight = _sampler.Take(RatioMax);
         if (ReplicaRequests.TryKeyOf(message, out RecordKey key, out RecordUse use))
             return Begin(key.Keyspace, key.Key, use == RecordUse.Write, weight);
-        if (message.Kind is not (PeerMessageKind.Forward or PeerMessageKind.NamedForward))
+        if (message.Kind is not (PeerMessageKind.Forward or PeerMessageKind.IdentifiedForward))
             return default;
         ReadOnlySpan<byte> body = message.Kind == PeerMessageKind.Forward ? message.Body : IdentifiedForwardMessage.ForwardBodyOf(message.Body);
         bool hasKey = ForwardMessage.TryReadKey(body, out byte keyspace, out ReadOnlySpan<byte> name)
@@ -102,7 +102,7 @@ internal sealed class HotKeySampler(ShardForHotKeys shard)
     {
         ulong gateKey = Request.GateKeyOf(keyspace, request.KeyHash);
         var sample = new Sample(gateKey, request.Slot, IsWrite(request), _sampler.Take(RatioMax));
-        Enter(sample, keyspace, request.Key);
+        AddKeyToSketches(sample, keyspace, request.Key);
         Add(sample, new KeyLoad(1, BytesOf(request.Arguments) + replyBytes, 0));
     }
 
@@ -126,12 +126,12 @@ internal sealed class HotKeySampler(ShardForHotKeys shard)
         _sampler.OnTick(RatioMax);
         HotKeyOptions options = shard.Options.HotKeys;
         long now = shard.Now.MonotonicMicros;
-        _windowMicros = _windowMicros == 0 ? now : _windowMicros;
-        if (now - _windowMicros < options.WindowMs * Instant.MicrosPerMs)
+        _windowStartMicros = _windowStartMicros == 0 ? now : _windowStartMicros;
+        if (now - _windowStartMicros < options.WindowMs * Instant.MicrosPerMs)
             return;
-        double seconds = (now - _windowMicros) / MicrosPerSecond, kept = DecaySeconds / (DecaySeconds + seconds);
+        double seconds = (now - _windowStartMicros) / MicrosPerSecond, kept = DecaySeconds / (DecaySeconds + seconds);
         Sketch.Decay(kept, hotThreshold: Math.Max(options.RequestsPerSecondMin * seconds, ratio == 1 ? 1 : HotSamplesMin * ratio));
-        (_seconds, _windowMicros) = ((_seconds + seconds) * kept, now);
+        (_seconds, _windowStartMicros) = ((_seconds + seconds) * kept, now);
     }
 
     private static int BytesOf(CommandBuffer arguments) =>
@@ -158,13 +158,13 @@ internal sealed class HotKeySampler(ShardForHotKeys shard)
         if (keyspace >= KeyspaceSettings.UserKeyspacesMax)
             return default;
         var sample = new Sample(Request.GateKeyOf(keyspace, StableHash.Hash64(key)), Slots.Of(key), isWrite, weight);
-        Enter(sample, keyspace, key);
+        AddKeyToSketches(sample, keyspace, key);
         return Timed(sample);
     }
 
     private Sample Timed(in Sample sample) => sample with { BeganNanos = shard.Host.ClockNanos };
 
-    private int Enter(in Sample sample, byte keyspace, ReadOnlySpan<byte> key)
+    private int AddKeyToSketches(in Sample sample, byte keyspace, ReadOnlySpan<byte> key)
     {
         Tracking?.SketchOf(shard.Index, sample.Slot).FindOrAdd(sample.Id, keyspace, key, sample.Weight);
         return Sketch.FindOrAdd(sample.Id, keyspace, key, sample.Weight);

@@ -25,7 +25,7 @@ internal static class ChainedProposals
             || !ProposalAcceptor.IsUserKey(shard, header.Key.Keyspace, message.Partition))
             return false;
         shard.Clock.Observe(header.Version);
-        shard.Contacts.OnHandled(chain.Coordinator);
+        shard.PeerContacts.OnHandled(chain.Coordinator);
         ColdRead? cold = null;
         if (IsIntact(shard, chain, position, header.Version))
         {
@@ -53,7 +53,7 @@ internal static class ChainedProposals
             header.Key = new RecordKey(edit.Keyspace, message.Partition, edit.Key);
             header.Operation = edit.Operation;
             header.Version = edit.Version;
-            header.Base = new ProposalBase(edit.Last, IsDeleted: false, GcWatermark: 0);
+            header.Base = new ProposalBase(edit.BaseVersion, IsDeleted: false, GcWatermark: 0);
             header.IsEdit = true;
             return true;
         }
@@ -73,7 +73,7 @@ internal static class ChainedProposals
     internal static void Forward(ShardForPaxos shard, ushort next, in PeerMessage message)
     {
         PeerBuffer to =
-            shard.IsLogSafe(shard.Promises.EndOffset) ? shard.Outbox.Immediate(next) : shard.Outbox.Gated(next);
+            shard.IsLogDurableUpTo(shard.Promises.EndOffset) ? shard.Outbox.Immediate(next) : shard.Outbox.WhenDurable(next);
         to.Begin(message.Kind, message.Partition).Write(message.Body);
         to.End();
     }
@@ -93,7 +93,7 @@ internal static class ChainedProposals
         {
             ushort node = chain[index];
             if (!shard.View.IsUp(node) || shard.InDoubt.WasDownSince(node, version)
-                || (index < position && shard.Commits.CatchUps.HasServed(chain.Proposal.Partition, node))
+                || (index < position && shard.Commits.ServedCatchUps.HasServed(chain.Proposal.Partition, node))
                 || (index == position + 1 && shard.View.IsStalled(node)))
                 return false;
         }

@@ -74,9 +74,9 @@ internal sealed class OneRoundCommands(ShardForPaxos shard)
     public bool TryTake(Request request)
     {
         bool isUpdate = request.Kind == CommandKind.ReadModifyWrite;
-        if ((!isUpdate && shard.Gate.IsEmpty) || !ForwardSequence.IsOrdered(request))
+        if ((!isUpdate && shard.KeyGate.IsEmpty) || !ForwardSequence.IsOrdered(request))
             return false;
-        KeyOperation? holder = shard.Gate.HolderOf(request.GateKey);
+        KeyOperation? holder = shard.KeyGate.HolderOf(request.GateKey);
         if (holder is OneRoundOperation)
         {
             shard.Queues.Add(request, WaitReason.Proposal);
@@ -88,20 +88,20 @@ internal sealed class OneRoundCommands(ShardForPaxos shard)
     /// <summary>Sends a command to this site's proposer, if the usual coordinator is in another site.</summary>
     private bool TryOffer(Request request)
     {
-        if (shard.View is not { IsMultiSite: true, Refusal: null } || !request.RequestId.IsNone || !Qualifies(request)
-            || shard.Gate.HolderOf(request.GateKey) is not null || shard.Operations.IsFull
+        if (shard.View is not { IsMultiSite: true, NotMemberError: null } || !request.RequestId.IsNone || !Qualifies(request)
+            || shard.KeyGate.HolderOf(request.GateKey) is not null || shard.Operations.IsFull
             || !HasSmallArguments(request) || !RequestRouting.NeedsAtomicUpdate(shard.View.Map!, request))
             return false;
         int proposer = SiteProposerOf(request.Partition);
         if (proposer == Router.None || proposer == shard.View.Self || request.Coordinator == proposer
             || request.Coordinator == shard.View.Self)
             return false;
-        shard.Offer(request, (ushort)proposer);
+        shard.OfferToProposer(request, (ushort)proposer);
         return true;
     }
 
     private bool IsOrdinary(CommandSpec spec) =>
-        !spec.Has(CommandFlags.Internal) || (shard.View.IsMultiSite && spec.Has(CommandTraits.OrdinaryStep));
+        !spec.Has(CommandFlags.Internal) || (shard.View.IsMultiSite && spec.Has(CommandTraits.AllowsAnyCoordinator));
 
     private int SiteProposerOf(ushort partition) =>
         Router.FirstInSiteOf(shard.View.Self, shard.View, partition, shard.IsInSync(partition));
@@ -119,9 +119,9 @@ internal sealed class OneRoundCommands(ShardForPaxos shard)
     /// <summary>Starts a forwarded command, or declines an offer. Returns false if the caller must run it.</summary>
     public bool TryTakeForwarded(Request request)
     {
-        if (IsFirstAttempt(request) && !request.Attempt.IsPastOneRound && TryBegin(request))
+        if (IsFirstAttempt(request) && !request.Attempt.HasTriedOneRound && TryBegin(request))
             return true;
-        if (!request.Attempt.IsOffer)
+        if (!request.Attempt.IsOneRoundOnly)
             return false;
         shard.Replies.Error(request, OfferDeclined, refused: true);
         return true;
@@ -134,7 +134,7 @@ internal sealed class OneRoundCommands(ShardForPaxos shard)
     /// </summary>
     public bool CanTakeOver(KeyOperation holder, in RowView row) =>
         RowBytesMax > 0
-        && shard.Gate.WaitersOf(holder.GateKey).Count == 0
+        && shard.KeyGate.WaitersOf(holder.GateKey).Count == 0
         && row.MaxVersion.Stamp < holder.Request.RequestId.Number
         && shard.Promises.Of(holder.RecordKey).IsNone
         && CanProposeForwarded(holder.Request);
@@ -152,7 +152,7 @@ internal sealed class OneRoundCommands(ShardForPaxos shard)
         && !HasOtherProposer(map, request)
         && request.Attempt.FirstUnsettled >= request.RequestId.Number
         && Math.Abs(shard.Now.WallMs - new Version(request.RequestId.Number, 0).WallMs)
-            < shard.View.WithRoundTrips(ForwardedAgeMsMax, 1);
+            < shard.View.AddSiteRoundTrips(ForwardedAgeMsMax, 1);
 
     /// <summary>
     /// Returns whether the sender could have proposed the command itself, or through another replica in its site. Such
@@ -168,7 +168,7 @@ internal sealed class OneRoundCommands(ShardForPaxos shard)
 
     private bool TryBegin(Request request)
     {
-        if (shard.Gate.HolderOf(request.GateKey) is not null || !HasSmallArguments(request) || !IsEligible(request))
+        if (shard.KeyGate.HolderOf(request.GateKey) is not null || !HasSmallArguments(request) || !IsEligible(request))
             return false;
         Begin(request, read: null);
         return true;
@@ -183,22 +183,22 @@ internal sealed class OneRoundCommands(ShardForPaxos shard)
     }
 
     /// <summary>The one-round command that this node is running on a key, if any.</summary>
-    public OneRoundOperation? RunningOn(ulong gateKey) => shard.Gate.HolderOf(gateKey) as OneRoundOperation;
+    public OneRoundOperation? RunningOn(ulong gateKey) => shard.KeyGate.HolderOf(gateKey) as OneRoundOperation;
 
     /// <summary>
     /// The one-round command on a key, if its proposal is undecided and still has this replica's promise.
     /// </summary>
     public OneRoundOperation? ProposerOf(in RecordKey key) =>
-        RunningOn(Promises.GateOf(key)) is { HoldsPromise: true } proposer ? proposer : null;
+        RunningOn(Promises.GateKeyOf(key)) is { HoldsPromise: true } proposer ? proposer : null;
 
     /// <summary>Whether this replica may take part in a one-round command on the key, in either role.</summary>
-    public bool IsOpen(in RecordKey key) =>
-        shard.View is { Refusal: null, Map: { HasFences: false } map }
+    public bool CanParticipate(in RecordKey key) =>
+        shard.View is { NotMemberError: null, Map: { HasFences: false } map }
         && map.PolicyAt(key.Keyspace) == KeyspacePolicy.Lww
         && !map.Feeds.Covers(key.Keyspace, key.Key)
         && shard.IsInSync(key.Partition)
-        && (shard.Commits.IsIdle || !IsWantedByTransactions(Promises.GateOf(key)))
-        && (shard.LegacyBatches.IsEmpty || !shard.LegacyBatches.BlocksPromise(Promises.GateOf(key), RequestId.None));
+        && (shard.Commits.IsIdle || !IsWantedByTransactions(Promises.GateKeyOf(key)))
+        && (shard.LegacyBatches.IsEmpty || !shard.LegacyBatches.BlocksPromise(Promises.GateKeyOf(key), RequestId.None));
 
     public void MarkContended(ulong gateKey) =>
         _contended[gateKey % ContendedSlots] = (gateKey, shard.Deadline(ContendedMs));
@@ -210,7 +210,7 @@ internal sealed class OneRoundCommands(ShardForPaxos shard)
             return;
         var key = new RecordKey(refusal.Keyspace, partition, refusal.Key);
         if (!shard.View.IsMultiSite) // a distant usual coordinator is worth its cost only after a proposal has failed
-            MarkContended(Promises.GateOf(key));
+            MarkContended(Promises.GateKeyOf(key));
         if (shard.Operations.Find(refusal.Operation) is OneRoundOperation operation)
         {
             operation.OnRefusal(from);
@@ -230,13 +230,13 @@ internal sealed class OneRoundCommands(ShardForPaxos shard)
     {
         if (shard.Rows.Read(key, null, shard.Outbox, out RowView row, out _) == FindOutcome.Found
             && (row.MaxVersion == proposed || (row.Large is not null && row.MaxVersion > proposed)))
-            shard.Replicas.SendRow(node, key, row);
+            shard.ReplicaRequests.SendRow(node, key, row);
     }
 
     /// <summary>Sends a committed row to a replica that has not accepted it, or a hint if that node is down.</summary>
     public void SendCommitted(ushort node, in RecordKey key, Version version, ReadOnlySpan<byte> row)
     {
-        const ulong noReply = HintMessage.NoOperation;
+        const ulong noReply = HintMessage.NoReplyWanted;
         if (shard.View.IsUp(node))
         {
             PeerBuffer to = shard.Outbox.Immediate(node);
@@ -253,7 +253,7 @@ internal sealed class OneRoundCommands(ShardForPaxos shard)
 
     private bool Qualifies(Request request) =>
         (shard.View.IsMultiSite
-            ? !request.IsLocal && request.WriteLevel != ConsistencyLevel.EachQuorum
+            ? !request.HasLocalLevel && request.WriteLevel != ConsistencyLevel.EachQuorum
             : shard.View.Map is { } map && AreEnabled(map))
         && request is { WriteLevel: not ConsistencyLevel.All, Policy: KeyspacePolicy.Lww }
         && request.Keyspace < KeyspaceSettings.DataKeyspacesMax
@@ -261,7 +261,7 @@ internal sealed class OneRoundCommands(ShardForPaxos shard)
         && !shard.Operations.HasForwardOn(request.GateKey);
 
     private bool CanCoordinate(ClusterMap map, ushort partition) =>
-        !map.IsPending(partition)
+        !map.IsMoving(partition)
         && (shard.View.IsMultiSite
             ? map.ReplicasOf(partition).Length > 1 && SiteProposerOf(partition) == shard.View.Self
             : map.ReplicasOf(partition).Length == ReplicaCount && map.IsReplica(partition, shard.View.Self))
@@ -290,7 +290,7 @@ internal sealed class OneRoundCommands(ShardForPaxos shard)
     private bool IsWantedByTransactions(ulong gateKey) =>
         shard.Locks.HolderOf(gateKey) is not null
         || shard.Commits.Claims.IsClaimed(gateKey)
-        || shard.Commits.Writes.HasClaim(gateKey);
+        || shard.Commits.WriteClaims.HasClaim(gateKey);
 
     private bool IsContended(ulong gateKey)
     {

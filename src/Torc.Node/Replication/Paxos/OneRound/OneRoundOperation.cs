@@ -95,7 +95,7 @@ internal sealed class OneRoundOperation(ShardForPaxos shard) : KeyOperation(shar
 
     private int Majority => _route.Majority;
 
-    private bool IsInGracePeriod => _sinceMicros > Shard.Deadline(-Shard.View.WithRoundTrips(GracePeriodMs, 2));
+    private bool IsInGracePeriod => _sinceMicros > Shard.Deadline(-Shard.View.AddSiteRoundTrips(GracePeriodMs, 2));
 
     private bool MayKeepLoading => (IsInGracePeriod || !Shard.View.IsMultiSite)
         && (_isForwarded ? Shard.OneRound.CanProposeForwarded(Request) : Shard.OneRound.IsEligible(Request));
@@ -121,9 +121,9 @@ internal sealed class OneRoundOperation(ShardForPaxos shard) : KeyOperation(shar
     /// <summary>Delays another coordinator's promise request until the proposal is decided.</summary>
     public bool TryDeferPromise(ushort from, in PeerMessage message)
     {
-        if (!IsInGracePeriod || Shard.Replicas.Parked >= Shard.Options.ParkedMessagesMax)
+        if (!IsInGracePeriod || Shard.ReplicaRequests.ParkedCount >= Shard.Options.ParkedMessagesMax)
             return false;
-        Shard.Replicas.Parked++;
+        Shard.ReplicaRequests.ParkedCount++;
         (_deferredPromises ??= []).Add(new ParkedMessage(Shard.ForRows, from, message));
         return true;
     }
@@ -158,7 +158,7 @@ internal sealed class OneRoundOperation(ShardForPaxos shard) : KeyOperation(shar
         _outstanding = _accepted = _refused = ReplicaSet.Empty;
         _isInDoubt = _wasOverwritten = false;
         _isForwarded = !Request.RequestId.IsNone;
-        _takesAnySize = Shard.View.IsMultiSite || (_isForwarded && Request.Attempt.IsPastOneRound);
+        _takesAnySize = Shard.View.IsMultiSite || (_isForwarded && Request.Attempt.HasTriedOneRound);
         _sinceMicros = Shard.Now.MonotonicMicros;
     }
 
@@ -167,7 +167,7 @@ internal sealed class OneRoundOperation(ShardForPaxos shard) : KeyOperation(shar
         _route = Shard.OneRound.RouteOf(Request.Partition);
         bool lacksChunks = false;
         ColdRead? cold = null;
-        if (!_route.Peers.IsEmpty && Shard.OneRound.IsOpen(RecordKey) && TryPromise(out cold))
+        if (!_route.Peers.IsEmpty && Shard.OneRound.CanParticipate(RecordKey) && TryPromise(out cold))
         {
             if (!TryReadBase(out RowView basis, out cold))
                 lacksChunks = Shard.View.IsMultiSite && basis.Large is not null && Shard.Chunks.NeedsLoad(Request, basis);
@@ -210,7 +210,7 @@ internal sealed class OneRoundOperation(ShardForPaxos shard) : KeyOperation(shar
             Shard.OnDamagedRecord(Request.Partition);
         Shard.Clock.Observe(basis.MaxVersion);
         return found is FindOutcome.Found or FindOutcome.NotFound
-            && (basis.IsAbsent || (basis.IsSingleVersion && !basis.LacksValue && !basis.HasTotals))
+            && (basis.IsAbsent || (basis.IsSingleVersion && !basis.LacksValue && !basis.HasCounterTotals))
             && (_takesAnySize ? !Shard.Chunks.NeedsLoad(Request, basis) : Fits(basis))
             && (!_isForwarded || basis.MaxVersion.Stamp < Request.RequestId.Number)
             && basis.MaxVersion < _version;
@@ -223,11 +223,11 @@ internal sealed class OneRoundOperation(ShardForPaxos shard) : KeyOperation(shar
     private bool TryRun(in RowView basis)
     {
         ByteWriter row = Shard.OneRound.Row, reply = Shard.OneRound.Reply;
-        Shard.Delta.Clear();
-        row.ClearAndKeep(RetainedBytesMax);
-        reply.ClearAndKeep(RetainedBytesMax);
-        var context = new WriteContext(Shard.ForHandlers, Request, WriteMode.FullRow, Shard.Now, Shard.Delta, reply);
-        context.Found = basis;
+        Shard.ScratchRow.Clear();
+        row.ClearAndTrim(RetainedBytesMax);
+        reply.ClearAndTrim(RetainedBytesMax);
+        var context = new WriteContext(Shard.ForHandlers, Request, WriteMode.FullRow, Shard.Now, Shard.ScratchRow, reply);
+        context.MutableRow = basis;
         WriteResult result = context.Run(_version, Faults);
         if (result.Fault is { } fault)
         {
@@ -270,7 +270,7 @@ internal sealed class OneRoundOperation(ShardForPaxos shard) : KeyOperation(shar
         return Shard.Chunks.Admit(RecordKey, edit) == ApplyOutcome.Applied;
     }
 
-    private RowView ProposedRow() => RowView.OfDecoded(_version, _result.Row);
+    private RowView ProposedRow() => RowView.FromValidated(_version, _result.Row);
 
     /// <summary>
     /// Reserves space before proposing, because once a peer has the row, it is too late to reply with OOM or DISKFULL.
@@ -278,9 +278,9 @@ internal sealed class OneRoundOperation(ShardForPaxos shard) : KeyOperation(shar
     private bool TryReserveSpace(bool addsKey)
     {
         int bytes = RecordOverheadBytes + Request.Key.Length + (_edit?.Bytes ?? _result.Row.Length);
-        if (Shard.Store.Space.Admit(bytes, grows: true, addsKey) != PutOutcome.Done)
+        if (Shard.Store.ReservedSpace.Admit(bytes, grows: true, addsKey) != PutOutcome.Done)
             return false;
-        Shard.Store.Space.Reserve(bytes);
+        Shard.Store.ReservedSpace.Reserve(bytes);
         _reservedBytes = bytes;
         return true;
     }
@@ -288,14 +288,14 @@ internal sealed class OneRoundOperation(ShardForPaxos shard) : KeyOperation(shar
     private void Propose(in RowView proposed, in ProposalBase basis)
     {
         Check.That(_phase == Phase.Idle && !Request.RequestId.IsNone); // a retry must be able to find this attempt
-        Shard.Gate.Acquire(this);
+        Shard.KeyGate.Acquire(this);
         Register();
         _phase = Phase.Proposing;
         _outstanding = _route.Peers;
         _sinceMicros = Shard.Now.MonotonicMicros;
         Shard.TraceStamped(Request, _version, _version);
         // The local promise counts toward the majority, so it must survive a restart before a peer relies on it.
-        bool isPromiseSafe = Shard.IsLogSafe(Shard.Promises.EndOffset);
+        bool isPromiseSafe = Shard.IsLogDurableUpTo(Shard.Promises.EndOffset);
         if (_route.IsChained)
         {
             SendChains(proposed, basis, isPromiseSafe);
@@ -305,7 +305,7 @@ internal sealed class OneRoundOperation(ShardForPaxos shard) : KeyOperation(shar
         ReadOnlySpan<byte> message = default;
         foreach (int peer in _route.Peers)
         {
-            PeerBuffer to = isPromiseSafe ? Shard.Outbox.Immediate(replicas[peer]) : Shard.Outbox.Gated(replicas[peer]);
+            PeerBuffer to = isPromiseSafe ? Shard.Outbox.Immediate(replicas[peer]) : Shard.Outbox.WhenDurable(replicas[peer]);
             if (_edit is not null)
                 _edit.WriteProposal(to, RecordKey, Id);
             else if (message.IsEmpty)
@@ -328,7 +328,7 @@ internal sealed class OneRoundOperation(ShardForPaxos shard) : KeyOperation(shar
         foreach (int peer in _route.Peers)
         {
             Check.That(_route.TryGetChain(Map, Request.Partition, peer, chain));
-            PeerBuffer to = isPromiseSafe ? Shard.Outbox.Immediate(chain[1]) : Shard.Outbox.Gated(chain[1]);
+            PeerBuffer to = isPromiseSafe ? Shard.Outbox.Immediate(chain[1]) : Shard.Outbox.WhenDurable(chain[1]);
             ProposalChain.Write(to, chain, proposal);
         }
         encoded.Clear();
@@ -353,7 +353,7 @@ internal sealed class OneRoundOperation(ShardForPaxos shard) : KeyOperation(shar
     private void Confirm(in RowView basis)
     {
         Shard.Promises.Withdraw(GateKey, _version);
-        Shard.Gate.Acquire(this);
+        Shard.KeyGate.Acquire(this);
         _phase = Phase.Confirming;
         _read ??= new ReadPhase(this, this);
         _read.Begin(basis, RuleOf(ConsistencyLevel.Quorum));
@@ -401,7 +401,7 @@ internal sealed class OneRoundOperation(ShardForPaxos shard) : KeyOperation(shar
                     SendToFollowers();
                 _accepted = _accepted.With(peer);
             }
-            else if (reply.Status == WriteStatus.NeedsWhole)
+            else if (reply.Status == WriteStatus.NeedsFullRow)
             {
                 _refused = _refused.With(peer);
             }
@@ -506,7 +506,7 @@ internal sealed class OneRoundOperation(ShardForPaxos shard) : KeyOperation(shar
             if (_outstanding.IsEmpty)
                 FallBack();
         }
-        else if (_route.IsChained ? _phase == Phase.Stored && AwaitsNearFollower : IsSecondPeerDue())
+        else if (_route.IsChained ? _phase == Phase.Stored && AwaitsNearFollower : ShouldAwaitSecondPeer())
         {
             ResumePromises();
         }
@@ -520,28 +520,28 @@ internal sealed class OneRoundOperation(ShardForPaxos shard) : KeyOperation(shar
     /// Whether a healthy peer in this site has yet to answer. With both peers' answers, the reply need not wait for the
     /// local disk sync.
     /// </summary>
-    private bool IsSecondPeerDue() => Shard.WaitsForSync && _route.Near.Contains(_outstanding.First)
+    private bool ShouldAwaitSecondPeer() => Shard.WaitsForSync && _route.Near.Contains(_outstanding.First)
         && Shard.View.RoutingPenaltyOf(Replicas[_outstanding.First]) == 0;
 
     /// <summary>Stores the row, and counts this replica unless a newer promise or a transaction came first.</summary>
     private void Store()
     {
         Check.That(!_accepted.Without(_route.Local).IsEmpty); // the base may be stale until a peer has accepted
-        Shard.Rows.Author = Request.Author;
-        Shard.Store.Space.IsSpending = true;
+        Shard.Rows.WriterClientId = Request.WriterClientId;
+        Shard.Store.ReservedSpace.IsUsingReservation = true;
         ApplyResult applied = _edit?.Apply(Shard, RecordKey, CompletedRead)
             ?? Shard.ApplyReplicated(RecordKey, ProposedRow(), CompletedRead);
-        Shard.Store.Space.IsSpending = false;
-        Shard.Rows.Author = 0;
+        Shard.Store.ReservedSpace.IsUsingReservation = false;
+        Shard.Rows.WriterClientId = 0;
         if (applied.Outcome is ApplyOutcome.Cold or ApplyOutcome.Stalled)
         {
             Park(applied.Cold);
             return;
         }
-        bool counts = applied.Outcome == ApplyOutcome.Applied && (applied.Reflected || _wasOverwritten);
+        bool counts = applied.Outcome == ApplyOutcome.Applied && (applied.IncludesWrite || _wasOverwritten);
         if (!counts || !Shard.IsInSync(Request.Partition))
             return;
-        RememberObserved();
+        RememberLogDependency();
         _accepted = _accepted.With(_route.Local);
         _phase = Phase.Stored;
     }
@@ -550,7 +550,7 @@ internal sealed class OneRoundOperation(ShardForPaxos shard) : KeyOperation(shar
     {
         Check.That(_accepted.Count >= Majority);
         int replicas = Replicas.Length;
-        ReplicaSet peers = ReplicaSet.FirstOf(replicas).Without(_route.Local);
+        ReplicaSet peers = ReplicaSet.FirstN(replicas).Without(_route.Local);
         foreach (int peer in peers.Except(_accepted).Except(_outstanding))
             SendCommitted(peer);
         int required = Levels.Required(Request.WriteLevel, replicas);
@@ -572,7 +572,7 @@ internal sealed class OneRoundOperation(ShardForPaxos shard) : KeyOperation(shar
         else if (Shard.View.IsUp(node) && _refused.Contains(peer))
             Shard.OneRound.SendStored(node, RecordKey, _version);
         else if (Shard.View.IsUp(node))
-            _edit.WriteAccepted(Shard.Outbox.Immediate(node), RecordKey, HintMessage.NoOperation);
+            _edit.WriteAccepted(Shard.Outbox.Immediate(node), RecordKey, HintMessage.NoReplyWanted);
     }
 
     /// <summary>
@@ -580,8 +580,8 @@ internal sealed class OneRoundOperation(ShardForPaxos shard) : KeyOperation(shar
     /// </summary>
     private void Reply(bool isReady)
     {
-        if (!_isForwarded || !Request.Attempt.IsCounted)
-            _statistics.AddTo(Shard.Keys);
+        if (!_isForwarded || !Request.Attempt.IsCountedInStatistics)
+            _statistics.AddTo(Shard.KeyStats);
         Shard.WriteCounts.Count(WriteRoute.OneRound);
         Shard.Replies.Send(Request, _result.Reply, refused: false, isReady);
         End();
@@ -599,7 +599,7 @@ internal sealed class OneRoundOperation(ShardForPaxos shard) : KeyOperation(shar
         if (_isInDoubt || !_outstanding.IsEmpty)
         {
             Request.MayBeApplied = true;
-            Shard.InDoubt.List(Request);
+            Shard.InDoubt.MarkInProgress(Request);
         }
         else if (!Request.RequestId.IsNone)
         {
@@ -619,14 +619,14 @@ internal sealed class OneRoundOperation(ShardForPaxos shard) : KeyOperation(shar
         if (_wasOverwritten && !request.MayBeApplied
             && RowRequestIds.TryFind(ProposedRow().RequestIds, request.RequestId, out ReadOnlySpan<byte> recorded))
             Shard.ReplacedRequests.Withdraw(GateKey, request.RequestId, recorded);
-        if (request.Attempt.IsOffer)
+        if (request.Attempt.IsOneRoundOnly)
         {
             _phase = Phase.Idle;
             Refuse(OneRoundCommands.OfferDeclined);
             return;
         }
         bool heldKey = HoldsKey;
-        request.Attempt.IsPastOneRound |= heldKey;
+        request.Attempt.HasTriedOneRound |= heldKey;
         _phase = Phase.Idle;
         if (heldKey)
             Shard.Pool.TakeReadModifyWrite().Begin(request, isNext: true);
@@ -642,7 +642,7 @@ internal sealed class OneRoundOperation(ShardForPaxos shard) : KeyOperation(shar
         _phase = Phase.Idle;
         _result.Clear();
         _edit = null;
-        Shard.Store.Space.Release(_reservedBytes);
+        Shard.Store.ReservedSpace.Release(_reservedBytes);
         _reservedBytes = 0;
         ResumePromises();
         if (fallsBack)

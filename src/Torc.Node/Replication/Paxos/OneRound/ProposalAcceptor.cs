@@ -53,9 +53,9 @@ internal static class ProposalAcceptor
         shard.Clock.Observe(edit.Version);
         var key = new RecordKey(edit.Keyspace, message.Partition, edit.Key);
         ApplyResult applied = default;
-        if (!IsOrphaned(shard, from, edit.Version, finished) && CanPromise(shard, key, edit.Version, edit.Last))
+        if (!IsOrphaned(shard, from, edit.Version, finished) && CanPromise(shard, key, edit.Version, edit.BaseVersion))
             applied = ProposedEdit.Apply(shard, key, edit, finished);
-        bool isStored = applied is { Outcome: ApplyOutcome.Applied, Reflected: true };
+        bool isStored = applied is { Outcome: ApplyOutcome.Applied, IncludesWrite: true };
         if (isStored || !TryWaitForDisk(shard, from, message, finished, applied.Cold))
             Answer(shard, from, key, edit.Operation, edit.Version, isStored);
         return true;
@@ -74,7 +74,7 @@ internal static class ProposalAcceptor
             return null;
         shard.Clock.Observe(header.Version);
         // A gate key is a hash of the database and the key.
-        PreparedPart? holder = shard.Locks.HolderOf(Promises.GateOf(header.Key));
+        PreparedPart? holder = shard.Locks.HolderOf(Promises.GateKeyOf(header.Key));
         return holder is not null && shard.View.IsUp(from) && shard.View.ShareRemoteSite(holder.Batch.Node, from)
             ? holder
             : null;
@@ -89,7 +89,7 @@ internal static class ProposalAcceptor
     public static bool TryWaitForDisk(
         ShardForPaxos shard, ushort from, in PeerMessage message, ColdRead? finished, ColdRead? cold) =>
         cold is not null && finished is null && shard.View.Map!.Level >= ClusterLevel.ForwardedProposals
-        && shard.View.IsUp(from) && shard.Replicas.TryPark(from, message, cold);
+        && shard.View.IsUp(from) && shard.ReplicaRequests.TryPark(from, message, cold);
 
     private static void Answer(
         ShardCore shard, ushort to, in RecordKey key, ulong operation, Version version, bool isStored)
@@ -97,7 +97,7 @@ internal static class ProposalAcceptor
         if (isStored)
         {
             var accepted = new WriteReply(operation, WriteStatus.Applied, IsInSync: true, version);
-            accepted.Write(shard.Outbox.Gated(to), key.Partition);
+            accepted.Write(shard.Outbox.WhenDurable(to), key.Partition);
         }
         else
         {
@@ -112,9 +112,9 @@ internal static class ProposalAcceptor
     /// collection.
     /// </summary>
     public static bool CanPromise(ShardForPaxos shard, in RecordKey key, Version version, Version basis) =>
-        shard.OneRound.IsOpen(key)
+        shard.OneRound.CanParticipate(key)
         && shard.Promises.IsFree(key, basis, version)
-        && version.Stamp > shard.GcWatermarks.Of(key.Partition).Closed;
+        && version.Stamp > shard.GcWatermarks.Of(key.Partition).ClosedUpTo;
 
     private static bool TryStore(
         ShardForPaxos shard, in RecordKey key, in RowView proposed, in ProposalBase basis, ColdRead? finished,
@@ -132,7 +132,7 @@ internal static class ProposalAcceptor
         OneRoundOperation? proposer = shard.OneRound.ProposerOf(key);
         ApplyResult applied = shard.Rows.ApplyReplicated(key, proposed, row, record.Location, shard.Outbox);
         proposer?.OnPeerWrite(proposed, applied);
-        return applied is { Outcome: ApplyOutcome.Applied, Reflected: true };
+        return applied is { Outcome: ApplyOutcome.Applied, IncludesWrite: true };
     }
 
     /// <summary>

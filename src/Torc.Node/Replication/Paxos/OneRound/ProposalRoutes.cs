@@ -80,7 +80,7 @@ internal sealed class ProposalRoutes(int partitions)
         for (int replica = 0; replica < replicas.Length; replica++)
         {
             ushort node = replicas[replica];
-            bool counts = JointRules.Counts(map, partition, node, view.IsPeerInSync(node, partition));
+            bool counts = JointRules.CountsTowardQuorum(map, partition, node, view.IsPeerInSync(node, partition));
             if (node != view.Self && counts && view.IsUp(node) && !view.IsStalled(node))
                 peers = peers.With(replica);
             if (map.DataCenterOf(node) == map.DataCenterOf(view.Self))

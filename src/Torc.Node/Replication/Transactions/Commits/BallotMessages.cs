@@ -59,7 +59,7 @@ internal readonly record struct BallotReply(
 internal static class Proposals
 {
     /// <summary>The coordinator's commit at ballot 0, which needs no promise because no ballot is lower.</summary>
-    public const ulong FirstCommit = 1;
+    public const ulong CommitAtBallotZero = 1;
 
     /// <summary>The ballot under which a recovery announces the chosen outcome to other recoveries.</summary>
     public const ulong Chosen = 1UL << 63;

@@ -22,7 +22,7 @@ internal sealed class BatchCommit
     /// How long replicas let a batch block other work before they recover it. Large batches get extra time for their
     /// transfer.
     /// </summary>
-    private const int PatienceMs = 150, BytesPerPatienceMs = 8 << 10, BackoffShiftMax = 8;
+    private const int RecoveryDelayMs = 150, TransferBytesPerMs = 8 << 10, BackoffShiftMax = 8;
 
     /// <summary>How long outstanding votes may take after another replica has reported a conflict.</summary>
     private const int ConflictWaitMs = 15;
@@ -55,7 +55,7 @@ internal sealed class BatchCommit
     private readonly ClusterMap _map;
     private readonly BatchVotes _votes;
     private readonly SiteCommit? _sites;
-    private readonly long _startedMicros, _author;
+    private readonly long _startedMicros, _writerClientId;
     private readonly bool _isLastRound, _isSecondRound, _isReadOnly;
     private BatchProposal? _proposal; // null once its owner has the result
     private PrepareMode _mode;
@@ -68,7 +68,7 @@ internal sealed class BatchCommit
         _shard = shard;
         _map = shard.View.Map!;
         _proposal = proposal;
-        _author = proposal.Author;
+        _writerClientId = proposal.WriterClientId;
         _isSecondRound = isSecondRound;
         _startedMicros = shard.Now.MonotonicMicros;
         _votes = new BatchVotes(shard, proposal.Keys, proposal.Level);
@@ -117,7 +117,7 @@ internal sealed class BatchCommit
 
     /// <summary>This shard's part, if any one peer would complete the majority.</summary>
     private BatchPart? PartForEarlyCommit =>
-        _mode == PrepareMode.Lock && _votes is { IsUniform: true, Parts.Count: 2 or 3 }
+        _mode == PrepareMode.Lock && _votes is { IsSimpleMajority: true, Parts.Count: 2 or 3 }
         && !(_shard.WaitsForSync && _shard.View.HasSlowDisk(_shard.View.Self))
             ? _votes.Parts.Find(IsHere)
             : null;
@@ -128,7 +128,7 @@ internal sealed class BatchCommit
     private bool DependsOnStalled => _hasConflict && _proposal!.Attempt < AttemptsWithoutStalledMax
         && _votes.Parts.TrueForAll(part => !part.IsAwaited || _shard.View.IsStalled(part.Node));
 
-    private int TransferMs => (int)(_votes.Parts.Sum(static part => (long)part.Bytes) / BytesPerPatienceMs);
+    private int TransferMs => (int)(_votes.Parts.Sum(static part => (long)part.Bytes) / TransferBytesPerMs);
 
     public void Begin()
     {
@@ -157,7 +157,7 @@ internal sealed class BatchCommit
         // A node that began to catch up after the batch started may have lost its vote along with its log.
         foreach (ServedCatchUp served in vote.CatchUps)
         {
-            if (_shard.Commits.CatchUps.Invalidates(served, _startedMicros))
+            if (_shard.Commits.ServedCatchUps.Invalidates(served, _startedMicros))
                 MarkLost(served.Node);
         }
         _hasConflict |= !BatchVotes.IsInFavor(vote) && Array.Exists(vote.Votes, IsConflict);
@@ -177,7 +177,7 @@ internal sealed class BatchCommit
             return;
         }
         _phase = Phase.Resolving;
-        _shard.Keys.Change(_proposal!.Keys.Sum(static key => key.Changes));
+        _shard.KeyStats.CountChanges(_proposal!.Keys.Sum(static key => key.Changes));
         Resolve(isCommitted: true);
         Report(BatchResult.Committed);
     }
@@ -242,20 +242,20 @@ internal sealed class BatchCommit
         BatchProposal proposal = _proposal!;
         foreach (ref BatchKey key in proposal.Keys.AsSpan())
             key = key with { Epoch = _map.EpochOf(key.Partition) };
-        int patienceMs = PatienceMs + TransferMs;
+        int recoveryDelayMs = RecoveryDelayMs + TransferMs;
         foreach (BatchPart part in parts)
         {
             if (part.IsSent || part.IsLost)
                 continue;
             part.IsSent = true;
-            BatchKey[] keys = _votes.IsUniform ? proposal.Keys : [.. part.Keys.Select(key => proposal.Keys[key])];
+            BatchKey[] keys = _votes.IsSimpleMajority ? proposal.Keys : [.. part.Keys.Select(key => proposal.Keys[key])];
             PrepareMode mode = part.SiteParts > 0 ? PrepareMode.LockAndReport : _mode;
             var message = new PrepareMessage(
-                Id, part.Number, mode, byte.CreateSaturating(proposal.Attempt), (uint)patienceMs,
-                _map.EpochOf(Id.Home), proposal.Priority, keys)
+                Id, part.Number, mode, byte.CreateSaturating(proposal.Attempt), (uint)recoveryDelayMs,
+                _map.EpochOf(Id.RecordPartition), proposal.Priority, keys)
             {
                 SlowAttempts = byte.CreateSaturating(proposal.SlowAttempts),
-                OtherBytes = _votes.OtherBytesOf(part),
+                OtherPartsBytes = _votes.OtherPartsBytesOf(part),
                 SiteParts = part.SiteParts,
             };
             if (IsHere(part))
@@ -281,14 +281,14 @@ internal sealed class BatchCommit
     private void PrepareOnPeers()
     {
         _phase = Phase.Preparing;
-        _sites?.Delegate();
+        _sites?.ChooseAcceptingSites();
         Prepare(_votes.Parts);
         CountVotes(mayShortenDeadline: false); // only a peer's vote shows how long a round trip takes
     }
 
     private void CountVotes(bool mayShortenDeadline)
     {
-        if (_votes.FirstRefusedKey >= 0 || _shard.Commits.CatchUps.IsTooOld(_startedMicros))
+        if (_votes.FirstRefusedKey >= 0 || _shard.Commits.ServedCatchUps.IsTooOld(_startedMicros))
         {
             Abort();
         }
@@ -398,7 +398,7 @@ internal sealed class BatchCommit
             ByteWriter body = isDeferred
                 ? links.BeginDeferred(PeerMessageKind.Resolve, part.Partition)
                 : links.BeginRequest(part.Node, PeerMessageKind.Resolve, part.Partition);
-            new ResolveMessage(Id, part.Number, isCommitted, part.Node == _shard.View.Self ? _author : 0).Write(body);
+            new ResolveMessage(Id, part.Number, isCommitted, part.Node == _shard.View.Self ? _writerClientId : 0).Write(body);
             links.End();
         }
     }

@@ -43,12 +43,12 @@ internal sealed record BatchEntry(byte Keyspace, byte[] Key, Version Stamp, byte
     public LockedValue ValueAt(long wallMs) => IsPatch ? LockedValue.OfPatch(View(), Base, wallMs) : LockedValue.Of(View(), wallMs);
 
     /// <summary>Whether this entry is a patch against the given row.</summary>
-    public bool IsFor(in RowView row) => IsPatch && ValueAt(0).IsFor(row);
+    public bool IsPatchFor(in RowView row) => IsPatch && ValueAt(0).IsPatchFor(row);
 
     /// <summary>
     /// Whether a replica with the given row needs this patch, but lacks the version that it is based on.
     /// </summary>
-    public bool LacksBaseIn(in RowView row) => IsPatch && row.MaxVersion < Stamp && !IsFor(row);
+    public bool LacksBaseIn(in RowView row) => IsPatch && row.MaxVersion < Stamp && !IsPatchFor(row);
 
     /// <summary>
     /// Returns this entry with a full row instead of its patch, if the given row is the patch's base or its result.
@@ -58,7 +58,7 @@ internal sealed record BatchEntry(byte Keyspace, byte[] Key, Version Stamp, byte
     {
         if (IsPatch && row.MaxVersion == Stamp)
             return this with { Row = row.Encoded.ToArray(), Base = Version.None };
-        if (!IsFor(row))
+        if (!IsPatchFor(row))
             return this;
         if (row.IsChunked)
             return this with { Row = ResultOn(row).Encoded.ToArray(), Base = Version.None };
@@ -101,7 +101,7 @@ internal sealed record BatchEntry(byte Keyspace, byte[] Key, Version Stamp, byte
         need = default;
         if (LacksBaseIn(row))
             return ApplyOutcome.LacksBase;
-        RowView result = IsFor(row) ? ResultOn(row) : View();
+        RowView result = IsPatchFor(row) ? ResultOn(row) : View();
         bool addsKey = result.HasValue && !row.HasValue;
         bool grows = addsKey || (result.HasValue && (shard.IsPersistent || result.ValueLength > row.ValueLength));
         int bytes = BytesOf(shard, row, result);
@@ -128,7 +128,7 @@ internal sealed record BatchEntry(byte Keyspace, byte[] Key, Version Stamp, byte
             bool isLoggedWhole = shard.IsPersistent && edit.Manifest is null && editBytes >= edit.Length / EditDivisor;
             return SpaceNeed.ExtraBytes(Key.Length, isLoggedWhole ? (int)edit.Length : editBytes, 0);
         }
-        if (result.IsDeleted && shard.Rows.ForgetsDeletes)
+        if (result.IsDeleted && shard.Rows.SkipsTombstones)
             return 0;
         int overwrittenBytes = shard.IsPersistent || row.Large is not null ? 0 : row.Length;
         return SpaceNeed.ExtraBytes(Key.Length, result.Large is null ? result.Length : Row.Length, overwrittenBytes);
@@ -152,12 +152,12 @@ internal sealed record BatchEntry(byte Keyspace, byte[] Key, Version Stamp, byte
             FindOutcome found = shard.Rows.Read(key, finished, shard.Outbox, out RowView row, out _, out ColdRead? cold, forRangeUpdate: true);
             if (found == FindOutcome.Damaged)
                 shard.OnDamagedRecord(partition);
-            if (!IsFor(row))
+            if (!IsPatchFor(row))
                 return new ApplyResult(found == FindOutcome.Cold ? ApplyOutcome.Cold : ApplyOutcome.Applied, false, row.MaxVersion, false, cold);
             result = ResultOn(row);
         }
         return isReplicated ? shard.ApplyReplicated(key, result, finished) : shard.Apply(key, result, finished);
     }
 
-    public RowView View() => RowView.OfDecoded(Stamp, Row);
+    public RowView View() => RowView.FromValidated(Stamp, Row);
 }

@@ -8,9 +8,9 @@ namespace Torc.Node.Replication.Transactions.Commits;
 /// </summary>
 /// <param name="Actor">Identifies the coordinator's node and its current process start.</param>
 /// <param name="Record">The coordinator's shard in the high 10 bits, and the number of one of its records.</param>
-/// <param name="Home">The partition that stores the commit record.</param>
+/// <param name="RecordPartition">The partition that stores the commit record.</param>
 /// <param name="Sequence">Rises with each batch of the coordinator's shard.</param>
-internal readonly record struct BatchId(ulong Actor, uint Record, ushort Home, ulong Sequence)
+internal readonly record struct BatchId(ulong Actor, uint Record, ushort RecordPartition, ulong Sequence)
 {
     public const int ShardShift = 22;
 
@@ -29,7 +29,7 @@ internal readonly record struct BatchId(ulong Actor, uint Record, ushort Home, u
     {
         to.WriteUInt64(Actor);
         to.WriteUInt32(Record);
-        to.WriteUInt16(Home);
+        to.WriteUInt16(RecordPartition);
         to.WriteUInt64(Sequence);
     }
 }

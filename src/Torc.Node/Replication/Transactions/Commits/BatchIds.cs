@@ -23,7 +23,7 @@ internal sealed class BatchIds(ShardForCommits shard)
         for (int index = _free.Count - 1; needsRecord && index >= 0; index--)
         {
             BatchId free = _free[index];
-            if (!AreColocated(free.Home, partition))
+            if (!AreColocated(free.RecordPartition, partition))
                 continue;
             _free.RemoveAt(index);
             return free with { Sequence = _sequence };
@@ -36,13 +36,13 @@ internal sealed class BatchIds(ShardForCommits shard)
 
     public void Release(BatchId batch) => _free.Add(batch);
 
-    private bool AreColocated(ushort home, ushort partition)
+    private bool AreColocated(ushort recordPartition, ushort partition)
     {
         ClusterMap map = shard.View.Map!;
-        ReadOnlySpan<ushort> homeNodes = map.MembersOf(home), keyNodes = map.MembersOf(partition);
+        ReadOnlySpan<ushort> recordNodes = map.MembersOf(recordPartition), keyNodes = map.MembersOf(partition);
         // A peer can accept the commit along with its vote only if the record is in the shard that has the keys.
-        return home == partition || (shard.ShardOf(home) == shard.ShardOf(partition)
-            && homeNodes.Length == keyNodes.Length && !homeNodes.ContainsAnyExcept(keyNodes)
-            && !map.IsPending(home) && !map.IsPending(partition));
+        return recordPartition == partition || (shard.ShardOf(recordPartition) == shard.ShardOf(partition)
+            && recordNodes.Length == keyNodes.Length && !recordNodes.ContainsAnyExcept(keyNodes)
+            && !map.IsMoving(recordPartition) && !map.IsMoving(partition));
     }
 }

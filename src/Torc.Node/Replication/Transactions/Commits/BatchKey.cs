@@ -16,10 +16,10 @@ namespace Torc.Node.Replication.Transactions.Commits;
 /// </summary>
 /// <param name="Partition">The key's partition.</param>
 /// <param name="Epoch">The epoch at which the partition last changed in the coordinator's map.</param>
-/// <param name="Below">Any row older than this version is valid.</param>
+/// <param name="ValidBelow">Any row older than this version is valid.</param>
 /// <param name="Digest">The digest of the row that the transactions read, which is valid too.</param>
 /// <param name="Entry">The key and its new row. The row is empty if the key was only read.</param>
-internal readonly record struct BatchKey(ushort Partition, ulong Epoch, Version Below, ulong Digest, BatchEntry Entry)
+internal readonly record struct BatchKey(ushort Partition, ulong Epoch, Version ValidBelow, ulong Digest, BatchEntry Entry)
 {
     public const int HeaderBytes = FixedBytes + (2 * sizeof(uint));
 
@@ -31,7 +31,7 @@ internal readonly record struct BatchKey(ushort Partition, ulong Epoch, Version 
     public bool IsPromised { get; init; }
 
     /// <summary>A command such as GET has read the key, which resets its idle time and counts for eviction.</summary>
-    public bool IsAccess { get; init; }
+    public bool CountsAsAccess { get; init; }
 
     /// <summary>How many changes the coordinator's statistics count for the key. This is not sent.</summary>
     public int Changes { get; init; }
@@ -40,7 +40,7 @@ internal readonly record struct BatchKey(ushort Partition, ulong Epoch, Version 
     /// The key stores the results of forwarded transactions (<see cref="Homes.RequestRecord"/>). It is validated only
     /// by its version, and not by its digest.
     /// </summary>
-    public bool IsRecord => Entry.Keyspace == KeyspaceSettings.SystemId;
+    public bool IsRequestRecord => Entry.Keyspace == KeyspaceSettings.SystemId;
 
     /// <summary>A hash of the database and the key, which identifies the key in locks and queues.</summary>
     public ulong GateKey => Entry.GateKey;
@@ -63,9 +63,9 @@ internal readonly record struct BatchKey(ushort Partition, ulong Epoch, Version 
         key = new BatchKey(partition, epoch, below, digest, entry)
         {
             IsPromised = (flags & PromisedFlag) != 0,
-            IsAccess = (flags & AccessFlag) != 0,
+            CountsAsAccess = (flags & AccessFlag) != 0,
         };
-        return !from.Failed && stamp.IsValid && (keyspace < KeyspaceSettings.DataKeyspacesMax || key.IsRecord)
+        return !from.Failed && stamp.IsValid && (keyspace < KeyspaceSettings.DataKeyspacesMax || key.IsRequestRecord)
             && (key.IsWrite ? RowView.TryDecode(stamp, entry.Row, out _) : patched.IsNone);
     }
 
@@ -75,9 +75,9 @@ internal readonly record struct BatchKey(ushort Partition, ulong Epoch, Version 
         Span<byte> head = to.GetSpan(FixedBytes)[..FixedBytes];
         BinaryPrimitives.WriteUInt16LittleEndian(head, Partition);
         BinaryPrimitives.WriteUInt64LittleEndian(head[2..], Epoch);
-        VersionCodec.Write(head[10..], Below);
+        VersionCodec.Write(head[10..], ValidBelow);
         BinaryPrimitives.WriteUInt64LittleEndian(head[26..], Digest);
-        head[34] = (byte)((IsPromised ? PromisedFlag : 0) | (IsAccess ? AccessFlag : 0));
+        head[34] = (byte)((IsPromised ? PromisedFlag : 0) | (CountsAsAccess ? AccessFlag : 0));
         head[35] = entry.Keyspace;
         VersionCodec.Write(head[36..], entry.Stamp);
         VersionCodec.Write(head[52..], entry.Base);

@@ -26,8 +26,8 @@ internal sealed record BatchProposal(BatchKey[] Keys, ConsistencyLevel Level, Ac
     /// </summary>
     public bool ValidatesOnce { get; init; }
 
-    /// <summary>The ID of the local client that wrote the batch, or 0. See <see cref="LocalRows.Author"/>.</summary>
-    public long Author { get; init; }
+    /// <summary>The ID of the local client that wrote the batch, or 0. See <see cref="LocalRows.WriterClientId"/>.</summary>
+    public long WriterClientId { get; init; }
 }
 
 /// <summary>How a batch ended. Except in the first two cases, it changed nothing.</summary>

@@ -62,7 +62,7 @@ internal sealed class BatchVotes
         for (int index = 0; index < keys.Length; index++)
         {
             ushort partition = _partitions[index];
-            HasMovingKey |= _map.IsPending(partition);
+            HasMovingKey |= _map.IsMoving(partition);
             foreach (ushort node in _map.MembersOf(partition))
             {
                 int address = (node << 16) | shard.Commits.Links.ShardOf(node, partition);
@@ -77,14 +77,14 @@ internal sealed class BatchVotes
                 part.Bytes += keys[index].Bytes;
             }
         }
-        IsUniform = level == ConsistencyLevel.Quorum && !HasMovingKey
+        IsSimpleMajority = level == ConsistencyLevel.Quorum && !HasMovingKey
             && Parts.TrueForAll(part => part.Keys.Count == keys.Length);
     }
 
     public List<BatchPart> Parts { get; } = [];
 
     /// <summary>Every part has all keys, and any majority of the parts is a quorum.</summary>
-    public bool IsUniform { get; }
+    public bool IsSimpleMajority { get; }
 
     public bool HasMovingKey { get; }
 
@@ -104,7 +104,7 @@ internal sealed class BatchVotes
     public bool CouldBeQuorum(Func<BatchPart, bool> isSelected) => FirstKeyWithoutQuorum(isSelected) < 0;
 
     /// <summary>The size of the other parts for the same shard.</summary>
-    public uint OtherBytesOf(BatchPart part) => IsUniform ? 0 : uint.CreateSaturating(Parts
+    public uint OtherPartsBytesOf(BatchPart part) => IsSimpleMajority ? 0 : uint.CreateSaturating(Parts
         .Where(other => other != part && other.Node == part.Node && other.Partition == part.Partition)
         .Sum(static other => (long)other.Bytes));
 
@@ -128,7 +128,7 @@ internal sealed class BatchVotes
             selected += isSelected(part) ? 1 : 0;
             inFavor += isSelected(part) && (part.Vote is null || IsInFavor(part.Vote)) ? 1 : 0;
         }
-        if (IsUniform && (2 * inFavor > Parts.Count || 2 * selected <= Parts.Count))
+        if (IsSimpleMajority && (2 * inFavor > Parts.Count || 2 * selected <= Parts.Count))
             return 2 * inFavor > Parts.Count ? -1 : 0;
         var replicas = new ReplicaSet[_partitions.Length];
         foreach (BatchPart part in Parts.Where(isSelected))

@@ -30,7 +30,7 @@ internal sealed class CommitDecision(ShardForCommits shard, BatchId batch)
         Decided,
     }
 
-    private ReadOnlySpan<ushort> Members => _map.MembersOf(batch.Home);
+    private ReadOnlySpan<ushort> Members => _map.MembersOf(batch.RecordPartition);
 
     /// <summary>Proposes the commit at ballot 0. A quorum must have prepared every key.</summary>
     /// <param name="map">The map by which the batch was prepared.</param>
@@ -38,7 +38,7 @@ internal sealed class CommitDecision(ShardForCommits shard, BatchId batch)
     public void Commit(ClusterMap map, ReadOnlySpan<ushort> acceptors)
     {
         _mayCommit = true;
-        BeginRound(map, isAccept: true, Proposals.FirstCommit);
+        BeginRound(map, isAccept: true, Proposals.CommitAtBallotZero);
         foreach (ushort peer in acceptors)
             _counted = _granted = _granted.With(Members.IndexOf(peer));
         if (IsQuorum(_granted, _counted))
@@ -47,13 +47,13 @@ internal sealed class CommitDecision(ShardForCommits shard, BatchId batch)
             shard.Commits.Records.TryCommit(batch, _request.Epoch);
             OnGranted();
         }
-        else if (acceptors.IsEmpty || !shard.IsInSync(batch.Home))
+        else if (acceptors.IsEmpty || !shard.IsInSync(batch.RecordPartition))
         {
             SendToAll();
         }
         else
         {
-            _failed = ReplicaSet.FirstOf(Members.Length).Except(_granted).Without(Members.IndexOf(shard.View.Self));
+            _failed = ReplicaSet.FirstN(Members.Length).Except(_granted).Without(Members.IndexOf(shard.View.Self));
             Send(shard.View.Self);
         }
     }
@@ -70,7 +70,7 @@ internal sealed class CommitDecision(ShardForCommits shard, BatchId batch)
         ClusterMap map, long beganMicros, IEnumerable<ushort> lost, List<(ushort From, BallotReply Reply)> replies)
     {
         _mayCommit = true;
-        BeginRound(map, isAccept: true, Proposals.FirstCommit);
+        BeginRound(map, isAccept: true, Proposals.CommitAtBallotZero);
         _sentMicros = beganMicros;
         foreach (ushort node in lost.Where(node => Members.Contains(node)))
             _failed = _failed.With(Members.IndexOf(node));
@@ -107,7 +107,7 @@ internal sealed class CommitDecision(ShardForCommits shard, BatchId batch)
         // A node that began to catch up during this round may have lost its answer along with its log.
         foreach (ServedCatchUp served in reply.CatchUps)
         {
-            if (shard.Commits.CatchUps.Invalidates(served, _sentMicros))
+            if (shard.Commits.ServedCatchUps.Invalidates(served, _sentMicros))
                 Fail(served.Node);
         }
         _accepted = Math.Max(_accepted, accepted);
@@ -115,7 +115,7 @@ internal sealed class CommitDecision(ShardForCommits shard, BatchId batch)
             _granted = _granted.With(member);
         else
             Fail(from);
-        if (reply.IsGranted && JointRules.Counts(_map, batch.Home, from, reply.IsInSync))
+        if (reply.IsGranted && JointRules.CountsTowardQuorum(_map, batch.RecordPartition, from, reply.IsInSync))
             _counted = _counted.With(member);
         Count();
     }
@@ -139,7 +139,7 @@ internal sealed class CommitDecision(ShardForCommits shard, BatchId batch)
     private void BeginRound(ClusterMap map, bool isAccept, ulong proposal)
     {
         _map = map;
-        _request = new BallotMessage(batch, (ushort)shard.Index, isAccept, map.EpochOf(batch.Home), proposal);
+        _request = new BallotMessage(batch, (ushort)shard.Index, isAccept, map.EpochOf(batch.RecordPartition), proposal);
         _phase = Phase.Voting;
         _granted = _counted = _failed = ReplicaSet.Empty;
         _sentMicros = shard.Now.MonotonicMicros;
@@ -161,7 +161,7 @@ internal sealed class CommitDecision(ShardForCommits shard, BatchId batch)
 
     private void Send(ushort node)
     {
-        _request.Write(shard.Commits.Links.BeginRequest(node, PeerMessageKind.Ballot, batch.Home));
+        _request.Write(shard.Commits.Links.BeginRequest(node, PeerMessageKind.Ballot, batch.RecordPartition));
         shard.Commits.Links.End();
     }
 
@@ -179,7 +179,7 @@ internal sealed class CommitDecision(ShardForCommits shard, BatchId batch)
 
     private void Count()
     {
-        ReplicaSet silent = ReplicaSet.FirstOf(Members.Length).Except(_granted);
+        ReplicaSet silent = ReplicaSet.FirstN(Members.Length).Except(_granted);
         if (IsQuorum(_granted.Except(_failed), _counted.Except(_failed)))
         {
             OnGranted();
@@ -197,7 +197,7 @@ internal sealed class CommitDecision(ShardForCommits shard, BatchId batch)
         long roundMicros =
             Math.Max(shard.Now.MonotonicMicros - _sentMicros, shard.View.SiteRoundTripMs * Instant.MicrosPerMs);
         int delayMsMax = shard.Options.TickIntervalMs << Math.Min(_rounds++ / 2, BackoffShiftMax);
-        int delayMs = 1 + shard.Commits.Random.Below(shard.View.WithRoundTrips(delayMsMax, 2));
+        int delayMs = 1 + shard.Commits.Random.Below(shard.View.AddSiteRoundTrips(delayMsMax, 2));
         return shard.Deadline(delayMs) + (2 * roundMicros);
     }
 
@@ -212,7 +212,7 @@ internal sealed class CommitDecision(ShardForCommits shard, BatchId batch)
         }
         bool isCommitted = Proposals.Commits(_request.Proposal);
         _phase = Phase.Decided;
-        if (_request.Proposal != Proposals.FirstCommit)
+        if (_request.Proposal != Proposals.CommitAtBallotZero)
         {
             _request = _request with { Proposal = Proposals.Of(Proposals.Chosen, isCommitted) };
             SendToAll();
@@ -227,8 +227,8 @@ internal sealed class CommitDecision(ShardForCommits shard, BatchId batch)
     }
 
     private bool IsQuorum(ReplicaSet granted, ReplicaSet counted) =>
-        !granted.IsEmpty && IsQuorumOf(_map.ReplicasOf(batch.Home), granted, counted)
-        && IsQuorumOf(_map.PendingOf(batch.Home), granted, counted);
+        !granted.IsEmpty && IsQuorumOf(_map.ReplicasOf(batch.RecordPartition), granted, counted)
+        && IsQuorumOf(_map.MoveTargetsOf(batch.RecordPartition), granted, counted);
 
     /// <summary>
     /// An in-sync majority, or all replicas that still exist, in sync or not. Replicas cannot catch up until the locks

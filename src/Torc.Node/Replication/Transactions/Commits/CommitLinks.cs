@@ -35,7 +35,7 @@ internal sealed class CommitLinks(ShardForCommits shard)
             _shardCounts[node] = count;
     }
 
-    public bool IsLocal(ushort node, ushort partition) => node == shard.View.Self && shard.IsHere(partition);
+    public bool IsLocal(ushort node, ushort partition) => node == shard.View.Self && shard.OwnsPartition(partition);
 
     /// <summary>Starts a message to the shard that has the partition. Call <see cref="End"/> after the body.</summary>
     public ByteWriter BeginRequest(ushort node, PeerMessageKind kind, ushort partition)
@@ -58,7 +58,7 @@ internal sealed class CommitLinks(ShardForCommits shard)
             return;
         }
         _local.Enqueue((_header.Kind, _header.Partition, _body.Written.ToArray()));
-        _body.ClearAndKeep(RetainedBytesMax);
+        _body.ClearAndTrim(RetainedBytesMax);
     }
 
     /// <summary>
@@ -88,8 +88,8 @@ internal sealed class CommitLinks(ShardForCommits shard)
 
     private PeerBuffer Gated(ushort node)
     {
-        shard.Outbox.Observe(shard.Store.AppendedOffset);
-        return shard.Outbox.Gated(node);
+        shard.Outbox.RequireDurable(shard.Store.AppendedOffset);
+        return shard.Outbox.WhenDurable(node);
     }
 
     private ByteWriter Begin(PeerBuffer? to, PeerMessageKind kind, ushort partition)

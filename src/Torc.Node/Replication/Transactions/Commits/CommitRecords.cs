@@ -32,8 +32,8 @@ internal sealed class CommitRecords(ShardForCommits shard)
     /// <summary>Accepts the coordinator's commit, if that is possible without waiting.</summary>
     public bool TryCommit(BatchId batch, ulong epoch)
     {
-        var request = new BallotMessage(batch, batch.Shard, IsAccept: true, epoch, Proposals.FirstCommit);
-        return shard.IsHere(batch.Home) && shard.IsInSync(batch.Home)
+        var request = new BallotMessage(batch, batch.Shard, IsAccept: true, epoch, Proposals.CommitAtBallotZero);
+        return shard.OwnsPartition(batch.RecordPartition) && shard.IsInSync(batch.RecordPartition)
             && new Acceptor(shard, batch.Node, request).TryAnswer(out BallotReply reply, out _) && reply.IsGranted;
     }
 
@@ -43,7 +43,7 @@ internal sealed class CommitRecords(ShardForCommits shard)
         name[1] = row;
         BinaryPrimitives.WriteUInt64LittleEndian(name[2..], batch.Actor);
         BinaryPrimitives.WriteUInt32LittleEndian(name[(2 + sizeof(ulong))..], batch.Record);
-        return new RecordKey(KeyspaceSettings.SystemId, batch.Home, name);
+        return new RecordKey(KeyspaceSettings.SystemId, batch.RecordPartition, name);
     }
 
     /// <summary>One request, which may have to wait for both rows to be read from disk.</summary>
@@ -67,10 +67,10 @@ internal sealed class CommitRecords(ShardForCommits shard)
 
         public bool TryAnswer(out BallotReply reply, out ColdRead? cold)
         {
-            ushort home = request.Batch.Home;
+            ushort partition = request.Batch.RecordPartition;
             reply = new BallotReply(request, IsGranted: false, IsInSync: false, Version.None, Version.None, []);
             cold = null;
-            if (!shard.Placement.Agrees(from, home, request.Epoch) || !shard.IsMemberOf(home))
+            if (!shard.Placement.HasSameEpoch(from, partition, request.Epoch) || !shard.IsMemberOf(partition))
                 return true;
             if (!TryRead(Promised, ref _promisedRead, out Version promised, out cold)
                 || !TryRead(Accepted, ref _acceptedRead, out Version accepted, out cold))
@@ -81,8 +81,8 @@ internal sealed class CommitRecords(ShardForCommits shard)
             if (isGranted && !TryWrite(asked))
                 return false;
             // Nodes that are catching up from this replica may have lost their answers, which the proposer must know.
-            ServedCatchUp[] catchUps = shard.Commits.CatchUps.Of([home]);
-            reply = new BallotReply(request, isGranted, shard.IsInSync(home), promised, accepted, catchUps);
+            ServedCatchUp[] catchUps = shard.Commits.ServedCatchUps.Of([partition]);
+            reply = new BallotReply(request, isGranted, shard.IsInSync(partition), promised, accepted, catchUps);
             return true;
         }
 
@@ -104,13 +104,13 @@ internal sealed class CommitRecords(ShardForCommits shard)
         private bool TryWrite(Version version)
         {
             RecordKey key = KeyOf(request.Batch, request.IsAccept ? Accepted : Promised, stackalloc byte[NameBytes]);
-            shard.Delta.Clear();
-            RowWriter.String(shard.Delta, version, default, expiryMs: 0);
-            if (!RowView.TryDecode(version, shard.Delta.Written, out RowView row))
+            shard.ScratchRow.Clear();
+            RowWriter.String(shard.ScratchRow, version, default, expiryMs: 0);
+            if (!RowView.TryDecode(version, shard.ScratchRow.Written, out RowView row))
                 return false;
-            shard.Store.Space.IsSpending = true;
+            shard.Store.ReservedSpace.IsUsingReservation = true;
             ApplyResult applied = shard.ApplyReplicated(key, row, request.IsAccept ? _acceptedRead : _promisedRead);
-            shard.Store.Space.IsSpending = false;
+            shard.Store.ReservedSpace.IsUsingReservation = false;
             return applied.Outcome == ApplyOutcome.Applied;
         }
     }

@@ -29,7 +29,7 @@ internal enum Claimants : byte
     None = 0,
 
     /// <summary>Optimistic transactions.</summary>
-    Group = 1,
+    Optimistic = 1,
 
     /// <summary>
     /// A pessimistic transaction, which makes other requests queue at the key's coordinator
@@ -45,7 +45,7 @@ internal enum Claimants : byte
     /// like a peer's.
     /// </summary>
     Watch = 8,
-    All = Group | Hold | Writes | Watch,
+    All = Optimistic | Hold | Writes | Watch,
 }
 
 /// <summary>Identifies a key for a claim.</summary>
@@ -72,7 +72,7 @@ internal sealed class KeyClaims(ShardForCommits shard)
     /// <summary>The claims that this shard makes for its node's connections, wherever their keys are.</summary>
     public List<WatchClaim> Watches { get; } = [];
 
-    private int LifetimeMs => shard.View.WithRoundTrips(LifetimeMsMin, 1) + (_byKey.Count / KeysPerLifetimeMs);
+    private int LifetimeMs => shard.View.AddSiteRoundTrips(LifetimeMsMin, 1) + (_byKey.Count / KeysPerLifetimeMs);
 
     private ShardAddress Self => new(shard.View.Self, (ushort)shard.Index);
 
@@ -82,10 +82,10 @@ internal sealed class KeyClaims(ShardForCommits shard)
     /// </summary>
     public static Version ForReads(Version priority) => priority with { ActorValue = ReadMark };
 
-    public static bool IsOfRead(Version priority) => priority.ActorValue == ReadMark;
+    public static bool IsReadPriority(Version priority) => priority.ActorValue == ReadMark;
 
-    public bool HasGroup(ulong gateKey) =>
-        HasOlder(gateKey, new Version(ulong.MaxValue, 0), Claimants.Group, Claimants.Group);
+    public bool HasOptimisticClaim(ulong gateKey) =>
+        HasOlder(gateKey, new Version(ulong.MaxValue, 0), Claimants.Optimistic, Claimants.Optimistic);
 
     public bool IsClaimed(ulong gateKey) => _byKey.ContainsKey(gateKey);
 
@@ -96,7 +96,7 @@ internal sealed class KeyClaims(ShardForCommits shard)
     /// <param name="others">The kinds of other shards' claims that count.</param>
     public bool HasOlder(ulong gateKey, Version priority, Claimants own, Claimants others = Claimants.All)
     {
-        foreach (Claim claim in Obstacles(gateKey, IsOfRead(priority)))
+        foreach (Claim claim in BlockingClaims(gateKey, IsReadPriority(priority)))
         {
             if (claim.Priority < priority && (claim.Claimant & (claim.IsOf(Self) ? own : others)) != 0)
                 return true;
@@ -107,7 +107,7 @@ internal sealed class KeyClaims(ShardForCommits shard)
     /// <summary>Whether any shard but the given one has an older claim.</summary>
     public bool HasOlderThan(ShardAddress asker, ulong gateKey, Version priority)
     {
-        foreach (Claim claim in Obstacles(gateKey, IsOfRead(priority)))
+        foreach (Claim claim in BlockingClaims(gateKey, IsReadPriority(priority)))
         {
             if (claim.Priority < priority && !claim.IsOf(asker))
                 return true;
@@ -122,12 +122,12 @@ internal sealed class KeyClaims(ShardForCommits shard)
     /// </summary>
     public bool Refuses(PrepareMessage prepare, in BatchKey key)
     {
-        foreach (Claim claim in Obstacles(key.GateKey, isRead: !key.IsWrite))
+        foreach (Claim claim in BlockingClaims(key.GateKey, isRead: !key.IsWrite))
         {
             bool isEnforced = claim.Claimant == Claimants.Watch
                 ? claim.IsGranted
                 : claim.Owner.Node != prepare.Batch.Node && claim.Owner != Self
-                    && claim.SinceMicros < shard.Deadline(-shard.View.WithRoundTrips(PropagationMs, 1));
+                    && claim.SinceMicros < shard.Deadline(-shard.View.AddSiteRoundTrips(PropagationMs, 1));
             if (isEnforced && claim.Priority < prepare.Priority
                 && !shard.View.ShareRemoteSite(claim.Owner.Node, prepare.Batch.Node))
                 return true;
@@ -178,9 +178,9 @@ internal sealed class KeyClaims(ShardForCommits shard)
         if (claimant == Claimants.Watch)
         {
             var message = new WatchClaimMessage(gateKey, priority, (WatchClaimStep)reader.ReadByte());
-            return reader.Complete && from.Shard < shard.ClusterPartitionCount && TryHandle(from, message);
+            return reader.IsFullyRead && from.Shard < shard.ClusterPartitionCount && TryHandle(from, message);
         }
-        if (!reader.Complete)
+        if (!reader.IsFullyRead)
             return false;
         Claim? claim = Find(gateKey, from, claimant);
         if (claim is not null && claim.Priority != priority)
@@ -191,8 +191,8 @@ internal sealed class KeyClaims(ShardForCommits shard)
         if (priority.IsNone || !IsResponsive(node))
             return true;
         Observe(priority);
-        if (claimant == Claimants.Group)
-            shard.Commits.Writes.ProtectRunning(gateKey);
+        if (claimant == Claimants.Optimistic)
+            shard.Commits.WriteClaims.ClaimForRunningWrites(gateKey);
         claim ??= Insert(gateKey, from, claimant);
         claim.Priority = priority;
         claim.SentMicros = shard.Now.MonotonicMicros;
@@ -241,7 +241,7 @@ internal sealed class KeyClaims(ShardForCommits shard)
     private void AddWatch(ShardAddress owner, ulong gateKey, Version priority)
     {
         Observe(priority);
-        shard.Commits.Writes.ProtectRunning(gateKey);
+        shard.Commits.WriteClaims.ClaimForRunningWrites(gateKey);
         Claim claim = FindWatch(gateKey, owner, priority) ?? Insert(gateKey, owner, Claimants.Watch);
         claim.Priority = priority;
         claim.SentMicros = shard.Now.MonotonicMicros;
@@ -274,7 +274,7 @@ internal sealed class KeyClaims(ShardForCommits shard)
     private Span<Claim> Of(ulong gateKey) =>
         !IsEmpty && _byKey.TryGetValue(gateKey, out List<Claim>? claims) ? CollectionsMarshal.AsSpan(claims) : default;
 
-    private Span<Claim> Obstacles(ulong gateKey, bool isRead)
+    private Span<Claim> BlockingClaims(ulong gateKey, bool isRead)
     {
         Span<Claim> claims = Of(gateKey);
         foreach (Claim claim in isRead ? claims : default)
@@ -318,7 +318,7 @@ internal sealed class KeyClaims(ShardForCommits shard)
         claims.Remove(claim);
         if (claims.Count == 0)
             _byKey.Remove(gateKey);
-        shard.Locks.HasReleased = true;
+        shard.Locks.ShouldWakeWaiters = true;
         GrantOldest(gateKey, WatchClaimStep.GrantedAfterWait);
     }
 

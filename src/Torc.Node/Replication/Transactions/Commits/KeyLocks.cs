@@ -36,10 +36,10 @@ internal sealed class KeyLocks
     /// A lock or a claim (a place in a key's queue; see <see cref="KeyClaims"/>) has ended, so waiting work should
     /// retry.
     /// </summary>
-    public bool HasReleased { get; set; }
+    public bool ShouldWakeWaiters { get; set; }
 
     /// <summary>Some work was parked because of a lock or a claim.</summary>
-    public bool HasParked { get; set; }
+    public bool HasParkedWaiters { get; set; }
 
     /// <summary>
     /// Returns the oldest holder of the key's lock. Check again after waiting for it, because there may be other
@@ -50,17 +50,17 @@ internal sealed class KeyLocks
 
     /// <summary>Like <see cref="HolderOf"/>, but null if a batch that reads the key could share the lock.</summary>
     public PreparedPart? ExclusiveHolderOf(ulong gateKey) =>
-        !IsEmpty && _locks.TryGetValue(gateKey, out KeyLock held) && (held.IsWrite || held.IsWanted)
+        !IsEmpty && _locks.TryGetValue(gateKey, out KeyLock held) && (held.IsWrite || held.HasWaitingWriter)
             ? held.Holder
             : null;
 
     /// <summary>Like <see cref="HolderOf"/>, for a write that will wait. No more readers may share the lock.</summary>
-    public PreparedPart? WaitToWrite(ulong gateKey)
+    public PreparedPart? RegisterWaitingWriter(ulong gateKey)
     {
         ref KeyLock held = ref CollectionsMarshal.GetValueRefOrNullRef(_locks, gateKey);
         if (Unsafe.IsNullRef(ref held))
             return null;
-        held.IsWanted = true;
+        held.HasWaitingWriter = true;
         return held.Holder;
     }
 
@@ -69,7 +69,7 @@ internal sealed class KeyLocks
     {
         if (IsEmpty || !_locks.TryGetValue(key.GateKey, out KeyLock held))
             return null;
-        if (!(held.IsWrite || key.IsWrite || (held.IsWanted && prepare.Mode != PrepareMode.Validate)))
+        if (!(held.IsWrite || key.IsWrite || (held.HasWaitingWriter && prepare.Mode != PrepareMode.Validate)))
             return null;
         if (held.Holder.Batch != prepare.Batch)
             return held.Holder;
@@ -84,9 +84,9 @@ internal sealed class KeyLocks
     /// <summary>Whether a write or promise has to wait. The caller parks, and is resumed when a lock ends.</summary>
     public bool Blocks(in RecordKey key)
     {
-        if (IsEmpty || IsBypassed || WaitToWrite(Promises.GateOf(key)) is not { } holder)
+        if (IsEmpty || IsBypassed || RegisterWaitingWriter(Promises.GateKeyOf(key)) is not { } holder)
             return false;
-        holder.IsContended = HasParked = true;
+        holder.IsContended = HasParkedWaiters = true;
         return true;
     }
 
@@ -103,7 +103,7 @@ internal sealed class KeyLocks
 
     public void Remove(ulong gateKey, PreparedPart holder)
     {
-        HasReleased = true;
+        ShouldWakeWaiters = true;
         if (!_locks.Remove(gateKey, out KeyLock held) || held.Others is not { Count: > 0 } others)
             return;
         if (!others.Remove(holder))
@@ -127,6 +127,6 @@ internal sealed class KeyLocks
         public bool IsWrite;
 
         /// <summary>A write is waiting for the key.</summary>
-        public bool IsWanted;
+        public bool HasWaitingWriter;
     }
 }

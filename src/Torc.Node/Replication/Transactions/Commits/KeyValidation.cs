@@ -39,8 +39,8 @@ internal sealed class KeyValidation(ShardForCommits shard)
 
     /// <summary>The version that a batch's write must exceed, whatever the key's row is.</summary>
     public Version LowerBoundOf(in RecordKey key) => Version.Max(
-        Version.Max(shard.Promises.MinUpdateVersion(key), shard.Replicas.Fence.Of(key.Partition)),
-        GcWatermarks.VersionOf(shard.GcWatermarks.Of(key.Partition).Closed));
+        Version.Max(shard.Promises.MinUpdateVersion(key), shard.ReplicaRequests.GcFence.Of(key.Partition)),
+        GcWatermarks.VersionOf(shard.GcWatermarks.Of(key.Partition).ClosedUpTo));
 
     /// <summary>
     /// Runs the checks that do not need the row. If a Paxos promise or a watermark blocks the write, raises
@@ -48,9 +48,9 @@ internal sealed class KeyValidation(ShardForCommits shard)
     /// </summary>
     public KeyVote CheckAccess(PrepareMessage prepare, in BatchKey key, ref Version newest)
     {
-        if (!shard.Placement.Agrees(prepare.Batch.Node, key.Partition, key.Epoch) || !shard.IsMemberOf(key.Partition))
+        if (!shard.Placement.HasSameEpoch(prepare.Batch.Node, key.Partition, key.Epoch) || !shard.IsMemberOf(key.Partition))
             return KeyVote.Misdirected;
-        shard.Commits.Writes.ProtectRunning(key.GateKey);
+        shard.Commits.WriteClaims.ClaimForRunningWrites(key.GateKey);
         if (shard.Locks.FindConflict(prepare, key) is { } holder)
         {
             holder.IsContended = true;
@@ -64,7 +64,7 @@ internal sealed class KeyValidation(ShardForCommits shard)
             return KeyVote.Conflict;
         if (key.IsWrite && shard.OneRound.RunningOn(key.GateKey) is { HoldsPromise: true })
             return KeyVote.Conflict; // preempting the proposal would leave its command in doubt
-        Version bound = (key.IsWrite || key.IsPromised) && !key.IsRecord ? LowerBoundOf(key.RecordKey) : Version.None;
+        Version bound = (key.IsWrite || key.IsPromised) && !key.IsRequestRecord ? LowerBoundOf(key.RecordKey) : Version.None;
         if (bound <= key.Entry.Stamp)
             return KeyVote.Prepared;
         newest = Version.Max(newest, bound);
@@ -74,14 +74,14 @@ internal sealed class KeyValidation(ShardForCommits shard)
     /// <summary>Compares the local row with the one that the transactions read.</summary>
     public KeyVote CheckRow(PrepareMessage prepare, in BatchKey key, in RowView row)
     {
-        if (key.IsRecord)
-            return row.MaxVersion < key.Below ? KeyVote.Prepared : KeyVote.Newer;
+        if (key.IsRequestRecord)
+            return row.MaxVersion < key.ValidBelow ? KeyVote.Prepared : KeyVote.Newer;
         // A missing row may be a collected tombstone, of any version up to the watermark.
         Version version = row.IsDeleted ? Version.Max(row.MaxVersion, WatermarkOf(key.Partition)) : row.MaxVersion;
         // A sole replica never lags, and may delete or evict a row without leaving a tombstone.
         bool mayLag = shard.View.Map!.MembersOf(key.Partition).Length > 1;
-        bool isValid = (mayLag && version < key.Below) || row.Digest == key.Digest;
-        if (isValid && (!key.Entry.IsPatch || key.Entry.IsFor(row)))
+        bool isValid = (mayLag && version < key.ValidBelow) || row.Digest == key.Digest;
+        if (isValid && (!key.Entry.IsPatch || key.Entry.IsPatchFor(row)))
             return KeyVote.Prepared;
         // For a key that is only read, an optimistic batch sends the version that it read as the entry's version.
         bool isBehind = isValid || (!key.IsWrite && !key.IsPromised && version < key.Entry.Stamp);
@@ -94,9 +94,9 @@ internal sealed class KeyValidation(ShardForCommits shard)
     }
 
     /// <summary>Records a read of the key. The coordinator counted it for eviction when it loaded the row.</summary>
-    public void CountAccess(PrepareMessage prepare, in BatchKey key, in RecordLocation place)
+    public void CountAccess(PrepareMessage prepare, in BatchKey key, in RecordLocation location)
     {
-        shard.Store.NoteUse(place, shard.Accesses.Second);
+        shard.Store.RecordAccess(location, shard.Accesses.NowSeconds);
         if (prepare.Batch.Node != shard.View.Self)
             shard.Store.Cache.CountUse(key.RecordKey.Hash);
     }
@@ -110,14 +110,14 @@ internal sealed class KeyValidation(ShardForCommits shard)
             ? coordinator
             : Router.Coordinator(shard.View, CommandKind.Lock, key.Partition, isSelfInSync: false, isLocal: false);
         if (source != Router.None && source != shard.View.Self && MayRepair(isLarge))
-            shard.Replicas.RequestRow((ushort)source, key.RecordKey, onlyIfChunked: false);
+            shard.ReplicaRequests.RequestRow((ushort)source, key.RecordKey, onlyIfChunked: false);
     }
 
     private void SendRow(ushort node, in BatchKey key, in RowView row)
     {
         bool isWanted = node != shard.View.Self && shard.View.Map!.IsMember(key.Partition, node);
         if (isWanted && MayRepair(row.Large is not null))
-            shard.Replicas.SendRow(node, key.RecordKey, row);
+            shard.ReplicaRequests.SendRow(node, key.RecordKey, row);
     }
 
     private bool MayRepair(bool isLarge)

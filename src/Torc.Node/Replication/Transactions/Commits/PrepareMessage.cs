@@ -37,8 +37,8 @@ internal enum PrepareMode : byte
 /// <param name="Part">The number of this part within the batch.</param>
 /// <param name="Mode">What the replica does with the keys.</param>
 /// <param name="Attempt">How often the batch's transactions have been aborted.</param>
-/// <param name="PatienceMs">The value of <see cref="PatienceMsFor"/> on a first attempt.</param>
-/// <param name="HomeEpoch">
+/// <param name="RecoveryDelayMs">The value of <see cref="RecoveryDelayMsFor"/> on a first attempt.</param>
+/// <param name="RecordEpoch">
 /// The epoch, in the coordinator's map, of the partition that stores the batch's outcome (its commit record).
 /// </param>
 /// <param name="Priority">
@@ -50,8 +50,8 @@ internal sealed record PrepareMessage(
     ushort Part,
     PrepareMode Mode,
     byte Attempt,
-    uint PatienceMs,
-    ulong HomeEpoch,
+    uint RecoveryDelayMs,
+    ulong RecordEpoch,
     Version Priority,
     BatchKey[] Keys)
 {
@@ -61,7 +61,7 @@ internal sealed record PrepareMessage(
     public byte SlowAttempts { get; init; }
 
     /// <summary>The size of the batch's other parts for the same shard.</summary>
-    public uint OtherBytes { get; init; }
+    public uint OtherPartsBytes { get; init; }
 
     /// <summary>The number of parts in the receiver's site that must report before the commit is accepted.</summary>
     public ushort SiteParts { get; init; }
@@ -71,10 +71,10 @@ internal sealed record PrepareMessage(
     /// attempt, so that a slow coordinator commits eventually. A stalled coordinator is probably frozen, so its backoff
     /// begins later. It must begin at some point, because a busy node can stall during every attempt.
     /// </summary>
-    public long PatienceMsFor(bool isCoordinatorStalled)
+    public long RecoveryDelayMsFor(bool isCoordinatorStalled)
     {
         int ignoredAttempts = isCoordinatorStalled ? BackoffShiftMax : 0;
-        return (long)PatienceMs << Math.Clamp(SlowAttempts - ignoredAttempts, 0, BackoffShiftMax);
+        return (long)RecoveryDelayMs << Math.Clamp(SlowAttempts - ignoredAttempts, 0, BackoffShiftMax);
     }
 
     /// <summary>Returns null if the bytes are malformed.</summary>
@@ -95,8 +95,8 @@ internal sealed record PrepareMessage(
                 return null;
         }
         ushort siteParts = header.Mode == PrepareMode.LockAndReport ? from.ReadUInt16() : default;
-        return from.Complete
-            ? header with { Keys = keys, SlowAttempts = slowAttempts, OtherBytes = otherBytes, SiteParts = siteParts }
+        return from.IsFullyRead
+            ? header with { Keys = keys, SlowAttempts = slowAttempts, OtherPartsBytes = otherBytes, SiteParts = siteParts }
             : null;
     }
 
@@ -106,11 +106,11 @@ internal sealed record PrepareMessage(
         to.WriteUInt16(Part);
         to.WriteByte((byte)Mode);
         to.WriteByte(Attempt);
-        to.WriteUInt32(PatienceMs);
-        to.WriteUInt64(HomeEpoch);
+        to.WriteUInt32(RecoveryDelayMs);
+        to.WriteUInt64(RecordEpoch);
         to.WriteVersion(Priority);
         to.WriteByte(SlowAttempts);
-        to.WriteUInt32(OtherBytes);
+        to.WriteUInt32(OtherPartsBytes);
         to.WriteUInt32((uint)Keys.Length);
         foreach (ref readonly BatchKey key in Keys.AsSpan())
             key.Write(to);

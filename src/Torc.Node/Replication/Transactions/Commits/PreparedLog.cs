@@ -68,16 +68,16 @@ internal sealed class PreparedLog(ShardStore store, bool isPersistent)
     {
         slot = NoSlot;
         cold = null;
-        _record.ClearAndKeep(RetainedBytesMax);
+        _record.ClearAndTrim(RetainedBytesMax);
         if (isPersistent)
         {
             _record.WriteByte(FormatVersion);
             part.Write(_record);
         }
         // The first part checks that the others fit too, so that a batch that is too large does not fill the disk.
-        bool isFirst = part.OtherBytes > 0 && isPersistent && part.Batch != _lastSplitBatch;
-        long bytes = need.Bytes + _record.Length + (isFirst ? 2L * part.OtherBytes : 0);
-        PutOutcome outcome = store.Space.Admit(bytes, grows: !need.MayUseReserve, need.AddsKey);
+        bool isFirst = part.OtherPartsBytes > 0 && isPersistent && part.Batch != _lastSplitBatch;
+        long bytes = need.Bytes + _record.Length + (isFirst ? 2L * part.OtherPartsBytes : 0);
+        PutOutcome outcome = store.ReservedSpace.Admit(bytes, grows: !need.MayUseReserve, need.AddsKey);
         if (isFirst && outcome == PutOutcome.Done)
             _lastSplitBatch = part.Batch;
         if (outcome != PutOutcome.Done || !isPersistent)
@@ -89,9 +89,9 @@ internal sealed class PreparedLog(ShardStore store, bool isPersistent)
         RecordKey key = KeyOf(_free.Peek(), stackalloc byte[NameBytes]);
         if (store.Find(key, read, out _, out cold) == FindOutcome.Cold)
             return ApplyOutcome.Cold;
-        store.Space.IsSpending = true;
+        store.ReservedSpace.IsUsingReservation = true;
         outcome = store.Put(key, RecordFlags.None, Unsigned128.One, _record.Written);
-        store.Space.IsSpending = false;
+        store.ReservedSpace.IsUsingReservation = false;
         slot = outcome == PutOutcome.Done ? _free.Pop() : NoSlot;
         return ApplyOutcomes.Of(outcome);
     }
@@ -105,9 +105,9 @@ internal sealed class PreparedLog(ShardStore store, bool isPersistent)
         RecordKey key = KeyOf(slot, stackalloc byte[NameBytes]);
         if (store.Find(key, read, out _, out cold) == FindOutcome.Cold)
             return false;
-        store.Space.IsSpending = true;
+        store.ReservedSpace.IsUsingReservation = true;
         bool isRemoved = store.Forget(key) == PutOutcome.Done;
-        store.Space.IsSpending = false;
+        store.ReservedSpace.IsUsingReservation = false;
         if (isRemoved)
             _free.Push(slot);
         return isRemoved;

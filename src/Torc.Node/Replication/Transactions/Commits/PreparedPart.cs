@@ -115,7 +115,7 @@ internal sealed class PreparedPart(ShardForCommits shard, PrepareMessage prepare
     private bool IsLocked(int index) => index < _validated && _votes[index] <= KeyVote.NotInSync;
 
     private bool IsLate => SinceMicros
-        < shard.Deadline(-shard.Options.OperationTimeoutMs - (int)prepare.PatienceMsFor(isCoordinatorStalled: false));
+        < shard.Deadline(-shard.Options.OperationTimeoutMs - (int)prepare.RecoveryDelayMsFor(isCoordinatorStalled: false));
 
     private void Advance()
     {
@@ -141,7 +141,7 @@ internal sealed class PreparedPart(ShardForCommits shard, PrepareMessage prepare
             if (Validate(key, out ColdRead? cold) is not { } vote)
                 return Wait(cold);
             bool counts = vote == KeyVote.Prepared
-                && JointRules.Counts(shard.View.Map!, key.Partition, shard.View.Self, shard.IsInSync(key.Partition));
+                && JointRules.CountsTowardQuorum(shard.View.Map!, key.Partition, shard.View.Self, shard.IsInSync(key.Partition));
             _votes[_validated] = vote == KeyVote.Prepared && !counts ? KeyVote.NotInSync : vote;
             if (vote == KeyVote.Prepared && HoldsLocks)
                 shard.Locks.Add(key, this);
@@ -157,7 +157,7 @@ internal sealed class PreparedPart(ShardForCommits shard, PrepareMessage prepare
             && shard.Locks.FindConflict(prepare, key) is { } holder
             && shard.View.ShareRemoteSite(holder.Batch.Node, Batch.Node))
         {
-            shard.Locks.HasParked = true;
+            shard.Locks.HasParkedWaiters = true;
             return null;
         }
         KeyValidation validation = shard.Commits.Validation;
@@ -173,7 +173,7 @@ internal sealed class PreparedPart(ShardForCommits shard, PrepareMessage prepare
             shard.OnDamagedRecord(key.Partition);
             return KeyVote.Conflict;
         }
-        if (key.IsAccess && row.HasValue)
+        if (key.CountsAsAccess && row.HasValue)
             validation.CountAccess(prepare, key, record.Location);
         vote = validation.CheckRow(prepare, key, row);
         if (vote != KeyVote.Prepared || !key.IsWrite)
@@ -202,7 +202,7 @@ internal sealed class PreparedPart(ShardForCommits shard, PrepareMessage prepare
             return true;
         }
         _reservedBytes = _need.Bytes;
-        shard.Store.Space.Reserve(_reservedBytes);
+        shard.Store.ReservedSpace.Reserve(_reservedBytes);
         return true;
     }
 
@@ -221,15 +221,15 @@ internal sealed class PreparedPart(ShardForCommits shard, PrepareMessage prepare
         Check.Deep(!HoldsLocks || LockedKeys.All(key => shard.Locks.HolderOf(key.GateKey) is not null));
         _phase = Phase.Prepared;
         SinceMicros = shard.Now.MonotonicMicros;
-        ServedCatchUps catchUps = shard.Commits.CatchUps;
+        ServedCatchUps catchUps = shard.Commits.ServedCatchUps;
         var vote = new VoteMessage(
             Batch, prepare.Part, HasCommitted: false, (ushort)shard.ShardCount, _newest, _votes,
-            catchUps.IsEmpty ? [] : catchUps.Of(prepare.Keys.Select(static key => key.Partition).Append(Batch.Home)));
+            catchUps.IsEmpty ? [] : catchUps.Of(prepare.Keys.Select(static key => key.Partition).Append(Batch.RecordPartition)));
         // A coordinator that has begun to catch up from this replica may have lost its own vote, and only it can tell.
         // So this replica must not accept the commit early.
         bool mayCommit = prepare.Mode == PrepareMode.LockAndCommit && BatchVotes.IsInFavor(vote)
             && !Array.Exists(vote.CatchUps, served => served.Node == Batch.Node);
-        if (mayCommit && shard.Commits.Records.TryCommit(Batch, prepare.HomeEpoch))
+        if (mayCommit && shard.Commits.Records.TryCommit(Batch, prepare.RecordEpoch))
             vote = vote with { HasCommitted = true };
         shard.Commits.Parts.Send(vote);
         if (prepare.Mode == PrepareMode.LockAndReport && SiteVotes.IsReported(vote))
@@ -244,12 +244,12 @@ internal sealed class PreparedPart(ShardForCommits shard, PrepareMessage prepare
             shard.Prefetcher.Prefetch(prepare.Keys, _next);
             if (!IsLocked(_next) || !IsToBeStored(prepare.Keys[_next]))
                 continue;
-            shard.Locks.IsBypassed = shard.Store.Space.IsSpending = true;
+            shard.Locks.IsBypassed = shard.Store.ReservedSpace.IsUsingReservation = true;
             ApplyResult applied = Store(prepare.Keys[_next]);
-            shard.Locks.IsBypassed = shard.Store.Space.IsSpending = false;
+            shard.Locks.IsBypassed = shard.Store.ReservedSpace.IsUsingReservation = false;
             if (applied.Outcome is ApplyOutcome.LacksBase or ApplyOutcome.TooLarge)
                 shard.OnDamagedRecord(prepare.Keys[_next].Partition); // its chunks were lost after the vote
-            else if (applied.Outcome is not (ApplyOutcome.Applied or ApplyOutcome.Promised))
+            else if (applied.Outcome is not (ApplyOutcome.Applied or ApplyOutcome.RejectedByPromise))
                 return Wait(applied.Cold);
         }
         return true;
@@ -265,7 +265,7 @@ internal sealed class PreparedPart(ShardForCommits shard, PrepareMessage prepare
         }
         _phase = _isCommitted ? Phase.Repairing : Phase.Ended;
         _next = 0;
-        shard.Store.Space.Release(_reservedBytes);
+        shard.Store.ReservedSpace.Release(_reservedBytes);
         RemoveLocks();
         shard.Commits.Parts.Remove(this, _confirmation);
         ResumeReads();
@@ -293,7 +293,7 @@ internal sealed class PreparedPart(ShardForCommits shard, PrepareMessage prepare
         for (; _next < prepare.Keys.Length; _next++)
         {
             ref readonly BatchKey key = ref prepare.Keys[_next];
-            if (IsLocked(_next) || !IsToBeStored(key) || key.Entry.Stamp <= shard.Replicas.Fence.Of(key.Partition))
+            if (IsLocked(_next) || !IsToBeStored(key) || key.Entry.Stamp <= shard.ReplicaRequests.GcFence.Of(key.Partition))
                 continue;
             if (shard.Locks.HolderOf(key.GateKey) is { } holder)
             {
@@ -310,12 +310,12 @@ internal sealed class PreparedPart(ShardForCommits shard, PrepareMessage prepare
 
     private ApplyResult Store(in BatchKey key)
     {
-        shard.Rows.Author = _confirmation?.Author ?? 0;
+        shard.Rows.WriterClientId = _confirmation?.WriterClientId ?? 0;
         ApplyResult applied = key.Entry.Apply(shard, key.Partition, _read);
-        shard.Rows.Author = 0;
+        shard.Rows.WriterClientId = 0;
         // Every later write builds on a committed row, so a transaction that reads it need not write it again.
         if (shard.View.Map!.PolicyAt(key.Entry.Keyspace) == KeyspacePolicy.Linearizable)
-            shard.Registers.OnChosen(key.GateKey, key.Entry.Stamp);
+            shard.ChosenVersions.OnChosen(key.GateKey, key.Entry.Stamp);
         return applied;
     }
 

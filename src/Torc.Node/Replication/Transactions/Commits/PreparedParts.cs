@@ -53,7 +53,7 @@ internal sealed class PreparedParts(ShardForCommits shard)
     {
         BatchId batch = shard.Commits.Ids.Next(keys[0].Partition, needsRecord: false);
         var message = new PrepareMessage(
-            batch, Part: 0, PrepareMode.Lock, Attempt: 0, PatienceMs: 0, HomeEpoch: 0, Priority: Version.None, keys);
+            batch, Part: 0, PrepareMode.Lock, Attempt: 0, RecoveryDelayMs: 0, RecordEpoch: 0, Priority: Version.None, keys);
         var part = new PreparedPart(shard, message);
         _parts.Add((batch, message.Part), part);
         part.Restore(PreparedLog.NoSlot);
@@ -146,11 +146,11 @@ internal sealed class PreparedParts(ShardForCommits shard)
         if (!shard.View.IsUp(coordinator) || part.SinceMicros == 0)
             return true;
         bool isUrgent = part.IsContended && coordinator != shard.View.Self;
-        long patienceMs = part.Message.PatienceMsFor(shard.View.IsStalled(coordinator))
+        long delayMs = part.Message.RecoveryDelayMsFor(shard.View.IsStalled(coordinator))
             + (isUrgent ? 0 : shard.Options.OperationTimeoutMs);
-        long roundMicros = shard.Syncs.MeanMicros + (shard.View.SiteRoundTripMs * Instant.MicrosPerMs);
+        long roundMicros = shard.SyncTime.MeanMicros + (shard.View.SiteRoundTripMs * Instant.MicrosPerMs);
         long ageMicros = shard.Now.MonotonicMicros - part.SinceMicros;
-        return ageMicros > (patienceMs * Instant.MicrosPerMs) + (RoundsAllowed * roundMicros);
+        return ageMicros > (delayMs * Instant.MicrosPerMs) + (RoundsAllowed * roundMicros);
     }
 
     private HashSet<(BatchId Batch, ushort Part)> RestoredByOtherShards => field ??=

@@ -9,14 +9,14 @@ namespace Torc.Node.Replication.Transactions.Commits;
 /// <param name="Batch">The batch.</param>
 /// <param name="Part">The number of the batch's part that the replica has prepared.</param>
 /// <param name="IsCommitted">Whether to apply or discard the part.</param>
-/// <param name="Author">The ID of the client that wrote the batch if it is connected to the receiver, or 0.</param>
-internal readonly record struct ResolveMessage(BatchId Batch, ushort Part, bool IsCommitted, long Author)
+/// <param name="WriterClientId">The ID of the client that wrote the batch if it is connected to the receiver, or 0.</param>
+internal readonly record struct ResolveMessage(BatchId Batch, ushort Part, bool IsCommitted, long WriterClientId)
 {
     public static bool TryRead(ReadOnlySpan<byte> body, out ResolveMessage message)
     {
         var from = new ByteReader(body);
         message = new ResolveMessage(BatchId.Read(ref from), from.ReadUInt16(), from.ReadByte() != 0, from.ReadInt64());
-        return from.Complete;
+        return from.IsFullyRead;
     }
 
     public void Write(ByteWriter to)
@@ -24,6 +24,6 @@ internal readonly record struct ResolveMessage(BatchId Batch, ushort Part, bool 
         Batch.Write(to);
         to.WriteUInt16(Part);
         to.WriteByte(IsCommitted ? (byte)1 : (byte)0);
-        to.WriteInt64(Author);
+        to.WriteInt64(WriterClientId);
     }
 }

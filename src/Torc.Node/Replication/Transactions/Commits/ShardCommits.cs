@@ -32,11 +32,11 @@ internal sealed class ShardCommits(ShardForCommits shard)
     public SiteVotes SiteVotes { get; } = new(shard);
 
     /// <summary>The nodes that recently began to catch up from this shard, and so may have lost their votes.</summary>
-    public ServedCatchUps CatchUps { get; } = new(shard);
+    public ServedCatchUps ServedCatchUps { get; } = new(shard);
 
     public KeyClaims Claims { get; } = new(shard);
 
-    public WriteClaims Writes { get; } = new(shard);
+    public WriteClaims WriteClaims { get; } = new(shard);
 
     public SeededRandom Random => field ??= new(StableHash.Combine(shard.Clock.Actor.Value, (ulong)shard.Index));
 
@@ -86,11 +86,11 @@ internal sealed class ShardCommits(ShardForCommits shard)
         switch (request.Kind)
         {
             case CommandKind.Write or CommandKind.ReadModifyWrite:
-                return Writes.TryDefer(request);
+                return WriteClaims.TryDefer(request);
             // On a single node, a connection's reads and writes of a key overlap, so they must wait in one queue.
             case CommandKind.Read when !shard.MayHaveOtherReplicas:
-                return (Writes.HasWaiting(request.GateKey)
-                    || shard.Locks.HolderOf(request.GateKey, onlyWrites: true) is not null) && Writes.TryDefer(request);
+                return (WriteClaims.HasWaiting(request.GateKey)
+                    || shard.Locks.HolderOf(request.GateKey, onlyWrites: true) is not null) && WriteClaims.TryDefer(request);
             case CommandKind.Read when shard.Locks.HolderOf(request.GateKey, onlyWrites: true) is { } holder:
                 holder.IsContended = true;
                 shard.Queues.Add(request, WaitReason.Lock);
@@ -121,7 +121,7 @@ internal sealed class ShardCommits(ShardForCommits shard)
             if (!_results.TryDequeue(out (Action<BatchResult> OnEnded, BatchResult Result) ended))
                 return;
             if (!shard.WaitsForSync)
-                shard.Outbox.Observe(shard.Store.AppendedOffset); // this shard's vote was counted before it was logged
+                shard.Outbox.RequireDurable(shard.Store.AppendedOffset); // this shard's vote was counted before it was logged
             ended.OnEnded(ended.Result);
         }
     }
@@ -147,9 +147,9 @@ internal sealed class ShardCommits(ShardForCommits shard)
         }
         Parts.OnTick();
         SiteVotes.OnTick();
-        CatchUps.OnTick();
+        ServedCatchUps.OnTick();
         Claims.OnTick();
-        Writes.OnTick();
+        WriteClaims.OnTick();
     }
 
     private bool TryHandle(ushort from, in PeerMessage message)
@@ -172,18 +172,18 @@ internal sealed class ShardCommits(ShardForCommits shard)
             case PeerMessageKind.Resolved when ResolveMessage.TryRead(message.Body, out ResolveMessage resolved):
                 _commits.GetValueOrDefault(resolved.Batch)?.OnResolved(from, resolved.Part);
                 return true;
-            case PeerMessageKind.Ballot when BallotMessage.Read(ref body) is var ballot && body.Complete
+            case PeerMessageKind.Ballot when BallotMessage.Read(ref body) is var ballot && body.IsFullyRead
                 && IsValid(ballot.Batch) && ballot.Shard < shard.ClusterPartitionCount:
                 Records.OnBallot(from, ballot);
                 return true;
-            case PeerMessageKind.BallotReply when BallotReply.Read(ref body) is var reply && body.Complete:
+            case PeerMessageKind.BallotReply when BallotReply.Read(ref body) is var reply && body.IsFullyRead:
                 if (_decisions.TryGetValue(reply.Request.Batch, out CommitDecision? decision))
                     decision.OnReply(from, reply);
                 else
                     _commits.GetValueOrDefault(reply.Request.Batch)?.OnEarlyReply(from, reply);
                 return true;
-            case PeerMessageKind.SiteVote when SiteVoteMessage.Read(ref body) is var report && body.Complete
-                && IsValid(report.Batch) && shard.IsHere(report.Batch.Home):
+            case PeerMessageKind.SiteVote when SiteVoteMessage.Read(ref body) is var report && body.IsFullyRead
+                && IsValid(report.Batch) && shard.OwnsPartition(report.Batch.RecordPartition):
                 SiteVotes.OnReport(report);
                 return true;
             case PeerMessageKind.Fetch or PeerMessageKind.FetchReply:
@@ -195,7 +195,7 @@ internal sealed class ShardCommits(ShardForCommits shard)
         }
     }
 
-    private bool IsValid(BatchId batch) => Math.Max(batch.Home, batch.Shard) < shard.ClusterPartitionCount;
+    private bool IsValid(BatchId batch) => Math.Max(batch.RecordPartition, batch.Shard) < shard.ClusterPartitionCount;
 
     private bool IsValid(PrepareMessage prepare) =>
         IsValid(prepare.Batch) && Array.TrueForAll(prepare.Keys, key => key.Partition < shard.ClusterPartitionCount);

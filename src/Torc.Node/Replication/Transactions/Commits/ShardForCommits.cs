@@ -27,25 +27,25 @@ internal sealed class ShardForCommits(Shard shard) : ShardCore(shard)
     // Other components of the shard.
     public KeyAccessTracker Accesses => Shard.Accesses;
     public ChunkedRows Chunks => Shard.Chunks;
-    public KeyGate Gate => Shard.Gate;
+    public KeyGate KeyGate => Shard.KeyGate;
     public GcWatermarks GcWatermarks => Shard.GcWatermarks;
-    public KeyCounters Keys => Shard.Keys;
+    public KeyCounters KeyStats => Shard.KeyStats;
     public PendingBatches LegacyBatches => Shard.LegacyBatches;
     public OneRoundCommands OneRound => Shard.OneRound;
     public PlacementGate Placement => Shard.Placement;
     public Prefetcher Prefetcher => Shard.Prefetcher;
     public Promises Promises => Shard.Promises;
     public KeyQueues Queues => Shard.Queues;
-    public Registers Registers => Shard.Registers;
-    public ReplicaRequests Replicas => Shard.Replicas;
+    public ChosenVersions ChosenVersions => Shard.ChosenVersions;
+    public ReplicaRequests ReplicaRequests => Shard.ReplicaRequests;
     public RequestReplies Replies => Shard.Replies;
     public StallDetector Stalls => Shard.Stalls;
-    public SyncTime Syncs => Shard.Syncs;
+    public SyncTime SyncTime => Shard.SyncTime;
     public TransactionGroups Transactions => Shard.Transactions;
     public WriteCounters WriteCounts => Shard.WriteCounts;
 
     // The shard's state and functions.
-    public ByteWriter Delta => Shard.Delta;
+    public ByteWriter ScratchRow => Shard.ScratchRow;
     public bool WaitsForSync => Shard.WaitsForSync;
     public ApplyResult Apply(in RecordKey key, in RowView delta, ColdRead? finished) =>
         Shard.Apply(key, delta, finished);

@@ -13,7 +13,7 @@ namespace Torc.Node.Replication.Transactions.Commits;
 /// <summary>The coordinator's side, which belongs to a <see cref="BatchCommit"/>.</summary>
 internal sealed class SiteCommit(ShardForCommits shard, ClusterMap map, BatchVotes votes)
 {
-    private List<BatchPart[]> _deciding = [];
+    private List<BatchPart[]> _acceptingSites = [];
 
     public List<BatchPart> LocalParts { get; } = votes.Parts.FindAll(part => !shard.IsRemote(map, part.Node));
 
@@ -23,10 +23,10 @@ internal sealed class SiteCommit(ShardForCommits shard, ClusterMap map, BatchVot
     public bool AwaitsLocalVotes => LocalParts.Exists(part => part.Vote is null && IsUsable(part));
 
     /// <summary>Some site may have accepted the commit, or may still do so.</summary>
-    public bool MayBeAccepted => _deciding.Exists(
+    public bool MayBeAccepted => _acceptingSites.Exists(
         static site => Array.TrueForAll(site, static part => part.Vote is null || SiteVotes.IsReported(part.Vote)));
 
-    public bool HasUnanimousSite => _deciding.Exists(
+    public bool HasUnanimousSite => _acceptingSites.Exists(
         static site => Array.TrueForAll(site, static part => part.Vote is { } vote && SiteVotes.IsReported(vote)));
 
     /// <summary>
@@ -39,16 +39,16 @@ internal sealed class SiteCommit(ShardForCommits shard, ClusterMap map, BatchVot
         if (!shard.View.IsMultiSite || votes.HasMovingKey || votes.NeedsEverySite)
             return null;
         var commit = new SiteCommit(shard, shard.View.Map!, votes);
-        return !votes.CouldBeQuorum(commit.IsUsableHere) && commit.SitesThatComplete(commit.IsUsableHere).Any()
+        return !votes.CouldBeQuorum(commit.IsUsableHere) && commit.SitesCompletingQuorum(commit.IsUsableHere).Any()
             ? commit
             : null;
     }
 
     /// <summary>Chooses the sites that may accept the commit. Call it before any remote part is sent.</summary>
-    public void Delegate()
+    public void ChooseAcceptingSites()
     {
-        _deciding = [.. SitesThatComplete(static part => part is { IsLost: false, Vote: not null })];
-        foreach (BatchPart[] site in _deciding)
+        _acceptingSites = [.. SitesCompletingQuorum(static part => part is { IsLost: false, Vote: not null })];
+        foreach (BatchPart[] site in _acceptingSites)
             Array.ForEach(site, part => part.SiteParts = (ushort)site.Length);
     }
 
@@ -61,7 +61,7 @@ internal sealed class SiteCommit(ShardForCommits shard, ClusterMap map, BatchVot
 
     private bool IsUsableHere(BatchPart part) => !shard.IsRemote(map, part.Node) && IsUsable(part);
 
-    private IEnumerable<BatchPart[]> SitesThatComplete(Func<BatchPart, bool> isCounted) => votes.Parts
+    private IEnumerable<BatchPart[]> SitesCompletingQuorum(Func<BatchPart, bool> isCounted) => votes.Parts
         .Where(part => shard.IsRemote(map, part.Node) && IsUsable(part))
         .GroupBy(part => map.DataCenterOf(part.Node))
         .Where(site => votes.CouldBeQuorum(

@@ -8,7 +8,7 @@ namespace Torc.Node.Replication.Transactions.Commits;
 /// parts u16</c>. The epoch is that of the partition with the commit record, the row that decides the batch's outcome.
 /// The last field is the number of parts in this data center that must report.
 /// </summary>
-internal readonly record struct SiteVoteMessage(BatchId Batch, ulong HomeEpoch, ushort Part, ushort SiteParts)
+internal readonly record struct SiteVoteMessage(BatchId Batch, ulong RecordEpoch, ushort Part, ushort SiteParts)
 {
     public static SiteVoteMessage Read(ref ByteReader from) =>
         new(BatchId.Read(ref from), from.ReadUInt64(), from.ReadUInt16(), from.ReadUInt16());
@@ -16,7 +16,7 @@ internal readonly record struct SiteVoteMessage(BatchId Batch, ulong HomeEpoch, 
     public void Write(ByteWriter to)
     {
         Batch.Write(to);
-        to.WriteUInt64(HomeEpoch);
+        to.WriteUInt64(RecordEpoch);
         to.WriteUInt16(Part);
         to.WriteUInt16(SiteParts);
     }
@@ -41,12 +41,12 @@ internal sealed class SiteVotes(ShardForCommits shard)
     public void Report(PrepareMessage prepare)
     {
         ClusterMap map = shard.View.Map!;
-        var report = new SiteVoteMessage(prepare.Batch, prepare.HomeEpoch, prepare.Part, prepare.SiteParts);
-        foreach (ushort node in map.ReplicasOf(prepare.Batch.Home))
+        var report = new SiteVoteMessage(prepare.Batch, prepare.RecordEpoch, prepare.Part, prepare.SiteParts);
+        foreach (ushort node in map.ReplicasOf(prepare.Batch.RecordPartition))
         {
             if (shard.IsRemote(map, node) || !shard.View.IsUp(node))
                 continue;
-            report.Write(shard.Commits.Links.BeginReply(node, PeerMessageKind.SiteVote, prepare.Batch.Home));
+            report.Write(shard.Commits.Links.BeginReply(node, PeerMessageKind.SiteVote, prepare.Batch.RecordPartition));
             shard.Commits.Links.End();
         }
     }
@@ -60,7 +60,7 @@ internal sealed class SiteVotes(ShardForCommits shard)
         if (tally.Parts.Count != report.SiteParts)
             return;
         _tallies.Remove(batch);
-        var ballot = new BallotMessage(batch, batch.Shard, IsAccept: true, report.HomeEpoch, Proposals.FirstCommit);
+        var ballot = new BallotMessage(batch, batch.Shard, IsAccept: true, report.RecordEpoch, Proposals.CommitAtBallotZero);
         if (shard.View.IsUp(batch.Node))
             shard.Commits.Records.OnBallot(batch.Node, ballot);
     }

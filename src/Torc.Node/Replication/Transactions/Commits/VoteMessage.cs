@@ -57,7 +57,7 @@ internal sealed record VoteMessage(
         var vote = new VoteMessage(
             BatchId.Read(ref from), from.ReadUInt16(), from.ReadByte() != 0, from.ReadUInt16(), from.ReadVersion(),
             MemoryMarshal.Cast<byte, KeyVote>(from.ReadBlob()).ToArray(), ServedCatchUps.Read(ref from));
-        return from.Complete && vote.Shards > 0 ? vote : null;
+        return from.IsFullyRead && vote.Shards > 0 ? vote : null;
     }
 
     public void Write(ByteWriter to)

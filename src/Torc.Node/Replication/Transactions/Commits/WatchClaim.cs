@@ -127,7 +127,7 @@ internal sealed class WatchClaim(ClaimedKey[] keys, Version priority, bool isRet
         for (int index = 0; index < keys.Length; index++)
         {
             ReadOnlySpan<ushort> replicas = _shard.View.Map!.ReplicasOf(keys[index].Partition);
-            foreach (int replica in ReplicaSet.FirstOf(replicas.Length).Except(_grants[index]))
+            foreach (int replica in ReplicaSet.FirstN(replicas.Length).Except(_grants[index]))
             {
                 if (_shard.View.IsUp(replicas[replica]) && !_shard.View.IsStalled(replicas[replica]))
                     return false;
@@ -139,7 +139,7 @@ internal sealed class WatchClaim(ClaimedKey[] keys, Version priority, bool isRet
     private void BeginLease()
     {
         _phase = Phase.Leased;
-        _deadlineMicros = _shard.Deadline(_shard.View.WithRoundTrips(LeaseMs, LeaseRoundTrips));
+        _deadlineMicros = _shard.Deadline(_shard.View.AddSiteRoundTrips(LeaseMs, LeaseRoundTrips));
         Answer(_shard, _request);
     }
 

@@ -49,7 +49,7 @@ internal sealed class WriteClaims(ShardForCommits shard)
     /// Claims a key ahead of all transactions if commands are already running on it. Each batch would preempt them, and
     /// make them start again one by one. The transactions' own claims keep new commands out, so the wait is short.
     /// </summary>
-    public void ProtectRunning(ulong gateKey)
+    public void ClaimForRunningWrites(ulong gateKey)
     {
         if (RunningOn(gateKey) is not { } request)
             return;
@@ -70,7 +70,7 @@ internal sealed class WriteClaims(ShardForCommits shard)
                 Start(claim);
             if (claim.StartedMicros is not { } started)
                 continue;
-            bool isUnopposed = started < shard.Deadline(-shard.View.WithRoundTrips(UnopposedMsMax, 2))
+            bool isUnopposed = started < shard.Deadline(-shard.View.AddSiteRoundTrips(UnopposedMsMax, 2))
                 && !IsTaken(claim.Key.GateKey, Youngest);
             if (isUnopposed || RunningOn(claim.Key.GateKey) is null)
                 EndTurn(claim);
@@ -86,7 +86,7 @@ internal sealed class WriteClaims(ShardForCommits shard)
             long? sinceMicros = shard.Queues.OldestMicros(claim.Key.GateKey, WaitReason.Transactions);
             if (claim.StartedMicros is null && sinceMicros < shard.Deadline(-YieldMsMax))
                 claim.Priority = Oldest;
-            if (sinceMicros is null && shard.Gate.HolderOf(claim.Key.GateKey) is null)
+            if (sinceMicros is null && shard.KeyGate.HolderOf(claim.Key.GateKey) is null)
                 EndTurn(claim);
             else
                 shard.Commits.Claims.Add(claim.Key, Claimants.Writes, claim.Priority);
@@ -109,13 +109,13 @@ internal sealed class WriteClaims(ShardForCommits shard)
     {
         if (shard.Locks.HolderOf(gateKey) is not { } holder)
             // Of this shard's claims, only those of optimistic transactions count.
-            return shard.Commits.Claims.HasOlder(gateKey, priority, Claimants.Group, ~Claimants.Writes);
+            return shard.Commits.Claims.HasOlder(gateKey, priority, Claimants.Optimistic, ~Claimants.Writes);
         holder.IsContended = true;
         return true;
     }
 
     private Request? RunningOn(ulong gateKey) =>
-        shard.Gate.HolderOf(gateKey) is MutationOperation operation and not HoldOperation ? operation.Request : null;
+        shard.KeyGate.HolderOf(gateKey) is MutationOperation operation and not HoldOperation ? operation.Request : null;
 
     private WriteClaim Add(Request request) =>
         _claims[request.GateKey] = new WriteClaim(new ClaimedKey(request.Partition, request.GateKey));

@@ -41,7 +41,7 @@ internal sealed class FetchRequest(
         {
             if (!_hasReportedBusy)
                 Reply(FetchState.Busy, key, default);
-            _hasReportedBusy = shard.Locks.HasParked = true;
+            _hasReportedBusy = shard.Locks.HasParkedWaiters = true;
             if (shard.Now.MonotonicMicros < _deadlineMicros)
                 shard.Park(this, null);
             return;
@@ -80,7 +80,7 @@ internal sealed class FetchRequest(
         : row.Large is null && row.Length <= RowBytesMax;
 
     private bool MayMirror(in RowView row) =>
-        (from.Node == shard.View.Self || shard.View.Map!.Level >= ClusterLevel.Homes) && RowMirrors.CanMirror(row);
+        (from.Node == shard.View.Self || shard.View.Map!.Level >= ClusterLevel.TransactionHomes) && RowMirrors.CanMirror(row);
 
     private void Reply(FetchState state, in RecordKey key, in RowView row)
     {

@@ -67,7 +67,7 @@ internal sealed class FetchedRow(byte keyspace, ushort partition, byte[] key)
     public RowView View()
     {
         if (Mirror is null)
-            return RowView.OfDecoded(Version, Bytes);
+            return RowView.FromValidated(Version, Bytes);
         Mirror.View(Version, out RowView row);
         return row;
     }
@@ -129,7 +129,7 @@ internal sealed class FetchedRows(ShardForExecution shard)
     /// </summary>
     public FetchedRow? FindOrAdd(in RecordKey key, Version priority)
     {
-        ulong gateKey = Promises.GateOf(key);
+        ulong gateKey = Promises.GateKeyOf(key);
         if (!_byKey.TryGetValue(gateKey, out FetchedRow? row))
         {
             if (_byKey.Count >= CountMax || IsMemoryFull)
@@ -154,7 +154,7 @@ internal sealed class FetchedRows(ShardForExecution shard)
     /// <summary>
     /// Hands the copies of this node's rows to a caller that still needs them later. The caller must drop them.
     /// </summary>
-    public void KeepDirectCopies(List<FetchedRow> kept)
+    public void TakeLocalCopies(List<FetchedRow> kept)
     {
         foreach (FetchedRow row in _direct)
             row.RequestedMicros = shard.Now.MonotonicMicros;
@@ -170,7 +170,7 @@ internal sealed class FetchedRows(ShardForExecution shard)
     public bool Request(FetchedRow row, Version priority)
     {
         bool isFirst = row.RequestedMicros is null;
-        bool isRead = KeyClaims.IsOfRead(priority);
+        bool isRead = KeyClaims.IsReadPriority(priority);
         bool overtakes = row.State == FetchState.Busy && (isRead ? !row.WasAskedByRead : priority < row.Priority);
         if (row.RequestedMicros > shard.Deadline(-RepeatMs) && !overtakes)
             return false;
@@ -183,7 +183,7 @@ internal sealed class FetchedRows(ShardForExecution shard)
         if (node == Router.None)
         {
             row.State = FetchState.Unavailable;
-            shard.Locks.HasReleased = true;
+            shard.Locks.ShouldWakeWaiters = true;
             return isFirst;
         }
         ByteWriter body = shard.Commits.Links.BeginRequest((ushort)node, PeerMessageKind.Fetch, row.Partition);
@@ -203,7 +203,7 @@ internal sealed class FetchedRows(ShardForExecution shard)
     /// Marks the copies of a batch's keys as in use. Other transactions wait until <see cref="Release"/>, after which
     /// the copies are outdated.
     /// </summary>
-    public void Use(BatchKey[] keys)
+    public void MarkInUse(BatchKey[] keys)
     {
         foreach (BatchKey key in _byKey.Count == 0 ? [] : keys)
             _byKey.GetValueOrDefault(key.GateKey)?.State = FetchState.InUse;
@@ -216,7 +216,7 @@ internal sealed class FetchedRows(ShardForExecution shard)
     }
 
     /// <summary>Drops a copy that its transaction has not used, before it gets outdated.</summary>
-    public void Drop(FetchedRow row) => shard.Locks.HasReleased |= TryRemove(row);
+    public void Drop(FetchedRow row) => shard.Locks.ShouldWakeWaiters |= TryRemove(row);
 
     /// <summary>Decays the average size, and drops the entries that were added but never requested.</summary>
     public void OnTick()
@@ -261,7 +261,7 @@ internal sealed class FetchedRows(ShardForExecution shard)
         int index = shard.ShardOf(row.Partition);
         if (index == shard.Index || shard.ShardLocks is not { } locks || !locks.TryEnter(index))
             return;
-        _directReply.ClearAndKeep(RetainedBytesMax);
+        _directReply.ClearAndTrim(RetainedBytesMax);
         try
         {
             var self = new ShardAddress(shard.View.Self, (ushort)shard.Index);

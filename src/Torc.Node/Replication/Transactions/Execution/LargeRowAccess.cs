@@ -23,11 +23,11 @@ internal sealed class LargeRowAccess(ShardForExecution shard, Workspace workspac
     {
         TransactionSeries series = waiter.Series;
         List<FetchedRow> rows = [.. workspace.LargeRows.Distinct()];
-        FetchedRow? immovable = rows.Find(static row => row.MirrorBytes == 0);
-        HomeRoute route = RouteOf(waiter, rows, immovable);
+        FetchedRow? unmirrorable = rows.Find(static row => row.MirrorBytes == 0);
+        HomeRoute route = RouteOf(waiter, rows, unmirrorable);
         if (!shard.Homes.IsHome(route) && series.TryReroute(route))
             return false;
-        if (route.IsBusy && immovable is null && shard.Homes.IsHome(route)
+        if (route.IsBusy && unmirrorable is null && shard.Homes.IsHome(route)
             && rows.TrueForAll(row => fetched.Mirrors.TryReserve(row.GateKey, row.MirrorBytes)))
         {
             rows.ForEach(fetched.Drop);
@@ -38,18 +38,18 @@ internal sealed class LargeRowAccess(ShardForExecution shard, Workspace workspac
         return false;
     }
 
-    private HomeRoute RouteOf(WaitingSeries waiter, List<FetchedRow> rows, FetchedRow? immovable)
+    private HomeRoute RouteOf(WaitingSeries waiter, List<FetchedRow> rows, FetchedRow? unmirrorable)
     {
         TransactionSeries series = waiter.Series;
         workspace.BeginTransaction();
-        series.DeclareKeys(series.Committed, workspace);
+        series.DeclareKeys(series.CommittedCount, workspace);
         List<ClaimedKey> keys =
             [.. rows.Select(static row => new ClaimedKey(row.Partition, row.GateKey)), .. workspace.WantedKeys];
         DetectContention(waiter, keys);
         HomeRoute? known = HomeRoute.Better(series.Route, shard.Homes.Routes.Find(keys));
-        return known is not null && (immovable is null || known.IsPinned)
+        return known is not null && (unmirrorable is null || known.IsPinned)
             ? known
-            : shard.Homes.Routes.OnLargeRow((immovable ?? rows[0]).Partition, canMirror: immovable is null, keys);
+            : shard.Homes.Routes.OnLargeRow((unmirrorable ?? rows[0]).Partition, canMirror: unmirrorable is null, keys);
     }
 
     /// <summary>

@@ -13,7 +13,7 @@ namespace Torc.Node.Replication.Transactions.Execution;
 /// request (which reserves and reads a key), the encoding is <c>version bound 16 | digest u64 | request IDs</c>.
 /// </summary>
 /// <param name="WriteBelow">
-/// The bound (<see cref="BatchKey.Below"/>) to use if the key is written. A replica's row with a lower version is not a
+/// The bound (<see cref="BatchKey.ValidBelow"/>) to use if the key is written. A replica's row with a lower version is not a
 /// conflict.
 /// </param>
 /// <param name="ReadBelow">The bound to use if the key is only read.</param>
@@ -34,7 +34,7 @@ internal readonly record struct RowBase(
     /// row that it supersedes. A read is valid only on an identical row, because this row could otherwise be a write
     /// that never reached a quorum.
     /// </summary>
-    public static RowBase OfUnconfirmed(
+    public static RowBase FromSingleReplica(
         ShardForExecution shard, in RecordKey key, in RowView row, bool isLive, Version watermark)
     {
         Version version = row.IsDeleted ? Version.Max(row.MaxVersion, watermark) : row.MaxVersion;
@@ -57,7 +57,7 @@ internal readonly record struct RowBase(
     {
         using var bytes = new ByteWriter();
         // The promise can expire before the batch arrives, so it does not rule out rows that the quorum has not seen.
-        Version collected = GcWatermarks.VersionOf(shard.GcWatermarks.Of(key.Partition).Closed);
+        Version collected = GcWatermarks.VersionOf(shard.GcWatermarks.Of(key.Partition).ClosedUpTo);
         Version unseen = Version.Max(row.MaxVersion, collected).Next;
         bytes.WriteVersion(unseen < promised ? unseen : promised);
         bytes.WriteUInt64(row.Digest);
@@ -78,20 +78,20 @@ internal readonly record struct RowBase(
 
     private static byte[] RequestIdsOf(ShardForExecution shard, in RecordKey key, in RowView row, ulong collectedUpTo)
     {
-        ByteWriter kept = shard.Delta;
+        ByteWriter kept = shard.ScratchRow;
         kept.Clear();
-        for (ReadOnlySpan<byte> rest = row.RequestIds; RowRequestIds.TryRead(ref rest, out RowRequestEntry change);)
+        for (ReadOnlySpan<byte> rest = row.RequestIds; RowRequestIds.TryRead(ref rest, out RowRequestEntry entry);)
         {
-            bool isByClient = change.Id.Node == RequestId.ByClient;
+            bool isByClient = entry.Id.Node == RequestId.ClientSuppliedNode;
             long lifetimeMs = isByClient ? InDoubtRequests.ClientIdLifetimeMs : shard.Options.UpdateLifetimeMs;
             // A request is settled once no attempt of it can still run.
             bool isSettled =
-                shard.IsHere(key.Partition) && shard.InDoubt.IsSettledHere(Promises.GateOf(key), change.Id);
-            bool isKept = RewriteMarks.IsMark(change)
-                ? RewriteMarks.IsMarkFor(row.MaxVersion, change)
-                : !isSettled && shard.Now.WallMs - change.WrittenMs < lifetimeMs;
+                shard.OwnsPartition(key.Partition) && shard.InDoubt.IsSettledHere(Promises.GateKeyOf(key), entry.Id);
+            bool isKept = RewriteMarks.IsMark(entry)
+                ? RewriteMarks.IsMarkFor(row.MaxVersion, entry)
+                : !isSettled && shard.Now.WallMs - entry.WrittenMs < lifetimeMs;
             if (isKept)
-                RowRequestIds.Write(kept, change);
+                RowRequestIds.Write(kept, entry);
         }
         // Also record the plain write that made the row, which may be retried too, and the row's ancestry, which
         // reveals conflicts between data centers.

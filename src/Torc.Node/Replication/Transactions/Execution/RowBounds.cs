@@ -24,9 +24,9 @@ internal readonly record struct RowBounds(Version LowerBound, Version Watermark,
     public static bool MayRunOn(ShardForExecution shard, in RecordKey key)
     {
         ClusterMap map = shard.View.Map!;
-        ulong gateKey = Promises.GateOf(key); // a hash of the database and the key
+        ulong gateKey = Promises.GateKeyOf(key); // a hash of the database and the key
         // A single replica makes no Paxos promises, so only the key's queue protects commands that are in progress.
-        bool isInUse = shard.Gate.HolderOf(gateKey) is not null && map.MembersOf(key.Partition).Length == 1;
+        bool isInUse = shard.KeyGate.HolderOf(gateKey) is not null && map.MembersOf(key.Partition).Length == 1;
         // A database is fenced while its conflict policy is being changed.
         return shard.IsReplicaOf(key.Partition) && shard.IsInSync(key.Partition) && !map.IsFenced(key.Keyspace)
             && !isInUse && !shard.LegacyBatches.BlocksPromise(gateKey, RequestId.None);

@@ -26,21 +26,21 @@ internal sealed class ShardForExecution(Shard shard) : ShardCore(shard)
 {
     // This protocol's own state.
     public TransactionGroups Transactions => Shard.Transactions;
-    public TurnLog Turns => Shard.Turns;
+    public TurnLog TurnLog => Shard.TurnLog;
 
     // Other components of the shard.
     public KeyAccessTracker Accesses => Shard.Accesses;
-    public AwaitedKeys Awaited => Shard.Awaited;
+    public AwaitedKeys AwaitedKeys => Shard.AwaitedKeys;
     public ChunkedRows Chunks => Shard.Chunks;
     public CommandTable Commands => Shard.Commands;
     public ShardCommits Commits => Shard.Commits;
     public ConflictDetector Conflicts => Shard.Conflicts;
     public ShardRelays FeedRelays => Shard.FeedRelays;
-    public KeyGate Gate => Shard.Gate;
+    public KeyGate KeyGate => Shard.KeyGate;
     public GcWatermarks GcWatermarks => Shard.GcWatermarks;
     public ShardHomes Homes => Shard.Homes;
     public InDoubtRequests InDoubt => Shard.InDoubt;
-    public KeyCounters Keys => Shard.Keys;
+    public KeyCounters KeyStats => Shard.KeyStats;
     public PendingBatches LegacyBatches => Shard.LegacyBatches;
     public KeyLocks Locks => Shard.Locks;
     public OneRoundCommands OneRound => Shard.OneRound;
@@ -51,7 +51,7 @@ internal sealed class ShardForExecution(Shard shard) : ShardCore(shard)
     public WriteCounters WriteCounts => Shard.WriteCounts;
 
     // The shard's state and functions.
-    public ByteWriter Delta => Shard.Delta;
+    public ByteWriter ScratchRow => Shard.ScratchRow;
     public ulong Turn => Shard.Turn;
     public bool WaitsForSync => Shard.WaitsForSync;
     public Absence AbsenceOf(byte keyspace, ushort partition, in RowView row) =>

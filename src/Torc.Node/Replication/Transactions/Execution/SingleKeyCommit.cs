@@ -48,7 +48,7 @@ internal sealed class SingleKeyCommit(ShardForExecution shard, TransactionSeries
         series is { Client: not null, Route: null, Priority.IsNone: true } && row is { IsChanged: true, IsSmall: true }
         && !(row.Version.IsNone && row.ValueAt(shard.Now.WallMs).Kind == RowKind.None)
         && shard.IsReplicaOf(row.Partition) && shard.View.Map!.Level >= ClusterLevel.SingleKeyCommits
-        && !shard.View.IsMultiSite && row.Capture is null;
+        && !shard.View.IsMultiSite && row.FeedCapture is null;
 
     /// <summary>Starts the compare-and-set. Returns false if the row has to be committed in a batch.</summary>
     public bool TryBegin(TransactionRow row)

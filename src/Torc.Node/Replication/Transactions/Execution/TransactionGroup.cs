@@ -30,16 +30,16 @@ internal sealed class TransactionGroup(Workspace workspace)
     /// </summary>
     public Obstacle Add(TransactionSeries series, int countMax = int.MaxValue)
     {
-        int count = 0, prefetched = series.Committed + 1; // the first transaction may have to wait
+        int count = 0, prefetched = series.CommittedCount + 1; // the first transaction may have to wait
         Obstacle obstacle;
         do
         {
-            if (series.Committed + count == prefetched)
+            if (series.CommittedCount + count == prefetched)
                 prefetched = series.Prefetch(prefetched, workspace.Shard.Prefetcher);
-            obstacle = Run(series, series.Committed + count);
+            obstacle = Run(series, series.CommittedCount + count);
             count += obstacle == Obstacle.None ? 1 : 0;
         }
-        while (obstacle == Obstacle.None && !IsFull && count < countMax && series.Committed + count < series.Count);
+        while (obstacle == Obstacle.None && !IsFull && count < countMax && series.CommittedCount + count < series.Count);
         if (count == 0)
             return obstacle;
         _members.Add((series, count));
@@ -52,7 +52,7 @@ internal sealed class TransactionGroup(Workspace workspace)
     /// </summary>
     public bool TrySeal()
     {
-        workspace.MayGuess = false;
+        workspace.AllowsDryRun = false;
         while (_needsRerun)
         {
             (TransactionSeries Series, int Count)[] earlier = [.. _members];
@@ -63,7 +63,7 @@ internal sealed class TransactionGroup(Workspace workspace)
                     Add(series, count);
             }
         }
-        return workspace.TryEndDrafts(); // turns the edits of large rows into patches
+        return workspace.TryBuildPatches(); // turns the edits of large rows into patches
     }
 
     public void Clear()

@@ -29,19 +29,19 @@ internal sealed class TransactionGroups
     /// A transaction with at least this many keys would conflict on a different key in each attempt, so it claims all
     /// of its keys after the first conflict.
     /// </summary>
-    private const int WideKeysMin = 64;
+    private const int ManyKeysMin = 64;
 
     /// <summary>
     /// The limit on runs that discover undeclared keys. Each step in a chain of such keys takes another run, and holds
     /// cope better with long chains.
     /// </summary>
-    private const int DiscoveriesMax = 4;
+    private const int DiscoveryRunsMax = 4;
 
     private readonly ShardForExecution _shard;
     private readonly Workspace _workspace;
     private readonly TransactionGroup _group;
     private readonly LargeRowAccess _largeRows;
-    private readonly ReturningClients _returning;
+    private readonly ReturningClients _returningClients;
     private readonly List<WaitingSeries> _queue = []; // oldest first
     private readonly Dictionary<TransactionSeries, WaitingSeries> _bySeries = [];
     private readonly Queue<(TransactionSeries Series, int Unknown)> _ended = new();
@@ -56,7 +56,7 @@ internal sealed class TransactionGroups
         Fetched = new FetchedRows(shard);
         _workspace = new Workspace(shard, Fetched);
         _group = new TransactionGroup(_workspace);
-        _returning = new ReturningClients(shard);
+        _returningClients = new ReturningClients(shard);
         _largeRows = new LargeRowAccess(shard, _workspace, Fetched);
     }
 
@@ -72,7 +72,7 @@ internal sealed class TransactionGroups
         _queue.Insert(position, waiter);
         _scanned = Math.Min(_scanned, position);
         _bySeries.Add(series, waiter);
-        _returning.OnArrived(series.BusyClients);
+        _returningClients.OnArrived(series.ClientsOnBusyKeys);
     }
 
     /// <summary>
@@ -88,7 +88,7 @@ internal sealed class TransactionGroups
             series.HeldKey = _workspace.HeldKey;
         if (_group.TrySeal() && TryWriteRows())
         {
-            series.Committed = _group.Size;
+            series.CommittedCount = _group.Size;
             _shard.WriteCounts.Count(WriteRoute.SingleTurn, _group.Size);
         }
         _group.Clear();
@@ -118,7 +118,7 @@ internal sealed class TransactionGroups
     /// <summary>Forms and sends groups. Returns false if there was nothing to do.</summary>
     public bool Advance()
     {
-        if (_returning.TryEndDelay() || _needsRescan)
+        if (_returningClients.TryEndDelay() || _needsRescan)
         {
             _needsRescan = false;
             _queue.RemoveAll(static waiter => waiter.State == SeriesState.Ended);
@@ -150,9 +150,9 @@ internal sealed class TransactionGroups
                 _changed.Add(row);
             changes += row.IsToBeWritten ? row.Changes : 0;
         }
-        if (_changed.Count > 0 && !(_shard.View.ClockIsTrusted && _shard.Turns.TryWrite(_changed)))
+        if (_changed.Count > 0 && !(_shard.View.ClockIsTrusted && _shard.TurnLog.TryWrite(_changed)))
             return false;
-        _shard.Keys.Change(changes);
+        _shard.KeyStats.CountChanges(changes);
         return true;
     }
 
@@ -165,11 +165,11 @@ internal sealed class TransactionGroups
                 Run(waiter);
         }
         if (_workspace.IsDryRun)
-            FetchGuessedRows();
+            FetchDryRunRows();
         else
             Seal();
         _ranInTurn += _workspace.IsFull ? GroupSizeMax : _group.Size + 1;
-        _workspace.MayGuess = false;
+        _workspace.AllowsDryRun = false;
         _group.Clear();
         Fetched.DropDirectCopies();
         if (_ranInTurn >= TransactionsPerTurnMax)
@@ -181,8 +181,8 @@ internal sealed class TransactionGroups
     /// the read may use a key that WATCH has claimed, but a batch with a write would be aborted again.
     /// </summary>
     private bool MayJoin(WaitingSeries waiter) =>
-        !(_returning.AreAwaited && waiter.Series.BusyClients > 0)
-        && !waiter.AwaitsDryRunRows() && (First?.DryRun is null || First.DryRun == waiter.DryRun)
+        !(_returningClients.AreAwaited && waiter.Series.ClientsOnBusyKeys > 0)
+        && !waiter.AwaitsDryRunRows() && (First?.DryRunRows is null || First.DryRunRows == waiter.DryRunRows)
         && (waiter.Series.IsReadOnly || First is not { Series.IsReadOnly: true, Aborts: > 0 });
 
     private void Run(WaitingSeries waiter)
@@ -191,7 +191,7 @@ internal sealed class TransactionGroups
         Version priority = (First ?? waiter).Priority;
         _workspace.Priority = series.IsReadOnly ? KeyClaims.ForReads(priority) : priority;
         _workspace.IgnoresReadLocks = _shard.View.IsMultiSite && waiter.Aborts == 0 && series.Route is null;
-        if (_shard.View is not { Refusal: null, ClockIsTrusted: true } || series.IsAbandoned)
+        if (_shard.View is not { NotMemberError: null, ClockIsTrusted: true } || series.IsAbandoned)
         {
             End(waiter);
             return;
@@ -202,11 +202,11 @@ internal sealed class TransactionGroups
             return;
         // Guessing that an unfetched row is missing turns the group into a dry run, which must wait for the fetch. That
         // pays off only if its members need the same keys anyway.
-        _workspace.MayGuess = (First ?? waiter).Discoveries < DiscoveriesMax
-            && (First is null || series.Route is not null || series.Origin is not null);
+        _workspace.AllowsDryRun = (First ?? waiter).KeyDiscoveryRuns < DiscoveryRunsMax
+            && (First is null || series.Route is not null || series.OriginNode is not null);
         Obstacle obstacle = _group.Add(series);
         if (obstacle != Obstacle.None && Wait(waiter, obstacle) && First is null
-            && ++waiter.Discoveries > DiscoveriesMax)
+            && ++waiter.KeyDiscoveryRuns > DiscoveryRunsMax)
             End(waiter);
         else if (obstacle == Obstacle.None && TryCommitSingleKey(waiter))
             _group.Clear();
@@ -219,7 +219,7 @@ internal sealed class TransactionGroups
     private bool TryCommitSingleKey(WaitingSeries waiter)
     {
         TransactionSeries series = waiter.Series;
-        int count = series.Count - series.Committed;
+        int count = series.Count - series.CommittedCount;
         if (_group.Members.Count > 1 || _group.Size != count || _group.IsFull || waiter.HasClaims || waiter.Aborts > 0
             || _workspace is not { Rows: [TransactionRow row], IsDryRun: false }
             || !SingleKeyCommit.MayCommit(_shard, series, row))
@@ -236,8 +236,8 @@ internal sealed class TransactionGroups
         {
             Rescan();
             // The single-key write has already counted one change.
-            _shard.Keys.Change(result.Outcome == BatchOutcome.Committed ? changes - 1 : 0);
-            OnEnded(waiter, count, result, isWide: false);
+            _shard.KeyStats.CountChanges(result.Outcome == BatchOutcome.Committed ? changes - 1 : 0);
+            OnEnded(waiter, count, result, hasManyKeys: false);
         }
     }
 
@@ -248,14 +248,14 @@ internal sealed class TransactionGroups
     {
         TransactionSeries series = waiter.Series;
         _workspace.BeginTransaction();
-        series.DeclareKeys(series.Committed, _workspace);
+        series.DeclareKeys(series.CommittedCount, _workspace);
         bool waits = _workspace.Obstacle != Obstacle.None;
         if (waits)
             Wait(waiter, _workspace.Obstacle);
         if (waiter.State == SeriesState.Ended || _workspace.IsContendedHere || !fetchesAhead)
             return waits;
         _workspace.BeginTransaction();
-        for (int index = series.Committed + 1; index < series.Count; index++)
+        for (int index = series.CommittedCount + 1; index < series.Count; index++)
             series.DeclareKeys(index, _workspace);
         waiter.Fetch(_workspace.MissingRows, _workspace.Priority);
         return waits || _workspace.MissingRows.Exists(static row => row.State == FetchState.Requested);
@@ -285,15 +285,15 @@ internal sealed class TransactionGroups
     /// such as a queued job's hash, would cost a run, a fetch and a batch of its own. The claims keep later
     /// transactions from changing the rows that the group will need.
     /// </summary>
-    private void FetchGuessedRows()
+    private void FetchDryRunRows()
     {
         WaitingSeries first = First!;
-        first.Discoveries++;
-        first.Fetch(_workspace.GuessedRows, _workspace.Priority);
+        first.KeyDiscoveryRuns++;
+        first.Fetch(_workspace.AssumedMissingRows, _workspace.Priority);
         first.Claim([.. _workspace.Rows.Select(ClaimOf)], isShared: false);
-        var missing = new Stack<FetchedRow>(_workspace.GuessedRows);
+        var missing = new Stack<FetchedRow>(_workspace.AssumedMissingRows);
         foreach ((TransactionSeries series, _) in _group.Members)
-            _bySeries[series].DryRun = missing;
+            _bySeries[series].DryRunRows = missing;
 
         static ClaimedKey ClaimOf(TransactionRow row) =>
             new((ushort)row.Partition, Request.GateKeyOf(row.StorageKeyspace, StableHash.Hash64(row.Key)));
@@ -315,21 +315,21 @@ internal sealed class TransactionGroups
             OnEnded(members, [], fits ? BatchResult.Committed : new BatchResult(BatchOutcome.Rejected, []));
             return;
         }
-        List<BatchKey> rows = _workspace.Rows.ConvertAll(row => row.ToBatchKey(_shard.Now.WallMs, _shard.Delta));
+        List<BatchKey> rows = _workspace.Rows.ConvertAll(row => row.ToBatchKey(_shard.Now.WallMs, _shard.ScratchRow));
         BatchKey[] keysOfFirst = [.. rows.Where((_, index) => _workspace.Rows[index].Number < _group.FirstTransactionRows)];
         int aborts = 0, slowAborts = 0;
         foreach ((WaitingSeries waiter, int count) in members)
         {
             waiter.State = SeriesState.Committing;
-            waiter.DryRun = null;
+            waiter.DryRunRows = null;
             aborts = Math.Max(aborts, waiter.Aborts);
             slowAborts = Math.Max(slowAborts, waiter.SlowAborts);
-            if (waiter.Series.RecordOf(count) is { } record)
+            if (waiter.Series.RequestRecordFor(count) is { } record)
                 rows.Add(record);
         }
         BatchKey[] keys = [.. rows];
         long startedMicros = _shard.Now.MonotonicMicros;
-        Fetched.Use(keys);
+        Fetched.MarkInUse(keys);
         _shard.Commits.Commit(new BatchProposal(keys, ConsistencyLevel.Quorum, OnResult)
         {
             Priority = _workspace.Priority,
@@ -343,9 +343,9 @@ internal sealed class TransactionGroups
             AdaptGroupSize(result, keysOfFirst);
             OnEnded(members, keys, result);
             int clients = members.Sum(static member =>
-                member.Waiter.State == SeriesState.Ended ? member.Waiter.Series.BusyClients : 0);
+                member.Waiter.State == SeriesState.Ended ? member.Waiter.Series.ClientsOnBusyKeys : 0);
             if (result.Outcome == BatchOutcome.Committed)
-                _returning.OnCommitted(clients, _shard.Now.MonotonicMicros - startedMicros);
+                _returningClients.OnCommitted(clients, _shard.Now.MonotonicMicros - startedMicros);
         }
     }
 
@@ -371,7 +371,7 @@ internal sealed class TransactionGroups
     private void OnEnded((WaitingSeries Waiter, int Count)[] members, BatchKey[] keys, BatchResult result)
     {
         int size = members.Sum(static member => member.Count);
-        bool isWide = keys.Length >= WideKeysMin * size;
+        bool hasManyKeys = keys.Length >= ManyKeysMin * size;
         if (result.Outcome == BatchOutcome.Committed)
         {
             _shard.WriteCounts.CountGroup(size);
@@ -380,27 +380,27 @@ internal sealed class TransactionGroups
         Fetched.Release(keys);
         Rescan();
         if (result.Outcome == BatchOutcome.Conflict)
-            OnConflict(members, keys, result, isWide);
+            OnConflict(members, keys, result, hasManyKeys);
         else if (result.Outcome == BatchOutcome.Committed)
             _shard.Homes.Routes.OnCommitted(keys, OnlyOriginOf(members));
         foreach ((WaitingSeries waiter, int count) in members)
-            OnEnded(waiter, count, result, isWide);
+            OnEnded(waiter, count, result, hasManyKeys);
     }
 
-    private void OnEnded(WaitingSeries waiter, int count, BatchResult result, bool isWide)
+    private void OnEnded(WaitingSeries waiter, int count, BatchResult result, bool hasManyKeys)
     {
         if (result.Outcome == BatchOutcome.Committed)
             OnCommitted(waiter, count);
         else if (result.Outcome is BatchOutcome.Conflict or BatchOutcome.TooSlow)
-            OnAborted(waiter, result.Outcome, isWide);
+            OnAborted(waiter, result.Outcome, hasManyKeys);
         else
             End(waiter, unknown: result.Outcome == BatchOutcome.Unknown ? count : 0);
     }
 
-    private void OnConflict((WaitingSeries Waiter, int Count)[] members, BatchKey[] keys, BatchResult result, bool isWide)
+    private void OnConflict((WaitingSeries Waiter, int Count)[] members, BatchKey[] keys, BatchResult result, bool hasManyKeys)
     {
         List<ClaimedKey> all = ClaimsOf(keys), refused = ClaimsOf(result.Refusals.Select(static vote => vote.Key));
-        members[0].Waiter.Claim(isWide ? all : refused, isShared: true);
+        members[0].Waiter.Claim(hasManyKeys ? all : refused, isShared: true);
         // In a group, the other keys may belong to unrelated transactions, so they must not decide the home of the
         // refused keys.
         _shard.Homes.Routes.OnContention(refused, others: members is [(_, 1)] ? all : []);
@@ -409,27 +409,27 @@ internal sealed class TransactionGroups
 
         static List<ClaimedKey> ClaimsOf(IEnumerable<BatchKey> keys) =>
         [
-            .. keys.Where(static key => !key.IsRecord).Select(static key => new ClaimedKey(key.Partition, key.GateKey)),
+            .. keys.Where(static key => !key.IsRequestRecord).Select(static key => new ClaimedKey(key.Partition, key.GateKey)),
         ];
     }
 
     /// <summary>The node whose clients sent all of these transactions, or null if there are several.</summary>
     private ushort? OnlyOriginOf((WaitingSeries Waiter, int Count)[] members)
     {
-        ushort? first = members[0].Waiter.Series.Origin;
-        return Array.TrueForAll(members, member => member.Waiter.Series.Origin == first)
+        ushort? first = members[0].Waiter.Series.OriginNode;
+        return Array.TrueForAll(members, member => member.Waiter.Series.OriginNode == first)
             ? first ?? _shard.View.Self
             : null;
     }
 
     private void OnCommitted(WaitingSeries waiter, int count)
     {
-        waiter.Series.Committed += count;
+        waiter.Series.CommittedCount += count;
         waiter.State = SeriesState.Waiting;
-        waiter.Aborts = waiter.Discoveries = 0;
+        waiter.Aborts = waiter.KeyDiscoveryRuns = 0;
         waiter.DeadlineMicros = Deadline;
         waiter.WithdrawClaims();
-        if (waiter.Series.Committed >= waiter.Series.Count || waiter.Series.Origin is not null)
+        if (waiter.Series.CommittedCount >= waiter.Series.Count || waiter.Series.OriginNode is not null)
             End(waiter);
     }
 

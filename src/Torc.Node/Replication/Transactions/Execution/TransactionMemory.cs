@@ -88,7 +88,7 @@ public sealed class TransactionMemory
     }
 
     /// <summary>Changes the amount of memory that is reserved but not allocated yet.</summary>
-    internal void AddUnused(long bytes) => Interlocked.Add(ref _unusedBytes, bytes);
+    internal void AddUnallocated(long bytes) => Interlocked.Add(ref _unusedBytes, bytes);
 
     internal void Release(long bytes) => Interlocked.Add(ref _reservedBytes, -bytes);
 }

@@ -80,10 +80,10 @@ internal sealed class TransactionRow : ITurnRow
     /// Records the changes for change feeds, or null if none covers the key. For a hold, it must be set before the row
     /// arrives.
     /// </summary>
-    public RowCapture? Capture { get; set; }
+    public RowCapture? FeedCapture { get; set; }
 
     /// <summary>The request ID and reply that the commit has to record in the row, if any.</summary>
-    public byte[]? NewRequest { get; set; }
+    public byte[]? NewRequestRecord { get; set; }
 
     /// <summary>The length of the stored row, even of a large one.</summary>
     public int LengthWhenRead { get; private set; }
@@ -133,13 +133,13 @@ internal sealed class TransactionRow : ITurnRow
     public bool IsHeld { get; private set; }
 
     /// <summary>The sequence number, within the transaction, of the last command that used this row.</summary>
-    public int LastCommand { get; set; }
+    public int LastCommandNumber { get; set; }
 
     /// <summary>
     /// Whether the commit must write the row. It must if the transaction changed the row or has a request ID to record,
     /// or if an earlier write may not have reached a quorum and so has to be repeated before a reply reveals it.
     /// </summary>
-    public bool IsToBeWritten => _isChanged || !_isOnQuorum || NewRequest is not null;
+    public bool IsToBeWritten => _isChanged || !_isOnQuorum || NewRequestRecord is not null;
 
     /// <summary>Whether the transaction has flushed the key's database since the key was held.</summary>
     public bool IsFlushed { get; private set; }
@@ -171,15 +171,15 @@ internal sealed class TransactionRow : ITurnRow
     /// <summary>
     /// Like <see cref="Version"/>, but ignores rewrites, which store the same value under a new version.
     /// </summary>
-    public Version LastChange => RewriteMarks.LastChangeOf(Version, Base?.RequestIds);
+    public Version LastChangeVersion => RewriteMarks.LastChangeOf(Version, Base?.RequestIds);
 
     /// <summary>
     /// Whether the replicas disagreed on the row when it was held, so that it may be a write that will be lost.
     /// </summary>
-    public bool MayBeIncomplete => !_isOnQuorum;
+    public bool MayLackQuorum => !_isOnQuorum;
 
-    /// <summary>The <see cref="LastChange"/> that a script had used before it flushed the key, if any.</summary>
-    public Version? UsedBeforeFlush { get; set; }
+    /// <summary>The <see cref="LastChangeVersion"/> that a script had used before it flushed the key, if any.</summary>
+    public Version? VersionReadBeforeFlush { get; set; }
 
     /// <summary>Takes an object from the pool for the given key. <see cref="Return"/> gives it back.</summary>
     public static TransactionRow Rent(byte keyspace, byte storageKeyspace, ReadOnlySpan<byte> key, int partition)
@@ -193,19 +193,19 @@ internal sealed class TransactionRow : ITurnRow
     /// <summary>Resets the object and returns it to the pool. It must not be used afterward.</summary>
     public void Return()
     {
-        _key.ClearAndKeep(RetainedBytesMax);
-        _bytes.ClearAndKeep(RetainedBytesMax);
-        _delta.ClearAndKeep(RetainedBytesMax);
+        _key.ClearAndTrim(RetainedBytesMax);
+        _bytes.ClearAndTrim(RetainedBytesMax);
+        _delta.ClearAndTrim(RetainedBytesMax);
         (_value, _attributes) = ([], default);
         (_version, _commitVersion, Version) = (Version.None, Version.None, Version.None);
-        (_kind, _deadlineMs, HoldId, HoldRequestedMicros, LastCommand) = (RowKind.None, 0, 0, 0, 0);
+        (_kind, _deadlineMs, HoldId, HoldRequestedMicros, LastCommandNumber) = (RowKind.None, 0, 0, 0, 0);
         (Remote, _draft, _fetched) = (null, null, null);
         Base = null;
-        Capture = null;
-        NewRequest = null;
+        FeedCapture = null;
+        NewRequestRecord = null;
         Fault = null;
         _rewritten = Version.None;
-        UsedBeforeFlush = null;
+        VersionReadBeforeFlush = null;
         _changes = null;
         IsAccessed = IsLinearizable = IsHeld = IsFlushed = _isOnQuorum = _isChanged = _isPatch = _wasExpired = false;
         FreeList<TransactionRow>.Return(this);
@@ -224,7 +224,7 @@ internal sealed class TransactionRow : ITurnRow
         _isOnQuorum = reader.BulkNumber() != 0 || (!Version.IsNone && Version == _rewritten);
         // Eight strings are always present, and these two are optional (see HoldCommands.WriteReply).
         Base = strings > 8 ? RowBase.Decode(reader.Bulk(), _commitVersion) : null;
-        Capture?.Expired = strings > 9 ? CapturedChange.Decode(reader.Bulk())[0] : null;
+        FeedCapture?.Expired = strings > 9 ? CapturedChange.Decode(reader.Bulk())[0] : null;
         IsHeld = true;
         Undo();
     }
@@ -274,7 +274,7 @@ internal sealed class TransactionRow : ITurnRow
     /// </summary>
     public void EndDraft()
     {
-        Check.That(Capture is not { Pending.Count: > 0 }); // or a commit would have a change without its feed entry
+        Check.That(FeedCapture is not { Pending.Count: > 0 }); // or a commit would have a change without its feed entry
         if (_draft is not { } draft)
             return;
         RowView head = Head;
@@ -285,7 +285,7 @@ internal sealed class TransactionRow : ITurnRow
     }
 
     /// <summary>Records that the key is no longer held.</summary>
-    public void Drop() => IsHeld = false;
+    public void OnHoldEnded() => IsHeld = false;
 
     /// <summary>Frees the value of a key that is not held. The next hold fetches it again.</summary>
     public void FreeValue()
@@ -294,15 +294,15 @@ internal sealed class TransactionRow : ITurnRow
         SetOriginal(default(LockedValue));
         Version = Version.None;
         Undo();
-        _bytes.ClearAndKeep(RetainedBytesMax);
-        _delta.ClearAndKeep(RetainedBytesMax);
+        _bytes.ClearAndTrim(RetainedBytesMax);
+        _delta.ClearAndTrim(RetainedBytesMax);
     }
 
     /// <summary>Discards the transaction's changes to the row.</summary>
     public void Undo()
     {
         _isChanged = IsFlushed = false;
-        NewRequest = null;
+        NewRequestRecord = null;
         _changes = null;
         _isPatch = Remote is not null;
         Remote?.BeginRun();
@@ -327,7 +327,7 @@ internal sealed class TransactionRow : ITurnRow
     {
         EndDraft();
         _bytes.Clear();
-        _version = value.WriteRow(_bytes, Version.Max(_version, FirstVersion).Following);
+        _version = value.WriteRow(_bytes, Version.Max(_version, FirstVersion).SecondSuccessor);
         (_isChanged, _isPatch) = (true, value.IsPatch);
     }
 
@@ -347,14 +347,14 @@ internal sealed class TransactionRow : ITurnRow
     public bool IsTooLongFor(ShardForExecution shard) =>
         NeedsChunks(shard) && (_isPatch || Head.HasFieldExpiries || Head.Kind == RowKind.Json || (Head.IsChunked && ExceedsRecordSize(shard))
             || (Manifest?.Trees is null
-                && Head.Length + Key.Length + ChunkedRows.HeadBytes > shard.Chunks.BytesMaxOf(Key)));
+                && Head.Length + Key.Length + ChunkedRows.RecordOverheadBytes > shard.Chunks.BytesMaxOf(Key)));
 
     /// <summary>Replaces the value with a chunk manifest.</summary>
     /// <param name="chunks">The chunks that contain its <see cref="Content"/>.</param>
     public void StoreInChunks(IReadOnlyList<ChunkId> chunks)
     {
         _delta.Clear();
-        new ChunkManifest().With(Head.Value[..^Content.Length].ToArray(), chunks, journalBytes: 0)
+        new ChunkManifest().WithCheckpoint(Head.Value[..^Content.Length].ToArray(), chunks, journalBytes: 0)
             .WriteManifest(_delta, _bytes.Written[..^Content.Length], Content.Length);
         (_bytes, _delta) = (_delta, _bytes);
     }
@@ -368,10 +368,10 @@ internal sealed class TransactionRow : ITurnRow
     /// <summary>What is known about a key that was missing when it was read.</summary>
     public Absence Absence { get; private set; }
 
-    public bool Is(byte storageKeyspace, ReadOnlySpan<byte> key) => StorageKeyspace == storageKeyspace && Key.SequenceEqual(key);
+    public bool HasKey(byte storageKeyspace, ReadOnlySpan<byte> key) => StorageKeyspace == storageKeyspace && Key.SequenceEqual(key);
 
     /// <summary>Returns true once, after the first command that replaces an expired value.</summary>
-    public bool TakeExpiry()
+    public bool ShouldReportExpiryOnce()
     {
         bool removes = _wasExpired && _isChanged;
         _wasExpired &= !removes;
@@ -388,7 +388,7 @@ internal sealed class TransactionRow : ITurnRow
             return new((ushort)Partition, 0, read.ReadBelow, read.Digest, unchanged)
             {
                 IsPromised = read.IsPromised,
-                IsAccess = IsAccessed,
+                CountsAsAccess = IsAccessed,
             };
         }
         LockedValue value = ValueAt(wallMs);
@@ -397,7 +397,7 @@ internal sealed class TransactionRow : ITurnRow
         Check.That(isRow);
         scratch.Clear();
         byte[] ids = _isChanged ? read.RequestIds : RequestIdsOfRewrite(read, wallMs);
-        RowWriter.WithRequestIds(scratch, row, NewRequest is null ? ids : AppliedRequests.Append(ids, NewRequest));
+        RowWriter.WithRequestIds(scratch, row, NewRequestRecord is null ? ids : AppliedRequests.Append(ids, NewRequestRecord));
         var entry = new BatchEntry(StorageKeyspace, Key.ToArray(), _commitVersion, scratch.Written.ToArray(), value.Base);
         return new BatchKey((ushort)Partition, 0, read.WriteBelow, read.Digest, entry)
         {
@@ -421,7 +421,7 @@ internal sealed class TransactionRow : ITurnRow
             return read.RequestIds;
         using var marked = new ByteWriter();
         marked.Write(read.RequestIds);
-        RewriteMarks.Write(marked, _commitVersion, LastChange);
+        RewriteMarks.Write(marked, _commitVersion, LastChangeVersion);
         return marked.Written.ToArray();
     }
 
@@ -476,9 +476,9 @@ internal sealed class TransactionRow : ITurnRow
         WasFound = request.Kind == CommandKind.Read ? true : null;
         if (IsLinearizable && !_isPatch && _draft is null && Expirations.HasExpiredData(Head, now.WallMs))
             _isOnQuorum = false;
-        bool skipsOldValue = IsRemote && Remote!.IsUnused && InternalCommands.Replaces(request)
-            && (Capture is null
-                || (request.Arguments.ArgumentBytes > OutboxLimits.FullBytes(shard.RecordBytesMax)
+        bool skipsOldValue = IsRemote && Remote!.IsUnused && InternalCommands.OverwritesKey(request)
+            && (FeedCapture is null
+                || (request.Arguments.ArgumentBytes > OutboxLimits.BackpressureBytes(shard.RecordBytesMax)
                     && !Head.IsExpired(now.WallMs)));
         if (skipsOldValue)
             // Run the command locally: it ignores the old value, and its new value would otherwise be sent twice.
@@ -489,7 +489,7 @@ internal sealed class TransactionRow : ITurnRow
         {
             var read = new ReadContext(request, now, reply);
             read.MapSource = shard;
-            View(out read.Found);
+            View(out read.MutableRow);
             read.EvaluateLiveness();
             WasFound = read.IsLive;
             Fault = read.Run(faults);
@@ -498,14 +498,14 @@ internal sealed class TransactionRow : ITurnRow
         _delta.Clear();
         int replyStart = reply.Length;
         var context = new WriteContext(shard.ForHandlers, request, WriteMode.Transaction, now, _delta, reply);
-        View(out context.Found);
-        if (Capture is not null)
+        View(out context.MutableRow);
+        if (FeedCapture is not null)
         {
-            context.HidesExpiredValue = Capture.Expired is not null && !_isChanged;
+            context.HidesExpiredValue = FeedCapture.Expired is not null && !_isChanged;
             // Provisional versions repeat across transactions, so the salt makes them unique.
             context.StampSalt = StableHash.Combine(_commitVersion.Stamp, _commitVersion.ActorValue);
         }
-        WriteResult write = context.Run(Version.Max(_version, FirstVersion).Following, faults);
+        WriteResult write = context.Run(Version.Max(_version, FirstVersion).SecondSuccessor, faults);
         Fault = write.Fault;
         WasFound = write.Statistics.IsHit;
         if (Fault is not null || IsRemote)
@@ -517,9 +517,9 @@ internal sealed class TransactionRow : ITurnRow
             return default;
         }
         if (skipsOldValue)
-            Capture?.RecordWithoutValues(context, write.Delta);
+            FeedCapture?.RecordWithoutValues(context, write.Delta);
         else
-            Fault = Capture?.Record(shard.ForFeeds, context, write, isFirstChange: !_isChanged);
+            Fault = FeedCapture?.Record(shard.ForFeeds, context, write, isFirstChange: !_isChanged);
         if (Fault is not null)
             reply.Truncate(replyStart);
         if (Fault is not null || !write.IsChanged)
@@ -541,7 +541,7 @@ internal sealed class TransactionRow : ITurnRow
     {
         element = default;
         // A queue run collects consecutive pops or pushes at one end of the list.
-        if (Capture is not null || _draft?.QueueRunAt(_version, wallMs, atHead, pops: true) is not { } run
+        if (FeedCapture is not null || _draft?.QueueRunAt(_version, wallMs, atHead, pops: true) is not { } run
             || !run.TryPop(out element))
             return false;
         return _isChanged = true;
@@ -550,7 +550,7 @@ internal sealed class TransactionRow : ITurnRow
     /// <summary>Like <see cref="TryPop"/>, for a push. Near the size limit, it leaves the push to a command.</summary>
     public bool TryPush(bool atHead, long wallMs, ReadOnlySpan<byte> element, ShardForExecution shard)
     {
-        if (Capture is not null || _draft?.QueueRunAt(_version, wallMs, atHead, pops: false) is not { } run
+        if (FeedCapture is not null || _draft?.QueueRunAt(_version, wallMs, atHead, pops: false) is not { } run
             || !shard.Chunks.HasAmpleRoom(Key, run.RowBytes + element.Length, run.PushedBytes + element.Length))
             return false;
         run.Push(element);
@@ -562,7 +562,7 @@ internal sealed class TransactionRow : ITurnRow
     {
         Check.That(!_isPatch && !IsManifest);
         View(out RowView row);
-        Version version = Version.Max(_version, FirstVersion).Following;
+        Version version = Version.Max(_version, FirstVersion).SecondSuccessor;
         LargeEdit? edit = (row.Large as LargeRow)?.Push(version, expiryMs: 0, atHead: false, element);
         if (edit is not null)
             _draft!.AddEdit(edit);
@@ -578,10 +578,10 @@ internal sealed class TransactionRow : ITurnRow
     private void AppendInPlace(ReadOnlySpan<byte> packed, Version version, ReadOnlySpan<byte> element)
     {
         var elements = new ElementReader(RowKind.List, packed, wallMs: 0);
-        ReadOnlySpan<byte> content = packed[elements.End..];
+        ReadOnlySpan<byte> content = packed[elements.NextOffset..];
         _delta.Clear();
         RowWriter.BeginValue(_delta, version, RowKind.List, expiryMs: 0);
-        ElementWriter.Header(_delta, elements.Left + 1);
+        ElementWriter.WriteHeader(_delta, elements.Remaining + 1);
         if (_isChanged && _delta.Length + content.Length == _bytes.Length)
         {
             _delta.Written.CopyTo(_bytes.Patch(0, _delta.Length));
@@ -591,15 +591,15 @@ internal sealed class TransactionRow : ITurnRow
             _delta.Write(content);
             (_bytes, _delta) = (_delta, _bytes);
         }
-        ElementWriter.Bytes(_bytes, element);
+        ElementWriter.WriteBytes(_bytes, element);
     }
 
     /// <summary>
     /// Whether a commit would remove expired data from a key with a change feed, although no command has changed the
     /// key.
     /// </summary>
-    public bool HasUnreportedExpiry(long wallMs) => Capture is not null && IsToBeWritten && !_isChanged
-        && (Capture.Expired is not null || (_isPatch ? Head.IsExpired(wallMs) : Expirations.HasExpiredData(Head, wallMs)));
+    public bool HasUnreportedExpiry(long wallMs) => FeedCapture is not null && IsToBeWritten && !_isChanged
+        && (FeedCapture.Expired is not null || (_isPatch ? Head.IsExpired(wallMs) : Expirations.HasExpiredData(Head, wallMs)));
 
     /// <summary>
     /// Returns the key's type when it was read, and its type now. None means that the key does not exist.
@@ -635,7 +635,7 @@ internal sealed class TransactionRow : ITurnRow
     }
 
     private bool ExceedsRecordSize(ShardCore shard) =>
-        _isChanged && Key.Length + Bytes + ChunkedRows.HeadBytes > shard.RecordBytesMax / (_isPatch ? 2 : 1);
+        _isChanged && Key.Length + Bytes + ChunkedRows.RecordOverheadBytes > shard.RecordBytesMax / (_isPatch ? 2 : 1);
 
     private void View(out RowView row)
     {
@@ -651,6 +651,6 @@ internal sealed class TransactionRow : ITurnRow
         _wasExpired = value.IsExpired;
         Absence = value.Kind == RowKind.None ? Absence.Decode(value.Value) : default;
         _fetched = null;
-        Remote = value.IsPatch ? new RemoteCommands(_readBytes, Capture) : null;
+        Remote = value.IsPatch ? new RemoteCommands(_readBytes, FeedCapture) : null;
     }
 }

@@ -18,7 +18,7 @@ internal abstract class TransactionSeries
     public int Count { get; protected set; }
 
     /// <summary>The number of leading transactions that are committed.</summary>
-    public int Committed { get; set; }
+    public int CommittedCount { get; set; }
 
     /// <summary>
     /// The priority with which the connection's WATCH has claimed its keys, or None to use the time of arrival.
@@ -46,7 +46,7 @@ internal abstract class TransactionSeries
     public ushort? HomePartition { get; protected set; }
 
     /// <summary>The number of connections that wait for the series if its keys are busy, and otherwise 0.</summary>
-    public virtual int BusyClients => Route is { IsBusy: true } ? 1 : 0;
+    public virtual int ClientsOnBusyKeys => Route is { IsBusy: true } ? 1 : 0;
 
     /// <summary>The request of the one local client that all of its transactions belong to, if there is one.</summary>
     public virtual Request? Client => null;
@@ -57,7 +57,7 @@ internal abstract class TransactionSeries
     public bool AwaitsLog { get; set; }
 
     /// <summary>The node that sent the series in an envelope, or null if it belongs to this node's clients.</summary>
-    public virtual ushort? Origin => null;
+    public virtual ushort? OriginNode => null;
 
     /// <summary>
     /// Offers to run the next transaction at the home of a route, which has a large row that it needs. If this returns
@@ -80,7 +80,7 @@ internal abstract class TransactionSeries
     /// Returns the request record that must be committed with the first <paramref name="count"/> transactions, so that
     /// their sender can recover the results. Returns null if none is needed.
     /// </summary>
-    public virtual BatchKey? RecordOf(int count) => null;
+    public virtual BatchKey? RequestRecordFor(int count) => null;
 
     /// <summary>Called when a batch with some of the series' transactions is aborted by a conflict.</summary>
     public virtual void OnConflict(BatchResult result)

@@ -27,7 +27,7 @@ internal sealed class TurnLog(ShardForExecution shard) : IResumable
     private const byte FormatVersion = 2;
 
     private readonly ByteWriter _record = new();
-    private readonly List<ulong> _gateKeys = []; // hashes of the keys in the record; sorted on first lookup
+    private readonly List<ulong> _keyHashes = []; // hashes of the keys in the record; sorted on first lookup
     private bool _isSorted, _isReading;
     private ColdRead? _read; // the disk read that loaded the record
     private PreparedPart? _unfinished; // a stalled transaction, which needs the record until it is applied
@@ -43,8 +43,8 @@ internal sealed class TurnLog(ShardForExecution shard) : IResumable
             return TryWrite(rows[0]);
         if (_unfinished is { HoldsLocks: true } || !Admits(rows))
             return false;
-        ReservedSpace space = shard.Store.Space;
-        space.IsSpending = true;
+        ReservedSpace space = shard.Store.ReservedSpace;
+        space.IsUsingReservation = true;
         bool isBegun = !shard.IsPersistent || TryLog(rows);
         int written = 0;
         for (; isBegun && written < rows.Count; written++)
@@ -52,7 +52,7 @@ internal sealed class TurnLog(ShardForExecution shard) : IResumable
             if (!TryWrite(rows[written]))
                 break;
         }
-        space.IsSpending = false;
+        space.IsUsingReservation = false;
         if (!isBegun || (written == 0 && !shard.IsPersistent))
             return false;
         _unfinished = null;
@@ -67,7 +67,7 @@ internal sealed class TurnLog(ShardForExecution shard) : IResumable
     public void Load(IDisk disk)
     {
         List<BatchKey> logged = ReadKeys(shard.Store, disk);
-        _gateKeys.AddRange(logged.Select(static key => key.GateKey));
+        _keyHashes.AddRange(logged.Select(static key => key.GateKey));
         if (Unwritten(logged, shard.Store, disk, shard.GcWatermarks) is { Count: > 0 } keys)
             Finish([.. keys]);
     }
@@ -76,9 +76,9 @@ internal sealed class TurnLog(ShardForExecution shard) : IResumable
     public bool Contains(ulong gateKey)
     {
         if (!_isSorted)
-            _gateKeys.Sort();
+            _keyHashes.Sort();
         _isSorted = true;
-        return _gateKeys.BinarySearch(gateKey) >= 0;
+        return _keyHashes.BinarySearch(gateKey) >= 0;
     }
 
     /// <summary>Returns the missing writes of a log's last transaction. Reads the disk synchronously.</summary>
@@ -144,7 +144,7 @@ internal sealed class TurnLog(ShardForExecution shard) : IResumable
                 return false;
             bytes += rowBytes + (shard.IsPersistent ? EntryList.BytesOfEntry(row.Key.Length, row.Bytes) : 0);
         }
-        return shard.Store.Space.Admit(bytes, grows: true, addsKeys: true) == PutOutcome.Done;
+        return shard.Store.ReservedSpace.Admit(bytes, grows: true, addsKeys: true) == PutOutcome.Done;
     }
 
     private bool TryPreparePatch(ITurnRow row, out long bytes)
@@ -185,10 +185,10 @@ internal sealed class TurnLog(ShardForExecution shard) : IResumable
         if (!TryFindRecord() || shard.Store.Put(Key, RecordFlags.None, Unsigned128.One, _record.Written) != PutOutcome.Done)
             return false;
         _read = null;
-        _gateKeys.Clear();
+        _keyHashes.Clear();
         _isSorted = false;
         for (int index = 0; index < rows.Count; index++)
-            _gateKeys.Add(Request.GateKeyOf(rows[index].Keyspace, StableHash.Hash64(rows[index].Key)));
+            _keyHashes.Add(Request.GateKeyOf(rows[index].Keyspace, StableHash.Hash64(rows[index].Key)));
         return true;
     }
 
@@ -214,9 +214,9 @@ internal sealed class TurnLog(ShardForExecution shard) : IResumable
 
     private RowView Encode(scoped in LockedValue value, Version stamp)
     {
-        shard.Delta.Clear();
-        value.WriteRow(shard.Delta, stamp);
-        bool isRow = RowView.TryDecode(stamp, shard.Delta.Written, out RowView encoded);
+        shard.ScratchRow.Clear();
+        value.WriteRow(shard.ScratchRow, stamp);
+        bool isRow = RowView.TryDecode(stamp, shard.ScratchRow.Written, out RowView encoded);
         Check.That(isRow);
         return encoded;
     }

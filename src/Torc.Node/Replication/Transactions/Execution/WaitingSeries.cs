@@ -38,14 +38,14 @@ internal sealed class WaitingSeries(ShardForExecution shard, TransactionSeries s
     public int SlowAborts { get; set; }
 
     /// <summary>How often the next transaction was first in a group that turned out to need undeclared keys.</summary>
-    public int Discoveries { get; set; }
+    public int KeyDiscoveryRuns { get; set; }
 
     /// <summary>
     /// The copies that are still missing after a dry run, which runs transactions only to discover their keys. All
     /// series of that run share the stack. They form the next group by themselves, because another series would need
     /// further copies.
     /// </summary>
-    public Stack<FetchedRow>? DryRun { get; set; }
+    public Stack<FetchedRow>? DryRunRows { get; set; }
 
     public bool HasClaims => _claims is not null;
 
@@ -66,9 +66,9 @@ internal sealed class WaitingSeries(ShardForExecution shard, TransactionSeries s
     /// <summary>Whether a copy that its dry run has asked for is still missing.</summary>
     public bool AwaitsDryRunRows()
     {
-        while (DryRun?.TryPeek(out FetchedRow? row) == true && !Fetched.IsAwaited(row))
-            DryRun.Pop();
-        return DryRun?.Count > 0;
+        while (DryRunRows?.TryPeek(out FetchedRow? row) == true && !Fetched.IsAwaited(row))
+            DryRunRows.Pop();
+        return DryRunRows?.Count > 0;
     }
 
     /// <summary>Repeats the requests that are overdue.</summary>
@@ -85,7 +85,7 @@ internal sealed class WaitingSeries(ShardForExecution shard, TransactionSeries s
     {
         foreach (ClaimedKey key in keys)
         {
-            if (shard.Commits.Claims.Add(key, Claimants.Group, Priority, isShared))
+            if (shard.Commits.Claims.Add(key, Claimants.Optimistic, Priority, isShared))
                 (_claims ??= []).Add(key);
         }
     }
@@ -93,7 +93,7 @@ internal sealed class WaitingSeries(ShardForExecution shard, TransactionSeries s
     public void WithdrawClaims()
     {
         foreach (ClaimedKey key in CollectionsMarshal.AsSpan(_claims))
-            shard.Commits.Claims.Remove(key, Claimants.Group, Priority);
+            shard.Commits.Claims.Remove(key, Claimants.Optimistic, Priority);
         _claims = null;
     }
 

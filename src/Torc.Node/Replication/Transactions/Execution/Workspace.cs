@@ -39,7 +39,7 @@ internal enum Obstacle
 /// </summary>
 /// <remarks>
 /// A large row is edited in place and restored afterward, so nothing else may use the shard between the first
-/// <see cref="Find"/> and <see cref="TryEndDrafts"/> or <see cref="Clear"/>.
+/// <see cref="Find"/> and <see cref="TryBuildPatches"/> or <see cref="Clear"/>.
 /// </remarks>
 internal sealed class Workspace(ShardForExecution shard, FetchedRows fetched)
 {
@@ -47,7 +47,7 @@ internal sealed class Workspace(ShardForExecution shard, FetchedRows fetched)
     /// Limits on a group's work, which keep turns and messages short. A command is also charged a fraction of its row's
     /// size, and a script one command for every StepsPerCommand interpreter steps.
     /// </summary>
-    private const int CommandsMax = 4096, BytesMax = 512 << 10, RowBytesPerByte = 16, StepsPerCommand = 500;
+    private const int CommandsMax = 4096, BytesMax = 512 << 10, RowSizeDivisor = 16, StepsPerCommand = 500;
 
     /// <summary>Up to this number of rows, a linear search is faster than hashing the key.</summary>
     private const int ComparedRowsMax = 4;
@@ -63,8 +63,8 @@ internal sealed class Workspace(ShardForExecution shard, FetchedRows fetched)
     private TransactionRow? _placeholder, _last;
     private long _bytes;
     private long _loadedBytes; // loaded by the current transaction
-    private int _commands, _rowsBefore, _guessesBefore;
-    private bool _hasAwaitedKey, _isPagedFull;
+    private int _commands, _rowsBefore, _assumedBefore;
+    private bool _hasAwaitedKey, _hasLargePagedDraft;
 
     public ShardForExecution Shard => shard;
 
@@ -77,19 +77,19 @@ internal sealed class Workspace(ShardForExecution shard, FetchedRows fetched)
     /// Whether the workspace belongs to the relay that drains the pending entries (outboxes) of change feeds. Other
     /// writers wait while an outbox has a backlog, but the relay must not.
     /// </summary>
-    public bool EmptiesOutboxes { get; init; }
+    public bool IsFeedRelay { get; init; }
 
     /// <summary>
     /// If set, a row that has not been fetched yet counts as a missing key instead of stopping its transaction, so that
     /// one run discovers many such rows. The first of them turns the group into a dry run.
     /// </summary>
-    public bool MayGuess { get; set; }
+    public bool AllowsDryRun { get; set; }
 
     /// <summary>The unfetched rows that were treated as missing keys.</summary>
-    public List<FetchedRow> GuessedRows { get; } = [];
+    public List<FetchedRow> AssumedMissingRows { get; } = [];
 
     /// <summary>Whether unfetched rows were treated as missing, so that the results will be discarded.</summary>
-    public bool IsDryRun => GuessedRows.Count > 0;
+    public bool IsDryRun => AssumedMissingRows.Count > 0;
 
     /// <summary>Rises with each command that may have changed a row.</summary>
     public int Changes { get; private set; }
@@ -129,7 +129,7 @@ internal sealed class Workspace(ShardForExecution shard, FetchedRows fetched)
     /// </summary>
     public bool IsFull =>
         _commands >= CommandsMax || _bytes >= Math.Min(BytesMax, shard.RecordBytesMax / 8) || _hasAwaitedKey
-        || _isPagedFull;
+        || _hasLargePagedDraft;
 
     /// <summary>The copies that the current transaction is waiting for.</summary>
     public List<FetchedRow> MissingRows { get; } = [];
@@ -163,7 +163,7 @@ internal sealed class Workspace(ShardForExecution shard, FetchedRows fetched)
         WantedKeys.Clear();
         _loadedBytes = 0;
         _rowsBefore = _rows.Count;
-        _guessesBefore = GuessedRows.Count;
+        _assumedBefore = AssumedMissingRows.Count;
     }
 
     /// <summary>Checks that a key is free, so that a transaction that has to wait does not run in vain.</summary>
@@ -173,7 +173,7 @@ internal sealed class Workspace(ShardForExecution shard, FetchedRows fetched)
         if (_byKey.ContainsKey(gateKey) && (IsReading || !_sharedKeys.Contains(gateKey)))
             return;
         var record = new RecordKey(keyspace, PartitionOf(key), hash, key);
-        AddWantedKey(record, gateKey, Locate(record, gateKey, mayGuess: false));
+        AddWantedKey(record, gateKey, Locate(record, gateKey, allowsDryRun: false));
     }
 
     /// <summary>
@@ -190,7 +190,7 @@ internal sealed class Workspace(ShardForExecution shard, FetchedRows fetched)
             && _sharedKeys.Contains(Request.GateKeyOf(keyspace, StableHash.Hash64(key)));
         if (wasShared)
             Declare(keyspace, key);
-        TransactionRow? row = _last?.Is(keyspace, key) == true ? _last : FindAmongFew(keyspace, key);
+        TransactionRow? row = _last?.HasKey(keyspace, key) == true ? _last : FindAmongFew(keyspace, key);
         row ??= FindOrLoad(keyspace, key);
         if (row is { IsManifest: false } && !(wasShared && Obstacle != Obstacle.None))
             return _last = row;
@@ -220,15 +220,15 @@ internal sealed class Workspace(ShardForExecution shard, FetchedRows fetched)
     /// </summary>
     public void CountCommand(TransactionRow row, int bytes, bool mayHaveChanged)
     {
-        row.LastCommand = ++_commands;
-        _bytes += bytes + (row.Bytes / RowBytesPerByte);
-        _isPagedFull |= row.IsDraftLarge;
+        row.LastCommandNumber = ++_commands;
+        _bytes += bytes + (row.Bytes / RowSizeDivisor);
+        _hasLargePagedDraft |= row.IsDraftLarge;
         Changes += mayHaveChanged && row.IsChanged ? 1 : 0;
         HasChangedSharedRow |= mayHaveChanged && row.IsHeld && row.Number < _rowsBefore;
     }
 
     /// <summary>Counts a script's own work toward the limits of the group.</summary>
-    public void Charge(long steps, int replyBytes)
+    public void CountScriptWork(long steps, int replyBytes)
     {
         _commands += (int)Math.Min(steps / StepsPerCommand, CommandsMax);
         _bytes += replyBytes;
@@ -238,8 +238,8 @@ internal sealed class Workspace(ShardForExecution shard, FetchedRows fetched)
     public void DiscardTransaction()
     {
         _last = null;
-        MissingRows.AddRange(CollectionsMarshal.AsSpan(GuessedRows)[_guessesBefore..]);
-        GuessedRows.RemoveRange(_guessesBefore, GuessedRows.Count - _guessesBefore);
+        MissingRows.AddRange(CollectionsMarshal.AsSpan(AssumedMissingRows)[_assumedBefore..]);
+        AssumedMissingRows.RemoveRange(_assumedBefore, AssumedMissingRows.Count - _assumedBefore);
         foreach (TransactionRow row in CollectionsMarshal.AsSpan(_rows)[_rowsBefore..])
         {
             if (_rowsBefore > 0)
@@ -253,7 +253,7 @@ internal sealed class Workspace(ShardForExecution shard, FetchedRows fetched)
     }
 
     /// <summary>Turns the drafts into patches. Returns false if a value has to be split into chunks first.</summary>
-    public bool TryEndDrafts()
+    public bool TryBuildPatches()
     {
         bool fits = true;
         foreach (TransactionRow row in _rows)
@@ -263,15 +263,15 @@ internal sealed class Workspace(ShardForExecution shard, FetchedRows fetched)
         }
         // A client that blocks on several of the keys is served from the one that was written first.
         if (!IsOnlyReplica || _hasAwaitedKey)
-            _rows.Sort(static (left, right) => left.LastCommand.CompareTo(right.LastCommand));
+            _rows.Sort(static (left, right) => left.LastCommandNumber.CompareTo(right.LastCommandNumber));
         return fits;
     }
 
     public void Clear()
     {
-        _bytes = _commands = _rowsBefore = _guessesBefore = Changes = 0;
-        GuessedRows.Clear();
-        _hasAwaitedKey = _isPagedFull = false;
+        _bytes = _commands = _rowsBefore = _assumedBefore = Changes = 0;
+        AssumedMissingRows.Clear();
+        _hasAwaitedKey = _hasLargePagedDraft = false;
         HasOnlyReads = true;
         _sharedKeys.Clear();
         DiscardTransaction();
@@ -285,7 +285,7 @@ internal sealed class Workspace(ShardForExecution shard, FetchedRows fetched)
     {
         for (int index = 0; _rows.Count <= ComparedRowsMax && index < _rows.Count; index++)
         {
-            if (_rows[index].Is(keyspace, key))
+            if (_rows[index].HasKey(keyspace, key))
                 return _rows[index];
         }
         return null;
@@ -295,14 +295,14 @@ internal sealed class Workspace(ShardForExecution shard, FetchedRows fetched)
     {
         ulong hash = StableHash.Hash64(name), gateKey = Request.GateKeyOf(keyspace, hash);
         if (_byKey.TryGetValue(gateKey, out TransactionRow? row))
-            return row.Is(keyspace, name) ? row : null;
+            return row.HasKey(keyspace, name) ? row : null;
         var key = new RecordKey(keyspace, PartitionOf(name), hash, name);
-        FetchedRow? copy = Locate(key, gateKey, MayGuess);
+        FetchedRow? copy = Locate(key, gateKey, AllowsDryRun);
         if (Obstacle != Obstacle.None)
             AddWantedKey(key, gateKey, copy);
         if (Obstacle != Obstacle.None || Load(key, copy) is not { } loaded)
             return null;
-        _hasAwaitedKey |= shard.Awaited.Has(gateKey) && shard.View.Map!.ReplicasPerPartition == 1;
+        _hasAwaitedKey |= shard.AwaitedKeys.Has(gateKey) && shard.View.Map!.ReplicasPerPartition == 1;
         _loadedBytes += loaded.Bytes;
         loaded.Number = _rows.Count;
         _rows.Add(loaded);
@@ -325,7 +325,7 @@ internal sealed class Workspace(ShardForExecution shard, FetchedRows fetched)
     /// <summary>
     /// Records any obstacle to using a key, and returns the key's copy if this shard does not store it.
     /// </summary>
-    private FetchedRow? Locate(in RecordKey key, ulong gateKey, bool mayGuess)
+    private FetchedRow? Locate(in RecordKey key, ulong gateKey, bool allowsDryRun)
     {
         ClusterMap map = shard.View.Map!;
         KeyspacePolicy policy = map.PolicyAt(key.Keyspace);
@@ -335,17 +335,17 @@ internal sealed class Workspace(ShardForExecution shard, FetchedRows fetched)
             : policy is KeyspacePolicy.Lww or KeyspacePolicy.ActiveActive;
         Obstacle contention = isSupported ? ContentionOn(gateKey) : Obstacle.NeedsHolds;
         NoteObstacle(contention);
-        if (key.Keyspace == KeyspaceSettings.OutboxId && !EmptiesOutboxes && shard.FeedRelays.Outboxes.MustDelay(key))
+        if (key.Keyspace == KeyspaceSettings.OutboxId && !IsFeedRelay && shard.FeedRelays.Outboxes.MustDelay(key))
             NoteObstacle(Obstacle.Queued);
-        if (IsOnlyReplica && isSupported && shard.Gate.HolderOf(gateKey) is HoldOperation)
+        if (IsOnlyReplica && isSupported && shard.KeyGate.HolderOf(gateKey) is HoldOperation)
             HeldKey ??= key.Key.ToArray();
         IsContendedHere |= isHere && contention == Obstacle.Contended;
         if (contention == Obstacle.Contended)
             ContendedKeys.Add(new ClaimedKey(key.Partition, gateKey));
-        return isHere || !isSupported ? null : LocateCopy(key, gateKey, mayGuess);
+        return isHere || !isSupported ? null : LocateCopy(key, gateKey, allowsDryRun);
     }
 
-    private FetchedRow? LocateCopy(in RecordKey key, ulong gateKey, bool mayGuess)
+    private FetchedRow? LocateCopy(in RecordKey key, ulong gateKey, bool allowsDryRun)
     {
         // A row of this node is read at once, and the copy would be outdated by the time that the transaction can run.
         if (Obstacle >= Obstacle.Queued && fetched.IsOnThisNode(key.Partition))
@@ -354,13 +354,13 @@ internal sealed class Workspace(ShardForExecution shard, FetchedRows fetched)
         NoteObstacle(copy?.State switch
         {
             FetchState.Ready => Obstacle.None,
-            FetchState.Requested => mayGuess ? Obstacle.None : Obstacle.Fetching,
+            FetchState.Requested => allowsDryRun ? Obstacle.None : Obstacle.Fetching,
             FetchState.InUse => Obstacle.Queued,
             FetchState.Busy => Obstacle.Contended,
             _ => Obstacle.NeedsHolds,
         });
         if (copy?.State is FetchState.Requested or FetchState.Busy)
-            (copy.State == FetchState.Requested && mayGuess ? GuessedRows : MissingRows).Add(copy);
+            (copy.State == FetchState.Requested && allowsDryRun ? AssumedMissingRows : MissingRows).Add(copy);
         else if (copy?.State == FetchState.TooLarge && !shard.IsReplicaOf(key.Partition))
             LargeRows.Add(copy);
         if (copy?.State == FetchState.Busy)
@@ -379,7 +379,7 @@ internal sealed class Workspace(ShardForExecution shard, FetchedRows fetched)
         FindOutcome outcome = shard.Rows.Read(key, null, shard.Outbox, out RowView found, out _);
         if (outcome == FindOutcome.Cold && !IsOnlyReplica) // fetch from this same shard, which waits for the disk
         {
-            FetchedRow? cold = LocateCopy(key, Promises.GateOf(key), MayGuess);
+            FetchedRow? cold = LocateCopy(key, Promises.GateKeyOf(key), AllowsDryRun);
             return cold is not null && Obstacle == Obstacle.None ? Draft(key, cold.View(), cold.Bounds) : null;
         }
         if (outcome is not (FindOutcome.Found or FindOutcome.NotFound) || found.LacksValue || !found.IsLoaded)
@@ -399,18 +399,18 @@ internal sealed class Workspace(ShardForExecution shard, FetchedRows fetched)
         if (shard.ShardOf(key.Partition) != shard.Index)
             stamp = stamp with { ActorValue = stamp.Actor.OfShard(shard.Index).Value };
         row.Read(found, isLive, stamp, bounds.Absence);
-        row.Capture = RowCapture.Of(shard.View.Map!.Feeds, key.Keyspace, key.Key);
-        if (row.Capture is not null && !isLive && found.HasValue)
-            row.Capture.Expired = RowCapture.DescribeExpiredRow(shard.ForFeeds, found);
+        row.FeedCapture = RowCapture.Of(shard.View.Map!.Feeds, key.Keyspace, key.Key);
+        if (row.FeedCapture is not null && !isLive && found.HasValue)
+            row.FeedCapture.Expired = RowCapture.DescribeExpiredRow(shard.ForFeeds, found);
         if (!IsOnlyReplica)
-            row.Base = RowBase.OfUnconfirmed(shard, key, found, isLive, bounds.Watermark);
+            row.Base = RowBase.FromSingleReplica(shard, key, found, isLive, bounds.Watermark);
         return row;
     }
 
     private Obstacle ContentionOn(ulong gateKey)
     {
         if (!IsOnlyReplica)
-            shard.Commits.Writes.ProtectRunning(gateKey);
+            shard.Commits.WriteClaims.ClaimForRunningWrites(gateKey);
         if (shard.Commits.IsIdle)
             return Obstacle.None;
         KeyClaims claims = shard.Commits.Claims;
@@ -426,7 +426,7 @@ internal sealed class Workspace(ShardForExecution shard, FetchedRows fetched)
         if ((holder is not null && (holder.Batch.Node, holder.Batch.Shard) != (shard.View.Self, shard.Index))
             || claims.HasOlder(gateKey, Priority, own: Claimants.Hold | Claimants.Writes))
             return Obstacle.Contended;
-        bool isQueued = holder is not null || claims.HasOlder(gateKey, Priority, Claimants.Group);
+        bool isQueued = holder is not null || claims.HasOlder(gateKey, Priority, Claimants.Optimistic);
         return isQueued ? Obstacle.Queued : Obstacle.None;
     }
 }

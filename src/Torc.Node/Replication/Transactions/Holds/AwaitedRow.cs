@@ -17,8 +17,8 @@ namespace Torc.Node.Replication.Transactions.Holds;
 /// When the wait began, in Unix milliseconds, so that any coordinator serves clients in order.
 /// </param>
 /// <param name="TimeoutMs">The longest time to wait.</param>
-/// <param name="EndsWithKey">The wait also ends if the key is deleted or changes its type.</param>
-internal readonly record struct AwaitedRow(RowKind Kind, Version Seen, long SinceMs, int TimeoutMs, bool EndsWithKey)
+/// <param name="EndsOnKeyDeletion">The wait also ends if the key is deleted or changes its type.</param>
+internal readonly record struct AwaitedRow(RowKind Kind, Version Seen, long SinceMs, int TimeoutMs, bool EndsOnKeyDeletion)
 {
     private const int FirstIndex = 3, ArgumentCount = 6;
 
@@ -35,8 +35,8 @@ internal readonly record struct AwaitedRow(RowKind Kind, Version Seen, long Sinc
         NumberArgument.Add(arguments, Seen.ActorValue);
         NumberArgument.Add(arguments, (ulong)SinceMs);
         NumberArgument.Add(arguments, (ulong)TimeoutMs);
-        NumberArgument.Add(arguments, EndsWithKey ? 1UL : 0);
+        NumberArgument.Add(arguments, EndsOnKeyDeletion ? 1UL : 0);
     }
 
-    public bool IsMetBy(in RowView row, bool isLive) => Kind == RowKind.None || (isLive && row.Kind == Kind ? row.MaxVersion != Seen : EndsWithKey);
+    public bool IsMetBy(in RowView row, bool isLive) => Kind == RowKind.None || (isLive && row.Kind == Kind ? row.MaxVersion != Seen : EndsOnKeyDeletion);
 }

@@ -15,7 +15,7 @@ internal sealed class HoldClaim(ShardForHolds shard)
     /// Flags in the low bits of a hold ID. In order, they mean that the transaction was aborted before, that it holds
     /// other keys, and that it has asked for another key just before this one.
     /// </summary>
-    public const ulong IsRetry = 1, HoldsOthers = 2, AsksForOthers = 4, Flags = IsRetry | HoldsOthers | AsksForOthers;
+    public const ulong IsRetry = 1, HoldsOtherKeys = 2, RequestsOtherKeys = 4, Flags = IsRetry | HoldsOtherKeys | RequestsOtherKeys;
 
     /// <summary>Bounds the wait for older claims, because their owners may be waiting for this transaction.</summary>
     private const int YieldMsMax = 60;
@@ -25,13 +25,13 @@ internal sealed class HoldClaim(ShardForHolds shard)
     private long _yieldsUntilMicros;
 
     /// <summary>Claims the request's key, or renews the claim.</summary>
-    public void Make(Request request)
+    public void ClaimOrRenew(Request request)
     {
         if (_priority.IsNone)
         {
             _key = new ClaimedKey(request.Partition, request.GateKey);
             _priority = shard.Clock.Stamp(shard.Now, Version.None);
-            _yieldsUntilMicros = shard.Deadline(shard.View.WithRoundTrips(YieldMsMax, 2));
+            _yieldsUntilMicros = shard.Deadline(shard.View.AddSiteRoundTrips(YieldMsMax, 2));
         }
         shard.Commits.Claims.Add(_key, Claimants.Hold, _priority);
     }
@@ -44,11 +44,11 @@ internal sealed class HoldClaim(ShardForHolds shard)
         KeyClaims claims = shard.Commits.Claims;
         if ((holdId & IsRetry) == 0 && !claims.IsClaimed(request.GateKey))
             return false;
-        Make(request);
+        ClaimOrRenew(request);
         // Yield to this shard's optimistic transactions, and to all other shards' claims except those of WATCH.
-        bool yields = (holdId & HoldsOthers) == 0 && shard.Now.MonotonicMicros < _yieldsUntilMicros
-            && claims.HasOlder(_key.GateKey, _priority, own: Claimants.Group, others: ~Claimants.Watch);
-        shard.Locks.HasParked |= yields;
+        bool yields = (holdId & HoldsOtherKeys) == 0 && shard.Now.MonotonicMicros < _yieldsUntilMicros
+            && claims.HasOlder(_key.GateKey, _priority, own: Claimants.Optimistic, others: ~Claimants.Watch);
+        shard.Locks.HasParkedWaiters |= yields;
         return yields;
     }
 

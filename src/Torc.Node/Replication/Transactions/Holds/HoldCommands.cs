@@ -21,7 +21,7 @@ internal static class HoldCommands
     /// <c>torc.hold key hold-id [[now] [novalue] | awaited]</c>: waits for the key and holds it. The reply has the
     /// row's length, its <see cref="LockedValue"/>, its version, the version that the transaction's write will get, and
     /// whether a quorum is known to have the row. For a large row, the value is an empty patch. With an
-    /// <see cref="AwaitedRow"/>, the key is held once a matching row exists, and the reply is <see cref="Nothing"/> on
+    /// <see cref="AwaitedRow"/>, the key is held once a matching row exists, and the reply is <see cref="WaitTimedOutReply"/> on
     /// a timeout. With <see cref="NoWait"/>, the request is refused if another transaction holds the key or waits for
     /// it.
     /// </summary>
@@ -39,13 +39,13 @@ internal static class HoldCommands
     public const string Extend = "torc.extend";
 
     /// <summary><c>torc.logged</c>: replies once all earlier writes are in the log.</summary>
-    public const string Logged = "torc.logged";
+    public const string WaitUntilLogged = "torc.logged";
 
     /// <summary>
     /// <c>torc.turn</c>: passes an <see cref="IShardWork"/> to a shard, which runs it under its lock. It is never sent
     /// to another node.
     /// </summary>
-    public const string Turn = "torc.turn";
+    public const string RunOnShard = "torc.turn";
 
     /// <summary>
     /// <c>torc.rewrite key 0</c>, from cluster level 7: brings a quorum up to date by writing the row again.
@@ -53,7 +53,7 @@ internal static class HoldCommands
     public const string Rewrite = "torc.rewrite";
 
     /// <summary>The reply when the awaited row did not appear in time.</summary>
-    public static ReadOnlySpan<byte> Nothing => "+NOTHING\r\n"u8;
+    public static ReadOnlySpan<byte> WaitTimedOutReply => "+NOTHING\r\n"u8;
 
     /// <summary>
     /// The option that refuses instead of waiting. It prevents a deadlock when the transaction already holds keys that
@@ -88,19 +88,19 @@ internal static class HoldCommands
         },
         new()
         {
-            Name = Turn, Arity = 1, Kind = CommandKind.Lock, Flags = CommandFlags.Internal | CommandFlags.ReadOnly,
+            Name = RunOnShard, Arity = 1, Kind = CommandKind.Lock, Flags = CommandFlags.Internal | CommandFlags.ReadOnly,
             Summary = "Runs a transaction directly on a shard.",
         },
         new()
         {
-            Name = Logged, Arity = 1, Kind = CommandKind.Lock, Flags = CommandFlags.Internal | CommandFlags.ReadOnly, Summary = "Waits for the log.",
+            Name = WaitUntilLogged, Arity = 1, Kind = CommandKind.Lock, Flags = CommandFlags.Internal | CommandFlags.ReadOnly, Summary = "Waits for the log.",
         },
         RemoteRunCommand.Spec,
         new()
         {
             Name = Rewrite, Arity = 3, Kind = CommandKind.ReadModifyWrite, Keys = KeyPositions.One,
             Flags = CommandFlags.Internal | CommandFlags.Write,
-            Traits = CommandTraits.MetadataOnly | CommandTraits.KeepsValue,
+            Traits = CommandTraits.MetadataOnly | CommandTraits.InvisibleToClients,
             Summary = "Writes a row again under a new version.",
             OnWrite = static (ref context) =>
             {
@@ -130,17 +130,17 @@ internal static class HoldCommands
     /// reply must include the ID if any replica of the quorum remembers it. The option consists of the ID's eight
     /// bytes, takes the place of <see cref="NoValue"/>, and needs cluster level 9.
     /// </summary>
-    public static void AddSoughtRequest(Request hold, RequestId id)
+    public static void AddRequestIdToCheck(Request hold, RequestId id)
     {
         Span<byte> number = stackalloc byte[sizeof(ulong)];
         BinaryPrimitives.WriteUInt64LittleEndian(number, id.Number);
         hold.Arguments.Add(number);
     }
 
-    public static RequestId SoughtRequestOf(Request hold) =>
+    public static RequestId RequestIdToCheckOf(Request hold) =>
         hold.Arguments.Count is HoldIdIndex + 2 or HoldIdIndex + 3
         && hold.Arguments[hold.Arguments.Count - 1] is { Length: sizeof(ulong) } number
-            ? new RequestId(RequestId.ByClient, BinaryPrimitives.ReadUInt64LittleEndian(number))
+            ? new RequestId(RequestId.ClientSuppliedNode, BinaryPrimitives.ReadUInt64LittleEndian(number))
             : RequestId.None;
 
     public static ulong HoldIdOf(Request request) => NumberArgument.At(request.Arguments, HoldIdIndex);
@@ -151,7 +151,7 @@ internal static class HoldCommands
         Request request = context.NewRequest(command);
         request.Keyspace = keyspace;
         request.ReadLevel = ConsistencyLevel.Quorum;
-        request.WriteLevel = Levels.AtLeastQuorumOfAll(request.WriteLevel);
+        request.WriteLevel = Levels.AtLeastGlobalQuorum(request.WriteLevel);
         request.Arguments.Add(key);
         NumberArgument.Add(request.Arguments, holdId);
         return request;

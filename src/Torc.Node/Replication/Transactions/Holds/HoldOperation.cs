@@ -71,7 +71,7 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
     }
 
     /// <summary>The ID by which the transaction refers to this hold.</summary>
-    public ulong LockId { get; private set; }
+    public ulong HoldId { get; private set; }
 
     /// <summary>Whether a queued hold is that of a blocked client whose key has received data.</summary>
     public bool WasWoken => _isAwaiting;
@@ -181,7 +181,7 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
 
     /// <summary>Returns the hold with the given ID if it currently holds the key, otherwise null.</summary>
     public static HoldOperation? Find(ShardForHolds shard, ulong gateKey, ulong holdId) =>
-        shard.Gate.HolderOf(gateKey) is HoldOperation { _state: State.Locked } held && held.LockId == holdId ? held : null;
+        shard.KeyGate.HolderOf(gateKey) is HoldOperation { _state: State.Locked } held && held.HoldId == holdId ? held : null;
 
     /// <summary>Returns the error if the replicas cannot accept a write batch now, otherwise null.</summary>
     public string? RefusalOf(Request commit)
@@ -236,7 +236,7 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
     {
         _state = State.Acquiring;
         DeadlineMicros = Shard.Deadline(Shard.Options.OperationTimeoutMs);
-        _claim.Make(Request); // otherwise a newer client could take the element on another replica
+        _claim.ClaimOrRenew(Request); // otherwise a newer client could take the element on another replica
         if (entry == KeyGate.Entry.Entered)
             Start();
     }
@@ -244,7 +244,7 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
     protected override void Reset()
     {
         base.Reset();
-        _row.ClearAndKeep(RetainedBytesMax);
+        _row.ClearAndTrim(RetainedBytesMax);
         _state = State.Acquiring;
         _sinceMicros = Shard.Now.MonotonicMicros;
         _stamp = Version.None;
@@ -254,19 +254,19 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
 
     protected override void OnStart()
     {
-        if (!Shard.Gate.Acquire(this))
+        if (!Shard.KeyGate.Acquire(this))
             return;
-        LockId = HoldCommands.HoldIdOf(Request);
+        HoldId = HoldCommands.HoldIdOf(Request);
         _isFromPeer = Request.Session is null;
         _origin = Request.OriginNode;
-        _feed.Sought = HoldCommands.SoughtRequestOf(Request);
+        _feed.Sought = HoldCommands.RequestIdToCheckOf(Request);
         _awaited = AwaitedRow.Of(Request.Arguments);
         if (!_isAwaiting && _awaited.Kind != RowKind.None)
         {
             _isAwaiting = true;
-            Shard.Awaited.Add(GateKey); // register before reading, so that no later write is missed
+            Shard.AwaitedKeys.Add(GateKey); // register before reading, so that no later write is missed
         }
-        if (_claim.MustYield(Request, LockId))
+        if (_claim.MustYield(Request, HoldId))
             Park(null);
         else
             RunWithRead();
@@ -291,13 +291,13 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
         base.OnPreempted(Version.None); // reads again, without the ID
     }
 
-    protected override void ClaimKey() => _claim.Make(Request);
+    protected override void ClaimKey() => _claim.ClaimOrRenew(Request);
 
     protected override void OnReady(in RowView row, Version stamp)
     {
         if (_state == State.Committing)
             base.OnReady(row, stamp);
-        else if (Shard.BlockedClients.IsCancelled(GateKey, LockId))
+        else if (Shard.BlockedClients.IsCancelled(GateKey, HoldId))
             GiveUp();
         else if (_awaited.IsMetBy(row, row.IsLive(Shard.Now.WallMs)))
             Grant(row, stamp);
@@ -323,7 +323,7 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
         Request.RouteByKey(1, Map);
         Request.ApplyPolicy(Map);
         // Whether the row is safe to reveal without first writing it back to a quorum.
-        bool isAgreed = (Replicas.Length == 1 || Reading.IsAgreed || row.HasTotals) && Shard.Registers.MayShowToTransaction(this, row);
+        bool isAgreed = (Replicas.Length == 1 || ReadPhase.IsAgreed || row.HasCounterTotals) && Shard.ChosenVersions.MayShowToTransaction(this, row);
         // If the replicas disagree, the row may have to be written back, which requires its value.
         bool omitsValue = HoldCommands.IsNoValue(holdRequest) && isAgreed && Request.Policy == KeyspacePolicy.Lww
             && LockedValue.HasUsableHeader(row, Shard.Now.WallMs);
@@ -331,7 +331,7 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
             ? LockedValue.HeaderOf(row).WriteRow(_row, row.MaxVersion)
             : RowWriter.Copy(_row, _isLarge ? row.WithoutElements : row);
         LockedValue value = FeedHold.ValueToSend(this, row, out byte[]? expired);
-        if (value.Kind == RowKind.None && Map.Level >= ClusterLevel.Absences)
+        if (value.Kind == RowKind.None && Map.Level >= ClusterLevel.MissingKeyVersions)
         {
             byte[] absence = Shard.AbsenceOf(Request.Keyspace, Request.Partition, row).Encode();
             value = new LockedValue(RowKind.None, absence, value.DeadlineMs);
@@ -344,7 +344,7 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
             rowBase = [.. rowBase!, .. _feed.RecordOfSought(this, row)];
         HoldCommands.WriteReply(Shard.Replies.Begin(holdRequest), row, value, stamp, isAgreed, rowBase, expired);
         Shard.Replies.End(holdRequest);
-        RememberObserved();
+        RememberLogDependency();
     }
 
     /// <summary>Releases the key and blocks until it receives data.</summary>
@@ -353,10 +353,10 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
         _state = State.Waiting;
         _claim.Withdraw();
         Register();
-        Shard.Operations.Renew(this);
+        Shard.Operations.AssignNewId(this);
         DeadlineMicros = Shard.Deadline(_awaited.TimeoutMs);
         Shard.BlockedClients.Add(this);
-        Shard.Gate.Release(this);
+        Shard.KeyGate.Release(this);
     }
 
     protected override void OnMoved()
@@ -389,7 +389,7 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
         if (_isFromPeer && Shard.View.IsStalled(_origin))
             _claim.Withdraw();
         else if (HoldsKey)
-            _claim.Make(Request);
+            _claim.ClaimOrRenew(Request);
         if (_state == State.Locked && _isFromPeer)
             Shard.Stalls.Watch(_origin);
         if (Shard.View.HasStalledPeer && BlocksOthersForStalledNode())
@@ -408,14 +408,14 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
     /// </summary>
     private bool MayBeDeadlocked()
     {
-        if (!IsQueued || Shard.Gate.HolderOf(GateKey) is not HoldOperation { _state: State.Locked } holder)
+        if (!IsQueued || Shard.KeyGate.HolderOf(GateKey) is not HoldOperation { _state: State.Locked } holder)
             return false;
-        ulong lockId = HoldCommands.HoldIdOf(Request);
+        ulong holdId = HoldCommands.HoldIdOf(Request);
         long timeoutMicros = Shard.Options.OperationTimeoutMs * Instant.MicrosPerMs;
-        long patienceMicros = (timeoutMicros / 4) + (long)(lockId % (ulong)(timeoutMicros / 8));
+        long waitMicrosMax = (timeoutMicros / 4) + (long)(holdId % (ulong)(timeoutMicros / 8));
         long waitedMicros = Shard.Now.MonotonicMicros - Math.Max(_sinceMicros, holder._sinceMicros);
         return HoldCommands.IsNoWait(Request)
-            || ((lockId & (HoldClaim.HoldsOthers | HoldClaim.AsksForOthers)) != 0 && waitedMicros > patienceMicros);
+            || ((holdId & (HoldClaim.HoldsOtherKeys | HoldClaim.RequestsOtherKeys)) != 0 && waitedMicros > waitMicrosMax);
     }
 
     /// <summary>
@@ -426,7 +426,7 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
     {
         State.Acquiring or State.Waiting => Request.Session is null && Shard.View.IsStalled(Request.OriginNode),
         State.Locked => _isFromPeer && Shard.View.IsStalled(_origin)
-            && (Shard.Gate.WaitersOf(GateKey).Count > 0 || Shard.Awaited.Has(GateKey)),
+            && (Shard.KeyGate.WaitersOf(GateKey).Count > 0 || Shard.AwaitedKeys.Has(GateKey)),
         _ => false,
     };
 
@@ -444,7 +444,7 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
     {
         _claim.Withdraw();
         if (_isAwaiting)
-            Shard.Awaited.Remove(GateKey);
+            Shard.AwaitedKeys.Remove(GateKey);
     }
 
     /// <summary>Ends the hold without a write, and lets the next blocked client check the key for data.</summary>
@@ -454,9 +454,9 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
         if (_state == State.Waiting)
             Shard.BlockedClients.Remove(this);
         else if (_awaited.Kind != RowKind.None)
-            Shard.Awaited.MarkReady(GateKey, _awaited.Kind);
+            Shard.AwaitedKeys.MarkReady(GateKey, _awaited.Kind);
         if (_state != State.Locked)
-            Shard.Replies.Send(Request, HoldCommands.Nothing, refused: false);
+            Shard.Replies.Send(Request, HoldCommands.WaitTimedOutReply, refused: false);
         else if (_confirming is not null)
             EndConfirming(isHeld: false);
         End();
@@ -485,12 +485,12 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
             return;
         }
         Phase = UpdatePhase.Reading;
-        Shard.Operations.Renew(this); // a late answer to an earlier read confirms nothing
-        Reading.Begin(row, RuleOf(ConsistencyLevel.Quorum), _stamp);
+        Shard.Operations.AssignNewId(this); // a late answer to an earlier read confirms nothing
+        ReadPhase.Begin(row, RuleOf(ConsistencyLevel.Quorum), _stamp);
         if (Shard.Now.MonotonicMicros < _renewsAllMicros)
             return;
         _renewsAllMicros = Shard.Deadline(RenewAllMs);
-        Reading.AskRemaining(); // a replica whose promise has lapsed would vote against the commit
+        ReadPhase.AskRemaining(); // a replica whose promise has lapsed would vote against the commit
     }
 
     private void EndConfirming(bool isHeld)

@@ -70,7 +70,7 @@ internal readonly ref struct LockedValue(RowKind kind, ReadOnlySpan<byte> value,
 
     /// <summary>Whether <see cref="HeaderOf"/> can stand in for a row, except where its elements are read.</summary>
     public static bool HasUsableHeader(scoped in RowView row, long wallMs) =>
-        row is { IsSingleVersion: true, Large: null, HasTotals: false, HasFieldExpiries: false } && row.IsLive(wallMs)
+        row is { IsSingleVersion: true, Large: null, HasCounterTotals: false, HasFieldExpiries: false } && row.IsLive(wallMs)
         && row.Kind is RowKind.String or RowKind.Json or RowKind.Hash or RowKind.Set or RowKind.SortedSet
             or RowKind.List or RowKind.Stream;
 
@@ -92,13 +92,13 @@ internal readonly ref struct LockedValue(RowKind kind, ReadOnlySpan<byte> value,
     /// Whether this patch applies to the row. The type is compared too, because deleting an expired row does not change
     /// its version.
     /// </summary>
-    public bool IsFor(in RowView row) => row.MaxVersion == Base && row.Kind == Kind;
+    public bool IsPatchFor(in RowView row) => row.MaxVersion == Base && row.Kind == Kind;
 
     /// <summary>Encodes a row with this value, or a tombstone if there is no value.</summary>
     public Version WriteRow(ByteWriter to, Version version) =>
         Kind == RowKind.None
             ? RowWriter.Tombstone(to, version)
-            : IsManifest ? ChunkManifest.Renew(to, Value, version, Kind, DeadlineMs)
+            : IsManifest ? ChunkManifest.CopyWithNewVersion(to, Value, version, Kind, DeadlineMs)
             : RowWriter.Value(to, version, Kind, Value, DeadlineMs, Attributes);
 
     /// <summary>Stores this value in the key that a command handler is writing.</summary>
@@ -109,7 +109,7 @@ internal readonly ref struct LockedValue(RowKind kind, ReadOnlySpan<byte> value,
         else if (IsManifest)
             context.SetManifest(Kind, DeadlineMs, Value);
         else if (!Attributes.IsNone)
-            context.SetItem(Attributes, DeadlineMs, isRelative: false).Write(Value);
+            context.SetMemcachedItem(Attributes, DeadlineMs, isRelative: false).Write(Value);
         else if (Kind != RowKind.None)
             context.SetValue(Kind, DeadlineMs).Write(Value);
         else if (context.IsLive || context.Row.IsFullyExpired(context.Now.WallMs)) // the transaction publishes "expired"

@@ -88,7 +88,7 @@ internal sealed class RemoteCommands(int rowBytes, RowCapture? capture = null)
         ForwardMessage.WriteBody(command, operation: (ulong)_next, request);
         if (_next == _commands.Count || !command.Written.SequenceEqual(_commands[_next]))
         {
-            ForgetRest();
+            DiscardLaterCommands();
             if (_leadingReads == _next && request.Kind == CommandKind.Read)
                 _leadingReads++;
             _commands.Add(command.Written.ToArray());
@@ -108,7 +108,7 @@ internal sealed class RemoteCommands(int rowBytes, RowCapture? capture = null)
     {
         if (++_rounds > RoundsAllowed || fetchesRow)
             _next = 0;
-        ForgetRest();
+        DiscardLaterCommands();
         NumberArgument.Add(arguments, (ulong)now.MonotonicMicros);
         NumberArgument.Add(arguments, (ulong)now.WallMs);
         // The last command is always sent, because a request without any asks for the whole row.
@@ -139,7 +139,7 @@ internal sealed class RemoteCommands(int rowBytes, RowCapture? capture = null)
         return _evaluated > 0;
     }
 
-    private void ForgetRest()
+    private void DiscardLaterCommands()
     {
         _commands.RemoveRange(_next, _commands.Count - _next);
         _leadingReads = Math.Min(_leadingReads, _next);

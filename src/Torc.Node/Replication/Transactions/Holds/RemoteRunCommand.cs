@@ -87,7 +87,7 @@ internal static class RemoteRunCommand
         }
         TransactionRow row = TransactionRow.Rent(request.Keyspace, request.Keyspace, request.Key, request.Partition);
         row.Read(held, isLive: true, Version.None, absence: default);
-        row.Capture = capture;
+        row.FeedCapture = capture;
         using var answer = new ByteWriter();
         Request command = FreeList<Request>.Rent();
         for (int at = first; at < arguments.Count && row.Fault is null or { Fault: PageFault.TooLarge }; at++)

@@ -20,18 +20,18 @@ namespace Torc.Node.Replication.Transactions.Holds;
 internal sealed class ShardForHolds(Shard shard) : ShardCore(shard)
 {
     // Other components of the shard.
-    public AwaitedKeys Awaited => Shard.Awaited;
+    public AwaitedKeys AwaitedKeys => Shard.AwaitedKeys;
     public BlockedClients BlockedClients => Shard.BlockedClients;
     public ChunkedRows Chunks => Shard.Chunks;
     public CommandTable Commands => Shard.Commands;
     public ShardCommits Commits => Shard.Commits;
-    public KeyGate Gate => Shard.Gate;
+    public KeyGate KeyGate => Shard.KeyGate;
     public PendingBatches LegacyBatches => Shard.LegacyBatches;
     public KeyLocks Locks => Shard.Locks;
     public PagedRows Paging => Shard.Paging;
     public OperationPool Pool => Shard.Pool;
     public Promises Promises => Shard.Promises;
-    public Registers Registers => Shard.Registers;
+    public ChosenVersions ChosenVersions => Shard.ChosenVersions;
     public ReplacedRequests ReplacedRequests => Shard.ReplacedRequests;
     public RequestReplies Replies => Shard.Replies;
     public StalledForwards StalledForwards => Shard.StalledForwards;

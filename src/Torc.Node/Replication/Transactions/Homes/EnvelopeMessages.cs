@@ -29,10 +29,10 @@ internal enum EnvelopeOutcome : byte
 /// </summary>
 /// <param name="Record">The replicated row that will store the envelope's results. It has the envelope's ID.</param>
 /// <param name="Shard">The shard that gets the reply.</param>
-/// <param name="Settings">
+/// <param name="SettingsDigest">
 /// A hash of the settings that affect results. The home runs the calls only if its own hash matches.
 /// </param>
-internal readonly record struct EnvelopeHeader(RequestRecord Record, ushort Shard, ulong Settings)
+internal readonly record struct EnvelopeHeader(RequestRecord Record, ushort Shard, ulong SettingsDigest)
 {
     public static EnvelopeHeader Read(ushort partition, ref ByteReader from)
     {
@@ -46,7 +46,7 @@ internal readonly record struct EnvelopeHeader(RequestRecord Record, ushort Shar
     {
         to.WriteVersion(Record.Id);
         to.WriteUInt16(Shard);
-        to.WriteUInt64(Settings);
+        to.WriteUInt64(SettingsDigest);
         to.WriteBlob(Record.Name);
     }
 }

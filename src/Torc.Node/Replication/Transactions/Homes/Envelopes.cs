@@ -113,7 +113,7 @@ internal sealed class Envelopes(ShardForHomes shard)
         List<(Entry Entry, int Calls)> members = [];
         ushort? home = null;
         int calls = 0;
-        _calls.ClearAndKeep(BytesMax);
+        _calls.ClearAndTrim(BytesMax);
         while (calls < CallsMax && _calls.Length < BytesMax && queue.Waiting.TryDequeue(out Entry? entry))
         {
             ushort? own = entry.Series.IsAbandoned ? null : shard.Homes.RemoteHomeOf(entry.Series);
@@ -136,11 +136,11 @@ internal sealed class Envelopes(ShardForHomes shard)
     {
         TransactionSeries series = entry.Series;
         int count = 0;
-        for (; count < countMax && series.Committed + count < series.Count && _calls.Length < BytesMax; count++)
+        for (; count < countMax && series.CommittedCount + count < series.Count && _calls.Length < BytesMax; count++)
         {
             int start = _calls.Length;
-            CallTraits traits = (count > 0 ? CallTraits.Follows : 0) | (series.BusyClients > 0 ? CallTraits.Busy : 0);
-            if (series.TryWriteCall(series.Committed + count, traits, entry.SendsScripts, _calls)
+            CallTraits traits = (count > 0 ? CallTraits.SameConnection : 0) | (series.ClientsOnBusyKeys > 0 ? CallTraits.BusyKeys : 0);
+            if (series.TryWriteCall(series.CommittedCount + count, traits, entry.SendsScripts, _calls)
                 && _calls.Length - start <= BytesMax)
                 continue;
             _calls.Truncate(start);
@@ -207,7 +207,7 @@ internal sealed class Envelopes(ShardForHomes shard)
             for (int index = first; index < Math.Min(first + calls, results.Count); index++)
             {
                 if (!results[index].WasSkipped)
-                    series.TakeResult(series.Committed++, results[index]);
+                    series.TakeResult(series.CommittedCount++, results[index]);
             }
             entry.SendsScripts &= first >= results.Count;
             first += calls;
@@ -232,7 +232,7 @@ internal sealed class Envelopes(ShardForHomes shard)
 
     private static void Continue(HomeQueue queue, Entry entry)
     {
-        if (entry.Series.Committed < entry.Series.Count)
+        if (entry.Series.CommittedCount < entry.Series.Count)
             queue.Waiting.Enqueue(entry);
         else
             entry.Series.OnEnded(unknown: 0);

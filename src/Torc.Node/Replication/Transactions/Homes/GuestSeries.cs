@@ -34,14 +34,14 @@ internal sealed class GuestSeries : TransactionSeries
         _calls = calls;
         _runs = new Run[calls.Count];
         Count = calls.Count;
-        BusyClients = calls.Count(static guest => guest.Call.Has(CallTraits.Busy) && !guest.Call.Has(CallTraits.Follows));
+        ClientsOnBusyKeys = calls.Count(static guest => guest.Call.Has(CallTraits.BusyKeys) && !guest.Call.Has(CallTraits.SameConnection));
         IsReadOnly = calls.TrueForAll(static guest =>
             guest.Call.Commands.TrueForAll(static command => command.Spec.Has(CommandFlags.ReadOnly)));
     }
 
-    public override int BusyClients { get; }
+    public override int ClientsOnBusyKeys { get; }
 
-    public override ushort? Origin => _origin;
+    public override ushort? OriginNode => _origin;
 
     /// <summary>
     /// Whether the calls must no longer run. An origin that cannot determine the outcome replies TIMEOUT to its
@@ -59,7 +59,7 @@ internal sealed class GuestSeries : TransactionSeries
         (PortableCall call, IGuestTransaction transaction) = _calls[index];
         Run before = index == 0 ? default : _runs[index - 1];
         _results.Truncate(before.End);
-        if (before.MustBlock && call.Has(CallTraits.Follows))
+        if (before.MustBlock && call.Has(CallTraits.SameConnection))
         {
             CallResult.Write(_results, reply: default, messages: []);
             _runs[index] = before with { End = _results.Length, WasSkipped = true };
@@ -73,7 +73,7 @@ internal sealed class GuestSeries : TransactionSeries
     }
 
     /// <summary>Calls that have changed nothing need no record, because running them again is harmless.</summary>
-    public override BatchKey? RecordOf(int count) =>
+    public override BatchKey? RequestRecordFor(int count) =>
         _runs[count - 1].HasChanged ? _header.Record.Commit(ResultsOf(count), _shard.Now.WallMs) : null;
 
     /// <summary>
@@ -87,15 +87,15 @@ internal sealed class GuestSeries : TransactionSeries
 
     public override void OnEnded(int unknown)
     {
-        EnvelopeOutcome outcome = Committed > 0 ? EnvelopeOutcome.Committed
+        EnvelopeOutcome outcome = CommittedCount > 0 ? EnvelopeOutcome.Committed
             : unknown > 0 ? EnvelopeOutcome.Unknown
             : EnvelopeOutcome.Returned;
-        for (int index = 0; index < Committed; index++)
+        for (int index = 0; index < CommittedCount; index++)
         {
             if (!_runs[index].WasSkipped)
                 _calls[index].Transaction.OnCommitted(_shard.Outbox);
         }
-        _shard.Homes.OnGuestEnded(_origin, _header, outcome, Committed > 0 ? ResultsOf(Committed) : default);
+        _shard.Homes.OnGuestEnded(_origin, _header, outcome, CommittedCount > 0 ? ResultsOf(CommittedCount) : default);
         _results.Dispose();
         _calls.ForEach(static guest => guest.Call.Free());
     }

@@ -12,25 +12,25 @@ internal enum CallTraits : byte
     None = 0,
 
     /// <summary>The previous call in the same message is from the same connection.</summary>
-    Follows = 1,
+    SameConnection = 1,
 
     /// <summary>The commands were queued between MULTI and EXEC. Otherwise there is exactly one.</summary>
-    Queued = 2,
+    MultiExec = 2,
 
     /// <summary>The client is connected to the port for cluster clients.</summary>
     ClusterClient = 4,
 
     /// <summary>A command that runs as a transaction only to keep its order, and still counts hits and accesses.</summary>
-    Plain = 8,
+    CountsKeyUsage = 8,
 
-    /// <summary>A <see cref="Plain"/> command that only reads.</summary>
+    /// <summary>A <see cref="CountsKeyUsage"/> command that only reads.</summary>
     Read = 16,
 
     /// <summary>The client has sent CLIENT NO-TOUCH.</summary>
     NoTouch = 32,
 
     /// <summary>The client's node knows that the call's keys are contended.</summary>
-    Busy = 64,
+    BusyKeys = 64,
 }
 
 /// <summary>
@@ -42,11 +42,11 @@ internal enum CallTraits : byte
 /// </summary>
 /// <param name="Traits">See <see cref="CallTraits"/>.</param>
 /// <param name="User">The user whose rights apply while the commands run. Empty if they need none.</param>
-/// <param name="Rules">A digest of that user's rights and the script limits on the client's node, or 0.</param>
+/// <param name="RulesDigest">A digest of that user's rights and the script limits on the client's node, or 0.</param>
 /// <param name="Commands">
 /// The commands, which the client's node has admitted. They carry the client's database numbers, not storage IDs.
 /// </param>
-internal sealed record PortableCall(CallTraits Traits, byte[] User, ulong Rules, List<Request> Commands)
+internal sealed record PortableCall(CallTraits Traits, byte[] User, ulong RulesDigest, List<Request> Commands)
 {
     public bool Has(CallTraits trait) => (Traits & trait) != 0;
 
@@ -77,7 +77,7 @@ internal sealed record PortableCall(CallTraits Traits, byte[] User, ulong Rules,
                 return null;
             call.Commands.Add(command);
         }
-        return from.Failed || (call.Commands.Count != 1 && !call.Has(CallTraits.Queued)) ? null : call;
+        return from.Failed || (call.Commands.Count != 1 && !call.Has(CallTraits.MultiExec)) ? null : call;
     }
 
     public static Request? ReadCommand(ref ByteReader from, CommandTable table)

@@ -80,6 +80,6 @@ internal sealed record RequestRecord(ushort Partition, byte[] Name, Version Id)
         row.WriteVersion(Id);
         row.Write(results);
         var entry = new BatchEntry(KeyspaceSettings.SystemId, Name, version, row.Written.ToArray());
-        return new BatchKey(Partition, Epoch: 0, Below: Id, Digest: 0, entry);
+        return new BatchKey(Partition, Epoch: 0, ValidBelow: Id, Digest: 0, entry);
     }
 }

@@ -88,11 +88,11 @@ internal sealed class RouteUpdates(ShardForHomes shard)
         if (Table.IsEmpty)
             return;
         bool isNeeded = origin is null
-            || (origin == shard.View.Self && Array.Exists(keys, key => !shard.IsHere(key.Partition)));
+            || (origin == shard.View.Self && Array.Exists(keys, key => !shard.OwnsPartition(key.Partition)));
         foreach (BatchKey key in keys)
         {
             ulong gateKey = key.GateKey;
-            if (Table.Find(gateKey) is not { IsBusy: true } route || !shard.IsHere(route.Partition)
+            if (Table.Find(gateKey) is not { IsBusy: true } route || !shard.OwnsPartition(route.Partition)
                 || shard.Now.WallMs - route.Since.WallMs > AgeMsMax || !Table.NeedsRenewal(gateKey, shard.Now))
                 continue;
             if (isNeeded || _lastOrigins.GetValueOrDefault(gateKey, origin!.Value) != origin)
@@ -108,7 +108,7 @@ internal sealed class RouteUpdates(ShardForHomes shard)
         if (_unannounced.Count == 0 || _hasAnnouncedSinceTick)
             return;
         _hasAnnouncedSinceTick = true;
-        foreach (PeerState peer in shard.View.Map!.Level >= ClusterLevel.Homes ? shard.View.Peers : [])
+        foreach (PeerState peer in shard.View.Map!.Level >= ClusterLevel.TransactionHomes ? shard.View.Peers : [])
         {
             if (peer.IsUp && peer.Node.Id != shard.View.Self)
                 SendTo(peer.Node.Id);

@@ -78,7 +78,7 @@ internal sealed class Settlement(ShardForHomes shard, RequestRecord record, Acti
                 continue;
             PeerBuffer to = shard.Outbox.Immediate(node);
             ByteWriter body = to.Begin(PeerMessageKind.RecordQuery, record.Partition);
-            new EnvelopeHeader(record, (ushort)shard.Index, Settings: 0).Write(body);
+            new EnvelopeHeader(record, (ushort)shard.Index, SettingsDigest: 0).Write(body);
             to.End();
         }
     }

@@ -26,7 +26,7 @@ internal sealed class ShardHomes(ShardForHomes shard)
     public EnvelopeCounts Counts => _envelopes.Counts;
 
     /// <summary>The number of envelopes from other shards that have not been answered yet.</summary>
-    public int Guests { get; private set; }
+    public int UnansweredEnvelopes { get; private set; }
 
     /// <summary>
     /// A hash of the settings that a transaction's results depend on. A home with other settings sends the envelope
@@ -54,7 +54,7 @@ internal sealed class ShardHomes(ShardForHomes shard)
     public ushort? RemoteHomeOf(TransactionSeries series)
     {
         if (series.HomePartition is not { } partition || shard.IsStorageFull()
-            || shard.View is not { Refusal: null, ClockIsTrusted: true, Map.Level: >= ClusterLevel.Homes })
+            || shard.View is not { NotMemberError: null, ClockIsTrusted: true, Map.Level: >= ClusterLevel.TransactionHomes })
             return null;
         int node = HomeOf(partition, series.Route);
         return node == Router.None || IsThisShard(node, partition) || shard.View.IsStalled((ushort)node)
@@ -99,7 +99,7 @@ internal sealed class ShardHomes(ShardForHomes shard)
 
     public void OnGuestEnded(ushort origin, EnvelopeHeader header, EnvelopeOutcome outcome, ReadOnlySpan<byte> results)
     {
-        Guests--;
+        UnansweredEnvelopes--;
         Reply(origin, header, outcome, results);
     }
 
@@ -119,7 +119,7 @@ internal sealed class ShardHomes(ShardForHomes shard)
             : Router.Coordinator(shard.View, CommandKind.ReadModifyWrite, partition, isInSync, isLocal: false);
     }
 
-    private bool IsThisShard(int node, ushort partition) => node == shard.View.Self && shard.IsHere(partition);
+    private bool IsThisShard(int node, ushort partition) => node == shard.View.Self && shard.OwnsPartition(partition);
 
     private bool IsValid(EnvelopeHeader header) =>
         header.Shard < shard.ClusterPartitionCount && header.Record.IsValid(shard.View.Map!);
@@ -142,7 +142,7 @@ internal sealed class ShardHomes(ShardForHomes shard)
             return false;
         List<(PortableCall, IGuestTransaction)> calls = [];
         bool lacksScript = false;
-        bool accepts = header.Settings == SettingsDigest && !shard.Operations.IsFull
+        bool accepts = header.SettingsDigest == SettingsDigest && !shard.Operations.IsFull
             && shard.IsReplicaOf(message.Partition) && shard.IsInSync(message.Partition);
         while (accepts && body.Remaining > 0 && PortableCall.Read(ref body, shard.Commands) is { } call
             && Runner.Prepare(call, shard.Now, out lacksScript) is { } transaction)
@@ -152,7 +152,7 @@ internal sealed class ShardHomes(ShardForHomes shard)
             Reply(from, header, lacksScript ? EnvelopeOutcome.UnknownScript : EnvelopeOutcome.Returned, default);
             return true;
         }
-        Guests++;
+        UnansweredEnvelopes++;
         shard.Transactions.Add(new GuestSeries(shard, from, header, calls));
         return true;
     }

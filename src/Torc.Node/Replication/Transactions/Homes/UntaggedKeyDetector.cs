@@ -108,7 +108,7 @@ internal sealed class UntaggedKeyDetector(ShardForHomes shard)
     private void Report(List<UntaggedKeys> found)
     {
         shard.UntaggedKeys.Replace(shard.View.Self, (ushort)shard.Index, found, shard.Now);
-        foreach (PeerState peer in shard.View.Map!.Level >= ClusterLevel.Homes ? shard.View.Peers : [])
+        foreach (PeerState peer in shard.View.Map!.Level >= ClusterLevel.TransactionHomes ? shard.View.Peers : [])
         {
             if (!peer.IsUp || peer.Node.Id == shard.View.Self)
                 continue;

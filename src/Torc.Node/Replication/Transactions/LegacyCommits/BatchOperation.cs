@@ -27,7 +27,7 @@ internal abstract class BatchOperation(ShardForLegacyCommits shard, LegacyBatch 
     public override void OnWriteReply(ushort from, in WriteReply reply)
     {
         int replica = Map.MembersOf(batch.Partition).IndexOf(from);
-        if (!IsSent || replica < 0 || (reply.Status == WriteStatus.NeedsWhole && TrySendFullRows(from)))
+        if (!IsSent || replica < 0 || (reply.Status == WriteStatus.NeedsFullRow && TrySendFullRows(from)))
             return;
         if (reply.Status == WriteStatus.Applied)
             Acknowledge(replica, from, reply.IsInSync);
@@ -68,7 +68,7 @@ internal abstract class BatchOperation(ShardForLegacyCommits shard, LegacyBatch 
 
     private void Acknowledge(int replica, ushort node, bool isInSync)
     {
-        bool counts = JointRules.Counts(Map, batch.Partition, node, isInSync);
+        bool counts = JointRules.CountsTowardQuorum(Map, batch.Partition, node, isInSync);
         // "Reflected" means that no newer write has superseded this one.
         _quorum.Acknowledge(replica, reflected: true, Version.None, counts);
     }

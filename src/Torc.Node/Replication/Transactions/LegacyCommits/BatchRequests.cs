@@ -29,7 +29,7 @@ internal sealed class BatchRequests(ShardForLegacyCommits shard)
                     Answer(from, message, step, batches.Apply(batch, finished));
                 else
                     // Ask the sender for the entire batch.
-                    Answer(from, message, step.Operation, WriteStatus.NeedsWhole, Version.None);
+                    Answer(from, message, step.Operation, WriteStatus.NeedsFullRow, Version.None);
                 break;
             case BatchStep.End when batches.Find(step.BatchId) is { } ended:
                 ApplyResult applied = batches.Apply(ended, finished);
@@ -37,7 +37,7 @@ internal sealed class BatchRequests(ShardForLegacyCommits shard)
                     batches.Forget(step.BatchId);
                 else
                     // if the message cannot wait, recovery finishes the batch later
-                    shard.Replicas.TryPark(from, message, applied.Cold);
+                    shard.ReplicaRequests.TryPark(from, message, applied.Cold);
                 break;
             case BatchStep.Drop:
                 batches.Forget(step.BatchId);
@@ -49,18 +49,18 @@ internal sealed class BatchRequests(ShardForLegacyCommits shard)
     private void Answer(ushort from, in PeerMessage message, in LegacyBatchMessage step, in ApplyResult result)
     {
         bool waits = result.Outcome is ApplyOutcome.Cold or ApplyOutcome.Stalled;
-        if (waits && shard.Replicas.TryPark(from, message, result.Cold))
+        if (waits && shard.ReplicaRequests.TryPark(from, message, result.Cold))
             return;
         WriteStatus status = result.Outcome switch
         {
             ApplyOutcome.Applied => WriteStatus.Applied,
-            ApplyOutcome.Promised => WriteStatus.Promised, // blocked by a newer Paxos promise
-            ApplyOutcome.LacksBase when step.Batch is { HasPatches: true } => WriteStatus.NeedsWhole,
+            ApplyOutcome.RejectedByPromise => WriteStatus.Promised, // blocked by a newer Paxos promise
+            ApplyOutcome.LacksBase when step.Batch is { HasPatches: true } => WriteStatus.NeedsFullRow,
             _ => WriteStatus.Refused,
         };
         Answer(from, message, step.Operation, status, result.Winner);
     }
 
     private void Answer(ushort from, in PeerMessage message, ulong operation, WriteStatus status, Version winner) =>
-        new WriteReply(operation, status, shard.IsInSync(message.Partition), winner).Write(shard.Outbox.Gated(from), message.Partition);
+        new WriteReply(operation, status, shard.IsInSync(message.Partition), winner).Write(shard.Outbox.WhenDurable(from), message.Partition);
 }

@@ -14,12 +14,12 @@ internal static class CommitBatchCommand
 {
     public const string Name = "torc.keepset";
 
-    private const int First = 1, ArgumentsPerEntry = 7;
+    private const int FirstEntryIndex = 1, ArgumentsPerEntry = 7;
 
     public static CommandSpec Spec => new()
     {
         Name = Name,
-        Arity = -First - ArgumentsPerEntry,
+        Arity = -FirstEntryIndex - ArgumentsPerEntry,
         Kind = CommandKind.ReadModifyWrite,
         Flags = CommandFlags.Internal | CommandFlags.Write | CommandFlags.DenyOutOfMemory,
         Keys = KeyPositions.One,
@@ -29,7 +29,7 @@ internal static class CommitBatchCommand
 
     public static bool Is(CommandSpec spec) => ReferenceEquals(spec.Name, Name);
 
-    public static int EntryCountOf(Request request) => (request.Arguments.Count - First) / ArgumentsPerEntry;
+    public static int EntryCountOf(Request request) => (request.Arguments.Count - FirstEntryIndex) / ArgumentsPerEntry;
 
     public static void Add(CommandBuffer to, byte keyspace, ReadOnlySpan<byte> key, ulong hold, in LockedValue value, Version version)
     {
@@ -62,5 +62,5 @@ internal static class CommitBatchCommand
         return new Version(NumberArgument.At(request.Arguments, at + 5), NumberArgument.At(request.Arguments, at + 6));
     }
 
-    private static int FirstArgumentOf(int entry) => First + entry * ArgumentsPerEntry;
+    private static int FirstArgumentOf(int entry) => FirstEntryIndex + entry * ArgumentsPerEntry;
 }

@@ -29,7 +29,7 @@ internal sealed class CommitBatchOperation : BatchOperation, IResumable
     private bool _hasEnded;
 
     private CommitBatchOperation(ShardForLegacyCommits shard, Request request, HoldOperation[] keys)
-        : base(shard, Join(request, keys), request.WriteLevel)
+        : base(shard, BuildBatch(request, keys), request.WriteLevel)
     {
         _request = request;
         _keys = keys;
@@ -68,7 +68,7 @@ internal sealed class CommitBatchOperation : BatchOperation, IResumable
             shard.Replies.Send(request, "$-1\r\n"u8, refused: false);
     }
 
-    private static LegacyBatch Join(Request request, HoldOperation[] keys)
+    private static LegacyBatch BuildBatch(Request request, HoldOperation[] keys)
     {
         var entries = new BatchEntry[keys.Length];
         for (int index = 0; index < entries.Length; index++)
@@ -106,14 +106,14 @@ internal sealed class CommitBatchOperation : BatchOperation, IResumable
         switch (stored.Outcome)
         {
             case ApplyOutcome.Applied:
-                RememberObserved();
-                _storedOffset = Shard.Outbox.Barrier;
+                RememberLogDependency();
+                _storedOffset = Shard.Outbox.RequiredLogOffset;
                 Send();
                 break;
             case ApplyOutcome.Cold or ApplyOutcome.Stalled:
                 Shard.Park(this, stored.Cold);
                 break;
-            case ApplyOutcome.Promised or ApplyOutcome.LacksBase:
+            case ApplyOutcome.RejectedByPromise or ApplyOutcome.LacksBase:
                 End();
                 if (_request is { MayBeApplied: true, Owner: null })
                     Shard.Route(_request);
@@ -133,7 +133,7 @@ internal sealed class CommitBatchOperation : BatchOperation, IResumable
         Map = map;
         if (!hasMoved || !IsSent)
             return;
-        Shard.Operations.Renew(this);
+        Shard.Operations.AssignNewId(this);
         if (map.IsReplica(Batch.Partition, Self))
             Send();
         else
@@ -155,17 +155,17 @@ internal sealed class CommitBatchOperation : BatchOperation, IResumable
     private void OnCommitted()
     {
         _isCommitted = true;
-        Shard.Operations.Renew(this); // a new operation ID discards late replies to the previous step
-        Shard.Outbox.Observe(_storedOffset);
+        Shard.Operations.AssignNewId(this); // a new operation ID discards late replies to the previous step
+        Shard.Outbox.RequireDurable(_storedOffset);
         Shard.Replies.Send(_request, "+OK\r\n"u8, refused: false);
         ApplyRows(null);
     }
 
     private void ApplyRows(ColdRead? finished)
     {
-        Shard.Rows.Author = _clientId;
+        Shard.Rows.WriterClientId = _clientId;
         ApplyResult applied = Shard.LegacyBatches.Apply(Batch, finished);
-        Shard.Rows.Author = 0;
+        Shard.Rows.WriterClientId = 0;
         if (applied.Outcome == ApplyOutcome.Applied)
             Send();
         else
@@ -200,7 +200,7 @@ internal sealed class CommitBatchOperation : BatchOperation, IResumable
     {
         _hasEnded = true;
         IsSent = false;
-        Leave();
+        Unregister();
         foreach (HoldOperation held in _keys)
             held.EndBatch();
     }

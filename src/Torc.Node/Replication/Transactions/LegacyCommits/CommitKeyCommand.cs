@@ -44,7 +44,7 @@ internal static class CommitKeyCommand
         CommandBuffer arguments = context.Arguments;
         var expected = new Version(NumberArgument.At(arguments, StampAt), NumberArgument.At(arguments, StampAt + 1));
         var value = LockedValue.Read(arguments[ValueAt], arguments[ValueAt + 1]);
-        if (expected.IsNone ? context.IsLive : context.Row.MaxVersion != expected || (value.IsPatch && !value.IsFor(context.Row)))
+        if (expected.IsNone ? context.IsLive : context.Row.MaxVersion != expected || (value.IsPatch && !value.IsPatchFor(context.Row)))
         {
             var newVersion = new Version(NumberArgument.At(arguments, StampAt + 2), NumberArgument.At(arguments, StampAt + 3));
             bool isReplaced = !context.Row.HasRequestIds && context.Row.BaseVersion > newVersion;

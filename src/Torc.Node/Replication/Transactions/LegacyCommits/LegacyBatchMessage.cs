@@ -13,7 +13,7 @@ internal enum BatchStep : byte
 
     /// <summary>
     /// Apply the rows, because a quorum has stored the batch. A replica that lacks the batch replies with
-    /// <see cref="WriteStatus.NeedsWhole"/>.
+    /// <see cref="WriteStatus.NeedsFullRow"/>.
     /// </summary>
     Apply = 2,
 
@@ -64,7 +64,7 @@ internal readonly record struct LegacyBatchMessage(ulong Operation, BatchStep St
         LegacyBatch? batch = HasEntries(step) ? LegacyBatch.Read(ref reader, message.Partition) : null;
         RequestId batchId = batch?.Id ?? new RequestId(reader.ReadUInt16(), reader.ReadUInt64());
         read = new LegacyBatchMessage(operation, step, batchId, batch);
-        return reader.Complete && step is >= BatchStep.Store and <= BatchStep.Drop && !batchId.IsNone
+        return reader.IsFullyRead && step is >= BatchStep.Store and <= BatchStep.Drop && !batchId.IsNone
             && HasEntries(step) == batch is not null;
     }
 

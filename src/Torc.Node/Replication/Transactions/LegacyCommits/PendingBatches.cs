@@ -109,7 +109,7 @@ internal sealed class PendingBatches(ShardForLegacyCommits shard)
     /// Returns whether an unfinished batch of the partition writes at or below the timestamp. Raising the GC watermark
     /// that far would cause the batch's rows to be rejected.
     /// </summary>
-    public bool HasUpTo(ushort partition, ulong stamp) =>
+    public bool HasWritesUpTo(ushort partition, ulong stamp) =>
         !IsEmpty && _batches.Values.Any(pending => pending.Batch.Partition == partition && Array.Exists(pending.Batch.Entries, entry => entry.Stamp.Stamp <= stamp));
 
     /// <summary>Whether an unfinished write batch has a key in the database.</summary>
@@ -155,7 +155,7 @@ internal sealed class PendingBatches(ShardForLegacyCommits shard)
         foreach (BatchEntry entry in batch.Entries)
         {
             RecordKey key = entry.KeyIn(batch.Partition);
-            Version promised = Version.Max(shard.Promises.MinUpdateVersion(key), shard.Replicas.Fence.Of(batch.Partition));
+            Version promised = Version.Max(shard.Promises.MinUpdateVersion(key), shard.ReplicaRequests.GcFence.Of(batch.Partition));
             if (_byKey.TryGetValue(entry.GateKey, out PendingBatch? other) && other.Batch.Id != batch.Id)
                 promised = Version.Max(promised, StampOf(other, entry.GateKey));
             if (promised <= entry.Stamp)
@@ -174,11 +174,11 @@ internal sealed class PendingBatches(ShardForLegacyCommits shard)
                     needs += need with { Bytes = need.Bytes + loggedBytes };
             }
             if (promised > entry.Stamp)
-                return new ApplyResult(ApplyOutcome.Promised, false, promised, false, null);
+                return new ApplyResult(ApplyOutcome.RejectedByPromise, false, promised, false, null);
         }
         if (recordBytes > shard.RecordBytesMax)
             return ResultOf(ApplyOutcome.TooLarge);
-        ApplyOutcome room = ApplyOutcomes.Of(shard.Store.Space.Admit(needs.Bytes, needs.Grows, needs.AddsKey));
+        ApplyOutcome room = ApplyOutcomes.Of(shard.Store.ReservedSpace.Admit(needs.Bytes, needs.Grows, needs.AddsKey));
         if (room != ApplyOutcome.Applied)
             return ResultOf(room);
         foreach (BatchEntry entry in batch.Entries)
@@ -202,9 +202,9 @@ internal sealed class PendingBatches(ShardForLegacyCommits shard)
         PendingBatch pending = _batches.GetValueOrDefault(batch.Id) ?? new PendingBatch(batch, slot: -1);
         while (pending.Next is { } entry)
         {
-            shard.Store.Space.IsSpending = true;
+            shard.Store.ReservedSpace.IsUsingReservation = true;
             ApplyResult applied = entry.Apply(shard.ForCommits, pending.Batch.Partition, finished);
-            shard.Store.Space.IsSpending = false;
+            shard.Store.ReservedSpace.IsUsingReservation = false;
             if (applied.Outcome is ApplyOutcome.Cold or ApplyOutcome.LacksBase)
                 return applied;
             if (applied.Outcome is ApplyOutcome.Stalled or ApplyOutcome.DiskFull or ApplyOutcome.MemoryFull)
@@ -296,12 +296,12 @@ internal sealed class PendingBatches(ShardForLegacyCommits shard)
             // The store requires a Find of the key before a Put.
             if (shard.Store.Find(KeyOf(slot), finished, out _, out ColdRead? cold) == FindOutcome.Cold)
                 return new ApplyResult(ApplyOutcome.Cold, false, Version.None, false, cold);
-            shard.Store.Space.IsSpending = true;
+            shard.Store.ReservedSpace.IsUsingReservation = true;
             PutOutcome put = shard.Store.Put(KeyOf(slot), RecordFlags.None, Unsigned128.One, _record.Written);
-            shard.Store.Space.IsSpending = false;
+            shard.Store.ReservedSpace.IsUsingReservation = false;
             if (put != PutOutcome.Done)
                 return ResultOf(ApplyOutcomes.Of(put));
-            shard.Outbox.Observe(shard.Store.AppendedOffset);
+            shard.Outbox.RequireDurable(shard.Store.AppendedOffset);
         }
         if (pending is null)
         {

@@ -24,7 +24,7 @@ internal sealed class ShardForLegacyCommits(Shard shard) : ShardCore(shard)
     public InDoubtRequests InDoubt => Shard.InDoubt;
     public Promises Promises => Shard.Promises;
     public KeyQueues Queues => Shard.Queues;
-    public ReplicaRequests Replicas => Shard.Replicas;
+    public ReplicaRequests ReplicaRequests => Shard.ReplicaRequests;
     public RequestReplies Replies => Shard.Replies;
 
     // The shard's state and functions.

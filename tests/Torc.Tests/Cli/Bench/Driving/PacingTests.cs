@@ -45,8 +45,8 @@ public sealed class PacingTests
     public void The_request_limit_is_exact_and_excludes_the_warm_up()
     {
         var phase = new Phase(measureFrom: 100, measureUntil: 200, requests: 50);
-        phase.Grant(99, 16).ShouldBe(16);
-        Enumerable.Range(0, 5).Select(_ => phase.Grant(1_000, 16)).ShouldBe([16, 16, 16, 2, 0]);
+        phase.ReserveOperations(99, 16).ShouldBe(16);
+        Enumerable.Range(0, 5).Select(_ => phase.ReserveOperations(1_000, 16)).ShouldBe([16, 16, 16, 2, 0]);
     }
 
     [Fact]
@@ -55,8 +55,8 @@ public sealed class PacingTests
         var phase = new Phase(measureFrom: 100, measureUntil: 200, requests: 0);
         phase.IsMeasured(99).ShouldBeFalse();
         phase.IsMeasured(100).ShouldBeTrue();
-        phase.Grant(199, 16).ShouldBe(16);
-        phase.Grant(200, 16).ShouldBe(0);
+        phase.ReserveOperations(199, 16).ShouldBe(16);
+        phase.ReserveOperations(200, 16).ShouldBe(0);
     }
 
     [Fact]
@@ -64,6 +64,6 @@ public sealed class PacingTests
     {
         var phase = new Phase(measureFrom: 0, measureUntil: 200, requests: 100);
         phase.Cancel();
-        phase.Grant(10, 16).ShouldBe(0);
+        phase.ReserveOperations(10, 16).ShouldBe(0);
     }
 }

@@ -34,14 +34,14 @@ public sealed class WireTests
     public void Resp_replies_parse_when_split_at_any_byte() => AssertParses(
         static () => new RespWire(10),
         Encoding.ASCII.GetBytes($"+OK\r\n$10\r\n{Value}\r\n$-1\r\n:7\r\n-TIMEOUT too few replicas\r\n$3\r\nabc\r\n*2\r\n$1\r\na\r\n$-1\r\n+OK\r\n"),
-        (WireReply.Done, 0, ""), (WireReply.Done, 0, ""), (WireReply.Missing, 0, ""), (WireReply.Done, 7, ""), (WireReply.Failed, 0, "TIMEOUT"),
+        (WireReply.Done, 0, ""), (WireReply.Done, 0, ""), (WireReply.KeyMissing, 0, ""), (WireReply.Done, 7, ""), (WireReply.Failed, 0, "TIMEOUT"),
         (WireReply.Done, 0, ""), (WireReply.Done, 0, ""), (WireReply.Done, 0, ""));
 
     [Fact]
     public void Memcached_replies_parse_when_split_at_any_byte() => AssertParses(
         static () => new MemcachedWire(),
         Encoding.ASCII.GetBytes($"STORED\r\nVALUE user000000000001 0 10\r\n{Value}\r\nEND\r\nEND\r\nSERVER_ERROR out of memory\r\nSTORED\r\n"),
-        (WireReply.Done, 0, ""), (WireReply.Done, 0, ""), (WireReply.Missing, 0, ""), (WireReply.Failed, 0, "SERVER_ERROR"), (WireReply.Done, 0, ""));
+        (WireReply.Done, 0, ""), (WireReply.Done, 0, ""), (WireReply.KeyMissing, 0, ""), (WireReply.Failed, 0, "SERVER_ERROR"), (WireReply.Done, 0, ""));
 
     [Fact]
     public void Etcd_replies_parse_when_split_at_any_byte() => AssertParses(
@@ -56,7 +56,7 @@ public sealed class WireTests
             .. Frame(1, 5, 5, [0x88]), // A stream without a message is a gRPC error.
             .. Frame(3, 0, 7, [0, 0, 0, 2]), // RST_STREAM
         ],
-        (WireReply.Done, 0, ""), (WireReply.Missing, 0, ""), (WireReply.Failed, 0, "GRPC"), (WireReply.Failed, 0, "RST_STREAM"));
+        (WireReply.Done, 0, ""), (WireReply.KeyMissing, 0, ""), (WireReply.Failed, 0, "GRPC"), (WireReply.Failed, 0, "RST_STREAM"));
 
     [Fact]
     public void The_etcd_client_acknowledges_SETTINGS_and_PING_frames()
@@ -83,9 +83,9 @@ public sealed class WireTests
     public void A_malformed_reply_or_GOAWAY_breaks_the_connection()
     {
         ReadOnlySpan<byte> resp = "?what\r\n"u8, memcached = "VALUE k 0 x\r\n"u8, etcd = Frame(7, 0, 0, [0, 0, 0, 0, 0, 0, 0, 0]);
-        new RespWire(10).Read(ref resp, new(), out _, out _).ShouldBe(WireReply.Broken);
-        new MemcachedWire().Read(ref memcached, new(), out _, out _).ShouldBe(WireReply.Broken);
-        new EtcdWire("h:1").Read(ref etcd, new(), out _, out _).ShouldBe(WireReply.Broken);
+        new RespWire(10).Read(ref resp, new(), out _, out _).ShouldBe(WireReply.ProtocolError);
+        new MemcachedWire().Read(ref memcached, new(), out _, out _).ShouldBe(WireReply.ProtocolError);
+        new EtcdWire("h:1").Read(ref etcd, new(), out _, out _).ShouldBe(WireReply.ProtocolError);
     }
 
     [Fact]

@@ -38,9 +38,9 @@ public sealed class BenchOptionsTests
     [Fact]
     public void Loading_writes_each_key_once_without_a_rate_limit()
     {
-        BenchOptions loading = (Good with { Rate = 5, WarmUpSeconds = 3, Load = true, Keys = 77 }).ForLoading();
-        loading.Workload.IsLoad.ShouldBeTrue();
-        (loading.Requests, loading.Rate, loading.WarmUpSeconds, loading.Load).ShouldBe((77, 0, 0, false));
+        BenchOptions loading = (Good with { Rate = 5, WarmUpSeconds = 3, PreloadKeys = true, Keys = 77 }).ForLoading();
+        loading.Workload.IsPreload.ShouldBeTrue();
+        (loading.Requests, loading.Rate, loading.WarmUpSeconds, loading.PreloadKeys).ShouldBe((77, 0, 0, false));
     }
 
     private static void Refused(BenchOptions options, string option) =>

@@ -15,7 +15,7 @@ public sealed class WorkloadTests
         Workload workload = Workload.Find(name)!;
         int[] found = new int[5];
         for (int percent = 0; percent < 100; percent++)
-            found[(int)workload.At(percent)]++;
+            found[(int)workload.OperationAt(percent)]++;
         found.ShouldBe([workload.Reads, workload.Updates, workload.Inserts, workload.Scans, workload.ReadModifyWrites]);
     }
 

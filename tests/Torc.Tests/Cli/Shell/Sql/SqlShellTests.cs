@@ -54,7 +54,7 @@ public sealed class SqlShellTests
     public void No_control_character_reaches_a_terminal()
     {
         var rows = new ResultRows([Controls], ["text"], [[Controls]]);
-        string[] error = ErrorText.Of($"ERR {Controls} (SQLSTATE 42601, position 2). {Controls}", new TypedStatement(Controls, 1), Controls, 80).Split('\n');
+        string[] error = ErrorText.Of($"ERR {Controls} (SQLSTATE 42601, position 2). {Controls}", new InputStatement(Controls, 1), Controls, 80).Split('\n');
 
         string.Concat([.. TableText.Lines(rows, 80), .. rows.Csv(isForTerminal: true), .. rows.Json(), .. error])
             .ShouldAllBe(static letter => letter >= ' ' && letter <= '~');
@@ -64,11 +64,11 @@ public sealed class SqlShellTests
     [Fact]
     public void An_error_marks_its_position_in_the_statement()
     {
-        ErrorText.Of("ERR no such (SQLSTATE 42703, position 14). Try b.", new TypedStatement("select\r\n\t'😀',a\r\nfrom t", 4), "f.sql:", 80)
+        ErrorText.Of("ERR no such (SQLSTATE 42703, position 14). Try b.", new InputStatement("select\r\n\t'😀',a\r\nfrom t", 4), "f.sql:", 80)
             .ShouldBe("f.sql:5: ERROR: no such (SQLSTATE 42703)\n   '😀',a\n        ^\nTry b.");
-        ErrorText.Of("ERR bad (SQLSTATE 42601, position 101)", new TypedStatement($"{new string('a', 100)}X{new string('b', 100)}", 1), null, 20)
+        ErrorText.Of("ERR bad (SQLSTATE 42601, position 101)", new InputStatement($"{new string('a', 100)}X{new string('b', 100)}", 1), null, 20)
             .ShouldBe("ERROR: bad (SQLSTATE 42601)\n  ...aaaaaaaaXbbb...\n             ^");
-        ErrorText.Of("NOAUTH Authentication required.", new TypedStatement("x", 2), "line ", 80).ShouldBe("line 2: NOAUTH Authentication required.");
+        ErrorText.Of("NOAUTH Authentication required.", new InputStatement("x", 2), "line ", 80).ShouldBe("line 2: NOAUTH Authentication required.");
     }
 
     [Fact]

@@ -22,7 +22,7 @@ public sealed class ChunkManifestTests
     public void The_manifest_encoding_is_frozen()
     {
         RowView.TryDecode(Written, Manifest, out RowView row).ShouldBeTrue();
-        row.Large!.Manifest!.All.ShouldBe([ChunkId.Of("abc"u8)]);
+        row.Large!.Manifest!.AllChunks.ShouldBe([ChunkId.Of("abc"u8)]);
         row.Encoded.ToArray().ShouldBe(Manifest);
 
         var loader = new RowLoader((LargeRow)row.Large);
@@ -61,7 +61,7 @@ public sealed class ChunkManifestTests
 
         RowMerge.Merge(manifest, other, combined, out _).ShouldBe(isReplaced ? MergeOutcome.TookRight : MergeOutcome.KeptLeft);
         RowMerge.Merge(other, manifest, combined, out _).ShouldBe(isReplaced ? MergeOutcome.KeptLeft : MergeOutcome.TookRight);
-        RowMerge.Reflects(manifest, other).ShouldBeFalse();
+        RowMerge.ContainsWrite(manifest, other).ShouldBeFalse();
     }
 
     [Fact]
@@ -77,5 +77,5 @@ public sealed class ChunkManifestTests
         after.Except(before).Count().ShouldBeInRange(1, 5);
     }
 
-    private static ChunkId[] ChunksOf(params ReadOnlyMemory<byte>[] pieces) => [.. new Chunker(1_024).All(pieces).Select(static chunk => ChunkId.Of(chunk.Span))];
+    private static ChunkId[] ChunksOf(params ReadOnlyMemory<byte>[] pieces) => [.. new Chunker(1_024).Split(pieces).Select(static chunk => ChunkId.Of(chunk.Span))];
 }

@@ -124,7 +124,7 @@ public sealed class LargeDraftTests
         model.InsertRange(rank, added);
         using var packed = new ByteWriter();
         foreach (byte[] element in added)
-            ElementWriter.Bytes(packed, element);
+            ElementWriter.WriteBytes(packed, element);
         return row.Replace(Stamp, 0, rank, removed, packed.Written, added.Length);
     }
 
@@ -134,8 +134,8 @@ public sealed class LargeDraftTests
     {
         using var row = new ByteWriter();
         RowWriter.BeginValue(row, Stamp, RowKind.List, deadlineMs);
-        ElementWriter.Header(row, elements.Count);
-        elements.ForEach(element => ElementWriter.Bytes(row, element));
+        ElementWriter.WriteHeader(row, elements.Count);
+        elements.ForEach(element => ElementWriter.WriteBytes(row, element));
         return row.Written.ToArray();
     }
 }

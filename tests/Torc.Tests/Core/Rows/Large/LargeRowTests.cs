@@ -61,7 +61,7 @@ public sealed class LargeRowTests
             int removed = random.Chance(0.5) ? 0 : Math.Min(random.Chance(0.05) ? 300 : random.Below(4), model.Count - rank), added = random.Below(4);
             using var packed = new ByteWriter();
             for (int i = 0; i < added; i++)
-                ElementWriter.Bytes(packed, Encoding.ASCII.GetBytes($"{step}.{i}{new string('x', random.Chance(0.02) ? 2_000 : 0)}"));
+                ElementWriter.WriteBytes(packed, Encoding.ASCII.GetBytes($"{step}.{i}{new string('x', random.Chance(0.02) ? 2_000 : 0)}"));
             LargeEdit edit = large.Replace(new Version(++_stamp, 1), 0, rank, removed, packed.Written, added);
             large.Apply(edit.Difference);
             model.RemoveRange(rank, removed);
@@ -178,10 +178,10 @@ public sealed class LargeRowTests
             var left = new ElementReader(view, 0);
             var right = new ElementReader(kind, contiguous.Value, 0);
             left.MoveTo(name).ShouldBe(right.MoveTo(name));
-            left.Left.ShouldBe(right.Left);
+            left.Remaining.ShouldBe(right.Remaining);
             left = new ElementReader(view, 0);
             right = new ElementReader(kind, contiguous.Value, 0);
-            int skipped = random.Below(right.Left + 2);
+            int skipped = random.Below(right.Remaining + 2);
             left.Skip(skipped).ShouldBe(right.Skip(skipped));
             bool isThere = right.MoveNext();
             left.MoveNext().ShouldBe(isThere);
@@ -244,7 +244,7 @@ public sealed class LargeRowTests
     {
         var found = new List<string>();
         using var value = new ByteWriter();
-        ElementWriter.Header(value, count);
+        ElementWriter.WriteHeader(value, count);
         value.Write(packed);
         var elements = new ElementReader(kind, value.Written, 0);
         while (elements.MoveNext())

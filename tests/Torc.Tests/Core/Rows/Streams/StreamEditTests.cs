@@ -32,7 +32,7 @@ public sealed class StreamEditTests
                 var stream = new StreamView(packed);
                 string where = $"round {round}, change {change}";
                 stream.Count.ShouldBe(model.Count, where);
-                stream.Added.ShouldBe(added, where);
+                stream.EntriesAdded.ShouldBe(added, where);
                 stream.FirstId.ShouldBe(model.Count == 0 ? StreamId.Zero : model[0].Id, where);
                 StreamId from = RandomNearbyId(model, random), to = RandomNearbyId(model, random);
                 Read(stream.Entries(from, to)).ShouldBe(model.Where(entry => entry.Id >= from && entry.Id <= to), where);
@@ -96,7 +96,7 @@ public sealed class StreamEditTests
         edit.Trim(new StreamTrim(0, default, ByWholeBlocks: false, RemovedMax: 0)).ShouldBe(2);
 
         var stream = new StreamView(Pack(edit, packed));
-        (stream.Count, stream.Added, stream.LastId, stream.BlockCount).ShouldBe((0, 2, new StreamId(2, 2), 0));
+        (stream.Count, stream.EntriesAdded, stream.LastId, stream.BlockCount).ShouldBe((0, 2, new StreamId(2, 2), 0));
     }
 
     /// <summary>
@@ -183,7 +183,7 @@ public sealed class StreamEditTests
         if (choice > 6)
         {
             StreamTrim trim = random.Chance(0.5) ? new StreamTrim(random.Below(60), default, false, 0) : new StreamTrim(null, RandomNearbyId(model, random), false, 0);
-            int removed = trim.CountMax is { } countMax ? Math.Max(model.Count - (int)countMax, 0) : model.Count(entry => entry.Id < trim.From);
+            int removed = trim.CountMax is { } countMax ? Math.Max(model.Count - (int)countMax, 0) : model.Count(entry => entry.Id < trim.MinId);
             edit.Trim(trim).ShouldBe(removed);
             model.RemoveRange(0, removed);
         }

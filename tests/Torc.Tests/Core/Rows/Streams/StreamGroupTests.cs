@@ -53,7 +53,7 @@ public sealed class StreamGroupTests
         }
         else
         {
-            group = model is null ? StreamGroup.Create(StreamId.Zero, StreamGroup.ReadUnknown) : groups.Open();
+            group = model is null ? StreamGroup.Create(StreamId.Zero, StreamGroup.EntriesReadUnknown) : groups.Open();
             models[name] = model ??= new GroupModel();
             if (random.Chance(0.3))
                 group.ReserveSlots([.. Enumerable.Range(0, random.Below(6)).Select(_ => new StreamId((ulong)random.Below(12), (ulong)random.Below(3)))]);

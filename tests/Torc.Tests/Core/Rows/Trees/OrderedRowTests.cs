@@ -15,12 +15,12 @@ public sealed class OrderedRowTests
     public void A_row_ordered_by_name_rejects_an_in_place_edit_that_breaks_the_order()
     {
         using ByteWriter unordered = new(), ordered = new(), stored = new(), header = new();
-        ElementWriter.Header(unordered, 1);
-        ElementWriter.Bytes(unordered, "first"u8);
+        ElementWriter.WriteHeader(unordered, 1);
+        ElementWriter.WriteBytes(unordered, "first"u8);
         NameOrder.Write(ordered, RowKind.Set, unordered.Written);
         RowWriter.Value(stored, new Version(1, 1), RowKind.Set, ordered.Written, 0);
         LargeRow.TryMake(new RowView(new Version(1, 1), stored.Written), out LargeRow? row).ShouldBeTrue();
-        ElementWriter.Header(header, 2);
+        ElementWriter.WriteHeader(header, 2);
 
         LargeEdit edit = row.Edit;
         edit.Begin();

@@ -21,7 +21,7 @@ public sealed class PagedStreamTests : INodeSource
         var random = new SeededRandom((ulong)seed);
         var cache = new NodeCache(new TreeShape(LeafBytesMax: 96, ChildrenMax: 4));
         var paged = new PagedStream(new TreeRoots(default, default), cache, this);
-        paged.ReadPinned();
+        paged.LoadPinnedData();
         byte[] value = Change(paged, [], random);
         for (int step = 0; step < 2_000; step++)
         {
@@ -51,7 +51,7 @@ public sealed class PagedStreamTests : INodeSource
             patch.Clear();
             var writer = new PatchWriter(patch);
             writer.WriteDiff(0, ContentOf(before), ContentOf(after.Written));
-            writer.Header().Write(after.Written[..new StreamHeader(after.Written).Bytes]);
+            writer.Header().Write(after.Written[..new StreamHeader(after.Written).EncodedLength]);
         }
         paged.TryApply(new ValuePatch(patch.Written)).ShouldBeTrue();
         CheckContent(paged, after.Written);
@@ -98,6 +98,6 @@ public sealed class PagedStreamTests : INodeSource
         Convert.ToHexString(content).ShouldBe(Convert.ToHexString(ContentOf(value)));
         long blocksLength = new StreamHeader(value).BlocksLength;
         paged.Main.Length.ShouldBe(blocksLength);
-        paged.Content.Sum.ShouldBe(LargeStream.SumOf(content, (int)blocksLength));
+        paged.Content.HashSum.ShouldBe(LargeStream.HashSumOf(content, (int)blocksLength));
     }
 }

@@ -98,22 +98,22 @@ public sealed class WideValueTests
     private byte[] ManifestOfLongList()
     {
         using var bytes = new ByteWriter();
-        ElementWriter.Bytes(bytes, new byte[ElementBytes]);
+        ElementWriter.WriteBytes(bytes, new byte[ElementBytes]);
         NodeRef node = TreeLayout.MainOf(RowKind.List).Summarize(bytes.Written);
-        node.UnreadId = _source.Add([0, .. bytes.Written]);
+        node.StoredId = _source.Add([0, .. bytes.Written]);
         for (int level = 1; level <= 3; level++)
         {
             NodeRef[] children = [.. Enumerable.Repeat(node, Children)];
             bytes.Clear();
             NodeCodec.WriteBranch(bytes, level, children);
-            node = NodeCodec.Summarize(children) with { UnreadId = _source.Add(bytes.Written.ToArray()) };
+            node = NodeCodec.Summarize(children) with { StoredId = _source.Add(bytes.Written.ToArray()) };
         }
         using ByteWriter header = new(), summary = new(), manifest = new();
-        ElementWriter.Header(header, Count);
+        ElementWriter.WriteHeader(header, Count);
         RowWriter.Value(summary, new Version(1, 1), RowKind.List, header.Written, 0);
         var roots =
-            new TreeRoots(new TreeRoot(new NodeAddress(node.Id, 3), node.Length, node.Count, node.Sum), default);
-        new ChunkManifest().With(header.Written.ToArray(), roots, 0).WriteManifest(manifest, summary.Written, node.Length);
+            new TreeRoots(new TreeRoot(new NodeAddress(node.Id, 3), node.Length, node.Count, node.HashSum), default);
+        new ChunkManifest().WithCheckpoint(header.Written.ToArray(), roots, 0).WriteManifest(manifest, summary.Written, node.Length);
         return manifest.Written.ToArray();
     }
 

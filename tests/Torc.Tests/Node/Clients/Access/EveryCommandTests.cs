@@ -101,11 +101,11 @@ public sealed class EveryCommandTests
         if (spec.Name == "torc.request")
             return [spec.Name, "id", "INCR", Secret];
         string[] name = spec.Name.Split('|');
-        int count = Math.Max(Math.Abs(spec.Arity), spec.Keys.CountAt > 0 ? spec.Keys.CountAt + 1 + Math.Max(spec.Keys.Step, 1) : 0);
+        int count = Math.Max(Math.Abs(spec.Arity), spec.Keys.NumKeysAt > 0 ? spec.Keys.NumKeysAt + 1 + Math.Max(spec.Keys.Step, 1) : 0);
         string[] call = [.. name, .. Enumerable.Repeat(Secret, count - name.Length)];
-        if (spec.Keys.CountAt > 0)
-            call[spec.Keys.CountAt] = "1";
-        if (spec.Keys is { First: 0, Word: { } word })
+        if (spec.Keys.NumKeysAt > 0)
+            call[spec.Keys.NumKeysAt] = "1";
+        if (spec.Keys is { First: 0, Keyword: { } word })
             call[^3] = word;
         return call;
     }

@@ -47,7 +47,7 @@ public sealed class MapAuthorizationTests
     /// fence.
     /// </summary>
     [Theory]
-    [InlineData(ClusterLevel.Policies)]
+    [InlineData(ClusterLevel.ConflictPolicies)]
     [InlineData(ClusterLevel.KeyspaceFences)]
     public void A_node_that_missed_a_revocation_neither_fences_a_database_nor_changes_its_policy(byte level)
     {

@@ -104,7 +104,7 @@ public sealed class RateLimitTests
     {
         using var channel = new ThrottledChannel();
 
-        Should.Throw<MigrationException>(() => OpenImport.RequireNone(channel)).Message.ShouldContain("THROTTLED");
+        Should.Throw<MigrationException>(() => UnfinishedImport.RequireNone(channel)).Message.ShouldContain("THROTTLED");
     }
 
     [Theory]
@@ -117,7 +117,7 @@ public sealed class RateLimitTests
         var definitions = new SavedDefinitions(saved);
 
         definitions.UsersFor(level).Single(static user => user.Name == "default").Commands[0]
-            .Any(static word => RateLimits.IsRule(Names.Of(word))).ShouldBe(hasRules);
+            .Any(static word => RateLimits.IsRule(AclStrings.Of(word))).ShouldBe(hasRules);
         definitions.LimitedUsers.ShouldBe(["ada"]);
     }
 
@@ -239,7 +239,7 @@ public sealed class RateLimitTests
     {
         Client.CallPipelined($"ACL SETUSER ada {rules}").ShouldBeEmpty();
         var request = new ClusterRequest(_host.RequestedChanges.Count, _host.RequestedChanges[^1]);
-        Client.ControlTurn((control, outbox) => control.Ask(request, _cluster.Now, outbox));
+        Client.ControlTurn((control, outbox) => control.Submit(request, _cluster.Now, outbox));
         _cluster.Elapse(2_000);
         Client.TakeOutput().ShouldBe("+OK");
     }

@@ -259,7 +259,7 @@ public sealed class UserTests
         Change(0, "ACL SETUSER default -@all").ShouldBe("+OK");
         _cluster[1].Call("PING").ShouldStartWith("-NOPERM");
         _cluster[2].Node.Access.UseFile(new MemoryUserFile("user default off")).ShouldBeNull();
-        _cluster[2].Node.Access.Rescue();
+        _cluster[2].Node.Access.EnterRescueMode();
         _cluster[2].Call("CONFIG", "SET", "requirepass", "rescue").ShouldBe("+OK");
 
         Change(2, "ACL SETUSER default +@all >new").ShouldBe("+OK");
@@ -307,7 +307,7 @@ public sealed class UserTests
     public void A_stored_rule_for_a_command_of_a_later_version_is_kept()
     {
         User user = User.FromStoredRules("ada", 1, ["on", "~*", "+@all", "-json.set", "-@json"], _cluster.Commands)!;
-        user.Line.ShouldBe("user ada on ~* resetchannels +@all -json.set -@json");
+        user.AclLine.ShouldBe("user ada on ~* resetchannels +@all -json.set -@json");
     }
 
     private void LogIn(int node, string rules)
@@ -331,6 +331,6 @@ public sealed class UserTests
     {
         _cluster[node].CallPipelined(command).ShouldBeEmpty();
         OperatorRequest request = _host.RequestedChanges[_submittedCount++];
-        _cluster[node].ControlTurn((control, outbox) => control.Ask(new ClusterRequest(_submittedCount, request), _cluster.Now, outbox));
+        _cluster[node].ControlTurn((control, outbox) => control.Submit(new ClusterRequest(_submittedCount, request), _cluster.Now, outbox));
     }
 }

@@ -14,7 +14,7 @@ public sealed class LatencyMonitorTests
         monitor.Observe(LatencyEvent.Command, 5_000_000, SecondMs);
         monitor.ThresholdMs = 10;
         monitor.Observe(LatencyEvent.Command, 9_999, SecondMs);
-        monitor.Seen.ShouldBeEmpty();
+        monitor.EventsWithSamples.ShouldBeEmpty();
     }
 
     [Fact]
@@ -33,10 +33,10 @@ public sealed class LatencyMonitorTests
         series.Samples.ShouldAllBe(static sample => sample.Milliseconds == 30);
         series.Samples[0].UnixSeconds.ShouldBe(6);
         series.MillisecondsMax.ShouldBe(900);
-        monitor.Seen.ShouldBe([LatencyEvent.LogSync]);
+        monitor.EventsWithSamples.ShouldBe([LatencyEvent.LogSync]);
         monitor.Reset(LatencyEvent.LogSync).ShouldBeTrue();
         monitor.Reset(LatencyEvent.LogSync).ShouldBeFalse();
-        monitor.Seen.ShouldBeEmpty();
+        monitor.EventsWithSamples.ShouldBeEmpty();
     }
 
     [Fact]

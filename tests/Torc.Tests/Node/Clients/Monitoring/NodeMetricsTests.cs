@@ -54,7 +54,7 @@ public sealed class NodeMetricsTests
         for (int key = 0; key < 10; key++)
             cluster[0].Call("SET", $"key{key}", "1", "PX", "500").ShouldBe("+OK");
         cluster.Elapse(5_000);
-        Enumerable.Range(0, 3).Sum(node => cluster[node].Node.Keys.Expired).ShouldBe(10);
+        Enumerable.Range(0, 3).Sum(node => cluster[node].Node.KeyStats.Expired).ShouldBe(10);
     }
 
     [Fact]
@@ -71,7 +71,7 @@ public sealed class NodeMetricsTests
         new CommandCounter("y").Percentile(0.5).ShouldBe(0);
     }
 
-    private static (long, long) HitsAndMisses(LoopNode node) => (node.Node.Keys.Hits, node.Node.Keys.Misses);
+    private static (long, long) HitsAndMisses(LoopNode node) => (node.Node.KeyStats.Hits, node.Node.KeyStats.Misses);
 
     private static CommandCounter Counter(LoopNode node, string name) => node.Node.Metrics.Commands.Single(command => command.Name == name);
 }

@@ -106,8 +106,8 @@ public sealed class BrokerTests
     public void Pub_sub_requires_cluster_level_5()
     {
         var older = new LoopCluster(
-            2, levelMax: ClusterLevel.Publications - 1,
-            options: new NodeOptions { KeyEvents = KeyEventKinds.All | KeyEventKinds.ToEvents });
+            2, levelMax: ClusterLevel.PubSub - 1,
+            options: new NodeOptions { KeyEvents = KeyEventKinds.All | KeyEventKinds.KeyeventChannel });
         older[0].Call("SET", "k", "v").ShouldBe("+OK");
         older[0].Call("SUBSCRIBE", "news").ShouldStartWith("-ERR 'subscribe' requires cluster level 5");
         older[0].Call("PUBLISH", "news", "hello").ShouldStartWith("-ERR 'publish' requires cluster level 5");

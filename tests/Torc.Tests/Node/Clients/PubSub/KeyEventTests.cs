@@ -77,7 +77,7 @@ public sealed class KeyEventTests
         Payloads(_cluster[0].TakeOutput()).ShouldBe("hexpired");
         _cluster.Elapse(4_000);
         Payloads(_cluster[0].TakeOutput()).ShouldBe("hexpired del");
-        Enumerable.Range(0, 3).Sum(node => _cluster[node].Node.Keys.ExpiredFields).ShouldBe(3);
+        Enumerable.Range(0, 3).Sum(node => _cluster[node].Node.KeyStats.ExpiredFields).ShouldBe(3);
     }
 
     [Fact]

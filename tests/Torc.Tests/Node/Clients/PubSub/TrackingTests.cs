@@ -166,7 +166,7 @@ public sealed class TrackingTests
         for (int key = 0; key < 25; key++)
             cluster[0].CallPipelined($"GET k{key}");
         cluster.Elapse(40);
-        cluster[0].Node.Broker.Tracked.ShouldBe(new(Clients: 1, Keys: 10, Items: 10, Prefixes: 0));
+        cluster[0].Node.Broker.TrackingStatistics.ShouldBe(new(Clients: 1, Keys: 10, Items: 10, Prefixes: 0));
     }
 
     private void CutOff(int node, bool isCut)

@@ -37,7 +37,7 @@ public sealed class PartitionSurveyTests
         var cluster = new LoopCluster(3, Partitions);
         cluster[0].Call("SET", "a", "v");
         var swap = new ClusterRequest(1, new OperatorRequest.SwapKeyspaces(0, 15));
-        cluster[0].ControlTurn((control, outbox) => control.Ask(swap, cluster.Now, outbox));
+        cluster[0].ControlTurn((control, outbox) => control.Submit(swap, cluster.Now, outbox));
         cluster.Elapse(1_000);
         cluster[0].Call("SET", "b", "v");
 

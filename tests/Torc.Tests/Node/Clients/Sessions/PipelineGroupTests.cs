@@ -186,7 +186,7 @@ public sealed class PipelineGroupTests
 
         node.CallPipelined("GET a", "HGET b f", "TYPE c", "GET missing", "MGET d missing", "GETDEL missing");
 
-        (node.Node.Keys.Hits, node.Node.Keys.Misses).ShouldBe((4, 3));
+        (node.Node.KeyStats.Hits, node.Node.KeyStats.Misses).ShouldBe((4, 3));
         node.CallPipelined("OBJECT IDLETIME a", "OBJECT IDLETIME b", "OBJECT IDLETIME c", "OBJECT IDLETIME d")
             .ShouldBe(":0 :0 :5 :0");
     }

@@ -78,7 +78,7 @@ public sealed class GatheredCommandTests
     {
         _cluster[1].CallPipelined($"ACL SETUSER ada {rules}").ShouldBeEmpty();
         var request = new ClusterRequest(_host.RequestedChanges.Count, _host.RequestedChanges[^1]);
-        _cluster[1].ControlTurn((control, outbox) => control.Ask(request, _cluster.Now, outbox));
+        _cluster[1].ControlTurn((control, outbox) => control.Submit(request, _cluster.Now, outbox));
     }
 
     private void Send(params string[] commands) =>

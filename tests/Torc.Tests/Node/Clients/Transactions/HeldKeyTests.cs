@@ -27,7 +27,7 @@ public sealed class HeldKeyTests
         string output = _cluster[0].CallPipelined(commands.Split('|'));
 
         output.ShouldNotContain("x");
-        _cluster[0].Node.Shards[0].Gate.WaitersOf(gateKey).ShouldHaveSingleItem()
+        _cluster[0].Node.Shards[0].KeyGate.WaitersOf(gateKey).ShouldHaveSingleItem()
             .Request.Kind.ShouldBe(CommandKind.Read);
         RunHoldCommand(HoldCommands.Release);
         _cluster.Run();

@@ -55,17 +55,17 @@ public sealed class HoldOrderTests
         LoopNode node = cluster[0];
         HeldKeyTests.RunHoldCommand(node, HoldCommands.Hold, keys[1]);
         node.CallPipelined("MULTI", "CLIENT GETNAME", $"INCR {keys[0]}", $"INCR {keys[1]}", "EXEC");
-        HoldOperation? HolderOfFirst() => node.Node.Shards[0].Gate.HolderOf(GateOf(keys[0])) as HoldOperation;
+        HoldOperation? HolderOfFirst() => node.Node.Shards[0].KeyGate.HolderOf(GateOf(keys[0])) as HoldOperation;
         for (int ticks = 0; HolderOfFirst() is null && ticks < 200; ticks++)
         {
             HeldKeyTests.RunHoldCommand(node, HoldCommands.Extend, keys[1]);
             cluster.Elapse(20);
         }
-        ulong firstHold = HolderOfFirst()!.LockId;
+        ulong firstHold = HolderOfFirst()!.HoldId;
 
         cluster.Elapse(800);
 
-        HolderOfFirst()!.LockId.ShouldNotBe(firstHold);
+        HolderOfFirst()!.HoldId.ShouldNotBe(firstHold);
         cluster.Elapse(3_000);
         node.TakeOutput().ShouldBe("*3 $-1 :1 :1");
     }

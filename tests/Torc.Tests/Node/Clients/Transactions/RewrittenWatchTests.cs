@@ -50,7 +50,7 @@ public sealed class RewrittenWatchTests
         RewriteMarks.Write(requestIds, rewritten, changed);
 
         RewriteMarks.LastChangeOf(rewritten, requestIds.Written).ShouldBe(changed);
-        RewriteMarks.LastChangeOf(rewritten.Following, requestIds.Written).ShouldBe(rewritten.Following);
+        RewriteMarks.LastChangeOf(rewritten.SecondSuccessor, requestIds.Written).ShouldBe(rewritten.SecondSuccessor);
         ReadOnlySpan<byte> bytes = requestIds.Written;
         RowRequestIds.TryRead(ref bytes, out RowRequestEntry mark).ShouldBeTrue();
         (mark.Id.Node, mark.Reply.Length, bytes.Length).ShouldBe(((ushort)0xFFFD, 32, 0));

@@ -21,7 +21,7 @@ public class ChangeDriverTests
         [.. Enumerable.Range(0, nodes).Select(id => new NodeInfo((ushort)id, $"10.0.0.{id}:7379", $"10.0.0.{id}", 6379, 8379, "", "", 1, (ulong)id + 1))],
         16, 3, [new KeyspaceSettings(0, ConsistencyLevel.Quorum, ConsistencyLevel.Quorum)], out _, level);
 
-    private static ClusterMap NodeThreeLeaving => ChangePlanner.Plan(FourNodes, new ChangeRequest.Leave([3])).First!;
+    private static ClusterMap NodeThreeLeaving => ChangePlanner.Plan(FourNodes, new ChangeRequest.Leave([3])).FirstMap!;
 
     [Fact]
     public void The_first_live_voter_is_the_driver()
@@ -40,7 +40,7 @@ public class ChangeDriverTests
     [Fact]
     public void After_a_failover_a_wiped_node_is_readmitted_only_when_it_has_the_map()
     {
-        ClusterMapDraft draft = ClusterMapDraft.After(FourNodes);
+        ClusterMapDraft draft = ClusterMapDraft.SuccessorOf(FourNodes);
         draft.Failovers = draft.Failovers.Add(new Failover(1, "west", 3, []));
         ClusterMap map = draft.ToMap();
         _reports.Births[3] = 99;
@@ -54,7 +54,7 @@ public class ChangeDriverTests
     [Fact]
     public void Voters_that_leave_do_not_decide_their_own_removal()
     {
-        ClusterMap map = ChangePlanner.Plan(MapAtLevel(ClusterLevel.Newest, nodes: 6), new ChangeRequest.Leave([4, 5])).First!, before = map;
+        ClusterMap map = ChangePlanner.Plan(MapAtLevel(ClusterLevel.Newest, nodes: 6), new ChangeRequest.Leave([4, 5])).FirstMap!, before = map;
         for (; map.Nodes.Count == 6; map = Next(map).ShouldNotBeNull())
         {
             // Make the leaving nodes voters once their data has moved. A node without replicas leaves without a move,
@@ -71,7 +71,7 @@ public class ChangeDriverTests
     {
         ClusterMap map = Planner.Create(FourNodes.Nodes, 1, 1, FourNodes.Keyspaces, out _);
         ushort idle = map.Nodes.First(node => !map.IsReplica(0, node.Id)).Id;
-        ClusterMap first = ChangePlanner.Plan(ChangeSteps.SetVoters(map, [idle]), new ChangeRequest.Leave([idle])).First!;
+        ClusterMap first = ChangePlanner.Plan(ChangeSteps.SetVoters(map, [idle]), new ChangeRequest.Leave([idle])).FirstMap!;
 
         first.NodeOf(idle).ShouldNotBeNull();
         first.Voters.ShouldNotContain(idle);
@@ -90,8 +90,8 @@ public class ChangeDriverTests
             ClusterMap next = Next(map).ShouldNotBeNull();
             next.Epoch.ShouldBe(map.Epoch + 1);
             for (ushort node = 0; node < 3; node++)
-                Enumerable.Range(0, next.PartitionCount).Count(partition => next.IsNewcomer(partition, node)).ShouldBeLessThanOrEqualTo(MovesPerNodeMax);
-            begun.AddRange(Enumerable.Range(0, next.PartitionCount).Where(partition => map.PendingOf(partition).IsEmpty && !next.PendingOf(partition).IsEmpty));
+                Enumerable.Range(0, next.PartitionCount).Count(partition => next.IsIncomingReplica(partition, node)).ShouldBeLessThanOrEqualTo(MovesPerNodeMax);
+            begun.AddRange(Enumerable.Range(0, next.PartitionCount).Where(partition => map.MoveTargetsOf(partition).IsEmpty && !next.MoveTargetsOf(partition).IsEmpty));
             map = next;
         }
         begun.ShouldBeUnique();
@@ -117,7 +117,7 @@ public class ChangeDriverTests
         ClusterMap map = NodeThreeLeaving;
         _reports.Silent.Add(0);
         ClusterMap begun = Next(map)!;
-        Enumerable.Range(0, 16).ShouldNotContain(partition => begun.IsNewcomer(partition, 0));
+        Enumerable.Range(0, 16).ShouldNotContain(partition => begun.IsIncomingReplica(partition, 0));
         _reports.Silent.Clear();
         _reports.Dead.Add(0);
         _reports.Dead.Add(1);
@@ -129,23 +129,23 @@ public class ChangeDriverTests
     public void A_move_is_postponed_while_its_new_replica_set_has_no_live_majority()
     {
         ClusterMap begun = ChangeDriver.Next(
-            ChangePlanner.Plan(MapAtLevel(ClusterLevel.Newest, nodes: 6), new ChangeRequest.Leave([5])).First!,
+            ChangePlanner.Plan(MapAtLevel(ClusterLevel.Newest, nodes: 6), new ChangeRequest.Leave([5])).FirstMap!,
             _reports, 16, mayPostpone: false)!;
         _reports.Epoch = begun.Epoch;
         _reports.HasSynced = false;
-        int moved = Enumerable.Range(0, 16).First(begun.IsPending);
-        ushort[] set = begun.PendingOf(moved).ToArray();
+        int moved = Enumerable.Range(0, 16).First(begun.IsMoving);
+        ushort[] set = begun.MoveTargetsOf(moved).ToArray();
         _reports.Dead.Add(set[0]);
         Next(begun).ShouldBeNull("two of three are enough");
         _reports.Dead.Add(set[1]);
         ChangeDriver.Next(begun, _reports, MovesPerNodeMax, mayPostpone: false).ShouldBeNull("the outage may be brief");
         ClusterMap postponed = Next(begun)!;
-        postponed.IsPending(moved).ShouldBeFalse();
+        postponed.IsMoving(moved).ShouldBeFalse();
         postponed.MoveOf(moved)!.Stage.ShouldBe(MoveStage.Planned);
         postponed.EpochOf(moved).ShouldBe(postponed.Epoch, "requests that also needed the new replica set must restart");
-        Next(postponed)?.IsPending(moved).ShouldBeFalse();
+        Next(postponed)?.IsMoving(moved).ShouldBeFalse();
         _reports.Dead.Clear();
-        Next(postponed)!.IsPending(moved).ShouldBeTrue();
+        Next(postponed)!.IsMoving(moved).ShouldBeTrue();
     }
 
     [Fact]
@@ -218,7 +218,7 @@ public class ChangeDriverTests
     [Fact]
     public void A_dead_member_that_is_being_removed_does_not_hold_back_the_cluster_level()
     {
-        ClusterMap removing = ChangePlanner.Plan(MapAtLevel(ClusterLevel.Oldest), new ChangeRequest.Remove([3])).First!;
+        ClusterMap removing = ChangePlanner.Plan(MapAtLevel(ClusterLevel.Oldest), new ChangeRequest.Remove([3])).FirstMap!;
         removing.NodeOf(3)!.State.ShouldBe(NodeState.Leaving, "maps at that level have no Gone state");
         _reports.Levels[3] = 0;
         Next(removing)!.Level.ShouldBe(ClusterLevel.Oldest);

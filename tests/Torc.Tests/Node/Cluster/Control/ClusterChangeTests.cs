@@ -256,5 +256,5 @@ public class ClusterChangeTests
     private void Submit(int node, ChangeRequest change) => Submit(node, new OperatorRequest.Change(change));
 
     private void Submit(int node, OperatorRequest request) =>
-        _cluster[node].ControlTurn((control, outbox) => control.Ask(new ClusterRequest(++_requests, request), _cluster.Now, outbox));
+        _cluster[node].ControlTurn((control, outbox) => control.Submit(new ClusterRequest(++_requests, request), _cluster.Now, outbox));
 }

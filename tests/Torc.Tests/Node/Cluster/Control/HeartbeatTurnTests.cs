@@ -66,7 +66,7 @@ public sealed class HeartbeatTurnTests
     public void A_status_change_is_sent_without_waiting_for_the_rotation()
     {
         var request = new ClusterRequest(1, new OperatorRequest.SwapKeyspaces(0, 1));
-        _cluster[0].ControlTurn((control, outbox) => control.Ask(request, _cluster.Now, outbox));
+        _cluster[0].ControlTurn((control, outbox) => control.Submit(request, _cluster.Now, outbox));
         _cluster.Elapse(300);
 
         View.Peers.ShouldAllBe(peer => peer.MapEpoch == 2);

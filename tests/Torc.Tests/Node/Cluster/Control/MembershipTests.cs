@@ -159,7 +159,7 @@ public class MembershipTests
         cluster.LinkGuest(joiner, 0);
         cluster.Elapse(10_000);
         cluster[joiner].Node.View.Membership.ShouldBe(MembershipState.Joining);
-        cluster[joiner].Node.Control.SeenMap!.Nodes.Count.ShouldBe(3);
+        cluster[joiner].Node.Control.MapSeenWhileJoining!.Nodes.Count.ShouldBe(3);
         cluster[joiner].Node.Control.Targets.ShouldBe(
             [
                 new LinkTarget(null, cluster.AddressOf(0)),
@@ -245,7 +245,7 @@ public class MembershipTests
     private static ClusterMap NextOf(LoopCluster cluster, Torc.Base.SeededRandom random)
     {
         ClusterMap newest = Enumerable.Range(0, 3).Select(node => MapOf(cluster, node)).MaxBy(map => map.Epoch)!;
-        var draft = ClusterMapDraft.After(newest);
+        var draft = ClusterMapDraft.SuccessorOf(newest);
         draft.Voters = [(ushort)random.Below(3)];
         draft.Keyspaces[5] = draft.Keyspaces[5] with { Read = (Torc.Core.Replication.ConsistencyLevel)(1 + random.Below(2)) };
         return draft.ToMap();
@@ -253,7 +253,7 @@ public class MembershipTests
 
     private static ClusterMap Without(ClusterMap map, ushort removed)
     {
-        var draft = ClusterMapDraft.After(map);
+        var draft = ClusterMapDraft.SuccessorOf(map);
         draft.Nodes = [.. map.Nodes.Where(node => node.Id != removed)];
         draft.Voters = [.. draft.Nodes.Select(node => node.Id)];
         draft.Removed = [new RemovedNode(removed, map.NodeOf(removed)!.Birth)];
@@ -271,7 +271,7 @@ public class MembershipTests
 
     private static ClusterMap With(ClusterMap map, NodeInfo added)
     {
-        var draft = ClusterMapDraft.After(map);
+        var draft = ClusterMapDraft.SuccessorOf(map);
         draft.Nodes = [.. map.Nodes, added with { Id = (ushort)map.NextNodeId(), State = NodeState.Joining }];
         return draft.ToMap();
     }
@@ -293,7 +293,7 @@ public class MembershipTests
     }
 
     private static void RequestChange(LoopCluster cluster, int node) => cluster[node].ControlTurn(
-        (control, outbox) => control.Ask(new ClusterRequest(1, new OperatorRequest.Change(new ChangeRequest.ReplicationFactor(2))), cluster.Now, outbox));
+        (control, outbox) => control.Submit(new ClusterRequest(1, new OperatorRequest.Change(new ChangeRequest.ReplicationFactor(2))), cluster.Now, outbox));
 
     private static void Decide(LoopCluster cluster, int node, ClusterMap map) =>
         cluster[node].ControlTurn((control, outbox) => control.OnMapPersisted(map, cluster.Now, outbox));

@@ -67,7 +67,7 @@ public class MovedNodeTests
     public void A_node_moves_in_the_middle_of_a_change()
     {
         _cluster.Kill(2);
-        _cluster[0].ControlTurn((control, outbox) => control.Ask(
+        _cluster[0].ControlTurn((control, outbox) => control.Submit(
             new ClusterRequest(1, new OperatorRequest.Change(new ChangeRequest.Leave([1]))), _cluster.Now, outbox));
         _cluster.Elapse(3_000);
         MapOf(0).IsChanging.ShouldBeTrue();

@@ -81,7 +81,7 @@ public sealed class RemovalWhenFullTests
         cluster.Kill(Dead);
         Submit(cluster, new OperatorRequest.Change(new ChangeRequest.Remove([Dead])));
         cluster.Elapse(8_000);
-        ChangeWaits.Of(cluster[0].Node.View)
+        ChangeWaits.Describe(cluster[0].Node.View)
             .ShouldContain(static wait => wait.Contains("out of memory or disk space", StringComparison.Ordinal));
 
         for (int key = 0; key < keys; key++)
@@ -123,8 +123,8 @@ public sealed class RemovalWhenFullTests
     /// A replica that runs the older version would forget on restart that it must reject the removed node's writes.
     /// </summary>
     [Theory]
-    [InlineData(ClusterLevel.WatermarksWithoutGone - 1, false)]
-    [InlineData(ClusterLevel.WatermarksWithoutGone, true)]
+    [InlineData(ClusterLevel.WatermarksWithoutGoneNodes - 1, false)]
+    [InlineData(ClusterLevel.WatermarksWithoutGoneNodes, true)]
     public void The_GC_watermark_ignores_a_removed_node_only_at_the_required_cluster_level(byte level, bool rises)
     {
         var options = new NodeOptions { TombstoneAgeMs = 1_000, MovesPerNodeMax = 0 };
@@ -241,5 +241,5 @@ public sealed class RemovalWhenFullTests
     }
 
     private void Submit(LoopCluster cluster, OperatorRequest request) => cluster[0].ControlTurn(
-        (control, outbox) => control.Ask(new ClusterRequest(++_requests, request), cluster.Now, outbox));
+        (control, outbox) => control.Submit(new ClusterRequest(++_requests, request), cluster.Now, outbox));
 }

@@ -226,7 +226,7 @@ public sealed class LinkHandshakeTests
     [InlineData(99, 5, true)] // it already knows of the rollback
     public void A_link_opens_unless_there_is_an_undetected_log_rollback(long recovered, ulong incarnation, bool distrustsLog)
     {
-        PeerGreeting greeting = Returning(0, recovered) with { Incarnation = incarnation, DistrustsLog = distrustsLog };
+        PeerGreeting greeting = Returning(0, recovered) with { Incarnation = incarnation, LogMayLackWrites = distrustsLog };
         (Side returner, Side peer) = Reconnect(greeting, Secret, returnerDials: true);
         returner.Outcome.ShouldBe(LinkHandshakeOutcome.Done);
         peer.Outcome.ShouldBe(LinkHandshakeOutcome.Done);
@@ -268,7 +268,7 @@ public sealed class LinkHandshakeTests
     {
         ClusterSecret? secret = withSecret ? Secret : null;
         LinkPolicy heardTwo = Policy(3) with { Runs = ImmutableDictionary<ushort, KnownRuns>.Empty.Add(0, new KnownRuns(3, 6, [5])) };
-        PeerGreeting greeting = Greeting(0) with { Birth = 3, Incarnation = incarnation, DistrustsLog = true };
+        PeerGreeting greeting = Greeting(0) with { Birth = 3, Incarnation = incarnation, LogMayLackWrites = true };
         var duplicate = new Side(new LinkHandshake(greeting, secret, 1, Policy(3)));
         var peer = new Side(new LinkHandshake(Greeting(1), secret, null, heardTwo));
         Exchange(duplicate, peer, int.MaxValue);

@@ -153,7 +153,7 @@ public class LinkPolicyTests
     private static ClusterMap MakeMap()
     {
         ClusterMap first = Planner.Create(Nodes, 4, 3, [new KeyspaceSettings(0, ConsistencyLevel.Quorum, ConsistencyLevel.Quorum)], out _);
-        var draft = ClusterMapDraft.After(first);
+        var draft = ClusterMapDraft.SuccessorOf(first);
         draft.Removed = [new RemovedNode(3, 103)];
         return draft.ToMap();
     }

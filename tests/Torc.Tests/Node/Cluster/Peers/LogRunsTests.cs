@@ -13,9 +13,9 @@ public class LogRunsTests
     public void The_surviving_end_of_a_run_is_the_offset_that_the_next_run_recovered()
     {
         LogRuns runs = new LogRuns(new LogRun(10, 0)).Append(new LogRun(30, 500)).Append(new LogRun(20, 900));
-        runs.RecoveredAfter(10).ShouldBe(500);
-        runs.RecoveredAfter(30).ShouldBe(900);
-        runs.RecoveredAfter(40).ShouldBe(0, "the log has none of the writes of an unknown run");
+        runs.OffsetRecoveredAfter(10).ShouldBe(500);
+        runs.OffsetRecoveredAfter(30).ShouldBe(900);
+        runs.OffsetRecoveredAfter(40).ShouldBe(0, "the log has none of the writes of an unknown run");
         runs.Newest.ShouldBe(new LogRun(20, 900));
     }
 
@@ -38,10 +38,10 @@ public class LogRunsTests
         for (int run = 2; run <= LogRuns.CountMax + 5; run++)
             runs = runs.Append(new LogRun((ulong)run, run * 100));
         runs.Earlier.Length.ShouldBe(LogRuns.CountMax - 1);
-        runs.RecoveredAfter(6).ShouldBe(7);
-        runs.RecoveredAfter(7).ShouldBe(800);
-        LogRuns.Sum(runs, runs).RecoveredAfter(6).ShouldBe(14);
-        LogRuns.Sum(runs, runs).RecoveredAfter(7).ShouldBe(1_600);
+        runs.OffsetRecoveredAfter(6).ShouldBe(7);
+        runs.OffsetRecoveredAfter(7).ShouldBe(800);
+        LogRuns.Sum(runs, runs).OffsetRecoveredAfter(6).ShouldBe(14);
+        LogRuns.Sum(runs, runs).OffsetRecoveredAfter(7).ShouldBe(1_600);
     }
 
     [Fact]

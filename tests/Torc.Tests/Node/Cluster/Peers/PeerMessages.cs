@@ -106,7 +106,7 @@ internal static class PeerMessages
         PeerMessageKind.JoinAnswer => JoinAnswer.TryRead(message.Body, out _),
         PeerMessageKind.Greeting => Greeting.TryDecode(message.Body, out _),
         PeerMessageKind.Interest => TopicsDecode(InterestMessage.Read(message.Body)),
-        PeerMessageKind.InterestHeard => InterestAck.TryRead(message.Body, out _),
+        PeerMessageKind.InterestAck => InterestAck.TryRead(message.Body, out _),
         PeerMessageKind.Publication => PublicationMessage.TryRead(message.Body, out _),
         _ => false,
     };

@@ -242,7 +242,7 @@ public sealed class CaptureTests
         cluster.Cut(coordinator, 0);
         cluster[0].Call("TORC.REQUEST", "a", "SET", key, "1").ShouldBe("");
         var change = new OperatorRequest.ChangeFeeds(map => FeedSteps.Add(map, feed));
-        cluster[0].ControlTurn((control, outbox) => control.Ask(new ClusterRequest(1, change), cluster.Now, outbox));
+        cluster[0].ControlTurn((control, outbox) => control.Submit(new ClusterRequest(1, change), cluster.Now, outbox));
         cluster.Elapse(20);
         cluster[0].Node.View.Map!.Feeds.Find("g").ShouldNotBeNull();
         cluster.Heal(coordinator, 0);

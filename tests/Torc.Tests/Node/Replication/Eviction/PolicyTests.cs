@@ -42,7 +42,7 @@ public sealed class PolicyTests
         cluster.Write("passing", 4 * KeyCapacity, LongTtl);
 
         int kept = cluster[0].Count("plain", plain) + cluster[0].Count("persisted", 10) + (cluster[0].CallAndWait("EXISTS", "hash") == ":1" ? 1 : 0);
-        if (Policy(policy).NeedsExpiry)
+        if (Policy(policy).OnlyKeysWithTtl)
             kept.ShouldBe(plain + 11);
         else
             kept.ShouldBeLessThan(plain / 4);
@@ -64,12 +64,12 @@ public sealed class PolicyTests
         reply.ShouldBe(OutOfMemory);
         cluster[0].Count("key", accepted).ShouldBe(accepted);
         accepted.ShouldBeGreaterThan(KeyCapacity * 3 / 4);
-        cluster[0].Node.Keys.Evicted.ShouldBe(0);
+        cluster[0].Node.KeyStats.Evicted.ShouldBe(0);
 
         cluster[0].SetPolicy("allkeys-random");
         cluster.Elapse(20);
         cluster.Write("more", KeyCapacity);
-        cluster[0].Node.Keys.Evicted.ShouldBe(accepted + KeyCapacity - cluster[0].LiveRecords());
+        cluster[0].Node.KeyStats.Evicted.ShouldBe(accepted + KeyCapacity - cluster[0].LiveRecords());
         cluster[0].Node.HasFullDisk.ShouldBeFalse();
     }
 
@@ -189,7 +189,7 @@ public sealed class PolicyTests
         }
         string[] lengths = [.. Enumerable.Range(0, lists).Select(list => cluster[0].CallAndWait("LLEN", $"list{list}"))];
         lengths.Count(static length => length == ":0").ShouldBeInRange(lists / 2, lists - 10);
-        cluster[0].Node.Keys.Evicted.ShouldBeGreaterThan(lists / 2);
+        cluster[0].Node.KeyStats.Evicted.ShouldBeGreaterThan(lists / 2);
     }
 
     [Fact]
@@ -200,7 +200,7 @@ public sealed class PolicyTests
         cluster.Write("key", 7 * KeyCapacity);
         cluster[0].SetMemoryLimit(MemoryBytes);
         cluster.Elapse(20);
-        cluster[0].Node.Keys.Evicted.ShouldBeInRange(1, KeyCapacity);
+        cluster[0].Node.KeyStats.Evicted.ShouldBeInRange(1, KeyCapacity);
         cluster[0].Send("SET", "another", Value).ShouldBe("+OK");
         cluster.Write("more", KeyCapacity / 4);
     }
@@ -221,7 +221,7 @@ public sealed class PolicyTests
     [InlineData(3)]
     public void Eviction_notifies_subscribers_and_tracking_clients(int nodes)
     {
-        LoopCluster cluster = Open("allkeys-random", nodes, options: new NodeOptions { KeyEvents = KeyEventKinds.ToKeys | KeyEventKinds.Evicted });
+        LoopCluster cluster = Open("allkeys-random", nodes, options: new NodeOptions { KeyEvents = KeyEventKinds.KeyspaceChannel | KeyEventKinds.Evicted });
         cluster[0].CallAndWait("SET", "watched", Value).ShouldBe("+OK");
         LoopNode listener = cluster[nodes - 1];
         listener.Call("HELLO", "3");
@@ -248,7 +248,7 @@ public sealed class PolicyTests
         int hits = 0;
         for (int request = 0; request < requests; request++)
         {
-            string key = $"key{(int)Math.Pow(10.0 * KeyCapacity, random.Unit())}";
+            string key = $"key{(int)Math.Pow(10.0 * KeyCapacity, random.NextDouble())}";
             if (cluster[0].Call("STRLEN", key) == ":0")
                 cluster[0].CallAndWait("SET", key, Value).ShouldBe("+OK");
             else if (request >= requests / 2)

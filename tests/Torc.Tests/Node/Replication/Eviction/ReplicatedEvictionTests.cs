@@ -99,7 +99,7 @@ public sealed class ReplicatedEvictionTests
         ShouldAgree(cluster);
         if (command == "GET")
             cluster[2].Count("key", keys).ShouldBe(0);
-        if (Policy(policy).NeedsExpiry)
+        if (Policy(policy).OnlyKeysWithTtl)
             cluster[2].CallAndWait("GET", "plain").ShouldBe("$5 stays");
     }
 

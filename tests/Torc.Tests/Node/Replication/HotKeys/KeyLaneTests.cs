@@ -122,7 +122,7 @@ public sealed class KeyLaneTests
     public void Subscribers_are_notified_of_each_coalesced_write()
     {
         LoopNode node = NodeWithHotKey(isReplica: false, "INCR k"), subscriber = _cluster.FirstReplica();
-        subscriber.Node.Configure(subscriber.Node.Options with { KeyEvents = KeyEventKinds.ToKeys | KeyEventKinds.String }, subscriber.Node.Limits);
+        subscriber.Node.Configure(subscriber.Node.Options with { KeyEvents = KeyEventKinds.KeyspaceChannel | KeyEventKinds.String }, subscriber.Node.Limits);
         subscriber.Call("SUBSCRIBE", "__keyspace@0__:k");
         _cluster.Elapse(100);
 

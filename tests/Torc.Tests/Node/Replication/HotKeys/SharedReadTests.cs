@@ -19,7 +19,7 @@ public sealed class SharedReadTests
         string value = new('v', 5_000);
         node.Call("SET", "k", value);
         _cluster.MakeHot(node, "GET k");
-        (int reads, long sent, long hits) = (ReadsReceived, _cluster.BytesSent, node.Node.Keys.Hits);
+        (int reads, long sent, long hits) = (ReadsReceived, _cluster.BytesSent, node.Node.KeyStats.Hits);
 
         for (int turn = 0; turn < 20; turn++)
             node.SendAll("GET k", "STRLEN k");
@@ -28,7 +28,7 @@ public sealed class SharedReadTests
         node.TakeOutput().ShouldBe(string.Join(' ', $"$5000 {value} :5000".Times(20)));
         (ReadsReceived - reads).ShouldBe(2, "one round for the first pipeline, and one for all that waited behind it");
         (_cluster.BytesSent - sent).ShouldBeLessThan(1_000);
-        (node.Node.Keys.Hits - hits).ShouldBe(40);
+        (node.Node.KeyStats.Hits - hits).ShouldBe(40);
     }
 
     [Theory]

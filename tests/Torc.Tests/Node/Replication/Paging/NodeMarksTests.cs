@@ -25,12 +25,12 @@ public sealed class NodeMarksTests
     {
         using var marks = new NodeMarks(_owner);
         _owner.Trees.Claim(Node(1));
-        marks.Keeps(Node(2)).ShouldBeTrue();
+        marks.MustKeep(Node(2)).ShouldBeTrue();
 
         Walk(marks);
 
-        marks.Keeps(Node(1)).ShouldBeTrue();
-        marks.Keeps(Node(2)).ShouldBeFalse();
+        marks.MustKeep(Node(1)).ShouldBeTrue();
+        marks.MustKeep(Node(2)).ShouldBeFalse();
     }
 
     [Fact]
@@ -40,13 +40,13 @@ public sealed class NodeMarksTests
         Walk(marks);
         for (int number = 1; number < NodeMarks.ClaimsMax; number++)
             _owner.Trees.Claim(Node(number));
-        marks.Keeps(Node(0)).ShouldBeFalse();
+        marks.MustKeep(Node(0)).ShouldBeFalse();
 
         _owner.Trees.Claim(Node(NodeMarks.ClaimsMax));
         _owner.Trees.Claim(Node(-1));
 
-        marks.IsStale.ShouldBeTrue();
-        marks.Keeps(Node(-1)).ShouldBeTrue();
+        marks.HasTooManyClaims.ShouldBeTrue();
+        marks.MustKeep(Node(-1)).ShouldBeTrue();
     }
 
     [Fact]
@@ -54,10 +54,10 @@ public sealed class NodeMarksTests
     {
         const int Leases = 300, Leaves = 1_000;
         NodeRef[] leaves =
-            [.. Enumerable.Range(0, Leaves).Select(static leaf => new NodeRef { UnreadId = Node(leaf) })];
+            [.. Enumerable.Range(0, Leaves).Select(static leaf => new NodeRef { StoredId = Node(leaf) })];
         for (int lease = 0; lease < Leases; lease++)
         {
-            leaves[0].Sum = (ulong)lease;
+            leaves[0].HashSum = (ulong)lease;
             LeaseBranch(leaves);
         }
         using var marks = new NodeMarks(_owner);
@@ -86,7 +86,7 @@ public sealed class NodeMarksTests
         foreach (PendingIoWait wait in marks.Walk(new IdleTask(_owner.Shard), expiresLeases: false))
         {
             markedMax = Math.Max(markedMax, marks.ReachedCount);
-            wait.Cold!.Run(_cluster[0].Disks[0]);
+            wait.DiskRead!.Run(_cluster[0].Disks[0]);
         }
         marks.IsComplete.ShouldBeTrue();
         return markedMax;

@@ -10,7 +10,7 @@ using Torc.Tests.Node.Replication.Chunks;
 namespace Torc.Tests.Node.Replication.Paging;
 
 /// <summary>
-/// Tests which replicas <see cref="OrderCommand"/> must reach. This internal write sorts (orders) a hash's fields so
+/// Tests which replicas <see cref="NameOrderCommand"/> must reach. This internal write sorts (orders) a hash's fields so
 /// that the hash can be paged to disk, and must not overwrite a concurrent write that it has not read.
 /// </summary>
 public sealed class OrderLevelTests
@@ -28,7 +28,7 @@ public sealed class OrderLevelTests
         LoopCluster cluster = WithHash(dataCenters);
         var change = new ChangeRequest.Keyspaces([cluster[0].Node.View.Map!.KeyspaceOf(0)! with { Write = writes }]);
         cluster[0].ControlTurn((control, outbox) =>
-            control.Ask(new ClusterRequest(1, new OperatorRequest.Change(change)), cluster.Now, outbox));
+            control.Submit(new ClusterRequest(1, new OperatorRequest.Change(change)), cluster.Now, outbox));
         cluster.Elapse(2_000);
         cluster[0].Node.View.Map!.KeyspaceOf(0)!.Write.ShouldBe(writes);
         cluster.Kill(cluster[0].ReplicasOf("h")[2]);
@@ -64,7 +64,7 @@ public sealed class OrderLevelTests
         shard.Eviction.BytesMax = 1 << 20;
         cluster.Elapse(100);
 
-        shard.Chunks.Owners.Count(static owner => owner.IsRunning<OrderCommand>()).ShouldBe(1);
+        shard.Chunks.Owners.Count(static owner => owner.IsRunning<NameOrderCommand>()).ShouldBe(1);
     }
 
     private static LoopCluster WithHash(int dataCenters)

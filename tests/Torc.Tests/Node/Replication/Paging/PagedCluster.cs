@@ -60,7 +60,7 @@ internal static class PagedCluster
     }
 
     public static long StoredNodes(this LoopCluster cluster, int node) => Enumerable.Range(0, cluster.Partitions)
-        .Sum(partition => cluster.ShardOf(node).Store.Counts(KeyspaceSettings.NodesId, (ushort)partition).Records);
+        .Sum(partition => cluster.ShardOf(node).Store.Counts(KeyspaceSettings.TreeNodesId, (ushort)partition).Records);
 
     /// <summary>Counts the tree nodes of the given keys, and fails if one is missing.</summary>
     public static int ReachableNodes(this LoopCluster cluster, int node, params string[] keys) =>

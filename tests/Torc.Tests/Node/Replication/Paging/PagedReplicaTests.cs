@@ -83,7 +83,7 @@ public sealed class PagedReplicaTests
         {
             cluster.Ask(writer, "HSET", "h", "long", ChunkedCluster.Text(40_000, (ulong)write)).ShouldStartWith(":");
             cluster.Elapse(100);
-            parkedMax = Math.Max(parkedMax, cluster.ShardOf(away).Replicas.Parked);
+            parkedMax = Math.Max(parkedMax, cluster.ShardOf(away).ReplicaRequests.ParkedCount);
         }
         cluster.Ask(writer, "HSET", "h", "last", "1").ShouldBe(":1");
         cluster.Elapse(40_000);

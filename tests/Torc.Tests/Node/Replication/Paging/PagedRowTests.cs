@@ -90,7 +90,7 @@ public sealed class PagedRowTests
         cluster[0].Send(["HMGET", "h", .. fields]).ShouldBe("");
         cluster.Elapse(1_900);
 
-        cluster.ShardOf(0).Chunks.OwnerOf(new RecordKey(0, 0, "h"u8)).OnArrived();
+        cluster.ShardOf(0).Chunks.OwnerOf(new RecordKey(0, 0, "h"u8)).OnChunksLoaded();
         cluster.Elapse(1_000);
         cluster[0].HeldReads = null;
         while (held.TryDequeue(out (int Shard, ColdRead Read) next))
@@ -198,7 +198,7 @@ public sealed class PagedRowTests
         Torc.Core.Rows.Chunks.ChunkId root = cluster.RowOf(0, "h")!.Manifest!.Trees!.Main.Node.Id;
         root.ShouldNotBe(cluster.RowOf(2, "h")!.Manifest!.Trees!.Main.Node.Id);
         var source = new NodeSource(cluster.ShardOf(0).For.Chunks, key);
-        cluster.StoreOf(0).TryForgetNow(source.KeyOf(root), root.Length).ShouldBeTrue();
+        cluster.StoreOf(0).TryForgetWithoutBlocking(source.KeyOf(root), root.Length).ShouldBeTrue();
 
         cluster.Kill(1);
         cluster.RestartEmpty(1, wiped: false, starts: 2);
@@ -236,7 +236,7 @@ public sealed class PagedRowTests
         int nodes = cluster.ReachableNodes(1, "h");
         Torc.Core.Rows.Chunks.ChunkId root = cluster.RowOf(1, "h")!.Manifest!.Trees!.Main.Node.Id;
         var source = new NodeSource(cluster.ShardOf(1).For.Chunks, new RecordKey(0, 0, "h"u8));
-        cluster.StoreOf(1).TryForgetNow(source.KeyOf(root), root.Length).ShouldBeTrue();
+        cluster.StoreOf(1).TryForgetWithoutBlocking(source.KeyOf(root), root.Length).ShouldBeTrue();
 
         cluster.Crash(1, new SeededRandom(1));
         cluster.Elapse(60_000);
@@ -255,7 +255,7 @@ public sealed class PagedRowTests
         int nodes = cluster.ReachableNodes(1, "h");
         var source = new NodeSource(cluster.ShardOf(1).For.Chunks, new RecordKey(0, 0, "h"u8));
         foreach (NodeAddress node in cluster.ListNodes(1, "h"))
-            cluster.StoreOf(1).TryForgetNow(source.KeyOf(node.Id), node.Id.Length).ShouldBeTrue();
+            cluster.StoreOf(1).TryForgetWithoutBlocking(source.KeyOf(node.Id), node.Id.Length).ShouldBeTrue();
         cluster.Ask(0, "SET", "later", marked).ShouldBe("+OK");
         cluster.Elapse(1_000);
         cluster.StoredNodes(1).ShouldBe(0);

@@ -172,7 +172,7 @@ public sealed class OneRoundTests
         {
             var key = new RecordKey(0, (ushort)_cluster[0].PartitionOf(Key), Encoding.UTF8.GetBytes(Key));
             Promises promises = _cluster[node].Node.Shards[_cluster[node].ShardOf(Key)].Promises;
-            promises.Withdraw(Promises.GateOf(key), promises.Of(key));
+            promises.Withdraw(Promises.GateKeyOf(key), promises.Of(key));
         }
         _cluster.Elapse(20);
         Send(1, "RPUSH k job");

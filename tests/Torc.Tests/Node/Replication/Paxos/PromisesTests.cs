@@ -74,7 +74,7 @@ public sealed class PromisesTests
         var promises = new Promises(store, _onDisk.Disk, _options, new KeyLocks());
         promises.RestartBound.ShouldBe(Version.None);
         Give(promises, 10);
-        _outbox.Barrier.ShouldBe(store.AppendedOffset, "the reply must wait for the log");
+        _outbox.RequiredLogOffset.ShouldBe(store.AppendedOffset, "the reply must wait for the log");
         _onDisk.Stop(store, clean: false);
 
         using ShardStore again = _onDisk.OpenStore();

@@ -82,7 +82,7 @@ public sealed class ResharderTests
 
         Restart(cluster, 0, 3, 1);
 
-        cluster[0].Node.Runs.RecoveredAfter(before.Identity.Incarnation).ShouldBe(reported);
+        cluster[0].Node.ProcessRuns.OffsetRecoveredAfter(before.Identity.Incarnation).ShouldBe(reported);
         cluster[0].Node.Shards[0].SafeOffset.ShouldBeGreaterThan(reported);
     }
 
@@ -90,7 +90,7 @@ public sealed class ResharderTests
     public void Promises_and_watermarks_follow_their_partitions()
     {
         var cluster = new LoopCluster(3, storage: OnDisk);
-        var watermark = new ReplicaWatermark(Floor: 7, Held: 8, Closed: 9);
+        var watermark = new ReplicaWatermark(GcWatermark: 7, MergedUpTo: 8, ClosedUpTo: 9);
         var promised = new Torc.Core.Clocks.Version((ulong)(cluster.WallMs + 5_000) << 16, 1);
         cluster[0].ShardTurn(0, shard =>
         {
@@ -192,7 +192,7 @@ public sealed class ResharderTests
     [Fact]
     public void New_segments_use_the_original_format_at_the_oldest_cluster_level()
     {
-        var cluster = new LoopCluster(1, storage: OnDisk with { HasEdits = false }, levelMax: ClusterLevel.Oldest);
+        var cluster = new LoopCluster(1, storage: OnDisk with { SupportsEditRecords = false }, levelMax: ClusterLevel.Oldest);
 
         CrashableDisk disk = Reshard(cluster, cluster[0].Disks, 1)[0];
 
@@ -200,7 +200,7 @@ public sealed class ResharderTests
         byte[] bytes = new byte[SegmentHeader.Bytes];
         file.Read(0, bytes);
         SegmentHeader.Read(bytes, out SegmentHeader header);
-        header.Format.ShouldBe(SegmentHeader.WithoutEdits);
+        header.Format.ShouldBe(SegmentHeader.FormatWithoutEdits);
     }
 
     [Fact]
@@ -228,7 +228,7 @@ public sealed class ResharderTests
         CrashableDisk disk = hasHintFile ? Reshard(cluster, cluster[0].Disks, 1)[0] : cluster[0].Disks[0];
         disk.FlipBits(FirstSegmentOf(disk), offset: 3_000, byteCount: 1, count: 1, new SeededRandom(1));
 
-        Should.Throw<CopyRefusedException>(() => Reshard(cluster, [disk], 2)).IsDamage.ShouldBeTrue();
+        Should.Throw<CopyRefusedException>(() => Reshard(cluster, [disk], 2)).IsCausedByCorruption.ShouldBeTrue();
     }
 
     [Fact]

@@ -24,7 +24,7 @@ public sealed class DirectReadTests
 
         cluster.Count(PeerMessageKind.Forward).ShouldBe(2);
         LoopNode[] nodes = [cluster.Outsider, cluster.Home, cluster.Replica, cluster.LastReplica];
-        nodes.Sum(static node => node.Node.Shards.Sum(static shard => shard.Keys.Now.Hits)).ShouldBe(1);
-        nodes.Sum(static node => node.Node.Shards.Sum(static shard => shard.Keys.Now.Misses)).ShouldBe(1);
+        nodes.Sum(static node => node.Node.Shards.Sum(static shard => shard.KeyStats.Current.Hits)).ShouldBe(1);
+        nodes.Sum(static node => node.Node.Shards.Sum(static shard => shard.KeyStats.Current.Misses)).ShouldBe(1);
     }
 }

@@ -122,7 +122,7 @@ public sealed class FrozenTransactionTests
 
         string SetAfterClaim()
         {
-            stage[F].ShardTurn(0, shard => shard.Commits.Claims.Add(key, Claimants.Group, priority));
+            stage[F].ShardTurn(0, shard => shard.Commits.Claims.Add(key, Claimants.Optimistic, priority));
             stage.Cluster.Run();
             return stage.Call(A, "SET a 1");
         }

@@ -16,7 +16,7 @@ public sealed class MovedReplicaTests
         int[] others = [.. Enumerable.Range(0, 4).Except([from])];
         int to = others[0], client = isAtFormerReplica ? from : others[1];
         cluster[client].Call("BLPOP", "k", "0").ShouldBeEmpty();
-        ClusterMapDraft draft = ClusterMapDraft.After(cluster[0].Node.View.Map!);
+        ClusterMapDraft draft = ClusterMapDraft.SuccessorOf(cluster[0].Node.View.Map!);
         draft.Moves[partition] = new ReplicaMove(MoveStage.Planned, [(ushort)to]);
         ClusterMap map = ChangeSteps.Begin(draft.ToMap(), [partition]);
         for (int node = 0; node < 4; node++)

@@ -151,7 +151,7 @@ public sealed class NonReplicaRowTests
         HomeCluster cluster = With(Row.PagedHash);
         PushLogOutOfMemory(cluster);
         cluster.Run(cluster.Home, "HEXISTS {q} f1").ShouldBe(":1");
-        cluster.Loop.ShardOf(cluster.Home.Index).Paging.Cache.EndTurn(bytesMax: 0);
+        cluster.Loop.ShardOf(cluster.Home.Index).Paging.Cache.EvictDownTo(bytesMax: 0);
         long faults = cluster.Loop.ShardOf(cluster.Home.Index).Paging.Faults;
         cluster.Home.HeldReads = new();
         cluster.Outsider.SendPipelined("HDEL {q} f700");

@@ -151,7 +151,7 @@ public sealed class NonReplicaTests
         cluster.Loop.Heal(cluster.Outsider.Index, cluster.Home.Index);
         cluster.Loop.Elapse(100);
 
-        cluster.Count(PeerMessageKind.NamedForward).ShouldBe(2);
+        cluster.Count(PeerMessageKind.IdentifiedForward).ShouldBe(2);
         cluster.Run(cluster.Replica, "GET {q}").ShouldBe(value);
     }
 

@@ -99,7 +99,7 @@ public sealed class RenewedPromiseTests
     private static void BeginMove(LoopCluster cluster, ushort[] replicas)
     {
         int partition = cluster[0].PartitionOf(Key);
-        ClusterMapDraft draft = ClusterMapDraft.After(cluster[replicas[0]].Node.View.Map!);
+        ClusterMapDraft draft = ClusterMapDraft.SuccessorOf(cluster[replicas[0]].Node.View.Map!);
         draft.Moves[partition] = new ReplicaMove(MoveStage.Planned, replicas);
         ClusterMap map = ChangeSteps.Begin(draft.ToMap(), [partition]);
         foreach (int node in Enumerable.Range(0, map.Nodes.Count).Where(node => node != cluster.Paused))

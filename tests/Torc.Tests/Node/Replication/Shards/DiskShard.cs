@@ -68,7 +68,7 @@ internal sealed class DiskShard
         NodeInfo[] members =
             [.. Enumerable.Range(0, Math.Max(nodes, 1)).Select(static id =>
             new NodeInfo((ushort)id, $"n:{id + 1}", "n", 1, 1, "dc", "", 1, 5ul + (ulong)id))];
-        ClusterMap? map = nodes == 0 ? null : Planner.Create(members, 1, ReplicationFactor.Spread(nodes), Keyspaces, out _);
+        ClusterMap? map = nodes == 0 ? null : Planner.Create(members, 1, ReplicationFactor.ClusterWide(nodes), Keyspaces, out _);
         var settings = new FormationSettings([.. members.Select(static node => node.PeerAddress)], 1, members.Length, Keyspaces);
         var node = new TorcNode(
             new NodeIdentity(members[0], 1, map, 1), settings, new NodeOptions { TombstoneAgeMs = 0 },

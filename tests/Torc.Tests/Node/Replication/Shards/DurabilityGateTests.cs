@@ -38,7 +38,7 @@ public sealed class DurabilityGateTests
     public void A_turn_without_gated_effects_does_not_wait()
     {
         var outbox = new Outbox();
-        outbox.Observe(10);
+        outbox.RequireDurable(10);
         NewGate().Decide(outbox).ShouldBe(GateDecision.Nothing);
     }
 
@@ -48,7 +48,7 @@ public sealed class DurabilityGateTests
         DurabilityGate gate = NewGate();
         Outbox[] turns = [Turn(20), Turn(10), Turn(30)];
         foreach (Outbox turn in turns)
-            gate.Hold(turn, state: turn.Barrier);
+            gate.Hold(turn, state: turn.RequiredLogOffset);
         gate.HeldBytes.ShouldBe(3 * ReplyBytes);
 
         gate.Advance(30, 19);
@@ -105,7 +105,7 @@ public sealed class DurabilityGateTests
         {
             if (turn == turns)
                 before = GC.GetAllocatedBytesForCurrentThread();
-            outbox.Observe(turn);
+            outbox.RequireDurable(turn);
             if (gate.Decide(outbox) == GateDecision.Hold)
                 gate.Hold(outbox, this);
             gate.Advance(turn, turn);
@@ -129,11 +129,11 @@ public sealed class DurabilityGateTests
     private static Outbox Turn(long barrier, bool hasFrames = false)
     {
         var outbox = new Outbox();
-        outbox.Observe(barrier);
+        outbox.RequireDurable(barrier);
         outbox.ReplyBytes.Write("+OK\r\n"u8);
         outbox.Replies.Add(default);
         if (hasFrames)
-            outbox.Gated(node: 1);
+            outbox.WhenDurable(node: 1);
         return outbox;
     }
 }

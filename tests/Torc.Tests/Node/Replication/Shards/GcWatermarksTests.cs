@@ -37,18 +37,18 @@ public sealed class GcWatermarksTests : IDisposable
     public void A_replica_that_is_catching_up_refuses_writes_below_the_watermark_of_its_peer()
     {
         _shard.SetInSync(0, false);
-        Apply("a", Value(90)).Reflected.ShouldBeTrue("no watermark is known yet");
+        Apply("a", Value(90)).IncludesWrite.ShouldBeTrue("no watermark is known yet");
 
         _shard.GcWatermarks.ObservePeer(0, 100);
         ApplyResult late = Apply("b", Value(90));
-        (late.Reflected, late.Winner).ShouldBe((false, GcWatermarks.VersionOf(100)), "the watermark supersedes it");
+        (late.IncludesWrite, late.Winner).ShouldBe((false, GcWatermarks.VersionOf(100)), "the watermark supersedes it");
         HasRecord("b").ShouldBeFalse();
-        Apply("b", Value(101)).Reflected.ShouldBeTrue();
+        Apply("b", Value(101)).IncludesWrite.ShouldBeTrue();
         Apply("a", ValueOnBase(80, 95)).Outcome.ShouldBe(ApplyOutcome.Applied);
         Read("a").Max.Stamp.ShouldBe(95UL, "a key with a record is merged as usual");
 
         _shard.GcWatermarks.ObservePeer(0, 0);
-        Apply("c", Value(90)).Reflected.ShouldBeTrue("the catch-up that saw the watermark was abandoned");
+        Apply("c", Value(90)).IncludesWrite.ShouldBeTrue("the catch-up that saw the watermark was abandoned");
     }
 
     [Fact]
@@ -60,8 +60,8 @@ public sealed class GcWatermarksTests : IDisposable
         _shard.GcWatermarks.InEffect(0).ShouldBe(100UL);
         _shard.GcWatermarks.ObservePeer(0, 150);
         _shard.GcWatermarks.InEffect(0).ShouldBe(150UL);
-        _shard.GcWatermarks.Of(0).Floor.ShouldBe(100UL, "the peer's watermark is not adopted yet");
-        _shard.GcWatermarks.TryComplete(_shard.For.TombstoneGc, 0, peerWatermark: 150, peerProven: 170).ShouldBeTrue();
+        _shard.GcWatermarks.Of(0).GcWatermark.ShouldBe(100UL, "the peer's watermark is not adopted yet");
+        _shard.GcWatermarks.TryAdoptFromPeers(_shard.For.TombstoneGc, 0, peerWatermark: 150, peerProven: 170).ShouldBeTrue();
         _shard.GcWatermarks.Of(0).ShouldBe(new ReplicaWatermark(150, 170, 170));
         _shard.Clock.Stamp(default, Version.None).Stamp.ShouldBeGreaterThan(170UL, "closed timestamps are not issued");
     }
@@ -82,7 +82,7 @@ public sealed class GcWatermarksTests : IDisposable
     {
         Save(new ReplicaWatermark(100, 100, 100));
         _shard.FlushWatermarks.Raise(0, 0, new Version(120, 1), _shard.Store.AppendedOffset);
-        Apply("a", ValueOnBase(90, 110)).Reflected.ShouldBeFalse();
+        Apply("a", ValueOnBase(90, 110)).IncludesWrite.ShouldBeFalse();
         HasRecord("a").ShouldBeFalse("a write below the flush watermark is never stored");
         Apply("a", ValueOnBase(90, 130)).Outcome.ShouldBe(ApplyOutcome.Applied);
         Read("a").Base.ShouldBe(new Version(120, 1));
@@ -130,7 +130,7 @@ public sealed class GcWatermarksTests : IDisposable
         _shard.GcWatermarks.Of(0).ShouldBe(new ReplicaWatermark(100, 0, 300), "the end of the log may be lost");
         _shard.Clock.Stamp(default, Version.None).Stamp.ShouldBeGreaterThan(300UL);
 
-        _shard.GcWatermarks.OnUnknown(0);
+        _shard.GcWatermarks.Invalidate(0);
         _shard.GcWatermarks.Of(0)
             .ShouldBe(new ReplicaWatermark(0, 0, 300), "rows of any age may be lost, so missing does not mean deleted");
         Save(new ReplicaWatermark(100, 0, 300));

@@ -66,7 +66,7 @@ public sealed class ManyPartitionsTests(ITestOutputHelper output)
     {
         var cluster = new LoopCluster(3, Many);
 
-        cluster[0].Node.Topology.At(cluster.Now)!.Ranges.Count.ShouldBe(3);
+        cluster[0].Node.Topology.GetCurrent(cluster.Now)!.Ranges.Count.ShouldBe(3);
     }
 
     [Fact]
@@ -123,7 +123,7 @@ public sealed class ManyPartitionsTests(ITestOutputHelper output)
         costs["catch-up ms"] = MsUntil(cluster, () => IsInSync(cluster[1]));
 
         var leave = new ClusterRequest(1, new OperatorRequest.Change(new ChangeRequest.Leave([3])));
-        cluster[0].ControlTurn((control, outbox) => control.Ask(leave, cluster.Now, outbox));
+        cluster[0].ControlTurn((control, outbox) => control.Submit(leave, cluster.Now, outbox));
         costs["leave ms"] = MsUntil(cluster, () => cluster[0].Node.View.Map!.Nodes.Count == 3);
 
         SetAll(cluster, "PX", "1");

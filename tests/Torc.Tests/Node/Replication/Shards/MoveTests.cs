@@ -58,7 +58,7 @@ public class MoveTests
         var cluster = new LoopCluster(Nodes);
         (ClusterMap map, string key) = BeginMoveToTwoNewcomers(cluster);
         ushort[] current = map.ReplicasOf(PartitionOf(map, key)).ToArray();
-        ushort[] added = [.. map.PendingOf(PartitionOf(map, key)).ToArray().Except(current)];
+        ushort[] added = [.. map.MoveTargetsOf(PartitionOf(map, key)).ToArray().Except(current)];
         added.Length.ShouldBe(2);
         foreach (ushort node in added)
             cluster.Cut(current[0], node);
@@ -104,7 +104,7 @@ public class MoveTests
         Fill(cluster, "before");
         (ClusterMap map, string key) = BeginMoveToTwoNewcomers(cluster);
         int partition = PartitionOf(map, key);
-        ushort[] current = map.ReplicasOf(partition).ToArray(), next = map.PendingOf(partition).ToArray();
+        ushort[] current = map.ReplicasOf(partition).ToArray(), next = map.MoveTargetsOf(partition).ToArray();
         ushort stays = current.Intersect(next).Single();
         // Kill the node that is in both sets, so that the new set's majority is the two newcomers, which have copied
         // nothing yet.
@@ -130,7 +130,7 @@ public class MoveTests
         cluster[coordinator].Call("SET", key, "after").ShouldBe("+OK");
         cluster[coordinator].Node.View.Map!.Epoch.ShouldBe(pending.Epoch);
         cluster.Events.ShouldContain(nodeEvent => nodeEvent.Kind == NodeEventKind.StaleRefused);
-        foreach (ushort node in pending.PendingOf(moving[0]))
+        foreach (ushort node in pending.MoveTargetsOf(moving[0]))
             cluster[node].Node.View.Map!.Epoch.ShouldBe(pending.Epoch);
     }
 
@@ -155,9 +155,9 @@ public class MoveTests
         var cluster = new LoopCluster(Nodes);
         Fill(cluster, "before");
         (ClusterMap map, _) = BeginMoveToTwoNewcomers(cluster);
-        ushort newcomer = map.PendingOf(0).ToArray().First(node => map.IsNewcomer(0, node));
+        ushort newcomer = map.MoveTargetsOf(0).ToArray().First(node => map.IsIncomingReplica(0, node));
         // Another newcomer cannot copy, so the move stays pending.
-        ushort other = map.PendingOf(0).ToArray().Last(node => map.IsNewcomer(0, node));
+        ushort other = map.MoveTargetsOf(0).ToArray().Last(node => map.IsIncomingReplica(0, node));
         cluster.Kill(other);
         Await(cluster, () => cluster[newcomer].Node.IsInSyncHere(0));
         cluster.Kill(newcomer);
@@ -218,7 +218,7 @@ public class MoveTests
         cluster[current[1]].Call("SET", key, "not there").ShouldBe("+OK");
         cluster.Lose(current[1], current[0]); // The remaining replica misses the write.
         cluster.Heal(current[1], current[0]);
-        ClusterMapDraft draft = ClusterMapDraft.After(map);
+        ClusterMapDraft draft = ClusterMapDraft.SuccessorOf(map);
         draft.WantedReplicas = 1;
         draft.Moves[0] = new ReplicaMove(MoveStage.Planned, [current[0]]);
         ClusterMap pending = ChangeSteps.Begin(draft.ToMap(), [0]);
@@ -242,8 +242,8 @@ public class MoveTests
         Fill(cluster, "before");
         (ClusterMap map, _) = BeginMoveToTwoNewcomers(cluster);
         ushort[] current = map.ReplicasOf(0).ToArray();
-        ushort newcomer = map.PendingOf(0).ToArray().First(node => map.IsNewcomer(0, node));
-        ushort other = map.PendingOf(0).ToArray().Last(node => map.IsNewcomer(0, node));
+        ushort newcomer = map.MoveTargetsOf(0).ToArray().First(node => map.IsIncomingReplica(0, node));
+        ushort other = map.MoveTargetsOf(0).ToArray().Last(node => map.IsIncomingReplica(0, node));
         cluster.Kill(other);
         Await(cluster, () => cluster[newcomer].Node.IsInSyncHere(0));
         Adopt(cluster, current[0], ChangeSteps.Cancel(map));
@@ -341,7 +341,7 @@ public class MoveTests
     /// <summary>Installs a map that plans to move one replica of every second partition.</summary>
     private static ClusterMap PlanMoves(LoopCluster cluster)
     {
-        ClusterMapDraft draft = ClusterMapDraft.After(cluster[0].Node.View.Map!);
+        ClusterMapDraft draft = ClusterMapDraft.SuccessorOf(cluster[0].Node.View.Map!);
         for (int partition = 0; partition < cluster.Partitions; partition += 2)
         {
             ushort[] set = draft.Replicas[partition].ToArray();
@@ -358,7 +358,7 @@ public class MoveTests
     /// </summary>
     private static (ClusterMap Map, string Key) BeginMoveToTwoNewcomers(LoopCluster cluster)
     {
-        ClusterMapDraft draft = ClusterMapDraft.After(cluster[0].Node.View.Map!);
+        ClusterMapDraft draft = ClusterMapDraft.SuccessorOf(cluster[0].Node.View.Map!);
         ushort[] current = draft.Replicas[0];
         ushort[] others = [.. Enumerable.Range(0, Nodes).Select(node => (ushort)node).Except(current)];
         draft.Moves[0] = new ReplicaMove(MoveStage.Planned, [current[1], .. others]);

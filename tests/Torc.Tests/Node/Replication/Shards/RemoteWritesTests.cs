@@ -72,7 +72,7 @@ public sealed class RemoteWritesTests
     public void A_map_change_drops_the_writes_of_moved_partitions_and_removed_nodes()
     {
         ClusterMap map = Planner.Create(SampleCluster.Nodes(3), 2, 3, [], out _);
-        ClusterMap planned = ChangePlanner.Plan(map, new ChangeRequest.Join([SampleCluster.Node(9)])).First!;
+        ClusterMap planned = ChangePlanner.Plan(map, new ChangeRequest.Join([SampleCluster.Node(9)])).FirstMap!;
         int moving = Enumerable.Range(0, 2).First(partition => planned.MoveOf(partition) is not null);
         var writes = new RemoteWrites();
         writes.Sent(1, 0, (ushort)moving, 1_000);

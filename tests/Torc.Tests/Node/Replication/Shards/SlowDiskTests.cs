@@ -76,7 +76,7 @@ public sealed class SlowDiskTests
         _cluster.Paused = 1;
         _cluster.Elapse(PauseMs);
         _cluster.Paused = -1;
-        _cluster[1].ShardTurn(0, static target => target.Syncs.Add(PauseMs * 1_000L));
+        _cluster[1].ShardTurn(0, static target => target.SyncTime.Add(PauseMs * 1_000L));
         _cluster.Elapse(500);
         Coordinator(1, CommandKind.Write).ShouldBe(1);
     }
@@ -92,7 +92,7 @@ public sealed class SlowDiskTests
             _cluster[0].Reconnect(); // a new wait each time, so that no periodic renewal moves it
             _cluster[0].Call("BLPOP", _key, "0").ShouldBeEmpty();
             for (int shard = 0; shard < _cluster.ShardCount; shard++)
-                _cluster[1].ShardTurn(shard, static target => target.Syncs.Add(SlowMicros));
+                _cluster[1].ShardTurn(shard, static target => target.SyncTime.Add(SlowMicros));
             _cluster.Elapse(100);
         }
         _cluster.Elapse(100);
@@ -109,7 +109,7 @@ public sealed class SlowDiskTests
     private void SlowDown(int node)
     {
         for (int shard = 0; shard < _cluster.ShardCount; shard++)
-            _cluster[node].ShardTurn(shard, static target => target.Syncs.Add(SlowMicros));
+            _cluster[node].ShardTurn(shard, static target => target.SyncTime.Add(SlowMicros));
         _cluster.Elapse(4_000);
     }
 }

@@ -19,7 +19,7 @@ public sealed class SyncStateTests
         (Shard second, Outbox outbox) = _onDisk.Open(nodes: 0);
         outbox.ColdReads.ShouldBeEmpty("the host does not run disk reads before the shard serves");
         second.Store.Statistics.AppendedBytesTotal.ShouldBeGreaterThan(0);
-        outbox.Barrier.ShouldBe(second.Store.AppendedOffset);
+        outbox.RequiredLogOffset.ShouldBe(second.Store.AppendedOffset);
         _onDisk.Stop(second.Store);
     }
 

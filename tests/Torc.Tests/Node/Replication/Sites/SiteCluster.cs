@@ -79,7 +79,7 @@ internal sealed class SiteCluster
         while (_changesRequested < _host.RequestedChanges.Count)
         {
             var request = new ClusterRequest(_changesRequested + 1, _host.RequestedChanges[_changesRequested++]);
-            node.ControlTurn((control, outbox) => control.Ask(request, Loop.Now, outbox));
+            node.ControlTurn((control, outbox) => control.Submit(request, Loop.Now, outbox));
         }
     }
 }

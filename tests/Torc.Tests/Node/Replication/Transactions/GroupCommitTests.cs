@@ -151,7 +151,7 @@ public sealed class GroupCommitTests
     [InlineData("ALL")]
     public void A_commit_publishes_its_notifications_although_its_client_has_left(string level)
     {
-        KeyEventKinds events = KeyEventKinds.ToKeys | KeyEventKinds.String;
+        KeyEventKinds events = KeyEventKinds.KeyspaceChannel | KeyEventKinds.String;
         var cluster = new LoopCluster(3, shards: 1, options: new NodeOptions { KeyEvents = events });
         cluster[1].CallAndWait("SUBSCRIBE", "__keyspace@0__:a");
         cluster[0].Call("TORC.CONSISTENCY", "WRITE", level);

@@ -17,7 +17,7 @@ public sealed class ReservationTests
         cluster.Pipeline(0, "MULTI|SET {a}scratch 1|RENAME {a}scratch {dst}result|EXEC").ShouldEndWith("*2 +OK +OK");
 
         for (int node = 0; node < nodes; node++)
-            cluster[node].Node.Shards.Sum(static shard => shard.Store.Space.Bytes).ShouldBe(0);
+            cluster[node].Node.Shards.Sum(static shard => shard.Store.ReservedSpace.Bytes).ShouldBe(0);
     }
 
     /// <summary>A reservation stays for several seconds when the node of its client dies.</summary>
@@ -26,7 +26,7 @@ public sealed class ReservationTests
     {
         const int reservedBytes = 4 * FullCluster.SegmentBytes;
         LoopCluster cluster = FullCluster.Open(1, StorageMode.Log, shards: 1);
-        ReservedSpace space = cluster[0].Node.Shards[0].Store.Space;
+        ReservedSpace space = cluster[0].Node.Shards[0].Store.ReservedSpace;
         for (int ticks = 0; space.Admit(reservedBytes, grows: true, addsKeys: true) != PutOutcome.Done; ticks++)
         {
             ticks.ShouldBeLessThan(100);

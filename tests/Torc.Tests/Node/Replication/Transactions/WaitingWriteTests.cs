@@ -12,7 +12,7 @@ namespace Torc.Tests.Node.Replication.Transactions;
 public sealed class WaitingWriteTests
 {
     [Fact]
-    public void A_write_overtakes_a_transaction_that_keeps_retrying() => SetBehind(Claimants.Group).ShouldBe("+OK");
+    public void A_write_overtakes_a_transaction_that_keeps_retrying() => SetBehind(Claimants.Optimistic).ShouldBe("+OK");
 
     [Fact]
     public void A_write_that_gives_up_behind_a_long_script_names_the_cause() =>

@@ -63,7 +63,7 @@ public sealed class CommitRecordTests
     public void A_peer_commits_early_unless_the_coordinator_has_asked_it_for_a_catch_up(bool hasAsked, string reply)
     {
         if (hasAsked)
-            _stage.ShardOf(1).Commits.CatchUps.Add(RecordPartition, node: 0);
+            _stage.ShardOf(1).Commits.ServedCatchUps.Add(RecordPartition, node: 0);
         _stage.Delay(static (_, to, kind) => to == 2 || kind == PeerMessageKind.Ballot);
 
         _stage.Call(0, "MSET a 1 b 1").ShouldBe(reply);

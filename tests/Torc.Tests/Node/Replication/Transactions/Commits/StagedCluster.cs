@@ -99,7 +99,7 @@ internal sealed class StagedCluster
     public void RequestPromise(int from, int to, string key)
     {
         this[from].ShardTurn(0, shard => PromiseMessage.Write(
-            shard.Outbox.Immediate((ushort)_nodes[to]), (ushort)this[from].PartitionOf(key), HintMessage.NoOperation,
+            shard.Outbox.Immediate((ushort)_nodes[to]), (ushort)this[from].PartitionOf(key), HintMessage.NoReplyWanted,
             keyspace: 0, wantsData: false, Encoding.UTF8.GetBytes(key), shard.Clock.Stamp(shard.Now, default),
             RequestId.None, checksFlush: false));
         Cluster.Run();
@@ -140,7 +140,7 @@ internal sealed class StagedCluster
     {
         var leave = new ChangeRequest.Leave([(ushort)_nodes[role]]);
         var request = new ClusterRequest(1, new OperatorRequest.Change(leave));
-        this[0].ControlTurn((control, outbox) => control.Ask(request, Cluster.Now, outbox));
+        this[0].ControlTurn((control, outbox) => control.Submit(request, Cluster.Now, outbox));
         Cluster.Elapse(1_000);
     }
 

@@ -225,7 +225,7 @@ public sealed class StagedDefectTests
         stage.Delay((_, to, kind) => kind == request && to > 1);
         stage.Call(0, SetBoth).ShouldBeEmpty();
         stage.Cluster.Elapse(20);
-        stage.ShardOf(2).Commits.CatchUps.Add((ushort)stage[2].PartitionOf("a"), (ushort)stage[1].Index);
+        stage.ShardOf(2).Commits.ServedCatchUps.Add((ushort)stage[2].PartitionOf("a"), (ushort)stage[1].Index);
     }
 
     private static bool LocksForOldEpoch(StagedCluster stage)
@@ -268,7 +268,7 @@ public sealed class StagedDefectTests
             return false;
         stage.Delay(static (_, _, kind) => kind == Kind.TreeRoots);
         stage.BeginLeave(1);
-        stage[0].Node.View.Map!.IsPending(stage[0].PartitionOf("a")).ShouldBeTrue();
+        stage[0].Node.View.Map!.IsMoving(stage[0].PartitionOf("a")).ShouldBeTrue();
         return true;
     }
 
@@ -344,10 +344,10 @@ public sealed class StagedDefectTests
         stage[0].ShardTurn(0, shard =>
         {
             BatchId batch = shard.Commits.Parts.Holders(partition: null).Single().Batch;
-            var key = new RecordKey(KeyspaceSettings.SystemId, batch.Home, CommitRecords.AcceptedNameOf(batch));
+            var key = new RecordKey(KeyspaceSettings.SystemId, batch.RecordPartition, CommitRecords.AcceptedNameOf(batch));
             shard.Rows.Read(key, null, shard.Outbox, out RowView row, out _).ShouldBe(FindOutcome.Found);
             for (int role = 2; role < 5; role++)
-                shard.Replicas.SendRow((ushort)stage[role].Index, key, row);
+                shard.ReplicaRequests.SendRow((ushort)stage[role].Index, key, row);
         });
         stage.Cluster.Run();
         stage.Delay(static (from, _, kind) => kind == Kind.Resolve || (kind == Kind.Ballot && from != 0));

@@ -58,7 +58,7 @@ public sealed class EnvelopeTests
     {
         const string Writing = "redis.call('INCR', KEYS[1]) return redis.call('PUBLISH', 'news', 'second')";
         const string Reading = "redis.call('PUBLISH', 'news', 'third') return redis.call('GET', KEYS[1])";
-        var options = new NodeOptions { KeyEvents = KeyEventKinds.ToEvents | KeyEventKinds.String };
+        var options = new NodeOptions { KeyEvents = KeyEventKinds.KeyeventChannel | KeyEventKinds.String };
         var cluster = new HomeCluster(options: options) { LosesResults = losesResults };
         cluster.Replica.Call("SUBSCRIBE", "news", "__keyevent@0__:incrby");
         cluster.Loop.Elapse(100);

@@ -118,7 +118,7 @@ internal sealed class HomeCluster
         int before = changes.Count;
         node.SendPipelined(commands);
         if (changes.Count > before)
-            node.ControlTurn((control, outbox) => control.Ask(new(changes.Count, changes[^1]), Loop.Now, outbox));
+            node.ControlTurn((control, outbox) => control.Submit(new(changes.Count, changes[^1]), Loop.Now, outbox));
     }
 
     /// <summary>Sends a command, and counts the one-way message delays until its reply.</summary>

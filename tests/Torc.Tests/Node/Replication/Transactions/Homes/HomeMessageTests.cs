@@ -27,7 +27,8 @@ public sealed class HomeMessageTests
         Enum.GetValues<EnvelopeOutcome>().Select(static outcome => $"{outcome}={(int)outcome}")
             .ShouldBe(["Committed=1", "Returned=2", "UnknownScript=3", "Unknown=4"]);
         Enum.GetValues<CallTraits>().Select(static trait => $"{trait}={(int)trait}")
-            .ShouldBe(["None=0", "Follows=1", "Queued=2", "ClusterClient=4", "Plain=8", "Read=16", "NoTouch=32", "Busy=64"]);
+            .ShouldBe(["None=0", "SameConnection=1", "MultiExec=2", "ClusterClient=4", "CountsKeyUsage=8",
+                "Read=16", "NoTouch=32", "BusyKeys=64"]);
     }
 
     [Fact]
@@ -38,9 +39,9 @@ public sealed class HomeMessageTests
         const string Command = "05 03 01000000 01000000 61";
 
         ShouldWrite(
-            new EnvelopeHeader(Record, Shard: 4, Settings: 5).Write, $"{IdBytes} 0400 0500000000000000 01000000 72");
+            new EnvelopeHeader(Record, Shard: 4, SettingsDigest: 5).Write, $"{IdBytes} 0400 0500000000000000 01000000 72");
         ShouldWrite(
-            static to => PortableCall.WriteHeader(to, CallTraits.Queued, "u"u8, rules: 7, commands: 1),
+            static to => PortableCall.WriteHeader(to, CallTraits.MultiExec, "u"u8, rules: 7, commands: 1),
             "02 01000000 75 0700000000000000 01000000");
         ShouldWrite(
             to => PortableCall.WriteCommand(to, message.Keyspace, message.Protocol, message.Arguments), Command);

@@ -20,7 +20,7 @@ public sealed class RequestRecordTests
     [Fact]
     public void A_record_expires_silently_to_a_tombstone_that_is_never_collected()
     {
-        const KeyEventKinds events = KeyEventKinds.ToEvents | KeyEventKinds.Expired | KeyEventKinds.Generic
+        const KeyEventKinds events = KeyEventKinds.KeyeventChannel | KeyEventKinds.Expired | KeyEventKinds.Generic
             | KeyEventKinds.New | KeyEventKinds.Missed;
         var cluster = new HomeCluster(options: new NodeOptions { KeyEvents = events, TombstoneAgeMs = 20_000 });
         cluster.Run(cluster.Home, $"SET {Key} 0");

@@ -99,7 +99,7 @@ public sealed class UntaggedKeyTests
     [Fact]
     public void Below_cluster_level_8_a_report_is_not_sent_to_other_nodes()
     {
-        var cluster = new LoopCluster(3, levelMax: ClusterLevel.Homes - 1);
+        var cluster = new LoopCluster(3, levelMax: ClusterLevel.TransactionHomes - 1);
         for (int elapsed = 0; elapsed < SustainedMs; elapsed += 20)
         {
             cluster.RouteTo(Queue[0], isBusy: true, Queue);
@@ -126,7 +126,7 @@ public sealed class UntaggedKeyTests
         var keys = new UntaggedKeys(0, [.. "q\n:"u8], [[.. "q\n:active"u8], [.. "q\n:wait"u8]]);
 
         UntaggedKeysStatus shown =
-            UntaggedKeysView.Describe(keys, cluster[0].Node.Access.ReaderFor(caller, cluster.Now));
+            UntaggedKeysView.Describe(keys, cluster[0].Node.Access.KeyAccessFor(caller, cluster.Now));
         (shown.Prefix, string.Join(' ', shown.Examples)).ShouldBe((prefix, examples));
     }
 
@@ -138,7 +138,7 @@ public sealed class UntaggedKeyTests
         {
             cluster[0].CallPipelined(change).ShouldBeEmpty();
             var request = new ClusterRequest(host.RequestedChanges.Count, host.RequestedChanges[^1]);
-            cluster[0].ControlTurn((control, outbox) => control.Ask(request, cluster.Now, outbox));
+            cluster[0].ControlTurn((control, outbox) => control.Submit(request, cluster.Now, outbox));
             cluster.Elapse(1_000);
             cluster[0].Reconnect();
         }

@@ -1,0 +1,129 @@
+using Torc.Core.Maps;
+using Torc.Core.Replication;
+using Torc.Core.Rows;
+using Torc.Node.Clients.Transactions;
+using Torc.Node.Replication.Contracts;
+
+namespace Torc.Node.Clients.Plans;
+
+/// <summary>
+/// A key's value and expiry time on their way to another key. It parses the reply of <c>torc.row</c>, and builds the
+/// requests with which RENAME, COPY and similar commands write the value.
+/// </summary>
+internal sealed class FetchedValue
+{
+    private readonly byte[] _value;
+    private readonly ulong _expiresAtMs;
+    private readonly ulong _stamp;
+    private readonly ulong _writerId;
+    private readonly bool _isManifest;
+
+    /// <summary>
+    /// Creates a new value without an expiry time. The kind None means that the destination key is to be deleted.
+    /// </summary>
+    public FetchedValue(RowKind kind, ReadOnlySpan<byte> value) => (Kind, _value) = (kind, value.ToArray());
+
+    private FetchedValue(FetchedValue other, ReadOnlySpan<byte> value)
+        : this(other.Kind, value) => _expiresAtMs = other._expiresAtMs;
+
+    private FetchedValue(scoped ref ReplyReader reader)
+    {
+        ulong kind = reader.BulkNumber();
+        (Kind, _isManifest) = ((RowKind)(kind % InternalCommands.ManifestKind), kind >= InternalCommands.ManifestKind);
+        _value = reader.Bulk().ToArray();
+        _expiresAtMs = reader.BulkNumber();
+        _stamp = reader.BulkNumber();
+        _writerId = reader.BulkNumber();
+    }
+
+    public RowKind Kind { get; }
+
+    /// <summary>The version of the source row when it was read.</summary>
+    public Version Version => new(_stamp, _writerId);
+
+    /// <summary>The bytes of a string, or the serialized elements of a collection.</summary>
+    public ReadOnlySpan<byte> Value => _value;
+
+    /// <summary>Returns a row with another value, but the same type and expiry time.</summary>
+    public FetchedValue With(ReadOnlySpan<byte> value) => new(this, value);
+
+    public bool HasSameValue(FetchedValue other) => Kind == other.Kind && Value.SequenceEqual(other.Value);
+
+    /// <summary>
+    /// Requests the row to move. It reads at least a quorum, so that it sees every acknowledged write. A large value is
+    /// returned as a chunk manifest if the transaction can copy its chunks separately
+    /// (<see cref="TransactionChunks"/>).
+    /// </summary>
+    public static void Fetch(PlanContext context, ReadOnlySpan<byte> key) =>
+        Fetch(context, key, Levels.AtLeastQuorum(context.Call.ReadLevel), acceptsManifest: context.IsOwnTransaction);
+
+    public static void Fetch(PlanContext context, ReadOnlySpan<byte> key, ConsistencyLevel level, bool acceptsManifest = false)
+    {
+        Request request = context.NewRequest(InternalCommands.ReadRow);
+        request.Arguments.Add(key);
+        if (acceptsManifest)
+            NumberArgument.Add(request.Arguments, (ulong)context.Session.Node.SingleRecordCommandBytes);
+        request.ReadLevel = level;
+        context.Issue(request);
+    }
+
+    /// <summary>Parses the reply to <c>torc.row</c>. Returns null if the key does not exist.</summary>
+    public static FetchedValue? From(ReadOnlySpan<byte> reply)
+    {
+        if (ReplyReader.IsNull(reply))
+            return null;
+        var reader = new ReplyReader(reply);
+        // The five fields are the kind, the value, the expiry time, and the version's timestamp and writer ID.
+        Check.That(reader.ArrayHeader() == 5);
+        return new FetchedValue(ref reader);
+    }
+
+    /// <summary>
+    /// Writes the value and its expiry time to another key. With <paramref name="onlyIfMissing"/>, the request's reply
+    /// is null if that key exists.
+    /// </summary>
+    public void Put(PlanContext context, ReadOnlySpan<byte> key, byte keyspace, bool onlyIfMissing)
+    {
+        string set = context.Session.View.Map!.Level < ClusterLevel.PubSub ? "set" : InternalCommands.Set;
+        Request request = context.NewRequest(Kind switch { RowKind.None => "del", RowKind.String when !_isManifest => set, _ => InternalCommands.Put });
+        request.Keyspace = keyspace;
+        request.Arguments.Add(key);
+        if (Kind == RowKind.String && !_isManifest)
+            AddString(request, onlyIfMissing);
+        else if (Kind != RowKind.None)
+            AddCollection(request, onlyIfMissing);
+        context.Issue(request);
+    }
+
+    /// <summary>Deletes the key that the row came from, if it still holds this row.</summary>
+    public void Remove(PlanContext context, ReadOnlySpan<byte> key)
+    {
+        Request request = context.NewRequest(InternalCommands.Remove);
+        request.Arguments.Add(key);
+        NumberArgument.Add(request.Arguments, _stamp);
+        NumberArgument.Add(request.Arguments, _writerId);
+        context.Issue(request);
+    }
+
+    private void AddString(Request request, bool onlyIfMissing)
+    {
+        request.Arguments.Add(_value);
+        if (_expiresAtMs != 0)
+        {
+            request.Arguments.Add("PXAT"u8);
+            NumberArgument.Add(request.Arguments, _expiresAtMs);
+        }
+        if (onlyIfMissing)
+            request.Arguments.Add("NX"u8);
+    }
+
+    private void AddCollection(Request request, bool onlyIfMissing)
+    {
+        request.WriteLevel = Levels.AtLeastGlobalQuorum(request.WriteLevel);
+        NumberArgument.Add(request.Arguments, (ulong)((int)Kind + (_isManifest ? InternalCommands.ManifestKind : 0)));
+        request.Arguments.Add(_value);
+        NumberArgument.Add(request.Arguments, _expiresAtMs);
+        if (onlyIfMissing)
+            request.Arguments.Add("NX"u8);
+    }
+}

@@ -1,0 +1,116 @@
+using Torc.Core.Maps;
+using Torc.Core.Replication;
+using Torc.Core.Rows;
+using Torc.Core.Rows.Large;
+using Torc.Node.Replication.Chunks;
+using Torc.Node.Replication.Contracts;
+using Torc.Protocols.Resp;
+
+namespace Torc.Node.Replication.Paging;
+
+/// <summary>
+/// The internal command <c>torc.order key</c>, which sorts a hash or a set by the hashes of its element names
+/// (<see cref="NameOrder"/>) on all replicas, so that they can store it as a tree of pages. It changes no element,
+/// publishes no notification, and does not abort a WATCH.
+/// </summary>
+internal sealed class NameOrderCommand(ChunkOwner owner) : PendingIo(owner.Shard), IRequestOwner
+{
+    public const string Name = "torc.order";
+
+    /// <summary>
+    /// The delay per position in the replica list. Replicas usually decide to sort a row at the same time, so their
+    /// attempts are staggered.
+    /// </summary>
+    private const int StaggerMs = 100;
+
+    private bool _isAnswered;
+
+    public static CommandSpec Spec => new()
+    {
+        Name = Name,
+        Arity = 2,
+        Kind = CommandKind.ReadModifyWrite,
+        Flags = CommandFlags.Internal | CommandFlags.Write,
+        Traits = CommandTraits.MetadataOnly | CommandTraits.InvisibleToClients,
+        Keys = KeyPositions.One,
+        Summary = "Orders a hash or a set by the hashes of its names.",
+        OnWrite = OnWrite,
+    };
+
+    /// <summary>
+    /// Starts the command. Returns null if it is already running, this replica cannot coordinate a write, or the row is
+    /// about to be chunked.
+    /// </summary>
+    public static NameOrderCommand? TryStart(ChunkOwner owner, LargeRow row)
+    {
+        if (!MayCoordinate(owner) || owner.IsRunning<NameOrderCommand>()
+            || (row.Manifest is null && row.Length >= owner.Shard.Chunks.BytesMin))
+            return null;
+        var command = new NameOrderCommand(owner);
+        owner.Start(command);
+        return command;
+    }
+
+    public void OnEnded(Request request, ReadOnlySpan<byte> reply)
+    {
+        _isAnswered = true;
+        if (ReplyReader.IsError(reply))
+            owner.Trees.NextPagingMicros = Shard.Deadline(Shard.Options.OperationTimeoutMs);
+        Shard.Paging.Memory.WakeWaiters();
+    }
+
+    protected override IEnumerable<PendingIoWait> Run()
+    {
+        int rank = Shard.View.Map!.ReplicasOf(owner.Key.Partition).IndexOf(Shard.View.Self);
+        for (long startMicros = Shard.Deadline(rank * StaggerMs); Shard.Now.MonotonicMicros < startMicros;)
+            yield return PendingIoWait.NextTickOrLogWrite;
+        if (owner.Row is not { NeedsNameOrder: true } || !MayCoordinate(owner))
+            yield break;
+        CommandSpec spec = Shard.Commands.Find(Name)!;
+        var request =
+            new Request { Spec = spec, Kind = spec.Kind, Keyspace = owner.Key.Keyspace, Protocol = RespProtocol.Resp2 };
+        request.Arguments.Add(spec.NameBytes);
+        request.Arguments.Add(owner.Key.Key);
+        request.RouteByKey(1, Shard.View.Map!);
+        request.WriteLevel = ChooseLevel(Shard.View.Map!);
+        request.Owner = this;
+        Shard.RunHere(request);
+        while (!_isAnswered)
+            yield return PendingIoWait.NextTickOrLogWrite;
+        while (Shard.Rows.ConvertToLargeRow(owner.Key, CompletedRead) is { } cold)
+            yield return new PendingIoWait(cold); // opening the ordered row starts its conversion
+        if (owner.Row is { NeedsNameOrder: true })
+            owner.Trees.NextPagingMicros = Shard.Deadline(Shard.Options.OperationTimeoutMs);
+    }
+
+    /// <summary>
+    /// The ordered row replaces any write that it has not read, and no client expects a conflict with a command that it
+    /// has not sent. So all replicas are read, unless one is down and the database's writes reach a quorum.
+    /// </summary>
+    private ConsistencyLevel ChooseLevel(ClusterMap map)
+    {
+        bool isOneDown = false;
+        foreach (ushort replica in map.ReplicasOf(owner.Key.Partition))
+            isOneDown |= !Shard.View.IsUp(replica);
+        bool reachesQuorum = map.DataCenterCount == 1 && map.KeyspaceOf(owner.Key.Keyspace)?.Write
+            is not (ConsistencyLevel.One or ConsistencyLevel.LocalOne or ConsistencyLevel.Two);
+        return isOneDown && reachesQuorum ? ConsistencyLevel.Quorum : ConsistencyLevel.All;
+    }
+
+    private static bool MayCoordinate(ChunkOwner owner) => owner.Shard.View.NotMemberError is null
+        && owner.Shard.IsReplicaOf(owner.Key.Partition) && owner.Shard.IsInSync(owner.Key.Partition);
+
+    private static void OnWrite(ref WriteContext context)
+    {
+        context.Reply.Ok();
+        RowView row = context.Row;
+        if (!context.IsLive || !NameOrder.AppliesTo(row.Kind) || row.HasFieldExpiries || context.Chunks is null
+            || NameOrder.IsOrderedByName(row.Kind, row.WithoutElements.Value))
+            return;
+        context.IsBookkeeping = true;
+        if (row.Large is LargeRow { Manifest: not null } chunked)
+            context.OrderByName(chunked);
+        else if (row.Length + context.Request.Key.Length + ChunkedRows.RecordOverheadBytes <= context.ValueBytesMax)
+            NameOrder.Write(context.UpdateValue(row.Kind), row.Kind, row.Value);
+    }
+}

@@ -1,0 +1,32 @@
+using Torc.Core.Rows.Chunks;
+using Torc.Core.Rows.Large;
+using Torc.Node.Replication.Chunks;
+
+namespace Torc.Node.Replication.Paging;
+
+/// <summary>
+/// Loads a tree node of a paged collection after a cache miss, from disk or else from another replica.
+/// </summary>
+internal sealed class TreeNodeLoad(ChunkOwner owner, ChunkId node) : PendingIo(owner.Shard)
+{
+    protected override IEnumerable<PendingIoWait> Run()
+    {
+        ChunkManifest? manifest = owner.Row?.Manifest;
+        var search = new ChunkSearch(this, owner.Trees, [node]);
+        foreach (PendingIoWait wait in search.Run(storesLocally: true))
+            yield return wait;
+        if (search.Found[0] is { } bytes)
+        {
+            Shard.Paging.Cache.Add(node, bytes);
+            owner.OnProgress();
+        }
+        else
+        {
+            yield return PendingIoWait.Yield; // yield first, because a transaction may still be using the row
+            if (owner.Row is LargeRow { IsPaged: true } row && row.Manifest == manifest)
+                owner.Trees.OnLost(node, row);
+        }
+        owner.Trees.OnLoaded(node);
+        Shard.Paging.Memory.WakeWaiters();
+    }
+}
