@@ -12,7 +12,7 @@ public sealed class ReleaseTests
     [InlineData("deploy/helm/torc/Chart.yaml", "^appVersion: ")]
     [InlineData("deploy/kubernetes/kustomization.yaml", "newTag: ")]
     [InlineData("deploy/container/Dockerfile", "localhost/torc:")]
-    [InlineData("docs/operations/releases.md", @"^\| ")]
+    [InlineData("docs/reference/releases.md", @"^\| ")]
     [InlineData("CHANGELOG.md", "^## ")]
     public void The_first_version_in_the_file_is_the_version_of_the_build(string path, string prefix)
     {
