@@ -16,7 +16,7 @@ from training import workloads
 
 PROFILE = os.path.join(contenders.ROOT, "src/Torc.Server/Profile.mibc")
 ABOUT = """Records src/Torc.Server/Profile.mibc, which tells the compiler how the server behaves under load.
-Build the solution in Release first, and again afterwards. It needs psql and BullMQ, and takes about two minutes."""
+Build the solution in Release first, and again afterwards. It needs psql and BullMQ, and takes about five minutes."""
 # Every method stays in its first, instrumented form, so the counts cover the whole run.
 INSTRUMENTED = {
     "DOTNET_ReadyToRun": "0", "DOTNET_TieredPGO": "1", "DOTNET_TieredPGO_InstrumentOnlyHotCode": "0",
@@ -94,6 +94,9 @@ def record(recorder: Recorder) -> None:
         workloads.search(cluster.ports)
         workloads.sql(recorder.sql_port)
         recorder.add_node(cluster)
+    with recorder.cluster(3, "--durability=always", "--shards=4") as cluster:
+        workloads.strings(cluster.ports, seconds=1)
+        workloads.applications(cluster.ports, seconds=0.5)
 
 
 def main() -> None:
