@@ -9,6 +9,7 @@ internal static class PatternLibrary
 {
     private const int MatcherStepsPerCpuStep = 2;
     private const int PlainPrefixBytes = 256;
+    private const int TwoWayBytesPerStep = 4;
 
     private static readonly SearchValues<byte> Specials = SearchValues.Create("^$*+?.([%-"u8);
 
@@ -60,29 +61,22 @@ internal static class PatternLibrary
     }
 
     /// <summary>
-    /// Returns the offset of a plain substring, or -1. A search in repetitive text can take quadratic time, so a long
-    /// substring is located by its start, and each comparison of the whole is charged and limited.
+    /// Returns the offset of a plain substring, or -1. .NET's search is fastest, but can take quadratic time in
+    /// repetitive text, so for a long substring it only finds the first candidate.
     /// </summary>
     private static int FindPlain(NativeCall call, ReadOnlySpan<byte> text, ReadOnlySpan<byte> wanted)
     {
         if (wanted.Length <= PlainPrefixBytes)
             return text.IndexOf(wanted);
-        long steps = 0;
-        for (int at = 0; at <= text.Length - wanted.Length; at++)
-        {
-            int skipped = text[at..].IndexOf(wanted[..PlainPrefixBytes]);
-            if (skipped < 0)
-                break;
-            at += skipped;
-            int equal = text[at..].CommonPrefixLength(wanted);
-            if (equal == wanted.Length)
-                return at;
-            call.ChargeCpuSteps(equal / PatternMatcher.ComparedBytesPerStep);
-            steps += equal / PatternMatcher.ComparedBytesPerStep;
-            if (steps > PatternMatcher.StepsMaxFor(text.Length))
-                throw new LuaError("pattern too complex");
-        }
-        return -1;
+        int first = text.IndexOf(wanted[..PlainPrefixBytes]);
+        if (first < 0 || text.Length - first < wanted.Length)
+            return -1;
+        text = text[first..];
+        if (text.StartsWith(wanted))
+            return first;
+        int found = TwoWaySearch.IndexOf(text, wanted);
+        call.ChargeCpuSteps(((found < 0 ? text.Length : found) + (long)wanted.Length) / TwoWayBytesPerStep);
+        return found < 0 ? -1 : first + found;
     }
 
     private static int PushCaptures(NativeCall call, ref PatternMatcher matcher, int start, int end, bool defaultsToMatch)

@@ -12,7 +12,7 @@ internal ref struct PatternMatcher(ReadOnlySpan<byte> text, ReadOnlySpan<byte> p
     public const int CapturesMax = 32;
 
     /// <summary>The number of bytes that one step compares in bulk.</summary>
-    public const int ComparedBytesPerStep = 256;
+    private const int ComparedBytesPerStep = 256;
 
     /// <summary>The number of bytes of a set, such as <c>[a-z]</c>, that one step scans.</summary>
     private const int SetBytesPerStep = 64;
@@ -24,7 +24,7 @@ internal ref struct PatternMatcher(ReadOnlySpan<byte> text, ReadOnlySpan<byte> p
 
     private readonly ReadOnlySpan<byte> _text = text;
     private readonly ReadOnlySpan<byte> _pattern = pattern;
-    private readonly long _stepsMax = StepsMaxFor(text.Length);
+    private readonly long _stepsMax = StepsMin + text.Length * (long)StepsPerByte;
     private CaptureArray _starts;
     private CaptureArray _lengths;
 
@@ -51,9 +51,6 @@ internal ref struct PatternMatcher(ReadOnlySpan<byte> text, ReadOnlySpan<byte> p
     }
 
     public readonly ReadOnlySpan<byte> TextOf(int start, int end) => _text[start..end];
-
-    /// <summary>Returns the number of steps after which a search in a text of this length fails.</summary>
-    public static long StepsMaxFor(int textBytes) => StepsMin + textBytes * (long)StepsPerByte;
 
     private int MatchFrom(int at, int patternAt)
     {

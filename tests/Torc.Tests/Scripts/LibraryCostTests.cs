@@ -51,6 +51,7 @@ public sealed class LibraryCostTests
     [InlineData("select('#', select(2 ^ 31 - 1, 1))", 0)]
     [InlineData("(('ab'):rep(500) .. 'c'):find(('ab'):rep(200) .. 'c', 2, true)", 601)]
     [InlineData("('ab'):rep(500):find(('ab'):rep(200) .. 'c', 1, true) or -1", -1)]
+    [InlineData("('1' .. ('0'):rep(1e5) .. '1'):find(('0'):rep(2e4) .. '1', 1, true)", 80_002)]
     public void Large_arguments_give_the_right_result(string expression, int expected)
     {
         using ScriptPlayer player = Player();
