@@ -17,6 +17,9 @@ internal ref struct PatternMatcher(ReadOnlySpan<byte> text, ReadOnlySpan<byte> p
     /// <summary>The number of bytes of a set, such as <c>[a-z]</c>, that one step scans.</summary>
     private const int SetBytesPerStep = 64;
 
+    /// <summary>A set of this length can list every byte with an escape, and costs no extra steps.</summary>
+    private const int OrdinarySetBytesMax = 512;
+
     private const int PositionCapture = -2;
     private const int Unfinished = -1;
     private const long StepsMin = 1_000_000;
@@ -200,6 +203,8 @@ internal ref struct PatternMatcher(ReadOnlySpan<byte> text, ReadOnlySpan<byte> p
 
     private readonly int Next(int patternAt) => patternAt + 1 < _pattern.Length ? _pattern[patternAt + 1] : 0;
 
+    private static int ExtraStepsForSet(int bytes) => Math.Max(bytes - OrdinarySetBytesMax, 0) / SetBytesPerStep;
+
     private int ClassEnd(int patternAt)
     {
         byte first = _pattern[patternAt++];
@@ -217,7 +222,7 @@ internal ref struct PatternMatcher(ReadOnlySpan<byte> text, ReadOnlySpan<byte> p
             if (_pattern[patternAt++] == '%' && patternAt < _pattern.Length)
                 patternAt++;
         } while (patternAt >= _pattern.Length || _pattern[patternAt] != ']');
-        Steps += (patternAt - start) / SetBytesPerStep;
+        Steps += ExtraStepsForSet(patternAt - start);
         return patternAt + 1;
     }
 
@@ -236,7 +241,7 @@ internal ref struct PatternMatcher(ReadOnlySpan<byte> text, ReadOnlySpan<byte> p
 
     private bool MatchesSet(byte letter, int patternAt, int end)
     {
-        Steps += (end - patternAt) / SetBytesPerStep;
+        Steps += ExtraStepsForSet(end - patternAt);
         bool isMember = true;
         if (_pattern[patternAt + 1] == '^')
         {

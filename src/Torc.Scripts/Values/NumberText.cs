@@ -8,13 +8,15 @@ internal static class NumberText
 {
     private const int ShownDigits = 14;
 
-    /// <summary>Longer strings are not parsed as numbers, because parsing time is not charged to the script.</summary>
+    /// <summary>Longer strings are not parsed as numbers, which bounds the time of a conversion.</summary>
     private const int TextBytesMax = 4096;
 
     private const ulong NotANumber = 0x7FF8_0000_0000_0000;
 
     /// <summary>Integers below this value have at most <see cref="ShownDigits"/> digits.</summary>
     private const double ShortIntegerMax = 1e14;
+
+    private static ReadOnlySpan<byte> WhiteSpace => " \t\n\v\f\r"u8;
 
     /// <summary>Converts a number to a string, as <c>tostring</c> and <c>..</c> do.</summary>
     public static LuaString ToText(double value, Heap heap)
@@ -41,8 +43,10 @@ internal static class NumberText
         number = value.Number;
         if (value.Object is not LuaString text)
             return value.IsNumber;
-        heap.ChargeCpuSteps(text.Length / bytesPerStep);
-        return TryParse(text.Bytes, out number);
+        ReadOnlySpan<byte> trimmed = text.Bytes.Trim(WhiteSpace);
+        int examinedBytes = text.Length - trimmed.Length + Math.Min(trimmed.Length, TextBytesMax);
+        heap.ChargeCpuSteps(examinedBytes / bytesPerStep);
+        return TryParse(trimmed, out number);
     }
 
     /// <summary>
@@ -50,7 +54,7 @@ internal static class NumberText
     /// </summary>
     public static bool TryParse(ReadOnlySpan<byte> text, out double value)
     {
-        text = text.Trim(" \t\n\v\f\r"u8);
+        text = text.Trim(WhiteSpace);
         ReadOnlySpan<byte> digits = text.Length > 0 && text[0] is (byte)'-' or (byte)'+' ? text[1..] : text;
         value = 0;
         if (digits.IsEmpty || digits.Length > TextBytesMax)

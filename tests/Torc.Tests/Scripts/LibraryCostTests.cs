@@ -52,6 +52,8 @@ public sealed class LibraryCostTests
     [InlineData("(('ab'):rep(500) .. 'c'):find(('ab'):rep(200) .. 'c', 2, true)", 601)]
     [InlineData("('ab'):rep(500):find(('ab'):rep(200) .. 'c', 1, true) or -1", -1)]
     [InlineData("('1' .. ('0'):rep(1e5) .. '1'):find(('0'):rep(2e4) .. '1', 1, true)", 80_002)]
+    [InlineData("('a'):rep(750):find('[' .. ('ab'):rep(32) .. ']+=') or -1", -1)]
+    [InlineData("(function(s) for i = 1, 1e3 do tonumber(s) end return 1 end)(('x'):rep(1e6))", 1)]
     public void Large_arguments_give_the_right_result(string expression, int expected)
     {
         using ScriptPlayer player = Player();
