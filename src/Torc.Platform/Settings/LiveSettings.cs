@@ -44,7 +44,9 @@ internal sealed class LiveSettings(SettingValues start, Func<SettingValues> read
                 last = given;
                 if (setting.Parse(text) is not { } value)
                     return ConfigSetError(given, setting.InvalidValueError);
-                if (!changes.TryAdd(setting.Name, new ConfiguredValue(value, ConfigSetSource)))
+                // CONFIG GET reports a renamed setting under both names, and a client may send that reply back.
+                if (!changes.TryAdd(setting.Name, new ConfiguredValue(value, ConfigSetSource))
+                    && (setting.OldName is null || !setting.IsSame(value, changes[setting.Name].Value)))
                     return ConfigSetError(given, "duplicate parameter");
                 if (!setting.IsRuntimeMutable && !setting.IsSame(value, _current.EntryOf(setting).Value))
                     return ConfigSetError(given, $"can't set immutable config: {setting.HowToChange}");

@@ -41,12 +41,20 @@ public sealed class RenamedSettingsTests : IDisposable
     }
 
     [Fact]
-    public void Both_names_in_one_file_or_one_CONFIG_SET_are_a_duplicate()
+    public void Both_names_with_different_values_in_one_file_or_CONFIG_SET_are_a_duplicate()
     {
         Should.Throw<SettingException>(() => Start("dc = a\ndata-center = b"))
             .Message.ShouldContain("data-center is already set on line 1");
         Start("").Configure([new("hot-key-taming", "on"), new("hot-key-coalescing", "off")])
             .ShouldNotBeNull().ShouldEndWith("duplicate parameter");
+    }
+
+    [Fact]
+    public void CONFIG_SET_accepts_both_names_with_the_same_value()
+    {
+        LiveSettings live = Start("");
+        live.Configure([new("hot-key-coalescing", "off"), new("hot-key-taming", "off")]).ShouldBeNull();
+        live.Current.Get(HotKeySettings.Coalescing).ShouldBe(SwitchChoice.Off);
     }
 
     [Fact]
