@@ -161,7 +161,7 @@ public sealed record StorageDescription(
 }
 
 /// <summary>
-/// Gives commands access to the process around the node: its connections, statistics and settings. Torc.Server
+/// Gives commands access to the process around the node: its connections, statistics and settings. Torc.Hosting
 /// implements it for the real process, and the simulator and tests with plain values. Any connection may call it at any
 /// time.
 /// </summary>

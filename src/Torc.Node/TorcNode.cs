@@ -1,5 +1,5 @@
-// One Torc node without sockets, files, clocks or threads. Torc.Server runs it in a process, and the simulator runs the
-// same code in virtual time.
+// One Torc node without sockets, files, clocks or threads. Torc.Hosting runs it in a process, and the simulator runs
+// the same code in virtual time.
 //
 // Each part of a node is a synchronous state machine. The host takes the part's lock and passes it some input and the
 // current time, which is called a turn. The part writes its effects to an Outbox, and the host performs them after it

@@ -54,7 +54,7 @@ internal sealed record BenchResult
 
     public required long WarmUpOperations { get; init; }
 
-    /// <summary>Reads that misses.</summary>
+    /// <summary>Reads that found no key.</summary>
     public required long Misses { get; init; }
 
     /// <summary>The time from the start of the first measured operation to the last reply.</summary>

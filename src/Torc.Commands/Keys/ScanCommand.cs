@@ -26,7 +26,7 @@ internal static class ScanCommand
     /// </summary>
     private const int SparsePartitions = 7;
 
-    /// <summary>A call returns a cursor after this many partitions, even if it has missess.</summary>
+    /// <summary>A call returns a cursor after this many partitions, even if it has found no keys.</summary>
     private const int PartitionsPerCallMax = 1_024;
 
     public static IEnumerable<CommandSpec> Specs =>

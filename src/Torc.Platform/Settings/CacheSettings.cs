@@ -1,8 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
+using Torc.Base;
 using Torc.Node;
 using static Torc.Platform.Settings.SettingTypes;
-
-using Torc.Base;
 
 namespace Torc.Platform.Settings;
 

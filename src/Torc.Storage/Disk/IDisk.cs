@@ -33,7 +33,7 @@ public sealed class DiskFailedException : Exception
 public readonly record struct DiskFileInfo(string Name, long Length);
 
 /// <summary>
-/// The storage engine's view of one directory. Torc.Server implements it with libc, and the simulator in memory with
+/// The storage engine's view of one directory. LocalDisk implements it with files, and the simulator in memory with
 /// fault injection. Names are plain file names. Calls block, so except during recovery the engine makes them outside
 /// the shard's lock. Writes are not durable until <see cref="IDiskFile.Sync"/>, and creations, renames and deletions
 /// not until <see cref="SyncDirectory"/>. Any failure other than a documented outcome throws

@@ -16,7 +16,7 @@ using Torc.Storage;
 namespace Torc.Tests.Node;
 
 /// <summary>
-/// In steady state, GET and SET must allocate nothing in the layers below Torc.Server, whether or not they are
+/// In steady state, GET and SET must allocate nothing in the layers below Torc.Hosting, whether or not they are
 /// forwarded.
 /// </summary>
 public class AllocationTests

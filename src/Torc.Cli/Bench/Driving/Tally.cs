@@ -28,7 +28,7 @@ internal sealed class Tally
     /// <summary>Measured operations that failed, by the first word of their error.</summary>
     internal SortedDictionary<string, long> Errors { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>Reads that misses.</summary>
+    /// <summary>Reads that found no key.</summary>
     internal long Misses { get; set; }
 
     internal long FirstBeganAt { get; set; } = long.MaxValue;

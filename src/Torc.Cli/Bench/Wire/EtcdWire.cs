@@ -111,7 +111,7 @@ internal sealed class EtcdWire(string authority) : IWireProtocol
     }
 
     /// <summary>
-    /// Handles a DATA frame, and replenishes the flow-control window. A Range response misses if, after the gRPC
+    /// Handles a DATA frame, and replenishes the flow-control window. A Range response is a miss if, after the gRPC
     /// prefix, it has only the header field and no key-value field (field 2).
     /// </summary>
     private void HandleData(ReadOnlySpan<byte> payload, ArrayBufferWriter<byte> output)

@@ -5,7 +5,7 @@ namespace Torc.Node.Replication.Shards;
 
 /// <summary>Keyspace statistics since the start or since CONFIG RESETSTAT.</summary>
 /// <param name="Hits">Successful lookups by reads, and by writes that return the old value.</param>
-/// <param name="Misses">Such lookups that misses.</param>
+/// <param name="Misses">Such lookups that found no key.</param>
 /// <param name="Expired">Keys that were deleted because they had expired.</param>
 /// <param name="Changes">Writes that changed a key.</param>
 /// <param name="Evicted">Keys that were evicted to free memory.</param>
