@@ -82,6 +82,7 @@ public sealed class FeedRunTests
     }
 
     [Fact]
+    [Trait("Category", "Nightly")]
     public void The_full_feed_of_a_long_run_can_outgrow_the_size_limit_of_an_unpaged_stream()
     {
         Assert.SkipUnless(Environment.GetEnvironmentVariable("TORC_NIGHTLY") == "1", "runs in .ci/nightly feed-seeds");
