@@ -17,26 +17,28 @@ namespace Torc.Node.Replication.Shards;
 /// update, and <see cref="HoldOperation"/> for a hold (a transaction's lock at the coordinator).
 /// </summary>
 /// <remarks>
-/// A request that needs neither a peer nor the disk is answered without an operation, but only while no key is held, so
-/// that it cannot overtake one. A request that cannot start yet waits in <see cref="KeyQueues"/>.
+/// A request that needs neither a peer nor the disk is answered without an operation, but only while no operation
+/// occupies a key (the KeyGate is empty), so that it cannot overtake such an operation. A request that cannot start yet
+/// waits in <see cref="KeyQueues"/>.
 /// </remarks>
 internal sealed class RequestDispatcher(Shard shard)
 {
     /// <summary>Runs a request with this node as its coordinator.</summary>
     public void Run(Request request)
     {
-        if (shard.DivertedWrites.TryTake(request))
+        if (shard.DivertedWrites.TryTake(request)) // a write that a change feed covers runs as a transaction
             return;
-        if (shard.View.Map!.HasFences
+        if (shard.View.Map!.HasFences // a fence delays requests while a database changes its conflict policy
             && (TryJoinWaitingWrites(request) || KeyspaceFence.TryDelay(shard.For.Queues, request)))
             return;
         request.ApplyPolicy(shard.View.Map!);
-        if (SiblingRules.Refuses(request))
+        if (SiblingRules.Refuses(request)) // a database that keeps concurrent values allows only certain writes
         {
             shard.Replies.Error(request, SiblingRules.OtherWriteError, refused: false);
             return;
         }
         bool isForHeldKey = IsForHeldKey(request);
+        // Wait for transactions that are using the key, in the older commit protocol or the current one.
         if (!shard.LegacyBatches.IsEmpty && !request.IsPartitionRequest && !isForHeldKey && request.Kind != CommandKind.Chunk && shard.LegacyBatches.TryDefer(request))
             return;
         if (!shard.Commits.IsIdle && !isForHeldKey && shard.Commits.TryDefer(request))
@@ -66,6 +68,7 @@ internal sealed class RequestDispatcher(Shard shard)
             case CommandKind.ReadModifyWrite when CommitBatchCommand.Is(request.Spec):
                 CommitBatchOperation.Run(shard.For.LegacyCommits, request);
                 break;
+            // Another node forwarded this update, which may be able to commit in one round trip.
             case CommandKind.ReadModifyWrite when request.Session is null && shard.OneRound.TryTakeForwarded(request):
                 break;
             case CommandKind.ReadModifyWrite:

@@ -102,7 +102,7 @@ public sealed class Shard
 {
     private readonly StorageOptions _storage;
     private readonly SyncState _syncState;
-    private readonly bool[] _behind;
+    private readonly bool[] _behind; // by partition; see IsBehind
     private readonly RequestRouting _routing;
     // Keeps a pipeline in order while one of its commands waits for a key that a transaction has reserved (holds).
     private readonly PipelinesBehindHolds _behindHolds;
@@ -242,6 +242,7 @@ public sealed class Shard
     public int OperationsInProgress => Operations.Count;
 
     /// <summary>The number of requests that other nodes have forwarded here and that are not answered yet.</summary>
+    // An envelope is a message of forwarded transactions.
     public int ForwardedInProgress => _routing.Forwarded + Homes.UnansweredEnvelopes;
 
     public bool IsWaitingForLogSpace => _parked.IsWaitingForLogSpace;
@@ -325,9 +326,9 @@ public sealed class Shard
 
     internal ChunkedRows Chunks => Rows.Chunks;
 
-    internal PagedRows Paging { get; }
+    internal PagedRows Paging { get; } // very large values that are loaded page by page
 
-    internal RowTrees Trees { get; }
+    internal RowTrees Trees { get; } // the Merkle trees that repair compares
 
     /// <summary>The timestamps up to which tombstones may be collected.</summary>
     internal GcWatermarks GcWatermarks { get; }
@@ -369,7 +370,7 @@ public sealed class Shard
     /// <summary>Forwarded requests that were refused, and wait to be rerouted.</summary>
     internal RefusedForwards RefusedForwards { get; }
 
-    internal StalledForwards StalledForwards { get; }
+    internal StalledForwards StalledForwards { get; } // reroutes requests around stalled coordinators
 
     /// <summary>Remembers at which node each key is reserved for a local client's transaction.</summary>
     internal HoldLocations HoldLocations { get; }
@@ -377,7 +378,7 @@ public sealed class Shard
     /// <summary>Records when each peer's last message was handled.</summary>
     internal PeerContacts PeerContacts { get; }
 
-    internal StallDetector Stalls => Node.Control.Stalls;
+    internal StallDetector Stalls => Node.Control.Stalls; // detects peers that are up but have stopped answering
 
     internal HintStore Hints { get; }
 
@@ -395,23 +396,23 @@ public sealed class Shard
     /// <summary>Caches which versions of linearizable keys Paxos is known to have chosen.</summary>
     internal ChosenVersions ChosenVersions { get; } = new();
 
-    internal PendingBatches LegacyBatches => ReplicaRequests.LegacyBatches;
+    internal PendingBatches LegacyBatches => ReplicaRequests.LegacyBatches; // from the older commit protocol
 
     /// <summary>Turns writes into transactions if a change feed covers their key.</summary>
     internal DivertedWrites DivertedWrites { get; }
 
-    internal TurnLog TurnLog { get; }
+    internal TurnLog TurnLog { get; } // the redo record for transactions on a key's only replica
 
-    internal KeyLocks Locks { get; } = new();
+    internal KeyLocks Locks { get; } = new(); // the keys locked by prepared write batches
 
     internal ShardCommits Commits { get; }
 
     internal TransactionGroups Transactions { get; }
 
-    /// <summary>Sends transactions on busy keys to their home, the one shard that runs them all.</summary>
+    /// <summary>Sends transactions on contended keys to their home, the one shard that runs them all.</summary>
     internal ShardHomes Homes { get; }
 
-    internal IBackgroundCommands Background { get; }
+    internal IBackgroundCommands Background { get; } // runs commands on behalf of background work
 
     /// <summary>Whether replies wait until the log is synced, and not only until it is written.</summary>
     internal bool WaitsForSync => DurabilityGate.ModeFor(_storage) == GateMode.UntilSynced;
@@ -427,7 +428,7 @@ public sealed class Shard
     /// <summary>Measures the replication lag of other data centers.</summary>
     internal RemoteWrites RemoteWrites { get; } = new();
 
-    internal LaggingReplicas LaggingReplicas { get; } = new();
+    internal LaggingReplicas LaggingReplicas { get; } = new(); // get entire rows, because they missed an edit
 
     /// <summary>Sends a write to each remote data center once, through a replica that forwards it there.</summary>
     internal Relays Relays { get; }
@@ -541,6 +542,7 @@ public sealed class Shard
             Route(request); // coalesced writes would share one feed entry
             return;
         }
+        // Commands that pile up on one key mark it as hot without waiting for the sampler.
         if (request.HasBacklogOnKey || (request.Kind == CommandKind.ReadModifyWrite && Coalescing.NeedsBatches(request)))
             Coalescing.OnHot(request, Heat.Writes);
         if (request.FollowsRequestOnKey)
@@ -652,7 +654,7 @@ public sealed class Shard
         Transactions.OnTick();
         Homes.OnTick();
         if (View.Map?.Level >= ClusterLevel.Collections)
-            Store.AllowEdits();
+            Store.AllowEdits(); // all nodes now understand log records with partial row updates
         if (View.NotMemberError is not null)
             return;
         _repair.Run();

@@ -26,25 +26,26 @@ internal class ShardCore(Shard shard)
     // Time.
     public Instant Now => Shard.Now;
     public HybridClock Clock => Shard.Clock;
-    public long Deadline(int timeoutMs) => Shard.Deadline(timeoutMs);
+    public long Deadline(int timeoutMs) => Shard.Deadline(timeoutMs); // in monotonic microseconds
 
     // The cluster, and this shard's place in it.
     public ClusterView View => Shard.View;
     public int Index => Shard.Index;
     public int ShardCount => Shard.ShardCount;
     public int ClusterPartitionCount => Shard.ClusterPartitionCount;
-    public bool OwnsPartition(int partition) => Shard.OwnsPartition(partition);
+    public bool OwnsPartition(int partition) => Shard.OwnsPartition(partition); // it maps to this shard
     public bool IsReplicaOf(int partition) => Shard.IsReplicaOf(partition);
-    public bool IsMemberOf(int partition) => Shard.IsMemberOf(partition);
-    public bool IsInSync(int partition) => Shard.IsInSync(partition);
+    public bool IsMemberOf(int partition) => Shard.IsMemberOf(partition); // a current or future replica
+    public bool IsInSync(int partition) => Shard.IsInSync(partition); // the replica is not catching up
 
     // Stored data.
     public LocalRows Rows => Shard.Rows;
     public ShardStore Store => Shard.Store;
 
     // Effects, and work that waits.
-    public Outbox Outbox => Shard.Outbox;
-    public OperationTable Operations => Shard.Operations;
+    public Outbox Outbox => Shard.Outbox; // the messages, replies and I/O for the host to carry out
+    public OperationTable Operations => Shard.Operations; // the operations that wait for peers or storage
     public void Emit(in NodeEvent nodeEvent) => Shard.Emit(nodeEvent);
+    // Suspends work until the disk read ("cold") finishes or, without one, until storage progresses or the next tick.
     public void Park(IResumable resumable, ColdRead? cold) => Shard.Park(resumable, cold);
 }

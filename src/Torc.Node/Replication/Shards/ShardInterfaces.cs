@@ -24,20 +24,20 @@ namespace Torc.Node.Replication.Shards;
 internal sealed class ShardInterfaces(Shard shard)
 {
     public ShardCore Core { get; } = new(shard);
-    public ShardForActiveActive ActiveActive { get; } = new(shard);
-    public ShardForChunks Chunks { get; } = new(shard);
-    public ShardForCommits Commits { get; } = new(shard);
+    public ShardForActiveActive ActiveActive { get; } = new(shard); // concurrent writes in several data centers
+    public ShardForChunks Chunks { get; } = new(shard); // large values that are stored in pieces
+    public ShardForCommits Commits { get; } = new(shard); // the atomic commit of transactions
     public ShardForEviction Eviction { get; } = new(shard);
-    public ShardForExecution Execution { get; } = new(shard);
-    public ShardForFeeds Feeds { get; } = new(shard);
-    public ShardForHandlers Handlers { get; } = new(shard);
-    public ShardForHints Hints { get; } = new(shard);
-    public ShardForHolds Holds { get; } = new(shard);
-    public ShardForHomes Homes { get; } = new(shard);
+    public ShardForExecution Execution { get; } = new(shard); // running transactions
+    public ShardForFeeds Feeds { get; } = new(shard); // change feeds
+    public ShardForHandlers Handlers { get; } = new(shard); // command handlers
+    public ShardForHints Hints { get; } = new(shard); // hinted handoff
+    public ShardForHolds Holds { get; } = new(shard); // reserving keys for a transaction
+    public ShardForHomes Homes { get; } = new(shard); // running transactions on contended keys at one shard
     public ShardForHotKeys HotKeys { get; } = new(shard);
-    public ShardForLegacyCommits LegacyCommits { get; } = new(shard);
+    public ShardForLegacyCommits LegacyCommits { get; } = new(shard); // the older commit protocol
     public ShardForPaxos Paxos { get; } = new(shard);
-    public ShardForQueues Queues { get; } = new(shard);
+    public ShardForQueues Queues { get; } = new(shard); // requests that wait for a key
     public ShardForQuorum Quorum { get; } = new(shard);
     public ShardForRepair Repair { get; } = new(shard);
     public ShardForRouting Routing { get; } = new(shard);

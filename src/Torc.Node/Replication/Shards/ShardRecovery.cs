@@ -14,8 +14,8 @@ namespace Torc.Node.Replication.Shards;
 /// </summary>
 /// <remarks>
 /// An unreadable flush watermark takes its partition out of sync, because flushed rows would reappear. Before the
-/// replica counts again, it gets the watermark from another replica, or <see cref="TreeBuilder"/> finds the record
-/// readable after all.
+/// replica counts toward quorums again, it gets the watermark from another replica, or <see cref="TreeBuilder"/> finds
+/// the record readable after all.
 /// </remarks>
 internal static class ShardRecovery
 {
@@ -58,7 +58,7 @@ internal static class ShardRecovery
     {
         finished = null;
         FindOutcome outcome = store.Find(key, null, out record, out ColdRead? cold);
-        while (outcome == FindOutcome.Cold)
+        while (outcome == FindOutcome.Cold) // the record is only on disk
         {
             cold!.Run(disk);
             finished = cold;

@@ -38,14 +38,14 @@ public sealed class WriteCounters
     public IEnumerable<(long? SizeMax, long Count)> GroupSizes => _groupSizes.Select(
         static (count, bucket) => (bucket < GroupSizeBuckets - 1 ? 1L << bucket : (long?)null, count));
 
-    public long GroupedTransactions => _routes[(int)WriteRoute.Group];
+    public long GroupedTransactions => _routes[(int)WriteRoute.Group]; // those that ran in a group commit
 
     /// <summary>The number of holds (reservations of a key) that were granted to transactions.</summary>
     public long Holds { get; private set; }
 
     /// <summary>
     /// The number of envelopes sent. An envelope carries transactions to their home, the shard that runs all
-    /// transactions on a set of busy keys.
+    /// transactions on a set of contended keys.
     /// </summary>
     public long EnvelopesSent { get; private set; }
 

@@ -53,7 +53,7 @@ internal sealed class CacheWatermarks(ShardForTombstoneGc shard)
         if (!shard.Store.Cache.Evicts)
             return;
         bool isMemoryShort = TombstonesExceed(RaiseDivisor);
-        int scale = isMemoryShort ? map.PartitionLimitMultiplier : 1;
+        int scale = isMemoryShort ? map.PartitionLimitMultiplier : 1; // above 1 on nodes with many partitions
         int examinedMax = Math.Min(PartitionsPerTickMax * scale, map.PartitionCount);
         for (int examined = 0; examined < examinedMax && attempts.InProgress < AttemptsMax * scale; examined++)
         {
@@ -100,6 +100,8 @@ internal sealed class CacheWatermarks(ShardForTombstoneGc shard)
             _leftOut.Add(node.Id);
         }
         ReadOnlySpan<ushort> leftOut = System.Runtime.InteropServices.CollectionsMarshal.AsSpan(_leftOut);
+        // A cache that may evict any key, and has no linearizable database, can afford to lose a left-out node's
+        // writes.
         bool mayLoseKeys = !shard.Options.Eviction.OnlyKeysWithTtl && map.LinearizableMask == 0;
         return leftOut.IsEmpty || (LeftOutRule.LeavesMajority(map, partition, leftOut) && (mayLoseKeys || LeftOutRule.KeepsAllWrites(map, partition, leftOut)));
     }

@@ -89,7 +89,7 @@ internal sealed class GcFence(ShardForTombstoneGc shard)
             return true;
         shard.Outbox.RequireDurable(shard.GcWatermarks.EndOffset);
         new WatermarkMessage(HintMessage.NoReplyWanted, WatermarkStep.Raise, own.GcWatermark).Write(shard.Outbox.WhenDurable(from), partition);
-        return hasRecord;
+        return hasRecord; // a missing record may be a collected tombstone, so the requester's deleted row could win
     }
 
     /// <summary>

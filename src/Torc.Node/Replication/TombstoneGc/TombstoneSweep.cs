@@ -28,13 +28,13 @@ internal sealed class TombstoneSweep(ShardForTombstoneGc shard) : IScanVisitor, 
     /// </summary>
     private const int RepeatsMax = 16;
 
-    private readonly SortedDictionary<ushort, (ulong Floor, long Offset)> _toSweep = [];
+    private readonly SortedDictionary<ushort, (ulong Floor, long Offset)> _toSweep = []; // Floor: the watermark
     private readonly List<(byte[] Key, Version Version, ulong Digest)> _found = [];
     private readonly Dictionary<ushort, ulong> _coveredUpTo = [];
     private readonly Dictionary<ushort, int> _repeats = []; // consecutive sweeps that left young tombstones
     private readonly HashSet<ulong> _young = [];
     private ColdRead? _finished;
-    private ulong _watermark, _from;
+    private ulong _watermark, _from; // _from: the scan cursor, which is 0 at the start of a keyspace
     private long _offset;
     private ushort _partition;
     private byte _keyspace;

@@ -14,8 +14,8 @@ internal enum WatermarkAttemptKind
 
     /// <summary>
     /// Precedes an attempt that leaves out permanently failed nodes, and ends after the first step, when no node has
-    /// old hints left. The real attempt makes replicas reject old writes, including such a hint, which may be the last
-    /// copy of a failed node's write.
+    /// old hints (writes kept for an unreachable replica) left. The real attempt makes replicas reject old writes,
+    /// including such a hint, which may be the last copy of a failed node's write.
     /// </summary>
     DrainHints,
 }

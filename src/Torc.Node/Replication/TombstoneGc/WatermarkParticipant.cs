@@ -62,8 +62,8 @@ internal sealed class WatermarkParticipant(ShardForTombstoneGc shard)
     }
 
     /// <summary>
-    /// Returns the timestamp of the partition's Hold step, or 0 if there is none. An exchange that begins now counts
-    /// toward that step.
+    /// Returns the timestamp of the partition's Hold step, or 0 if there is none. A pull (repair exchange) that begins
+    /// now counts toward that step.
     /// </summary>
     public ulong ProposedWatermarkOf(ushort partition) => _holds.TryGetValue(partition, out Hold? hold) ? hold.Stamp : 0;
 
@@ -129,6 +129,7 @@ internal sealed class WatermarkParticipant(ShardForTombstoneGc shard)
             return WatermarkAnswer.Refused;
         if (HasHints(partition, leftOut) || shard.LegacyBatches.HasWritesUpTo(partition, stamp) || (!isReplica && MayStillSend(partition, stamp)))
             return WatermarkAnswer.NotYet;
+        // A prepared transaction may still write at or below the timestamp.
         if (shard.Commits.Parts.HasLock(key =>
             key.Partition == partition && key.IsWrite && key.Entry.Stamp.Stamp <= stamp))
             return WatermarkAnswer.NotYet;
@@ -245,7 +246,7 @@ internal sealed class WatermarkParticipant(ShardForTombstoneGc shard)
 
         public HashSet<ushort> Pulled { get; } = [];
 
-        public bool IsHeld { get; set; }
+        public bool IsHeld { get; set; } // the Hold step is complete and logged
 
         /// <summary>The log offset after the record that completed the Hold step.</summary>
         public long SavedOffset { get; set; }

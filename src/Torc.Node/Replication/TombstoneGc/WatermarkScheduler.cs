@@ -167,7 +167,8 @@ internal sealed class WatermarkScheduler(ShardForTombstoneGc shard)
     }
 
     /// <summary>
-    /// Shortens the pause before a repeat. An attempt can end before its sweep skips a tombstone. The pause after that
+    /// Shortens the pause before an attempt is repeated. The sweep that removes tombstones runs after the attempt, so
+    /// the need for a repeat (a skipped tombstone) can show up only when the attempt has ended. The pause after that
     /// attempt was then based on the normal tombstone age, and would delay the repeat by a quarter of that age.
     /// </summary>
     private void ShortenPause(ushort partition)
@@ -190,6 +191,7 @@ internal sealed class WatermarkScheduler(ShardForTombstoneGc shard)
     {
         ulong watermark = shard.GcWatermarks.Of(partition).GcWatermark;
         bool isEarly = (long)(watermark >> Version.CounterBits) > shard.Now.WallMs - (shard.Options.TombstoneAgeMs / 2);
+        // A shard that lists all its tombstones in memory (ListsAll) collects them without a sweep.
         return isEarly && !shard.Tombstones.YoungTombstones.ListsAll && !shard.Tombstones.Sweep.Covers(partition, watermark);
     }
 

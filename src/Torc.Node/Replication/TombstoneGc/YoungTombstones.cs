@@ -36,7 +36,7 @@ internal sealed class YoungTombstones(ShardForTombstoneGc shard)
     private const int MeanWindow = 64;
 
     private readonly Dictionary<ushort, Arrivals> _byPartition = [];
-    private readonly Queue<(ushort Partition, ulong Floor, long Mark, long Offset)> _due = [];
+    private readonly Queue<(ushort Partition, ulong Floor, long Mark, long Offset)> _due = []; // Floor: the watermark
     private int _extraEntryBudget;
     private double _meanKeyBytes;
     private int _cleanupCursor;

@@ -35,7 +35,8 @@ internal readonly record struct BallotMessage(BatchId Batch, ushort Shard, bool 
 /// <param name="Promised">The sequence number and ballot of its highest promise before the request.</param>
 /// <param name="Accepted">The sequence number and proposal that it had accepted before the request.</param>
 /// <param name="CatchUps">
-/// The nodes that recently began to catch up from the acceptor, and so may have lost their own answers.
+/// The nodes that recently began to catch up from the acceptor, which means that they may have lost their logs, and
+/// with them their own promises and acceptances.
 /// </param>
 internal readonly record struct BallotReply(
     BallotMessage Request, bool IsGranted, bool IsInSync, Version Promised, Version Accepted, ServedCatchUp[] CatchUps)

@@ -54,7 +54,7 @@ internal sealed class BatchCommit
     private readonly ShardForCommits _shard;
     private readonly ClusterMap _map;
     private readonly BatchVotes _votes;
-    private readonly SiteCommit? _sites;
+    private readonly SiteCommit? _sites; // set if another site may accept the commit as soon as it has voted
     private readonly long _startedMicros, _writerClientId;
     private readonly bool _isLastRound, _isSecondRound, _isReadOnly;
     private BatchProposal? _proposal; // null once its owner has the result
@@ -83,7 +83,10 @@ internal sealed class BatchCommit
 
     private enum Phase
     {
-        /// <summary>Only the parts of this shard or site have been sent, so that peers can commit early.</summary>
+        /// <summary>
+        /// Only the parts of this shard or site have been sent. With those votes known, a peer whose vote completes the
+        /// quorum can accept the commit at once (an early commit), which saves a round trip.
+        /// </summary>
         PreparingHere,
         Preparing,
         Committing,
@@ -303,7 +306,7 @@ internal sealed class BatchCommit
         else if (_hasConflict && mayShortenDeadline)
         {
             // The batch now depends on replicas that may be frozen, and a retry would not.
-            bool isWorthWaiting = _votes.Parts.Exists(
+            bool isWorthWaiting = _votes.Parts.Exists( // a node without a routing penalty appears healthy
                 part => part.IsAwaited && _shard.View.RoutingPenaltyOf(part.Node) == 0);
             int waitMs = (isWorthWaiting ? ConflictWaitMs : 1) << Math.Min(_proposal!.Attempt, BackoffShiftMax);
             long roundMicros = Math.Max(
@@ -341,7 +344,8 @@ internal sealed class BatchCommit
 
     /// <summary>
     /// Whether to wait for the other peer's acceptance, at most until the next tick. This shard's own acceptance would
-    /// complete the majority too, but it would be the third sync in a row.
+    /// complete the majority too, but it would be the third sync in a row, after those for its own vote and for the
+    /// first peer's.
     /// </summary>
     private bool IsSecondPeerDue(ushort first) =>
         _shard.WaitsForSync && _votes.Parts.Find(static part => part.IsAwaited) is { } second
@@ -410,7 +414,7 @@ internal sealed class BatchCommit
         bool hasOnlyLocksFailed = _isReadOnly && _mode != PrepareMode.Validate
             && result.Outcome is BatchOutcome.Unknown or BatchOutcome.Rejected;
         if (hasOnlyLocksFailed)
-            _shard.Commits.Commit(_proposal! with { Attempt = 1 });
+            _shard.Commits.Commit(_proposal! with { Attempt = 1 }); // only attempt 0 takes read locks
         else
             _shard.Commits.Report(_proposal!.OnEnded, result);
         _proposal = null;

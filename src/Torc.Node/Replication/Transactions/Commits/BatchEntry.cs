@@ -12,8 +12,8 @@ namespace Torc.Node.Replication.Transactions.Commits;
 
 /// <summary>One key of a write batch, and its new row.</summary>
 /// <param name="Stamp">
-/// The new row's version. A quorum promised it when the key was locked, so the transaction has read everything older,
-/// and everything newer came later.
+/// The new row's version. If the key was reserved before the transaction ran, a quorum promised to reject older writes,
+/// so the transaction has read everything older, and everything newer came later.
 /// </param>
 /// <param name="Base">
 /// If set, the row contains a <see cref="ValuePatch"/> against the row of this version, instead of a full value.
@@ -60,7 +60,7 @@ internal sealed record BatchEntry(byte Keyspace, byte[] Key, Version Stamp, byte
             return this with { Row = row.Encoded.ToArray(), Base = Version.None };
         if (!IsPatchFor(row))
             return this;
-        if (row.IsChunked)
+        if (row.IsChunked) // a large value that is stored in pieces, which its manifest lists
             return this with { Row = ResultOn(row).Encoded.ToArray(), Base = Version.None };
         return AppliedTo(row.Value);
     }

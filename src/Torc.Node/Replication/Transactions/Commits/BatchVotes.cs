@@ -33,7 +33,7 @@ internal sealed class BatchPart(ushort node, ushort partition, ushort number)
     /// <summary>The node went down or may have lost its log, so its vote does not count.</summary>
     public bool IsLost { get; set; }
 
-    public bool IsResolved { get; set; }
+    public bool IsResolved { get; set; } // the replica has confirmed that it applied the part
 
     /// <summary>The part's vote has not arrived, and would count.</summary>
     public bool IsAwaited => Vote is null && !IsLost;
@@ -86,7 +86,7 @@ internal sealed class BatchVotes
     /// <summary>Every part has all keys, and any majority of the parts is a quorum.</summary>
     public bool IsSimpleMajority { get; }
 
-    public bool HasMovingKey { get; }
+    public bool HasMovingKey { get; } // some key's partition is moving to other replicas
 
     public bool NeedsEverySite => _level is ConsistencyLevel.EachQuorum or ConsistencyLevel.All;
 
@@ -142,6 +142,7 @@ internal sealed class BatchVotes
         }
         for (int key = 0; key < replicas.Length; key++)
         {
+            // While a partition moves, the joint rule requires a quorum of both its old and its new replicas.
             if (!JointRules.Of(_map, _level, _partitions[key], _self).IsMetBy(replicas[key]))
                 return key;
         }

@@ -18,10 +18,10 @@ internal sealed class CommitDecision(ShardForCommits shard, BatchId batch)
     private BallotMessage _request;
     private Phase _phase;
     private ReplicaSet _granted, _counted, _failed; // _counted: the grants that count toward a majority
-    private ulong _highest, _accepted;
+    private ulong _highest, _accepted; // the highest ballot seen, and the highest proposal that was accepted
     private long _sentMicros, _retryMicros;
     private int _rounds;
-    private bool _mayCommit;
+    private bool _mayCommit; // every key is known to be prepared; otherwise an open outcome becomes an abort
 
     private enum Phase
     {
@@ -53,6 +53,7 @@ internal sealed class CommitDecision(ShardForCommits shard, BatchId batch)
         }
         else
         {
+            // Only this replica's acceptance is still needed, so the remaining peers are not asked and count as failed.
             _failed = ReplicaSet.FirstN(Members.Length).Except(_granted).Without(Members.IndexOf(shard.View.Self));
             Send(shard.View.Self);
         }
@@ -214,6 +215,7 @@ internal sealed class CommitDecision(ShardForCommits shard, BatchId batch)
         _phase = Phase.Decided;
         if (_request.Proposal != Proposals.CommitAtBallotZero)
         {
+            // Announce the chosen outcome, so that other recoveries can stop.
             _request = _request with { Proposal = Proposals.Of(Proposals.Chosen, isCommitted) };
             SendToAll();
         }

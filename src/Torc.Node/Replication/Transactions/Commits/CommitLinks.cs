@@ -42,7 +42,8 @@ internal sealed class CommitLinks(ShardForCommits shard)
     {
         if (IsLocal(node, partition))
             return Begin(null, kind, partition);
-        shard.Stalls.OnAsked(node, shard.Now); // gated requests are not tracked automatically
+        // starts the timer that detects a stalled peer; gated requests do not start it automatically
+        shard.Stalls.OnAsked(node, shard.Now);
         return Begin(shard.WaitsForSync ? shard.Outbox.Immediate(node) : Gated(node), kind, partition);
     }
 

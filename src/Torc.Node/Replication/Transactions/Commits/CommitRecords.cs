@@ -80,7 +80,8 @@ internal sealed class CommitRecords(ShardForCommits shard)
             bool isGranted = request.IsAccept ? asked >= highest : asked > highest;
             if (isGranted && !TryWrite(asked))
                 return false;
-            // Nodes that are catching up from this replica may have lost their answers, which the proposer must know.
+            // Nodes that are catching up from this replica may have lost their logs, and with them their promises and
+            // acceptances, which the proposer must know.
             ServedCatchUp[] catchUps = shard.Commits.ServedCatchUps.Of([partition]);
             reply = new BallotReply(request, isGranted, shard.IsInSync(partition), promised, accepted, catchUps);
             return true;

@@ -4,7 +4,8 @@
 // Work that had to wait, or was aborted, claims its keys on all their replicas, with its age as its priority. Younger
 // work waits for older claims, so the oldest always proceeds. Claims only affect the order of attempts, never safety,
 // so they are not logged, may be lost, and expire quickly unless their node renews them.
-// The claims of a peer that is stalled, or has only just woken, are dropped, because it could not use its turn.
+// The claims of a peer that is stalled, or has only just recovered from a stall, are dropped, because it could not use
+// its turn.
 //
 //   message  | shard u16 | gate key u64 | claimant u8 | priority 16 |     a priority of none withdraws the claim
 //

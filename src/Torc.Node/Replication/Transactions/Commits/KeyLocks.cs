@@ -64,7 +64,9 @@ internal sealed class KeyLocks
         return held.Holder;
     }
 
-    /// <summary>A part of another batch whose lock keeps this batch from using the key.</summary>
+    /// <summary>
+    /// Returns another batch's part (its keys on this shard) whose lock keeps this batch from using the key.
+    /// </summary>
     public PreparedPart? FindConflict(PrepareMessage prepare, in BatchKey key)
     {
         if (IsEmpty || !_locks.TryGetValue(key.GateKey, out KeyLock held))

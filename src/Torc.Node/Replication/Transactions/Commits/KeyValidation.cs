@@ -37,7 +37,10 @@ internal sealed class KeyValidation(ShardForCommits shard)
         _ => null,
     };
 
-    /// <summary>The version that a batch's write must exceed, whatever the key's row is.</summary>
+    /// <summary>
+    /// The version that a batch's write must exceed, whatever the key's row is. Older writes are ruled out by Paxos
+    /// promises, or by a GC watermark (the timestamp up to which tombstones may be collected).
+    /// </summary>
     public Version LowerBoundOf(in RecordKey key) => Version.Max(
         Version.Max(shard.Promises.MinUpdateVersion(key), shard.ReplicaRequests.GcFence.Of(key.Partition)),
         GcWatermarks.VersionOf(shard.GcWatermarks.Of(key.Partition).ClosedUpTo));
@@ -50,7 +53,7 @@ internal sealed class KeyValidation(ShardForCommits shard)
     {
         if (!shard.Placement.HasSameEpoch(prepare.Batch.Node, key.Partition, key.Epoch) || !shard.IsMemberOf(key.Partition))
             return KeyVote.Misdirected;
-        shard.Commits.WriteClaims.ClaimForRunningWrites(key.GateKey);
+        shard.Commits.WriteClaims.ClaimForRunningWrites(key.GateKey); // running single-key writes go first
         if (shard.Locks.FindConflict(prepare, key) is { } holder)
         {
             holder.IsContended = true;
@@ -60,10 +63,11 @@ internal sealed class KeyValidation(ShardForCommits shard)
         // Refuse if the database is changing its conflict policy, or keeps concurrent values as siblings.
         if (map.IsFenced(key.Entry.Keyspace) || map.PolicyAt(key.Entry.Keyspace) == KeyspacePolicy.Siblings)
             return KeyVote.Conflict;
+        // Refuse if a batch of the older commit protocol has the key, or older work has claimed (queued for) it.
         if (shard.LegacyBatches.BlocksPromise(key.GateKey, RequestId.None) || shard.Commits.Claims.Refuses(prepare, key))
             return KeyVote.Conflict;
         if (key.IsWrite && shard.OneRound.RunningOn(key.GateKey) is { HoldsPromise: true })
-            return KeyVote.Conflict; // preempting the proposal would leave its command in doubt
+            return KeyVote.Conflict; // preempting this single-key Paxos update would leave its outcome unknown
         Version bound = (key.IsWrite || key.IsPromised) && !key.IsRequestRecord ? LowerBoundOf(key.RecordKey) : Version.None;
         if (bound <= key.Entry.Stamp)
             return KeyVote.Prepared;
@@ -74,7 +78,7 @@ internal sealed class KeyValidation(ShardForCommits shard)
     /// <summary>Compares the local row with the one that the transactions read.</summary>
     public KeyVote CheckRow(PrepareMessage prepare, in BatchKey key, in RowView row)
     {
-        if (key.IsRequestRecord)
+        if (key.IsRequestRecord) // the row with the results of forwarded transactions, validated only by version
             return row.MaxVersion < key.ValidBelow ? KeyVote.Prepared : KeyVote.Newer;
         // A missing row may be a collected tombstone, of any version up to the watermark.
         Version version = row.IsDeleted ? Version.Max(row.MaxVersion, WatermarkOf(key.Partition)) : row.MaxVersion;

@@ -22,7 +22,7 @@ internal sealed class PreparedLog(ShardStore store, bool isPersistent)
 
     private readonly Stack<int> _free = new();
     private readonly ByteWriter _record = new();
-    private BatchId _lastSplitBatch;
+    private BatchId _lastSplitBatch; // the last batch with several parts here whose total size was checked
     private int _used;
 
     /// <summary>Reads a log's unresolved parts from disk, synchronously. A part is null if it is corrupt.</summary>
@@ -76,6 +76,7 @@ internal sealed class PreparedLog(ShardStore store, bool isPersistent)
         }
         // The first part checks that the others fit too, so that a batch that is too large does not fill the disk.
         bool isFirst = part.OtherPartsBytes > 0 && isPersistent && part.Batch != _lastSplitBatch;
+        // The other parts count twice, because each is logged once when prepared and again when applied.
         long bytes = need.Bytes + _record.Length + (isFirst ? 2L * part.OtherPartsBytes : 0);
         PutOutcome outcome = store.ReservedSpace.Admit(bytes, grows: !need.MayUseReserve, need.AddsKey);
         if (isFirst && outcome == PutOutcome.Done)

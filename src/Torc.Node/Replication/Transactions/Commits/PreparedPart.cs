@@ -24,7 +24,7 @@ internal sealed class PreparedPart(ShardForCommits shard, PrepareMessage prepare
     private readonly KeyVote[] _votes = new KeyVote[prepare.Keys.Length];
     private readonly List<(IBatchWaiter Waiter, long SinceMicros)> _waiters = [];
     private Phase _phase;
-    private Version _newest;
+    private Version _newest; // the newest version that made this replica refuse a key
     private SpaceNeed _need;
     private ResolveMessage? _confirmation;
     private ColdRead? _read;
@@ -225,15 +225,15 @@ internal sealed class PreparedPart(ShardForCommits shard, PrepareMessage prepare
         var vote = new VoteMessage(
             Batch, prepare.Part, HasCommitted: false, (ushort)shard.ShardCount, _newest, _votes,
             catchUps.IsEmpty ? [] : catchUps.Of(prepare.Keys.Select(static key => key.Partition).Append(Batch.RecordPartition)));
-        // A coordinator that has begun to catch up from this replica may have lost its own vote, and only it can tell.
-        // So this replica must not accept the commit early.
+        // Accepting the commit along with this vote relies on the coordinator's own vote. A coordinator that has begun
+        // to catch up from this replica may have lost that vote with its log, and only it can tell.
         bool mayCommit = prepare.Mode == PrepareMode.LockAndCommit && BatchVotes.IsInFavor(vote)
             && !Array.Exists(vote.CatchUps, served => served.Node == Batch.Node);
         if (mayCommit && shard.Commits.Records.TryCommit(Batch, prepare.RecordEpoch))
             vote = vote with { HasCommitted = true };
         shard.Commits.Parts.Send(vote);
         if (prepare.Mode == PrepareMode.LockAndReport && SiteVotes.IsReported(vote))
-            shard.Commits.SiteVotes.Report(prepare);
+            shard.Commits.SiteVotes.Report(prepare); // lets this data center accept the commit once it has voted
     }
 
     private bool TryApply()
@@ -275,8 +275,8 @@ internal sealed class PreparedPart(ShardForCommits shard, PrepareMessage prepare
     }
 
     /// <summary>
-    /// Resumes waiting reads immediately, because the next batch may lock a busy key again before they would otherwise
-    /// run.
+    /// Resumes waiting reads immediately, because the next batch may lock a contended key again before they would
+    /// otherwise run.
     /// </summary>
     private void ResumeReads()
     {

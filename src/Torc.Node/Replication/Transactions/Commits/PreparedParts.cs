@@ -14,7 +14,10 @@ internal sealed class PreparedParts(ShardForCommits shard)
     /// <summary>A commit takes two round trips and two syncs, and one more of each is allowed for variance.</summary>
     private const int RoundsAllowed = 3;
 
-    /// <summary>How long a confirmation waits to share a log sync with a vote, which needs a sync anyway.</summary>
+    /// <summary>
+    /// A confirmation notifies the coordinator that a part was applied. This is how long it waits to share a log sync
+    /// with a vote, which needs a sync anyway.
+    /// </summary>
     private const int ConfirmationDelayMs = 80;
 
     private readonly Dictionary<(BatchId Batch, ushort Part), PreparedPart> _parts = [];
@@ -130,7 +133,7 @@ internal sealed class PreparedParts(ShardForCommits shard)
         {
             part.ExpireWaiters(shard.Deadline(-shard.Options.OperationTimeoutMs));
             if (part is { IsUndecided: true, IsContended: true })
-                shard.Stalls.Watch(part.Batch.Node);
+                shard.Stalls.Watch(part.Batch.Node); // checks that the coordinator still responds
             if (part.IsUndecided && IsOverdue(part) && !shard.Commits.Coordinates(part.Batch))
                 shard.Commits.TryAddDecision(part.Batch)?.Recover();
         }
@@ -143,7 +146,7 @@ internal sealed class PreparedParts(ShardForCommits shard)
     private bool IsOverdue(PreparedPart part)
     {
         ushort coordinator = part.Batch.Node;
-        if (!shard.View.IsUp(coordinator) || part.SinceMicros == 0)
+        if (!shard.View.IsUp(coordinator) || part.SinceMicros == 0) // 0: restored from the log at startup
             return true;
         bool isUrgent = part.IsContended && coordinator != shard.View.Self;
         long delayMs = part.Message.RecoveryDelayMsFor(shard.View.IsStalled(coordinator))

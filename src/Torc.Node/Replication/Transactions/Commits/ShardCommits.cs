@@ -18,7 +18,7 @@ internal sealed class ShardCommits(ShardForCommits shard)
     private readonly Dictionary<BatchId, CommitDecision> _decisions = [];
     private readonly Queue<(Action<BatchResult> OnEnded, BatchResult Result)> _results = new();
 
-    public CommitLinks Links { get; } = new(shard);
+    public CommitLinks Links { get; } = new(shard); // sends the protocol's messages
 
     public BatchIds Ids { get; } = new(shard);
 
@@ -31,12 +31,15 @@ internal sealed class ShardCommits(ShardForCommits shard)
     /// <summary>Counts the votes within this data center for batches that are coordinated in another.</summary>
     public SiteVotes SiteVotes { get; } = new(shard);
 
-    /// <summary>The nodes that recently began to catch up from this shard, and so may have lost their votes.</summary>
+    /// <summary>
+    /// The nodes that recently began to catch up from this shard, and so may have lost their logs and the votes in
+    /// them.
+    /// </summary>
     public ServedCatchUps ServedCatchUps { get; } = new(shard);
 
     public KeyClaims Claims { get; } = new(shard);
 
-    public WriteClaims WriteClaims { get; } = new(shard);
+    public WriteClaims WriteClaims { get; } = new(shard); // the claims of single-key commands
 
     public SeededRandom Random => field ??= new(StableHash.Combine(shard.Clock.Actor.Value, (ulong)shard.Index));
 

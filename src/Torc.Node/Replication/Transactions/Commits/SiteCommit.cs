@@ -26,7 +26,7 @@ internal sealed class SiteCommit(ShardForCommits shard, ClusterMap map, BatchVot
     public bool MayBeAccepted => _acceptingSites.Exists(
         static site => Array.TrueForAll(site, static part => part.Vote is null || SiteVotes.IsReported(part.Vote)));
 
-    public bool HasUnanimousSite => _acceptingSites.Exists(
+    public bool HasUnanimousSite => _acceptingSites.Exists( // all parts of some accepting site voted in favor
         static site => Array.TrueForAll(site, static part => part.Vote is { } vote && SiteVotes.IsReported(vote)));
 
     /// <summary>

@@ -15,7 +15,7 @@ internal readonly record struct SpaceNeed(long Bytes, bool Grows, bool AddsKey)
     /// </summary>
     public long OutboxBytes { get; init; }
 
-    /// <summary>How much smaller the values of the other keys become.</summary>
+    /// <summary>How much smaller the values of the keys other than outboxes become.</summary>
     public long FreedBytes { get; init; }
 
     /// <summary>

@@ -11,7 +11,7 @@ internal enum KeyVote : byte
     /// <summary>The replica has locked the key, but is catching up, so its vote does not count.</summary>
     NotInSync = 1,
 
-    /// <summary>Other work has locked the key, has an older claim on it, or holds a Paxos promise for it.</summary>
+    /// <summary>Other work has locked the key, is ahead in the queue for it, or holds a Paxos promise for it.</summary>
     Conflict = 2,
 
     /// <summary>The replica has a newer row than the one that was read.</summary>
@@ -20,12 +20,14 @@ internal enum KeyVote : byte
     /// <summary>The replica lacks the row that was read, and the batch does not replace it entirely.</summary>
     Behind = 4,
 
-    /// <summary>The replica has another epoch of the partition, or keeps the partition in another shard.</summary>
+    /// <summary>
+    /// The replica has another epoch (placement version) of the partition, or keeps the partition in another shard.
+    /// </summary>
     Misdirected = 5,
     DiskFull = 6,
     MemoryFull = 7,
     TooLarge = 8,
-    MissingChunks = 9,
+    MissingChunks = 9, // the replica lacks pieces of a large value that the write refers to
 }
 
 /// <summary>
@@ -33,13 +35,13 @@ internal enum KeyVote : byte
 /// <code>batch ID | part u16 | committed u8 | shards u16 | newest 16 | votes blob | catch-ups</code>
 /// </summary>
 /// <param name="Batch">The batch.</param>
-/// <param name="Part">The number of the part.</param>
+/// <param name="Part">The number of the part, which is the share of the batch that was sent to this shard.</param>
 /// <param name="HasCommitted">The replica has accepted the commit (<see cref="PrepareMode.LockAndCommit"/>).</param>
 /// <param name="Shards">The number of shards on the replica's node.</param>
 /// <param name="Newest">The newest version that made the replica refuse a key.</param>
 /// <param name="Votes">One vote for each key of the part.</param>
 /// <param name="CatchUps">
-/// The nodes that recently began to catch up from the replica, and so may have lost their own votes.
+/// The nodes that recently began to catch up from the replica, and so may have lost their logs and the votes in them.
 /// </param>
 internal sealed record VoteMessage(
     BatchId Batch,

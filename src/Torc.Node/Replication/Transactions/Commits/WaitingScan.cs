@@ -6,13 +6,14 @@ using Torc.Storage;
 namespace Torc.Node.Replication.Transactions.Commits;
 
 /// <summary>
-/// A request on a whole partition or shard that waits for the batches which had locks there when it arrived
-/// (<see cref="PreparedParts.WaitForLocks"/>). Requests on one key wait in <see cref="KeyQueues"/> instead.
+/// A request on a whole partition or shard that waits for the transactions' write batches that had locks there when it
+/// arrived (<see cref="PreparedParts.WaitForLocks"/>). Requests on one key wait in <see cref="KeyQueues"/> instead.
 /// </summary>
 internal sealed class WaitingScan(ShardForCommits shard, Request request) : IBatchWaiter
 {
     public void Resume(ColdRead? finished)
     {
+        // The partition may have moved, or this replica may have fallen out of sync, during the wait.
         bool isStillHere = shard.IsReplicaOf(request.Partition) && shard.CanServe(request);
         shard.Route(request, isStillHere ? shard.View.Self : Router.None);
     }

@@ -1,5 +1,6 @@
-// A WATCH that waits for its turn on busy keys. Between WATCH and EXEC, a client needs several round trips in which
-// nobody else writes its keys. Clients that are closer to the keys' replicas need less time, and would always win.
+// A WATCH that waits for its turn on contended keys, by claiming a place in each key's queue. Between WATCH and EXEC, a
+// client needs several round trips in which nobody else writes its keys. Clients that are closer to the keys' replicas
+// need less time, and would always win.
 //
 // The claim goes to every replica of each key (KeyClaims), which grants it when no older claim is left. WATCH reads the
 // keys once all responsive replicas have done so. A majority would not do, because any replica may be coordinating a
@@ -45,8 +46,8 @@ internal sealed class WatchClaim(ClaimedKey[] keys, Version priority, bool isRet
         New,
 
         /// <summary>
-        /// Grants are ignored until the first renewal. A plain write in flight may be superseded and retried, and the
-        /// replicas make the claim wait for that write only once the retry has begun.
+        /// Grants are ignored until the first renewal. A plain write in flight may meet a newer version and be retried,
+        /// which would abort EXEC again. The replicas make the claim wait for that write only once its retry has begun.
         /// </summary>
         Settling,
         Waiting,
@@ -120,7 +121,7 @@ internal sealed class WatchClaim(ClaimedKey[] keys, Version priority, bool isRet
     }
 
     private static void Answer(ShardForExecution shard, Request request) =>
-        shard.Replies.Send(request, "+OK\r\n"u8, refused: false, isReady: true);
+        shard.Replies.Send(request, "+OK\r\n"u8, refused: false, isReady: true); // ready: need not wait for the log
 
     private bool IsGranted()
     {

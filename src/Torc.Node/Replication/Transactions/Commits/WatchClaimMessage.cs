@@ -18,8 +18,8 @@ internal enum WatchClaimStep : byte
 
 /// <summary>
 /// The message of a <see cref="WatchClaim"/>, which reserves a contended key between WATCH and EXEC, from cluster level
-/// 8 on. It extends the message of <see cref="KeyClaims"/>: <c>sender's shard u16 | gate key u64 | claimant u8 |
-/// priority 16 | step u8</c>. The gate key is a hash of the database and the key.
+/// (feature version) 8 on. It extends the message of <see cref="KeyClaims"/>: <c>sender's shard u16 | gate key u64 |
+/// claimant u8 | priority 16 | step u8</c>. The gate key is a hash of the database and the key.
 /// </summary>
 internal readonly record struct WatchClaimMessage(ulong GateKey, Version Priority, WatchClaimStep Step)
 {

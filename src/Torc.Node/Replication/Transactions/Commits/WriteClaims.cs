@@ -25,7 +25,7 @@ internal sealed class WriteClaims(ShardForCommits shard)
     private static readonly Version Oldest = new(1, 0), Youngest = new(ulong.MaxValue, 0);
 
     private readonly Dictionary<ulong, WriteClaim> _claims = [];
-    private ulong? _startingKey;
+    private ulong? _startingKey; // the key whose commands are being resumed, and must not be queued again
 
     public bool IsEmpty => _claims.Count == 0;
 
@@ -46,8 +46,9 @@ internal sealed class WriteClaims(ShardForCommits shard)
     }
 
     /// <summary>
-    /// Claims a key ahead of all transactions if commands are already running on it. Each batch would preempt them, and
-    /// make them start again one by one. The transactions' own claims keep new commands out, so the wait is short.
+    /// Claims a key ahead of all transactions if commands are already running on it. Otherwise each transaction's
+    /// commit would preempt them, and make them start again one by one. The transactions' own claims keep new commands
+    /// out, so the wait is short.
     /// </summary>
     public void ClaimForRunningWrites(ulong gateKey)
     {

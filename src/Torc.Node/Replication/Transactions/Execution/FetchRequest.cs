@@ -10,9 +10,9 @@ namespace Torc.Node.Replication.Transactions.Execution;
 
 /// <summary>
 /// Serves another shard's request for a copy of a row (<see cref="FetchedRows"/>), at the shard that stores the row.
-/// The request waits until the key is neither locked nor claimed by an older transaction, and its row is in memory. A
-/// large row is sent as an update to the requester's cached copy, which is called a mirror. A gate key is a hash of the
-/// database and the key.
+/// The request waits until the key is neither locked nor claimed (reserved) by an older transaction, and its row is in
+/// memory. A large row is sent as an update to the requester's cached copy, which is called a mirror. A gate key is a
+/// hash of the database and the key.
 /// </summary>
 internal sealed class FetchRequest(
     ShardForExecution shard, ShardAddress from, Version priority, RowMirrors.Position? mirror, FetchedRow wanted)
@@ -73,7 +73,7 @@ internal sealed class FetchRequest(
 
     /// <summary>
     /// Whether the row is small enough to copy. The row with a change feed's pending entries (its outbox) has a higher
-    /// limit, because the feed's relay needs the entire row, and needs it only once.
+    /// limit, because the relay that moves those entries to the feed needs the entire row, and needs it only once.
     /// </summary>
     private static bool MayCopy(in RecordKey key, in RowView row) => key.Keyspace == FeedKeys.OutboxKeyspace
         ? !row.IsChunked && row.Length <= 2 * FeedEntry.OutboxBytesMax

@@ -49,7 +49,7 @@ internal sealed class FetchedRow(byte keyspace, ushort partition, byte[] key)
     /// <summary>The priority of the first request, or of the latest request that did not come from a read.</summary>
     public Version Priority { get; set; }
 
-    public bool WasAskedByRead { get; set; }
+    public bool WasAskedByRead { get; set; } // a read-only transaction has requested the row
 
     /// <summary>The version limits that the replica has reported for the key.</summary>
     public RowBounds Bounds { get; set; }
@@ -163,9 +163,9 @@ internal sealed class FetchedRows(ShardForExecution shard)
     }
 
     /// <summary>
-    /// Asks a replica for the row, unless that was done recently. If the key was busy, a read or an older transaction
-    /// asks again immediately, because the claims that blocked the earlier request may not block it. Returns true for
-    /// the first request.
+    /// Asks a replica for the row, unless that was done recently. If the key was locked or claimed, a read or an older
+    /// transaction asks again immediately, because the claims that blocked the earlier request may not block it.
+    /// Returns true for the first request.
     /// </summary>
     public bool Request(FetchedRow row, Version priority)
     {

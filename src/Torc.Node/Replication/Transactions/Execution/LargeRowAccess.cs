@@ -6,9 +6,9 @@ namespace Torc.Node.Replication.Transactions.Execution;
 /// <summary>
 /// Decides how to run a transaction that needs large rows of other shards. The transaction moves to one of those
 /// shards, its home, which keeps cached copies of the other rows (<see cref="RowMirrors"/>). These mirrors are created
-/// immediately if the keys are busy. Otherwise the transaction falls back to holds (pessimistic reservations of its
-/// keys), until those have cost more than a mirror would. A route says where the home of some keys is. It is pinned if
-/// a row there cannot be mirrored. A gate key is a hash of the database and the key.
+/// immediately if the keys are busy (contended). Otherwise the transaction falls back to holds (pessimistic
+/// reservations of its keys), until those have cost more than a mirror would. A route says where the home of some keys
+/// is. It is pinned if a row there cannot be mirrored. A gate key is a hash of the database and the key.
 /// </summary>
 internal sealed class LargeRowAccess(ShardForExecution shard, Workspace workspace, FetchedRows fetched)
 {
@@ -58,6 +58,7 @@ internal sealed class LargeRowAccess(ShardForExecution shard, Workspace workspac
     /// </summary>
     private void DetectContention(WaitingSeries waiter, List<ClaimedKey> keys)
     {
+        // A priority is an arrival time, so this series was already waiting when the previous series was handled.
         if (waiter.Priority != _previous.Priority && waiter.Priority < _previous.At
             && keys.Intersect(_previous.Keys).Any())
             shard.Homes.Routes.OnContention(keys, _previous.Keys);

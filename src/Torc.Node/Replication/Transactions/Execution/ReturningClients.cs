@@ -3,8 +3,8 @@ using Torc.Node.Replication.Shards;
 namespace Torc.Node.Replication.Transactions.Execution;
 
 /// <summary>
-/// Delays the next group commit on busy keys until the clients of the previous group have sent their next commands, for
-/// at most half the duration of a commit.
+/// Delays the next group commit on contended keys until the clients of the previous group have sent their next
+/// commands, for at most half the duration of a commit.
 /// </summary>
 /// <remarks>
 /// Queue workers send their next command as soon as they have a reply. Without the delay, they just miss the next
@@ -16,13 +16,13 @@ internal sealed class ReturningClients(ShardCore shard)
     private const int DelayMsMax = 8, CommitsBetweenTrials = 16;
 
     private long _untilMicros;
-    private int _expected, _returned, _undelayedCommits;
+    private int _expected, _returned, _undelayedCommits; // clients awaited, clients back, commits until the next trial
 
     public bool AreAwaited => _expected > 0;
 
     /// <summary>
     /// Starts a delay, if worthwhile, after a group has committed. <paramref name="clients"/> is the number of clients
-    /// of busy keys that now get their replies.
+    /// of contended keys that now get their replies.
     /// </summary>
     public void OnCommitted(int clients, long commitMicros)
     {

@@ -56,7 +56,8 @@ internal readonly record struct RowBase(
     public static byte[] Encode(ShardForExecution shard, in RecordKey key, in RowView row, Version promised)
     {
         using var bytes = new ByteWriter();
-        // The promise can expire before the batch arrives, so it does not rule out rows that the quorum has not seen.
+        // The promise can expire before the batch arrives, so a replica may yet store a row below the promised version
+        // that the quorum has not seen. The bound is therefore at most just above the newest version seen or collected.
         Version collected = GcWatermarks.VersionOf(shard.GcWatermarks.Of(key.Partition).ClosedUpTo);
         Version unseen = Version.Max(row.MaxVersion, collected).Next;
         bytes.WriteVersion(unseen < promised ? unseen : promised);

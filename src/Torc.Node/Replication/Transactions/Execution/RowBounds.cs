@@ -29,7 +29,7 @@ internal readonly record struct RowBounds(Version LowerBound, Version Watermark,
         bool isInUse = shard.KeyGate.HolderOf(gateKey) is not null && map.MembersOf(key.Partition).Length == 1;
         // A database is fenced while its conflict policy is being changed.
         return shard.IsReplicaOf(key.Partition) && shard.IsInSync(key.Partition) && !map.IsFenced(key.Keyspace)
-            && !isInUse && !shard.LegacyBatches.BlocksPromise(gateKey, RequestId.None);
+            && !isInUse && !shard.LegacyBatches.BlocksPromise(gateKey, RequestId.None); // the older commit protocol
     }
 
     public static RowBounds Read(ref ByteReader from) =>

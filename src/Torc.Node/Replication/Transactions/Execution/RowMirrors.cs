@@ -28,7 +28,7 @@ internal sealed class RowMirrors(ShardCore shard)
     /// </summary>
     private const int BytesPerFallback = 64 << 10;
 
-    private readonly Dictionary<ulong, Mirror> _byKey = [];
+    private readonly Dictionary<ulong, Mirror> _byKey = []; // by gate key, a hash of the database and the key
 
     /// <summary>Whether the shard that stores a row can keep a mirror of it up to date.</summary>
     public static bool CanMirror(in RowView row) =>

@@ -12,8 +12,8 @@ namespace Torc.Node.Replication.Transactions.Execution;
 
 /// <summary>
 /// Commits transactions that have used a single small key as a compare-and-set, which is an ordinary read-modify-write
-/// (<see cref="OneRoundOperation"/>). One key needs neither locks nor a commit record, so the replicas log the row
-/// once, and this shard does not sync before it asks them.
+/// (<see cref="OneRoundOperation"/>). One key needs neither locks nor a commit record (the row that decides the outcome
+/// of a multi-key write batch), so the replicas log the row once, and this shard does not sync before it asks them.
 /// </summary>
 /// <remarks>
 /// The command is <c>torc.swap key digest was-live value</c>. Its reply is null if the key no longer has the row that
@@ -40,11 +40,12 @@ internal sealed class SingleKeyCommit(ShardForExecution shard, TransactionSeries
     public static bool Is(CommandSpec spec) => ReferenceEquals(spec.Name, Name);
 
     /// <summary>
-    /// Whether a compare-and-set may replace the write batch. Only a batch can use the priority that WATCH has claimed,
-    /// or leave a tombstone for a key that was created and deleted again. Across data centers, a batch is as fast, and
-    /// does not depend on a distant coordinator after a refusal.
+    /// Whether a compare-and-set may replace the write batch. Only a batch can use the place that WATCH has reserved in
+    /// the key's queue, or leave a tombstone for a key that was created and deleted again. Across data centers, a batch
+    /// is as fast, and does not depend on a distant coordinator after a refusal.
     /// </summary>
     public static bool MayCommit(ShardCore shard, TransactionSeries series, TransactionRow row) =>
+        // Route is set if the key's transactions all run on one shard, and FeedCapture if a change feed covers the key.
         series is { Client: not null, Route: null, Priority.IsNone: true } && row is { IsChanged: true, IsSmall: true }
         && !(row.Version.IsNone && row.ValueAt(shard.Now.WallMs).Kind == RowKind.None)
         && shard.IsReplicaOf(row.Partition) && shard.View.Map!.Level >= ClusterLevel.SingleKeyCommits
@@ -83,7 +84,7 @@ internal sealed class SingleKeyCommit(ShardForExecution shard, TransactionSeries
         BatchResult result = reply.StartsWith("+"u8) ? BatchResult.Committed
             : reply.StartsWith("-TIMEOUT"u8) ? BatchResult.Unknown
             : new BatchResult(BatchOutcome.Conflict, []);
-        series.AwaitsLog |= !isReady; // a ready reply does not depend on the local log
+        series.AwaitsLog |= !isReady; // isReady: the reply may be sent without waiting for the local log
         shard.Commits.Report(onEnded, result);
     }
 

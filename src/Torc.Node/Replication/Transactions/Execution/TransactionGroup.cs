@@ -52,7 +52,7 @@ internal sealed class TransactionGroup(Workspace workspace)
     /// </summary>
     public bool TrySeal()
     {
-        workspace.AllowsDryRun = false;
+        workspace.AllowsDryRun = false; // a dry run only discovers which rows to fetch, and cannot commit
         while (_needsRerun)
         {
             (TransactionSeries Series, int Count)[] earlier = [.. _members];

@@ -3,8 +3,9 @@
 // what they read. Transactions whose keys are in use wait, and form the next group. So the busier a key is, the larger
 // its groups get. Transactions arrive as a series, such as one connection's pipeline, and keep that order.
 //
-// Small rows of other shards and nodes are copied first (FetchedRows), and busy large rows are mirrored (RowMirrors). A
-// dry run treats rows that have not been copied yet as missing, only to discover which keys are needed.
+// Small rows of other shards and nodes are copied first (FetchedRows), and busy (contended) large rows are mirrored,
+// that is, cached and kept up to date (RowMirrors). A dry run treats rows that have not been copied yet as missing,
+// only to discover which keys are needed.
 //
 // A transaction that waits or was aborted claims its keys (KeyClaims), which makes newer transactions on all nodes wait
 // for it. It also gives the keys a route, so that later transactions on them all run at one shard, their home
@@ -41,10 +42,10 @@ internal sealed class TransactionGroups
     private readonly Workspace _workspace;
     private readonly TransactionGroup _group;
     private readonly LargeRowAccess _largeRows;
-    private readonly ReturningClients _returningClients;
+    private readonly ReturningClients _returningClients; // delays a group until the last group's clients send again
     private readonly List<WaitingSeries> _queue = []; // oldest first
     private readonly Dictionary<TransactionSeries, WaitingSeries> _bySeries = [];
-    private readonly Queue<(TransactionSeries Series, int Unknown)> _ended = new();
+    private readonly Queue<(TransactionSeries Series, int Unknown)> _ended = new(); // Unknown: transactions in doubt
     private readonly List<ITurnRow> _changed = [];
     private int _scanned, _sizeMax = GroupSizeMax, _ranInTurn;
     private ulong _turn;
@@ -178,7 +179,8 @@ internal sealed class TransactionGroups
 
     /// <summary>
     /// Whether a series may join the group that is being formed. A write may not join a read that was aborted before:
-    /// the read may use a key that WATCH has claimed, but a batch with a write would be aborted again.
+    /// the read may use a key that WATCH has claimed. Only read-only work may ignore such a claim, so with the write
+    /// the batch would be aborted again.
     /// </summary>
     private bool MayJoin(WaitingSeries waiter) =>
         !(_returningClients.AreAwaited && waiter.Series.ClientsOnBusyKeys > 0)
@@ -324,7 +326,7 @@ internal sealed class TransactionGroups
             waiter.DryRunRows = null;
             aborts = Math.Max(aborts, waiter.Aborts);
             slowAborts = Math.Max(slowAborts, waiter.SlowAborts);
-            if (waiter.Series.RequestRecordFor(count) is { } record)
+            if (waiter.Series.RequestRecordFor(count) is { } record) // stores the results of a forwarded series
                 rows.Add(record);
         }
         BatchKey[] keys = [.. rows];

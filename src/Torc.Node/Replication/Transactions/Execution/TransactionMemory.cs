@@ -2,8 +2,9 @@ namespace Torc.Node.Replication.Transactions.Execution;
 
 /// <summary>
 /// The memory for the values that a node's transactions load. A transaction with large values reserves its part before
-/// it loads them, and the host then shrinks the stores to make room. Without that, the process would grow by hundreds
-/// of megabytes before the host notices. Large commands on paged values ask for room in the same way.
+/// it loads them, and the host (the server around the shards) then shrinks the stores' memory to make room. Without
+/// that, the process would grow by hundreds of megabytes before the host notices. Large commands on paged values ask
+/// for room in the same way.
 /// </summary>
 /// <remarks>
 /// Any thread may use it. Only the totals are exact; a race on the other fields costs at most another poll.
@@ -19,10 +20,10 @@ public sealed class TransactionMemory
     /// <summary>A transaction that has not polled for this long has stopped waiting.</summary>
     private const long PollMicrosMax = 100_000;
 
-    private long _reservedBytes, _unusedBytes;
+    private long _reservedBytes, _unusedBytes; // unused: reserved but not allocated yet
     private long _wantsRoomUntilMicros;
     private long _commandBytes, _commandWaitsUntilMicros;
-    private long _oldestWaitMicros, _oldestWaitsUntilMicros;
+    private long _oldestWaitMicros, _oldestWaitsUntilMicros; // when the oldest wait began, and when it lapses
 
     /// <summary>The limit for one transaction, and for all reservations together. The host sets it.</summary>
     public long BytesMax { get; set; } = long.MaxValue;

@@ -72,7 +72,8 @@ internal sealed class TransactionRow : ITurnRow
     public ReadOnlySpan<byte> Key => _key.Written;
 
     /// <summary>
-    /// The state that the write batch validates. Null below cluster level 7, and on a key's only replica.
+    /// The state that the write batch validates. Null below cluster level (feature version) 7, and on a key's only
+    /// replica.
     /// </summary>
     public RowBase? Base { get; set; }
 
@@ -91,7 +92,7 @@ internal sealed class TransactionRow : ITurnRow
     /// <summary>The row's position in its <see cref="Workspace"/>.</summary>
     public int Number { get; set; }
 
-    public bool IsManifest => ChunkManifest.IsManifest(_bytes.Written);
+    public bool IsManifest => ChunkManifest.IsManifest(_bytes.Written); // the row only lists a large value's chunks
 
     byte ITurnRow.Keyspace => StorageKeyspace;
 
@@ -327,6 +328,7 @@ internal sealed class TransactionRow : ITurnRow
     {
         EndDraft();
         _bytes.Clear();
+        // SecondSuccessor derives a newer version without reading the clock.
         _version = value.WriteRow(_bytes, Version.Max(_version, FirstVersion).SecondSuccessor);
         (_isChanged, _isPatch) = (true, value.IsPatch);
     }
@@ -475,7 +477,7 @@ internal sealed class TransactionRow : ITurnRow
     {
         WasFound = request.Kind == CommandKind.Read ? true : null;
         if (IsLinearizable && !_isPatch && _draft is null && Expirations.HasExpiredData(Head, now.WallMs))
-            _isOnQuorum = false;
+            _isOnQuorum = false; // makes the commit write the row, which removes the expired data
         bool skipsOldValue = IsRemote && Remote!.IsUnused && InternalCommands.OverwritesKey(request)
             && (FeedCapture is null
                 || (request.Arguments.ArgumentBytes > OutboxLimits.BackpressureBytes(shard.RecordBytesMax)

@@ -9,8 +9,8 @@ namespace Torc.Node.Replication.Transactions.Execution;
 /// Transactions that must take effect in order, such as the scripts in one connection's pipeline.
 /// <see cref="TransactionGroups"/> commits as many of them as it can, starting with the first, and the owner runs the
 /// rest in another way. A transaction may run several times, and only its last run takes effect.
-/// Busy keys have a home, the shard that runs all transactions on them. Other nodes send their transactions there in a
-/// message called an envelope.
+/// Busy (contended) keys have a home, the shard that runs all transactions on them. Other nodes send their transactions
+/// there in a message called an envelope.
 /// </summary>
 internal abstract class TransactionSeries
 {
@@ -21,7 +21,8 @@ internal abstract class TransactionSeries
     public int CommittedCount { get; set; }
 
     /// <summary>
-    /// The priority with which the connection's WATCH has claimed its keys, or None to use the time of arrival.
+    /// The timestamp with which the connection's WATCH has claimed (reserved) its keys, where older work goes first, or
+    /// None to use the time of arrival.
     /// </summary>
     public Version Priority { get; protected init; }
 
@@ -77,8 +78,9 @@ internal abstract class TransactionSeries
         throw new InvariantException("a series that sends no calls got a result");
 
     /// <summary>
-    /// Returns the request record that must be committed with the first <paramref name="count"/> transactions, so that
-    /// their sender can recover the results. Returns null if none is needed.
+    /// Returns the request record (a replicated row with an envelope's results) that must be committed with the first
+    /// <paramref name="count"/> transactions, so that their sender can recover the results. Returns null if none is
+    /// needed.
     /// </summary>
     public virtual BatchKey? RequestRecordFor(int count) => null;
 

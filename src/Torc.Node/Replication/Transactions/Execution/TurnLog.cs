@@ -120,7 +120,8 @@ internal sealed class TurnLog(ShardForExecution shard) : IResumable
 
     private static List<BatchKey> Unwritten(List<BatchKey> keys, ShardStore store, IDisk disk, GcWatermarks watermarks)
     {
-        // A missing key at or below the watermark was written, and has been deleted and collected since.
+        // Tombstones up to the GC watermark may be gone. So a missing key whose write is that old was written, and has
+        // been deleted since.
         return keys.FindAll(key =>
             ShardRecovery.Find(store, disk, key.RecordKey, out RecordView row, out _) == FindOutcome.Found
                 ? Version.FromNumber(row.Version) < key.Entry.Stamp
@@ -130,6 +131,7 @@ internal sealed class TurnLog(ShardForExecution shard) : IResumable
     private static BatchKey KeyOf(ushort partition, BatchEntry entry) =>
         new(partition, Epoch: 0, entry.Stamp, Digest: 0, entry);
 
+    // Locks the keys, and applies their writes from the next tick on.
     private void Finish(BatchKey[] keys) => _unfinished = shard.Commits.Parts.AddCommitted(keys);
 
     /// <summary>Whether all rows fit. A check is enough, because nothing else writes during the turn.</summary>

@@ -24,7 +24,7 @@ internal sealed class WaitingSeries(ShardForExecution shard, TransactionSeries s
 
     public TransactionSeries Series => series;
 
-    public Version Priority { get; } =
+    public Version Priority { get; } = // a timestamp; older series go first
         series.Priority.IsNone ? shard.Clock.Stamp(shard.Now, Version.None) : series.Priority;
 
     public SeriesState State { get; set; }
@@ -81,7 +81,7 @@ internal sealed class WaitingSeries(ShardForExecution shard, TransactionSeries s
         }
     }
 
-    public void Claim(List<ClaimedKey> keys, bool isShared)
+    public void Claim(List<ClaimedKey> keys, bool isShared) // isShared: announce the claims to the keys' replicas
     {
         foreach (ClaimedKey key in keys)
         {

@@ -63,7 +63,7 @@ internal sealed class Workspace(ShardForExecution shard, FetchedRows fetched)
     private TransactionRow? _placeholder, _last;
     private long _bytes;
     private long _loadedBytes; // loaded by the current transaction
-    private int _commands, _rowsBefore, _assumedBefore;
+    private int _commands, _rowsBefore, _assumedBefore; // "before": the list sizes when the transaction began
     private bool _hasAwaitedKey, _hasLargePagedDraft;
 
     public ShardForExecution Shard => shard;
@@ -177,8 +177,7 @@ internal sealed class Workspace(ShardForExecution shard, FetchedRows fetched)
     }
 
     /// <summary>
-    /// Returns the key's row. After an <see cref="Obstacle"/>, it returns an empty placeholder that is not marked as
-    /// held.
+    /// Returns the key's row. After an <see cref="Obstacle"/>, it returns an empty placeholder whose IsHeld is false.
     /// </summary>
     /// <param name="keyspace">The number under which the database is stored.</param>
     /// <param name="key">The key.</param>
@@ -192,6 +191,7 @@ internal sealed class Workspace(ShardForExecution shard, FetchedRows fetched)
             Declare(keyspace, key);
         TransactionRow? row = _last?.HasKey(keyspace, key) == true ? _last : FindAmongFew(keyspace, key);
         row ??= FindOrLoad(keyspace, key);
+        // A manifest only lists the chunks of a large value, so commands cannot run on it here.
         if (row is { IsManifest: false } && !(wasShared && Obstacle != Obstacle.None))
             return _last = row;
         NoteObstacle(Obstacle == Obstacle.None ? Obstacle.NeedsHolds : Obstacle);
@@ -397,6 +397,7 @@ internal sealed class Workspace(ShardForExecution shard, FetchedRows fetched)
         TransactionRow row = TransactionRow.Rent(key.Keyspace, key.Keyspace, key.Key, key.Partition);
         Version stamp = shard.Clock.Stamp(shard.Now, bounds.LowerBound);
         if (shard.ShardOf(key.Partition) != shard.Index)
+            // Two shards of one node can issue the same timestamp, so the version also names this shard.
             stamp = stamp with { ActorValue = stamp.Actor.OfShard(shard.Index).Value };
         row.Read(found, isLive, stamp, bounds.Absence);
         row.FeedCapture = RowCapture.Of(shard.View.Map!.Feeds, key.Keyspace, key.Key);

@@ -7,9 +7,10 @@ using Torc.Node.Replication.Paxos;
 namespace Torc.Node.Replication.Transactions.Holds;
 
 /// <summary>
-/// The special cases of a <see cref="HoldOperation"/> for change feeds. A write of a key that a feed covers runs as a
-/// transaction. That transaction must report the key's expired data to the feed. If the write has a request ID, the
-/// transaction must also find out whether an earlier attempt was applied, so that a retry does not apply it twice.
+/// The special cases of a <see cref="HoldOperation"/> (a transaction's lock on a key) for change feeds. A write of a
+/// key that a feed covers runs as a transaction. That transaction must report the key's expired data to the feed. If
+/// the write has a request ID, the transaction must also find out whether an earlier attempt was applied, so that a
+/// retry does not apply it twice.
 /// </summary>
 internal struct FeedHold
 {
@@ -43,8 +44,9 @@ internal struct FeedHold
 
     /// <summary>
     /// Returns the record of the sought request's earlier attempt if the row has lost it, for example with a collected
-    /// tombstone. A record tagged with an attempt's version predates the key's change feed, and that attempt may never
-    /// have committed, so its reply is omitted.
+    /// tombstone. Transactions record plain replies, so a reply tagged with an attempt's version comes from a
+    /// single-key write made before the key had a change feed. That attempt may never have committed, so its reply is
+    /// omitted.
     /// </summary>
     public readonly byte[] RecordOfSought(HoldOperation hold, in RowView row)
     {
@@ -52,6 +54,7 @@ internal struct FeedHold
             hold.Shard.ReplacedRequests.TryFind(hold.RecordKey, row, Sought, out byte[] own) ? own : SoughtReply;
         if (recorded is null)
             return [];
+        // ReplyOf strips the tag, so an unchanged length means that there is none.
         bool isCommitted = hold.Replicas.Length == 1 || RecordedReply.ReplyOf(recorded).Length == recorded.Length;
         return AppliedRequests.Encode(Sought, hold.Shard.Now.WallMs, isCommitted ? recorded : []);
     }

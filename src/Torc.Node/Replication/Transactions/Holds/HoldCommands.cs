@@ -48,7 +48,8 @@ internal static class HoldCommands
     public const string RunOnShard = "torc.turn";
 
     /// <summary>
-    /// <c>torc.rewrite key 0</c>, from cluster level 7: brings a quorum up to date by writing the row again.
+    /// <c>torc.rewrite key 0</c>, from cluster level (feature version) 7: brings a quorum up to date by writing the row
+    /// again.
     /// </summary>
     public const string Rewrite = "torc.rewrite";
 

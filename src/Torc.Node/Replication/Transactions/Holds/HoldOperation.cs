@@ -34,7 +34,7 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
 
     private readonly ByteWriter _row = new();
     private readonly HoldClaim _claim = new(shard);
-    private Version _version, _stamp;
+    private Version _version, _stamp; // of the row that was read, and of the transaction's write
     private AwaitedRow _awaited;
     private long _renewsAllMicros;
     private long _sinceMicros; // when the hold was requested, and later when it was granted or extended
@@ -42,7 +42,7 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
     private State _state;
     private bool _isFromPeer, _isAwaiting;
     private bool _isLarge; // the row is large and stored locally, so only its header is copied
-    private FeedHold _feed;
+    private FeedHold _feed; // extra state for a key that a change feed covers
     private Request? _confirming; // the pending request to confirm that the hold is still valid
 
     public new ShardForHolds Shard { get; } = shard;
@@ -395,16 +395,17 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
         if (Shard.View.HasStalledPeer && BlocksOthersForStalledNode())
             GiveUp();
         else if (MayBeDeadlocked())
-            Answer(KeyLockedReply); // a refusal would make the client's node ask another replica
+            // sent as a normal reply, because after a refusal the client's node would ask another replica
+            Answer(KeyLockedReply);
         else if (_state is State.Acquiring or State.Committing || _confirming is not null)
             base.OnTick();
     }
 
     /// <summary>
-    /// Returns whether this request may be in a deadlock that lock ordering does not prevent. A blocked client can get
-    /// ahead of a request that must not wait. Two transactions can also get the keys of one partition in opposite
-    /// orders when their requests are rerouted, and nodes of earlier releases use another order altogether. The timeout
-    /// varies with the hold ID, so that one side of a deadlock gives up before the other.
+    /// Returns whether this request may be in a deadlock that lock ordering does not prevent. A woken blocked client
+    /// can take the key ahead of a no-wait request, which then waits after all. Two transactions can also get the keys
+    /// of one partition in opposite orders when their requests are rerouted, and nodes of earlier releases use another
+    /// order altogether. The timeout varies with the hold ID, so that one side of a deadlock gives up before the other.
     /// </summary>
     private bool MayBeDeadlocked()
     {
@@ -525,7 +526,7 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
             EndConfirming(isHeld: false);
     }
 
-    public override void OnValueOutOfReach()
+    public override void OnValueOutOfReach() // no reachable replica stores the key's value
     {
         if (_confirming is null)
             base.OnValueOutOfReach();

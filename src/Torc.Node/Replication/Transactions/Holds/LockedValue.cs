@@ -112,7 +112,8 @@ internal readonly ref struct LockedValue(RowKind kind, ReadOnlySpan<byte> value,
             context.SetMemcachedItem(Attributes, DeadlineMs, isRelative: false).Write(Value);
         else if (Kind != RowKind.None)
             context.SetValue(Kind, DeadlineMs).Write(Value);
-        else if (context.IsLive || context.Row.IsFullyExpired(context.Now.WallMs)) // the transaction publishes "expired"
+        // an expired row is deleted too, because the transaction publishes its "expired" notification
+        else if (context.IsLive || context.Row.IsFullyExpired(context.Now.WallMs))
             context.Delete();
     }
 

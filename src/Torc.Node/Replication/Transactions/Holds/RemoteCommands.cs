@@ -32,8 +32,8 @@ internal sealed class RemoteCommands(int rowBytes, RowCapture? capture = null)
 
     private readonly List<byte[]> _commands = [];
     private readonly List<Answer> _answers = [];
-    private byte[] _head = [], _value = [];
-    private int _next, _evaluated, _rounds;
+    private byte[] _head = [], _value = []; // the two strings that encode Value
+    private int _next, _evaluated, _rounds; // commands issued in this run, commands evaluated, round trips
     private int _leadingReads; // the commands before the first one that may write
     private int _skipped; // the commands that the current round has not sent
     private bool _changesKey;

@@ -24,10 +24,10 @@ namespace Torc.Node.Replication.Transactions.Holds;
 /// For each command, the reply has its result, its keyspace events and the key's type afterward. Then it says whether
 /// the key changed, and gives the new <see cref="LockedValue"/>. Without commands, it has the entire value. A null
 /// reply means that the hold has been lost.
-/// A command that exceeds the memory for a paged value gets an error, and so do all later commands. The request as a
-/// whole does not fail, because a script may not issue that command again once it knows the earlier replies.
-/// If change feeds cover the key, one byte with their <see cref="FeedValues"/> precedes the commands, and the reply
-/// also has each command's <see cref="CapturedChange"/>s.
+/// A command that exceeds the memory for a paged value (one that is loaded from disk piece by piece) gets an error, and
+/// so do all later commands. The request as a whole does not fail, because a script may not issue that command again
+/// once it knows the earlier replies. If change feeds cover the key, one byte with their <see cref="FeedValues"/>
+/// precedes the commands, and the reply also has each command's <see cref="CapturedChange"/>s.
 /// </remarks>
 internal static class RemoteRunCommand
 {

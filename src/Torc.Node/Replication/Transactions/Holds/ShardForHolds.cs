@@ -20,25 +20,26 @@ namespace Torc.Node.Replication.Transactions.Holds;
 internal sealed class ShardForHolds(Shard shard) : ShardCore(shard)
 {
     // Other components of the shard.
-    public AwaitedKeys AwaitedKeys => Shard.AwaitedKeys;
-    public BlockedClients BlockedClients => Shard.BlockedClients;
-    public ChunkedRows Chunks => Shard.Chunks;
+    public AwaitedKeys AwaitedKeys => Shard.AwaitedKeys; // the keys that blocked clients wait for
+    public BlockedClients BlockedClients => Shard.BlockedClients; // clients waiting in commands such as BLPOP
+    public ChunkedRows Chunks => Shard.Chunks; // large values that are stored in pieces
     public CommandTable Commands => Shard.Commands;
-    public ShardCommits Commits => Shard.Commits;
-    public KeyGate KeyGate => Shard.KeyGate;
-    public PendingBatches LegacyBatches => Shard.LegacyBatches;
-    public KeyLocks Locks => Shard.Locks;
-    public PagedRows Paging => Shard.Paging;
-    public OperationPool Pool => Shard.Pool;
-    public Promises Promises => Shard.Promises;
-    public ChosenVersions ChosenVersions => Shard.ChosenVersions;
-    public ReplacedRequests ReplacedRequests => Shard.ReplacedRequests;
-    public RequestReplies Replies => Shard.Replies;
-    public StalledForwards StalledForwards => Shard.StalledForwards;
-    public StallDetector Stalls => Shard.Stalls;
-    public WriteCounters WriteCounts => Shard.WriteCounts;
+    public ShardCommits Commits => Shard.Commits; // the commit protocol for transactions' write batches
+    public KeyGate KeyGate => Shard.KeyGate; // runs the operations on one key one at a time
+    public PendingBatches LegacyBatches => Shard.LegacyBatches; // unfinished batches of the older commit protocol
+    public KeyLocks Locks => Shard.Locks; // the keys locked by prepared write batches
+    public PagedRows Paging => Shard.Paging; // very large values that are loaded page by page
+    public OperationPool Pool => Shard.Pool; // reusable operation objects
+    public Promises Promises => Shard.Promises; // Paxos promises to reject older writes of a key
+    public ChosenVersions ChosenVersions => Shard.ChosenVersions; // row versions that Paxos is known to have chosen
+    public ReplacedRequests ReplacedRequests => Shard.ReplacedRequests; // overwritten request IDs, to detect retries
+    public RequestReplies Replies => Shard.Replies; // delivers replies to clients and forwarding nodes
+    public StalledForwards StalledForwards => Shard.StalledForwards; // reroutes requests around stalled coordinators
+    public StallDetector Stalls => Shard.Stalls; // detects peers that are up but have stopped answering
+    public WriteCounters WriteCounts => Shard.WriteCounts; // statistics on the protocols that writes use
 
     // The shard's state and functions.
+    // Returns the versions by which WATCH detects writes to a key that is now missing.
     public Absence AbsenceOf(byte keyspace, ushort partition, in RowView row) =>
         Shard.AbsenceOf(keyspace, partition, row);
 

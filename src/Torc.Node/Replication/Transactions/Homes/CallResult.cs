@@ -12,7 +12,10 @@ namespace Torc.Node.Replication.Transactions.Homes;
 /// <param name="Reply">
 /// The RESP reply. Empty if the call did not run, because an earlier call of its connection has to block.
 /// </param>
-/// <param name="Messages">The calls of PUBLISH, each with the position in the reply where its answer belongs.</param>
+/// <param name="Messages">
+/// The PUBLISH commands that the client's node runs after the commit, each with the position in the reply where its
+/// answer belongs, or -1 for none.
+/// </param>
 internal sealed record CallResult(byte[] Reply, (Request Request, int At)[] Messages)
 {
     public bool WasSkipped => Reply.Length == 0;

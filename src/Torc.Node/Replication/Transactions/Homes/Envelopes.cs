@@ -1,11 +1,11 @@
-// Sends the transactions of this node's clients to their home (the shard that runs all transactions on some busy keys),
-// and distributes the results. An envelope is one such message. It carries the transactions (calls) of several series,
-// each of which is a sequence that must commit in order, such as a pipeline.
+// Sends the transactions of this node's clients to their home (the shard that runs all transactions on some busy, or
+// contended, keys), and distributes the results. An envelope is one such message. It carries the transactions (calls)
+// of several series, each of which is a sequence that must commit in order, such as a pipeline.
 //
 // An envelope is sent once, and the home commits some leading calls of it in one batch, or none. The other calls may
 // run again only after the home's reply, or after the outcome has been recovered from the replicated request record
-// (Settlement). Once a settlement has begun, the home's reply is ignored, and the record is reused only after the
-// settlement has ended.
+// (Settlement). That row stores either the envelope's results or its cancellation, whichever commits first. Once a
+// settlement has begun, the home's reply is ignored, and the record is reused only after the settlement has ended.
 
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Shards;
@@ -15,7 +15,10 @@ namespace Torc.Node.Replication.Transactions.Homes;
 
 internal sealed class Envelopes(ShardForHomes shard)
 {
-    /// <summary>Several envelopes overlap, so that a call need not wait for the round trip of an earlier one.</summary>
+    /// <summary>
+    /// Each envelope in flight uses one request record. Several overlap, so that a call need not wait for the round
+    /// trip of an earlier one.
+    /// </summary>
     private const int RecordsPerPartition = 4;
 
     private const int CallsMax = 512, BytesMax = 256 << 10;

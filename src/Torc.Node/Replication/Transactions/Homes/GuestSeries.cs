@@ -6,10 +6,12 @@ using Torc.Node.Replication.Transactions.Execution;
 namespace Torc.Node.Replication.Transactions.Homes;
 
 /// <summary>
-/// Runs an envelope: the transactions (calls) that another node, the origin, has sent to this shard because it is the
-/// home of their keys. The calls are batched like those of a local pipeline, but only one batch may commit any of them,
-/// because that batch writes the <see cref="RequestRecord"/>. The other calls go back to the origin. The record is a
-/// replicated row with the results, which makes the envelope commit at most once.
+/// Runs guest transactions, which belong to the clients of another node, the origin. The origin has sent these
+/// transactions (calls) in one message, an envelope, because this shard is the home of their keys: the shard chosen to
+/// run all transactions on them, usually because the keys are busy (contended).
+/// The calls are committed in write batches like those of a local pipeline. The batch also writes the
+/// <see cref="RequestRecord"/>, a replicated row with the results. An envelope can write that row only once, so only
+/// one batch can commit, and the calls that are not in it go back to the origin.
 /// </summary>
 internal sealed class GuestSeries : TransactionSeries
 {
@@ -39,7 +41,7 @@ internal sealed class GuestSeries : TransactionSeries
             guest.Call.Commands.TrueForAll(static command => command.Spec.Has(CommandFlags.ReadOnly)));
     }
 
-    public override int ClientsOnBusyKeys { get; }
+    public override int ClientsOnBusyKeys { get; } // the connections whose calls use contended keys
 
     public override ushort? OriginNode => _origin;
 
@@ -77,15 +79,17 @@ internal sealed class GuestSeries : TransactionSeries
         _runs[count - 1].HasChanged ? _header.Record.Commit(ResultsOf(count), _shard.Now.WallMs) : null;
 
     /// <summary>
-    /// Gives up if a replica has a newer request record, because no retry could commit. Either the origin has canceled
-    /// the envelope, or its clock was further ahead before a restart. In the second case the origin could not cancel
-    /// the envelope either, so the calls are returned to it.
+    /// Gives up if a replica has a newer request record, because no retry could commit. The origin reuses a record's
+    /// key for successive envelopes, and each may only replace a row older than its ID, a timestamp of the origin. So a
+    /// newer row means that the origin has canceled this envelope, or that an earlier envelope got a higher ID because
+    /// the origin's clock was further ahead before a restart. That row would block a cancellation too, so the calls are
+    /// explicitly returned to the origin.
     /// </summary>
     public override void OnConflict(BatchResult result) => _isCanceled |= result.Refusals.Any(refusal =>
         refusal is { Vote: KeyVote.Newer, Key.Entry.Keyspace: KeyspaceSettings.SystemId }
         && refusal.Key.Entry.Stamp == _header.Record.Id);
 
-    public override void OnEnded(int unknown)
+    public override void OnEnded(int unknown) // unknown: how many calls may or may not have committed
     {
         EnvelopeOutcome outcome = CommittedCount > 0 ? EnvelopeOutcome.Committed
             : unknown > 0 ? EnvelopeOutcome.Unknown
@@ -104,7 +108,9 @@ internal sealed class GuestSeries : TransactionSeries
 
     /// <param name="End">Where the call's result ends.</param>
     /// <param name="HasChanged">This call or an earlier one has changed a row.</param>
-    /// <param name="MustBlock">The later calls of its connection must not run yet.</param>
+    /// <param name="MustBlock">
+    /// A blocking command such as BLPOP found no data, so the later calls of its connection must not run yet.
+    /// </param>
     private readonly record struct Run(int End, bool HasChanged, bool MustBlock)
     {
         public bool WasSkipped { get; init; }

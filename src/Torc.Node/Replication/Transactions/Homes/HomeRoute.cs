@@ -16,9 +16,9 @@ namespace Torc.Node.Replication.Transactions.Homes;
 internal sealed record HomeRoute(Version Since, ushort Partition, bool IsBusy, bool IsPinned)
 {
     /// <summary>
-    /// The route that a transaction follows if its keys have both. All nodes choose alike, and prefer the older route,
-    /// so that work stays at the home that it has. The partition breaks a tie, because the clocks of two shards of one
-    /// node can issue the same timestamp.
+    /// Chooses between two routes that a transaction's keys have. All nodes choose alike: a pinned route, then a busy
+    /// one, then the older one, so that work stays at the home that it has. The partition breaks a tie, because the
+    /// clocks of two shards of one node can issue the same timestamp.
     /// </summary>
     public static HomeRoute? Better(HomeRoute? left, HomeRoute? right)
     {

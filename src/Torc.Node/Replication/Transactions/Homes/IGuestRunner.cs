@@ -23,6 +23,7 @@ internal interface IGuestTransaction
     /// <summary>Whether the latest run was a blocking command that found no data.</summary>
     bool MustBlock { get; }
 
+    // Reports the keys that are known in advance to the workspace, which has the working copies of the rows.
     void DeclareKeys(Workspace workspace);
 
     /// <summary>

@@ -44,7 +44,8 @@ internal enum CallTraits : byte
 /// <param name="User">The user whose rights apply while the commands run. Empty if they need none.</param>
 /// <param name="RulesDigest">A digest of that user's rights and the script limits on the client's node, or 0.</param>
 /// <param name="Commands">
-/// The commands, which the client's node has admitted. They carry the client's database numbers, not storage IDs.
+/// The commands, which the client's node has already checked. They carry the client's database numbers, not the IDs
+/// under which the databases are stored, which can differ after SWAPDB.
 /// </param>
 internal sealed record PortableCall(CallTraits Traits, byte[] User, ulong RulesDigest, List<Request> Commands)
 {

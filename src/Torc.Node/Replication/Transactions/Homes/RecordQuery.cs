@@ -8,7 +8,8 @@ namespace Torc.Node.Replication.Transactions.Homes;
 
 /// <summary>
 /// Answers a <see cref="Settlement"/> that asks whether an envelope (a message of forwarded transactions) has
-/// committed, by reading this replica of its <see cref="RequestRecord"/>. The query is the envelope's header, and the
+/// committed, by reading this replica of its <see cref="RequestRecord"/>, the row that stores its results. The sender
+/// of the envelope (the origin) asks when it has not learned the outcome. The query is the envelope's header, and the
 /// reply is an <see cref="EnvelopeReply"/>: committed if the record has the envelope's ID, and otherwise unknown.
 /// </summary>
 /// <remarks>
@@ -21,7 +22,7 @@ internal sealed class RecordQuery(ShardForHomes shard, ushort origin, EnvelopeHe
         RequestRecord record = header.Record;
         var key = new RecordKey(KeyspaceSettings.SystemId, record.Partition, record.Name);
         FindOutcome found = shard.Rows.Read(key, finished, shard.Outbox, out RowView row, out ColdRead? cold);
-        if (found == FindOutcome.Cold)
+        if (found == FindOutcome.Cold) // the row has to be read from disk first
             shard.Park(this, cold);
         else if (found == FindOutcome.Found && row.HasValue
             && record.TryReadResults(row.Value, out ReadOnlySpan<byte> results))

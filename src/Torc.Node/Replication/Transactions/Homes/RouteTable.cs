@@ -3,9 +3,10 @@ using System.Collections.Concurrent;
 namespace Torc.Node.Replication.Transactions.Homes;
 
 /// <summary>
-/// Maps busy keys to the routes that lead to their homes, the shards that run their transactions. Keys are identified
-/// by their gate key, a hash of the database and the key. Shards write the table (<see cref="RouteUpdates"/>), and
-/// sessions read it. Routes affect only speed, so a race between two threads is harmless: two homes merely conflict.
+/// Maps contended keys to the routes that lead to their homes, the shards that run their transactions. Keys are
+/// identified by their gate key, a hash of the database and the key. Shards write the table
+/// (<see cref="RouteUpdates"/>), and sessions read it. Routes affect only speed, so a race between two threads is
+/// harmless: if a key gets two homes, their commits conflict and are retried.
 /// </summary>
 internal sealed class RouteTable
 {

@@ -4,6 +4,8 @@
 // A shard that detects contention gives the contended keys the best route that the transaction's keys have, or a new
 // one, and announces that to all nodes. Each node keeps the best route that it learns of for a key. Transactions that
 // still run on two shards conflict again on a shared key, so the better route spreads until all of them have one home.
+// HomeRoute.Better ranks the routes. A route is "busy" if its keys are contended, and otherwise only leads to a large
+// row.
 //
 //   message  | gate key u64 | route | ...
 
@@ -26,7 +28,7 @@ internal sealed class RouteUpdates(ShardForHomes shard)
     private const int AgeMsMax = 60_000;
 
     private readonly Dictionary<ulong, HomeRoute> _unannounced = [];
-    private readonly Dictionary<ulong, ushort> _lastOrigins = [];
+    private readonly Dictionary<ulong, ushort> _lastOrigins = []; // by key: the node that last sent all of a batch
     private bool _hasAnnouncedSinceTick;
 
     private RouteTable Table => shard.Routes;

@@ -11,7 +11,8 @@ namespace Torc.Node.Replication.Transactions.Homes;
 /// </summary>
 /// <remarks>
 /// If the home's batch is prepared, the cancellation runs into its locks, so the replicas finish or abort that batch.
-/// An ordinary read would not do, because the record's partition can belong to another shard of this node.
+/// The replicas are queried by message, because the record's partition can belong to another shard of this node, in
+/// which case this shard cannot run an ordinary read on it.
 /// </remarks>
 /// <param name="shard">The shard that sent the envelope.</param>
 /// <param name="record">

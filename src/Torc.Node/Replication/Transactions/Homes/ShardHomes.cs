@@ -1,5 +1,5 @@
-// Transactions on busy keys run on one shard, their home, because nodes that take turns on a key spend most of their
-// time on handovers. docs/internals/homes.md explains the design.
+// Transactions on busy (contended) keys run on one shard, their home, because nodes that take turns on a key spend most
+// of their time on handovers. docs/internals/homes.md explains the design.
 //
 // RouteUpdates decides which keys have a home. The node of a client, the origin, sends its transactions there in
 // messages called envelopes (Envelopes), and the home runs them in its next batch (GuestSeries). A RequestRecord makes
@@ -35,7 +35,7 @@ internal sealed class ShardHomes(ShardForHomes shard)
     public ulong SettingsDigest => StableHash.Hash64(
         shard.View.Map!.StorageIds.All, seed: ReferenceEquals(shard.Options.Dialect, Dialect.Valkey) ? 1UL : 0);
 
-    private IGuestRunner Runner => field ??= shard.NewGuestRunner();
+    private IGuestRunner Runner => field ??= shard.NewGuestRunner(); // runs transactions that other nodes send (guests)
 
     /// <summary>
     /// Runs a sequence of local clients' transactions, at its home if it has one, and otherwise on this shard.
@@ -157,7 +157,10 @@ internal sealed class ShardHomes(ShardForHomes shard)
         return true;
     }
 
-    /// <summary>The reply waits for the log exactly if that of a local client would (see CommitLinks).</summary>
+    /// <summary>
+    /// Replies through CommitLinks, which delays the message until this shard's own vote on the commit is durable, just
+    /// as for the reply to a local client.
+    /// </summary>
     private void Reply(ushort origin, EnvelopeHeader header, EnvelopeOutcome outcome, ReadOnlySpan<byte> results)
     {
         ByteWriter body = shard.Commits.Links.BeginRequest(origin, PeerMessageKind.EnvelopeReply, header.Shard);

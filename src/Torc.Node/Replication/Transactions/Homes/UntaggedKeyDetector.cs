@@ -1,4 +1,5 @@
-// Finds the busy keys that a hash tag would make faster, and reports them to all nodes for the cluster's status.
+// Finds the busy (contended) keys that a hash tag would make faster, and reports them to all nodes for the cluster's
+// status.
 //
 // Contended keys that transactions use together share a route to their home, the shard that runs those transactions. If
 // a batch commits such keys on different shards or replicas, the home has to copy rows and needs a second round of

@@ -3,7 +3,8 @@ using System.Collections.Concurrent;
 namespace Torc.Node.Replication.Transactions.Homes;
 
 /// <summary>
-/// The latest report of each shard in the cluster that has found <see cref="UntaggedKeys"/>. Any thread may use it.
+/// The latest report of each shard in the cluster that has found <see cref="UntaggedKeys"/>: contended keys that
+/// transactions use together, and that a common hash tag would speed up. Any thread may use it.
 /// </summary>
 public sealed class UntaggedKeyReports
 {

@@ -1,7 +1,8 @@
 namespace Torc.Node.Replication.Transactions.Homes;
 
 /// <summary>
-/// Busy keys that transactions use together, but that different shards or replicas store because they have no hash tag.
+/// Contended keys that transactions use together, but that different shards or replicas store because they have no hash
+/// tag.
 /// <code>database u8 | prefix blob | count u8 | example blobs</code>
 /// </summary>
 /// <param name="Database">The database number that clients use.</param>

@@ -5,7 +5,10 @@ using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Transactions.LegacyCommits;
 
-/// <summary>Sends a step of a write batch to the replicas of its partition, and counts their replies.</summary>
+/// <summary>
+/// Sends a step of a write batch's commit, such as storing or applying it, to the replicas of its partition, and counts
+/// their replies.
+/// </summary>
 internal abstract class BatchOperation(ShardForLegacyCommits shard, LegacyBatch batch, ConsistencyLevel level)
     : Operation(shard)
 {
@@ -50,6 +53,7 @@ internal abstract class BatchOperation(ShardForLegacyCommits shard, LegacyBatch 
     {
         IsSent = true;
         ReadOnlySpan<ushort> replicas = Map.MembersOf(batch.Partition);
+        // While a partition moves, the joint rule requires a quorum of both its old and its new replicas.
         _quorum.Begin(replicas.Length, JointRules.Of(Map, level, batch.Partition, Self));
         for (int replica = 0; replica < replicas.Length; replica++)
         {

@@ -167,7 +167,7 @@ internal sealed class BatchRecovery(ShardForLegacyCommits shard, LegacyBatch bat
             return RowState.LacksBase;
         if (row.MaxVersion < entry.Stamp)
             return RowState.Older;
-        return row.HasRequestIds ? RowState.Superseded : RowState.Replaced;
+        return row.HasRequestIds ? RowState.Superseded : RowState.Replaced; // plain writes record no request IDs
     }
 
     /// <summary>Discards the batch on all replicas, so that none of them tries to recover it again.</summary>

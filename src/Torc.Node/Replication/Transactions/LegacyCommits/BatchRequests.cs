@@ -48,7 +48,7 @@ internal sealed class BatchRequests(ShardForLegacyCommits shard)
 
     private void Answer(ushort from, in PeerMessage message, in LegacyBatchMessage step, in ApplyResult result)
     {
-        bool waits = result.Outcome is ApplyOutcome.Cold or ApplyOutcome.Stalled;
+        bool waits = result.Outcome is ApplyOutcome.Cold or ApplyOutcome.Stalled; // for a disk read or log space
         if (waits && shard.ReplicaRequests.TryPark(from, message, result.Cold))
             return;
         WriteStatus status = result.Outcome switch
@@ -58,7 +58,7 @@ internal sealed class BatchRequests(ShardForLegacyCommits shard)
             ApplyOutcome.LacksBase when step.Batch is { HasPatches: true } => WriteStatus.NeedsFullRow,
             _ => WriteStatus.Refused,
         };
-        Answer(from, message, step.Operation, status, result.Winner);
+        Answer(from, message, step.Operation, status, result.Winner); // Winner: the newest version, if one is reported
     }
 
     private void Answer(ushort from, in PeerMessage message, ulong operation, WriteStatus status, Version winner) =>

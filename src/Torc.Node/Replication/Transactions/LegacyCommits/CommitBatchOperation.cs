@@ -106,7 +106,7 @@ internal sealed class CommitBatchOperation : BatchOperation, IResumable
         switch (stored.Outcome)
         {
             case ApplyOutcome.Applied:
-                RememberLogDependency();
+                RememberLogDependency(); // the reply must wait until the batch is durable in the local log
                 _storedOffset = Shard.Outbox.RequiredLogOffset;
                 Send();
                 break;
@@ -190,7 +190,7 @@ internal sealed class CommitBatchOperation : BatchOperation, IResumable
         if (_isCommitted)
             return;
         _request.MayBeApplied = true;
-        if (_request.Owner is null)
+        if (_request.Owner is null) // a client sent the request, and not a recovery; its retry starts one
             Shard.Route(_request);
         else
             Shard.Replies.Error(_request, "TIMEOUT too few replicas accepted the write batch", refused: false);
