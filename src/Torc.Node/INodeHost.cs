@@ -37,7 +37,7 @@ public sealed record ClientDescription(
     /// <summary>Whether CLIENT NO-EVICT is on.</summary>
     public bool NoEvict { get; init; }
 
-    public bool NoTouch { get; init; }
+    public bool NoTouch { get; init; } // CLIENT NO-TOUCH is on
 
     /// <summary>The client has sent READONLY.</summary>
     public bool IsReadOnly { get; init; }
@@ -157,7 +157,7 @@ public sealed record StorageDescription(
     /// <summary>Bytes of the logs that are not written yet.</summary>
     public long UnflushedBytes { get; init; }
 
-    public PagingFigures Paging { get; init; } = PagingFigures.None;
+    public PagingFigures Paging { get; init; } = PagingFigures.None; // statistics of values stored in pages
 }
 
 /// <summary>
@@ -209,8 +209,8 @@ public interface INodeHost
     bool Unblock(long clientId, bool withError);
 
     /// <summary>
-    /// Submits a cluster change to this node's control plane. Returns the number under which
-    /// <c>ControlPlane.Requests</c> reports the outcome.
+    /// Submits the cluster change that an operator wishes to make to this node's control plane. Returns the number
+    /// under which <c>ControlPlane.Requests</c> reports the outcome.
     /// </summary>
     long RequestChange(OperatorRequest wish);
 

@@ -4,7 +4,8 @@ namespace Torc.Node;
 
 /// <summary>
 /// The events that a node reports through <see cref="Outbox.Events"/>. The node writes no log of its own: the host
-/// turns events into log messages and metrics, and the simulator passes them to its checkers.
+/// turns events into log messages and metrics, and the simulator passes them to its checkers. Capitalized words below,
+/// such as Partition and Count, are fields of the event. A hint is a write kept for a replica that is down.
 /// </summary>
 public enum NodeEventKind
 {
@@ -119,8 +120,8 @@ public enum NodeEventKind
     StaleRefused,
 
     /// <summary>
-    /// The GC watermark of Partition rose to Version. Older rows that this replica lacks now count as deleted, so
-    /// tombstones of that age can be collected.
+    /// The GC watermark ("floor") of Partition rose to Version. Older rows that this replica lacks now count as
+    /// deleted, so tombstones of that age can be collected.
     /// </summary>
     FloorRaised,
 

@@ -61,7 +61,7 @@ public sealed record NodeOptions
     /// <summary>The approximate size of a chunk.</summary>
     public int ChunkBytes { get; init; } = 64 << 10;
 
-    public Replication.Paging.PagingOptions Paging { get; init; } = new();
+    public Replication.Paging.PagingOptions Paging { get; init; } = new(); // for large collections stored as page trees
 
     /// <summary>
     /// How often a superseded write is retried with a new timestamp. A hot key that is written by nodes with skewed
@@ -115,7 +115,8 @@ public sealed record NodeOptions
 
     /// <summary>
     /// Tombstones older than this are collected once every replica has them; 0 means never. Safety does not depend on
-    /// the age, which only keeps the GC watermark clear of writes in flight.
+    /// the age, which only keeps the GC watermark (the timestamp up to which they are collected) clear of writes in
+    /// flight.
     /// </summary>
     public long TombstoneAgeMs { get; init; } = 3_600_000;
 

@@ -98,7 +98,7 @@ public sealed class Outbox
     /// <summary>Nodes with frames in <see cref="Immediate"/>, in order of first use.</summary>
     public IReadOnlyList<ushort> ImmediateNodes => _immediateNodes;
 
-    public IReadOnlyList<ushort> GatedNodes => _gatedNodes;
+    public IReadOnlyList<ushort> GatedNodes => _gatedNodes; // nodes with frames that wait for the log
 
     /// <summary>
     /// The cluster map that the shard uses in this turn, or null for the control plane. A message about a partition
@@ -178,7 +178,7 @@ public sealed class Outbox
 
     private PeerBuffer Buffer(ref PeerBuffer?[] buffers, List<ushort> nodes, ushort node)
     {
-        int index = GuestLinks.IndexOf(node);
+        int index = GuestLinks.IndexOf(node); // also covers guests, the linked nodes that are not members
         if (index >= buffers.Length)
             Array.Resize(ref buffers, index + 1);
         PeerBuffer buffer = buffers[index] ??= new PeerBuffer(this);

@@ -26,6 +26,7 @@ internal sealed class TimedOutWriteGuard
     /// <param name="lastCommandNumber">The sequence number of the connection's latest command.</param>
     public void OnTimeout(Request request, long lastCommandNumber)
     {
+        // With PipelineOrder.Key, the client has given up the order between commands on different keys.
         if (request.Order == PipelineOrder.Key || request.Spec.Has(CommandFlags.ReadOnly) || !UsesData(request)
             || request.Plan is { HasCommitted: true })
             return;
@@ -47,6 +48,7 @@ internal sealed class TimedOutWriteGuard
 
     public bool Refuses(Request request) => request.CommandSequence <= _lastRefusedCommandNumber && UsesData(request);
 
+    /// <summary>Whether a command uses keys, writes or publishes (IsPropagated), or runs other commands.</summary>
     private static bool UsesData(Request request) => request.Kind != CommandKind.Session && request.Spec is { } spec
         && (!spec.Keys.IsNone || spec.IsPropagated || spec.IsScript || spec.Has(CommandTraits.RunsTransaction));
 }

@@ -14,7 +14,7 @@ internal sealed class TrackedReads(Session session)
     private readonly record struct Command(long CommandNumber, long ChangeNumber);
 
     private readonly Queue<Command> _commands = new(); // unanswered commands that may read tracked keys
-    // The keys that the running transaction or script has read.
+    // The keys that the running transaction or script has read. The incarnation, a random ID, seeds their hashes.
     private readonly HashSet<byte[]> _transactionKeys = new(new NameComparer(session.Node.Identity.Incarnation));
     private bool _tracksReads;
 

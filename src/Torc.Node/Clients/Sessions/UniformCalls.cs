@@ -14,7 +14,8 @@ namespace Torc.Node.Clients.Sessions;
 internal sealed class UniformCalls
 {
     /// <summary>
-    /// The number of consecutive calls that counts as a bulk load (<see cref="PipelineOrder.Bulk"/>).
+    /// The number of consecutive calls that counts as a bulk load (<see cref="PipelineOrder.Bulk"/>). Such calls may
+    /// overlap, whereas those of the ordered pipeline take effect in the order in which they were sent.
     /// </summary>
     private const int BulkCallsMin = 8;
 

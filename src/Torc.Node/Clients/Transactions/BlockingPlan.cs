@@ -32,7 +32,7 @@ internal sealed class BlockingPlan(Blocking blocking) : CommandPlan, ITransactio
 
     private sealed record Awaited(int ArgumentIndex, byte[] Key)
     {
-        public Version SeenVersion { get; set; }
+        public Version SeenVersion { get; set; } // the row version in which the command last found no data
 
         public ulong HoldId { get; set; }
 
@@ -40,11 +40,11 @@ internal sealed class BlockingPlan(Blocking blocking) : CommandPlan, ITransactio
         public ulong? Feed { get; init; }
     }
 
-    private Dictionary<int, Awaited>? _waits; // by the number of the request
+    private Dictionary<int, Awaited>? _waits; // by "part", the sequence number of a request of this plan
     private List<Awaited>? _keys;
     private PlanContext _context = null!;
     private CommandBuffer? _pinnedArguments; // the arguments for retries, if they differ from the original ones
-    private Request? _narrowed;
+    private Request? _narrowed; // the command, rewritten for the one key that has data
     private Transaction? _transaction;
     private long _sinceMs, _startedMicros;
     private double _timeoutMs;
@@ -118,7 +118,7 @@ internal sealed class BlockingPlan(Blocking blocking) : CommandPlan, ITransactio
             End(reply);
         else if (isOver)
             EndWithNull();
-        else if (_context.IsMappingStale)
+        else if (_context.IsMappingStale) // a SWAPDB has run
             WaitAfterSwap();
         else
             Renew(awaited);
@@ -217,7 +217,8 @@ internal sealed class BlockingPlan(Blocking blocking) : CommandPlan, ITransactio
 
     private void Renew(Awaited awaited)
     {
-        // Every key is retried, because a run on one key restarts the waits for the others.
+        // Forgetting the seen versions makes unchanged keys count as changed, so the command runs again. Every key is
+        // retried, because a run on one key restarts the waits for the others.
         if (_retryMs is not null)
             Keys.ForEach(static key => key.SeenVersion = Version.None);
         Wait(awaited);

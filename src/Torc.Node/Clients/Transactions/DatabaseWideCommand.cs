@@ -9,9 +9,9 @@ namespace Torc.Node.Clients.Transactions;
 /// </summary>
 internal sealed class DatabaseWideCommand : ISubrequestSink, IDisposable
 {
-    private readonly PlanContext _outer;
+    private readonly PlanContext _outer; // the plan (multi-request command) that runs the transaction
     private readonly PlanContext _plan;
-    private readonly int _first;
+    private readonly int _first; // the outer plan's number for this command's first subrequest, or "part"
 
     public DatabaseWideCommand(PlanContext outer, Request command, Transaction? transaction)
     {

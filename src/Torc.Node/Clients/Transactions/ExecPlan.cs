@@ -43,10 +43,10 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
     private Phase _phase;
     private Transaction? _current;
     private TransactionExecutor _executor = null!;
-    private ExternalCommands? _external;
+    private ExternalCommands? _external; // runs the commands that the transaction's rows cannot answer
     private ISuspendedScript? _script;
     private IScriptLoader? _loader; // loads the current transaction's scripts, if necessary
-    private Dictionary<int, byte[]>? _preparedReplies; // by position in the queue
+    private Dictionary<int, byte[]>? _preparedReplies; // the replies to SELECT, by position in the queue
     private Dictionary<int, int>? _published; // maps each pending PUBLISH request to its offset in the reply
     // The replies to PUBLISH by offset in EXEC's reply. Several may have the same offset.
     private SortedDictionary<(int At, int Part), byte[]>? _publishReplies;
@@ -101,6 +101,7 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
         Advance();
     }
 
+    /// <summary>Handles the reply to a request that this plan has issued. The part is that request's number.</summary>
     public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
     {
         if (_published?.Remove(part, out int at) == true)
@@ -188,6 +189,7 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
         EndTransaction();
     }
 
+    /// <summary>Whether another node could run the command, without this client's connection.</summary>
     private bool IsPortable(Request request) =>
         GuestRunner.MayRun(request) && !request.Spec.Has(CommandTraits.SkippedAfterError)
         && _context.Session.Login.MayRun(request);
@@ -384,7 +386,8 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
     {
         if (_executor.IsRunningOnShard)
         {
-            EndScript(); // An optimistic run on the shard cannot wait, so the transaction restarts and holds its keys.
+            // A run on a shard's thread cannot wait, so the transaction restarts and reserves its keys first.
+            EndScript();
             return false;
         }
         do

@@ -16,9 +16,9 @@ internal readonly record struct ExternalReply(byte[] Bytes, int Requests);
 internal sealed class ExternalCommands(PlanContext context)
 {
     private readonly List<(byte[] Command, ExternalReply Reply)> _recorded = [];
-    private byte[]? _awaited;
+    private byte[]? _awaited; // the encoded command that is running
     private DatabaseWideCommand? _plan; // null for a command that the pub/sub broker answers
-    private int _position, _firstPart;
+    private int _position, _firstPart; // the next index in _recorded; the running command's first request number
     private bool _isReplay = true; // false until the reply to a new command has been returned once
 
     public bool IsWaiting => _awaited is not null;

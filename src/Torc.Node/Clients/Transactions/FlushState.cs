@@ -37,8 +37,8 @@ internal sealed class FlushState
         HasFlushed = true;
         foreach (TransactionRow row in rows)
         {
-            // Remember the version that the first run read of each row that it used, so that retries can be compared
-            // with it.
+            // Remember the version that the first run read of each row that a command used (LastCommandNumber > 0), so
+            // that retries can be compared with it.
             if (!_isReplay && !row.IsFlushed && row.LastCommandNumber > 0)
                 row.VersionReadBeforeFlush = row.LastChangeVersion;
             _hasReadAfterFlush |= row.VersionReadBeforeFlush is { } used && used != row.LastChangeVersion;

@@ -69,15 +69,16 @@ internal sealed class HeldCommit : IShardWork
     }
 
     /// <summary>
-    /// Rewrites the large rows that some replicas lacked, which sends them in full. Repair could not copy them, because
-    /// each hold made the replicas promise to reject older versions.
+    /// Rewrites the large rows for which the batch carried only a patch, and whose previous version some replicas
+    /// lacked. A rewrite sends the row in full. Repair could not copy these rows, because each hold made the replicas
+    /// promise to reject versions older than the hold, and the existing row is older.
     /// </summary>
     public void RewriteLaggingRows(PlanContext context)
     {
         IEnumerable<BatchEntry> lagging = Result!.Refusals
             .Where(static refusal => refusal is { Vote: KeyVote.Behind, Key.Entry.IsPatch: true })
             .Select(static refusal => refusal.Key.Entry)
-            .DistinctBy(static entry => entry.GateKey);
+            .DistinctBy(static entry => entry.GateKey); // a hash of the database and the key
         foreach (BatchEntry entry in lagging)
         {
             byte database = context.Databases.DatabaseOf(entry.Keyspace);
@@ -109,8 +110,8 @@ internal sealed class HeldCommit : IShardWork
         // If the client has already disconnected, the shard must publish the notifications in place of the session.
         if (_handoff.FinishAndCheckIfLast() && result.Outcome == BatchOutcome.Committed)
             _shard.Outbox.KeyEvents.Write(_transaction.PendingEvents);
-        // The reply only wakes the session, which reads the outcome from Result. With isReady, it does not wait for the
-        // local log.
+        // The reply only wakes the session, which reads the outcome from Result. isReady means "ready to send": the
+        // reply does not wait for this shard's log. It is set if that wait would include an fsync (WaitsForSync).
         _shard.Replies.Send(_request, "+OK\r\n"u8, refused: false, isReady: _shard.WaitsForSync);
     }
 }

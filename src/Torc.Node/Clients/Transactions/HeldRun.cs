@@ -54,11 +54,12 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
     private readonly TransactionRows _rows = transaction.Rows;
     private readonly HoldOrder _order = new(transaction.Rows);
     private Phase _phase;
-    private int _attempts, _slowAttempts;
+    private int _attempts, _slowAttempts; // slow attempts are those whose commit ended as TooSlow
     private bool _isConfirmed; // the reads were validated after the last key was held
 
     // The current round of requests to coordinators, in the phases Holding and Evaluating.
     private readonly List<TransactionRow> _asked = []; // in the order of the requests
+    // The number ("part") of the round's first request, the count of replies, and how many of them confirm a hold.
     private int _firstPart, _answered, _stillHeld;
     private byte[]? _error;
 
@@ -68,7 +69,7 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
     private HeldCommit? _commit;
     private LegacyCommit? _legacyCommit;
     private Transaction? _afterFlush;
-    private int _pausePart;
+    private int _pausePart; // the number of the request whose reply ends a pause
     private long? _lastMemoryWaitMicros;
     private bool? _ignoresValues;
 
@@ -524,6 +525,7 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
         var rows = new RowsAfterFlush(_rows.Held, transaction.Now.WallMs, EndAfterFlush, body);
         Release(_rows.Held.Where(static row => row.IsFlushed));
         _phase = Phase.WritingAfterFlush;
+        // Presetting the outcome makes the second transaction skip the optimistic run.
         _afterFlush = new Transaction(_context, rows) { OptimisticOutcome = BatchOutcome.Rejected };
         _rows.MoveHeldTo(_afterFlush.Rows);
         rows.Begin(_afterFlush);

@@ -12,7 +12,7 @@ namespace Torc.Node.Clients.Transactions;
 /// </summary>
 internal sealed class HoldCheck
 {
-    private readonly int _firstPart;
+    private readonly int _firstPart; // the sequence number ("part") of this check's first request
     private int _outstanding;
 
     public HoldCheck(PlanContext context, IEnumerable<TransactionRow> rows)

@@ -12,7 +12,8 @@ internal interface IScriptLoader
     IScriptCommand Command { get; }
 
     /// <summary>
-    /// Handles the reply to any request that EXEC has issued. Returns false if it is an error that ends the load.
+    /// Handles the reply to any request that EXEC has issued, where the part is that request's sequence number. Returns
+    /// false if the reply is an error that ends the load.
     /// </summary>
     bool TryAccept(int part, ReadOnlySpan<byte> reply);
 }

@@ -26,12 +26,14 @@ internal interface ITransactionBody
     bool StopsPipeline => false;
 
     /// <summary>
-    /// The key statistics of a plain command that runs as a transaction only to keep its order, or null for other
-    /// bodies.
+    /// The hit and miss counts of an ordinary command, such as GET, that runs as a transaction only to keep its order
+    /// in a pipeline. Null for other bodies.
     /// </summary>
     KeyUsage? Usage => null;
 
-    /// <summary>Whether the body is a plain command that only reads. See <c>Workspace.IsReading</c>.</summary>
+    /// <summary>
+    /// Whether the body is an ordinary read command, which can share its keys with concurrent commits.
+    /// </summary>
     bool IsRead => false;
 
     /// <summary>

@@ -5,8 +5,9 @@ using Torc.Node.Replication.Transactions.Homes;
 namespace Torc.Node.Clients.Transactions;
 
 /// <summary>
-/// Collects where the declared keys of some transactions are stored, which decides where the transactions run. A busy
-/// key may have a route to a home, the one shard that runs all transactions on that key.
+/// Collects where the declared keys of some transactions are stored, which decides where the transactions run. A key
+/// for which transactions compete may have a route: a record that names its home, the one shard that runs all
+/// transactions on that key.
 /// </summary>
 internal struct KeyPlacement(TorcNode node, ClusterMap map)
 {
@@ -16,7 +17,7 @@ internal struct KeyPlacement(TorcNode node, ClusterMap map)
 
     public readonly bool HasKeys => _firstPartition >= 0;
 
-    /// <summary>The best route that any of the keys has.</summary>
+    /// <summary>The route to follow, or null. If the keys have several, all nodes prefer the same one.</summary>
     public HomeRoute? Route { get; private set; }
 
     /// <summary>The shard of this node that runs the transactions, or sends them to their home.</summary>
@@ -43,6 +44,7 @@ internal struct KeyPlacement(TorcNode node, ClusterMap map)
         _firstPartition = HasKeys ? _firstPartition : partition;
         _spansPartitions |= partition != _firstPartition;
         _spansShards |= node.ShardOf(partition) != node.ShardOf(_firstPartition) || !node.IsInSyncHere(partition);
+        // Routes are indexed by gate key, a hash of the database and the key.
         if (!node.Routes.IsEmpty)
             ConsiderRoute(node.Routes.Find(Request.GateKeyOf(keyspace, StableHash.Hash64(key))));
     }

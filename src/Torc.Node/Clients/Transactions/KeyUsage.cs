@@ -35,6 +35,7 @@ internal sealed class KeyUsage
         bool isRead = request.Kind == CommandKind.Read;
         if (isRead && row.WasFound == false)
             executor.Notify(KeyMiss, request.Keyspace, request.Key);
+        // A transaction has a workspace (its working copies of rows) only while it runs on a shard's thread.
         if (executor.Transaction.Workspace is not { } workspace || executor.WillBeRepeated)
             return;
         if (workspace.Shard.Sampler.IsDue())

@@ -23,7 +23,7 @@ internal sealed class LegacyCommit(PlanContext context, Instant now)
     private const int BatchBytesMax = 4 << 20;
 
     private readonly List<Batch> _batches = [], _holdLost = [];
-    private readonly Dictionary<int, Batch> _inFlight = []; // by the number of the request
+    private readonly Dictionary<int, Batch> _inFlight = []; // by "part", the request's sequence number
     private Batch[] _afterManifests = [];
     private Phase _phase;
     private int _keys, _keysWritten;
@@ -124,7 +124,7 @@ internal sealed class LegacyCommit(PlanContext context, Instant now)
         foreach (Batch batch in batches)
         {
             Request request = batch.Rows is [var row] ? KeyRequest(row) : BatchRequest(batch.Rows);
-            request.MayBeApplied = phase == Phase.WritingAgain;
+            request.MayBeApplied = phase == Phase.WritingAgain; // the first attempt may have taken effect
             _inFlight.Add(context.Issue(request), batch);
         }
     }

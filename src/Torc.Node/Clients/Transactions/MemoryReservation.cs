@@ -52,8 +52,8 @@ internal sealed class MemoryReservation(TransactionMemory memory)
     private enum Phase
     {
         None,
-        Queued,
-        AwaitingRoom,
+        Queued, // waiting for a share of the transactions' memory budget
+        AwaitingRoom, // has its share, and waits for the server to free that much memory
         Granted,
     }
 
@@ -114,8 +114,9 @@ internal sealed class MemoryReservation(TransactionMemory memory)
     }
 
     /// <summary>
-    /// A reservation grows by doubling, which limits how often the call starts over. It does not jump to the estimate
-    /// for all keys, because one large value among small ones would then empty the cache.
+    /// Queues for a larger reservation. It grows by doubling, which limits how often the command must release its keys
+    /// and start over. It does not jump to the estimate for all keys, because one large value among small ones would
+    /// inflate that estimate, and the server would evict its cached data to make room.
     /// </summary>
     private void Queue(long nextBytes, long allBytes, long nowMicros)
     {

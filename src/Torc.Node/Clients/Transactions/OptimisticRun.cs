@@ -14,8 +14,9 @@ namespace Torc.Node.Clients.Transactions;
 
 /// <summary>
 /// Hands a <see cref="Transaction"/>, and those that follow it in its connection's pipeline, to a shard that has some
-/// of their keys. The shard runs them (<see cref="TransactionGroups"/>), or sends them to the keys' home, the one shard
-/// that runs all transactions on a set of busy keys (<see cref="ShardHomes"/>).
+/// of their keys. The shard runs them without reserving the keys (<see cref="TransactionGroups"/>), or sends them to
+/// the keys' home, the one shard that runs all transactions on a set of contended ("busy") keys
+/// (<see cref="ShardHomes"/>). A route is the record that names a home.
 /// </summary>
 /// <remarks>
 /// They run on the shard's thread while the session waits, with nothing else in flight. If the session closes during
@@ -24,7 +25,7 @@ namespace Torc.Node.Clients.Transactions;
 internal sealed class OptimisticRun : TransactionSeries, IShardWork
 {
     private readonly List<Transaction> _transactions;
-    private readonly bool _isOnlyReplica;
+    private readonly bool _isOnlyReplica; // one local shard has the only replica of every key
     private ShardForExecution _shard = null!;
     private Request _request = null!;
     private int _unknownOutcomes;
@@ -140,6 +141,7 @@ internal sealed class OptimisticRun : TransactionSeries, IShardWork
         Transaction transaction = _transactions[index];
         if (!transaction.TryRunIn(workspace))
             return false;
+        // Ignore a run that only discovers keys (a dry run), or that could not finish (an obstacle).
         if (transaction.StopsPipeline && workspace is { IsDryRun: false, Obstacle: Obstacle.None })
             Count = index + 1;
         return true;
@@ -156,6 +158,7 @@ internal sealed class OptimisticRun : TransactionSeries, IShardWork
         return _betterRoute is not null;
     }
 
+    /// <summary>Encodes a transaction for its home. Returns false if it cannot run on another node.</summary>
     public override bool TryWriteCall(int index, CallTraits traits, bool withScripts, ByteWriter to) =>
         PortableTransactions.TryWrite(_transactions[index], traits, withScripts, to);
 
@@ -190,7 +193,8 @@ internal sealed class OptimisticRun : TransactionSeries, IShardWork
         _unknownOutcomes = unknown;
         if (_handoff.FinishAndCheckIfLast())
             WriteEvents(_shard.Outbox.KeyEvents);
-        // A ready reply is sent without waiting for the local log.
+        // isReady means "ready to send": the reply does not wait for this shard's log. On the only replica, TryBegin
+        // has issued a separate request for that wait. WaitsForSync means that the wait would include an fsync.
         bool isReady = _isOnlyReplica || (_shard.WaitsForSync && !AwaitsLog);
         _shard.Replies.Send(_request, "+OK\r\n"u8, refused: false, isReady);
     }

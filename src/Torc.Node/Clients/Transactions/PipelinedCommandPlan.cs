@@ -48,6 +48,7 @@ internal sealed class PipelinedCommandPlan : CommandPlan, ITransactionBody
         return _transaction ??= MayJoinGroup(context) ? new Transaction(context, this) { UsesKeysOfCall = true } : null;
     }
 
+    /// <summary>Handles the reply to a request that this plan has issued. The part is that request's number.</summary>
     public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
     {
         if (RunsAlone)
@@ -94,8 +95,8 @@ internal sealed class PipelinedCommandPlan : CommandPlan, ITransactionBody
             && !call.Spec.Has(NeedsStoredRow) && !call.Spec.Has(CommandTraits.ReadsAccessTime)
             && map.PolicyAt(context.Databases.StorageIdOf(call.Keyspace)) switch
             {
-                KeyspacePolicy.ActiveActive => !call.HasLocalLevel,
-                KeyspacePolicy policy => policy == KeyspacePolicy.Lww,
+                KeyspacePolicy.ActiveActive => !call.HasLocalLevel, // a consistency level such as LOCAL_QUORUM
+                KeyspacePolicy policy => policy == KeyspacePolicy.Lww, // last write wins
             };
     }
 

@@ -6,10 +6,11 @@ using Torc.Node.Replication.Transactions.Holds;
 namespace Torc.Node.Clients.Transactions;
 
 /// <summary>
-/// Commits a script that has written keys of a database after flushing it. The script's holds (key reservations) carry
-/// versions from before the flush, which would therefore delete the writes. A second transaction holds the keys again,
-/// and overwrites anything that other clients wrote since the flush. It inherits the holds on the script's other keys.
-/// If one of those keys has changed, the script runs again.
+/// Commits a script that has written keys of a database after flushing it. A write gets its version from its hold (key
+/// reservation). The script's holds predate the flush, and a flush deletes all older versions, so it would delete these
+/// writes too. A second transaction therefore holds the keys again, and overwrites anything that other clients wrote
+/// since the flush. It inherits the holds on the script's other keys. If one of those keys has changed, the script runs
+/// again.
 /// </summary>
 /// <param name="rows">The keys of the script's transaction.</param>
 /// <param name="wallMs">The Unix time at which the script ran.</param>

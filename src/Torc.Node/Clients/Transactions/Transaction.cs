@@ -39,7 +39,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     private HeldRun? _held;
     private FlushState? _flushes;
     private OutboxWriter? _outboxes; // writes the current run's change feed entries
-    private int _holderWaits, _holderPart;
+    private int _holderWaits, _holderPart; // how often WaitForHolder has run, and the number of its last request
 
     /// <summary>Which replies the transaction is waiting for.</summary>
     private enum Phase
@@ -100,7 +100,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
 
     public bool Publishes => _messages is { Count: > 0 } || _events is { Length: > 0 };
 
-    /// <summary>See <see cref="ITransactionBody.StopsPipeline"/>.</summary>
+    /// <summary>Whether the command has more to do, such as blocking, before the next pipelined one may run.</summary>
     public bool StopsPipeline => body.StopsPipeline;
 
     /// <summary>Whether this transaction writes the <see cref="RowsAfterFlush"/> of another one.</summary>
@@ -115,6 +115,9 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
 
     public OutboxWriter Outboxes => _outboxes ??= new OutboxWriter(this);
 
+    /// <summary>
+    /// Whether the run's change feed entries exceed the room in their outboxes, the rows that buffer them.
+    /// </summary>
     public OutboxOverflow FeedOverflow => _outboxes?.Overflow ?? OutboxOverflow.None;
 
     public FlushState Flushes => _flushes ??= new FlushState();
@@ -299,7 +302,8 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
             WaitForHolder(key);
             return;
         }
-        // Like the client, subscribers must not hear of a change before it is in the log.
+        // Like the client, subscribers must not hear of a change before it is in the log. LogWaitPart is the number of
+        // the request that waits for the log, or -1.
         if (context.LogWaitPart >= 0 && run.Publishes)
             _phase = Phase.AwaitingLog;
         else
@@ -307,8 +311,9 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     }
 
     /// <summary>
-    /// Queues a read behind the transaction that holds a key, and then runs optimistically again. Taking a hold instead
-    /// would force the next transaction to take one too, and a busy key would never get free of them.
+    /// Queues a read behind the transaction that holds a key, and then runs optimistically again. An optimistic run
+    /// fails on a held key, so taking a hold here would force the next transaction to take one too, and a contended key
+    /// would never get free of holds.
     /// </summary>
     private void WaitForHolder(byte[] key)
     {
@@ -345,7 +350,9 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
 
     public TransactionRows Rows => _rows ??= new TransactionRows(context);
 
-    /// <summary>See <see cref="TransactionRow.HeaderOf"/>.</summary>
+    /// <summary>
+    /// Returns the start of a key's value, including its header, or an empty span if the key is not of that type.
+    /// </summary>
     public ReadOnlySpan<byte> HeaderOf(RowKind kind, byte keyspace, ReadOnlySpan<byte> key) =>
         (IsRunningOnShard ? Find(keyspace, key) : Rows.Find(keyspace, key)) is { } row ? row.HeaderOf(kind) : default;
 
@@ -356,7 +363,9 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
         _held?.Close();
     }
 
-    /// <summary>Takes the reply to a request that the transaction has issued.</summary>
+    /// <summary>
+    /// Takes the reply to a request that the transaction has issued. The part is that request's number.
+    /// </summary>
     public void OnReply(int part, ReadOnlySpan<byte> reply)
     {
         switch (_phase)

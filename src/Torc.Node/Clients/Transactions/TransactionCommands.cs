@@ -107,7 +107,7 @@ internal static class TransactionCommands
     {
         private readonly List<byte[]> _newKeys = [];
         private readonly List<WatchedKey> _issued = [];
-        private WatchClaim? _awaited; // null once the keys are being read
+        private WatchClaim? _awaited; // the place in the watchers' queue; null once the keys are being read
         private bool _hadFailed;
 
         public override void Start(PlanContext context)
@@ -152,6 +152,7 @@ internal static class TransactionCommands
             }
         }
 
+        // Sends the plan's subrequest ("part") with the given index: the claim, or the read of one key.
         protected override void Issue(PlanContext context, int part)
         {
             if (_awaited is not null)

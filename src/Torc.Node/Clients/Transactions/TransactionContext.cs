@@ -53,6 +53,7 @@ internal readonly struct TransactionContext(
     /// </summary>
     public bool TryPop(int keyAt, bool atHead, byte keyEvent)
     {
+        // A transaction has a workspace (its working copies of rows) only while it runs on a shard's thread.
         if (executor.Transaction.Workspace is not { } workspace)
             return false;
         TransactionRow row = RowOf(keyAt);

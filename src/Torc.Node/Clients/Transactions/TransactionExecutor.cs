@@ -48,7 +48,8 @@ internal sealed class TransactionExecutor(Transaction transaction, KeyUsage? usa
 
     /// <summary>
     /// Whether a script's command is denied by ACLs, but this run must not log the denial. A transaction from another
-    /// node is sent back there, because the entry belongs in that node's log, with the client's address.
+    /// node, which runs here in a "guest" session, is sent back there, because the entry belongs in that node's log,
+    /// with the client's address.
     /// </summary>
     public bool MustHideDenial(CommandSpec spec, CommandBuffer arguments)
     {
@@ -140,11 +141,13 @@ internal sealed class TransactionExecutor(Transaction transaction, KeyUsage? usa
             transaction.Workspace?.Run(row, request, reply)
             ?? row.Run(request, transaction.Now, Session.Node.Shards[0].For.Execution, reply);
         if (row.FeedCapture is { Pending.Count: > 0 })
-            transaction.Outboxes.Append(row, request);
+            transaction.Outboxes.Append(row, request); // buffers the entries for the key's change feeds
         if (IsRunningOnShard && row.ShouldReportExpiryOnce() && (Session.Node.Broker.WantedEvents & KeyEventKinds.Expired) != 0)
             KeyEventRecord.Write(transaction.Events, KeyEvents.Expired, request.Keyspace, request.Key);
         usage?.Record(this, row, request, reply.Length - replyStart);
         BytesWorkedOn += row.Bytes;
+        // The run must be repeated if a large row's coordinator has yet to evaluate the command (Remote), or if a page
+        // of the value was not in memory (Fault).
         transaction.IsMissingRows |= row.Remote is { IsIncomplete: true } || row.Fault is not null;
         while (!events.IsEmpty)
         {
@@ -200,7 +203,7 @@ internal sealed class TransactionExecutor(Transaction transaction, KeyUsage? usa
             steps.StepReply.Clear();
             RunOnRow(part, steps.StepReply);
             plan.OnRequestAnswered();
-            plan.Plan.OnReply(plan, part.Part, steps.StepReply.Written);
+            plan.Plan.OnReply(plan, part.Part, steps.StepReply.Written); // Part is the subrequest's number
             Session.Return(part);
         }
         PlanEvents.Publish(plan, transaction);

@@ -118,7 +118,7 @@ internal sealed class TransactionRows(PlanContext context)
         _isSorted = true;
     }
 
-    /// <summary>See <see cref="HoldOrder.RankOf"/>.</summary>
+    /// <summary>Returns the position of a row's partition in the order in which holds are taken.</summary>
     public int RankAt(int index) => _all[index].Place.Rank;
 
     /// <summary>Forgets the keys that are not held. A run that needs one of them adds it again.</summary>
@@ -169,11 +169,12 @@ internal sealed class TransactionRows(PlanContext context)
     /// <summary>Marks all rows as no longer held.</summary>
     public void Drop() => _all.ForEach(static row => row.Row.OnHoldEnded());
 
-    /// <summary>See <see cref="TransactionRow.FreeValue"/>.</summary>
+    /// <summary>Frees the values of the keys that are not held. The next hold fetches them again.</summary>
     public void FreeValues() => _all.ForEach(static row => row.Row.FreeValue());
 
     private static int Compare(in RowSortKey left, in RowSortKey right) =>
         left.Rank != right.Rank ? left.Rank.CompareTo(right.Rank) : left.KeyHash.CompareTo(right.KeyHash);
 
+    /// <summary>Returns the "gate key", a hash of the database and the key.</summary>
     private static ulong HashOf(byte keyspace, ReadOnlySpan<byte> key) => Request.GateKeyOf(keyspace, StableHash.Hash64(key));
 }

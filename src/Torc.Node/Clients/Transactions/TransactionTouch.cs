@@ -17,7 +17,7 @@ internal static class TransactionTouch
     public static void Apply(ShardForExecution shard, TransactionRow row, Request touch)
     {
         if (!row.IsHeld)
-            return; // the transaction will run again when it has the row
+            return; // the row is not loaded yet, and the transaction will run again when it is
         if (!shard.IsReplicaOf(touch.Partition))
         {
             Forward(shard, row, touch);

@@ -5,7 +5,7 @@ internal sealed class WatchList
 {
     /// <summary>
     /// The maximum number of watched keys. They all count toward the transaction's key limit, which must leave room for
-    /// one more.
+    /// one more key that the queued commands use.
     /// </summary>
     public const int KeysMax = Transaction.KeysMax - 1;
 

@@ -43,6 +43,7 @@ internal sealed class WatchRetries
         (_claims ??= []).Add(claim);
         return claim;
 
+        // A claim identifies a key by its partition and its gate key, a hash of the database and the key.
         ClaimedKey ToClaimedKey(byte[] key) =>
             new((ushort)map.PartitionOf(Slots.Of(key)), Request.GateKeyOf(keyspace, StableHash.Hash64(key)));
     }

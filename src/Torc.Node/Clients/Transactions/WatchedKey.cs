@@ -8,9 +8,10 @@ using Torc.Node.Replication.Transactions.Execution;
 namespace Torc.Node.Clients.Transactions;
 
 /// <summary>
-/// A key as WATCH found it. An existing key is compared by the version of its last change. A missing key may be
-/// created and deleted again, which shows in its tombstone (<see cref="Absence"/>) or in <see cref="WatchedWrites"/>. If the tombstone may
-/// have been erased and this node may have missed the write, the key counts as changed.
+/// A key as WATCH found it. An existing key is compared by the version of its last change. A missing key may be created
+/// and deleted again, which shows in its tombstone (<see cref="Absence"/>) or in <see cref="WatchedWrites"/>, this
+/// node's record of the writes that it has received for watched keys. If the tombstone may have been erased and this
+/// node may have missed the write, the key counts as changed.
 /// </summary>
 internal sealed class WatchedKey
 {
@@ -38,7 +39,7 @@ internal sealed class WatchedKey
         _storageKeyspace = context.Databases.StorageIdOf(Keyspace);
         _partition = _node.View.Map!.PartitionOf(Slots.Of(key));
         _epoch = _node.View.Map!.EpochOf(_partition);
-        _keyHash = Request.GateKeyOf(_storageKeyspace, StableHash.Hash64(key));
+        _keyHash = Request.GateKeyOf(_storageKeyspace, StableHash.Hash64(key)); // a hash of database and key
         _sinceMs = _node.View.Clock.Correct(context.Session.Now).WallMs;
         _interruptionCount = _node.WatchedWrites.Interruptions;
         _receivedAllWrites = ReceivesAllWrites();
@@ -90,6 +91,7 @@ internal sealed class WatchedKey
     {
         if (_absence is not { } then)
             return false;
+        // Every write since WATCH has a higher version than then.Newest.
         if (!_isRegistered || _node.WatchedWrites.NewestOf(_keyHash) > then.Newest)
             return true;
         if (storageKeyspace != _storageKeyspace)

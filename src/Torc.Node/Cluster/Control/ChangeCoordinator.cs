@@ -47,7 +47,7 @@ public sealed class ChangeCoordinator
     private readonly Func<ClusterMap, ClusterMap?> _correct;
     private readonly Func<ClusterMap, Instant, ClusterMap?> _automate;
     private readonly Queue<ClusterRequest> _waiting = new();
-    private readonly AbandonedFences _fences = new();
+    private readonly AbandonedFences _fences = new(); // unblocks databases whose policy change never finished
     private ClusterRequest? _proposed;
     private ClusterRequest? _savedRequest; // counts as decided once its map is durable on this node
     private int _lost;

@@ -9,7 +9,8 @@ namespace Torc.Node.Cluster.Control;
 /// </summary>
 /// <remarks>
 /// It keeps no state and uses only the current map and the nodes' reports, so another node can continue if the driving
-/// node dies. Only the first live voter drives, because two drivers would preempt each other's proposals.
+/// node dies. Of the voters (the nodes that decide the map by Paxos), only the first live one drives, because two
+/// drivers would preempt each other's proposals.
 /// </remarks>
 public static class ChangeDriver
 {
@@ -56,7 +57,7 @@ public static class ChangeDriver
     /// <param name="mayPostpone">Whether some moves have been stuck for a while (<see cref="IsStuck"/>).</param>
     public static ClusterMap? Next(ClusterMap map, IReports reports, int movesPerNodeMax, bool mayPostpone)
     {
-        if (FeedLoss.Next(map, reports) is { } broken)
+        if (FeedLoss.Next(map, reports) is { } broken) // marks change feeds as broken if writes were lost
             return broken;
         if (ReadmitWipedNode(map, reports) is { } readmitted)
             return readmitted;
@@ -144,7 +145,7 @@ public static class ChangeDriver
     {
         foreach (NodeInfo node in map.Nodes)
         {
-            bool mayKeepHints = reports.KeepsHints(node.Id) || reports.MapEpochOf(node.Id) == 0;
+            bool mayKeepHints = reports.KeepsHints(node.Id) || reports.MapEpochOf(node.Id) == 0; // 0: no report yet
             if (node.State == NodeState.Leaving && reports.IsAlive(node.Id) && mayKeepHints)
                 return false;
         }

@@ -42,6 +42,7 @@ public abstract record OperatorRequest
     /// <summary>Swaps two databases (SWAPDB). This is allowed during a topology change.</summary>
     public sealed record SwapKeyspaces(byte One, byte Other) : OperatorRequest
     {
+        // Returns the reason why a change feed on either database forbids the swap, or null.
         public string? FindFeedObstacle(ClusterMap map) =>
             map.Feeds.FindRefusalReason(One, "be swapped") ?? map.Feeds.FindRefusalReason(Other, "be swapped");
     }

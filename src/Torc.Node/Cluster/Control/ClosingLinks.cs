@@ -3,8 +3,9 @@ using System.Collections.Concurrent;
 namespace Torc.Node.Cluster.Control;
 
 /// <summary>
-/// Tells the broker which idle links may be about to close. A peer forgets this node's subscriptions when their link
-/// closes, so an acknowledgment on such a link must not confirm a subscription.
+/// Tells the pub/sub broker which idle links may be about to close. A subscription is confirmed to its client once the
+/// peers have acknowledged it. A peer forgets this node's subscriptions when their link closes, so an acknowledgment on
+/// a closing link must not count.
 /// </summary>
 /// <remarks>
 /// The broker and the control plane see the same links open, but at different times. Each therefore counts the links to

@@ -23,8 +23,8 @@ public sealed record PeerState(NodeInfo Node, bool IsUp, ImmutableArray<bool> Ca
     public bool IsAlive { get; init; }
 
     /// <summary>
-    /// Whether this peer's status is only relayed by the voters, so that its latency is unknown and a request must wait
-    /// for a link.
+    /// Whether this peer's status is only relayed by the voters (the nodes that decide the cluster map), so that its
+    /// latency is unknown and a request must wait for a link.
     /// </summary>
     public bool IsRelayed { get; init; }
 

@@ -44,7 +44,7 @@ public sealed class ControlPlane
     private Formation _formation;
     private PeerHealth _health;
     private Gossip _gossip;
-    private MapRegister _register;
+    private MapRegister _register; // runs Paxos on the next map among the voters, a small subset of the members
     private ChangeCoordinator _changes;
     private readonly PeerReports _reports;
     private readonly Heartbeats _heartbeats;
@@ -110,7 +110,9 @@ public sealed class ControlPlane
     /// <summary>A hash of the initial node list and the cluster settings. Peers compare it when a link opens.</summary>
     public ulong SettingsDigest { get; }
 
-    /// <inheritdoc cref="Formation.IsCoordinated"/>
+    /// <summary>
+    /// Whether the initial nodes are too many to greet each other, so that one of them forms the cluster for all.
+    /// </summary>
     public bool IsFormationCoordinated => _options.UsesLinksOnDemand(_settings.LevelMax, _settings.FirstNodes.Count);
 
     /// <summary>The nodes to keep links open to. The array is immutable, so any thread may read it.</summary>
@@ -542,7 +544,7 @@ public sealed class ControlPlane
     [MemberNotNull(nameof(_self), nameof(_formation), nameof(_health), nameof(_gossip), nameof(_register), nameof(_changes))]
     private void Initialize(NodeInfo self, ClusterMap? map)
     {
-        ulong incarnation = _node.Identity.Incarnation;
+        ulong incarnation = _node.Identity.Incarnation; // a random ID that is new at every start
         _self = self;
         _formation = new Formation(_settings, self, map) { IsCoordinated = IsFormationCoordinated };
         _health = new PeerHealth(self.Id, _options.Health);
@@ -594,7 +596,7 @@ public sealed class ControlPlane
         string why = MembershipErrors.ForFormerMember(_membership);
         _changes.End(why);
         // Send the map on, because this node may be the only one that has it. A node that a failover declared lost
-        // sends its map only to other fenced nodes.
+        // sends its map only to other fenced nodes (former members, whose messages the cluster ignores).
         bool isLost = _membership == MembershipState.Lost;
         foreach (ushort peer in _linked.Where(peer => isLost ? map.IsFenced(peer) : map.IndexOf(peer) >= 0))
             MapMessages.WriteMap(outbox.Immediate(peer), map);

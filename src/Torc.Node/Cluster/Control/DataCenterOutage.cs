@@ -7,7 +7,10 @@ namespace Torc.Node.Cluster.Control;
 /// <summary>Finds unreachable data centers in a node's view, and says what can be done about them.</summary>
 public static class DataCenterOutage
 {
-    /// <summary>The data centers in which no member is alive, ignoring members that are marked as gone.</summary>
+    /// <summary>
+    /// The data centers in which no member is alive, ignoring members that an operator has declared permanently lost
+    /// (Gone).
+    /// </summary>
     public static IEnumerable<string> Unreachable(ClusterView view) =>
         from node in view.Map!.Nodes
         where node.State != NodeState.Gone

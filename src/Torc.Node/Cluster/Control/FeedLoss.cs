@@ -28,6 +28,9 @@ internal static class FeedLoss
         return null;
     }
 
+    /// <summary>
+    /// Whether an operator has declared the node permanently lost (Gone), or it has a new data directory.
+    /// </summary>
     private static bool HasLostData(NodeInfo node, ChangeDriver.IReports reports) =>
         node.State == NodeState.Gone || (reports.IsAlive(node.Id) && reports.BirthOf(node.Id) != node.Birth);
 

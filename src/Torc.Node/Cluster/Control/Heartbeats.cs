@@ -61,8 +61,8 @@ internal sealed class Heartbeats(TorcNode node, byte levelMax, PeerReports repor
     }
 
     /// <summary>
-    /// Starts a round of heartbeats if one is due. One is due at once after a pause, and after a new map in a cluster
-    /// that relies on <see cref="MapTransfers"/>.
+    /// Starts a round of heartbeats if one is due. One is due at once after this process was paused, and after a new
+    /// map in a large cluster, whose nodes learn of new maps from heartbeats (<see cref="MapTransfers"/>).
     /// </summary>
     public bool TryBeginRound(Instant now, bool wasPaused)
     {
@@ -115,7 +115,7 @@ internal sealed class Heartbeats(TorcNode node, byte levelMax, PeerReports repor
     public void Send(ushort to, Instant now, Outbox outbox)
     {
         Write(to, PeerMessageKind.Heartbeat, now.MonotonicMicros, now, outbox);
-        node.Control.Stalls.OnAsked(to, now);
+        node.Control.Stalls.OnAsked(to, now); // starts timing the peer's answer
         node.Scaling?.SendLoad(to, outbox);
     }
 
@@ -147,12 +147,12 @@ internal sealed class Heartbeats(TorcNode node, byte levelMax, PeerReports repor
             HasHints = node.HasHints,
             HasFullDisk = node.HasFullDisk,
             IsStopping = IsSelfStopping,
-            Level = levelMax,
+            Level = levelMax, // the highest cluster feature version that this node agrees to
             Log = Positions.Own,
             CatchingUpBits = reports.OwnCatchingUpBits(),
             // The replicas that must catch up before their replica set may shrink.
             BehindBits = reports.OwnBehindBits(),
-            LocallyInSyncBits = reports.OwnLocallyInSyncBits(),
+            LocallyInSyncBits = reports.OwnLocallyInSyncBits(), // replicas in sync only within their data center
         };
     }
 }

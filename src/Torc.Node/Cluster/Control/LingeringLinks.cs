@@ -13,7 +13,7 @@ internal sealed class LingeringLinks
     {
         foreach (ushort node in linked)
         {
-            if (map.IsFenced(node))
+            if (map.IsFenced(node)) // a former member
                 _dueMicros.TryAdd(node, now.MonotonicMicros + LingerMs * Instant.MicrosPerMs);
         }
     }

@@ -25,7 +25,8 @@ public sealed record LinkTarget(ushort? Node, string Address);
 /// <item>A joining node dials its seeds and then the members that they name, so that an operator can ask any of them to
 /// admit it.</item>
 /// <item>A member whose address differs from the map dials all the others (see <see cref="AddressCorrection"/>).</item>
-/// <item>The voters dial the nodes that a failover has fenced, so that those stop serving as soon as possible.</item>
+/// <item>The voters (the nodes that decide the map) dial the nodes that a data center failover has fenced (expelled),
+/// so that those learn of it and stop serving as soon as possible.</item>
 /// </list>
 /// In a large cluster, <see cref="OnDemandLinks"/> chooses the members instead, and only node 0 dials during formation.
 /// </remarks>
@@ -79,6 +80,7 @@ internal sealed class LinkTargets(FormationSettings settings, Func<ushort, strin
     {
         if (membership != MembershipState.Forming)
             _isPartial = needed is not null;
+        // Links to guests, the nodes that are not members, do not count.
         if (_linkedMicros < 0 || linked.Any(node => map is null ? !GuestLinks.IsGuest(node) : map.IndexOf(node) >= 0))
             _linkedMicros = now.MonotonicMicros;
         bool isAlone = now.MonotonicMicros - _linkedMicros > UnlinkedGraceMs * Instant.MicrosPerMs;

@@ -34,7 +34,7 @@ public enum ProposalState
 public sealed class MapRegister
 {
     private readonly Voter _self;
-    private readonly Actor _actor;
+    private readonly Actor _actor; // identifies this run of the node, which makes its ballots unique
     private readonly SeededRandom _random;
     private readonly AcceptorState? _savedVote;
     private readonly ProposerTunables _tunables = new();

@@ -12,7 +12,10 @@ internal sealed class MapTransfers
 {
     private const long AskAgainMicros = 300_000;
 
-    /// <summary>Most members ask a voter, so the other nodes keep only one older map.</summary>
+    /// <summary>
+    /// How many older maps a voter (a node that decides the map) keeps as bases for deltas. All members exchange
+    /// heartbeats with the voters and so mostly ask them. The other nodes therefore keep only one older map.
+    /// </summary>
     private const int OlderMapsOfVoterMax = 3;
 
     private readonly List<ClusterMap> _older = [];

@@ -258,7 +258,7 @@ internal sealed class OnDemandLinks(NodeOptions options, ClosingLinks closing)
         _active.Remove(peer);
         _peers[peer.Node] = null;
         outbox.LinkQueueActions.Add((peer.Queue, LinkQueueAction.Discard));
-        if (peer.State is LinkState.Closing or LinkState.Drained)
+        if (peer.State is LinkState.Closing or LinkState.Drained) // the closing handshake cannot finish now
             outbox.LinksToClose.Add(peer.Node);
     }
 

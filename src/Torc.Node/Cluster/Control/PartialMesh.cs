@@ -62,11 +62,12 @@ internal sealed class PartialMesh(
     {
         ClusterView view = node.View;
         _witnesses.Send(view.Map!.Voters.Where(linked.Contains), outbox);
-        // Load reports travel with heartbeats, and client-side caches must be invalidated soon after any link fails.
+        // Skip no heartbeats to or from the autoscaler's node, because load reports travel with them. Skip none while
+        // clients use CLIENT TRACKING either, because their caches must be invalidated soon after any link fails.
         ushort autoscalerNode = ScalingState.Of(view.Map).Controller;
         bool rotatesHeartbeats = _statuses.HasMajority && autoscalerNode != view.Self && node.Broker.TrackingStatistics.Clients == 0;
         ulong status = heartbeats.StatusDigest();
-        foreach (ushort peer in linked.Where(static peer => !GuestLinks.IsGuest(peer)))
+        foreach (ushort peer in linked.Where(static peer => !GuestLinks.IsGuest(peer))) // guests are not members
         {
             // The offset keeps all members from choosing the same peer in the same round.
             bool isDue = !rotatesHeartbeats || peer == autoscalerNode || heartbeats.IsTurnOf(peer + view.Self, rounds);
@@ -146,6 +147,10 @@ internal sealed class PartialMesh(
         };
     }
 
+    /// <summary>
+    /// Whether this node lacks the reports of most voters, has subscribers to which any member may publish, or runs the
+    /// autoscaler.
+    /// </summary>
     private bool NeedsAllLinks(Instant now) =>
         _statuses.LacksMajority(now) || node.Broker.HasAnnouncedTopics || node.Scaling is { IsController: true };
 

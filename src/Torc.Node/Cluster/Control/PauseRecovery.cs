@@ -1,9 +1,9 @@
 // Decides when a node that was paused (SIGSTOP, a frozen container, heavy swapping) may serve clients again.
 //
-// During the pause the cluster may have changed its map without this node, and may have deleted the very user whose
-// commands wait in a socket. So after a pause, client input waits until a majority of the voters has answered a
-// heartbeat that was sent after the pause, and this node uses the newest map that any answer named. Older messages do
-// not count, because they waited in sockets too.
+// During the pause the cluster may have changed its map without this node. The map includes the ACL users, so the very
+// user whose commands wait in a socket may have been deleted. After a pause, client input therefore waits until a
+// majority of the voters (the nodes that decide the map) has answered a heartbeat that was sent after the pause, and
+// this node uses the newest map that any answer named. Older messages do not count, because they waited in sockets too.
 //
 // The node's data center may also have been declared lost, which only the other data centers know. So one answer must
 // come from there, and a member of such a cluster waits in the same way after it starts.

@@ -15,8 +15,8 @@ internal sealed class PeerReports(TorcNode node, byte levelMax, Func<ushort, boo
     private readonly Dictionary<ushort, ImmutableArray<bool>> _behind = [];
     private readonly Dictionary<ushort, ImmutableArray<bool>> _locallyInSync = [];
     private readonly Dictionary<ushort, ulong> _mapEpochs = [];
-    private readonly Dictionary<ushort, byte> _levels = []; // the highest cluster level of each linked peer
-    private readonly Dictionary<ushort, int> _outages = [];
+    private readonly Dictionary<ushort, byte> _levels = []; // the highest feature version of each linked peer
+    private readonly Dictionary<ushort, int> _outages = []; // how often each peer has considered this node down
     private readonly HashSet<ushort> _withHints = [];
     private readonly HashSet<ushort> _fullDisks = [];
     private readonly HashSet<ushort> _stopping = []; // cleared when the peer's link closes
@@ -207,8 +207,8 @@ internal sealed class PeerReports(TorcNode node, byte levelMax, Func<ushort, boo
 
     /// <summary>
     /// A member of a large cluster reports only on the partitions that it stores, so that its flags are normally empty.
-    /// That does not mislead <see cref="ChangeDriver"/>, which ignores reports that are older than a partition's
-    /// replica set.
+    /// It therefore appears in sync for a partition that it does not yet know it was given. That does not mislead
+    /// <see cref="ChangeDriver"/>, which ignores reports that are older than a partition's replica set.
     /// </summary>
     private ReadOnlySpan<ushort> ReportedPartitions() =>
         node.View is { UsesLinksOnDemand: true, Map: { } map } ? map.PartitionsOf(Self.Id) : _allPartitions;

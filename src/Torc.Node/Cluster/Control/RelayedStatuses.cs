@@ -1,8 +1,9 @@
-// Tracks the members of a large cluster to which this node has no link, using the voters' reports (StatusRelay).
+// Tracks the members of a large cluster to which this node has no link, using the reports (StatusRelay) of the voters,
+// the few nodes that decide the cluster map and exchange heartbeats with all members.
 //
 // A member has a status as long as any reachable voter hears its heartbeats, so one voter that is cut off marks nobody
-// down. Two nodes that each reach a majority of the voters share one, and so know of each other. A node without such a
-// majority cannot rely on that, and opens links to all members instead.
+// down. Two nodes that each reach a majority of the voters have a voter in common, and so know of each other. A node
+// without such a majority cannot rely on that, and opens links to all members instead.
 
 using System.Runtime.InteropServices;
 using Torc.Core.Maps;

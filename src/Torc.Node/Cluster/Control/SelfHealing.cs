@@ -38,13 +38,13 @@ public sealed class SelfHealing
         _nextMicros = now.MonotonicMicros + StepMicros;
         _healer.Observe(map, view.IsAlive, now);
         long delayMicros = _node.Options.SelfHealAfterMs * Instant.MicrosPerMs;
-        // Only the driver, the first live voter, acts on an outage.
+        // Only the driver acts on an outage. It is the first live one of the nodes that vote on the cluster map.
         bool acts = _healer.HasOutage && delayMicros > 0 && ChangeDriver.IsDriver(map, view.Self, reports);
         ClusterMap? next = null;
         if (acts && MachineCheck is { } check && _node.Scaling is { } scaling)
             next = _healer.Decide(scaling.Observe(view, now), delayMicros, check);
         else
-            _healer.RevokeInquiry();
+            _healer.RevokeInquiry(); // withdraws any pending question to MachineCheck
         _status = _healer.Status;
         return next;
     }

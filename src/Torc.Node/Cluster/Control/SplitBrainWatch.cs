@@ -1,8 +1,8 @@
 namespace Torc.Node.Cluster.Control;
 
 /// <summary>
-/// Tracks a split brain: a data center that this node's side has fenced in a failover keeps running as a separate
-/// cluster.
+/// Tracks a split brain: a data center that this node's side has fenced (declared lost and expelled) in a failover
+/// keeps running as a separate cluster.
 /// </summary>
 public sealed class SplitBrainWatch
 {

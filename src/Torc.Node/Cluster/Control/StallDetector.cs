@@ -45,8 +45,8 @@ internal sealed class StallDetector(NodeOptions options)
     }
 
     /// <summary>
-    /// Records the peers to which a shard has just sent requests. Only immediate frames count, because the frames that
-    /// wait for the log are usually replies.
+    /// Records the peers to which a shard has sent requests in its last turn (batch of inputs). Only the frames that
+    /// are sent at once count, because those that wait for the log to be durable are usually replies.
     /// </summary>
     public void OnTurnEnded(Outbox outbox, Instant now)
     {

@@ -4,9 +4,9 @@ using Torc.Node.Cluster.Messages;
 namespace Torc.Node.Cluster.Control;
 
 /// <summary>
-/// Runs on the voters of a large cluster, and sends every member the status of the members whose heartbeats arrive
-/// here. A new link gets all statuses and then only the changes, so a steady cluster sends nothing.
-/// <see cref="RelayedStatuses"/> is the receiving side.
+/// Runs on the voters (the few nodes that decide the cluster map) of a large cluster, and sends every member the status
+/// of the members whose heartbeats arrive here. A new link gets all statuses and then only the changes, so a steady
+/// cluster sends nothing. <see cref="RelayedStatuses"/> is the receiving side.
 /// </summary>
 internal sealed class StatusRelay(TorcNode node, Func<ushort, Instant, bool> isHeard)
 {
@@ -30,8 +30,9 @@ internal sealed class StatusRelay(TorcNode node, Func<ushort, Instant, bool> isH
             _readyMicros = null;
             return;
         }
-        // A new voter that is still opening its links would make members look down. It cannot wait for the whole
-        // timeout, because members that have no reports by then dial everyone.
+        // A new voter that is still opening its links would make members look down, so it delays its first report. It
+        // waits for only half the link timeout, because members that have no reports after the whole timeout dial
+        // everyone.
         _readyMicros ??= now.MonotonicMicros + node.Options.LinkTimeoutMicros / 2;
         if (now.MonotonicMicros < _readyMicros && view.Peers.Any(peer => !IsKnown(peer.Node.Id, view, now)))
             return;

@@ -3,8 +3,9 @@ using Torc.Node.Cluster.Messages;
 namespace Torc.Node.Cluster.Control;
 
 /// <summary>
-/// Prevents a member of a large cluster from being declared dead when only the voters have lost contact with it. A node
-/// that still receives the member's heartbeats acts as a witness, and reports them to the voters.
+/// In a large cluster, a few nodes (the voters) monitor all members and report which are alive. This class prevents a
+/// member from being declared dead when only the voters have lost contact with it. A node that still receives the
+/// member's heartbeats acts as a witness, and reports them to the voters.
 /// </summary>
 internal sealed class Witnesses(NodeOptions options)
 {

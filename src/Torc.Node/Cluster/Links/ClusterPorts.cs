@@ -3,7 +3,8 @@ using System.Collections.Concurrent;
 namespace Torc.Node.Cluster.Links;
 
 /// <summary>
-/// Each node's port for cluster clients, taken from its latest <see cref="PeerGreeting"/>. Thread-safe.
+/// Each node's port for Redis Cluster clients, taken from its latest handshake (<see cref="PeerGreeting"/>).
+/// Thread-safe.
 /// </summary>
 public sealed class ClusterPorts
 {

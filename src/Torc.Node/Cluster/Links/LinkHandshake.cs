@@ -173,6 +173,8 @@ public sealed class LinkHandshake(PeerGreeting own, ClusterSecret? secret, ushor
             return RefuseLog(
                 $"two processes run with copies of the data directory of node {Peer.Node}; "
                 + $"stop process {Peer.ProcessId}, which is at the other end of this link");
+        // LogOfPeer is the last position that the peer heard from this node, and its incarnation identifies the run
+        // (process start) that reported it. With LogMayLackWrites, a node is already catching up.
         OwnLogRolledBack = !_own.LogMayLackWrites && Peer.LogOfPeer.IsBeyondLogOf(_own);
         if (OwnLogRolledBack)
             return RefuseLog(

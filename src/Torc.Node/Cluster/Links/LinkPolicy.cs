@@ -18,8 +18,8 @@ namespace Torc.Node.Cluster.Links;
 public sealed record LinkPolicy(NodeInfo Self, MembershipState Membership, ClusterMap? Map, int FirstNodes)
 {
     /// <summary>
-    /// The highest <see cref="ClusterLevel"/> that this node agrees to upgrade to. If the cluster is already at a
-    /// higher level, the node uses that level anyway.
+    /// The highest <see cref="ClusterLevel"/> (cluster-wide feature version) that this node agrees to upgrade to. If
+    /// the cluster is already at a higher level, the node uses that level anyway.
     /// </summary>
     public byte LevelMax { get; init; } = ClusterLevel.Newest;
 
@@ -113,8 +113,9 @@ public sealed record LinkPolicy(NodeInfo Self, MembershipState Membership, Clust
         && (map.IsLost(node) || map.Removed.Any(removed => removed.Id == node || removed.Birth == birth));
 
     /// <summary>
-    /// Both sides of a failover can admit nodes, even under the same ID. Such a peer must not be taken for a member
-    /// that has lost its disk.
+    /// Whether the peer is on the other side of a data center failover that split the cluster. Both sides can admit
+    /// nodes, even under the same ID. Such a peer has a known ID but an unknown birth, and must not be taken for a
+    /// member that has lost its disk.
     /// </summary>
     private bool IsOfOtherSide(PeerGreeting peer) => Map is { } map && peer.ClusterId != 0
         && peer.FailoverId != map.Failovers.Id && !map.HasMember(peer.Node, peer.Birth);

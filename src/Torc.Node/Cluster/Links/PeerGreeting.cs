@@ -30,7 +30,8 @@ public sealed record PeerGreeting(
     ushort Node, int ProcessId, ulong SettingsDigest, ulong Incarnation, UInt128 Nonce = default, bool HasSecret = false)
 {
     /// <summary>
-    /// The format version of greetings, proofs and frames. The cluster level governs the messages inside the frames.
+    /// The format version of greetings, proofs of the secret, and frames. The cluster level, a feature version that all
+    /// members agree on, governs the messages inside the frames.
     /// </summary>
     public const ushort ProtocolVersion = 5;
 
@@ -43,7 +44,7 @@ public sealed record PeerGreeting(
     private const int VersionEnd = 10;
     private const int HeadBytes = 12;
     private const int SecretFlag = 1;
-    private const int DistrustsLogFlag = 2;
+    private const int DistrustsLogFlag = 2; // encodes LogMayLackWrites
 
     /// <summary>How messages refer to the node.</summary>
     public string Name => Node == NodeInfo.NoId ? "a node that has not joined yet" : $"node {Node}";
@@ -86,7 +87,9 @@ public sealed record PeerGreeting(
     /// <summary>Null if the node has no Sentinel port.</summary>
     public SentinelInfo? Sentinel { get; init; }
 
-    /// <summary>The <see cref="FailoverHistory.Id"/> of the sender's map.</summary>
+    /// <summary>
+    /// Identifies the data center failovers that the sender's map records (<see cref="FailoverHistory.Id"/>).
+    /// </summary>
     public ulong FailoverId { get; init; }
 
     public void Encode(ByteWriter to)

@@ -1,9 +1,14 @@
 namespace Torc.Node.Cluster.Messages;
 
-/// <summary>The steps before a change feed starts. The numbers are part of the wire format.</summary>
+/// <summary>
+/// The steps that bring the replicas up to date with all earlier writes before a change feed starts. The numbers are
+/// part of the wire format.
+/// </summary>
 public enum BarrierStep : byte
 {
-    /// <summary>The shard finishes its earlier writes, and delivers its hints.</summary>
+    /// <summary>
+    /// The shard finishes its earlier writes, and delivers its hints (writes kept for replicas that were down).
+    /// </summary>
     Drain = 1,
 
     /// <summary>The shard fetches the rows that it lacks from the other replicas.</summary>

@@ -28,7 +28,7 @@ public readonly ref struct EditMessage
 
     /// <summary>
     /// Whether the replicas have promised to accept this write (Paxos phase 1). It is then handled as an ordinary
-    /// write, without the check that the sender was the key's last writer.
+    /// write. An edit that skipped phase 1 is accepted only if its sender was the key's last writer.
     /// </summary>
     public bool IsPromised => (Flags & Promised) != 0;
 
@@ -37,7 +37,7 @@ public readonly ref struct EditMessage
     /// <summary>The version of the row on which the edit is based.</summary>
     public Version BaseVersion { get; private init; }
 
-    public ulong Operation { get; private init; }
+    public ulong Operation { get; private init; } // the sender's operation ID, which the reply repeats
 
     public byte Keyspace { get; private init; }
 

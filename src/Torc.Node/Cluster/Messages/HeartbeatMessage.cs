@@ -28,7 +28,7 @@ public readonly ref struct HeartbeatMessage
     /// <summary>The epoch of the newest map that all shards of the sender have adopted.</summary>
     public ulong MapEpoch { get; init; }
 
-    /// <summary>How long replies wait for a sync at the sender.</summary>
+    /// <summary>How long replies wait for an fsync of the log at the sender.</summary>
     public long SyncMicros { get; init; }
 
     /// <summary>The sender's disk is slow compared with those of its peers.</summary>
@@ -52,7 +52,9 @@ public readonly ref struct HeartbeatMessage
     /// </summary>
     public int Outages { get; init; }
 
-    /// <summary>The highest <see cref="Torc.Core.Maps.ClusterLevel"/> that the sender agrees to.</summary>
+    /// <summary>
+    /// The highest <see cref="Torc.Core.Maps.ClusterLevel"/> (feature version) that the sender agrees to.
+    /// </summary>
     public byte Level { get; init; }
 
     /// <summary>The current position of the sender's log.</summary>

@@ -20,7 +20,7 @@ public readonly ref struct HintMessage
 
     public ReadOnlySpan<byte> Key { get; private init; }
 
-    public RowView Delta { get; private init; }
+    public RowView Delta { get; private init; } // the write, as a partial row to merge into the stored one
 
     public static void Write(
         PeerBuffer to, ushort partition, ulong operation, ushort target, byte keyspace, ReadOnlySpan<byte> key, Version version, ReadOnlySpan<byte> row)

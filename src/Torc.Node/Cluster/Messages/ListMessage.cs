@@ -36,9 +36,9 @@ public readonly ref struct ListReply
 
     public ReadStatus Status { get; private init; }
 
-    public bool IsInSync => Sync == SyncByte.InSync;
+    public bool IsInSync => Sync == SyncByte.InSync; // the replica is not catching up, so it counts toward quorums
 
-    public bool IsLocallyInSync => Sync == SyncByte.LocallyInSync;
+    public bool IsLocallyInSync => Sync == SyncByte.LocallyInSync; // in sync only within its data center
 
     private byte Sync { get; init; }
 

@@ -20,7 +20,7 @@ public enum PeerMessageKind : byte
     JoinAnswer = 12,
     Map = 13,
     MapRequest = 14, // requests a newer cluster map
-    Load = 15,
+    Load = 15, // a load report for the autoscaler
 
     Write = 16,
     WriteReply = 17,
@@ -30,11 +30,11 @@ public enum PeerMessageKind : byte
     ScanReply = 21,
     Forward = 22,
     ForwardReply = 23,
-    List = 24,
+    List = 24, // lists the rows of a hash range, for anti-entropy repair
     ListReply = 25,
     Hint = 26,
     HintReply = 27,
-    Relay = 28,
+    Relay = 28, // a write that the recipient also forwards within its data center
     PassedWrite = 29, // a write that a relay forwards within its data center
     Promise = 30, // Paxos phase 1 of a read-modify-write
     Follow = 31, // an update by the key's last writer, which skips phase 1
@@ -47,21 +47,21 @@ public enum PeerMessageKind : byte
     /// <see cref="ReadMessage"/>.
     /// </summary>
     RowWanted = 35,
-    Proposal = 36,
+    Proposal = 36, // both Paxos phases of an update in one message
     ProposalRefusal = 37,
 
     Ping = 38,
     Pong = 39,
 
-    TreeRoots = 40,
+    TreeRoots = 40, // this and the next three compare Merkle trees
     TreeRootsReply = 41,
     TreeNodes = 42,
     TreeNodesReply = 43,
     Floor = 44, // a step of raising the tombstone GC watermark
     FloorReply = 45,
 
-    EditProposal = 46,
-    ProposalChain = 47,
+    EditProposal = 46, // a Proposal that carries only the difference from the previous row
+    ProposalChain = 47, // a Proposal that passes through several replicas in turn
 
     Interest = 48, // announces pub/sub subscriptions
     InterestAck = 49, // acknowledges that announcement
@@ -70,20 +70,20 @@ public enum PeerMessageKind : byte
     // The commit protocol of write batches, which commit transactions atomically across partitions.
     Prepare = 51,
     Vote = 52,
-    Resolve = 53,
+    Resolve = 53, // tells a replica whether the batch has committed
     Resolved = 54,
-    Ballot = 55,
+    Ballot = 55, // a Paxos round that decides a batch's outcome
     BallotReply = 56,
     Claim = 57, // reserves contended keys for a transaction's retry
-    Fetch = 58,
+    Fetch = 58, // reads a row that a transaction needs from another shard
     FetchReply = 59,
 
     /// <summary>An empty message that a shard sends to itself in order to be run again.</summary>
     Wake = 60,
 
-    Envelope = 61, // forwards transactions to their home, the one shard that runs all transactions on some busy keys
+    Envelope = 61, // forwards transactions to their home, the one shard that runs all those on some contended keys
     EnvelopeReply = 62,
-    Routes = 63, // announces the homes of busy keys
+    Routes = 63, // announces the homes of contended keys
     UntaggedKeys = 64, // reports keys that transactions use together without a common hash tag
     RecordQuery = 65, // asks for the stored results of an envelope
     RecordReply = 66,
@@ -91,7 +91,7 @@ public enum PeerMessageKind : byte
     SiteVote = 79, // a vote on a write batch, passed on within a data center
 
     MemberStatuses = 80,
-    MembersHeard = 81, // lists live members that the voters cannot reach
+    MembersHeard = 81, // lists live members that the voters (the nodes that decide the map) cannot reach
     LinkIdle = 82,
     LinkClosing = 83,
 

@@ -19,8 +19,9 @@ public readonly ref struct PromiseMessage
     public ReadMessage Read { get; private init; }
 
     /// <summary>
-    /// With <paramref name="checksFlush"/>, the replica reports whether a flush may have erased an earlier attempt's
-    /// request ID. The watermarks say up to which timestamp the sender has collected tombstones.
+    /// Writes the message. Rows record the request IDs of their updates, so that a retry is not applied twice. With
+    /// <paramref name="checksFlush"/>, the replica reports whether a FLUSHDB may have erased an earlier attempt's ID.
+    /// The watermarks say up to which timestamp the sender has collected tombstones.
     /// </summary>
     public static void Write(
         PeerBuffer to, ushort partition, ulong operation, byte keyspace, bool wantsData, ReadOnlySpan<byte> key,

@@ -28,7 +28,8 @@ public enum ReadStatus : byte
 /// </summary>
 /// <param name="Watermark">The timestamp up to which tombstones may have been collected.</param>
 /// <param name="Proven">
-/// The timestamp up to which none of the replica's rows was deleted by a tombstone that any replica has collected.
+/// The timestamp up to which the replica's rows are known not to be stale: none of them was deleted by a tombstone that
+/// this replica missed and another has since collected.
 /// </param>
 public readonly record struct RequesterWatermarks(ulong Watermark, ulong Proven);
 
@@ -57,8 +58,9 @@ public readonly ref struct ReadMessage
     public RequesterWatermarks? Watermarks { get; private init; }
 
     /// <summary>
-    /// Set if another attempt may already have applied the update. A replica whose database was flushed since then has
-    /// lost the request ID, and must reply that the outcome is unknown.
+    /// Set if this read precedes an update that another attempt may already have applied. The request ID stored in the
+    /// row would show that, but FLUSHDB erases it, so a replica that was flushed since then must reply that the outcome
+    /// is unknown.
     /// </summary>
     public bool ChecksFlush { get; private init; }
 
@@ -125,9 +127,9 @@ public readonly ref struct ReadReply
 
     public ReadStatus Status { get; private init; }
 
-    public bool IsInSync => Sync == SyncByte.InSync;
+    public bool IsInSync => Sync == SyncByte.InSync; // the replica is not catching up, so it counts toward quorums
 
-    public bool IsLocallyInSync => Sync == SyncByte.LocallyInSync;
+    public bool IsLocallyInSync => Sync == SyncByte.LocallyInSync; // in sync only within its data center
 
     private byte Sync { get; init; }
 

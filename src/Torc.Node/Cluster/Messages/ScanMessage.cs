@@ -85,9 +85,9 @@ public readonly ref struct ScanReplyView
 
     public ReadStatus Status { get; init; }
 
-    public bool IsInSync => Sync == SyncByte.InSync;
+    public bool IsInSync => Sync == SyncByte.InSync; // the replica is not catching up, so it counts toward quorums
 
-    public bool IsLocallyInSync => Sync == SyncByte.LocallyInSync;
+    public bool IsLocallyInSync => Sync == SyncByte.LocallyInSync; // in sync only within its data center
 
     internal byte Sync { get; init; }
 

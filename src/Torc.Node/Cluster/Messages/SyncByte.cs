@@ -8,7 +8,9 @@ internal static class SyncByte
     public const byte CatchingUp = 0;
     public const byte InSync = 1;
 
-    /// <summary>The replica counts only toward LOCAL_ONE and LOCAL_QUORUM. Sent from cluster level 9 on.</summary>
+    /// <summary>
+    /// The replica counts only toward LOCAL_ONE and LOCAL_QUORUM. Sent from cluster level (feature version) 9 on.
+    /// </summary>
     public const byte LocallyInSync = 2;
 
     public static byte Of(bool isInSync, bool isLocallyInSync) =>

@@ -39,9 +39,9 @@ public readonly ref struct TreeRootsReply
 {
     public ulong Operation { get; private init; }
 
-    public bool IsInSync => Sync == SyncByte.InSync;
+    public bool IsInSync => Sync == SyncByte.InSync; // the replica is not catching up, so it counts toward quorums
 
-    public bool IsLocallyInSync => Sync == SyncByte.LocallyInSync;
+    public bool IsLocallyInSync => Sync == SyncByte.LocallyInSync; // in sync only within its data center
 
     private byte Sync { get; init; }
 

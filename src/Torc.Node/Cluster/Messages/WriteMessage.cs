@@ -16,8 +16,8 @@ public enum WriteStatus : byte
     Refused = 2,
 
     /// <summary>
-    /// Not applied: the replica has promised a read-modify-write to reject older writes of the key. The reply contains
-    /// the promised version. From cluster level 4 on.
+    /// Not applied: in Paxos phase 1 of a read-modify-write, the replica has promised to reject older writes of the
+    /// key. The reply contains the promised version. From cluster level (feature version) 4 on.
     /// </summary>
     Promised = 3,
 
@@ -27,8 +27,8 @@ public enum WriteStatus : byte
     NeedsFullRow = 4,
 
     /// <summary>
-    /// Like <see cref="Superseded"/>, but the later write is a read-modify-write that did not see this plain write, so
-    /// it cannot be ordered after it. From cluster level 7 on.
+    /// Like <see cref="Superseded"/>, but the newer write is a read-modify-write that did not see this plain write, so
+    /// this write cannot count as applied and then overwritten. From cluster level 7 on.
     /// </summary>
     MissedByLaterUpdate = 5,
 }
@@ -45,7 +45,7 @@ public readonly ref struct WriteMessage
 {
     private const int KeyspaceOffset = 8;
     private const int StampOffset = 9;
-    private const int ActorOffset = 17;
+    private const int ActorOffset = 17; // a version is a timestamp (stamp) and the writer's ID (actor)
     private const int KeyOffset = 25; // the key starts with its length
     private const int LengthBytes = 4;
 
@@ -121,7 +121,7 @@ public readonly record struct WriteReply(ulong Operation, WriteStatus Status, bo
     private const int ActorOffset = 18;
     private const int Bytes = 26;
 
-    public bool IsLocallyInSync { get; init; }
+    public bool IsLocallyInSync { get; init; } // the replica is in sync only within its data center
 
     public void Write(PeerBuffer to, ushort partition)
     {

@@ -5,7 +5,8 @@ using Torc.Node.Replication.Contracts;
 namespace Torc.Node.Replication.ActiveActive;
 
 /// <summary>
-/// Decides which quorum a command needs in an active-active database. docs/internals/active-active.md has the design.
+/// Decides which quorum a command needs in an active-active database, which each data center can write on its own at a
+/// local consistency level such as LOCAL_QUORUM. docs/internals/active-active.md has the design.
 /// </summary>
 internal static class ActiveActiveRules
 {

@@ -44,7 +44,8 @@ internal sealed class ConflictDetector(ShardForActiveActive shard)
 
     /// <summary>
     /// Appends the lineage of the row that a read-modify-write builds on the given one. A lineage is stored among the
-    /// row's request IDs.
+    /// row's request IDs, the metadata with which retries are detected. Its writer is this site if only the local
+    /// replicas order the write, and AllSites for a cluster-wide write.
     /// </summary>
     public void WriteLineage(Request request, in RowView basis, Version stamp, bool isChange, ByteWriter requestIds)
     {
@@ -70,7 +71,7 @@ internal sealed class ConflictDetector(ShardForActiveActive shard)
     /// <summary>Compares a row with the one that is about to replace it.</summary>
     public LostWrites FindLostWrites(in RowView older, in RowView newer)
     {
-        // A tombstone without request IDs comes from expiry, eviction or a flush.
+        // A tombstone without request IDs comes from expiry, eviction or a flush, and not from a competing write.
         if (older.IsAbsent || older.BaseVersion >= newer.BaseVersion || (newer.IsDeleted && !newer.HasRequestIds))
             return default;
         Load(_older, older);
@@ -84,9 +85,9 @@ internal sealed class ConflictDetector(ShardForActiveActive shard)
     }
 
     /// <summary>
-    /// Checks two rows of a local write's quorum read for lost writes. A partly replicated cluster-wide write may be
-    /// based on the winner of a conflict, and the local write may replace the loser before the loser's replicas have
-    /// seen either of those rows.
+    /// Checks two rows of a local write's quorum read for lost writes. A loss is normally noticed when the winner
+    /// replaces the loser on a replica. But a partly replicated cluster-wide write may be based on the winner, and the
+    /// local write may replace the loser before the loser's replicas have seen either of those rows.
     /// </summary>
     public void CompareAnswers(in RecordKey key, in RowView one, in RowView other)
     {
@@ -124,7 +125,10 @@ internal sealed class ConflictDetector(ShardForActiveActive shard)
         }
     }
 
-    /// <summary>Hashes the name, because the numbers of data centers change from one map to the next.</summary>
+    /// <summary>
+    /// Returns the ID of a node's data center. It is a hash of the name, because the numbers of data centers change
+    /// from one cluster map to the next.
+    /// </summary>
     private uint SiteOf(ushort node) =>
         (uint)StableHash.Hash64(MemoryMarshal.AsBytes((shard.View.Map!.NodeOf(node)?.DataCenter).AsSpan())) | 1;
 }

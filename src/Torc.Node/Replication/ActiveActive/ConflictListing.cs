@@ -3,7 +3,10 @@ using Torc.Protocols.Resp;
 
 namespace Torc.Node.Replication.ActiveActive;
 
-/// <summary>A node's latest conflicts, which it sends to another node inside a RESP string.</summary>
+/// <summary>
+/// A node's latest conflicts (keys whose writes lost to a concurrent write in another data center), which it sends to
+/// another node inside a RESP string. HasOverflowed means that older conflicts were dropped to make room.
+/// </summary>
 /// <remarks>
 /// <code>
 /// has overflowed u8 | for each key: id u64, keyspace u8, name blob, is truncated u8, writes i64, last timestamp u64

@@ -6,8 +6,8 @@ using Torc.Node.Replication.Shards;
 namespace Torc.Node.Replication.Chunks;
 
 /// <summary>
-/// One <see cref="ChunkCommand"/> to another node, which fetches or stores a chunk. It resumes its
-/// <see cref="PendingIo"/> when the node answers, fails or times out.
+/// One <see cref="ChunkCommand"/> to another node, which fetches or stores a chunk of a large value. It resumes its
+/// <see cref="PendingIo"/>, the shard's suspended task, when the node answers, fails or times out.
 /// </summary>
 internal sealed class ChunkCall : Operation
 {
@@ -23,6 +23,7 @@ internal sealed class ChunkCall : Operation
         (_task, _node) = (task, node);
         var request = new Request { Kind = CommandKind.Chunk };
         request.Arguments.Add(ChunkCommand.NameBytes);
+        // A large collection's B-tree nodes are transferred like chunks. The store's owner identifies the value's key.
         flags |= store.HoldsTreeNodes ? ChunkFlags.TreeNode : ChunkFlags.None;
         ChunkCommand.Add(request.Arguments, store.Owner.Key.Keyspace, store.Owner.Key.Key, chunk, flags, bytes);
         request.RouteByKey(1, Shard.View.Map!);

@@ -14,7 +14,10 @@ internal enum ChunkFlags : byte
     /// <summary>The node also sends the chunk to the other replicas, or asks them if it lacks the chunk.</summary>
     AllReplicas = 1,
 
-    /// <summary>The chunk is a node of a paged value's tree. It exists from cluster level 9 on.</summary>
+    /// <summary>
+    /// The chunk is a node of the tree of pages that stores a large collection. Used from cluster level (feature
+    /// version) 9 on.
+    /// </summary>
     TreeNode = 2,
 
     /// <summary>

@@ -93,12 +93,12 @@ internal sealed class ChunkFetch(ChunkOwner owner, ChunkId[] chunks, TreeRoots? 
         {
             Refuse(null, trees);
             owner.Trees.InUseUntilMicros = Shard.Deadline(ChunkSweep.UnusedGraceMs(Shard)); // the next try needs most nodes
-            // The scrub eventually deletes the tree nodes that no row refers to.
+            // The scrub, a background scan, eventually deletes the tree nodes that no row refers to.
             Shard.Paging.Scrub.Request(owner.Key.Partition);
             yield break;
         }
         if (trees is not null)
-            owner.Trees.AddLease(trees, ChunkSweep.UnusedGraceMs(Shard));
+            owner.Trees.AddLease(trees, ChunkSweep.UnusedGraceMs(Shard)); // keeps them until the row is written
         Array.ForEach([.. chunks.Where(owner.Chunks.ContainsKey)], owner.Retain);
         _hasAll = true;
         owner.OnChunksLoaded();
@@ -108,6 +108,9 @@ internal sealed class ChunkFetch(ChunkOwner owner, ChunkId[] chunks, TreeRoots? 
 
     private bool IsInOtherSite(ushort peer) => IsActiveActive && Shard.IsRemote(Shard.View.Map!, peer);
 
+    /// <summary>
+    /// Briefly refuses the key's incoming chunked rows, so that each does not repeat the failed fetch.
+    /// </summary>
     private void Refuse(ChunkId? missingChunk, TreeRoots? incompleteTrees)
     {
         if (!IsLocalOnly)

@@ -25,7 +25,7 @@ internal sealed class ChunkOwner(ShardForChunks shard, byte keyspace, ushort par
 
     public ShardForChunks Shard => shard;
 
-    public OwnedTrees Trees => _trees ??= new OwnedTrees(this);
+    public OwnedTrees Trees => _trees ??= new OwnedTrees(this); // the key's page trees, for a paged collection
 
     /// <summary>Nothing would be lost if this object were dropped.</summary>
     public bool IsIdle => Chunks.Count == 0 && !IsDamaged && _trees is not { IsIdle: false } && !IsRunning<PendingIo>()
@@ -33,7 +33,10 @@ internal sealed class ChunkOwner(ShardForChunks shard, byte keyspace, ushort par
 
     public IEnumerable<PendingIo> Tasks => _tasks.Where(static task => !task.IsOver);
 
-    /// <summary>At most one checkpoint runs at a time, because each replaces the manifest that it began with.</summary>
+    /// <summary>
+    /// Whether a snapshot of the row is being written. At most one such checkpoint runs at a time, because each
+    /// replaces the manifest (the row's list of chunks) that it began with.
+    /// </summary>
     public bool IsCheckpointing => IsRunning<RowCheckpoint>() || IsRunning<TreeCheckpoint>();
 
     ChunkOwner IChunkStore.Owner => this;
@@ -48,7 +51,7 @@ internal sealed class ChunkOwner(ShardForChunks shard, byte keyspace, ushort par
     /// </summary>
     public Dictionary<ChunkId, long> Chunks { get; } = [];
 
-    /// <summary>When <see cref="ChunkSweep"/> next checks this key.</summary>
+    /// <summary>When <see cref="ChunkSweep"/>, which deletes unreferenced chunks, next checks this key.</summary>
     public long NextSweepMicros { get; set; }
 
     /// <summary>Until this time, a reader may still need chunks that the row no longer refers to.</summary>
@@ -107,13 +110,13 @@ internal sealed class ChunkOwner(ShardForChunks shard, byte keyspace, ushort par
     public void OnChunksLoaded() => IoDelayUntilMicros = shard.Deadline(shard.Options.OperationTimeoutMs);
 
     /// <summary>
-    /// A page has been read, or a checkpoint has advanced. That is recorded only if a request has already waited for a
-    /// while, because this object then has to stay in memory.
+    /// Called when a page has been read, or a checkpoint has advanced. It extends IoDelayUntilMicros only if a request
+    /// has already waited for a while, because this object has to stay in memory until that time.
     /// </summary>
     public void OnProgress()
     {
         long soonMicros = shard.Deadline(shard.Options.OperationTimeoutMs - shard.Options.TickIntervalMs);
-        // Find the request at the head of the key's queue, if it is waiting for I/O.
+        // Find the request at the head of the key's queue (its gate), if it is waiting for I/O (parked).
         if (shard.KeyGate.HolderOf(Promises.GateKeyOf(Key)) is { IsParked: true } holder
             && holder.DeadlineMicros < soonMicros)
             OnChunksLoaded();
@@ -150,7 +153,8 @@ internal sealed class ChunkOwner(ShardForChunks shard, byte keyspace, ushort par
         bool isNewDamage = !IsDamaged;
         IsDamaged = true;
         NextSweepMicros = 0;
-        // Other versions of the row's trees may share the unreadable node, so they no longer count as complete.
+        // Other retained (leased) versions of the row's trees may share the unreadable node, so they no longer count as
+        // complete.
         _trees?.DistrustLeases();
         if (isNewDamage && shard.IsMemberOf(partition))
             shard.OnDamagedRecord(partition);
@@ -178,6 +182,9 @@ internal sealed class ChunkOwner(ShardForChunks shard, byte keyspace, ushort par
         NextSweepMicros = 0;
     }
 
+    /// <summary>
+    /// Returns false if the chunk is cold (only on disk), so that the task must wait for a read and retry.
+    /// </summary>
     public bool TryView(PendingIo task, ChunkId id, out ReadOnlySpan<byte> bytes, out PendingIoWait wait)
     {
         FindOutcome found = shard.Store.Find(KeyOf(id), task.CompletedRead, out RecordView record, out ColdRead? cold);
