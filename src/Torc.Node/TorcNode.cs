@@ -64,10 +64,10 @@ public sealed record NodeIdentity(NodeInfo Self, ulong Incarnation, ClusterMap? 
 
 public sealed class TorcNode
 {
-    private readonly object[] _familyStates;
+    private readonly object[] _familyStates; // one for each command family that has node-wide state
     private Shard?[] _shards;
     private KeyCounts _keysAtReset = KeyCounts.None;
-    private long _capturedTransactions;
+    private long _capturedTransactions; // the last ID from NextFeedTransactionId
 
     public TorcNode(
         NodeIdentity identity, FormationSettings settings, NodeOptions options, RespLimits limits, INodeHost host, CommandTable commands)
@@ -101,9 +101,9 @@ public sealed class TorcNode
     /// <summary>Lowers <see cref="CommandReplyBytesMax"/>. The host derives it from the memory limit.</summary>
     public long ReplyMemoryBytes { get; set; } = long.MaxValue;
 
-    public TransactionMemory TransactionMemory { get; } = new();
+    public TransactionMemory TransactionMemory { get; } = new(); // room for the values that transactions load
 
-    public PipelineBudget Pipelines { get; } = new();
+    public PipelineBudget Pipelines { get; } = new(); // admission control for pipelined commands
 
     /// <summary>
     /// Takes the bytes that a shard has just allocated, and returns whether the process is above its memory limit. The
@@ -161,7 +161,7 @@ public sealed class TorcNode
     /// <summary>The ports on which the other nodes accept cluster clients.</summary>
     public ClusterPorts ClusterPorts { get; } = new();
 
-    public SentinelPeers SentinelPeers { get; } = new();
+    public SentinelPeers SentinelPeers { get; } = new(); // the other nodes' Redis Sentinel ports
 
     public ControlPlane Control { get; }
 
@@ -174,15 +174,20 @@ public sealed class TorcNode
     /// <summary>Handles pub/sub, keyspace notifications and client-side caching.</summary>
     public Broker Broker { get; }
 
-    internal WatchedWrites WatchedWrites { get; } = new();
+    internal WatchedWrites WatchedWrites { get; } = new(); // the newest write to each key under WATCH
 
-    /// <summary>Maps busy keys to their homes, the shards that run all transactions on them.</summary>
+    /// <summary>
+    /// Maps contended keys to their homes. A key's home is the one shard to which its transactions are sent, so that
+    /// they do not conflict.
+    /// </summary>
     internal RouteTable Routes { get; } = new();
 
     /// <summary>The number of keys whose transactions this node currently sends to a home.</summary>
     public int RoutedKeys => Routes.Count;
 
-    /// <summary>Reports of busy keys that a common hash tag would make faster.</summary>
+    /// <summary>
+    /// Reports of contended keys that are used together, and that a common hash tag would put on one shard.
+    /// </summary>
     public UntaggedKeyReports UntaggedKeys { get; } = new();
 
     /// <summary>
@@ -246,15 +251,18 @@ public sealed class TorcNode
     /// </summary>
     public bool IsInSyncHere(int partition) => _shards[ShardOf(partition)] is { } shard && shard.IsInSync(partition);
 
-    /// <summary>Whether this node's replica is not in sync, but counts toward the local consistency levels.</summary>
+    /// <summary>
+    /// Whether this node's replica is not in sync, but counts toward the consistency levels that involve only its own
+    /// data center.
+    /// </summary>
     public bool IsLocallyInSyncHere(int partition) => _shards[ShardOf(partition)]?.IsLocallyInSync(partition) == true;
 
     public bool CanServeHere(int partition, bool isLocal) =>
         IsInSyncHere(partition) || (isLocal && IsLocallyInSyncHere(partition));
 
     /// <summary>
-    /// When a shard last deleted a delivered hint, or 0 if it has not in this run. The caller must hold the shard's
-    /// lock.
+    /// When a shard last deleted a delivered hint (a write kept for an unreachable replica), or 0 if it has not in this
+    /// run. The caller must hold the shard's lock.
     /// </summary>
     public long LastHintDeliveredMs(int shard) => Shards[shard].Hints.LastDeliveredMs;
 
@@ -377,14 +385,15 @@ public sealed class TorcNode
         Volatile.Write(ref _keysAtReset, KeysSinceStart);
     }
 
-    /// <summary>Numbers the transactions that write feed entries. Any thread may call it.</summary>
+    /// <summary>Numbers the transactions that write change feed entries. Any thread may call it.</summary>
     internal long NextFeedTransactionId() => Interlocked.Increment(ref _capturedTransactions);
 
-    /// <summary>Creates the runner for transactions that other nodes send to a shard.</summary>
+    /// <summary>Creates the runner for guests: transactions that other nodes send to a shard.</summary>
     internal IGuestRunner NewGuestRunner(int shard) => new GuestRunner(this, shard);
 
     internal static IBackgroundCommands NewBackgroundCommands(Shard shard) => new BackgroundSessions(shard);
 
+    /// <summary>Creates the handler for a shard's part of scatter-gather queries.</summary>
     internal static Action<Request> NewTaskRunner(Shard shard) => new TaskDispatcher(shard).Take;
 
     /// <summary>Adopts the partition count of the node's first map. Call it before that map is published.</summary>

@@ -19,7 +19,7 @@ public sealed class FlushGroup
 {
     private readonly List<FlushRange> _ranges = [];
     private readonly List<Segment> _toSync = [];
-    private readonly DurableOffsetFile? _offsetFile;
+    private readonly DurableOffsetFile? _offsetFile; // saves the synced offset, so recovery can detect a lost tail
     private int _stopMarkBytes;
     private volatile bool _isDone;
 

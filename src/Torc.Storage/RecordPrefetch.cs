@@ -19,7 +19,7 @@ public unsafe struct RecordPrefetch
     internal ulong Hash;
     internal ushort Partition;
     internal byte Keyspace;
-    internal bool AwaitsDirectory;
+    internal bool AwaitsDirectory; // the directory object is being prefetched, so Lookup has not begun
 
     /// <summary>The ID of the key directory that is being searched.</summary>
     internal int DirectoryId;

@@ -22,7 +22,7 @@ public enum RecordFlags : byte
 
     /// <summary>
     /// Fields of the row have their own expiry times. This implies <see cref="HasDeadline"/>. Releases before cluster
-    /// level 7 reject a record with this flag.
+    /// level 7 (a feature version) reject a record with this flag.
     /// </summary>
     HasFieldDeadlines = 4,
 }

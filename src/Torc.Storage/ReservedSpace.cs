@@ -45,7 +45,7 @@ public sealed class ReservedSpace
             return PutOutcome.MemoryFull;
         if (bytes == 0)
             return PutOutcome.Done;
-        if (grows && _limit.Heap.IsFull)
+        if (grows && _limit.Heap.IsFull) // the separate limit for large rows on the managed heap
             return _limit.HeapFullOutcome;
         AppendPriority priority = grows ? AppendPriority.Put : AppendPriority.Delete;
         if (_memoryOnlyBudget is not null)

@@ -35,8 +35,8 @@ namespace Torc.Storage;
 public sealed unsafe class ShardStore : IDisposable
 {
     private readonly SegmentTable _segments;
-    private readonly SegmentSupply _supply;
-    private readonly MemoryBudget? _memoryOnlyBudget;
+    private readonly SegmentSupply _supply; // the next segment and the preallocated files
+    private readonly MemoryBudget? _memoryOnlyBudget; // null in a store with files
     private readonly PartitionTable _partitions;
     private readonly LogTail _log;
     private readonly Suspects _suspects;
@@ -44,7 +44,7 @@ public sealed unsafe class ShardStore : IDisposable
     private readonly ImmediateReader _immediate;
     private readonly HashScan _scan;
     private readonly Maintainer _maintainer;
-    private readonly ColdPromotion _promotion;
+    private readonly ColdPromotion _promotion; // brings repeatedly read records back into memory
     private readonly StorageOptions _options;
     private readonly EditedRows _editedRows;
     private UpcomingRecords _recordPrefetcher;

@@ -54,7 +54,7 @@ public sealed record StorageOptions
     /// </summary>
     public long ResidentBytesMax { get; init; } = 1L << 30;
 
-    /// <summary>The memory limit for the key directories, which need about 12 bytes per key.</summary>
+    /// <summary>The memory limit for the key directories (hash indexes), which need about 12 bytes per key.</summary>
     public long DirectoryBytesMax { get; init; } = 256L << 30;
 
     /// <summary>

@@ -30,7 +30,7 @@ internal unsafe struct UpcomingRecords
                 continue;
             Sse.Prefetch1(each.Record);
             if (count < RecordsMax)
-                _records[count++] = ((nint)each.Record, each.WillBeReplaced);
+                _records[count++] = ((nint)each.Record, each.WillBeReplaced); // a write needs only the key
         }
         _count = count;
         _next = 0;

@@ -31,7 +31,8 @@ public sealed class LiveRecords
         get
         {
             const int TypicalKeyBytes = 32;
-            // Sum over all 256 keyspaces, and add the large rows, which are kept in memory outside the log.
+            // Sum over all 256 keyspaces. Large rows are objects outside the log, of which these totals count only a
+            // placeholder, so add their full length.
             PartitionCounts all = _partitions.Sum(byte.MaxValue + 1);
             return all.Bytes + _large.All.Sum(static record => (long)record.Row.Length)
                 + (all.Records * (SegmentIndex.EntryBytes + TypicalKeyBytes));

@@ -95,6 +95,7 @@ public sealed class LogBuilder(IDisk disk, StorageOptions options, ulong logId, 
         _buffer.ClearAndTrim(2 * BufferBytes);
     }
 
+    /// <summary>Ends the segment with a seal record, whose version field holds the log's durable offset.</summary>
     private void Seal()
     {
         long sequence = _sequences[^1];

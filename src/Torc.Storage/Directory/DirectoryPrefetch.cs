@@ -12,7 +12,7 @@ namespace Torc.Storage.Directory;
 /// </summary>
 internal unsafe struct DirectoryPrefetch
 {
-    private ulong* _link; // null once the walk has begun
+    private ulong* _link; // points to the key's link, a packed pointer to a tree node; null once the walk has begun
     private BucketWalk _walk;
 
     public ulong Hash { get; private set; }

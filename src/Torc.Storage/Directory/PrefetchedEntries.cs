@@ -38,7 +38,7 @@ internal sealed unsafe class PrefetchedEntries(BucketArena arena)
     {
         public ulong Hash;
         public ulong* Entry;
-        public ulong Word;
+        public ulong Word; // the entry's value when it was cached
         public long LayoutVersion;
         public int Directory; // the directory's ID, or 0 in an unused slot
     }

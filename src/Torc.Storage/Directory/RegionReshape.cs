@@ -28,7 +28,8 @@ internal static class RegionReshape
     private const int SpentBitsMax = 20;
 
     /// <summary>
-    /// Rebuilds a region with room for <paramref name="more"/> additional entries. Invalidates the old link.
+    /// Rebuilds a region with room for <paramref name="more"/> additional entries. Returns its new link (a packed
+    /// pointer with the region's metadata), and invalidates the old one.
     /// </summary>
     public static Link Resize(DirectoryLines lines, Link old, int more)
     {

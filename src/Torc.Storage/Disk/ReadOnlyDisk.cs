@@ -6,7 +6,7 @@ namespace Torc.Storage.Disk;
 /// </summary>
 public sealed class ReadOnlyDisk(IDisk disk, Action beforeRead) : IDisk
 {
-    private readonly Dictionary<string, string> _realNames = [];
+    private readonly Dictionary<string, string> _realNames = []; // maps pretended renames back to the names on disk
 
     public long FreeBytes => 0;
 

@@ -7,8 +7,9 @@ using Torc.Storage.Segments;
 namespace Torc.Storage.Edits;
 
 /// <summary>
-/// Rewrites in full the rows whose latest log records are edits (diffs), in bounded steps, and frees their buffer once
-/// the new records are durable. The segments that the edits needed can then be compacted.
+/// Rewrites in full the rows whose latest log records are edits (diffs), in bounded steps. The full rows are kept in
+/// memory buffers. A closed buffer accepts no more edits, and is freed once its rows' new records are durable. The
+/// segments that the edits needed can then be compacted.
 /// </summary>
 internal sealed class EditedRowFlusher(StorageOptions options, EditedRows rows, SegmentSupply segmentSupply, RecordMover mover, LogTail log)
 {

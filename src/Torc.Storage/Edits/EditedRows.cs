@@ -56,8 +56,8 @@ internal sealed class EditedRows(StorageOptions options, SegmentTable segments, 
     }
 
     /// <summary>
-    /// Returns the sequence number of the oldest segment that recovery needs for a record in the given segment, which
-    /// may be the pseudo-segment of a buffer.
+    /// Returns the sequence number of the oldest segment that recovery needs for a record in the given segment. That
+    /// may be a pseudo-segment, which gives addresses to the rows of a buffer outside the log.
     /// </summary>
     public long OldestSequenceNeededFor(Segment segment) =>
         !segment.IsOutsideLog ? segment.Sequence : segment == _current?.Segment ? _current.OldestSequence : ClosedBuffers.Find(buffer => buffer.Segment == segment)!.OldestSequence;
@@ -81,7 +81,8 @@ internal sealed class EditedRows(StorageOptions options, SegmentTable segments, 
             || log.ActiveSegment is not { SupportsEdits: true } || !IsRecent(segment, log.ActiveSegment))
             return false;
         if (options.LargeRows?.IsManifest(row) == true || !segment.HasInMemory(segments.OffsetOf(old.Address)))
-            // Recovery would apply the edit to the chunked value, not to its manifest (the list of its chunks).
+            // A manifest (the list of a value's chunks) is written in full, because recovery would apply its edit to
+            // the assembled value instead.
             return false;
         int offset = segments.OffsetOf(old.Address);
         ReadOnlySpan<byte> before = RecordCodec.Row(segment.Bytes(offset, old.Size));

@@ -21,8 +21,9 @@ internal enum EvictionDecision
 internal sealed class EvictionDecider(bool hasFiles)
 {
     /// <summary>
-    /// The fraction of the swept bytes that may stay in memory. A higher fraction gains few cache hits but costs many
-    /// more copies, and in a store with files each copy is also written to disk.
+    /// The fraction of the swept bytes that may stay in memory. A record stays by being copied to the log's tail. A
+    /// higher fraction gains few cache hits but costs many more copies, and in a store with files each copy is also
+    /// written to disk.
     /// </summary>
     private const double KeptShareWithoutFiles = 7.0 / 8, KeptShareWithFiles = 2.0 / 3, KeptShareWithoutEviction = 1.0 / 4;
 
@@ -44,11 +45,11 @@ internal sealed class EvictionDecider(bool hasFiles)
     private const int StepsPerDoubling = 4;
 
     private readonly Threshold _threshold = new();
-    private long _excessDeadBytes;
+    private long _excessDeadBytes; // dead bytes beyond the share that a sweep must free
 
     public EvictionRule Rule { get; private set; }
 
-    public UseHistory? History { get; set; }
+    public UseHistory? History { get; set; } // scores keys by their recent accesses
 
     /// <summary>Whether writers are about to block on memory.</summary>
     public bool IsUnderPressure

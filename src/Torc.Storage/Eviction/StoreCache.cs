@@ -54,7 +54,9 @@ public sealed class StoreCache : IDisposable
     private readonly LogHand _hand;
     private UseHistory? _history;
     private Instant _now, _pausedSince;
-    private long _evictable, _evictableAtPause = -1;
+    private long _evictable, _evictableAtPause = -1; // key counts
+    // The usage after the last MakeRoom, the written bytes that have not aged the history yet, and the total of swept
+    // bytes at which a resized history drops its old table.
     private long _usedBefore, _unagedBytes, _keepOldTableUntil;
 
     internal StoreCache(
@@ -63,7 +65,8 @@ public sealed class StoreCache : IDisposable
         (_hasFiles, _limit, _segments, _partitions, _maintainer, _decider, _hand) = (hasFiles, limit, segments, partitions, maintainer, decider, hand);
 
     /// <summary>
-    /// Whether keys are evicted when memory is low. In a store with files, that needs an explicit limit.
+    /// Whether keys are evicted when memory is low. In a store with files, that needs an explicit limit: one passed to
+    /// Configure, instead of the default from the store's options.
     /// </summary>
     public bool Evicts => _limit.Evicts;
 
@@ -110,6 +113,7 @@ public sealed class StoreCache : IDisposable
         bool wasExplicit = _limit.IsExplicit;
         _limit.Set(bytesMax, rule.Order != EvictionOrder.Never);
         if (_hasFiles && (_limit.IsExplicit || wasExplicit))
+            // Dead marks are per-segment bitmaps of obsolete records, which take memory too.
             _segments.KeepDeadMarksOnlyIfResident(_limit.IsExplicit);
         _segments.MinimizesPrefault = _limit.IsExplicit;
         PartitionCounts counts = _limit.IsSweepEnabled ? _partitions.Sum(rule.EvictableKeyspaceCount) : default;
@@ -149,7 +153,7 @@ public sealed class StoreCache : IDisposable
         Age(written);
         bool isStuck = _limit.ExcessBytes > 0 && !TrySweep(owner, Math.Min(TurnBytesMax, (IsBehind ? BehindBytes : TurnBytes) + (BytesPerWritten * written)));
         _usedBefore = UsedBytes;
-        _limit.LowerWriteCeiling();
+        _limit.LowerWriteCeiling(); // the usage at which writes stall follows the actual usage down
         IsBehind = !isStuck && _limit.ExcessBytes > (_limit.StalledWriteBytes > 0 ? 0 : _limit.HeadroomBytes / 4);
         if (_limit.ExcessBytes <= 0)
             _limit.StalledWriteBytes = 0;
@@ -186,6 +190,7 @@ public sealed class StoreCache : IDisposable
         if (!_limit.CanFreeMemory && _evictable == 0 && _partitions.Sum(_decider.Rule.EvictableKeyspaceCount) is var counts)
             _evictable = _decider.Rule.RequiresExpiry ? counts.WithExpiry : counts.Live;
         _limit.CanFreeMemory = MayFindVictims();
+        // Punching holes returns pages within a segment to the OS, so segments cannot be scanned during it.
         if (!_limit.CanFreeMemory || _maintainer.IsPunchingHoles)
             return false;
         _decider.IsUnderPressure = _limit.StalledWriteBytes > 0 || _limit.ExcessBytes > _limit.HeadroomBytes * 3 / 8 || _decider.BytesSinceFreed > UsedBytes;

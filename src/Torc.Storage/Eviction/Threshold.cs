@@ -29,6 +29,9 @@ internal sealed class Threshold
     /// <summary>Whether writers are about to block on memory.</summary>
     public bool IsUnderPressure { get; set; }
 
+    /// <summary>
+    /// Sets the rates. More valuable records score higher, and a record is kept by copying it to the log's tail.
+    /// </summary>
     public void Set(int scoreMax, double keptShare, long meanRecordBytes, long bytesMax)
     {
         _scoreMax = scoreMax;

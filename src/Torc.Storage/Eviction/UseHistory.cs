@@ -18,8 +18,9 @@ namespace Torc.Storage.Eviction;
 /// fingerprint, which can lower the hit rate but never causes a wrong reply.
 /// </summary>
 /// <remarks>
-/// A counter in each record would not work, because it would be lost on eviction, and a borderline key is accessed less
-/// than once per sweep of the log.
+/// A counter in each record would not work, because it would be lost on eviction. Eviction sweeps the log repeatedly,
+/// and a key that is barely worth keeping is accessed less than once per sweep, so it would be evicted before its
+/// counter could grow.
 /// </remarks>
 internal sealed unsafe class UseHistory : IDisposable
 {

@@ -31,8 +31,8 @@ public readonly ref struct InspectedRecord
     public int Bytes { get; }
 
     /// <summary>
-    /// The name of the <see cref="RecordKind"/>. In all kinds except Put and Edit, the version field holds a log
-    /// offset.
+    /// The name of the <see cref="RecordKind"/>. In all kinds except Put (a full row) and Edit (a diff), the version
+    /// field holds a log offset.
     /// </summary>
     public string Kind { get; }
 

@@ -6,9 +6,10 @@ using Torc.Storage.Segments;
 namespace Torc.Storage.Large;
 
 /// <summary>
-/// Rewrites large rows to the log in full, one at a time, so that recovery no longer needs their edits (logged diffs).
-/// A row is rewritten when its last full copy is too far behind the tail, or when the store is idle and the row has
-/// many edits. When large rows use too much memory, the least recently used ones are rewritten and unloaded.
+/// Rewrites large rows (rows kept in memory as objects) to the log in full, one at a time, so that recovery no longer
+/// needs their edits (logged diffs). A row pins every segment since its last full copy. It is rewritten when that copy
+/// is too far behind the tail, or when the store is idle and the row has many edits. When large rows use too much
+/// memory, the least recently used ones are rewritten and unloaded.
 /// </summary>
 internal sealed class LargeRowFlusher(StorageOptions options, LargeRows rows, SegmentSupply supply, LogTail log)
 {
@@ -26,8 +27,8 @@ internal sealed class LargeRowFlusher(StorageOptions options, LargeRows rows, Se
     private long _fullSince; // the active segment when the disk became full
 
     /// <summary>
-    /// Returns the next task, if any. Call it only after the key directories of dropped partitions have been drained,
-    /// because it frees their rows.
+    /// Returns the next task, if any. It also frees the rows of dropped partitions, so call it only after their key
+    /// directories, which point to those rows, have been drained.
     /// </summary>
     /// <param name="isIdle">Whether writes have paused, which is a good time to rewrite rows.</param>
     /// <param name="outdated">The newest segment that must be compacted. No row may keep depending on it.</param>

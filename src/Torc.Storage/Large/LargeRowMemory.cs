@@ -5,15 +5,16 @@ using Torc.Storage.Segments;
 namespace Torc.Storage.Large;
 
 /// <summary>
-/// Lets the layer above the store (the owner) keep large rows within their memory limit. Only the owner can page out
-/// part of a row; the store itself can only write an entire row to the log and unload it.
+/// Lets the layer above the store (the owner) keep large rows, which are objects outside the log, within their memory
+/// limit. Only the owner can page out part of a row, as separate records called chunks; the store itself can only write
+/// an entire row to the log and unload it.
 /// </summary>
 public sealed class LargeRowMemory
 {
     private readonly LargeRows _rows;
     private readonly SegmentTable _segments;
     private readonly LogTail _log;
-    private readonly Action _onMoved;
+    private readonly Action _onMoved; // invalidates the record locations that the store has handed out
 
     internal LargeRowMemory(LargeRows rows, SegmentTable segments, LogTail log, Action onMoved)
     {

@@ -18,7 +18,7 @@ internal sealed class ImmediateReader(SegmentTable segments, ulong logId)
 
     /// <summary>
     /// Looks up a key. The record's bytes are valid until the next call. The outcome is Cold if the read would have to
-    /// wait for the disk and may not block, and it is never Damaged.
+    /// wait for the disk and may not block. A corrupt record is reported as NotFound, never as Damaged.
     /// </summary>
     public FindOutcome Find(
         PartitionState partition, scoped in RecordKey key, int rowLength, bool mayBlock, out LocatedRecord located)

@@ -30,7 +30,7 @@ internal sealed class LogTail : IDisposable
     private readonly List<Segment> _unsynced = [];
     private bool _isWriting, _isSyncing, _isStopped, _isStopWritten;
     private Instant _lastSync;
-    private long _markedOffset;
+    private long _markedOffset; // the durable offset in the latest mark
 
     /// <param name="segments">The log's segments.</param>
     /// <param name="supply">Provides new segments.</param>
@@ -179,7 +179,7 @@ internal sealed class LogTail : IDisposable
         if (header.Kind == RecordKind.Edit)
             active.AddRecoveryOnlyBytes(size);
         else if (HoldsChunks(header.Keyspace))
-            active.SeldomReadBytes += size;
+            active.SeldomReadBytes += size; // chunks have their own cache
         return _segments.AddressOf(active, offset);
     }
 
@@ -209,7 +209,7 @@ internal sealed class LogTail : IDisposable
             return reserved;
         Segment active = ActiveSegment!; // Reserve may have switched segments
         Append(new RecordHeader(kind, RecordFlags.None, keyspace, partition, (ulong)active.EndOffset, key.Length, 0), key, default);
-        active.AddControlRecord(size);
+        active.AddControlRecord(size); // counts the segment's removal records
         return PutOutcome.Done;
     }
 
@@ -222,9 +222,9 @@ internal sealed class LogTail : IDisposable
         Span<byte> to = active.Writable(offset, record.Length);
         record.CopyTo(to);
         if (IsMemoryOnly)
-            RecordCodec.ClearSlack(to);
+            RecordCodec.ClearSlack(to); // the copy has no unused space after it
         else
-            RecordCodec.ClearAccessFlag(to);
+            RecordCodec.ClearAccessFlag(to); // the flag means that an access time has replaced the checksum
         Checksum(to, active, offset);
         Advance(active, record.Length);
         if (HoldsChunks(RecordCodec.ReadHeader(record).Keyspace))

@@ -59,7 +59,7 @@ internal sealed class RecordMover(SegmentTable segments, PartitionTable partitio
         if (log.Reserve(record.Length, AppendPriority.Compaction) != PutOutcome.Done)
             return false;
         log.AppendCopy(record);
-        log.ActiveSegment!.AddControlRecord(record.Length);
+        log.ActiveSegment!.AddControlRecord(record.Length); // counts the segment's removal records
         return true;
     }
 

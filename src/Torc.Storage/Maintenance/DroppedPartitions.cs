@@ -56,7 +56,7 @@ internal sealed class DroppedPartitions(SegmentTable segments) : IDisposable
             Segment segment = segments.SegmentAt(address, out int offset);
             if (!segment.IsResident || offset < segment.ReleasedBytes)
             {
-                segment.RemoveLiveOfUnknownSize();
+                segment.RemoveLiveOfUnknownSize(); // the record's header is no longer in memory
                 return;
             }
             SegmentTable.RecordAt(segment, offset, out RecordHeader header);

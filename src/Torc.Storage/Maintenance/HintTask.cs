@@ -14,7 +14,7 @@ internal sealed class HintTask(ulong logId, Segment segment) : MaintenanceTask
     private readonly bool _isResident = segment.IsFullyResident;
     private HintOutcome _outcome;
 
-    internal override Segment? PinnedSegment => _isResident ? segment : null;
+    internal override Segment? PinnedSegment => _isResident ? segment : null; // keeps its memory valid during Run
 
     public override void Run(IDisk disk)
     {

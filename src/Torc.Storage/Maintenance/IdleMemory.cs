@@ -17,7 +17,8 @@ internal sealed class IdleMemory(SegmentTable segments)
     private int _slotsToRelease;
 
     /// <summary>
-    /// Samples the number of idle memory slots. Call it often, so that it sees the period's true minimum.
+    /// Samples the number of idle memory slots, which are unused segment buffers that still have pages. Call it often,
+    /// so that it sees the period's true minimum.
     /// </summary>
     public void Observe(Instant now)
     {

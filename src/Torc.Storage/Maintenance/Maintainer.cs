@@ -41,20 +41,20 @@ internal sealed class Maintainer : IDisposable
 
     private readonly StorageOptions _options;
     private readonly SegmentTable _segments;
-    private readonly SegmentSupply _supply;
+    private readonly SegmentSupply _supply; // the next segment and the spares
     private readonly MemoryLimit _limit;
     private readonly MemoryBudget? _memoryOnlyBudget;
-    private readonly Suspects _suspects;
+    private readonly Suspects _suspects; // unreadable records whose key may have been overwritten since
     private readonly LogTail _log;
     private readonly DroppedPartitions _droppedPartitions;
     private readonly Compactor _compactor;
-    private readonly Salvager _salvager;
+    private readonly Salvager _salvager; // copies the readable records out of damaged segments
     private readonly Evictor _evictor;
     private readonly EditedRows _editedRows;
     private readonly EditedRowFlusher _editFlusher;
     private readonly LargeRowFlusher _largeFlusher;
-    private readonly IdleMemory _idleMemory;
-    private readonly UnreadMemory _unreadMemory;
+    private readonly IdleMemory _idleMemory; // returns unused memory slots to the OS
+    private readonly UnreadMemory _unreadMemory; // frees the memory of records that only recovery reads
     private readonly int _memorySlots;
     private MaintenanceTask? _running;
     private Instant _diskFullSince, _appendedSince, _putSince;
@@ -118,6 +118,7 @@ internal sealed class Maintainer : IDisposable
         set => _salvager.IsAllowed = value;
     }
 
+    /// <summary>Whether a log sync would allow a compacted segment or a buffer of edited rows to be freed.</summary>
     public bool WaitsForSync => _compactor.WaitsForSync || _editFlusher.WaitsForSync;
 
     private bool IsMemoryOnly => _options.Mode == StorageMode.Memory;
@@ -191,6 +192,7 @@ internal sealed class Maintainer : IDisposable
         NextPrefault()
         ?? _droppedPartitions.Next()
         ?? _compactor.NextRemoval()
+        // "Controls" are records that log removals. Those in the oldest segment affect no other segment.
         ?? _compactor.NextDeadSegmentTask(ignoreOldestControls: _limit.IsExplicit)
         ?? NextEviction()
         ?? NextDiscard()
@@ -327,7 +329,7 @@ internal sealed class Maintainer : IDisposable
         }
         else if (now.MsSince(_appendedSince) >= IdleAfterMs)
         {
-            _log.AppendIdleMark();
+            _log.AppendIdleMark(); // records in the log how far it is durable
         }
     }
 }

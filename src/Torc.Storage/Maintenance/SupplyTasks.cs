@@ -59,7 +59,7 @@ internal sealed class PrepareTask : MaintenanceTask
         _segments.AttachMemory(segment, _memorySlot);
         _header.Write(segment.Writable(0, SegmentHeader.Bytes));
         _supply.NextSegment = segment;
-        if (_supply.IsReserveFull)
+        if (_supply.IsReserveFull) // enough spare files are set aside for deletes and compaction
             _supply.IsDiskFull = false;
     }
 }

@@ -5,7 +5,7 @@ namespace Torc.Storage.Memory;
 
 /// <summary>
 /// Allocates aligned, zero-filled anonymous memory. On Linux it uses mmap, with madvise to request huge pages and to
-/// prefault pages. Portable mode uses the C allocator, which guarantees neither.
+/// prefault pages. Portable mode, which avoids Linux system calls, uses the C allocator and guarantees neither.
 /// </summary>
 internal static unsafe partial class MemoryMap
 {

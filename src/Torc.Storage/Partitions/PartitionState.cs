@@ -3,7 +3,7 @@ using Torc.Storage.Directory;
 
 namespace Torc.Storage.Partitions;
 
-/// <summary>The key directory of one (keyspace, partition), and its totals.</summary>
+/// <summary>The key directory (the hash index of records) of one (keyspace, partition), and its totals.</summary>
 internal sealed class PartitionState(KeyDirectory directory)
 {
     private long _records, _live, _withExpiry, _bytes, _withFieldExpiry;
@@ -36,7 +36,7 @@ internal sealed class PartitionState(KeyDirectory directory)
         _bytes += bytes;
         if ((flags & RecordFlags.Tombstone) == 0)
             _live += sign;
-        if ((flags & RecordFlags.HasDeadline) == 0)
+        if ((flags & RecordFlags.HasDeadline) == 0) // a deadline is an expiry time
             return;
         _withExpiry += sign;
         if ((flags & RecordFlags.HasFieldDeadlines) != 0)

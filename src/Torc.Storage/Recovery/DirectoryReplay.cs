@@ -42,8 +42,8 @@ internal sealed unsafe class DirectoryReplay(SegmentTable segments, PartitionTab
     private readonly List<ReplayEntry> _alive = []; // the surviving puts with the current hash
     private readonly List<long> _lastEdits = []; // the address of each survivor's last edit, or -1
     private readonly ReplaySort _sort = new(segments);
-    private long _keptBytes;
-    private bool _copiesKeys;
+    private long _keptBytes; // the size of the indexes that stay in memory
+    private bool _copiesKeys; // set if an index is freed after each pass, so entries cannot point into it
 
     /// <summary>The keys whose put record is followed by edits (diffs), which still have to be applied.</summary>
     public List<EditedKey> Edited { get; } = [];
@@ -115,7 +115,7 @@ internal sealed unsafe class DirectoryReplay(SegmentTable segments, PartitionTab
         {
             PartitionReplay replay = ReplayOf(record.Keyspace, record.Partition);
             if (record.Kind is RecordKind.Forget or RecordKind.Drop)
-                segment.AddControlRecord(record.Size);
+                segment.AddControlRecord(record.Size); // counts the segment's removal records
             if (record.Kind == RecordKind.Drop)
             {
                 // A Drop record stores its log offset in the version field.

@@ -109,7 +109,7 @@ internal sealed class SegmentReader(
             segment.Records++;
             segment.End = walker.End;
             segment.LastKind = walker.Header.Kind;
-            if (walker.Header.Kind == RecordKind.CleanStop)
+            if (walker.Header.Kind == RecordKind.CleanStop) // written only after all earlier data was synced
                 NoteDurable((segment.Sequence * segmentBytes) + walker.End);
         }
         segment.Index = builder.Build(logId, segment.Sequence, segmentBytes, segment.End);

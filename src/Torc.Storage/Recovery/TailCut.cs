@@ -65,7 +65,7 @@ internal sealed class TailCut(int segmentBytes, long knownDurableOffset, long sa
         if (segment.HasValidHeader || isOnlyPreallocated)
             return;
         Report(segment, 0, segment.IsMisnamed ? "the header belongs to another segment" : "the header is damaged");
-        if (!segment.IsRead)
+        if (!segment.IsRead) // neither a hint file nor a scan has listed its records
             Report(segment, SegmentHeader.Bytes, "no part of the segment can be read");
     }
 
@@ -96,6 +96,7 @@ internal sealed class TailCut(int segmentBytes, long knownDurableOffset, long sa
     {
         if (!segment.IsRead)
             return; // Already reported by the header check, or only preallocated.
+        // ProvenEndMin is the end according to the segment's hint file, or 0.
         long minEnd = Math.Max(segment.ProvenEndMin, Math.Max(OffsetInSegment(baseOffset, knownDurableOffset), OffsetInSegment(baseOffset, savedDurableOffset)));
         int scannedEnd = segment.BadRanges.Count == 0 ? segment.End : Math.Max(segment.End, segment.BadRanges[^1].To);
         if (scannedEnd < minEnd)

@@ -21,7 +21,7 @@ internal sealed class MemoryBudget(MemoryLimit limit)
 
     /// <summary>
     /// Where the reserve for deletes begins. When the limit is lowered below the usage, this follows only as memory is
-    /// freed, because a store that refused deletes and flushes could never get below its limit again.
+    /// freed, because a store that refused deletes and FLUSHDB could never get below its limit again.
     /// </summary>
     private long _reserveFromBytes;
 
@@ -41,6 +41,7 @@ internal sealed class MemoryBudget(MemoryLimit limit)
     /// </summary>
     public PutOutcome RefusalOutcome => (limit.CanFreeMemory ? IsTooLargeToFit(_refusedBytes) : IsFull && !_hasFreed) ? PutOutcome.MemoryFull : PutOutcome.Stalled;
 
+    // While the hand is enabled, the reserve is its headroom: the amount by which writers may outrun it.
     private long ReserveBytes => limit.IsSweepEnabled ? limit.HeadroomBytes : Math.Min(BytesMax / ReserveDivisor, ReserveBytesMax);
 
     /// <summary>

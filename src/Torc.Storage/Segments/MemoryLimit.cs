@@ -22,7 +22,7 @@ internal sealed class MemoryLimit(StorageOptions options, SegmentTable segments,
     private const int ExplicitBytesMin = 16 << 10;
 
     private long _explicitBytes;
-    private long _ceilingBytes;
+    private long _ceilingBytes; // the write ceiling: writes may exceed this usage only by the headroom
 
     /// <summary>The separate limit for large rows, which are objects on the managed heap.</summary>
     public HeapLimit Heap { get; } = new(segments);

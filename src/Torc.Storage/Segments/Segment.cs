@@ -14,7 +14,7 @@ namespace Torc.Storage.Segments;
 /// </summary>
 internal sealed unsafe class Segment(long sequence, int segmentBytes, int slot)
 {
-    private const int Retired = int.MinValue;
+    private const int Retired = int.MinValue; // the value of _readers once the file is closed to readers
     private const int CacheLineBytes = 64, AheadBytesMax = 4_096;
 
     private int _readers;
@@ -30,12 +30,12 @@ internal sealed unsafe class Segment(long sequence, int segmentBytes, int slot)
     public int SegmentBytes { get; } = segmentBytes;
 
     /// <summary>
-    /// Whether this is a pseudo-segment outside the log, which gives addresses to the memory of
-    /// <see cref="Edits.EditedRows"/>.
+    /// Whether this is a pseudo-segment outside the log. It gives addresses to rows that are logged as diffs and kept
+    /// whole in memory (<see cref="Edits.EditedRows"/>).
     /// </summary>
     public bool IsOutsideLog { get; init; }
 
-    /// <summary>The large row whose record this pseudo-segment holds, if any.</summary>
+    /// <summary>The large row (a row kept as an object) whose record this pseudo-segment holds, if any.</summary>
     public LargeRecord? LargeRecord { get; set; }
 
     /// <summary>Log offset of the segment's first byte.</summary>
@@ -107,8 +107,8 @@ internal sealed unsafe class Segment(long sequence, int segmentBytes, int slot)
     public bool IsSalvaged { get; set; }
 
     /// <summary>
-    /// The lowest-priority kind of append that may use the segment. If the segment came from the disk reserve, appends
-    /// of lower priority are refused until space is available.
+    /// The lowest-priority kind of append that may use the segment. If the segment came from the files reserved for
+    /// deletes and compaction, appends of lower priority are refused until space is available.
     /// </summary>
     public AppendPriority MinPriority { get; set; }
 
@@ -120,8 +120,8 @@ internal sealed unsafe class Segment(long sequence, int segmentBytes, int slot)
     public bool HasLiveRecords => LiveRecords > 0 || IsLiveEstimated;
 
     /// <summary>
-    /// Whether the live totals are estimates, because a partition was dropped. Estimates can select a segment for
-    /// compaction, but cannot prove that it is empty.
+    /// Whether the live totals are estimates, because a dropped partition's records were subtracted without reading
+    /// their sizes from disk. Estimates can select a segment for compaction, but cannot prove that it is empty.
     /// </summary>
     public bool IsLiveEstimated { get; private set; }
 

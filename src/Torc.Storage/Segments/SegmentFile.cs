@@ -40,8 +40,8 @@ internal static class SegmentFile
     }
 
     /// <summary>
-    /// Creates a segment-sized file. It is filled with zeros only if every flush is synced, because only then do the
-    /// faster syncs outweigh the cost.
+    /// Creates a segment-sized file. Filling it with zeros makes later syncs faster, because they need not update the
+    /// file's block metadata. That outweighs the cost only if every flush is synced.
     /// </summary>
     public static DiskOutcome Create(IDisk disk, string name, long length, Durability durability, out IDiskFile? file) =>
         durability == Durability.Always ? disk.Create(name, length, out file) : disk.Allocate(name, length, out file);

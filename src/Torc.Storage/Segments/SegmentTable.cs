@@ -48,17 +48,17 @@ internal sealed unsafe class SegmentTable : IHashSource, IDisposable
     public IReadOnlyList<Segment> InLogOrder => _ordered;
 
     /// <summary>
-    /// The sequences of the segments that recovery found missing. They stay in the segment manifest until the
-    /// consequences of the loss are durable.
+    /// The sequence numbers of the segments that recovery found missing. They stay in the manifest (the file that lists
+    /// the segments) until the node has durably recorded the loss, so that a crash cannot hide it.
     /// </summary>
     public List<long> MissingSequences { get; } = [];
 
-    public int MemorySlotsInUse => _memory.SlotsInUse;
+    public int MemorySlotsInUse => _memory.SlotsInUse; // segment-sized buffers, unrelated to address slots
 
     /// <summary>Bytes of the records, dead ones included, that resident segments hold.</summary>
     public long ResidentBytes { get; private set; }
 
-    /// <summary>The part of <see cref="ResidentBytes"/> that large rows use.</summary>
+    /// <summary>The part of <see cref="ResidentBytes"/> used by large rows, which are kept as objects.</summary>
     public long LargeRowBytes { get; private set; }
 
     /// <summary>Whether to prefault as few pages as possible ahead of the log's tail.</summary>

@@ -1,9 +1,9 @@
 namespace Torc.Storage.Segments;
 
 /// <summary>
-/// Tracks the records that are never read from a segment's memory: edit records, and rows that are held elsewhere in
-/// another form. Recovery and compaction read them from the file. The memory of a long run of such records is returned
-/// to the OS (<see cref="Maintenance.UnreadMemory"/>), which leaves a hole.
+/// Tracks the records that are never read from a segment's memory: edit records (diffs), and large rows that are held
+/// in memory as objects. Recovery and compaction read them from the file. The memory of a long run of such records is
+/// returned to the OS (<see cref="Maintenance.UnreadMemory"/>), which leaves a hole.
 /// </summary>
 internal sealed class UnreadRecords
 {

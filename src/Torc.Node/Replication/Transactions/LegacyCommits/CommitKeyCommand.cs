@@ -13,7 +13,7 @@ internal static class CommitKeyCommand
 {
     public const string Name = "torc.keep";
 
-    private const int ValueAt = 3, StampAt = ValueAt + LockedValue.StringCount;
+    private const int ValueAt = 3, StampAt = ValueAt + LockedValue.StringCount; // argument positions
 
     public static CommandSpec Spec => new()
     {
@@ -47,6 +47,7 @@ internal static class CommitKeyCommand
         if (expected.IsNone ? context.IsLive : context.Row.MaxVersion != expected || (value.IsPatch && !value.IsPatchFor(context.Row)))
         {
             var newVersion = new Version(NumberArgument.At(arguments, StampAt + 2), NumberArgument.At(arguments, StampAt + 3));
+            // Only read-modify-writes store request IDs in a row, so a row without them comes from a plain write.
             bool isReplaced = !context.Row.HasRequestIds && context.Row.BaseVersion > newVersion;
             if (isReplaced)
                 context.Reply.Ok();

@@ -23,8 +23,8 @@ internal sealed record LegacyBatch(RequestId Id, ushort Partition, BatchEntry[] 
     public bool HasPatches => Array.Exists(Entries, static entry => entry.IsPatch);
 
     /// <summary>
-    /// Returns a copy of the batch in which each patch is replaced by a full row, if the shard has the patch's base row
-    /// or its result.
+    /// Returns a copy of the batch in which each patch (a diff from a base row) is replaced by a full row, if the shard
+    /// has the patch's base row or its result.
     /// </summary>
     public LegacyBatch WithFullRowsFrom(ShardCore shard) =>
         this with { Entries = [.. Entries.Select(entry => entry.WithFullRowFrom(shard, Partition))] };

@@ -7,7 +7,8 @@ namespace Torc.Node.Replication.Transactions.LegacyCommits;
 internal enum BatchStep : byte
 {
     /// <summary>
-    /// Store the batch, unless the replica has stored or promised a newer version of one of its keys.
+    /// Store the batch, unless the replica has a newer version of one of its keys, or has promised (as in Paxos) to
+    /// reject writes this old.
     /// </summary>
     Store = 1,
 

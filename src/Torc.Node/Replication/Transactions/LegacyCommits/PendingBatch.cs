@@ -3,7 +3,8 @@ using Torc.Node.Replication.Transactions.Commits;
 namespace Torc.Node.Replication.Transactions.LegacyCommits;
 
 /// <summary>
-/// The state of one unfinished batch in <see cref="PendingBatches"/>, and the peer messages that wait for it.
+/// The state of one unfinished batch (a transaction's writes to one partition) in <see cref="PendingBatches"/>, and the
+/// peer messages that wait for it. A batch is finished once a quorum has applied it.
 /// </summary>
 internal sealed class PendingBatch(LegacyBatch batch, int slot)
 {

@@ -1,5 +1,6 @@
-// This folder is the commit protocol below cluster level 7, which is atomic only within a partition. It exists for
-// rolling upgrades, and for logs and backups written before them. To drop it, delete the folder and these hooks:
+// This folder is the commit protocol below cluster level 7 (the feature version that all nodes support), which is
+// atomic only within a partition. It exists for rolling upgrades, and for logs and backups written before them. To drop
+// it, delete the folder and these hooks:
 //
 //   - Clients/Transactions/LegacyCommit, the client's side, and its use in HeldRun
 //   - HoldOperation's states Committing and InBatch, with TryCommit, IsLockedFor, RefusalOf, Join and EndBatch
@@ -106,8 +107,9 @@ internal sealed class PendingBatches(ShardForLegacyCommits shard)
         _byKey.TryGetValue(gateKey, out PendingBatch? pending) && requester != LegacyBatch.RecoveryIdOf(pending.Batch.Id);
 
     /// <summary>
-    /// Returns whether an unfinished batch of the partition writes at or below the timestamp. Raising the GC watermark
-    /// that far would cause the batch's rows to be rejected.
+    /// Returns whether an unfinished batch of the partition writes at or below the timestamp. Writes up to the GC
+    /// watermark (the limit of tombstone collection) are rejected, so raising it that far would reject the batch's
+    /// rows.
     /// </summary>
     public bool HasWritesUpTo(ushort partition, ulong stamp) =>
         !IsEmpty && _batches.Values.Any(pending => pending.Batch.Partition == partition && Array.Exists(pending.Batch.Entries, entry => entry.Stamp.Stamp <= stamp));
@@ -155,6 +157,7 @@ internal sealed class PendingBatches(ShardForLegacyCommits shard)
         foreach (BatchEntry entry in batch.Entries)
         {
             RecordKey key = entry.KeyIn(batch.Partition);
+            // The GC fence rejects writes that could undo a delete whose tombstone has been collected.
             Version promised = Version.Max(shard.Promises.MinUpdateVersion(key), shard.ReplicaRequests.GcFence.Of(batch.Partition));
             if (_byKey.TryGetValue(entry.GateKey, out PendingBatch? other) && other.Batch.Id != batch.Id)
                 promised = Version.Max(promised, StampOf(other, entry.GateKey));
@@ -162,7 +165,8 @@ internal sealed class PendingBatches(ShardForLegacyCommits shard)
             {
                 if (shard.Rows.Read(key, finished, shard.Outbox, out RowView row, out ColdRead? cold) == FindOutcome.Cold)
                     return new ApplyResult(ApplyOutcome.Cold, false, Version.None, false, cold);
-                // A newer plain write is no conflict, because it is ordered after the batch.
+                // A row without request IDs comes from a plain write. Even a newer one is no conflict, because it is
+                // ordered after the batch.
                 promised = row.HasRequestIds ? row.MaxVersion : Version.None;
                 ApplyOutcome outcome = entry.Prepare(shard.ForCommits, batch.Partition, row, out SpaceNeed need);
                 if (outcome != ApplyOutcome.Applied)
@@ -328,7 +332,7 @@ internal sealed class PendingBatches(ShardForLegacyCommits shard)
         {
             _byKey[entry.GateKey] = pending;
             if (entry.IsPatch)
-                // No other write may change the base row before the patch is applied.
+                // A patch is a diff from a base row, which no other write may change before the patch is applied.
                 shard.Promises.Pin(entry.GateKey, entry.Stamp);
         }
     }
