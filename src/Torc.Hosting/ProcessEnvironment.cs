@@ -46,7 +46,7 @@ internal sealed class ProcessEnvironment(LiveSettings settings, int clusterPort,
 
     public void ReleaseMemory() => IdleMemoryTrimmer.CollectSoon();
 
-    public ITransferRunner? Transfers { get; set; }
+    public ITransferRunner? Transfers { get; set; } // runs MIGRATE and SYNC
 
     internal NodeEncryption? Encryption { get; init; }
 
@@ -215,6 +215,9 @@ internal sealed class ProcessEnvironment(LiveSettings settings, int clusterPort,
     /// <summary>Null if no backup destination is configured.</summary>
     public IBackupDispatcher? Backups { get; internal set; }
 
+    /// <summary>
+    /// Submits an operator's cluster change, and returns the number under which its outcome is reported.
+    /// </summary>
     public long RequestChange(OperatorRequest wish) => Control!.Submit(wish);
 
     public long LastChangeRequested => Control?.LastRequest ?? 0;

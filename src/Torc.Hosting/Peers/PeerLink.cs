@@ -40,7 +40,7 @@ internal sealed class PeerLink : IDisposable
     private readonly FrameAssembler _assembler = new();
     private readonly CancellationTokenSource _ending = new();
     private readonly Lock _gate = new();
-    private TaskCompletionSource? _whenFinished;
+    private TaskCompletionSource? _whenFinished; // completes when reading may resume
     private long _unfinishedBytes;
     private long _heardMicros = HostClock.MonotonicMicros;
     private string _endReason = "";
@@ -83,7 +83,10 @@ internal sealed class PeerLink : IDisposable
 
     internal string EndReason => _endReason;
 
-    /// <summary>Whether the same process may have sent this greeting before the link opened.</summary>
+    /// <summary>
+    /// Whether the link may have opened after the given greeting (a handshake message) was sent. That requires a recent
+    /// link to the same incarnation, which is one run of the peer's process.
+    /// </summary>
     internal bool MayBeNewerThan(PeerGreeting greeting, long nowMicros) =>
         greeting.Incarnation == Greeting.Incarnation && nowMicros - _openedMicros < RecentMicros;
 

@@ -119,7 +119,7 @@ internal sealed class PeerLinks(Action<ushort> onUp, Action<ushort> onDown)
             Loopback?.Invoke(node, frames);
     }
 
-    /// <summary>Sends the frames that were held back until the shard's log was durable.</summary>
+    /// <summary>Sends the gated frames, which were held back until the shard's log was durable.</summary>
     internal void SendGated(Outbox outbox)
     {
         for (int i = 0; i < outbox.GatedNodes.Count; i++)

@@ -9,7 +9,7 @@ namespace Torc.Hosting.Shards;
 /// <param name="readResidentBytes">Measures the resident memory of the process.</param>
 internal sealed class MemoryBrake(Func<long> readResidentBytes)
 {
-    internal const long HeldMicrosMax = 1_000_000;
+    internal const long HeldMicrosMax = 1_000_000; // the brake is released after an excess this long
 
     /// <summary>
     /// The brake tolerates an excess of the limit divided by this number, because a full node is often slightly above
@@ -21,7 +21,7 @@ internal sealed class MemoryBrake(Func<long> readResidentBytes)
 
     private long _thresholdBytes = long.MaxValue;
     private long _unmeasuredBytes;
-    private long _lastWithinMicros;
+    private long _lastWithinMicros; // when the process was last within the threshold
     private volatile bool _isOn;
 
     /// <summary>Call it on every tick, from one thread.</summary>

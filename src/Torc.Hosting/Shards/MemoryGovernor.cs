@@ -43,12 +43,12 @@ internal sealed class MemoryGovernor(
 
     /// <summary>While a command waits for room, the stores get this long to shrink before a compaction.</summary>
     private const int TicksBeforeCompaction = 6;
-    private const int FreeHeapDivisor = 8;
+    private const int FreeHeapDivisor = 8; // compact only if more than the limit divided by this is free
 
     private readonly MemoryShares _shares = new();
     private readonly HeapCompactor _compactor = new();
     private readonly long[] _usedBytes = new long[shards.Count];
-    private long _leastHeapBytes = long.MaxValue;
+    private long _leastHeapBytes = long.MaxValue; // the smallest heap since the last collection request
     private long _nextCollectionMicros, _nextWarningMicros;
     private long _warnedLimitBytes;
     private long _allocatedBytes;
@@ -117,9 +117,10 @@ internal sealed class MemoryGovernor(
         GC.GetGCMemoryInfo().TotalCommittedBytes - shards.Sum(static shard => shard.Eviction.LargeBytes)
             > limitBytes / FreeHeapDivisor;
 
+    /// <summary>Returns the memory limit for each shard's store, and for all stores together.</summary>
     private (long Share, long StoresBytes) ShareOf(MemoryLimits limits, long resident, long now)
     {
-        long largeBytes = 0;
+        long largeBytes = 0; // large values, which the stores keep on the .NET heap
         for (int index = 0; index < shards.Count; index++)
         {
             _usedBytes[index] = shards[index].Eviction.UsedBytes;

@@ -41,7 +41,10 @@ internal readonly record struct MemoryLimits(SettingValues Settings, long Availa
     /// The most memory that all stores together may use under <see cref="AutomaticLimitBytes"/>, even if little else is
     /// resident.
     /// </summary>
-    /// <remarks>With disk storage, the key directories and large rows are in addition to the cached records.</remarks>
+    /// <remarks>
+    /// With disk storage, the key directories (hash indexes) and large rows (big values on the .NET heap) are in
+    /// addition to the cached records.
+    /// </remarks>
     internal long AutomaticStoresLimitBytes => IsDiskBacked ? RecordBytes + (AvailableBytes / 4) : RecordBytes;
 
     /// <summary>The value of <c>resident-bytes-max</c> that applies without <c>maxmemory</c>.</summary>
@@ -54,7 +57,10 @@ internal readonly record struct MemoryLimits(SettingValues Settings, long Availa
     /// </summary>
     internal long EditedRowBytes => ProcessBytes / EditedDivisor;
 
-    /// <summary>The limit on a reply that is assembled from several keys, which is in memory several times.</summary>
+    /// <summary>
+    /// The limit on a reply that is assembled from several keys. It is a small part of the memory, because such a reply
+    /// is in memory several times.
+    /// </summary>
     internal long ReplyBytes => Math.Max(ProcessBytes / ReplyDivisor, ReplyBytesMin);
 
     /// <summary>The memory for all copies of the values that transactions load.</summary>
@@ -63,7 +69,7 @@ internal readonly record struct MemoryLimits(SettingValues Settings, long Availa
     /// <summary>A transaction waits for room if it would take the process above this size.</summary>
     internal long TransactionCeilingBytes => ProcessBytes / 100 * (100 + TransactionMarginPercent);
 
-    /// <summary>Whether a lower share makes the stores free memory, instead of only refusing writes.</summary>
+    /// <summary>Whether a lower memory limit makes the stores free memory, instead of only refusing writes.</summary>
     internal bool CanShrinkStores => IsDiskBacked || Settings.Get(CacheSettings.Policy) != EvictionPolicy.None;
 
     private bool IsDiskBacked => Settings.Get(SettingTable.Storage) == StorageChoice.Log;

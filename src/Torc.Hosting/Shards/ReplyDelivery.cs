@@ -11,7 +11,7 @@ namespace Torc.Hosting.Shards;
 internal sealed class ReplyDelivery : IRoundWork
 {
     private ShardHost? _host;
-    private Outbox? _outbox;
+    private Outbox? _outbox; // the shard's output buffer, which holds the replies
 
     /// <summary>
     /// Delivers the replies on <paramref name="loop"/>, or on this thread if the requests did not run on an event loop.

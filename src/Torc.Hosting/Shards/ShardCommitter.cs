@@ -65,7 +65,7 @@ internal sealed class ShardCommitter
     private readonly HostParts _parts;
     private readonly bool _hasLog;
     private readonly bool _syncsBeforeReply;
-    private readonly DurabilityGate _gate;
+    private readonly DurabilityGate _gate; // queues the held outboxes; _host.Gate is the shard's lock
     private readonly Lock _releasing = new(), _syncing = new();
     private readonly WakeUp _work = WakeUp.Create();
     private readonly Thread[] _threads;
@@ -73,7 +73,7 @@ internal sealed class ShardCommitter
     private int _signaled;
     private long _lastSyncMicros;
     private long _flushedTo;
-    private FlushGroup? _turnWrite;
+    private FlushGroup? _turnWrite; // the write in progress on a thread that ran turns
     private FlushGroup? _backgroundWrite;
     private long _meanSyncMicros;
     private int _gathered; // The number of turns held since the last background flush began.
@@ -194,8 +194,9 @@ internal sealed class ShardCommitter
     }
 
     /// <summary>
-    /// Whether the sync can wait for the next reply that needs one, or for <see cref="IdleWaitMs"/>. A replica
-    /// appends a committed batch's rows after the client has its reply, and syncing those alone would double the syncs.
+    /// Whether the sync can wait for the next reply that needs one, or for <see cref="IdleWaitMs"/>. A replica appends
+    /// a transaction's rows only after it has committed and the client has its reply. Nothing waits for those rows, and
+    /// syncing them separately would double the syncs.
     /// </summary>
     internal bool MayDeferSync(long appended) =>
         _syncsBeforeReply && appended - Interlocked.Read(ref _flushedTo) < DeferredBytesMax;

@@ -58,7 +58,7 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
     private int _isTickQueued, _isEvictionQueued;
     private long _scannedBefore; // The store's scan count at the start of this turn.
     private bool _isClosed;
-    private bool _isFlushDue; // as of the end of the last turn
+    private bool _isFlushDue; // whether work other than a reply waited for a sync after the last turn
 
     /// <param name="home">
     /// The event loop that runs work submitted by threads other than event loops. If null, those threads run it
@@ -113,7 +113,9 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
     /// <summary>The number of unanswered requests that other nodes have forwarded to this shard.</summary>
     internal int ForwardedInProgress => _shard.ForwardedInProgress;
 
-    /// <summary>The bytes of hints stored for each node. Requires <see cref="Gate"/>.</summary>
+    /// <summary>
+    /// The bytes of hints (writes kept for a replica that is down) for each node. Requires <see cref="Gate"/>.
+    /// </summary>
     internal IReadOnlyDictionary<ushort, long> HintBytes => _shard.HintBytes;
 
     /// <summary>Collects the lag of replicas in other data centers, by node ID. Requires <see cref="Gate"/>.</summary>
@@ -127,9 +129,12 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
 
     internal IReadOnlyList<bool> InSyncPartitions => _shard.InSyncPartitions;
 
-    /// <summary>Takes over a batch and those that follow it. The caller must pump the shard afterwards.</summary>
+    /// <summary>
+    /// Queues a batch and those that follow it. The caller must then pump the shard, which runs its queue.
+    /// </summary>
     internal void AddRequests(RequestBatch batch) => Add(ShardWork.Of(batch));
 
+    /// <summary>Returns the queue in which a loop's requests wait until that loop can run the shard.</summary>
     internal StagedRequests StagingQueueFor(EventLoop loop) =>
         _staged.GetOrAdd(loop, static (_, shard) => new StagedRequests(shard), this);
 
@@ -477,7 +482,7 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
         _parts.Links.SendImmediate(outbox);
         if (outbox.WakeMicros is { } micros)
             _parts.Alarms.Set(OnStorageProgress, micros);
-        // Ready replies were coordinated by other nodes, so they do not depend on this log.
+        // Ready replies need no flush: other nodes coordinated them, so they do not depend on this log.
         if (outbox.ReadyReplies.Count > 0)
             _parts.Clients.Deliver(outbox, outbox.ReadyReplies);
         for (int i = 0; i < outbox.ColdReads.Count; i++)

@@ -6,8 +6,8 @@ namespace Torc.Hosting.Shards;
 internal sealed class ShardLocks(ShardHost[] shards) : IShardLocks
 {
     /// <summary>
-    /// Spinning is worthwhile, because a log committer holds the lock for about a microsecond, which is far less than
-    /// sending the shard a message would cost.
+    /// Spinning on the shard's lock (Gate) is worthwhile, because a thread that flushes the log holds it for about a
+    /// microsecond, which is far less than sending the shard a message would cost.
     /// </summary>
     private const int AttemptsMax = 16, SpinsPerAttempt = 16;
 

@@ -33,6 +33,7 @@ internal sealed record StorageTotals
     /// </summary>
     internal long? GcWatermarkMs { get; init; }
 
+    /// <summary>Statistics of paged collections, which are loaded from disk one page at a time.</summary>
     internal PagingFigures Paging { get; init; } = PagingFigures.None;
 
     internal bool IsDiskFull => Shards.Any(static shard => shard.IsDiskFull);

@@ -29,7 +29,7 @@ internal sealed class EventSink(ILogger log)
         foreach (NodeEvent nodeEvent in events)
         {
             Interlocked.Increment(ref _counts[(int)nodeEvent.Kind]);
-            if (nodeEvent.Kind == NodeEventKind.PartitionIncomplete)
+            if (nodeEvent.Kind == NodeEventKind.PartitionIncomplete) // a local replica may lack writes
                 catchingUp++;
             else
                 Log(nodeEvent);
@@ -44,13 +44,13 @@ internal sealed class EventSink(ILogger log)
     {
         switch (nodeEvent.Kind)
         {
-            case NodeEventKind.Formed:
+            case NodeEventKind.Formed: // the cluster has formed
                 _log.Formed(nodeEvent.Detail ?? "");
                 break;
-            case NodeEventKind.MapAdvanced:
+            case NodeEventKind.MapAdvanced: // there is a newer cluster map
                 _log.MapAdvanced(nodeEvent.Detail ?? "");
                 break;
-            case NodeEventKind.VotersRecovered:
+            case NodeEventKind.VotersRecovered: // an operator forced the node to continue without a majority
                 _log.VotersRecovered(nodeEvent.Detail ?? "");
                 break;
             case NodeEventKind.FailedOver:
@@ -65,7 +65,7 @@ internal sealed class EventSink(ILogger log)
             case NodeEventKind.Replaced:
                 _log.Replaced(nodeEvent.Node, nodeEvent.Detail ?? "");
                 break;
-            case NodeEventKind.LogWentBack:
+            case NodeEventKind.LogWentBack: // the log is shorter than the node reported before a restart
                 _log.LogWentBack(nodeEvent.Detail ?? "");
                 break;
             case NodeEventKind.DiskSlow:
@@ -83,7 +83,7 @@ internal sealed class EventSink(ILogger log)
             case NodeEventKind.DamagedRead:
                 _log.DamagedRead(nodeEvent.Detail ?? "", nodeEvent.Partition);
                 break;
-            case NodeEventKind.HintsDelivered:
+            case NodeEventKind.HintsDelivered: // hints are writes kept for a replica that was down
                 _log.HintsDelivered(nodeEvent.Node);
                 break;
             case NodeEventKind.HintsDiscarded:

@@ -13,7 +13,7 @@ internal sealed record HostParts(
     /// <summary>Passes keyspace notifications to the broker. Set once the broker exists.</summary>
     internal Action<byte[]>? PublishKeyEvents { get; set; }
 
-    internal Alarms Alarms { get; } = new();
+    internal Alarms Alarms { get; } = new(); // timers that wake shards between ticks
 
-    internal CausalClock Clock { get; } = CausalClock.Of(Node);
+    internal CausalClock Clock { get; } = CausalClock.Of(Node); // a logical clock that orders writes for backups
 }

@@ -1,9 +1,10 @@
 // A node's ACL state: which users exist, and what each may do. EffectiveUsers holds the users in effect, and each
 // connection's Login checks its commands against them.
 //
-// Users are stored in the cluster map. The voters decide each change, and a node saves the change before it applies it,
-// so a starting node knows its users before it knows any key. If users were stored as rows, they would be unknown until
-// a quorum answered, and would reach only the replicas of those rows.
+// Users are stored in the cluster map, the configuration that every node has. The voters (the nodes that run consensus
+// on the map) decide each change, and a node saves the change before it applies it, so a starting node knows its users
+// before it knows any key. If users were stored as rows, they would be unknown until a quorum answered, and would reach
+// only the replicas of those rows.
 
 using System.Security.Cryptography;
 using Torc.Core.Maps;

@@ -73,7 +73,8 @@ internal sealed class CommandRights
         string? problem = name.StartsWith('@') ? SetCategory(name[1..], allows) : SetNamed(name, allows);
         if (problem is not null && !(problem == Unknown && (isStored || ForeignAclNames.Contains(name))))
             return problem;
-        // An earlier version would ignore a stored rule that uses an alias, and so allow a command that it must deny.
+        // Store the canonical name. An earlier version would ignore a stored rule that uses an alias, and so allow a
+        // command that it must deny.
         name = _table.FindPublic(AclStrings.Bytes(name))?.Name ?? name;
         _rules.RemoveAll(earlier => earlier.AsSpan(1).SequenceEqual(name) || earlier.AsSpan(1).StartsWith(name + "|"));
         _rules.Add(rule[0] + name);

@@ -6,7 +6,10 @@ using Torc.Protocols.Resp;
 
 namespace Torc.Node.Clients.Access;
 
-/// <summary>Identifies a user, as distinct from any later user with the same name.</summary>
+/// <summary>
+/// Identifies a user. CreatedEpoch, the version of the cluster map that created the user, distinguishes it from any
+/// later user with the same name.
+/// </summary>
 public readonly record struct Identity(string Name, ulong CreatedEpoch);
 
 /// <summary>

@@ -1,8 +1,9 @@
 // Authorizes a change of the cluster map against the users in the map that the change would replace.
 //
 // The node that admitted the command may have had an outdated map, for example after a pause or a network partition.
-// The voters decide a proposal only as the direct successor of the map that it was planned on, so a check that is
-// repeated for every attempt cannot be passed with rights that an earlier map has revoked.
+// The voters (the nodes that run consensus on the map) accept a proposal only as the direct successor of the map that
+// it was planned on. A proposal from an outdated map is therefore planned and checked again on the current map, so
+// revoked rights cannot pass.
 
 using Torc.Core.Maps;
 using Torc.Node.Clients.Sessions;
@@ -25,7 +26,7 @@ internal sealed class MapAuthorization
     private readonly CommandSpec _spec;
     private readonly byte[][] _arguments;
     private readonly Func<EffectiveUsers, User?> _findCaller;
-    private readonly bool _hasDisabledItself;
+    private readonly bool _hasDisabledItself; // a connection that disabled its own user may still change the map
     private readonly string _userName;
     private readonly string _client;
     private readonly Instant _askedAt;

@@ -34,6 +34,7 @@ internal static class Redirects
             return null;
         int partition = topology.Map.PartitionOf(slot);
         ushort master = topology.MasterOf(partition);
+        // LinkSilenceMs is the failure detection timeout, which gives other nodes time to see the same master.
         if (master == node.View.Self || now.MonotonicMicros - topology.MasterSinceMicros(partition) < node.Control.LinkSilenceMs * Instant.MicrosPerMs)
             return null;
         if (node.View.PeerOf(master)?.MapEpoch != topology.Map.Epoch

@@ -27,10 +27,11 @@ internal sealed class CapturedCommandPlan : CommandPlan, ITransactionBody
 
     private Transaction? _transaction;
 
-    public KeyUsage Usage { get; } = new();
+    public KeyUsage Usage { get; } = new(); // hit counts and key accesses, reported after the commit
 
     public bool CanRunOnOtherNode => !_transaction!.Context.Call.Spec.Has(CommandFlags.Internal);
 
+    /// <summary>The replicas already have the chunks of any large value that the command writes.</summary>
     public bool AreChunksAlreadyStored => true;
 
     /// <summary>Whether a command on one key needs this plan.</summary>
@@ -40,8 +41,8 @@ internal sealed class CapturedCommandPlan : CommandPlan, ITransactionBody
                 map.StorageIds.StorageIdOf(call.Keyspace), call.Arguments[call.Spec.FirstKeyIn(call.Arguments)]));
 
     /// <summary>
-    /// Whether a plan writes covered keys, and can run as one transaction. Otherwise each of its steps becomes a
-    /// transaction when it reaches its shard.
+    /// Whether a multi-step command (a plan) writes keys that a feed covers, and can run as one transaction. Otherwise
+    /// each of its steps becomes a transaction when it reaches its shard.
     /// </summary>
     public static bool CoversPlan(CommandSpec spec, Request call, ClusterMap? map)
     {
@@ -67,8 +68,9 @@ internal sealed class CapturedCommandPlan : CommandPlan, ITransactionBody
     }
 
     /// <summary>
-    /// Prepares an optimistic run. Returns null if the command must hold its keys instead, because only that path can
-    /// look up and record a request ID, or identify the writer for CLIENT TRACKING NOLOOP.
+    /// Prepares an optimistic run, which does not reserve its keys first. Returns null if the command must hold its
+    /// keys instead, because only that path can look up and record a request ID, or identify the writer for CLIENT
+    /// TRACKING NOLOOP.
     /// </summary>
     internal override Transaction? Prepare(PlanContext context) =>
         !context.Call.RequestId.IsNone || context.Session.Broker.Subscriber?.Tracking is { NoLoop: true }

@@ -54,6 +54,7 @@ internal sealed class OutboxWriter(Transaction transaction)
         {
             foreach (FeedDefinition feed in row.FeedCapture.Feeds)
             {
+                // A snapshot entry copies an existing key into one feed only. For a real change, the ID is 0.
                 if (change.SnapshotFeedId != 0 && change.SnapshotFeedId != feed.Id)
                     continue;
                 if (node.Shards[node.ShardOf(row.Partition)].FeedRelays.Outboxes.IsOverflowing(feed, row.Key))
@@ -132,7 +133,7 @@ internal sealed class OutboxWriter(Transaction transaction)
     private void Append(TransactionRow outbox, ReadOnlySpan<byte> entry)
     {
         if (!outbox.IsHeld || Overflow != OutboxOverflow.None)
-            return; // the transaction will run again
+            return; // the outbox row has not been read yet or has no room, so this run will not commit
         int bytes = outbox.Append(entry);
         transaction.Workspace?.CountCommand(outbox, entry.Length, mayHaveChanged: true);
         if (bytes - outbox.LengthWhenRead > OutboxLimits.BytesMax(RecordBytesMax))

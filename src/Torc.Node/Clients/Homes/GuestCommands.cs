@@ -6,9 +6,10 @@ using Torc.Node.Replication.Transactions.Homes;
 namespace Torc.Node.Clients.Homes;
 
 /// <summary>
-/// A command, or the commands between MULTI and EXEC, that another node has sent to this node for execution. They run
-/// synchronously within a turn (one processing pass) of the shard, so the methods that start or finish a plan are never
-/// called. The plan on the client's node handles those steps.
+/// The body of a guest transaction: a command, or the commands between MULTI and EXEC, that another node has sent to
+/// this node for execution. They run synchronously within a turn (one processing pass) of the shard, so the methods
+/// that start or finish a plan (a multi-step command) are never called. The plan on the client's node handles those
+/// steps.
 /// </summary>
 internal sealed class GuestCommands(PortableCall call) : CommandPlan, ITransactionBody
 {
@@ -19,6 +20,7 @@ internal sealed class GuestCommands(PortableCall call) : CommandPlan, ITransacti
     public bool StopsPipeline => !call.Has(CallTraits.MultiExec) && _context.Call.Spec.Blocking is { BlocksOnlyWithOption: false }
         && ReplyReader.IsNull(_context.Reply.Written);
 
+    /// <summary>Collects hit counts and key accesses, which are reported after the commit.</summary>
     public KeyUsage? Usage { get; } = call.Has(CallTraits.CountsKeyUsage) ? new KeyUsage() : null;
 
     public bool IsRead => call.Has(CallTraits.Read);

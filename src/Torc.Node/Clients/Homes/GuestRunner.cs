@@ -24,7 +24,7 @@ internal sealed class GuestRunner(TorcNode node, int shard) : IGuestRunner
         CommandKind.Read or CommandKind.Write or CommandKind.ReadModifyWrite => !command.Spec.Keys.IsNone,
         CommandKind.Plan => !TransactionExecutor.IsDatabaseWide(command),
         CommandKind.Session => command.Spec.Has(CommandTraits.Stateless),
-        CommandKind.Broker => command.Spec.IsPropagated,
+        CommandKind.Broker => command.Spec.IsPropagated, // PUBLISH and SPUBLISH
         _ => false,
     } && !command.Spec.Has(CommandFlags.Internal) && !command.Spec.Has(CommandTraits.NotQueued);
 
@@ -58,13 +58,14 @@ internal sealed class GuestRunner(TorcNode node, int shard) : IGuestRunner
             _sessions.Clear();
             _users = users;
         }
+        // RulesDigest is a hash of the user's ACL rules, or 0 if running the commands does not depend on them.
         User? user = call.RulesDigest == 0 ? users.Table.Default : users.Table.Find(AclStrings.Of(call.User));
         if (user is null || PortableTransactions.RulesDigestOf(node, user, call.Commands) != call.RulesDigest)
             return null;
         bool isClusterClient = call.Has(CallTraits.ClusterClient);
         if (_sessions.TryGetValue((user, isClusterClient), out Session? session))
             return session;
-        // The ID is negative, so that it differs from those of real clients.
+        // The ID is negative, so that it differs from those of real clients. Actor identifies this run of the node.
         long id = -(long)(StableHash.Combine(node.Actor.Value, (ulong)shard) >> 1);
         session = new Session(node, id, address: "", localAddress: "", isClusterClient) { IsGuest = true };
         if (!session.Login.TryActFor(new Identity(user.Name, user.CreatedEpoch)) || session.Login.User != user)

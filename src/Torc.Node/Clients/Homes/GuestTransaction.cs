@@ -4,7 +4,10 @@ using Torc.Node.Replication.Transactions.Homes;
 
 namespace Torc.Node.Clients.Homes;
 
-/// <summary>Runs a transaction for another node. That node replies to the client, and publishes its messages.</summary>
+/// <summary>
+/// Runs a guest transaction, which another node has sent here, on the rows in a shard's workspace. The sending node
+/// replies to the client, and publishes the transaction's pub/sub messages.
+/// </summary>
 internal sealed class GuestTransaction(Transaction transaction) : IGuestTransaction
 {
     /// <summary>Whether the transaction is a blocking command, such as BLPOP, that found no data.</summary>
@@ -23,7 +26,7 @@ internal sealed class GuestTransaction(Transaction transaction) : IGuestTransact
 
     public void OnCommitted(Outbox outbox)
     {
-        outbox.KeyEvents.Write(transaction.PendingEvents);
-        transaction.Body.Usage?.Report(transaction.Context.Session.Node);
+        outbox.KeyEvents.Write(transaction.PendingEvents); // keyspace notifications
+        transaction.Body.Usage?.Report(transaction.Context.Session.Node); // hit and miss counts
     }
 }

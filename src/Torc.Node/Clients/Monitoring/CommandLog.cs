@@ -87,6 +87,7 @@ public sealed class CommandLog
         return entry;
     }
 
+    /// <summary>Returns the newest entries, and freezes them so that no writer reuses them.</summary>
     private List<Entry> FreezeNewest(int count)
     {
         Entry?[] entries = Volatile.Read(ref _entries);

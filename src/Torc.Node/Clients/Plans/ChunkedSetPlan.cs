@@ -18,7 +18,7 @@ internal sealed class ChunkedSetPlan : CommandPlan
 {
     private readonly List<ChunkId> _chunks = [];
     private int _sentBytes, _inFlightMax;
-    private bool _isWriting;
+    private bool _isWriting; // all chunks are stored, and the manifest is being written
 
     /// <summary>
     /// Checks a command that may not fit into a log record, and marks it to run as this plan if it is a large SET. If
@@ -68,6 +68,7 @@ internal sealed class ChunkedSetPlan : CommandPlan
         context.Finish();
     }
 
+    /// <summary>Returns the index of the value argument, or 0 if the command is not SET or a variant.</summary>
     private static int ValueAt(Request request) => request.Spec.SetForm?.ValueAt ?? 0;
 
     private void Advance(PlanContext context)

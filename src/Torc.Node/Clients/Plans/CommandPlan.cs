@@ -113,8 +113,8 @@ public sealed class PlanContext(Session session, Request call, CommandPlan plan)
     public IReadOnlyList<ushort> Partitions => field ??= Session.Partitions;
 
     /// <summary>
-    /// Maps database numbers to storage keyspaces. All of the plan's requests use the same mapping, so that a key is
-    /// released in the keyspace in which it was held, even after a SWAPDB.
+    /// Maps database numbers to storage keyspaces. All of the plan's requests use the same mapping, so that a key that
+    /// a transaction holds (reserves) is released in the same keyspace, even after a SWAPDB.
     /// </summary>
     internal DatabaseMapping Databases { get; private set; } = CurrentMapping(session);
 
@@ -137,7 +137,10 @@ public sealed class PlanContext(Session session, Request call, CommandPlan plan)
     /// </summary>
     internal bool IsInUseByShard { get; set; }
 
-    /// <summary>An <see cref="OptimisticRun"/> has committed the plan's transaction, or may have.</summary>
+    /// <summary>
+    /// Whether an <see cref="OptimisticRun"/>, which runs pipelined transactions as a group, has committed the plan's
+    /// transaction, or may have.
+    /// </summary>
     internal bool HasRun { get; set; }
 
     /// <summary>The plan's transaction has committed, so an error in its reply comes from its own script.</summary>

@@ -18,7 +18,7 @@ internal abstract class CountPlan(bool isDetailed) : PartsPlan
     private readonly List<ushort> _ungrouped = [];
     private List<ushort>[]? _groups; // null while single partitions are counted
     private IReadOnlyList<ushort> _singles = [];
-    private ulong _epoch;
+    private ulong _epoch; // the version of the cluster map on which the groups are based
 
     protected void BeginCounting(PlanContext context, IReadOnlyList<ushort> partitions)
     {

@@ -16,7 +16,7 @@ internal sealed class FetchedValue
     private readonly ulong _expiresAtMs;
     private readonly ulong _stamp;
     private readonly ulong _writerId;
-    private readonly bool _isManifest;
+    private readonly bool _isManifest; // the value is only the list of a large value's chunks
 
     /// <summary>
     /// Creates a new value without an expiry time. The kind None means that the destination key is to be deleted.
@@ -84,6 +84,7 @@ internal sealed class FetchedValue
     /// </summary>
     public void Put(PlanContext context, ReadOnlySpan<byte> key, byte keyspace, bool onlyIfMissing)
     {
+        // The internal SET emits no keyspace notification, but needs a cluster feature level that has pub/sub.
         string set = context.Session.View.Map!.Level < ClusterLevel.PubSub ? "set" : InternalCommands.Set;
         Request request = context.NewRequest(Kind switch { RowKind.None => "del", RowKind.String when !_isManifest => set, _ => InternalCommands.Put });
         request.Keyspace = keyspace;

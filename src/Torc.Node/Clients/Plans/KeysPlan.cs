@@ -3,8 +3,9 @@ using Torc.Protocols.Resp;
 namespace Torc.Node.Clients.Plans;
 
 /// <summary>
-/// A plan that issues one request per key, in a single phase. It can overlap with the connection's other commands only
-/// if it issues all its requests at once, because a request that is issued later could be overtaken.
+/// A plan (a multi-request command, such as MGET) that issues one request per key, in a single phase. It can overlap
+/// with the connection's other commands only if it issues all its requests at once, because a later command could
+/// overtake a request that is not issued yet. With too many keys for that, it is exclusive and runs alone.
 /// </summary>
 internal abstract class KeysPlan : PartsPlan
 {

@@ -12,8 +12,9 @@ namespace Torc.Node.Clients.Plans;
 internal readonly record struct PlanEvent(string Name, int KeyAt, byte? Database = null);
 
 /// <summary>
-/// Publishes the keyspace notifications of commands that consist of several requests. The coordinators cannot do that,
-/// because the write of a RENAME looks like any new value to them. The client's node does it when the plan finishes.
+/// Publishes the keyspace notifications of commands that consist of several requests. The nodes that coordinate the
+/// keys cannot do that, because each sees only its own request, and the write of a RENAME looks like any new value. The
+/// client's node does it when the plan finishes.
 /// </summary>
 internal static class PlanEvents
 {

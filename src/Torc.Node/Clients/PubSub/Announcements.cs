@@ -76,8 +76,8 @@ internal sealed class Announcements(Topics topics)
     }
 
     /// <summary>
-    /// Whether every peer that is up and not stalled has acknowledged the announcement, on a link that is not being
-    /// closed.
+    /// Whether every peer that is up and not stalled (unresponsive) has acknowledged the announcement. A link that is
+    /// being closed does not count, because the peer forgets this node's topics when the link goes down.
     /// </summary>
     public bool IsAcknowledged(ulong number, ClusterView view, ClosingLinks closing)
     {

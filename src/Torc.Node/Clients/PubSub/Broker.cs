@@ -29,23 +29,23 @@ public sealed class Broker
     internal const long NameBytesMax = 64 << 20;
 
     /// <summary>
-    /// A SUBSCRIBE or CLIENT TRACKING ON that is waiting for other nodes to acknowledge it. Its topics already count
-    /// it, but it receives no messages yet.
+    /// A SUBSCRIBE or CLIENT TRACKING ON that is waiting for other nodes to acknowledge the announcement with the given
+    /// Number. Its topics (channels or patterns) already count it, but it receives no messages yet.
     /// </summary>
     private readonly record struct Entry(
         Request Request, Subscriber Subscriber, Topic[] Topics,
         ulong Number = 0, long DeadlineMicros = 0, Tracking? Tracking = null)
     {
-        public EarlyMessages Early { get; } = new();
+        public EarlyMessages Early { get; } = new(); // messages that arrive before the confirmation
     }
 
     private readonly TorcNode _node;
     private readonly Topics _topics;
     private readonly Announcements _announcements;
-    private readonly ShardChannelMoves _moves;
+    private readonly ShardChannelMoves _moves; // unsubscribes cluster clients when a channel's slot moves
     private readonly KeyNotifications _notifications;
     private readonly Tracker _tracker;
-    private readonly Revocations _revocations;
+    private readonly Revocations _revocations; // disconnects clients that have lost ACL permissions
     private readonly SubscriptionMemory _memory = new();
     private readonly Queue<Entry> _entries = new();
     private readonly List<Entry> _newEntries = []; // added in this turn
@@ -58,7 +58,7 @@ public sealed class Broker
     internal Broker(TorcNode node)
     {
         _node = node;
-        _topics = new Topics(node.Identity.Incarnation);
+        _topics = new Topics(node.Identity.Incarnation); // a hash seed that is new at each start
         _announcements = new Announcements(_topics);
         _moves = new ShardChannelMoves(node, this);
         _notifications = new KeyNotifications(node, _topics, _announcements);
@@ -106,7 +106,7 @@ public sealed class Broker
         ulong announced = _announcements.Number;
         _announcements.Send(_node.View, Outbox);
         if (_announcements.Number != announced)
-            _node.Control.Stalls.OnTurnEnded(Outbox, Now);
+            _node.Control.Stalls.OnTurnEnded(Outbox, Now); // lets the stall detector time the acknowledgments
         _tracker.EndTurn();
         foreach (Entry entry in _newEntries)
             _entries.Enqueue(entry with { Number = _announcements.Number, DeadlineMicros = Now.MonotonicMicros + ConfirmWithinMs * Instant.MicrosPerMs });
@@ -174,7 +174,7 @@ public sealed class Broker
 
     public void OnPeerMessage(ushort from, in PeerMessage message)
     {
-        if (_node.View.IsFenced(from))
+        if (_node.View.IsFenced(from)) // the sender was removed from the cluster
             return;
         bool isValid = message.Kind switch
         {

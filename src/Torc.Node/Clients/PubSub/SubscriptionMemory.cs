@@ -2,8 +2,9 @@ namespace Torc.Node.Clients.PubSub;
 
 /// <summary>
 /// Estimates the memory that the subscriptions of this node's clients use, so that they stay within <c>maxmemory</c>.
-/// Keys do not count, because they can be evicted or read from disk, and subscriptions cannot. A name counts once for
-/// each connection, from the SUBSCRIBE on, although subscribers share it.
+/// The memory of keys is not added, because keys can be evicted or moved to disk to make room, and subscriptions
+/// cannot. A channel name or pattern counts once for each connection, from the SUBSCRIBE on, although subscribers share
+/// one copy.
 /// </summary>
 internal sealed class SubscriptionMemory
 {

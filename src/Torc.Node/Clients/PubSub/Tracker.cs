@@ -54,15 +54,18 @@ internal sealed class Tracker
     private readonly long[] _changes = new long[ChangeSlots];
     private Topic? _topic; // null while there are no tracking clients
     private long _flushed; // the change number of the last full invalidation
+    // _hasFlushed: a local flush has yet to be reported to other nodes. _mayFlushMore: a full invalidation was
+    // requested since the last tick, so more may follow.
     private bool _mustAnnounce, _hasFlushed, _mustInvalidateAll, _mayFlushMore;
     private int _flushTicks;
-    private ulong _trackingAnnouncementNumber;
+    private ulong _trackingAnnouncementNumber; // the announcement that asked other nodes to report writes
     private int _wanted;
     private TrackingCounts _counts = TrackingCounts.None;
 
     public Tracker(TorcNode node, Broker broker, Announcements announcements)
     {
         (_node, _broker, _announcements) = (node, broker, announcements);
+        // The incarnation is new at each start of the node, and serves as a hash seed.
         _table = new TrackingTable(node.Identity.Incarnation, _clients.ContainsKey);
         _prefixes = new TrackedPrefixes(node.Identity.Incarnation);
     }

@@ -68,7 +68,7 @@ internal sealed class PartitionSurvey
     {
         _awaited.Remove(part, out ushort node);
         var answer = TaskReply.Read(reply);
-        if (answer.Status == GatherStatus.Misdirected)
+        if (answer.Status == GatherStatus.Misdirected) // the task assumed the wrong shard count
             _context.Session.Node.TaskLayouts.RecordShardCount(node, answer.Shards);
         _hasFailed |= answer.Status != GatherStatus.Done || _context.Session.Now.MonotonicMicros > _deadlineMicros;
         for (var payload = new ByteReader(answer.Payload.Span); !_hasFailed && payload.Remaining > 0;)

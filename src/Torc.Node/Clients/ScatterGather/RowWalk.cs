@@ -6,14 +6,15 @@ using Torc.Storage;
 namespace Torc.Node.Clients.ScatterGather;
 
 /// <summary>
-/// Receives a row, and must not call the store. The row may be expired or deleted, and a chunked row may not be loaded.
-/// The elements of a paged row can be read only through a <see cref="PagedReader"/>.
+/// Receives a row, and must not call the store. The row may be expired or deleted, and a chunked row (a large value
+/// stored in pieces) may not be loaded. The elements of a paged row (a collection that may be partly on disk) can be
+/// read only through a <see cref="PagedReader"/>.
 /// </summary>
 internal delegate void RowVisit(ReadOnlySpan<byte> key, in RowView row);
 
 /// <summary>
 /// Iterates over this replica's rows of one partition in hash order, one range at a time. A row that exists for the
-/// whole walk is visited exactly once. The partition's last flush is applied to each row.
+/// whole walk is visited exactly once. Data from before the last FLUSHDB (the flush watermark) appears as deleted.
 /// </summary>
 internal sealed class RowWalk(Shard shard, byte keyspace, ushort partition, Func<ReadOnlySpan<byte>, bool> wants, RowVisit visit) : IScanVisitor
 {

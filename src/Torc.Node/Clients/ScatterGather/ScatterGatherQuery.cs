@@ -130,7 +130,7 @@ internal sealed class ScatterGatherQuery(PlanContext context, GatherOptions opti
             case GatherStatus.Failed:
                 Fail(answer.Text);
                 return;
-            case GatherStatus.Misdirected:
+            case GatherStatus.Misdirected: // the task assumed the wrong shard count
                 Session.Node.TaskLayouts.RecordShardCount(location.Node, answer.Shards);
                 break;
             default:
@@ -152,6 +152,7 @@ internal sealed class ScatterGatherQuery(PlanContext context, GatherOptions opti
             Fail(ReplyReader.ErrorText(reply).Text());
             return;
         }
+        // Witnesses get as long as an ordinary read waits before it asks another replica.
         int waitMs = Session.View.AddSiteRoundTrips(Session.Node.Options.SpeculativeReadMs, 1);
         long lateMicros = Session.Now.MonotonicMicros - (waitMs * Instant.MicrosPerMs);
         foreach (TaskComparison comparison in _comparisons.FindAll(comparison => comparison.WorkerRepliedMicros <= lateMicros))

@@ -41,12 +41,15 @@ internal abstract class ShardJob
     /// <summary>Whether <see cref="DigestOf"/> is valid after the work has finished.</summary>
     public virtual bool HasDigests => false;
 
-    /// <summary>What the error suggests if a paged value is too large to copy.</summary>
+    /// <summary>What the error suggests if a paged value (a collection kept on disk) is too large to copy.</summary>
     protected virtual string TooLargeRemedy => PagedReader.ExcludeKeyAdvice;
 
     private PagedReader Pages => field ??= new PagedReader(Shard, TooLargeRemedy);
 
-    /// <summary>Returns the sum of the (key, version) hashes of the rows that matched in a partition.</summary>
+    /// <summary>
+    /// Returns the sum of the (key, version) hashes of the rows that matched in a partition. Replicas with the same sum
+    /// give the same result.
+    /// </summary>
     public virtual ulong DigestOf(ushort partition) => 0;
 
     public void Bind(Shard shard, CommandBuffer arguments, byte keyspace, in TaskRequest task) =>

@@ -7,8 +7,9 @@ using Torc.Storage;
 namespace Torc.Node.Clients.ScatterGather;
 
 /// <summary>
-/// A shard's answer to a <see cref="PartitionSurvey"/>, taken from the store's counters. The task's argument is the
-/// number of shards that the sender assumes this node to have.
+/// A shard's answer to a <see cref="PartitionSurvey"/>, which finds the empty partitions that a scan or FLUSHDB can
+/// skip. It is taken from the store's counters. The task's argument is the number of shards that the sender assumes
+/// this node to have.
 /// </summary>
 /// <remarks>
 /// The payload is <c>(partition u16 | one bit for each occupied keyspace u16) …</c>, without the empty partitions. A
@@ -21,6 +22,7 @@ internal static class ShardSurvey
     public static void Answer(Shard shard, Request request, in TaskRequest task)
     {
         bool isForFlush = task.Purpose == TaskPurpose.SurveyRecords;
+        // Legacy batches are pending transactions of the older commit protocol, which may still add rows.
         bool isUncertain = task.KnownEpoch != shard.MapEpoch || shard.Store.HasDamage || !shard.LegacyBatches.IsEmpty
             || (isForFlush && MayRestoreRows(shard));
         shard.Outbox.RequireDurable(shard.Store.AppendedOffset); // the change that emptied a partition must be durable
@@ -35,8 +37,10 @@ internal static class ShardSurvey
     }
 
     /// <summary>
-    /// Whether an acknowledged write that no replica has reported could come back. A hint may be its last copy, and may
-    /// have been delivered after its target answered. A cache may have evicted it while it is still being replicated.
+    /// Whether an acknowledged write that no replica has reported could come back, and so survive a flush that skips
+    /// its partition. A hint (a write kept for a replica that was down) may be its last copy, and may have been
+    /// delivered after that replica answered the survey. A cache may have evicted the write while it is still being
+    /// replicated.
     /// </summary>
     private static bool MayRestoreRows(Shard shard) => shard.Store.Cache.Evicts
         || shard.Now.WallMs - shard.Hints.LastDeliveredMs < shard.Options.ForwardTimeoutMs;

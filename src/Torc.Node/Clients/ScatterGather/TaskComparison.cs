@@ -51,7 +51,7 @@ internal sealed class TaskComparison(ScatterGatherQuery query, TaskAssignment as
     {
         if (location.Node == assignment.Worker.Node)
             (_workerReply, WorkerRepliedMicros) = (answer, _purpose == TaskPurpose.List ? null : nowMicros);
-        else if (!location.IsIncomingReplica)
+        else if (!location.IsIncomingReplica) // a replica that is still receiving its partitions is not compared
             _witnessReplies.Add((location, answer));
         if (--_awaited > 0)
             return;

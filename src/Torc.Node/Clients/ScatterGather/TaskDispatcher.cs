@@ -155,7 +155,7 @@ internal sealed class TaskDispatcher(Shard shard)
                 End($"UNAVAILABLE node {target} went down");
         }
 
-        public override void OnTick() => shard.Stalls.Watch(target);
+        public override void OnTick() => shard.Stalls.Watch(target); // detects whether the node stops responding
 
         public override void OnTimeout() => End($"TIMEOUT node {target} did not answer");
 

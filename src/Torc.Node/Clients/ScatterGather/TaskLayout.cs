@@ -41,13 +41,14 @@ internal sealed class TaskLayout
     private readonly TorcNode _node;
     private readonly ClusterView _view;
     private readonly AvoidedReplicas? _refusals;
-    private readonly Dictionary<ushort, int>? _loads;
+    private readonly Dictionary<ushort, int>? _loads; // partitions per worker node, if the work is balanced
     private readonly SortedDictionary<(ushort Node, int Shard), List<(ushort Partition, ReplicaSet Witnesses)>> _work = [];
 
     public TaskLayout(TorcNode node, ClusterView view, ConsistencyLevel level, IEnumerable<ushort> partitions, GatherOptions options, AvoidedReplicas? refusals)
     {
         (_node, _view, _refusals, _loads) = (node, view, refusals, options.BalancesAcrossReplicas ? [] : null);
         foreach (ushort partition in partitions)
+            // While a partition moves, the joint rule covers both its old and its new replicas.
             Assign(partition, JointRules.Of(Map, level, partition, view.Self));
         foreach (((ushort worker, _), List<(ushort Partition, ReplicaSet Witnesses)> work) in _work)
         {

@@ -67,7 +67,8 @@ internal sealed class TaskRun(Shard shard, TaskDispatcher dispatcher, Request re
             return;
         }
         bool hasMoreSteps = _steps!.MoveNext() && job.Error is null;
-        // Take the roots in the first step, before other writes can run.
+        // Take the Merkle roots in the first step, before other writes can run. The task is registered with the shard
+        // only when it first waits, so an unregistered task is in its first step.
         if (task.Purpose == TaskPurpose.ComputeWithDigests && !IsRegistered)
             TaskDigests.WriteRoots(
                 _digests, shard, job.Keyspace, hasMoreSteps || !job.HasDigests ? task.Partitions : []);
@@ -98,8 +99,8 @@ internal sealed class TaskRun(Shard shard, TaskDispatcher dispatcher, Request re
     }
 
     /// <summary>
-    /// Replies with digests only. Merkle roots are sent instead if the digests would take long or cannot be computed
-    /// now.
+    /// Replies only with digests, the hashes of the matching rows by which replicas are compared. Merkle roots are sent
+    /// instead if the digests would take long or cannot be computed now.
     /// </summary>
     private void ReplyWithDigests(ShardJob openJob)
     {
@@ -164,7 +165,7 @@ internal sealed class TaskRun(Shard shard, TaskDispatcher dispatcher, Request re
             ?? (_payload.Length + _digests.Length > PeerFrame.PayloadBytesMax - PeerFrame.LengthTarget
                 ? $"ERR one shard's part of the result exceeds {PeerFrame.PayloadBytesMax >> 20} MB; narrow the query"
                 : null);
-        shard.Outbox.RequireDurable(shard.Store.AppendedOffset);
+        shard.Outbox.RequireDurable(shard.Store.AppendedOffset); // the reply must not reveal unflushed writes
         if (error is not null)
             TaskReply.WriteFailed(shard.Replies.Begin(request), error);
         else

@@ -1,5 +1,6 @@
-// Hosts the sessions of a shard's background commands inside the engine, so the server and the simulator need no code
-// for them. Each session runs one command at a time, and is used only under its own shard's lock.
+// Hosts the sessions of a shard's background commands, which the shard itself issues without a client. They run inside
+// the engine, so the server and the simulator need no code for them. Each session runs one command at a time, and is
+// used only under its own shard's lock.
 //
 // Requests and replies pass between the shards of the node by reference, and a message that the node sends to itself
 // wakes the receiving shard. For a reply, that message is gated (held until the log is durable) if a client's reply
@@ -56,6 +57,7 @@ internal sealed class BackgroundSessions(Shard shard) : IBackgroundCommands
         {
             Session session = next.Request.Session!;
             _running.Add(session, next.OnReply);
+            // This node's own clock, without skew correction.
             session.RunInBackground(next.Request, shard.UncorrectedNow);
             Collect(session);
         }
@@ -66,6 +68,7 @@ internal sealed class BackgroundSessions(Shard shard) : IBackgroundCommands
         }
         if (_unanswered > 0)
         {
+            // Ready replies are those that need not wait for this shard's log.
             _unanswered -= shard.Outbox.ReadyReplies.RemoveAll(reply => TryReturn(reply, isGated: false));
             _unanswered -= shard.Outbox.Replies.RemoveAll(reply => TryReturn(reply, isGated: true));
         }
@@ -92,6 +95,7 @@ internal sealed class BackgroundSessions(Shard shard) : IBackgroundCommands
 
     private Session Open()
     {
+        // Actor identifies this run of the node.
         ulong hash = StableHash.Combine(StableHash.Combine(shard.Node.Actor.Value, Index), ++_lastSession);
         // The ID is negative, so that it differs from those of real clients.
         var session = new Session(shard.Node, -(long)(hash >> 1), address: "", localAddress: "", isClusterClient: false)

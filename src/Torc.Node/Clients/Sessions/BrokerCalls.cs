@@ -95,6 +95,10 @@ public sealed class BrokerCalls(Session session)
             SendHeldPushes();
     }
 
+    /// <summary>
+    /// Returns the buffer for a RESP3 push. The push is held until the connection's pending writes are answered,
+    /// because one of them may have caused it.
+    /// </summary>
     private ByteWriter PushOutput()
     {
         if (_lastWrite.Commands != session.CommandsReceived)

@@ -14,7 +14,8 @@ namespace Torc.Node.Clients.Sessions;
 /// <summary>
 /// Looks up a parsed command and decides whether it may run. The command must exist, have the right number of
 /// arguments, be permitted to its user (<c>Login</c>) and be well formed, and the node's membership state and the
-/// cluster level must allow it. Errors that Redis also has begin with Redis's text.
+/// cluster level (the feature version that all nodes support) must allow it. Errors that Redis also has begin with
+/// Redis's text.
 /// </summary>
 /// <remarks>
 /// An admitted request has its spec, kind and consistency levels set, and <see cref="Session"/> runs it next.
@@ -55,7 +56,8 @@ internal static class CommandGate
         }
         request.Kind = spec.KindOf(arguments);
         if (request.Kind == CommandKind.Write && !request.RequestId.IsNone)
-            // The command was unwrapped from TORC.REQUEST earlier, and is being admitted again after a wait.
+            // The command got its ID from TORC.REQUEST earlier, and is being admitted again after a wait. Only a
+            // read-modify-write detects a duplicate ID.
             request.Kind = CommandKind.ReadModifyWrite;
         if (session.View.NotMemberError is { } refusal && !spec.Has(CommandFlags.Loading)
             && (request.Kind != CommandKind.Session || session.View.Membership == MembershipState.Forming))
@@ -96,8 +98,8 @@ internal static class CommandGate
 
     /// <summary>
     /// Whether pipelined commands may be ordered across keys. Below a quorum of all replicas, other clients may miss a
-    /// write anyway, so waiting for it would gain nothing. Ordering also needs atomic write batches, which are
-    /// unavailable only during a rolling upgrade, or each command would cost a round trip.
+    /// write anyway, so waiting for it would gain nothing. Ordering also needs atomic write batches, because without
+    /// them each command would cost a round trip. They are unavailable only during a rolling upgrade.
     /// </summary>
     private static bool MayBeOrdered(Request request, KeyspaceSettings settings, ClusterMap map)
     {
@@ -124,9 +126,9 @@ internal static class CommandGate
     }
 
     /// <summary>
-    /// Checks the cluster level that a command requires, and raises its write level to a quorum of all data centers. A
-    /// collection is updated as a whole, so its updates need a single order across data centers, unless the
-    /// database is active-active.
+    /// Checks the cluster level that a command requires, and raises its write level to a quorum of all data centers.
+    /// Such commands include those on collections. A collection is updated as a whole, so its updates need a single
+    /// order across data centers, unless the database is active-active (each data center accepts writes on its own).
     /// </summary>
     private static bool TryAdmitAtClusterLevel(Request request, ClusterMap map, ByteWriter reply)
     {

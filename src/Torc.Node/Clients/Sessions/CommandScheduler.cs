@@ -1,5 +1,5 @@
-// Decides when each command of a Session starts, so that the commands take effect in order, and passes replies to
-// their plans.
+// Decides when each command of a Session starts, so that the commands take effect in order, and passes replies to their
+// plans. A plan is the state machine of a command that needs several requests or a transaction.
 //
 // - A lone command on one key goes straight to its shard, unless it writes a key that a change feed covers.
 // - Commands that arrive together, or behind an unanswered one, form the Pipeline. Its first plan runs the others too,
@@ -27,7 +27,7 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
     /// <summary>The most transactions of one connection that run together.</summary>
     private const int PipelineMax = 128;
 
-    private readonly UniformCalls _calls = new();
+    private readonly UniformCalls _calls = new(); // consecutive calls of one command; enough make a bulk load
     private Request? _waiting;
     private Request? _deferred; // parsed, but not admitted until the pipeline has run
     private bool _isPipelineRunning;
@@ -51,6 +51,7 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
     /// </summary>
     public Queue<PlanContext> Pipeline { get; } = new();
 
+    /// <summary>Refuses the commands that were pipelined behind a write that timed out.</summary>
     public TimedOutWriteGuard TimedOutWrites { get; } = new();
 
     /// <summary>Whether a command is waiting for all earlier commands to finish.</summary>
@@ -177,8 +178,9 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
 
     /// <summary>
     /// Whether the shard itself preserves the command order, as the only shard of a standalone node does. A request
-    /// that has to wait enters its key's queue before the next request runs, so no client can read the key in between.
-    /// <c>PipelinesBehindHolds</c> handles the exception, a transaction that has already read the key.
+    /// that has to wait enters its key's queue before the next request runs. Other clients' reads of that key queue
+    /// behind it, so they cannot see a later write and miss this one. <c>PipelinesBehindHolds</c> handles the
+    /// exception, a transaction that has already read the key.
     /// </summary>
     private bool IsOrderedByShard => session.View.IsStandalone && session.Node.Identity.ShardCount == 1;
 
@@ -316,8 +318,9 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
     }
 
     /// <summary>
-    /// A pause may have begun, or the user's permissions may have changed, since the plan was admitted. Neither matters
-    /// to a plan that has already run together with an earlier one.
+    /// Starts the pipeline's next plan. It is checked again, because a pause may have begun, or the user's permissions
+    /// may have changed, since it was admitted. Neither matters to a plan that has already run together with an earlier
+    /// one.
     /// </summary>
     private bool TryStartGathered()
     {
@@ -369,6 +372,7 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
                 : (spec.IsScript || spec.IsTransaction is not null || spec.Has(CommandTraits.AtomicAtQuorum)
                     || CapturedCommandPlan.CoversPlan(spec, request, session.View.Map)) && MayGather);
 
+    /// <summary>Whether plans may run as a group, which CLIENT TRACKING, CLIENT PAUSE and MONITOR prevent.</summary>
     private bool MayGather =>
         session.Broker.ReadTracker is null && !session.Node.Pause.MayDelay && !session.Node.Broker.Monitors.IsActive;
 
@@ -459,7 +463,7 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
         {
             PlanContext plan = call.Plan!;
             plan.OnRequestAnswered();
-            if (request.Part == plan.LogWaitPart)
+            if (request.Part == plan.LogWaitPart) // the request that is answered once the writes are logged
                 plan.LogWaitPart = -1;
             if (!plan.Finished)
             {
@@ -512,6 +516,7 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
             IsStalled = false;
             _exclusive = null;
         }
+        // The command has not run, and must be sent by itself.
         if (plan.Plan is PipelinedCommandPlan { RunsAlone: true })
         {
             plan.Call.DropReply();

@@ -9,11 +9,12 @@ namespace Torc.Node.Clients.Sessions;
 /// key. Requests that may proceed go to <see cref="ShardQueues"/>.
 /// </summary>
 /// <remarks>
-/// Requests to the same coordinator travel and run in order, so they may overlap. A request for a different coordinator
-/// waits for all earlier ones. If keys may have other replicas, these rules also apply at one coordinator:
+/// Requests to the same coordinator (the node that runs a request against the key's replicas) travel and run in order,
+/// so they may overlap. A request for a different coordinator waits for all earlier ones. If keys may have other
+/// replicas, these rules also apply at one coordinator:
 /// <list type="bullet">
-/// <item>A read waits for earlier writes, because a write may need a new timestamp, later than the row that the read
-/// would find.</item>
+/// <item>A read waits for earlier writes, because a write may have to be retried with a later timestamp, and an
+/// overlapping read would then miss it.</item>
 /// <item>A plain write waits for earlier reads, because a read may query its replicas again, or one more replica, after
 /// they have applied the write.</item>
 /// <item>A read-modify-write waits for both.</item>
@@ -31,8 +32,8 @@ namespace Torc.Node.Clients.Sessions;
 internal sealed class KeyOrder
 {
     /// <summary>
-    /// A key with this many delayed requests is reported as hot. Its request rate would never show that, because each
-    /// delayed request takes a round trip.
+    /// A key with this many delayed requests is reported as hot (heavily used). Its request rate would never show that,
+    /// because each delayed request waits for a round trip, which keeps the rate low.
     /// </summary>
     private const int HotKeyRequestsMin = 32;
 
@@ -69,7 +70,7 @@ internal sealed class KeyOrder
         }
     }
 
-    // Indexed by the hash of the key and its database.
+    // Indexed by Request.GateKey, the hash of the key and its database.
     private readonly Dictionary<ulong, KeyRequestCounts> _countsByKey = [];
     private readonly List<Request> _delayed = [];
     private readonly Queue<Request> _commands;

@@ -4,8 +4,8 @@ namespace Torc.Node.Clients.Sessions;
 internal struct PipelineWindow(Session session)
 {
     /// <summary>
-    /// A connection joins the shared budget once it has this many commands in flight. That is also enough commands to
-    /// recognize a bulk load.
+    /// A connection joins the shared budget once it has this many commands in flight. That is also enough commands for
+    /// the scheduler to recognize a bulk load (a run of calls of one command).
     /// </summary>
     private const int JoiningCommands = 8;
 
@@ -22,7 +22,7 @@ internal struct PipelineWindow(Session session)
     private long _reportedCommands;
     private long _resizedMicros;
 
-    public int Commands { get; private set; } = Session.CommandsOutstandingMax;
+    public int Commands { get; private set; } = Session.CommandsOutstandingMax; // the limit on commands in flight
 
     public bool HasJoined { get; private set; }
 

@@ -17,7 +17,7 @@ internal struct ReadWindow()
     /// <summary><see cref="RecentBytes"/> decays by up to a quarter with every smaller reply.</summary>
     private const int DecayDivisor = 4;
 
-    private bool _isProbing;
+    private bool _isProbing; // only one read may run until a reply size is known
 
     public int Reads { get; private set; } = InitialReads;
 

@@ -48,7 +48,7 @@ internal static class RequestCommand
             reply.Error(NotSingleKeyWriteError);
             return false;
         }
-        // Setting the low bit keeps the number from being 0.
+        // Setting the low bit keeps the number from being 0. ClientSuppliedNode marks an ID that no node generated.
         request.RequestId = new RequestId(RequestId.ClientSuppliedNode, NumberOf(request) | 1);
         request.Arguments.RemoveFirst(WrapperArguments);
         return true;

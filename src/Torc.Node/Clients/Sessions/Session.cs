@@ -39,11 +39,11 @@ public sealed class Session
     private readonly Queue<Request> _queue = new(); // commands whose replies are not in Output yet, oldest first
     private readonly ShardQueues _dispatched;
     private readonly KeyOrder _keyOrder;
-    private readonly List<Request> _ready = [];
+    private readonly List<Request> _ready = []; // requests that KeyOrder no longer delays
     private readonly ByteWriter _scratch = new();
     private readonly ReplyBuffer _buffered = new();
     private readonly CommandMeter _meter;
-    private Request? _next;
+    private Request? _next; // the command that is partly parsed
     private ReadWindow _window = new();
     private PipelineWindow _pipeline;
     private readonly CommandScheduler _scheduler;
@@ -104,7 +104,7 @@ public sealed class Session
         }
     } = RespProtocol.Resp2;
 
-    public byte Keyspace { get; set; }
+    public byte Keyspace { get; set; } // the selected database
 
     public Login Login { get; }
 
@@ -129,7 +129,10 @@ public sealed class Session
     /// <summary>The keys that a blocked command waits for. Thread-safe.</summary>
     public IEnumerable<byte[]> AwaitedKeys => _scheduler.Blocking is { IsWaiting: true } plan ? plan.AwaitedKeys : [];
 
-    /// <summary>The source of randomness for commands that choose at random.</summary>
+    /// <summary>
+    /// The source of randomness for commands that choose at random. Actor, in the seed, identifies this run of the
+    /// node.
+    /// </summary>
     public SeededRandom Random => field ??= new SeededRandom(StableHash.Combine(_node.Actor.Value, (ulong)Id));
 
     /// <summary>The commands queued since MULTI, or null outside a transaction.</summary>
@@ -227,7 +230,7 @@ public sealed class Session
     /// <summary>The size of the replies that wait for earlier commands to be answered.</summary>
     public long BufferedReplyBytes => _buffered.Bytes;
 
-    public bool HasDispatched => !_dispatched.IsEmpty;
+    public bool HasDispatched => !_dispatched.IsEmpty; // whether TakeDispatched has requests for any shard
 
     /// <summary>The connection's requests to the broker, and its subscriptions.</summary>
     public BrokerCalls Broker { get; }
@@ -454,6 +457,8 @@ public sealed class Session
                 _scheduler.OnBrokerAnswered();
             else if (request.KeepsKeyOrder)
                 Release(request);
+            // A reply is final if it goes to the client as is. Replies to a plan's own requests do not, nor does a
+            // manifest, which lists the chunks of a large value that must still be fetched.
             bool isFinal = request.ClientCommand is null && !request.IsMuted && !ChunkManifest.IsManifest(replyBytes)
                 && !(IsClusterClient && ReplyReader.IsError(replyBytes));
             bool isDue = isFinal && _queue.Peek() == request;
@@ -650,7 +655,7 @@ public sealed class Session
         CommandsReceived++;
         if (request.Spec.Has(CommandFlags.ReadOnly))
             _readsInFlight++;
-        if (!ReferenceEquals(LastCommand, request.Spec.Name)) // saves a write barrier
+        if (!ReferenceEquals(LastCommand, request.Spec.Name)) // skipping the store saves a GC write barrier
             LastCommand = request.Spec.Name;
         Broker.OnRun(request);
         if (IsClusterClient && Redirects.TryWrite(this, request, _now, _scratch))
@@ -728,6 +733,7 @@ public sealed class Session
 
     private bool HeadIsAnswered => _queue.TryPeek(out Request? head) && head.IsAnswered;
 
+    /// <summary>Writes the replies that are next in line, and starts the commands that may now run.</summary>
     private void FlushReady()
     {
         do
@@ -747,7 +753,7 @@ public sealed class Session
         _readsInFlight = 0;
         _window.OnIdle();
         if (_pipeline.IsReduced && _scheduler.TimedOutWrites.UnparsedBytes > 0)
-            return; // the window has interrupted a pipeline, which may be a bulk load
+            return; // the window has interrupted a pipeline, so keep the state that recognizes a bulk load
         _pipeline.Reset();
         _scheduler.OnIdle();
     }
