@@ -10,8 +10,10 @@ using Torc.Storage;
 namespace Torc.Node.Replication.Chunks;
 
 /// <summary>
-/// Runs a <see cref="ChunkCommand"/> for <see cref="RequestDispatcher"/>. It ignores the key's row and queue, because
-/// chunks are immutable and are stored before the row that refers to them.
+/// Runs a <see cref="ChunkCommand"/> for <see cref="RequestDispatcher"/>: gets or stores a chunk of a large value, or a
+/// tree node if the value is paged (stored as trees that load on demand). It ignores the key's row and queue, because
+/// chunks are immutable and are stored before the row that refers to them. The owner tracks the key's stored data and
+/// running tasks.
 /// </summary>
 internal sealed class ChunkRequest(ChunkOwner owner, Request request) : PendingIo(owner.Shard)
 {
@@ -37,6 +39,7 @@ internal sealed class ChunkRequest(ChunkOwner owner, Request request) : PendingI
 
     private IEnumerable<PendingIoWait> Get()
     {
+        // If the row does not refer to this chunk, delay garbage collection, because the reader may need more of them.
         if (owner.Chunks.TryGetValue(_chunk, out long until) && until != ChunkOwner.InUse)
             owner.ReadUntilMicros = Shard.Deadline(ChunkSweep.ReleasedGraceMs(Shard));
         bool isAnswered;
@@ -90,7 +93,8 @@ internal sealed class ChunkRequest(ChunkOwner owner, Request request) : PendingI
             yield return wait;
         }
         if (_store.HoldsTreeNodes)
-            Shard.Paging.Scrub.Request(owner.Key.Partition); // the node is garbage if no manifest follows
+            // Schedule a scan for orphaned nodes, because this node is garbage if no row comes to refer to it.
+            Shard.Paging.Scrub.Request(owner.Key.Partition);
         ChunkCall[] calls = CallOthers(ChunkFlags.None);
         while (Array.Exists(calls, static call => !call.IsOver))
             yield return PendingIoWait.ForPeers;

@@ -3,8 +3,8 @@ using Torc.Core.Rows.Chunks;
 namespace Torc.Node.Replication.Chunks;
 
 /// <summary>
-/// Looks for chunks or tree nodes locally, and then on one other replica after another. A chunk from a peer is accepted
-/// only if its content matches its ID.
+/// Looks for the pieces of a large value (chunks or tree nodes) locally, and then on one other replica after another. A
+/// chunk from a peer is accepted only if its content matches its ID.
 /// </summary>
 internal sealed class ChunkSearch(PendingIo task, IChunkStore store, ChunkId[] ids)
 {
@@ -60,6 +60,7 @@ internal sealed class ChunkSearch(PendingIo task, IChunkStore store, ChunkId[] i
 
     private bool TryRead(int index, out PendingIoWait wait)
     {
+        // The result is unknown until any disk read has finished. Empty bytes then mean that the chunk is missing.
         bool isKnown = store.TryView(task, ids[index], out ReadOnlySpan<byte> bytes, out wait);
         Found[index] = bytes.IsEmpty ? null : bytes.ToArray();
         return isKnown;

@@ -11,7 +11,8 @@ namespace Torc.Node.Replication.Chunks;
 
 /// <summary>
 /// Compares each key's chunks with its row. It deletes the chunks that the row no longer refers to, after a grace
-/// period, and starts a repair if the row lacks any. The first sweep after a start discovers which chunks exist.
+/// period, and starts a repair if the row lacks any. The first sweep after a start discovers which chunks exist. Chunks
+/// are the pieces of a large value. A key's owner object maps each of them to the time until which it is retained.
 /// </summary>
 internal sealed class ChunkSweep(ShardForChunks shard, bool discovers) : PendingIo(shard), IScanVisitor
 {
@@ -89,7 +90,8 @@ internal sealed class ChunkSweep(ShardForChunks shard, bool discovers) : Pending
     {
         FindOutcome found = Shard.Store.Find(owner.Key, CompletedRead, out RecordView record, out cold);
         // Skip the key while a write batch of the legacy commit protocol is pending on it, or new chunks are being
-        // stored.
+        // stored, because its next row may need chunks that the current row does not. A gate key is a hash of the
+        // database and the key.
         if (found is FindOutcome.Cold or FindOutcome.Damaged || owner.IsStoringNewChunks || Shard.LegacyBatches.BlocksPromise(Promises.GateKeyOf(owner.Key), RequestId.None))
             return false;
         if (Shard.Locks.HolderOf(Promises.GateKeyOf(owner.Key)) is not null)
@@ -97,7 +99,8 @@ internal sealed class ChunkSweep(ShardForChunks shard, bool discovers) : Pending
         LocalRows.TryDecode(record, out RowView view);
         var row = view.Large as LargeRow;
         HashSet<ChunkId> used = [.. row?.Journal?.AllChunks ?? []];
-        // A partly uploaded value that was refused may be using up the space.
+        // When space is short, chunks that no row has referred to yet get only the short grace period, because they may
+        // be left over from a refused upload.
         bool isOutOfSpace = Shard.Chunks.SpaceError is not null;
         // A negative grace period frees the chunks in this sweep.
         int graceMs = row is null && !view.IsChunked && Shard.Chunks.AreFreedEagerly ? -1 : ReleasedGraceMs(Shard);

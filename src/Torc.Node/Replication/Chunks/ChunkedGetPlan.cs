@@ -30,7 +30,7 @@ internal sealed class ChunkedGetPlan : CommandPlan
     private readonly FetchedString _text;
     private readonly Queue<ChunkId> _chunks;
     private readonly Dictionary<int, ByteWriter> _received = []; // chunks that arrived out of order
-    private readonly Queue<int> _asked = [];
+    private readonly Queue<int> _asked = []; // the numbers of the requests whose chunks are not appended yet
     private int _sent, _inFlightMax;
     private long _nextSliceMicros;
 
@@ -141,6 +141,7 @@ internal sealed class ChunkedGetPlan : CommandPlan
         context.Session.Login.Throttle?.ChargeBytes(slice, context.Session.Now);
         _sent += slice;
         _nextSliceMicros += slice / BytesPerMicroMax;
+        // Until the last slice, pub/sub messages go behind the reply's end, so that they cannot split the string.
         context.Session.Broker.DeferredPushBuffer = _sent < _text.Length ? context.Reply : null;
         if (_sent < _text.Length)
             return;

@@ -51,6 +51,7 @@ internal sealed class ChunkedRows(ShardForChunks shard)
     private PendingIo? _sweep;
     private long _sweepMicros;
 
+    // Each owner tracks one key's stored chunks and running tasks.
     public IEnumerable<ChunkOwner> Owners => _owners.Values.SelectMany(static owners => owners);
 
     public Chunker Splitter => new(ChunkBytes);
@@ -126,7 +127,7 @@ internal sealed class ChunkedRows(ShardForChunks shard)
     public bool HasDelayed(in RecordKey key, long deadlineMicros) =>
         deadlineMicros <= Find(key)?.IoDelayUntilMicros;
 
-    /// <summary>Whether the key has a fetch for which the sender's messages wait.</summary>
+    /// <summary>Whether a fetch of the key's chunks is running that delays messages from the given node.</summary>
     public bool IsFetching(in RecordKey key, ushort sender) => Find(key)?.FetchThatDelays(sender) is not null;
 
     /// <summary>Returns the fetch for which the sender's messages wait, unless it already has every chunk.</summary>
@@ -139,6 +140,7 @@ internal sealed class ChunkedRows(ShardForChunks shard)
 
     public bool IsDamaged(in RecordKey key) => Find(key) is { IsDamaged: true };
 
+    // Whether any task, such as a load, fetch or checkpoint, is running for the key.
     public bool IsBusy(in RecordKey key) => Find(key) is { } owner && owner.IsRunning<PendingIo>();
 
     public bool NeedsIdleCheckpoint(LargeRow row) => row.IsPaged
@@ -176,13 +178,14 @@ internal sealed class ChunkedRows(ShardForChunks shard)
             owner.MarkInUse(manifest);
             return ApplyOutcome.Applied;
         }
+        // A fetch has recently failed, so do not try again yet. LacksBase means that the chunks are unavailable.
         if (owner.Refusal?.Covers(manifest, shard.Now) == true)
             return SpaceError ?? ApplyOutcome.LacksBase;
         if (owner.FetchThatDelays(shard.View.Self) is null)
         {
             owner.Start(new ChunkFetch(owner, [.. manifest.AllChunks], hasTrees ? null : manifest.Trees, current)
             {
-                IsLocalOnly = owner.IsRunning<ChunkFetch>(),
+                IsLocalOnly = owner.IsRunning<ChunkFetch>(), // the running fetch asks another data center
             });
         }
         return ApplyOutcome.Stalled;
@@ -261,7 +264,8 @@ internal sealed class ChunkedRows(ShardForChunks shard)
         if (_owners.Count == 0 || Find(key) is not { } owner)
             return;
         if (owner.IsDamaged)
-            shard.Paging.Scrub.Request(key.Partition); // the damaged row's trees are unknown
+            // The damaged row's trees are unknown, so only a scan of the partition can find and delete their nodes.
+            shard.Paging.Scrub.Request(key.Partition);
         owner.NextSweepMicros = 0;
         owner.ClearDamage();
         if (AreFreedEagerly)

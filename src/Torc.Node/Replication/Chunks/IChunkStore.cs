@@ -8,7 +8,7 @@ namespace Torc.Node.Replication.Chunks;
 /// </summary>
 internal interface IChunkStore
 {
-    ChunkOwner Owner { get; }
+    ChunkOwner Owner { get; } // tracks the key's stored data and running tasks
 
     bool HoldsTreeNodes { get; }
 

@@ -3,7 +3,11 @@ using Torc.Core.Rows.Large;
 
 namespace Torc.Node.Replication.Chunks;
 
-/// <summary>Turns the tail of a chunked row's journal of edits into chunks, so that its manifest stays short.</summary>
+/// <summary>
+/// Keeps a chunked row's manifest (the record that lists its chunks) short. The newest edits in the row's journal, the
+/// tail, are stored inside the manifest, and sealing moves them into chunks. The owner tracks the key's stored data and
+/// running tasks.
+/// </summary>
 internal sealed class JournalSeal(ChunkOwner owner, LargeRow row) : PendingIo(owner.Shard)
 {
     /// <summary>
@@ -24,7 +28,7 @@ internal sealed class JournalSeal(ChunkOwner owner, LargeRow row) : PendingIo(ow
             if (manifest.Tail.Length < splitter.BytesMax)
             {
                 if (isRewriteDue && row.Manifest is not null)
-                    owner.TryRewrite(); // if this fails, a later rewrite catches up
+                    owner.TryRewrite(); // logs the manifest again; if this fails, a later rewrite catches up
                 yield break;
             }
             bool isSealed = TrySeal(manifest, splitter.FirstChunk(manifest.Tail), out PendingIoWait wait);

@@ -40,8 +40,8 @@ internal abstract class PendingIo(ShardForChunks shard) : IResumable
     public ColdRead? Awaited => IsOver ? null : _steps?.Current.DiskRead;
 
     /// <summary>
-    /// Schedules the task. It does not run at once, because the caller may hold a record view that the task would
-    /// invalidate.
+    /// Schedules the task. It does not run at once, because the caller may hold a view into the store's memory, which
+    /// the task's own calls to the store would invalidate.
     /// </summary>
     public PendingIo Start()
     {
@@ -69,7 +69,7 @@ internal abstract class PendingIo(ShardForChunks shard) : IResumable
         {
             ScanOutcome outcome = shard.Store.Scan(
                 keyspace, partition, from, recordsPerStep, CompletedRead, visitor, out ulong end, out ColdRead? cold);
-            if (outcome == ScanOutcome.Cold)
+            if (outcome == ScanOutcome.Cold) // the records must first be read from disk
             {
                 yield return new PendingIoWait(cold);
                 continue;

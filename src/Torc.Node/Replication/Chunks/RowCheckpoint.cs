@@ -5,7 +5,8 @@ namespace Torc.Node.Replication.Chunks;
 
 /// <summary>
 /// Writes a snapshot of a large row as chunks while the row keeps changing, so that its journal of edits can start
-/// over. Chunks that are already stored are not written again.
+/// over. Chunks that are already stored are not written again. The row's record (its manifest) then lists the new
+/// chunks. The owner tracks the key's stored data and running tasks.
 /// </summary>
 internal sealed class RowCheckpoint(ChunkOwner owner, LargeRow row) : PendingIo(owner.Shard)
 {
@@ -22,7 +23,7 @@ internal sealed class RowCheckpoint(ChunkOwner owner, LargeRow row) : PendingIo(
     private const int ShrinkDivisor = 4;
 
     /// <param name="row">A row that is chunked, or is about to be.</param>
-    /// <param name="bytesMin">See <see cref="ChunkedRows.BytesMin"/>.</param>
+    /// <param name="bytesMin">The size from which a row is chunked (<see cref="ChunkedRows.BytesMin"/>).</param>
     public static bool IsDue(LargeRow row, int bytesMin) =>
         row.Manifest is not { } manifest
         || row.Length < Math.Max(bytesMin / 2, manifest.CheckpointBytes / ShrinkDivisor)

@@ -6,9 +6,11 @@ using Torc.Storage;
 namespace Torc.Node.Replication.Chunks;
 
 /// <summary>
-/// Loads a chunked row into memory, doing the expensive work outside the shard's lock. For a paged row, it replays the
-/// journal instead (<see cref="TreeLoad"/>). Edits that arrive during the load are picked up from the journal. An
-/// unreadable chunk is fetched from another replica (<see cref="ChunkSearch"/>).
+/// Loads a chunked row into memory, doing the expensive work outside the shard's lock. The row's manifest lists the
+/// chunks of a snapshot (the checkpoint) and of a journal of later edits, and contains the newest edits (the tail). A
+/// paged row reads its snapshot on demand, so only its journal is replayed (<see cref="TreeLoad"/>). Edits that arrive
+/// during the load are picked up from the journal. An unreadable chunk is fetched from another replica
+/// (<see cref="ChunkSearch"/>).
 /// </summary>
 internal sealed class RowLoad(ChunkOwner owner) : PendingIo(owner.Shard)
 {

@@ -15,28 +15,29 @@ namespace Torc.Node.Replication.Chunks;
 internal sealed class ShardForChunks(Shard shard) : ShardCore(shard)
 {
     // This protocol's own state.
-    public ChunkedRows Chunks => Shard.Chunks;
-    public PagedRows Paging => Shard.Paging;
+    public ChunkedRows Chunks => Shard.Chunks; // large values that are stored in chunks
+    public PagedRows Paging => Shard.Paging; // collections stored as trees of pages that load on demand
 
     // Other components of the shard.
     public CommandTable Commands => Shard.Commands;
-    public KeyGate KeyGate => Shard.KeyGate;
-    public PendingBatches LegacyBatches => Shard.LegacyBatches;
-    public KeyLocks Locks => Shard.Locks;
-    public RepairBudget RepairBudget => Shard.RepairBudget;
-    public RequestReplies Replies => Shard.Replies;
+    public KeyGate KeyGate => Shard.KeyGate; // orders the operations on each key at its coordinator
+    public PendingBatches LegacyBatches => Shard.LegacyBatches; // pending write batches of the older commit protocol
+    public KeyLocks Locks => Shard.Locks; // the keys that prepared transactions have locked on this replica
+    public RepairBudget RepairBudget => Shard.RepairBudget; // the rate limit on data fetched from other replicas
+    public RequestReplies Replies => Shard.Replies; // sends each reply to the client or peer that waits for it
 
     // The shard's state and functions.
+    // The version up to which FLUSHDB or FLUSHALL has deleted the partition's rows.
     public Version FlushWatermarkOf(byte keyspace, int partition) => Shard.FlushWatermarkOf(keyspace, partition);
-    public bool IsRemote(ClusterMap map, ushort node) => Shard.IsRemote(map, node);
-    public void OnDamagedRecord(ushort partition) => Shard.OnDamagedRecord(partition);
-    public void OnStorageProgress() => Shard.OnStorageProgress();
-    public void RunHere(Request request) => Shard.RunHere(request);
+    public bool IsRemote(ClusterMap map, ushort node) => Shard.IsRemote(map, node); // in another data center
+    public void OnDamagedRecord(ushort partition) => Shard.OnDamagedRecord(partition); // starts a repair from peers
+    public void OnStorageProgress() => Shard.OnStorageProgress(); // retries work that waits for log space or memory
+    public void RunHere(Request request) => Shard.RunHere(request); // with this node as the coordinator
 
     // Shared by all shards of the node.
-    public TransactionMemory TransactionMemory => Shard.Node.TransactionMemory;
+    public TransactionMemory TransactionMemory => Shard.Node.TransactionMemory; // the budget for large loaded values
     public int ShardOf(int partition) => Shard.Node.ShardOf(partition);
-    public bool ShouldThrottle(long bytes) => Shard.Node.MemoryBrake(bytes);
+    public bool ShouldThrottle(long bytes) => Shard.Node.MemoryBrake(bytes); // true above the process's memory limit
 
     // Only for passing to the protocols that this one calls.
     public ShardForHandlers ForHandlers => Shard.For.Handlers;

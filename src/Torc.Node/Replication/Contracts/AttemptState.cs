@@ -39,8 +39,8 @@ internal sealed class AttemptState
     public bool WasForwarded { get; set; }
 
     /// <summary>
-    /// For a forwarded request, the number of the origin node's oldest update of the key that is still in progress. All
-    /// older updates have finished, except those in <see cref="ResentRequests"/>.
+    /// For a forwarded request, the ID number of the sending (origin) node's oldest update of the key that is still in
+    /// progress. All older updates have finished, except those in <see cref="ResentRequests"/>.
     /// </summary>
     public ulong FirstUnsettled { get; set; }
 

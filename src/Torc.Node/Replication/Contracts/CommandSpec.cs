@@ -31,7 +31,7 @@ public enum CommandFlags
     NoAuth = 1 << 8,
     MovableKeys = 1 << 9,
 
-    /// <summary>Not to be called by clients; used by plans.</summary>
+    /// <summary>Not for clients. Used by plans, which run one client command as several requests.</summary>
     Internal = 1 << 10,
 
     /// <summary>Redis allows the command while a script is over its time limit.</summary>
@@ -120,7 +120,9 @@ public sealed record CommandSpec
     /// <summary>The command needs a cluster-wide quorum, even in an active-active database: LPOP.</summary>
     internal bool NeedsGlobalOrder { get; init; }
 
-    /// <summary>Changes a stream's consumer groups but not its entries, so it may run on a feed: XACK.</summary>
+    /// <summary>
+    /// Changes a stream's consumer groups but not its entries, so it may run on a change feed's stream: XACK.
+    /// </summary>
     internal bool ChangesOnlyGroups { get; init; }
 
     /// <summary>Null unless the command is SET or a variant such as SETEX.</summary>
@@ -192,7 +194,7 @@ public sealed record CommandSpec
     /// </summary>
     public byte MinClusterLevel { get; init; }
 
-    /// <summary>See <see cref="CommandTips"/>.</summary>
+    /// <summary>Routing hints for cluster clients and proxies. See <see cref="CommandTips"/>.</summary>
     public IReadOnlyList<string> Tips { get; init; } = [];
 
     /// <summary>ACL categories without the @: "read", "string", "fast".</summary>
@@ -270,6 +272,7 @@ public sealed record CommandSpec
     internal CommandPlan NewPlan(Request call, ClusterMap map) =>
         Blocking is not null && (!Blocking.BlocksOnlyWithOption || Blocking.TimeoutMs(call.Arguments) >= 0)
             ? new BlockingPlan(Blocking)
+        // MultiKeyPlan runs the command as a transaction, which is also needed if a change feed captures its keys.
         : OnTransaction is not null || CapturedCommandPlan.CoversPlan(this, call, map) ? new MultiKeyPlan()
         : IsTransaction is not null && IsTransaction(call.Arguments) && map.Level >= ClusterLevel.Collections
             && (!Levels.IsLocal(call.WriteLevel)
@@ -285,6 +288,7 @@ public sealed record CommandSpec
         Has(CommandFlags.ReadOnly) ? IsAtomicRead(call, map) : IsAtomicWrite(call, map);
 
     private bool IsAtomicRead(Request call, ClusterMap map) =>
+        // A connection that asks only for per-key pipeline order does not get atomic multi-key reads.
         call.Order != PipelineOrder.Key && Keys.CountIn(call.Arguments) <= Transaction.KeysMax
         && PolicyOf(call, map) switch
         {

@@ -28,8 +28,8 @@ public sealed class CommandTable
             foreach (CommandSpec command in spec.Subcommands.Prepend(spec))
             {
                 command.Number = Count++;
-                command.EventNumber = KeyEvents.NumberOf(command);
-                command.KeyNeeds = KeyNeeds.Of(command);
+                command.EventNumber = KeyEvents.NumberOf(command); // its default keyspace notification
+                command.KeyNeeds = KeyNeeds.Of(command); // the ACL permissions that it needs on its keys
             }
         }
         Public = [.. All.Where(static spec => !spec.Has(CommandFlags.Internal)).SelectMany(static spec => spec.Subcommands.Prepend(spec))];
@@ -39,7 +39,7 @@ public sealed class CommandTable
 
     public IReadOnlyList<CommandFamily> Families { get; }
 
-    internal IChangeFormat? ChangeFormat { get; }
+    internal IChangeFormat? ChangeFormat { get; } // encodes values for change feed entries
 
     /// <summary>All commands, including the internal ones, sorted by name.</summary>
     public IReadOnlyList<CommandSpec> All { get; }

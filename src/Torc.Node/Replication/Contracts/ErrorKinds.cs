@@ -12,7 +12,7 @@ internal enum ErrorKind
 
     ValueTooLarge,
 
-    /// <summary>The command needs too much memory on a paged value.</summary>
+    /// <summary>The command needs too much memory on a collection that is read from disk page by page.</summary>
     CommandTooLarge,
 }
 

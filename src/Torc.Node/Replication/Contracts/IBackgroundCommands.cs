@@ -9,7 +9,8 @@ internal delegate void BackgroundReply(ReadOnlySpan<byte> reply);
 
 /// <summary>
 /// Runs commands for a shard's background work as if a client of this node had sent them, so they can be plans and
-/// transactions on any keys. Internal commands are allowed, and ACLs, pauses and statistics do not apply.
+/// transactions on any keys. Internal commands are allowed, and ACLs, pauses and statistics do not apply. A plan runs
+/// one client command as several requests.
 /// </summary>
 internal interface IBackgroundCommands
 {

@@ -20,7 +20,8 @@ internal interface IReplyListener
     /// <param name="request">The answered request. Its operation has not ended yet.</param>
     /// <param name="reply">The reply, which is valid only during the call.</param>
     /// <param name="isReady">
-    /// Whether the reply can be sent without waiting for the local log, because another node coordinated the request.
+    /// Whether the reply can be sent without waiting for the local log to become durable, as when another node
+    /// coordinated the request.
     /// </param>
     void OnReply(Request request, ReadOnlySpan<byte> reply, bool isReady);
 }

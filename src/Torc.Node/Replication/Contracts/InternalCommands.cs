@@ -13,7 +13,7 @@ namespace Torc.Node.Replication.Contracts;
 /// <summary>
 /// Commands that only Torc itself issues, as steps of command plans or to delete expired keys. Because they are
 /// ordinary commands, they are routed, forwarded and replicated like a client's, and need no peer messages of their
-/// own.
+/// own. A plan runs one client command as several requests. A manifest is the record that lists a large value's chunks.
 /// </summary>
 public static class InternalCommands
 {
@@ -209,8 +209,8 @@ public static class InternalCommands
     }
 
     /// <summary>
-    /// Writes the version of the row's last real change, which WATCH gets in place of the value. Earlier releases
-    /// neither send nor read it.
+    /// Writes the version of the row's last real change, ignoring rewrites of the same value under a new version. WATCH
+    /// gets it in place of the value. Earlier releases neither send nor read it.
     /// </summary>
     private static void WriteLastChange(in ReadContext context)
     {

@@ -52,8 +52,8 @@ public readonly record struct KeyPositions(
 
     public struct KeyIndexEnumerator
     {
-        private readonly int _last, _step, _countedLast;
-        private int _next, _nextCounted, _found;
+        private readonly int _last, _step, _countedLast; // "counted" keys are those that follow a numkeys argument
+        private int _next, _nextCounted, _found; // _found is the index of a key that an option names, or 0
 
         internal KeyIndexEnumerator(in KeyPositions keys, CommandBuffer arguments, int from)
         {

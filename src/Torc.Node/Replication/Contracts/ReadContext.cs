@@ -53,8 +53,10 @@ public ref struct ReadContext(Request request, Instant now, ByteWriter reply)
     /// <summary>Provides the cluster map where <see cref="Shard"/> is null.</summary>
     internal ShardCore? MapSource { private readonly get; set; }
 
+    // The feature level that all nodes support.
     internal readonly byte ClusterLevel => (Shard ?? MapSource)!.View.Map?.Level ?? 0;
 
+    // The definitions of the cluster's change feeds.
     internal readonly FeedTable Feeds => (Shard ?? MapSource)!.View.Map?.Feeds ?? FeedTable.None;
 
     public readonly CommandBuffer Arguments => Request.Arguments;

@@ -45,7 +45,10 @@ public sealed class Request
     /// <summary>The RESP version of the reply.</summary>
     public RespProtocol Protocol { get; set; } = RespProtocol.Resp2;
 
-    /// <summary>The dialect of the client's node, also when another node coordinates the request.</summary>
+    /// <summary>
+    /// Whether to answer as Redis or as Valkey does. The client's node decides, also when another node coordinates the
+    /// request.
+    /// </summary>
     public Dialect Dialect => Session?.Node.Options.Dialect ?? (IsForwardedAsValkey ? Dialect.Valkey : Dialect.Redis);
 
     /// <summary>The dialect of a request that arrived in a <see cref="ForwardMessage"/>.</summary>
@@ -61,7 +64,10 @@ public sealed class Request
 
     public ConsistencyLevel WriteLevel { get; set; } = ConsistencyLevel.Quorum;
 
-    /// <summary>The pipeline order that applies to a client's command, given its consistency level.</summary>
+    /// <summary>
+    /// Which of the connection's pipelined commands other clients must see in order, given this command's consistency
+    /// level.
+    /// </summary>
     internal PipelineOrder Order { get; set; }
 
     /// <summary>
@@ -124,7 +130,7 @@ public sealed class Request
     /// </summary>
     internal bool NeedsTransaction { get; set; }
 
-    internal PlanContext? Plan { get; set; }
+    internal PlanContext? Plan { get; set; } // set if the command runs as several requests (a plan)
 
     /// <summary>The command has run completely, and only its reply remains to be sent.</summary>
     internal bool WasRun { get; set; }
@@ -279,6 +285,7 @@ public sealed class Request
     internal void ApplyPolicy(ClusterMap map)
     {
         Policy = map.PolicyAt(Keyspace);
+        // Lww is last-writer-wins, and Siblings keeps concurrent values side by side. Neither changes the request.
         if (Policy is KeyspacePolicy.Lww or KeyspacePolicy.Siblings)
             return;
         Kind = Kind == CommandKind.Write ? CommandKind.ReadModifyWrite : Kind;

@@ -13,11 +13,12 @@ namespace Torc.Node.Replication.Contracts;
 internal sealed class ShardForHandlers(Shard shard) : ShardCore(shard)
 {
     // Other components of the shard.
-    public ChunkedRows Chunks => Shard.Chunks;
-    public DivertedWrites DivertedWrites => Shard.DivertedWrites;
+    public ChunkedRows Chunks => Shard.Chunks; // large values that are stored in chunks
+    public DivertedWrites DivertedWrites => Shard.DivertedWrites; // writes run as transactions for a change feed
 
     // The shard's state and functions.
-    public KeyEventKinds WantedEvents => Shard.WantedEvents;
+    public KeyEventKinds WantedEvents => Shard.WantedEvents; // the enabled keyspace notifications
+    // When a missing key was last deleted, so that WATCH can detect a key that was created and deleted again.
     public Absence AbsenceOf(byte keyspace, ushort partition, in RowView row) =>
         Shard.AbsenceOf(keyspace, partition, row);
 }

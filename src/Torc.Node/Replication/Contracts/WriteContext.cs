@@ -16,7 +16,9 @@ namespace Torc.Node.Replication.Contracts;
 
 /// <summary>
 /// What a write handler receives. The handler writes its reply, and makes at most one change, which this type encodes
-/// as a delta. A handler that changes nothing only replies.
+/// as a delta. A handler that changes nothing only replies. A large row is changed by an edit, which names only the
+/// affected elements. It may be stored as chunks that a manifest lists, or be paged (stored as trees that load on
+/// demand).
 /// </summary>
 /// <remarks>
 /// Every write path creates a context, fills in <see cref="MutableRow"/> and calls <see cref="Run"/>. The row is not an
@@ -56,7 +58,7 @@ public ref struct WriteContext
 
     public readonly ByteWriter Reply { get; }
 
-    public bool IsLive { readonly get; private set; }
+    public bool IsLive { readonly get; private set; } // the key exists and has not expired
 
     /// <summary>The store refuses longer values, so a handler can check this limit before it builds one.</summary>
     public readonly int ValueBytesMax => _shard.RecordBytesMax;
@@ -159,6 +161,7 @@ public ref struct WriteContext
         _stamp = stamp;
         IsLive = _row.IsLive(Now.WallMs);
         WriteResult result = default;
+        // Only transactions record changes for a change feed, so any other write of a key that a feed covers fails.
         if (_mode != WriteMode.Transaction && _shard.DivertedWrites.IsCoveredByFeed(Request))
             Reply.Error(Request.Kind == CommandKind.Write ? DivertedWrites.UnknownOutcomeError : DivertedWrites.RefusedError);
         else if (_row.Large is LargeRow { Paged: { } paged })
@@ -205,7 +208,10 @@ public ref struct WriteContext
         return _delta;
     }
 
-    /// <summary>Like <see cref="SetValue"/>, for a string with memcached attributes.</summary>
+    /// <summary>
+    /// Like <see cref="SetValue"/>, for a string with memcached attributes. A relative write is one that depends on the
+    /// old value.
+    /// </summary>
     internal ByteWriter SetMemcachedItem(ItemAttributes attributes, long expiryMs, bool isRelative)
     {
         Check.That(!Changed);
@@ -263,6 +269,7 @@ public ref struct WriteContext
             Changed = true;
             return;
         }
+        // Write only the value, as an update on top of the row's last full write, so the expiry time is unchanged.
         DeltaVersion = RowWriter.StringCell(_delta, _stamp, Row.BaseVersion, value);
         Changed = true;
     }

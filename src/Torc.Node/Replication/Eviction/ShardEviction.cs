@@ -24,7 +24,7 @@ public sealed class ShardEviction : IKeyOwner
     private long _bytesMax, _usedBytes, _largeBytes;
     private long _largeBytesMax = long.MaxValue;
     private long _spareHeapBytes = long.MaxValue;
-    private bool _needsExpiry, _isConfigured;
+    private bool _needsExpiry, _isConfigured; // _needsExpiry: only keys with a TTL may be evicted
 
     internal ShardEviction(ShardForEviction shard) => _shard = shard;
 
@@ -79,7 +79,7 @@ public sealed class ShardEviction : IKeyOwner
 
     bool IKeyOwner.TryEvict(in RecordKey key)
     {
-        // Do not evict a key that a running operation holds.
+        // Do not evict a key that a running operation holds. A gate key is a hash of the database and the key.
         if (_shard.View is not { NotMemberError: null, Map: { } map } || !_shard.IsMemberOf(key.Partition) || _shard.KeyGate.HolderOf(Promises.GateKeyOf(key)) is not null)
             return false;
         if (map.PolicyAt(key.Keyspace) == KeyspacePolicy.Linearizable || !_shard.Rows.TryFindValue(key, _shard.Outbox, out RowView row, out RecordLocation place))
@@ -126,7 +126,7 @@ public sealed class ShardEviction : IKeyOwner
         StoreCache cache = _shard.Store.Cache;
         if (!_isConfigured)
             OnTick(); // before maintenance reads segments into memory
-        _shard.Tombstones.YoungTombstones.OnTurnEnded();
+        _shard.Tombstones.YoungTombstones.OnTurnEnded(); // the list of recent tombstones that await collection
         if (!cache.IsSweepDisabled && cache.MakeRoom(this) && _shard.IsWaitingForLogSpace)
             _shard.OnStorageProgress();
         Volatile.Write(ref _usedBytes, cache.UsedBytes);

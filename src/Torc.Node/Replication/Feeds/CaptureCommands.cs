@@ -54,6 +54,7 @@ internal static class CaptureCommands
     private static void OnWrite(ref WriteContext context)
     {
         long wallMs = context.Now.WallMs;
+        // A transaction presents an expired value as missing, but the value must still be deleted and reported.
         if (context.HidesExpiredValue || context.Row.IsFullyExpired(wallMs))
             context.Delete();
         else if (Expirations.HasExpiredData(context.Row, wallMs))

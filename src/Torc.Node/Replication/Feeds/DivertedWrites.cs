@@ -1,7 +1,8 @@
-// Turns writes into transactions if they reach a shard and a change feed covers their key. A session does that itself
-// for its commands, so these writes are the steps of multi-step commands, such as a long SET or a roll-up, and commands
-// that were in flight when the feed was created. The writes of a key run one at a time in a background session, and its
-// other commands wait behind them. Keys are identified by their gate key, a hash of database and key.
+// Turns writes into transactions if they reach a shard and a change feed covers their key, because only transactions
+// record feed entries. A session does that itself for its commands, so these writes are the steps of multi-step
+// commands, such as a long SET or a time series roll-up, and commands that were in flight when the feed was created.
+// The writes of a key run one at a time in a background session, and its other commands wait behind them. Keys are
+// identified by their gate key, a hash of database and key.
 //
 // A write that may already have been applied cannot switch protocols. It stays on its original path, which determines
 // its outcome, and WriteContext refuses to make a new change.
@@ -24,7 +25,7 @@ internal sealed class DivertedWrites(ShardForFeeds shard)
 
     private readonly Dictionary<ulong, List<(Request Request, long DeadlineMicros)>> _byKey = [];
     private readonly Queue<ulong> _due = new(); // the keys that have no transaction running
-    private Request? _released;
+    private Request? _released; // the request that is leaving its queue, and must not be queued again
 
     /// <summary>Whether a request would change a covered key, which only a transaction may do.</summary>
     public bool IsCoveredByFeed(Request request) => shard.View.Map is { Feeds: { IsEmpty: false } feeds }
@@ -73,7 +74,8 @@ internal sealed class DivertedWrites(ShardForFeeds shard)
         for (int left = _due.Count; left > 0; left--)
         {
             ulong gateKey = _due.Dequeue();
-            // Writes that are queued for the key are older, and will come here too.
+            // Writes that already wait in the key's normal queue (KeyGate) are older and will be diverted too, so let
+            // them arrive first.
             bool mustWait = shard.KeyGate.HolderOf(gateKey)?.Request.Spec.IsWrite == true;
             if (mustWait)
                 _due.Enqueue(gateKey);

@@ -14,7 +14,7 @@ public sealed record FeedGroupReport(string Name, long Lag, long LagMs, long Pen
 public sealed record FeedReport(
     string Name, long Entries, long Bytes, long MaxBytes, IReadOnlyList<FeedGroupReport> Groups)
 {
-    public bool IsBroken { get; init; }
+    public bool IsBroken { get; init; } // the change feed is incomplete, as when its snapshot had to skip a key
 
     public static FeedReport Of(RespValue info)
     {

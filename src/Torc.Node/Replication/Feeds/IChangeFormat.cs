@@ -3,14 +3,17 @@ using Torc.Core.Rows;
 
 namespace Torc.Node.Replication.Feeds;
 
-/// <summary>Describes the values in feed entries. The commands supply it, because the engine knows no types.</summary>
+/// <summary>
+/// Describes the values in change feed entries. The command layer implements it, because the replication engine does
+/// not know Redis's data types.
+/// </summary>
 internal interface IChangeFormat
 {
     string TypeNameOf(RowKind kind);
 
     /// <summary>
-    /// Encodes the requested values of a change. It may throw a page fault, and may omit values larger than about
-    /// <paramref name="bytesMax"/>.
+    /// Encodes the requested values of a change. It may throw a page fault if part of a value must first be read from
+    /// disk, and may omit values larger than about <paramref name="bytesMax"/>.
     /// </summary>
     ChangeValues Describe(in ValueChange change, FeedValues wanted, int bytesMax);
 }

@@ -54,7 +54,8 @@ internal sealed class RowCapture(FeedDefinition[] feeds, FeedValues values)
         : one.Feeds.Select(static feed => feed.Id).SequenceEqual(other.Feeds.Select(static feed => feed.Id));
 
     /// <summary>
-    /// Describes a stored row that has expired entirely. For a short paged value, this may block on a disk read.
+    /// Describes a stored row that has expired entirely. If the value is paged (read from disk on demand) and short
+    /// enough to be included in the entry, this may block on a disk read.
     /// </summary>
     public static CapturedChange DescribeExpiredRow(ShardForFeeds shard, in RowView row)
     {

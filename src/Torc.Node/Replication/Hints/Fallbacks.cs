@@ -5,8 +5,8 @@ using Torc.Node.Replication.Quorum;
 namespace Torc.Node.Replication.Hints;
 
 /// <summary>
-/// Chooses the node that stores a hint for a replica that is down. <see cref="WritePhase"/> asks for it, and the chosen
-/// node's <see cref="HintStore"/> receives the hint.
+/// Chooses the fallback, the node that stores a hint (a write to deliver later) for a replica that is down, the target.
+/// <see cref="WritePhase"/> asks for it, and the chosen node's <see cref="HintStore"/> receives the hint.
 /// </summary>
 /// <remarks>
 /// A fallback is up, is not a current or future replica of the partition, and stores no other hint of the same write.
@@ -68,6 +68,8 @@ internal sealed class Fallbacks(ShardForHints shard)
             if (fallback == None)
                 continue;
             used[replica] = (ushort)fallback;
+            // A replica that this node has not reached since its recent start is probably up and serving reads, so a
+            // hint cannot stand in for it.
             if (CountsTowardQuorum(map, (ushort)fallback, replicas[replica]) && !shard.Hints.IsConnectingTo(replicas[replica]))
                 hintable = hintable.With(replica);
         }

@@ -2,7 +2,8 @@ namespace Torc.Node.Replication.Hints;
 
 /// <summary>
 /// The bytes of a shard's hints, by target. A corrupt hint reveals neither its target nor its size, so the bytes are
-/// also counted by partition, and a partition's counts are cleared when its last record is gone.
+/// also counted by partition, and a partition's counts are cleared when its last record is gone. A hint is a write that
+/// is kept for a replica that was down, its target.
 /// </summary>
 internal sealed class HintCounts
 {

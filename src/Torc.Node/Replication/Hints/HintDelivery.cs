@@ -10,7 +10,8 @@ namespace Torc.Node.Replication.Hints;
 
 /// <summary>
 /// Delivers one hint, which <see cref="HintReplay"/> has found, as an ordinary replica write with its original version.
-/// The recipients are looked up at the time of delivery (<see cref="HintOwners"/>).
+/// The recipients are looked up at the time of delivery (<see cref="HintOwners"/>). A hint is a write that is kept for
+/// a replica that was down, its target.
 /// </summary>
 /// <remarks>
 /// The hint is deleted only after they confirm that the write is durable. Any failure leaves it in the
@@ -21,7 +22,7 @@ internal sealed class HintDelivery(
     ShardForHints shard, ushort partition, ushort target, byte[] name, Version version, byte[] row, ulong digest)
     : Operation(shard), IResumable
 {
-    private ushort[] _owners = [];
+    private ushort[] _owners = []; // the recipients
     private ReplicaSet _answered;
     private int _required;
     private bool _isRemoving;

@@ -6,7 +6,8 @@ namespace Torc.Node.Replication.Hints;
 /// <summary>
 /// Decides, by the current cluster map, who must receive a hint before <see cref="HintDelivery"/> deletes it. That is
 /// its target, or a quorum of the replicas if the target is gone or no longer a replica. During a move, every future
-/// replica receives it too, because the data that they copy may have been read before the hint arrived.
+/// replica receives it too, because the data that they copy may have been read before the hint arrived. A hint is a
+/// write that is kept for a replica that was down, its target.
 /// </summary>
 internal static class HintOwners
 {

@@ -26,10 +26,10 @@ internal sealed class HintReplay(ShardForHints shard) : IScanVisitor, IResumable
     private const int UnreadableRetryMs = 30_000;
 
     private readonly List<HintDelivery> _found = [];
-    private ColdRead? _finished;
+    private ColdRead? _finished; // the completed disk read for the next scan step
     private ulong _from;
     private ulong _resumeHash;
-    private ulong _walkedEpoch;
+    private ulong _walkedEpoch; // the cluster map's epoch at the last scan, or 0 to force another scan
     private long _nextWalkMicros;
     private long _bytesLeft;
     private int _partition;
@@ -47,7 +47,7 @@ internal sealed class HintReplay(ShardForHints shard) : IScanVisitor, IResumable
         if (_isParked || (!_isWalking && !TryBeginWalk()))
             return;
         _bytesLeft = shard.Options.HintReplayBytesPerTickMax;
-        int scansMax = ScansPerTickMax * Map.PartitionLimitMultiplier;
+        int scansMax = ScansPerTickMax * Map.PartitionLimitMultiplier; // scales with the replicas per node
         for (int scans = 0; scans < scansMax && _isWalking && !_isParked && HasRoom; scans++)
             ScanNext();
     }

@@ -26,7 +26,9 @@ using Torc.Storage.Disk;
 
 namespace Torc.Node.Replication.Hints;
 
-/// <summary>The result of offering a hint.</summary>
+/// <summary>
+/// The result of offering a hint. If a newer write has superseded it, the winner is that write's version.
+/// </summary>
 /// <param name="Waits">
 /// Offer it again after <paramref name="Cold"/> has finished, or, if that is null, when the log has space.
 /// </param>

@@ -10,13 +10,14 @@ namespace Torc.Node.Replication.Hints;
 internal sealed class ShardForHints(Shard shard) : ShardCore(shard)
 {
     // This protocol's own state.
-    public HintReplay HintReplay => Shard.HintReplay;
-    public HintStore Hints => Shard.Hints;
+    public HintReplay HintReplay => Shard.HintReplay; // delivers the hints when their target is up again
+    public HintStore Hints => Shard.Hints; // writes stored for replicas that are down
 
     // Other components of the shard.
-    public GcWatermarks GcWatermarks => Shard.GcWatermarks;
+    public GcWatermarks GcWatermarks => Shard.GcWatermarks; // the timestamps up to which tombstones may be removed
 
     // The shard's state and functions.
+    // Stores a write that other replicas already have. A retry passes the disk read that it has waited for.
     public ApplyResult ApplyReplicated(in RecordKey key, in RowView delta, ColdRead? finished) =>
         Shard.ApplyReplicated(key, delta, finished);
 }

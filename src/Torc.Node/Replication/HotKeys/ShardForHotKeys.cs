@@ -19,30 +19,33 @@ internal sealed class ShardForHotKeys(Shard shard) : ShardCore(shard)
 {
     // Other components of the shard.
     public CommandTable Commands => Shard.Commands;
-    public ShardCommits Commits => Shard.Commits;
-    public DivertedWrites DivertedWrites => Shard.DivertedWrites;
-    public ShardHomes Homes => Shard.Homes;
-    public KeyCounters KeyStats => Shard.KeyStats;
-    public KeyQueues Queues => Shard.Queues;
-    public RequestReplies Replies => Shard.Replies;
-    public WriteCounters WriteCounts => Shard.WriteCounts;
+    public ShardCommits Commits => Shard.Commits; // the atomic commit protocol for transactions
+    public DivertedWrites DivertedWrites => Shard.DivertedWrites; // writes run as transactions for a change feed
+    public ShardHomes Homes => Shard.Homes; // sends all transactions on a contended key to one shard, its home
+    public KeyCounters KeyStats => Shard.KeyStats; // counts hits, misses, changes, expirations and evictions
+    public KeyQueues Queues => Shard.Queues; // requests that cannot start yet because their key is in use
+    public RequestReplies Replies => Shard.Replies; // sends each reply to the client or peer that waits for it
+    public WriteCounters WriteCounts => Shard.WriteCounts; // how many writes have used each protocol
 
     // The shard's state and functions.
-    public ulong Turn => Shard.Turn;
-    public bool WaitsForSync => Shard.WaitsForSync;
-    public KeyEventKinds WantedEvents => Shard.WantedEvents;
-    public bool CanServe(Request request) => Shard.CanServe(request);
-    public bool IsRemote(ClusterMap map, ushort node) => Shard.IsRemote(map, node);
+    public ulong Turn => Shard.Turn; // the sequence number of the batch of inputs being handled
+    public bool WaitsForSync => Shard.WaitsForSync; // replies wait for an fsync of the log
+    public KeyEventKinds WantedEvents => Shard.WantedEvents; // the enabled keyspace notifications
+    public bool CanServe(Request request) => Shard.CanServe(request); // the local replica is in sync for it
+    public bool IsRemote(ClusterMap map, ushort node) => Shard.IsRemote(map, node); // in another data center
     public bool IsStorageFull() => Shard.IsStorageFull();
+    // Publishes keyspace notifications.
     public void Notify(Request request, KeyEventList events) => Shard.Notify(request, events);
+    // Sends a request to the given coordinator, or by default to the one that the router chooses.
     public void Route(Request request, int coordinator = Router.None) => Shard.Route(request, coordinator);
+    // Like Route, but first tries to commit a read-modify-write from this node in one round trip.
     public void RouteNew(Request request) => Shard.RouteNew(request);
 
     // Shared by all shards of the node.
-    public INodeHost Host => Shard.Node.Host;
+    public INodeHost Host => Shard.Node.Host; // the hosting process, for its clock and CPU usage
     public NodeIdentity Identity => Shard.Node.Identity;
-    public RouteTable Routes => Shard.Node.Routes;
-    public HotKeyTracking? Tracking => Shard.Node.HotKeys.Tracking;
+    public RouteTable Routes => Shard.Node.Routes; // maps contended keys to their homes
+    public HotKeyTracking? Tracking => Shard.Node.HotKeys.Tracking; // the measurement begun by HOTKEYS START
 
     // Only for passing to the protocols that this one calls.
     public ShardForQuorum ForQuorum => Shard.For.Quorum;

@@ -27,6 +27,7 @@ internal sealed class BranchReader(PendingIo task, OwnedTrees trees)
 
     private bool TryRead(ChunkId branch, out PendingIoWait wait)
     {
+        // The result is unknown until any disk read has finished.
         bool isKnown = trees.TryView(task, branch, out ReadOnlySpan<byte> bytes, out wait);
         Children = bytes.IsEmpty ? [] : NodeCodec.ChildrenOf(bytes);
         return isKnown;

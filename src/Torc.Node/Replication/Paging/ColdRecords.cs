@@ -62,6 +62,8 @@ internal sealed class ColdRecords(ShardForChunks shard, PagedRows paging)
         }
         for (int skipped = 0; skipped < SkippedPerCallMax && _written.TryPeek(out Entry first); skipped++)
         {
+            // Stop if the oldest record is still in memory at its original log position, or a task is running for its
+            // key.
             long? residentEnd = shard.Store.ResidentEndOf(first.Key, first.Version.ToNumber());
             if (residentEnd <= first.LogOffset || shard.Chunks.IsBusy(first.Key))
                 return;

@@ -78,7 +78,7 @@ internal sealed class NameOrderCommand(ChunkOwner owner) : PendingIo(owner.Shard
         while (!_isAnswered)
             yield return PendingIoWait.NextTickOrLogWrite;
         while (Shard.Rows.ConvertToLargeRow(owner.Key, CompletedRead) is { } cold)
-            yield return new PendingIoWait(cold); // opening the ordered row starts its conversion
+            yield return new PendingIoWait(cold); // loading the sorted row starts its conversion to pages
         if (owner.Row is { NeedsNameOrder: true })
             owner.Trees.NextPagingMicros = Shard.Deadline(Shard.Options.OperationTimeoutMs);
     }
@@ -107,7 +107,7 @@ internal sealed class NameOrderCommand(ChunkOwner owner) : PendingIo(owner.Shard
         if (!context.IsLive || !NameOrder.AppliesTo(row.Kind) || row.HasFieldExpiries || context.Chunks is null
             || NameOrder.IsOrderedByName(row.Kind, row.WithoutElements.Value))
             return;
-        context.IsBookkeeping = true;
+        context.IsBookkeeping = true; // INFO does not count it as a change
         if (row.Large is LargeRow { Manifest: not null } chunked)
             context.OrderByName(chunked);
         else if (row.Length + context.Request.Key.Length + ChunkedRows.RecordOverheadBytes <= context.ValueBytesMax)

@@ -7,7 +7,9 @@ namespace Torc.Node.Replication.Paging;
 /// <summary>
 /// Garbage collects the tree nodes of paged collections. A replaced tree is kept until its lease ends, and its nodes
 /// are then deleted unless a live tree shares them. Marking the live nodes takes time proportional to the value's size,
-/// so a key is swept only when its garbage is a sizable fraction of that size, or after a minute.
+/// so a key is swept only when its garbage is a sizable fraction of that size, or after a minute. A lease is a grace
+/// period for the tree's readers. A scrub is a slower scan of all of a partition's nodes, which finds the garbage that
+/// a sweep has missed.
 /// </summary>
 internal sealed class NodeCollector(ShardForChunks shard)
 {
@@ -90,7 +92,7 @@ internal sealed class NodeCollector(ShardForChunks shard)
                 if (ShouldYield(wasStored))
                     yield return PendingIoWait.Yield;
             }
-            if (marks.HasTooManyClaims)
+            if (marks.HasTooManyClaims) // other work has reserved too many nodes to track, so deletion has stopped
                 Shard.Paging.Scrub.Request(owner.Key.Partition);
         }
 

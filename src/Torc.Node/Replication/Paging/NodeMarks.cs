@@ -40,7 +40,7 @@ internal sealed class NodeMarks : IDisposable
     /// <summary>A branch of the row's own trees is missing.</summary>
     public bool HasMissingBranch { get; private set; }
 
-    /// <summary>The row is covered by a flush, and will soon be removed.</summary>
+    /// <summary>FLUSHDB or FLUSHALL has deleted the row, and its record will soon be removed.</summary>
     public bool IsFlushed { get; private set; }
 
     /// <summary>The trees of the row, or null.</summary>
@@ -59,6 +59,7 @@ internal sealed class NodeMarks : IDisposable
 
     private ShardForChunks Shard => _owner.Shard;
 
+    // Protects a node that other work has stored or is about to rely on.
     public void Claim(ChunkId node)
     {
         if (!HasTooManyClaims)
@@ -107,7 +108,7 @@ internal sealed class NodeMarks : IDisposable
         object? holder = Shard.Locks.HolderOf(gateKey);
         return () => Array.Exists(tasks, static task => !task.IsOver)
             || (holder is not null && Shard.Locks.HolderOf(gateKey) == holder)
-            || Shard.LegacyBatches.BlocksPromise(gateKey, RequestId.None);
+            || Shard.LegacyBatches.BlocksPromise(gateKey, RequestId.None); // a pending batch of the older protocol
     }
 
     private FindOutcome ReadRoots(PendingIo task, out ColdRead? cold)
@@ -131,7 +132,8 @@ internal sealed class NodeMarks : IDisposable
         {
             _reached.Add(node.Id);
             if (_reached.HasDoubled)
-                yield return PendingIoWait.InBackground(_reached.Seal); // leased trees share most of their leaves
+                // Remove duplicates, of which there are many, because leased trees share most of their leaves.
+                yield return PendingIoWait.InBackground(_reached.Seal);
             if (node.Level == 0 || !visited.Add(node.Id))
                 continue;
             foreach (PendingIoWait wait in reader.Read(node.Id))

@@ -9,7 +9,8 @@ namespace Torc.Node.Replication.Paging;
 /// <summary>
 /// Checks all stored tree nodes of a partition against its paged rows, after a start, a flush or an abandoned
 /// checkpoint. It deletes the orphaned nodes that <see cref="NodeCollector"/> cannot know of, and fetches those that a
-/// row lacks. It has to read every node, so it runs slowly while it finds no garbage.
+/// row lacks. It has to read every node, so it runs slowly while it finds no garbage. A paged row is a collection
+/// stored as trees whose nodes are read on demand.
 /// </summary>
 /// <param name="shard">The shard.</param>
 /// <param name="isLogDamaged">
@@ -66,6 +67,7 @@ internal sealed class NodeScrub(ShardForChunks shard, bool isLogDamaged)
     private sealed class Pass(ShardForChunks shard, ushort partition, bool readsRows) : PendingIo(shard), IScanVisitor
     {
         private readonly List<byte[]> _names = [];
+        // For each key, the nodes that its trees reach (the marks), and how many of those the scan has found.
         private readonly Dictionary<ChunkOwner, (NodeMarks Marks, int Seen)> _keys = [];
         private bool _hasDeleted; // whether the current step has deleted a node
 
@@ -120,6 +122,7 @@ internal sealed class NodeScrub(ShardForChunks shard, bool isLogDamaged)
             ChunkId node = ChunkId.Read(name);
             ChunkOwner owner =
                 Shard.Chunks.OwnerOf(new RecordKey(name[ChunkId.Bytes], partition, name.AsSpan(ChunkOwner.KeyOffset)));
+            // Marks become unusable when concurrent work has reserved (claimed) too many nodes, so compute them again.
             if (!_keys.TryGetValue(owner, out (NodeMarks Marks, int Seen) known) || known.Marks.HasTooManyClaims)
             {
                 known.Marks?.Dispose();
@@ -148,6 +151,7 @@ internal sealed class NodeScrub(ShardForChunks shard, bool isLogDamaged)
             var fetch = new TreeFetch(this, owner);
             foreach (PendingIoWait wait in fetch.Run(roots))
             {
+                // The lease keeps these trees from being garbage collected during the fetch.
                 owner.Trees.AddLease(roots, ChunkSweep.ReleasedGraceMs(Shard), isComplete: false);
                 yield return wait;
             }

@@ -26,11 +26,12 @@ internal sealed class NodeSource(ShardForChunks shard, scoped in RecordKey key) 
     {
         FindOutcome outcome = shard.Store.ReadNow(KeyOf(id), id.Length, mayBlock, out bytes);
         if (outcome != FindOutcome.NotFound)
-            return outcome == FindOutcome.Found ? PageFault.None : PageFault.Cold;
+            return outcome == FindOutcome.Found ? PageFault.None : PageFault.Cold; // Cold: a disk read is needed
         var key = new RecordKey(_name[ChunkId.Bytes], _partition, _name.AsSpan(ChunkOwner.KeyOffset));
         OwnedTrees trees = shard.Chunks.OwnerOf(key).Trees;
-        if (trees.IsLost(id))
+        if (trees.IsLost(id)) // a recent search has found it on no replica
             return PageFault.Damaged;
+        // Search the other replicas, but start later, because the running command holds a view into the store.
         trees.Load(id, holdsRecordView: true);
         return PageFault.Missing;
     }

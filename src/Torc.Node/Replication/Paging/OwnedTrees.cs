@@ -55,7 +55,10 @@ internal sealed class OwnedTrees(ChunkOwner owner) : IChunkStore
     /// <summary>The missing node that made the row count as damaged, if any.</summary>
     public ChunkId? MissingNode { get; set; }
 
-    /// <summary>The result of the last <see cref="TreeStaging"/>, for as long as a fetch may rely on it.</summary>
+    /// <summary>
+    /// The trees that the last <see cref="TreeStaging"/> has found complete ahead of a RENAME, COPY or MOVE, for as
+    /// long as a fetch may rely on them.
+    /// </summary>
     public TreeRoots? Staged => Leases.Exists(lease =>
         lease.IsComplete && lease.Roots == _staged && Shard.Now.MonotonicMicros < lease.UntilMicros) ? _staged : null;
 
@@ -138,7 +141,7 @@ internal sealed class OwnedTrees(ChunkOwner owner) : IChunkStore
         if (_loads.TryGetValue(node, out TreeNodeLoad? load))
             return load.Awaited;
         _loads.Add(node, load = new TreeNodeLoad(owner, node));
-        if (holdsRecordView)
+        if (holdsRecordView) // the load would invalidate the caller's view into the store, so only schedule it
             owner.Start(load);
         else
             owner.RunNow(load);

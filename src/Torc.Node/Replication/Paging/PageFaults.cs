@@ -9,7 +9,8 @@ namespace Torc.Node.Replication.Paging;
 /// <summary>
 /// The page faults that one request has had on a paged collection. The default value represents the first attempt. Each
 /// attempt repeats the work of the one before, so range reads prefetch more each time. A request that keeps faulting,
-/// or whose tree nodes are evicted before it can use them, finally reads the disk synchronously.
+/// or whose tree nodes are evicted before it can use them, finally reads the disk synchronously. A fault aborts an
+/// attempt that needs a tree node that is not in memory, or more free memory (room) than there is.
 /// </summary>
 internal struct PageFaults
 {

@@ -51,11 +51,11 @@ internal sealed class PagedRows
 
     public RowMemory Memory { get; }
 
-    public ColdRecords ColdRecords { get; }
+    public ColdRecords ColdRecords { get; } // pages the collections that are on disk as one record
 
-    public NodeCollector Collector { get; }
+    public NodeCollector Collector { get; } // deletes the nodes of replaced trees
 
-    public NodeScrub Scrub { get; }
+    public NodeScrub Scrub { get; } // scans partitions for orphaned and missing nodes
 
     /// <summary>The bytes of all nodes that checkpoints have written since the start.</summary>
     public long WrittenBytes { get; set; }
@@ -153,6 +153,7 @@ internal sealed class PagedRows
         ColdRecords.Advance();
     }
 
+    // Called after the shard has handled a batch of inputs.
     public void OnTurnEnded()
     {
         if (ColdRecords.IsRunning)

@@ -3,7 +3,10 @@ using Torc.Node.Replication.Chunks;
 
 namespace Torc.Node.Replication.Paging;
 
-/// <summary>The statistics of paged values, for one shard or a whole node. Counters start with the process.</summary>
+/// <summary>
+/// The statistics of paged values, for one shard or a whole node. Counters start with the process. A paged value is a
+/// collection whose pages are read from disk on demand.
+/// </summary>
 public sealed record PagingFigures
 {
     public static PagingFigures None { get; } = new();

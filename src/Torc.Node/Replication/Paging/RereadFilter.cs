@@ -19,7 +19,7 @@ internal sealed class RereadFilter
     /// </summary>
     public bool RecordAndCheckRepeat(in RecordKey key, ColdRead read)
     {
-        if (read.IsCountedByOwner)
+        if (read.IsCountedByOwner) // this filter has already seen the read
             return false;
         read.IsCountedByOwner = true;
         _fingerprints ??= new uint[Slots];

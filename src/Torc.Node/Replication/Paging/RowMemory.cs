@@ -13,7 +13,7 @@ namespace Torc.Node.Replication.Paging;
 /// the rows leave. When the rows take too much, a CLOCK sweep visits them after each turn (batch of inputs): it pages
 /// those that are entirely in memory, checkpoints those with changed nodes, and unloads the rest. Writers wait while
 /// the budget is exceeded and such work is in progress, and while the garbage collector has fallen so far behind them
-/// that the process is above its limit.
+/// that the process is above its limit. To page a row is to store it as trees whose nodes are read on demand.
 /// </summary>
 internal sealed class RowMemory(ShardForChunks shard, PagedRows paging)
 {
@@ -32,11 +32,12 @@ internal sealed class RowMemory(ShardForChunks shard, PagedRows paging)
     private const int ReleasesMax = 32;
     private const int EvictingMs = 1_000;
 
+    // Running work, and the memory that it will free.
     private readonly List<(PendingIo Work, long Bytes)> _releases = [];
     private long _reservedBytes;
     private long _evictions;
     private long _evictingUntilMicros;
-    private long _loadWaitsUntilMicros;
+    private long _loadWaitsUntilMicros; // until then, a load counts as waiting for memory
     private long _delayedDeadlineMaxMicros;
     private bool _wakesWaiters;
     private int _clockHand;
@@ -166,6 +167,7 @@ internal sealed class RowMemory(ShardForChunks shard, PagedRows paging)
             if ((paging.Page(owner, row) ?? FindUntrackedRelease(owner)) is { } work)
                 return work;
         }
+        // IsManifest: the row's record only lists its chunks or trees, from which it can be loaded again.
         bool mayUnload = large.IsManifest && !large.IsPinned && (row.IsPaged || isUrgent || !large.MustStayLoaded);
         if (mayUnload && !IsInUse(key) && !Rows.TestAndClearUsed(_clockHand))
             Rows.TryUnload(_clockHand);

@@ -7,7 +7,8 @@ namespace Torc.Node.Replication.Paging;
 /// <summary>
 /// Stores a snapshot of a row as trees while the row keeps changing, and then logs a manifest with their roots. For a
 /// row that is already paged, it writes only the changed nodes. Any other row is converted to pages, which frees its
-/// memory.
+/// memory. The manifest is the row's record, and also lists the journal of edits since the snapshot. The owner tracks
+/// the key's stored data and running tasks.
 /// </summary>
 internal sealed class TreeCheckpoint(ChunkOwner owner, LargeRow row) : PendingIo(owner.Shard)
 {
@@ -20,7 +21,7 @@ internal sealed class TreeCheckpoint(ChunkOwner owner, LargeRow row) : PendingIo
     /// </summary>
     private const int AmplificationMax = 2;
 
-    private JournalReplay? _replay;
+    private JournalReplay? _replay; // applies the journal to an open paged row; null when converting a row
     private long _writtenBytes;
     private bool _isStored;
 
@@ -135,7 +136,7 @@ internal sealed class TreeCheckpoint(ChunkOwner owner, LargeRow row) : PendingIo
         if (_replay is null)
             owner.Trees.NextPagingMicros = Shard.Deadline(ChunkSweep.ReleasedGraceMs(Shard));
         if (_writtenBytes > 0)
-            Shard.Paging.Scrub.Request(owner.Key.Partition);
+            Shard.Paging.Scrub.Request(owner.Key.Partition); // schedules a scan that deletes the orphaned nodes
     }
 
     private bool TryUnpage()

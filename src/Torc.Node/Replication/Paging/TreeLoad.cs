@@ -7,7 +7,8 @@ namespace Torc.Node.Replication.Paging;
 
 /// <summary>
 /// Replays the unapplied edits in a paged row's journal, reading only the tree nodes that they change. If those nodes
-/// do not fit into memory, checkpoints store the progress in between.
+/// do not fit into memory, checkpoints store the progress in between. A paged row is a collection stored as trees whose
+/// nodes are read on demand.
 /// </summary>
 internal sealed class TreeLoad(PendingIo task, ChunkOwner owner, LargeRow row)
 {
@@ -26,6 +27,7 @@ internal sealed class TreeLoad(PendingIo task, ChunkOwner owner, LargeRow row)
             yield return wait;
         while (IsWanted)
         {
+            // The cache defers changes while memory is full.
             foreach (PendingIoWait wait in Paging.Cache.DefersChanges ? [PendingIoWait.NextTickOrLogWrite] : Step())
                 yield return wait;
         }

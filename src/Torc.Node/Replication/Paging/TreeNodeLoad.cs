@@ -5,7 +5,8 @@ using Torc.Node.Replication.Chunks;
 namespace Torc.Node.Replication.Paging;
 
 /// <summary>
-/// Loads a tree node of a paged collection after a cache miss, from disk or else from another replica.
+/// Loads a tree node of a paged collection after a cache miss, from disk or else from another replica. The owner tracks
+/// the key's stored data and running tasks.
 /// </summary>
 internal sealed class TreeNodeLoad(ChunkOwner owner, ChunkId node) : PendingIo(owner.Shard)
 {
@@ -23,6 +24,8 @@ internal sealed class TreeNodeLoad(ChunkOwner owner, ChunkId node) : PendingIo(o
         else
         {
             yield return PendingIoWait.Yield; // yield first, because a transaction may still be using the row
+            // No replica has the node. That is damage only if the row still has the same trees, which its manifest
+            // lists.
             if (owner.Row is LargeRow { IsPaged: true } row && row.Manifest == manifest)
                 owner.Trees.OnLost(node, row);
         }

@@ -6,7 +6,7 @@ namespace Torc.Node.Replication.Paging;
 /// <summary>
 /// Confirms that this replica has every tree node of a paged collection that RENAME, COPY or MOVE has sent for a key,
 /// and protects the trees with a lease. The commit would otherwise have to read all nodes while it has the keys locked,
-/// and would time out.
+/// and would time out. A lease keeps trees from being garbage collected for a limited time.
 /// </summary>
 /// <remarks>
 /// The client's node repeats its request until the staging has ended. Unlike a <see cref="ChunkFetch"/>, a staging does

@@ -14,7 +14,7 @@ namespace Torc.Node.Replication.Paxos;
 /// </summary>
 internal static class AppliedRequests
 {
-    private const int ClientIdsMax = 256;
+    private const int ClientIdsMax = 256; // limits the IDs in a row that clients have supplied for their own retries
 
     /// <param name="shard">The coordinator's shard.</param>
     /// <param name="request">The request that is being applied.</param>
@@ -28,6 +28,7 @@ internal static class AppliedRequests
     {
         to.Clear();
         ReadOnlySpan<byte> recorded = row.RequestIds;
+        // Each entry takes at least a byte, so a shorter list cannot exceed the limit and need not be counted.
         int clientIds = recorded.Length > ClientIdsMax ? CountClientIds(recorded) : 0;
         for (ReadOnlySpan<byte> entry = recorded; RowRequestIds.TryRead(ref recorded, out RowRequestEntry change); entry = recorded)
         {

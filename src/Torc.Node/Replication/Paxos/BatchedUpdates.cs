@@ -107,7 +107,7 @@ internal sealed class BatchedUpdates(ReadModifyWriteOperation first)
             if (_members.Count == CountMax || !applied.IncludesWrite || waiter is not ReadModifyWriteOperation next
                 || !MayJoin(next) || !TryReadLarge(next, stamp, out RowView row) || MayBeApplied(row, next))
                 return;
-            Version following = stamp.SecondSuccessor;
+            Version following = stamp.SecondSuccessor; // skips one version, which any node may derive for itself
             if (!next.TryEditOnTop(row, following, skippedRead, _unrecorded, out PreviousWrite nextPrevious, out ApplyResult nextApplied))
                 return;
             bool isChange = nextPrevious.Difference is not null;
@@ -130,6 +130,7 @@ internal sealed class BatchedUpdates(ReadModifyWriteOperation first)
         Request request = next.Request, other = first.Request;
         bool isCompatible = next.IsRegistered && next.Phase != UpdatePhase.Batched && next.CanBatch
             && request.WriteLevel == other.WriteLevel && request.Keyspace == other.Keyspace && request.Key.SequenceEqual(other.Key);
+        // An older request may have been completed by another node, so it has to run by itself to find out.
         return isCompatible && (request.RequestId.IsNone || next.IsTooRecentForRetry) && !first.Shard.IsStorageFull();
     }
 
@@ -163,7 +164,7 @@ internal sealed class BatchedUpdates(ReadModifyWriteOperation first)
             if (first.Shard.Operations.Find(id) != operation)
                 continue; // the member has timed out
             operation.Phase = UpdatePhase.Batched;
-            operation.RememberLogDependency();
+            operation.RememberLogDependency(); // its reply must wait until the log has this write
         }
         Clear();
     }

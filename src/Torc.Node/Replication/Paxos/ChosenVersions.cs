@@ -1,6 +1,7 @@
 // In a linearizable database each key is an atomic register, and a row is shown to clients only when it is chosen (as
 // in Paxos), which means that every later write is certain to build on it. ReadOperation and ReadModifyWriteOperation
-// check this before they reply. docs/internals/linearizable.md has the argument.
+// check this before they reply. A rewrite makes a row chosen by writing it back to a quorum under a new version.
+// docs/internals/linearizable.md has the argument.
 //
 // Finding a row on a quorum does not prove that it is chosen, because repair also spreads incomplete writes. There are
 // three proofs: this node wrote the row and a quorum acknowledged it, a committed write batch stored it, or all

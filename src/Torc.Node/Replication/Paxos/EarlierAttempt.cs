@@ -4,7 +4,8 @@ using Torc.Node.Replication.Quorum;
 namespace Torc.Node.Replication.Paxos;
 
 /// <summary>
-/// Detects the cases in which a missing request ID does not prove that no earlier attempt was applied.
+/// A row normally records the IDs of the requests that changed it, so that a retry is not applied twice. This type
+/// detects the cases in which a missing ID does not prove that no earlier attempt was applied.
 /// <see cref="ReadModifyWriteOperation"/> then replies with TIMEOUT instead of running the command again.
 /// </summary>
 /// <param name="RequestId">The request ID.</param>
@@ -31,7 +32,8 @@ internal readonly record struct EarlierAttempt(RequestId RequestId, bool MayBeAp
     {
         if (row.HasRequestIds)
             return false;
-        // Other replicas have applied a flush that has not reached this node yet.
+        // Other replicas have applied a FLUSHDB that has not reached this node yet. It is newer than the request, whose
+        // ID number is a timestamp, so it may have erased an attempt along with its ID.
         if (row.IsDeleted && RequestId.HasTime && (MayBeApplied || !IsTooRecentForRetry) && row.MaxVersion.Stamp > RequestId.Number)
             return true;
         // A plain write may have overwritten the attempt. A command that still changes the row is applied again. But if

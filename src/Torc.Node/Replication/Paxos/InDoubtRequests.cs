@@ -95,6 +95,7 @@ internal sealed class InDoubtRequests(ShardForPaxos shard)
         if (!request.RequestId.HasTime)
             return;
         RecordStartStamp();
+        // A hedge (a duplicate sent because a coordinator stalled) must write above a later version than its ID.
         var idVersion = new Version(request.RequestId.Number, 0);
         if (idVersion.WallMs < shard.Now.WallMs + shard.Options.ClockSkewMsMax) // do not adopt the time of a skewed clock
             shard.Clock.Observe(request.IsUnwrittenHedge ? HedgedWrites.MinVersionOf(request.RequestId) : idVersion);
@@ -122,8 +123,9 @@ internal sealed class InDoubtRequests(ShardForPaxos shard)
     }
 
     /// <summary>
-    /// Assigns an ID to a request that holds its key, which is enough to report it as unsettled. Call
-    /// <see cref="MarkInProgress"/> if it releases the key without being answered.
+    /// Assigns an ID without listing it as in progress. The request must hold its key (be at the front of the key's
+    /// queue), because the holder is reported as unsettled anyway. Call <see cref="MarkInProgress"/> if it releases the
+    /// key without being answered.
     /// </summary>
     public void AssignUnlistedId(Request request)
     {

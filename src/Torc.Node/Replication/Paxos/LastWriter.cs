@@ -41,6 +41,7 @@ internal static class LastWriter
         bool isAcknowledgedAlone = operation.Request.WriteLevel is ConsistencyLevel.One or ConsistencyLevel.LocalOne;
         if (isAcknowledgedAlone && row.Large is null && OneRoundCommands.AreEnabled(operation.Map))
             return false;
+        // The updates since the last quorum read. If another writer made the row, this is out of range.
         ulong steps = row.MaxVersion.ActorValue - shard.Clock.Actor.Value;
         long ageMs = shard.Now.WallMs - row.MaxVersion.WallMs;
         long ageMsMax = shard.Options.TombstoneAgeMs > 0 ? Math.Min(shard.Options.TombstoneAgeMs / 2, RowAgeMsMax) : RowAgeMsMax;
@@ -66,6 +67,7 @@ internal static class LastWriter
         if (edit is not null)
         {
             difference.Write(edit.Difference);
+            // If the quorum read was not skipped, it has obtained the replicas' Paxos promises.
             return new PreviousWrite(row.MaxVersion, difference, edit.Row.Checksum, IsLarge: true, IsPromised: last.IsNone);
         }
         bool isShort = !last.IsNone && !row.IsChunked && !newRow.IsChunked && newRow.Encoded.Length >= shard.Options.EditedRowBytesMin

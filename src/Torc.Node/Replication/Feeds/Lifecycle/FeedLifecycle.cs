@@ -14,7 +14,7 @@ namespace Torc.Node.Replication.Feeds.Lifecycle;
 
 internal sealed class FeedLifecycle(ShardForFeeds shard, CatchUp catchUp)
 {
-    private readonly StartBarrier _barrier = new(shard, catchUp);
+    private readonly StartBarrier _barrier = new(shard, catchUp); // lets earlier writes settle before a feed starts
     private readonly List<FeedTask> _tasks = [];
 
     /// <summary>

@@ -11,7 +11,10 @@ namespace Torc.Node.Replication.Feeds.Lifecycle;
 internal sealed class SnapshotTask(ShardForFeeds shard, FeedDefinition feed)
     : KeyWalkTask(shard, feed, feed.Database, [.. Escape(feed.Prefix), (byte)'*'], CaptureCommands.Snapshot)
 {
-    /// <summary>Checkpoints are infrequent, because each one requires a new cluster map.</summary>
+    /// <summary>
+    /// A checkpoint records in the cluster map how many partitions are done. Each one requires a new map, so they are
+    /// infrequent.
+    /// </summary>
     private const int CheckpointIntervalMs = 10_000;
 
     /// <summary>

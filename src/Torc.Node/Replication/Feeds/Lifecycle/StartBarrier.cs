@@ -55,6 +55,7 @@ internal sealed class StartBarrier(ShardForFeeds shard, CatchUp catchUp)
 
     private bool IsDrained() =>
         !shard.Operations.HasKeyOperationUpTo(_lastOperation) && shard.LegacyBatches.IsEmpty && shard.HintBytes.Count == 0
+        // No prepared transaction may still have a key locked under an older cluster map.
         && !shard.Commits.Parts.HasLock(key => key.Epoch < shard.View.Map!.EpochOf(key.Partition));
 
     private bool TryPull(ClusterMap map)

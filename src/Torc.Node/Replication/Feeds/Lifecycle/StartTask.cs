@@ -67,6 +67,7 @@ internal sealed class StartTask(ShardForFeeds shard, FeedDefinition feed) : Feed
             {
                 if (confirmed[index])
                     continue;
+                // Partition i belongs to shard i, so the partition number addresses the shard.
                 _request.Write(Shard.Outbox.Immediate(node.Id), PeerMessageKind.Barrier, partition: index);
                 asked = node.Id;
             }

@@ -178,6 +178,7 @@ internal sealed class OutboxTracker(ShardForFeeds shard)
         if (shard.Commits.Links.IsLocal((ushort)relay, streamPartition))
             shard.FeedRelays.OnReport(outbox.Report);
         else
+            // Here, shard.Outbox is the buffer of outgoing peer messages, not a feed's outbox.
             outbox.Report.Send(shard.Outbox.Immediate((ushort)relay), streamPartition);
     }
 
@@ -186,7 +187,7 @@ internal sealed class OutboxTracker(ShardForFeeds shard)
     {
         public int Count { get; set; }
 
-        public long? EmptiedMicros { get; set; }
+        public long? EmptiedMicros { get; set; } // when the relay last emptied one of these outboxes
     }
 
     private sealed record Tracked(ulong Hash, ushort Partition, Backlog Backlog)

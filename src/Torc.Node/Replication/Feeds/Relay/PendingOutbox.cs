@@ -4,13 +4,14 @@ namespace Torc.Node.Replication.Feeds.Relay;
 
 /// <summary>
 /// An outbox (a key's undelivered change feed entries) that a <see cref="StreamRelay"/> has yet to move into the feed's
-/// stream. It is in the relay's queue, its current write batch or its fallback.
+/// stream. It is in the relay's queue, in its current write batch, or in the slower transaction that takes over when
+/// batches fail.
 /// </summary>
 internal sealed class PendingOutbox(ClaimedKey id, OutboxReport report)
 {
-    public ClaimedKey Id => id;
+    public ClaimedKey Id => id; // the partition and the hash of the outbox's key
 
-    /// <summary>The report with the highest version.</summary>
+    /// <summary>The newest of the replicas' reports that this outbox has entries.</summary>
     public OutboxReport Report { get; set; } = report;
 
     public byte[] Key => Report.Key;
@@ -19,7 +20,8 @@ internal sealed class PendingOutbox(ClaimedKey id, OutboxReport report)
     public int Failures { get; set; }
 
     /// <summary>
-    /// Whether the current batch reserves this outbox and waits for it, instead of skipping it when it is busy.
+    /// Whether the current batch reserves this outbox and waits for it, instead of skipping it when another transaction
+    /// is using it.
     /// </summary>
     public bool IsClaimed { get; set; }
 

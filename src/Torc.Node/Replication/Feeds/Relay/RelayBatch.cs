@@ -27,6 +27,7 @@ internal sealed class RelayBatch(ShardForFeeds shard, StreamRelay relay)
 
     private static readonly Version LowestPriority = new(ulong.MaxValue, 0);
 
+    // The batch's start time. When claims compete, the older one wins.
     private readonly Version _priority = shard.Clock.Stamp(shard.Now, Version.None);
     private readonly List<ClaimedKey> _claims = [];
     private readonly List<FetchedRow> _copies = [];
@@ -34,7 +35,7 @@ internal sealed class RelayBatch(ShardForFeeds shard, StreamRelay relay)
     private List<PendingOutbox>? _outboxes; // chosen when the stream is free, to include the latest reports
     private Phase _phase;
     private long _sinceMicros = shard.Now.MonotonicMicros; // the start of the phase
-    private int _aborts, _slowAborts;
+    private int _aborts, _slowAborts; // _slowAborts counts the attempts that aborted because they took too long
 
     private enum Phase
     {
@@ -43,7 +44,7 @@ internal sealed class RelayBatch(ShardForFeeds shard, StreamRelay relay)
         Committing,
     }
 
-    private RelayDraft Draft => shard.FeedRelays.Draft;
+    private RelayDraft Draft => shard.FeedRelays.Draft; // the scratch space in which the batch's rows are built
 
     private FetchedRows Fetched => shard.Transactions.Fetched;
 
@@ -60,6 +61,7 @@ internal sealed class RelayBatch(ShardForFeeds shard, StreamRelay relay)
     {
         if (_phase == Phase.Committing)
             return;
+        // NeedsHolds means that only a transaction that locks its keys first could use the stream.
         Obstacle stream = relay.CanRun ? Draft.Check(relay.Feed.StorageId, relay.Key, _priority) : Obstacle.NeedsHolds;
         if (stream == Obstacle.NeedsHolds || PhaseMs > shard.Options.OperationTimeoutMs)
             Fail();

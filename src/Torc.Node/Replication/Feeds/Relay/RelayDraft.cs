@@ -7,8 +7,9 @@ namespace Torc.Node.Replication.Feeds.Relay;
 
 /// <summary>
 /// Builds the rows of a <see cref="RelayBatch"/>, which moves change feed entries from per-key outbox rows into a
-/// stream, on a <see cref="Workspace"/>. Each outbox counts as a separate transaction there, so an outbox that is in
-/// use can be left out. Call <see cref="Clear"/> before anything else uses the shard.
+/// stream, on a <see cref="Workspace"/> (uncommitted working copies of rows). Each outbox counts as a separate
+/// transaction there, so an outbox that is in use can be left out. Call <see cref="Clear"/> before anything else uses
+/// the shard.
 /// </summary>
 internal sealed class RelayDraft(ShardForFeeds shard)
 {
@@ -84,7 +85,8 @@ internal sealed class RelayDraft(ShardForFeeds shard)
     private bool TryTake(PendingOutbox outbox, TransactionRow row)
     {
         Version version = row.Base!.Value.ReadVersion;
-        // A sole replica is never stale, and may keep no tombstone that would show the version.
+        // A row older than the reported version is rejected below as stale. But a sole replica is never stale, and may
+        // keep no tombstone that would show the version, so assume the reported one.
         if (shard.View.Map!.MembersOf(row.Partition).Length == 1 && row.Version.IsNone)
             version = outbox.Report.Version;
         int bytesMax = RelaySteps.BytesMaxOf(shard.RecordBytesMax);

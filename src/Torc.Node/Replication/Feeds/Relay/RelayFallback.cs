@@ -34,7 +34,7 @@ internal sealed class RelayFallback(ShardForFeeds shard, StreamRelay relay)
     {
         _reads--;
         if (ReplyReader.IsError(reply))
-            relay.Forget(outbox);
+            relay.Forget(outbox); // safe, because its replicas will report it again
         else if (ReplyReader.IsNull(reply))
             relay.OnDone(outbox, emptied: reported);
         else

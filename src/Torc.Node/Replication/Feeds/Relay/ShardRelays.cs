@@ -15,7 +15,7 @@ internal sealed class ShardRelays
     private readonly ShardForFeeds _shard;
     private readonly OutboxScan _scan;
     private readonly Dictionary<FeedStreamId, StreamRelay> _relays = []; // for all streams that map to this shard
-    private readonly List<StreamRelay> _busy = [];
+    private readonly List<StreamRelay> _busy = []; // the relays that have outboxes to move
     private FeedTable _feeds = FeedTable.None;
 
     public ShardRelays(ShardForFeeds shard)

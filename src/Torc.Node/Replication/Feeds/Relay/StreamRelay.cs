@@ -92,9 +92,9 @@ internal sealed class StreamRelay(ShardForFeeds shard, FeedDefinition feed, byte
             return;
         _hasRequestedWakeUp = true;
         if (_resumeMicros <= shard.Now.MonotonicMicros)
-            shard.Commits.Links.RequestTurn();
+            shard.Commits.Links.RequestTurn(); // runs the shard again after the inputs that are already waiting
         else
-            shard.Outbox.WakeBy(_resumeMicros);
+            shard.Outbox.WakeBy(_resumeMicros); // shard.Outbox collects requests to the host; it is not a feed's outbox
     }
 
     public void OnTick()

@@ -72,14 +72,14 @@ internal sealed class CoalescedKey
     /// <summary>Handles a local client's request for the key.</summary>
     public void Take(Request request)
     {
-        if (request.NeedsOrderingByShard)
+        if (request.NeedsOrderingByShard) // the session has sent it without waiting for earlier requests
             _lane.Open();
         if (_lane.IsOpen)
             _lane.Take(request);
         else if (request.Kind == CommandKind.Read)
             Read(request);
         else
-            Shard.RouteNew(request);
+            Shard.RouteNew(request); // normal routing, without coalescing
     }
 
     /// <summary>Runs a read that does not have to wait for an earlier request, sharing it if possible.</summary>
@@ -95,10 +95,11 @@ internal sealed class CoalescedKey
         .Concat(Shard.Queues.RequestsOn(Id))
         .Concat(_reads.SelectMany(static reads => reads?.Waiting ?? []));
 
-    public void Wake() => Registry.Wake(this);
+    public void Wake() => Registry.Wake(this); // schedules Advance for the end of the current batch of inputs
 
     public void Advance()
     {
+        // A round is one read that is sent on behalf of many.
         foreach (SharedReads? reads in _reads)
             reads?.AnswerRounds();
         _lane.Advance();

@@ -37,7 +37,7 @@ internal sealed class CoalescedKeys(ShardForHotKeys shard, HotKeySampler sampler
     private readonly Queue<CoalescedKey> _due = new();
     private readonly DelayCounts _delays = new();
     private CoalescingCounts _coalesced;
-    private (ulong Turn, ulong GateKey, int Count) _burst;
+    private (ulong Turn, ulong GateKey, int Count) _burst; // consecutive read-modify-writes of one key in one turn
 
     /// <summary>
     /// A direct-mapped table of the hashes of keys whose lane is open. Sessions read it from their own threads, so an
@@ -150,6 +150,7 @@ internal sealed class CoalescedKeys(ShardForHotKeys shard, HotKeySampler sampler
         }
     }
 
+    // Whether transactions compete for the key: one has reserved (claimed) it, or its route is marked as contended.
     private bool IsUsedByTransactions(ulong gateKey) => shard.Commits.Claims.HasOptimisticClaim(gateKey)
         || (!shard.Routes.IsEmpty && shard.Routes.Find(gateKey) is { IsBusy: true });
 

@@ -32,7 +32,7 @@ internal sealed class CoalescedWrites(CoalescedKey key, KeyLane lane)
     private Request? _leader; // the request that is sent on behalf of all
     private long _readReplyBytes; // the estimated size of the replies to the batch's reads
     private bool _isMerged;
-    private bool _isReady; // the reply need not wait for the local log
+    private bool _isReady; // the reply may be sent without waiting for the local log to become durable
     private bool _isContended; // a write was superseded, so other nodes write the key too
 
     public bool IsEmpty => _members.Count == 0;
@@ -64,7 +64,7 @@ internal sealed class CoalescedWrites(CoalescedKey key, KeyLane lane)
     {
         Request request = waiter.Request;
         bool isRead = request.Kind == CommandKind.Read;
-        bool mayMerge = !waiter.IsAlone
+        bool mayMerge = !waiter.IsAlone // a request from a refused batch must be retried by itself
             && (isRead
                 ? _last is not null && _readReplyBytes < key.Registry.SharedBytesMax && DeterminesRead(_last, request)
                 : MayMerge(request))
@@ -101,7 +101,7 @@ internal sealed class CoalescedWrites(CoalescedKey key, KeyLane lane)
         {
             Request[] requests = [.. _members.Select(static member => member.Request)];
             Array.ForEach(requests, lane.AwaitInSeries);
-            // The series runs at the key's home, the shard that runs all transactions on a busy key.
+            // The series runs at the key's home, the shard that runs all transactions on a contended key.
             Shard.Homes.Run(new CommandSeries(key, requests));
         }
         else
@@ -114,6 +114,7 @@ internal sealed class CoalescedWrites(CoalescedKey key, KeyLane lane)
 
     public void OnReply(Request request, ReadOnlySpan<byte> reply, bool isReady)
     {
+        // A plain write gets a request ID only when it was superseded and had to be retried.
         _isContended |= request is { Kind: CommandKind.Write, RequestId.IsNone: false };
         if (request != _leader)
             return;

@@ -29,10 +29,12 @@ internal sealed class CommandSeries : TransactionSeries
         _results = new (int, KeyEventList, bool)[requests.Length];
         Count = requests.Length;
         _clients = Enumerable.Range(0, Count).Count(index => !HasSameSessionAsPrevious(index));
+        // A contended key has a route to its home, the shard that runs all transactions on it.
         Route = key.Shard.Routes.Find(key.Id);
         HomePartition = Route?.Partition ?? requests[0].Partition;
     }
 
+    // The number of connections that wait for this series if transactions compete for its key, and otherwise 0.
     public override int ClientsOnBusyKeys => Route is { IsBusy: true } ? _clients : 0;
 
     public static bool MayRun(ShardCore shard, Request request) =>
@@ -62,6 +64,7 @@ internal sealed class CommandSeries : TransactionSeries
         return true;
     }
 
+    // Encodes a command so that a home on another node can run it. Returns false if it has to run here.
     public override bool TryWriteCall(int index, CallTraits traits, bool withScripts, ByteWriter to)
     {
         Request request = _requests[index];
@@ -93,6 +96,8 @@ internal sealed class CommandSeries : TransactionSeries
                 shard.Notify(request, KeyEvents.OfEviction(true));
             shard.Notify(request, _results[index].Events);
             ReadOnlySpan<byte> reply = _replies.Written[StartOf(index).._results[index].End];
+            // A ready reply is sent without waiting for the local log. If the shard waits for disk syncs, the commit is
+            // already durable.
             shard.Replies.Send(request, reply, refused: false, isReady: shard.WaitsForSync);
         }
         _replies.Dispose();

@@ -132,6 +132,7 @@ internal sealed class KeyLane : IReplyListener
         _series.InFlight++;
     }
 
+    // isReady means that the reply may be sent without waiting for the local log to become durable.
     public void OnReply(Request request, ReadOnlySpan<byte> reply, bool isReady)
     {
         bool isRead = request.Kind == CommandKind.Read;

@@ -25,7 +25,8 @@ internal sealed class ReadRound(CoalescedKey key) : IReplyListener
     public ReadOnlySpan<byte> Reply => _reply.Written;
 
     /// <summary>
-    /// Whether the reply may be sent without waiting for the log. See <see cref="IReplyListener.OnReply"/>.
+    /// Whether the reply may be sent without waiting for the local log to become durable. See
+    /// <see cref="IReplyListener.OnReply"/>.
     /// </summary>
     public bool IsReady { get; private set; }
 

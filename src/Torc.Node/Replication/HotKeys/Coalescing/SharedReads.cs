@@ -37,9 +37,9 @@ internal sealed class SharedReads(CoalescedKey key)
     private readonly List<ReadRound> _rounds = [];
     private long _readCount; // all reads so far, including those in _waiting
     private long _coveredReads; // the read count when the last round began
-    private long _askedMicros;
+    private long _askedMicros; // when the last round began
     private long _largeUntilMicros;
-    private bool _runsCommand;
+    private bool _runsCommand; // the row is too large to cache, so rounds run the client's own command
     private uint _lateRounds; // each late round selects a different replica
 
     public bool IsIdle => _waiting.Count == 0 && _rounds.TrueForAll(static round => round.IsFree);
@@ -70,12 +70,12 @@ internal sealed class SharedReads(CoalescedKey key)
             _runsCommand = Shard.Now.MonotonicMicros < _largeUntilMicros;
         if (_runsCommand && !HasSameAnswer(request))
         {
-            SendToReplica(request, Shard.Turn);
+            SendToReplica(request, Shard.Turn); // Turn counts the shard's batches of inputs, so the replica varies
             return true;
         }
         _waiting.Enqueue(request);
         _readCount++;
-        key.Wake();
+        key.Wake(); // schedules AnswerRounds and BeginRound for the end of this batch of inputs
         return true;
     }
 
@@ -131,11 +131,14 @@ internal sealed class SharedReads(CoalescedKey key)
         return free;
     }
 
+    // The choice is an arbitrary number that selects one of the suitable replicas.
     private void SendToReplica(Request request, ulong choice) =>
         Shard.Route(request, Shard.View.NotMemberError is null
             ? Router.AnyReader(Shard.View, request.Partition, Shard.CanServe(request), request.HasLocalLevel, choice)
             : Router.None);
 
+    // Answers the reads that the round covers. If round.IsReady, their replies may be sent at once. Otherwise they may
+    // reveal a local write that is not durable yet, and have to wait for the log.
     private void Answer(ReadRound round)
     {
         bool isError = ReplyReader.IsError(round.Reply);
@@ -167,6 +170,7 @@ internal sealed class SharedReads(CoalescedKey key)
         round.End();
     }
 
+    // Runs one read's handler on the row. isReady means that its reply need not wait for the local log.
     private void Answer(Request read, in RowView row, Instant now, bool isReady)
     {
         var context = new ReadContext(read, now, Shard.Replies.Begin(read));

@@ -12,7 +12,10 @@ using Torc.Storage;
 
 namespace Torc.Node.Replication.HotKeys.Detection;
 
-/// <summary>An input that is being timed. A weight of 0 means that it concerns no key.</summary>
+/// <summary>
+/// An input (a request or peer message) that is being timed. The weight is the number of inputs that it represents, or
+/// 0 if it concerns no key.
+/// </summary>
 internal readonly record struct Sample(ulong Id, int Slot, bool IsWrite, int Weight, long BeganNanos = 0);
 
 /// <summary>
@@ -49,6 +52,7 @@ internal sealed class HotKeySampler(ShardForHotKeys shard)
     /// <summary>The sampling ratio: one in this many inputs is sampled. Thread-safe.</summary>
     public int Ratio => _sampler.Ratio;
 
+    // The measurement begun by HOTKEYS START, while it is running.
     private HotKeyTracking? Tracking => shard.Tracking is { End: null } tracking ? tracking : null;
 
     private int RatioMax => Tracking?.Request.SampleRatio ?? int.MaxValue;

@@ -32,7 +32,8 @@ internal sealed record TrackingMark(Instant Now, double UserSeconds, double Syst
 
 /// <summary>
 /// One measurement from HOTKEYS START to HOTKEYS STOP. It has its own sketches, whose figures do not decay. Each shard
-/// writes its own sketch, and any thread may read them.
+/// writes its own sketch, and any thread may read them. A sketch is a fixed-size table of the keys with the highest
+/// load.
 /// </summary>
 internal sealed class HotKeyTracking(TrackingRequest request, int shards, TrackingMark start)
 {

@@ -121,6 +121,7 @@ internal static class ChainedProposals
             return false;
         if (row.MaxVersion == header.Version)
             return true; // another chain has already gathered a majority's promises
+        // A missing row may be a delete whose tombstone was garbage collected, at any timestamp up to this one.
         ulong collectedUpTo = found == FindOutcome.NotFound ? shard.GcWatermarks.InEffect(key.Partition) : 0;
         return !ProposalAcceptor.IsNewer(row, collectedUpTo, header.Base)
             && (!header.IsEdit || row.MaxVersion == header.Base.Version)
@@ -137,6 +138,6 @@ internal static class ChainedProposals
         public ulong Operation;
         public Version Version;
         public ProposalBase Base;
-        public bool IsEdit;
+        public bool IsEdit; // the proposal carries a change to a large row instead of the entire row
     }
 }

@@ -61,7 +61,9 @@ internal sealed class OneRoundCommands(ShardForPaxos shard)
     /// <summary>A scratch buffer for a command's reply.</summary>
     public ByteWriter Reply { get; } = new();
 
-    /// <summary>A scratch buffer for a proposal that is sent in chains.</summary>
+    /// <summary>
+    /// A scratch buffer for a proposal that passes through a chain of replicas to collect their promises.
+    /// </summary>
     public PeerBuffer Proposal { get; } = new();
 
     public ProposalRoute RouteOf(ushort partition) => _routes.Of(shard.View, partition);
@@ -193,8 +195,8 @@ internal sealed class OneRoundCommands(ShardForPaxos shard)
 
     /// <summary>Whether this replica may take part in a one-round command on the key, in either role.</summary>
     public bool CanParticipate(in RecordKey key) =>
-        shard.View is { NotMemberError: null, Map: { HasFences: false } map }
-        && map.PolicyAt(key.Keyspace) == KeyspacePolicy.Lww
+        shard.View is { NotMemberError: null, Map: { HasFences: false } map } // no database is changing its policy
+        && map.PolicyAt(key.Keyspace) == KeyspacePolicy.Lww // last writer wins
         && !map.Feeds.Covers(key.Keyspace, key.Key)
         && shard.IsInSync(key.Partition)
         && (shard.Commits.IsIdle || !IsWantedByTransactions(Promises.GateKeyOf(key)))
@@ -266,7 +268,7 @@ internal sealed class OneRoundCommands(ShardForPaxos shard)
             ? map.ReplicasOf(partition).Length > 1 && SiteProposerOf(partition) == shard.View.Self
             : map.ReplicasOf(partition).Length == ReplicaCount && map.IsReplica(partition, shard.View.Self))
         && shard.View.ClockIsTrusted
-        && shard.View.RoutingPenaltyOf(shard.View.Self) == 0
+        && shard.View.RoutingPenaltyOf(shard.View.Self) == 0 // the router has no reason to avoid this node
         && !shard.IsStorageFull()
         && !shard.Operations.IsFull
         && !NeedsSerialSyncs(map, partition);
@@ -287,6 +289,7 @@ internal sealed class OneRoundCommands(ShardForPaxos shard)
         return false;
     }
 
+    // Whether transactions have locked or reserved (claimed) the key, or commands that compete with them have.
     private bool IsWantedByTransactions(ulong gateKey) =>
         shard.Locks.HolderOf(gateKey) is not null
         || shard.Commits.Claims.IsClaimed(gateKey)

@@ -57,11 +57,11 @@ internal sealed class OneRoundOperation(ShardForPaxos shard) : KeyOperation(shar
     private ReplicaSet _outstanding, _accepted, _refused;
     private KeyEventList _events;
     private long _sinceMicros; // when the command started, and later when it was proposed
-    private ProposalRoute _route;
+    private ProposalRoute _route; // the replicas that take part; Near means in this site
     private int _reservedBytes;
     private WriteStatistics _statistics;
     private bool _isForwarded;
-    private bool _takesAnySize;
+    private bool _takesAnySize; // the usual size limit for one-round rows does not apply
     private bool _isInDoubt;
     private bool _wasOverwritten;
 
@@ -91,7 +91,7 @@ internal sealed class OneRoundOperation(ShardForPaxos shard) : KeyOperation(shar
     /// <summary>Nothing newer has been promised or stored here since the proposal.</summary>
     public bool HoldsPromise => _phase == Phase.Proposing && Shard.Promises.Of(RecordKey) == _version;
 
-    protected override bool IsUnstarted => false;
+    protected override bool IsUnstarted => false; // never assume that the request cannot have been applied
 
     private int Majority => _route.Majority;
 
@@ -137,6 +137,7 @@ internal sealed class OneRoundOperation(ShardForPaxos shard) : KeyOperation(shar
         if (applied.Outcome != ApplyOutcome.Applied || written.BaseVersion < _version)
             return;
         _wasOverwritten = true;
+        // The newer write drops the proposed row's request IDs, so remember them for detecting retries.
         Shard.ReplacedRequests.OnOverwritten(RecordKey, ProposedRow().RequestIds, written);
     }
 
@@ -379,7 +380,7 @@ internal sealed class OneRoundOperation(ShardForPaxos shard) : KeyOperation(shar
 
     void IReadPhaseOwner.OnReadFailed(int required) => FallBack();
 
-    void IReadPhaseOwner.OnValueOutOfReach() => FallBack();
+    void IReadPhaseOwner.OnValueOutOfReach() => FallBack(); // no reachable replica stores the value
 
     void IReadPhaseOwner.OnPreempted(Version promised) => FallBack();
 
