@@ -19,7 +19,8 @@ internal enum CheckedOutcome
 /// <summary>
 /// Finds out whether an earlier attempt of a request was committed, after a plain write has replaced the row that
 /// recorded it. It asks all replicas. Each answers from <see cref="Paxos.ReplacedRequests"/>, or from its row if the
-/// plain write has not reached it.
+/// plain write has not reached it. A plain write, such as SET, does not read the old row, and so drops the request IDs
+/// in it.
 /// </summary>
 /// <remarks>
 /// The attempt was committed only if a quorum had it. One replica is not enough, because the others may have refused
@@ -41,8 +42,9 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
     private QuorumRule _rule;
     private RequestId _requestId;
     private Version _plainAttempt;
+    // _unreachable: down since before the request. _overwritten: has a newer plain write.
     private ReplicaSet _applied, _notApplied, _failed, _unreachable, _overwritten;
-    private bool _isInSomeRow;
+    private bool _isInSomeRow; // some replica's current row still has an attempt
 
     private readonly record struct Attempt(byte[] Recorded, ReplicaSet Holders);
 
@@ -148,7 +150,10 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
             _overwritten = _overwritten.With(local);
     }
 
-    /// <summary>Whether the row is a newer SET. A tombstone may be an expired row that depended on the value.</summary>
+    /// <summary>
+    /// Whether the row is a newer SET. A tombstone does not count, because it may be the remains of an expired row that
+    /// was computed from the old value.
+    /// </summary>
     private bool IsNewerPlainWrite(in RowView row) => !_plainAttempt.IsNone && row.MaxVersion > _plainAttempt
         && row is { IsSingleVersion: true, Kind: RowKind.String, HasRequestIds: false, HasCounterTotals: false };
 

@@ -6,7 +6,8 @@ namespace Torc.Node.Replication.Paxos;
 /// <summary>
 /// Records the shard's hybrid clock after each message from a peer. If a request is newer than that, the peer has
 /// neither acknowledged, sent nor read a local row with the request's ID, so the two cannot have formed a quorum for
-/// it. <see cref="Paxos.OutcomeCheck"/> then does not need to wait for a stalled peer.
+/// it. <see cref="Paxos.OutcomeCheck"/> then does not need to wait for a stalled peer. A peer is stalled if it has
+/// stopped answering but does not count as down yet.
 /// </summary>
 internal sealed class PeerContacts(ShardCore shard)
 {
@@ -21,6 +22,7 @@ internal sealed class PeerContacts(ShardCore shard)
 
     public bool HasStalledSinceBefore(ushort node, Request request)
     {
+        // The ID of a retried SET contains no time, so the timestamp of its first attempt is used.
         ulong began = request.RequestId.HasTime ? request.RequestId.Number : request.Attempt.SupersededVersion.Stamp;
         return shard.View.IsStalled(node) && node < _stamps.Length && _stamps[node] > 0 && _stamps[node] < began;
     }

@@ -49,14 +49,16 @@ internal sealed class Promises : IResumable
     private readonly ShardStore _store;
     private readonly KeyLocks _locks;
     private readonly long _lifeMicros;
-    private Dictionary<ulong, Version> _recent = [], _older = []; // by gate key, so colliding keys share a promise
-    private readonly Dictionary<ulong, Version> _pinned = [];
-    private readonly Dictionary<ulong, Bypass> _bypassed = [];
+    // Two generations: OnTick expires the older one. Indexed by gate key (GateKeyOf), so colliding keys share a
+    // promise.
+    private Dictionary<ulong, Version> _recent = [], _older = [];
+    private readonly Dictionary<ulong, Version> _pinned = []; // promises that do not expire
+    private readonly Dictionary<ulong, Bypass> _bypassed = []; // promises below which a catch-up stored a row
     private readonly ExpiredPromises _expired = new();
     private (ulong Gate, Version Promised) _last; // always agrees with _recent and _older
     private ColdRead? _finished; // the disk read of the reservation record
     private long _rotatedMicros;
-    private ulong _reserved;
+    private ulong _reserved; // the timestamp in the reservation record
     private Version _restartBound, _newest;
     private long _restartBoundUntilMicros;
 
@@ -206,7 +208,8 @@ internal sealed class Promises : IResumable
 
     /// <summary>
     /// Sets the key's promise aside so that an older row can be stored. Call <see cref="Reinstate"/> right after that.
-    /// Returns false for a pinned promise, which protects the row that a patch applies to.
+    /// Returns false for a pinned promise: a logged write batch has a patch (a diff) for that row, so it must not
+    /// change.
     /// </summary>
     public bool TrySuspend(in RecordKey key, out Version promised)
     {

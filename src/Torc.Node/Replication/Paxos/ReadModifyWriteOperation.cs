@@ -61,11 +61,11 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     private PageFaultException? _fault; // the page fault from the handler's last run, if any
     private Version _promise;
     private bool _maySkipRead;
-    private bool _isCounted;
+    private bool _isCounted; // the command is already in the keyspace statistics
     private ExpiredParts _expired; // what the latest write removes because it has expired
     private EarlierOutcome _earlier;
     private int _attempts;
-    private long _yieldsUntilMicros;
+    private long _yieldsUntilMicros; // until then, a retry waits for a rival's write
 
     /// <summary>What is known about the attempts of this request that have been sent so far.</summary>
     private enum EarlierOutcome
@@ -132,6 +132,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     internal virtual bool CanBatch => Request.Kind == CommandKind.ReadModifyWrite && !MayBeApplied
         && Request.RequestId.Node != RequestId.ClientSuppliedNode && !IsRewriteCommand;
 
+    /// <summary>Whether this is an internal command that stores the row again without changing its value.</summary>
     private bool IsRewriteCommand =>
         ReferenceEquals(Request.Spec.Name, HoldCommands.Rewrite)
             || ReferenceEquals(Request.Spec.Name, NameOrderCommand.Name);
@@ -174,8 +175,8 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     }
 
     /// <summary>
-    /// Reroutes the request before the waiters behind it start, so that they report it to their coordinator as in
-    /// progress.
+    /// Reroutes the request before the waiters behind it start. When they are forwarded too, they then list its ID as
+    /// in progress, so that the new coordinator keeps that ID in the row.
     /// </summary>
     protected override void OnMovedAway()
     {
@@ -262,6 +263,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
             RewriteMarks.Write(_requestIds, stamp, RewriteMarks.LastChangeOf(row));
     }
 
+    /// <summary>Whether a later write from this node has replaced this one, which must then not be repeated.</summary>
     protected virtual bool IsReplacedBy(in RowView row) => false;
 
     /// <summary>Called with the merged row of a quorum that has promised this timestamp.</summary>
@@ -431,7 +433,8 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     }
 
     /// <summary>
-    /// Called when a commit has replaced the lock request, and will write on top of the row that the lock read.
+    /// Called when an operation that has locked the key for a transaction continues with that transaction's commit
+    /// request, which will write on top of the row that was read under the lock.
     /// </summary>
     protected void OnRequestReplaced()
     {
@@ -479,7 +482,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         }
         if (Replicas.Length > 1 && _maySkipRead && IsTooRecentForRetry && !IsRead && !MayBeApplied && LastWriter.MaySkipRead(this, row))
         {
-            RunAndWrite(row, row.MaxVersion.SecondSuccessor, row.MaxVersion);
+            RunAndWrite(row, row.MaxVersion.SecondSuccessor, row.MaxVersion); // a version just above the last
             return;
         }
         _maySkipRead = false;
@@ -499,7 +502,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
             Park(cold);
             return;
         }
-        bool mayHaveMoved = Shard.Store.AppendedOffset != appended;
+        bool mayHaveMoved = Shard.Store.AppendedOffset != appended; // an append invalidates the row's view
         if (mayHaveMoved && !TryRead(finished, out row, out _))
             return;
         Phase = UpdatePhase.Reading;
@@ -540,7 +543,10 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         && Version.Max(VersionLowerBound, row.MaxVersion) < _outcomeCheck.Promise
         && NewestHere(row) <= _outcomeCheck.Promise;
 
-    /// <summary>The version to tag this attempt's reply with, or none for a request's first attempt.</summary>
+    /// <summary>
+    /// The version to tag the recorded reply with, so that attempts with equal replies can be told apart. It is none
+    /// for a request's first attempt.
+    /// </summary>
     private Version TagOf(Version stamp) =>
         (MayBeApplied || Request.RequestId.Node == RequestId.ClientSuppliedNode) && Map.Level >= ClusterLevel.AttemptTags
             ? stamp

@@ -5,7 +5,8 @@ namespace Torc.Node.Replication.Paxos;
 
 /// <summary>
 /// Remembers, for a while, the request IDs and replies that were lost from local rows. A plain write or FLUSHDB does
-/// not carry a row's IDs forward, and collecting a tombstone drops them too.
+/// not carry a row's IDs forward, and collecting a tombstone drops them too. A row records the IDs of the requests that
+/// changed it, so that a retry is not applied twice. A plain write is one that ignores the old row, such as SET.
 /// </summary>
 /// <remarks>
 /// A coordinator may still run such a request, because it was wrongly considered dead or received the request late. It

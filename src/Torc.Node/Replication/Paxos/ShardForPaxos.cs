@@ -24,54 +24,61 @@ namespace Torc.Node.Replication.Paxos;
 internal sealed class ShardForPaxos(Shard shard) : ShardCore(shard)
 {
     // This protocol's own state.
-    public PeerContacts PeerContacts => Shard.PeerContacts;
-    public InDoubtRequests InDoubt => Shard.InDoubt;
-    public OneRoundCommands OneRound => Shard.OneRound;
-    public Promises Promises => Shard.Promises;
-    public ChosenVersions ChosenVersions => Shard.ChosenVersions;
-    public ReplacedRequests ReplacedRequests => Shard.ReplacedRequests;
+    public PeerContacts PeerContacts => Shard.PeerContacts; // when each peer was last heard from
+    public InDoubtRequests InDoubt => Shard.InDoubt; // assigns request IDs and tracks those that may still run
+    public OneRoundCommands OneRound => Shard.OneRound; // atomic updates that take a single round trip
+    public Promises Promises => Shard.Promises; // Paxos promises to reject older writes of a key
+    public ChosenVersions ChosenVersions => Shard.ChosenVersions; // versions known to be committed by Paxos
+    public ReplacedRequests ReplacedRequests => Shard.ReplacedRequests; // request IDs of overwritten rows
 
     // Other components of the shard.
-    public ChunkedRows Chunks => Shard.Chunks;
-    public ShardCommits Commits => Shard.Commits;
-    public ConflictDetector Conflicts => Shard.Conflicts;
-    public DivertedWrites DivertedWrites => Shard.DivertedWrites;
-    public Fallbacks Fallbacks => Shard.Fallbacks;
-    public KeyGate KeyGate => Shard.KeyGate;
-    public GcWatermarks GcWatermarks => Shard.GcWatermarks;
-    public HintStore Hints => Shard.Hints;
-    public KeyCounters KeyStats => Shard.KeyStats;
-    public PendingBatches LegacyBatches => Shard.LegacyBatches;
-    public KeyLocks Locks => Shard.Locks;
+    public ChunkedRows Chunks => Shard.Chunks; // large values that are stored in chunks
+    public ShardCommits Commits => Shard.Commits; // the commit protocol for transactions
+    public ConflictDetector Conflicts => Shard.Conflicts; // finds conflicting writes of different data centers
+    public DivertedWrites DivertedWrites => Shard.DivertedWrites; // writes run as transactions for a change feed
+    public Fallbacks Fallbacks => Shard.Fallbacks; // chooses the node that stores a hint for a down replica
+    public KeyGate KeyGate => Shard.KeyGate; // queues the started operations of each key
+    public GcWatermarks GcWatermarks => Shard.GcWatermarks; // timestamps up to which tombstones may be collected
+    public HintStore Hints => Shard.Hints; // writes kept for replicas that are down
+    public KeyCounters KeyStats => Shard.KeyStats; // hits, misses, expirations and so on
+    public PendingBatches LegacyBatches => Shard.LegacyBatches; // unfinished batches of the older commit protocol
+    public KeyLocks Locks => Shard.Locks; // keys locked by prepared transactions
     public OperationPool Pool => Shard.Pool;
-    public KeyQueues Queues => Shard.Queues;
-    public ReplicaRequests ReplicaRequests => Shard.ReplicaRequests;
-    public RequestReplies Replies => Shard.Replies;
-    public WriteCounters WriteCounts => Shard.WriteCounts;
+    public KeyQueues Queues => Shard.Queues; // requests that cannot start yet because of their key
+    public ReplicaRequests ReplicaRequests => Shard.ReplicaRequests; // serves peers' requests to the local replicas
+    public RequestReplies Replies => Shard.Replies; // sends replies to clients and forwarding nodes
+    public WriteCounters WriteCounts => Shard.WriteCounts; // how many writes used each protocol
 
     // The shard's state and functions.
-    public ByteWriter ScratchRow => Shard.ScratchRow;
-    public bool WaitsForSync => Shard.WaitsForSync;
+    public ByteWriter ScratchRow => Shard.ScratchRow; // a buffer for a write that is applied at once
+    public bool WaitsForSync => Shard.WaitsForSync; // whether replies wait for the log's fsync
+    // Merges a write into the local row. "finished" is the disk read that the caller waited for, if any.
     public ApplyResult Apply(in RecordKey key, in RowView delta, ColdRead? finished) =>
         Shard.Apply(key, delta, finished);
+    // Merges a write that other replicas already have, and that may therefore use the store's reserved space.
     public ApplyResult ApplyReplicated(in RecordKey key, in RowView delta, ColdRead? finished) =>
         Shard.ApplyReplicated(key, delta, finished);
     public bool IsLogDurableUpTo(long offset) => Shard.IsLogDurableUpTo(offset);
-    public bool IsStorageFull() => Shard.IsStorageFull();
+    public bool IsStorageFull() => Shard.IsStorageFull(); // here or on a peer
+    // Publishes keyspace notifications.
     public void Notify(Request request, KeyEventList events) => Shard.Notify(request, events);
+    // Forwards an update to a replica that either commits it in one round trip or declines it.
     public void OfferToProposer(Request request, ushort proposer) => Shard.OfferToProposer(request, proposer);
     public void OnDamagedRecord(ushort partition) => Shard.OnDamagedRecord(partition);
+    // Runs the request here, or forwards it to its coordinator.
     public void Route(Request request, int coordinator = Router.None) => Shard.Route(request, coordinator);
     public void RunReadModifyWrite(Request request) => Shard.RunReadModifyWrite(request);
+    // Reports to the simulator's checkers that a write has met its consistency level.
     public void TraceLevelMet(
         Request request, ClusterMap map, Version written, ReplicaSet counted, int required, ReplicaSet hinted = default,
         long ageMicros = 0) =>
         Shard.TraceLevelMet(request, map, written, counted, required, hinted, ageMicros);
+    // Reports to the simulator's checkers that a write got its timestamp and was applied locally.
     public void TraceStamped(Request request, Version stamp, Version written) =>
         Shard.TraceStamped(request, stamp, written);
 
     // Only for passing to the protocols that this one calls.
-    public ShardForHandlers ForHandlers => Shard.For.Handlers;
+    public ShardForHandlers ForHandlers => Shard.For.Handlers; // command handlers
     public ShardForQuorum ForQuorum => Shard.For.Quorum;
-    public ShardForRows ForRows => Shard.For.Rows;
+    public ShardForRows ForRows => Shard.For.Rows; // access to the local replicas
 }

@@ -5,8 +5,9 @@ using Torc.Node.Replication.Shards;
 namespace Torc.Node.Replication.Paxos;
 
 /// <summary>
-/// Continues a superseded <see cref="WriteOperation"/> as a read-modify-write. Simply repeating the write is unsafe,
-/// because the command that superseded it may have been built on it.
+/// Continues a superseded <see cref="WriteOperation"/> (one that lost to a newer version) as a read-modify-write.
+/// Simply repeating the write is unsafe: the command that superseded it, such as an INCR, may have been built on it,
+/// and would be undone.
 /// </summary>
 /// <remarks>
 /// Of several writes from one client, a later one may be retried and committed first. The earlier one then counts as
@@ -18,9 +19,9 @@ namespace Torc.Node.Replication.Paxos;
 internal sealed class SupersededWriteOperation(ShardForPaxos shard, Version order, MergedWrites? joined)
     : ReadModifyWriteOperation(shard)
 {
-    protected override bool HasStartedHere => Request.MayBeApplied;
+    protected override bool HasStartedHere => Request.MayBeApplied; // its first attempt was applied locally
 
-    protected override WriteRoute Route => WriteRoute.Superseded;
+    protected override WriteRoute Route => WriteRoute.Superseded; // for statistics
 
     protected override void OnStart()
     {

@@ -17,7 +17,7 @@ namespace Torc.Node.Replication.Queues;
 internal sealed class BlockedClients(AwaitedKeys awaited, KeyGate gate)
 {
     private readonly Dictionary<ulong, List<HoldOperation>> _byKey = []; // by gate key (hash of database and key)
-    private HashSet<ulong> _cancelled = [], _cancelledBefore = [];
+    private HashSet<ulong> _cancelled = [], _cancelledBefore = []; // two generations, rotated by OnTick
     private long _rotatedMicros;
     private long _redirectsUntilMicros;
 
@@ -114,7 +114,7 @@ internal sealed class BlockedClients(AwaitedKeys awaited, KeyGate gate)
             if (gate.WaitersOf(key).First?.Value is HoldOperation { WasWoken: true })
                 continue;
             Remove(first);
-            first.Wake(gate.EnterFirst(first));
+            first.Wake(gate.EnterFirst(first)); // goes to the front of the key's queue
         }
     }
 }

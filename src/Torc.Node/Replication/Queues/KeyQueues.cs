@@ -1,5 +1,6 @@
 // The requests that have reached a shard and cannot start yet because of their key, with the reason (WaitReason).
 // Whatever removes a reason calls Resume, which routes the waiting requests again in their order of arrival. A request
+// A batch, or write batch, is the set of writes of one transaction.
 // that then meets another obstacle waits again, so no reason has to know about the others.
 //
 // Each reason has its own queue on a key, because requests that wait for different things may pass each other: a read

@@ -32,7 +32,8 @@ internal static class KeyspaceFence
 
     /// <summary>
     /// Whether the request starts new work, as opposed to continuing work from before the fence. Reads are delayed like
-    /// writes, so that the commands of a pipeline keep their order.
+    /// writes, so that the commands of a pipeline keep their order. A request with an owner is the node's own
+    /// background work, and is never delayed.
     /// </summary>
     private static bool IsNewWork(ShardForQueues shard, Request request) => request.Owner is null && request.Kind switch
     {

@@ -10,11 +10,12 @@ namespace Torc.Node.Replication.Queues;
 /// <remarks>
 /// The session sends such a node a whole pipeline at once. That is normally enough, because a command that waits has
 /// entered its key's queue, so nobody can read the key ahead of it. But a transaction that holds the key has already
-/// read it, and could then read a key that a later command of the pipeline has written.
+/// read it, and could then read a key that a later command of the pipeline has written. It would see the later write
+/// without the earlier one.
 /// </remarks>
 internal sealed class PipelinesBehindHolds(ShardForQueues shard) : IReplyListener
 {
-    private readonly Dictionary<long, List<Request>> _bySession = [];
+    private readonly Dictionary<long, List<Request>> _bySession = []; // the requests behind the waiting one
     private readonly Queue<long> _answered = new();
 
     /// <summary>A cheap precheck. If it is false, <see cref="TryTake"/> would return false for any request.</summary>
@@ -26,7 +27,7 @@ internal sealed class PipelinesBehindHolds(ShardForQueues shard) : IReplyListene
     /// </summary>
     public bool TryTake(Request request)
     {
-        Request call = request.ClientCommand ?? request;
+        Request call = request.ClientCommand ?? request; // the command that this request is a part of
         if (request is not { KeepsKeyOrder: true, Session.Id: long session } || call.Plan is { IsExclusive: true })
             return false;
         if (_bySession.TryGetValue(session, out List<Request>? later))

@@ -11,20 +11,21 @@ namespace Torc.Node.Replication.Queues;
 internal sealed class ShardForQueues(Shard shard) : ShardCore(shard)
 {
     // This protocol's own state.
-    public KeyGate KeyGate => Shard.KeyGate;
-    public KeyQueues Queues => Shard.Queues;
+    public KeyGate KeyGate => Shard.KeyGate; // queues the started operations of each key
+    public KeyQueues Queues => Shard.Queues; // requests that cannot start yet because of their key
 
     // Other components of the shard.
-    public ShardCommits Commits => Shard.Commits;
-    public PendingBatches LegacyBatches => Shard.LegacyBatches;
-    public KeyLocks Locks => Shard.Locks;
-    public RequestReplies Replies => Shard.Replies;
+    public ShardCommits Commits => Shard.Commits; // the commit protocol for transactions
+    public PendingBatches LegacyBatches => Shard.LegacyBatches; // unfinished batches of the older commit protocol
+    public KeyLocks Locks => Shard.Locks; // keys locked by prepared transactions
+    public RequestReplies Replies => Shard.Replies; // sends replies to clients and forwarding nodes
 
     // The shard's state and functions.
-    public bool CanServe(Request request) => Shard.CanServe(request);
-    public void Execute(Request request) => Shard.Execute(request);
+    public bool CanServe(Request request) => Shard.CanServe(request); // in sync for the request's consistency level
+    public void Execute(Request request) => Shard.Execute(request); // the entry point for a local client's request
+    // Runs the request here, or forwards it to its coordinator.
     public void Route(Request request, int coordinator = Router.None) => Shard.Route(request, coordinator);
 
     // Only for passing to the protocols that this one calls.
-    public ShardForHolds ForHolds => Shard.For.Holds;
+    public ShardForHolds ForHolds => Shard.For.Holds; // a hold is a transaction's lock at a key's coordinator
 }

@@ -29,7 +29,7 @@ internal abstract class KeyOperation(ShardForQuorum shard) : Operation(shard), I
     /// <summary>A larger buffer is freed before the operation is reused.</summary>
     protected const int RetainedBytesMax = 16 * 1024;
 
-    private const int ReadAheadRequestsMax = 32;
+    private const int ReadAheadRequestsMax = 32; // queued requests whose pages are loaded in advance
 
     protected const string ValueOutOfReachError =
         "UNAVAILABLE the value of this key is on replicas that are down or catching up, and the others have only its "
@@ -56,7 +56,7 @@ internal abstract class KeyOperation(ShardForQuorum shard) : Operation(shard), I
     /// </summary>
     public ClusterMap Map { get; private set; } = null!;
 
-    public bool HoldsKey { get; set; }
+    public bool HoldsKey { get; set; } // other operations on the key queue behind this one
 
     /// <summary>The operation's entry in its key's queue, which lets it leave the queue in constant time.</summary>
     public LinkedListNode<KeyOperation> QueueNode => _queueNode ??= new LinkedListNode<KeyOperation>(this);
@@ -173,7 +173,9 @@ internal abstract class KeyOperation(ShardForQuorum shard) : Operation(shard), I
         Request.IsLinearizable || Request.Keyspace == KeyspaceSettings.SystemId || Request.Spec.Has(CommandFlags.Internal)
         || (Request.Kind != CommandKind.Read && Request.Spec.MinClusterLevel > 0);
 
-    /// <summary>Whether a fallback's hint counts towards the request's level.</summary>
+    /// <summary>
+    /// Whether a hint (a write that another node keeps for a down replica) counts toward the request's level.
+    /// </summary>
     public virtual bool HintsCountTowardQuorum => false;
 
     /// <summary>Enters the key's queue, and starts at once if no operation is ahead.</summary>
@@ -194,7 +196,7 @@ internal abstract class KeyOperation(ShardForQuorum shard) : Operation(shard), I
         switch (isNext ? Shard.KeyGate.EnterFirst(this) : Shard.KeyGate.Enter(this))
         {
             case KeyGate.Entry.Entered when Shard.IsLocallyInSync(request.Partition):
-                Start(); // the operation may have taken over from one with local quorums
+                Start(); // unlike OnStart, this checks that being in sync within the data center is enough
                 break;
             case KeyGate.Entry.Entered:
                 OnStart();
@@ -342,6 +344,7 @@ internal abstract class KeyOperation(ShardForQuorum shard) : Operation(shard), I
             ClaimKey();
     }
 
+    /// <summary>The misses so far on pages of a large collection that is only partly in memory.</summary>
     protected ref readonly PageFaults Faults => ref _faults;
 
     /// <summary>Parks the operation until the page that its handler has missed has been read.</summary>
@@ -433,6 +436,7 @@ internal abstract class KeyOperation(ShardForQuorum shard) : Operation(shard), I
         string advice = Request.Spec.IsWrite
             ? "the write may have been applied, so read the key before you retry"
             : "try again";
+        // A hedge (a duplicate sent past a stalled coordinator) that wrote nothing counts as refused.
         Shard.Replies.Error(Request, $"TIMEOUT {why}; {advice}", refused: Request.IsUnwrittenHedge);
         End();
     }

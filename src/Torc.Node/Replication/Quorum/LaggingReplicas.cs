@@ -1,9 +1,10 @@
 namespace Torc.Node.Replication.Quorum;
 
 /// <summary>
-/// The nodes that recently lacked the row that an edit was based on (<see cref="Cluster.Messages.EditMessage"/>). Their
-/// answer may arrive after the write has finished, so <see cref="Quorum.WritePhase"/> sends them entire rows for a
-/// while. Otherwise they would miss every edit of a key that changes constantly.
+/// The nodes that recently could not apply an edit (a write sent as a diff, <see cref="Cluster.Messages.EditMessage"/>)
+/// because they lacked the previous row. Their request for the entire row may arrive after the write has finished, when
+/// nobody answers it. So <see cref="Quorum.WritePhase"/> sends them entire rows for a while. Otherwise they would miss
+/// every edit of a key that changes constantly.
 /// </summary>
 internal sealed class LaggingReplicas
 {

@@ -15,7 +15,7 @@ namespace Torc.Node.Replication.Quorum;
 /// </summary>
 /// <remarks>
 /// It is atomic only among the commands that one coordinator runs (<see cref="Router"/>). Hints never count toward its
-/// level, because the next update's read quorum must overlap this write, and fallbacks are never read.
+/// level, because the next update's read quorum must overlap this write, and nodes that store hints are never read.
 /// </remarks>
 internal sealed class LocalUpdateOperation(ShardForQuorum shard) : ReadThenWriteOperation(shard)
 {
@@ -24,11 +24,11 @@ internal sealed class LocalUpdateOperation(ShardForQuorum shard) : ReadThenWrite
     /// </summary>
     protected override ConsistencyLevel ReadLevel => Levels.AtLeastQuorum(Request.WriteLevel);
 
-    protected override WriteRoute Route => WriteRoute.LocalUpdate;
+    protected override WriteRoute Route => WriteRoute.LocalUpdate; // for statistics
 
     /// <summary>
-    /// Nonzero if counters keep one total per coordinator, so that concurrent increments merge. A new counter must
-    /// begin above the cutoff of tombstone garbage collection.
+    /// The lowest timestamp for a new counter that keeps one total per coordinator, so that concurrent increments
+    /// merge, or 0 if such counters are not used. It is just above the cutoff of tombstone garbage collection.
     /// </summary>
     protected override ulong CounterStampMin => Map.Level >= ClusterLevel.CounterTotals && Replicas.Length > 1 ? Shard.GcWatermarks.Of(Request.Partition).ClosedUpTo + 1 : 0;
 
@@ -81,6 +81,7 @@ internal sealed class LocalUpdateOperation(ShardForQuorum shard) : ReadThenWrite
         return true;
     }
 
+    /// <summary>The read failed, but an earlier attempt may have been applied, so the outcome is unknown.</summary>
     protected override void OnReadLost(int required) => AnswerTimeout("write", 0, required);
 
     public override void OnAlreadyApplied(ReadOnlySpan<byte> answer) =>

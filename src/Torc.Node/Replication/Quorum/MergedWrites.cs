@@ -3,8 +3,9 @@ using Torc.Node.Replication.Shards;
 namespace Torc.Node.Replication.Quorum;
 
 /// <summary>
-/// Plain writes that were superseded while a later write of the same key was in progress. A retry would reorder them,
-/// so they count as applied just before that later <see cref="WriteOperation"/>, and share its outcome.
+/// Plain writes, such as SET, that lost to a newer version while a later write of the same key was in progress. A retry
+/// would get a new timestamp and overwrite that later <see cref="WriteOperation"/>. So they count as applied just
+/// before it, and share its outcome.
 /// </summary>
 internal sealed class MergedWrites(OperationTable operations, OperationPool pool)
 {

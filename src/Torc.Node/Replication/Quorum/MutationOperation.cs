@@ -35,9 +35,9 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
     private readonly ByteWriter _delta = new();
     private readonly ByteWriter _reply = new();
     private ByteWriter? _earlierReply; // created by the first retry
-    private Version _stamp, _localWinner;
+    private Version _stamp, _localWinner; // _localWinner: the local row's newest version after the write
     private bool _dependedOnOldValue, _changedOnlyExpiry;
-    private int _restamps;
+    private int _restamps; // retries with a higher timestamp
     private bool _wasSent, _hasFinishedFirstRound;
 
     protected MutationOperation(ShardForQuorum shard)
@@ -187,7 +187,7 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
         Answer(reply);
     }
 
-    /// <summary>The route under which the write is counted if its key has several replicas.</summary>
+    /// <summary>The protocol under which statistics count the write if its key has several replicas.</summary>
     protected abstract WriteRoute Route { get; }
 
     private void CountRoute() =>

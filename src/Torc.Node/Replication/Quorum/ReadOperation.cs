@@ -39,7 +39,7 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
     private readonly List<(ReadOperation Operation, ulong Id)> _followers = []; // the reads that share this one
     private readonly ByteWriter _earlyReply = new(0); // the reply, built early because a large row may change
     private ulong _rowDigest;
-    private bool _earlyReplyIsLive, _lackedChunks;
+    private bool _earlyReplyIsLive, _lackedChunks; // the key exists; its value's chunks were not in memory
     private int _followersEnded;
     private bool _isFollowing;
     private int _preemptions, _rereads;
@@ -151,6 +151,9 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
 
     public void OnRow(in RowView row) => Reply(row, isConfirmed: true);
 
+    /// <summary>
+    /// Sends the reply. If it is unconfirmed, the forwarding node checks the row against a quorum itself.
+    /// </summary>
     private void Reply(in RowView row, bool isConfirmed)
     {
         // A linearizable row may be shown only if it is chosen, as in Paxos. Agreement of all replicas proves that.
@@ -234,7 +237,8 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
     /// A read-modify-write is in progress, and normally ends by the next tick, so the read waits and retries. If that
     /// write was abandoned, the read completes it by rewriting the row. Doing so at once would only preempt healthy
     /// writes. A linearizable read does so at once, because it just queues behind the writes that this node
-    /// coordinates. A read of siblings only retries, because a rewrite would keep a single value.
+    /// coordinates. A read of siblings (concurrent values of a key) only retries, because a rewrite would keep just
+    /// one.
     /// </summary>
     public void OnPreempted(Version promised)
     {

@@ -259,6 +259,7 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
         return true;
     }
 
+    /// <summary>Whether the row was written in another data center of an active-active database.</summary>
     private bool IsRemote(Version version, ByteWriter row) =>
         operation.Request.IsOrderedPerDataCenter && Shard.Conflicts.IsRemote(operation.Request.Keyspace, View(version, row));
 
@@ -277,15 +278,16 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
     /// <summary>
     /// Whether a newer version may have been built without the merged row. A read-modify-write that the next one's
     /// quorum did not see was never committed, and must not be shown. Versions that its own coordinator wrote right
-    /// after it do include it.
+    /// after it do include it. Those keep its timestamp, and only count up in the low 16 bits of the version's actor
+    /// (writer ID).
     /// </summary>
     private bool MayLackMergedRow(Version newer) =>
         View(_mergedVersion, _merged).HasRequestIds && !IsRemote(_mergedVersion, _merged)
         && (newer.Stamp != _mergedVersion.Stamp || newer.ActorValue - _mergedVersion.ActorValue > ushort.MaxValue);
 
     /// <summary>
-    /// Ends the read of a large row that has changed since the read began, if the peer has the new row too. A busy
-    /// queue would otherwise never be the same on two replicas for a whole round trip.
+    /// Ends the read of a large row that has changed since the read began, if the peer has the new row too. A list that
+    /// changes constantly would otherwise never be the same on two replicas for a whole round trip.
     /// </summary>
     private bool TryEndWithCurrentRow(int replica, ulong digest)
     {
@@ -326,9 +328,10 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
     }
 
     /// <summary>
-    /// Whether a plain read has asked a replica that is late, and an equally near one is not. A busy peer that keeps
-    /// answering is never late, and after a pause of this node all peers are, so load alone rarely adds reads. While
-    /// a replica has a slow disk, the others do its share of the work, and are often late without being frozen.
+    /// Whether a plain read has asked a replica that is late (an answer is a few milliseconds overdue), and an equally
+    /// near one is not. A loaded peer that keeps answering is never late, and after a pause of this node all peers are,
+    /// so load alone rarely adds reads. Returns false while a replica has a slow disk, because the others then do its
+    /// share of the work, and are often late without being frozen.
     /// </summary>
     private bool HasFasterReplica()
     {

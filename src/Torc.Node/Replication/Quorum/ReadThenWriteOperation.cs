@@ -112,6 +112,7 @@ internal abstract class ReadThenWriteOperation : MutationOperation, IReadPhaseOw
     {
         Phase = UpdatePhase.Local;
         Shard.Operations.AssignNewId(this);
+        // A large row is read again from the store, because the read phase has no copy of its elements or chunks.
         if (row.IsChunked
             && Shard.Rows.Read(RecordKey, CompletedRead, Shard.Outbox, out RowView local, out _)
             == Torc.Storage.FindOutcome.Found

@@ -14,7 +14,9 @@ namespace Torc.Node.Replication.Quorum;
 /// <param name="Partition">The partition whose members the replica sets index.</param>
 /// <param name="InSync">The replicas that are up and in sync now.</param>
 /// <param name="Failed">The replicas that this request has given up on.</param>
-/// <param name="Hintable">Down replicas for which a hint would count. Null if hints do not count.</param>
+/// <param name="Hintable">
+/// Down replicas for which a hint (the write, kept on another node) would count. Null if hints do not count.
+/// </param>
 internal readonly record struct ReplicaShortage(
     ClusterMap Map, ushort Partition, ReplicaSet InSync, ReplicaSet Failed, ReplicaSet? Hintable = null)
 {

@@ -26,16 +26,16 @@ internal sealed class ScanOperation : Operation, IResumable
 {
     private readonly Request _request;
     private readonly RangeScan _scan;
-    private readonly ByteWriter _joined = new();
+    private readonly ByteWriter _joined = new(); // the merge of the listings so far
     private readonly ByteWriter _next = new();
-    private readonly ulong _from;
-    private readonly int _budget;
+    private readonly ulong _from; // a position is a key hash
+    private readonly int _budget; // the number of rows that each replica may list
 
     /// <summary>The value type to filter by, or null for all types.</summary>
     private readonly int? _kind;
     private readonly bool _listsAnyReplica; // list a key if it is live on any replica, even if the merge is not
     private ulong _end;
-    private Version _flushWatermark;
+    private Version _flushWatermark; // FLUSHDB has deleted everything up to this version
     private bool _hasRange;
     private ReplicaSet _asked, _failed, _answered;
     private bool _isEnded;
@@ -119,7 +119,7 @@ internal sealed class ScanOperation : Operation, IResumable
             AskInsteadOf(Replicas.IndexOf(Shard.View.Self));
             return;
         }
-        RememberLogDependency();
+        RememberLogDependency(); // the reply must wait until the scanned records are durable
         Join(_scan.Entries, _scan.End, Shard.FlushWatermarks.Of(_request.Keyspace, _request.Partition).Version);
         Answered(Replicas.IndexOf(Shard.View.Self));
     }

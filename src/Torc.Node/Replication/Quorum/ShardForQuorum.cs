@@ -25,65 +25,72 @@ namespace Torc.Node.Replication.Quorum;
 internal sealed class ShardForQuorum(Shard shard) : ShardCore(shard)
 {
     // This protocol's own state.
-    public PeerAffinities Affinities => Shard.Affinities;
-    public LaggingReplicas LaggingReplicas => Shard.LaggingReplicas;
-    public Relays Relays => Shard.Relays;
-    public RemoteWrites RemoteWrites => Shard.RemoteWrites;
+    public PeerAffinities Affinities => Shard.Affinities; // ranks peers by this node's traffic with them
+    public LaggingReplicas LaggingReplicas => Shard.LaggingReplicas; // peers that need entire rows instead of diffs
+    public Relays Relays => Shard.Relays; // sends a write only once to each remote data center
+    public RemoteWrites RemoteWrites => Shard.RemoteWrites; // measures the lag of other data centers
 
     // Other components of the shard.
-    public KeyAccessTracker Accesses => Shard.Accesses;
-    public ChunkedRows Chunks => Shard.Chunks;
-    public ShardCommits Commits => Shard.Commits;
-    public ConflictDetector Conflicts => Shard.Conflicts;
-    public DivertedWrites DivertedWrites => Shard.DivertedWrites;
-    public Fallbacks Fallbacks => Shard.Fallbacks;
-    public FlushWatermarks FlushWatermarks => Shard.FlushWatermarks;
-    public KeyGate KeyGate => Shard.KeyGate;
-    public GcWatermarks GcWatermarks => Shard.GcWatermarks;
-    public HintStore Hints => Shard.Hints;
-    public InDoubtRequests InDoubt => Shard.InDoubt;
-    public KeyCounters KeyStats => Shard.KeyStats;
-    public KeyLocks Locks => Shard.Locks;
-    public PagedRows Paging => Shard.Paging;
+    public KeyAccessTracker Accesses => Shard.Accesses; // idle times and access frequencies of keys
+    public ChunkedRows Chunks => Shard.Chunks; // large values that are stored in chunks
+    public ShardCommits Commits => Shard.Commits; // the commit protocol for transactions
+    public ConflictDetector Conflicts => Shard.Conflicts; // finds conflicting writes of different data centers
+    public DivertedWrites DivertedWrites => Shard.DivertedWrites; // writes run as transactions for a change feed
+    public Fallbacks Fallbacks => Shard.Fallbacks; // chooses the node that stores a hint for a down replica
+    public FlushWatermarks FlushWatermarks => Shard.FlushWatermarks; // versions up to which FLUSHDB has deleted data
+    public KeyGate KeyGate => Shard.KeyGate; // queues the started operations of each key
+    public GcWatermarks GcWatermarks => Shard.GcWatermarks; // timestamps up to which tombstones may be collected
+    public HintStore Hints => Shard.Hints; // writes kept for replicas that are down
+    public InDoubtRequests InDoubt => Shard.InDoubt; // assigns request IDs and tracks those that may still run
+    public KeyCounters KeyStats => Shard.KeyStats; // hits, misses, expirations and so on
+    public KeyLocks Locks => Shard.Locks; // keys locked by prepared transactions
+    public PagedRows Paging => Shard.Paging; // large collections that are only partly in memory
     public OperationPool Pool => Shard.Pool;
-    public Promises Promises => Shard.Promises;
-    public ChosenVersions ChosenVersions => Shard.ChosenVersions;
-    public ReplacedRequests ReplacedRequests => Shard.ReplacedRequests;
-    public ReplicaRequests ReplicaRequests => Shard.ReplicaRequests;
-    public RequestReplies Replies => Shard.Replies;
-    public StallDetector Stalls => Shard.Stalls;
-    public WriteCounters WriteCounts => Shard.WriteCounts;
+    public Promises Promises => Shard.Promises; // Paxos promises to reject older writes of a key
+    public ChosenVersions ChosenVersions => Shard.ChosenVersions; // versions known to be committed by Paxos
+    public ReplacedRequests ReplacedRequests => Shard.ReplacedRequests; // request IDs of overwritten rows
+    public ReplicaRequests ReplicaRequests => Shard.ReplicaRequests; // serves peers' requests to the local replicas
+    public RequestReplies Replies => Shard.Replies; // sends replies to clients and forwarding nodes
+    public StallDetector Stalls => Shard.Stalls; // detects unresponsive peers before they count as down
+    public WriteCounters WriteCounts => Shard.WriteCounts; // how many writes used each protocol
 
     // The shard's state and functions.
-    public ByteWriter ScratchRow => Shard.ScratchRow;
+    public ByteWriter ScratchRow => Shard.ScratchRow; // a buffer for a write that is applied at once
+    // The quorum reads begun in this turn (batch of inputs), by key hash. Later reads of the turn may share them.
     public Dictionary<ulong, ReadOperation> ReadsThisTurn => Shard.ReadsThisTurn;
-    public ulong Turn => Shard.Turn;
-    public KeyEventKinds WantedEvents => Shard.WantedEvents;
+    public ulong Turn => Shard.Turn; // the sequence number of the current batch of inputs
+    public KeyEventKinds WantedEvents => Shard.WantedEvents; // the enabled keyspace notifications
+    // Merges a write into the local row. "finished" is the disk read that the caller waited for, if any.
     public ApplyResult Apply(in RecordKey key, in RowView delta, ColdRead? finished) =>
         Shard.Apply(key, delta, finished);
+    // Merges a write that other replicas already have, and that may therefore use the store's reserved space.
     public ApplyResult ApplyReplicated(in RecordKey key, in RowView delta, ColdRead? finished) =>
         Shard.ApplyReplicated(key, delta, finished);
-    public bool CanServe(Request request) => Shard.CanServe(request);
-    public bool HasJustMoved(int partition) => Shard.HasJustMoved(partition);
-    public bool IsLocallyInSync(int partition) => Shard.IsLocallyInSync(partition);
+    public bool CanServe(Request request) => Shard.CanServe(request); // in sync for the request's consistency level
+    public bool HasJustMoved(int partition) => Shard.HasJustMoved(partition); // its replica set changed recently
+    public bool IsLocallyInSync(int partition) => Shard.IsLocallyInSync(partition); // within this data center
     public bool IsLogDurableUpTo(long offset) => Shard.IsLogDurableUpTo(offset);
-    public bool IsRemote(ClusterMap map, ushort node) => Shard.IsRemote(map, node);
+    public bool IsRemote(ClusterMap map, ushort node) => Shard.IsRemote(map, node); // in another data center
+    // Publishes keyspace notifications.
     public void Notify(Request request, KeyEventList events) => Shard.Notify(request, events);
     public void Notify(byte keyspace, ReadOnlySpan<byte> key, KeyEventList events) =>
         Shard.Notify(keyspace, key, events);
     public void OnDamagedRecord(ushort partition) => Shard.OnDamagedRecord(partition);
-    public void ReleaseAfterTurn(ColdRead read) => Shard.ReleaseAfterTurn(read);
+    public void ReleaseAfterTurn(ColdRead read) => Shard.ReleaseAfterTurn(read); // frees a disk read's buffers
+    // Runs the request here, or forwards it to its coordinator.
     public void Route(Request request, int coordinator = Router.None) => Shard.Route(request, coordinator);
     public void RunReadModifyWrite(Request request) => Shard.RunReadModifyWrite(request);
+    // Reports to the simulator's checkers that a write has met its consistency level.
     public void TraceLevelMet(
         Request request, ClusterMap map, Version written, ReplicaSet counted, int required, ReplicaSet hinted = default,
         long ageMicros = 0) =>
         Shard.TraceLevelMet(request, map, written, counted, required, hinted, ageMicros);
+    // Reports to the simulator's checkers that a write got its timestamp and was applied locally.
     public void TraceStamped(Request request, Version stamp, Version written) =>
         Shard.TraceStamped(request, stamp, written);
 
     // Only for passing to the protocols that this one calls.
-    public ShardForHandlers ForHandlers => Shard.For.Handlers;
+    public ShardForHandlers ForHandlers => Shard.For.Handlers; // command handlers
     public ShardForPaxos ForPaxos => Shard.For.Paxos;
-    public ShardForRows ForRows => Shard.For.Rows;
+    public ShardForRows ForRows => Shard.For.Rows; // access to the local replicas
 }

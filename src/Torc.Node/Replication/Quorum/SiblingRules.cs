@@ -26,7 +26,9 @@ internal static class SiblingRules
     public const string ExpiryError =
         "ERR this database uses the siblings policy, so its keys cannot expire; omit the TTL, and remove keys with DEL";
 
-    /// <summary>The index of the causal context among the arguments of TORC.PUT.</summary>
+    /// <summary>
+    /// The index, among the arguments of TORC.PUT, of the causal context: the versions that the client has read.
+    /// </summary>
     public const int ContextAt = 4;
 
     /// <summary>How far ahead of the local clock a version in a causal context may be and still be honored.</summary>

@@ -14,9 +14,10 @@ namespace Torc.Node.Replication.Quorum;
 /// follows the write path of <see cref="MutationOperation"/>.
 /// </summary>
 /// <remarks>
-/// Writes of one key overlap, but must take effect in arrival order. A superseded write needs a new timestamp, which
-/// would move it behind later writes. So if later writes are in progress, it joins the last of them instead
-/// (<see cref="MergedWrites"/>): it counts as applied just before that write, and shares its outcome.
+/// Writes of one key overlap, but must take effect in arrival order. A superseded write (one that lost to a newer
+/// version) needs a new timestamp, which would move it behind later writes. So if later writes are in progress, it
+/// joins the last of them instead (<see cref="MergedWrites"/>): it counts as applied just before that write, and shares
+/// its outcome.
 /// </remarks>
 internal sealed class WriteOperation(ShardForQuorum shard) : MutationOperation(shard)
 {
@@ -25,7 +26,7 @@ internal sealed class WriteOperation(ShardForQuorum shard) : MutationOperation(s
     /// <summary>Hints count in a database with sloppy quorums, except at the level ALL.</summary>
     public override bool HintsCountTowardQuorum => Request.WriteLevel != ConsistencyLevel.All && Map.IsSloppy(Request.Keyspace);
 
-    protected override WriteRoute Route => WriteRoute.Plain;
+    protected override WriteRoute Route => WriteRoute.Plain; // for statistics
 
     /// <summary>
     /// Whether this write came after the other one and overwrites it, so that the other's outcome does not matter.
@@ -98,7 +99,7 @@ internal sealed class WriteOperation(ShardForQuorum shard) : MutationOperation(s
         if (!isConnecting || WasSent || !HintsCountTowardQuorum || Map.Nodes.Count <= Map.ReplicasPerPartition
             || RuleOf(Request.WriteLevel).IsMetBy(InSyncReplicas))
             return false;
-        if (Request is { Session: null, Owner: null })
+        if (Request is { Session: null, Owner: null }) // forwarded by another node
             Refuse("UNAVAILABLE the coordinator is still starting; try again");
         else
             Park(null);

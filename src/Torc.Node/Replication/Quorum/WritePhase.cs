@@ -39,6 +39,7 @@ internal readonly record struct PreviousWrite(Version Version, ByteWriter? Diffe
 /// The quorum write of a <see cref="MutationOperation"/>. It sends the delta to all replicas at once (to
 /// <see cref="Rows.ReplicaRequests"/> on each peer), and <see cref="QuorumWrite"/> counts the answers. Remote data
 /// centers are reached through <see cref="Relays"/>, and a replica that is down gets a hint (<see cref="Fallbacks"/>).
+/// The delta is the write, encoded as a partial row, and a fallback is the node that stores a hint.
 /// </summary>
 /// <remarks>
 /// The delta has already been applied to <see cref="Rows.LocalRows"/>. The local acknowledgment counts immediately,
@@ -142,8 +143,8 @@ internal sealed class WritePhase(KeyOperation operation, IWritePhaseOwner owner)
     }
 
     /// <summary>
-    /// Sends an edit that <see cref="Begin"/> will follow with another. A replica that accepts the later edit has this
-    /// one too, so no answer is requested.
+    /// Sends an edit (a diff of the row) that <see cref="Begin"/> will follow with another. A replica that accepts the
+    /// later edit has this one too, so no answer is requested.
     /// </summary>
     public void SendAhead(Version version, in PreviousWrite last)
     {
@@ -170,7 +171,8 @@ internal sealed class WritePhase(KeyOperation operation, IWritePhaseOwner owner)
             Decide();
             return;
         }
-        // A newer flush watermark deletes everything that this one would have deleted.
+        // A write is reflected if the replica's row includes it. A FLUSHDB always is, because a newer flush that
+        // supersedes it deletes everything that it would have deleted.
         bool isReflected = reply.Status == WriteStatus.Applied || operation.Request.Kind == CommandKind.PartitionFlush;
         bool isRemoteConflict = !isReflected && operation.Request.IsOrderedPerDataCenter && Shard.IsRemote(operation.Map, from);
         if (reply.Status == WriteStatus.Refused || isRemoteConflict)

@@ -14,9 +14,9 @@ namespace Torc.Node.Replication.Repair;
 /// </remarks>
 internal sealed class AntiEntropy(ShardForRepair shard, CatchUp catchUp)
 {
-    private RepairRequest? _request;
+    private RepairRequest? _request; // null unless an operator requested the current round
     private int _partition, _replica, _inProgress;
-    private bool _isRoundOpen;
+    private bool _isRoundOpen; // a round is one pass over all (partition, peer) pairs
     private long _nextMicros;
 
     public RepairProgress Progress { get; } = new(shard.ClusterPartitionCount);

@@ -6,7 +6,9 @@ using Torc.Node.Replication.Shards;
 namespace Torc.Node.Replication.Repair;
 
 /// <summary>
-/// Schedules a shard's repair exchanges (<see cref="ExchangeOperation"/>), a bounded number at a time.
+/// Schedules a shard's repair exchanges (<see cref="ExchangeOperation"/>), a bounded number at a time. An exchange
+/// pulls one partition's differing rows from peers. A replica counts toward quorums only while it is in sync. A refresh
+/// is an exchange by which an in-sync replica gets the writes that it missed during an outage.
 /// </summary>
 /// <remarks>
 /// First come the replicas that are not in sync, which count again once <see cref="Core.Repair.CompletionRule"/> is
@@ -136,6 +138,7 @@ internal sealed class CatchUp(ShardForRepair shard)
     /// <summary>A partition that waits for its Merkle trees to be built, or null.</summary>
     public ushort? PartitionAwaitingTrees { get; private set; }
 
+    /// <summary>Whether a finished exchange waits for its rows to become durable.</summary>
     public bool AwaitsLog => _awaitingLog.Count > 0;
 
     public void Run()
@@ -230,6 +233,7 @@ internal sealed class CatchUp(ShardForRepair shard)
         FinishLoggedExchanges();
     }
 
+    /// <summary>Returns the concurrency multiplier to use after this partition has caught up.</summary>
     private int ScaleAfter(ushort partition)
     {
         int scale = Math.Min(Map.PartitionLimitMultiplier, ScaleMax);

@@ -3,7 +3,8 @@
 // missing.
 //
 // CatchUp starts it. PartitionExchange compares Merkle trees and listings and decides what to fetch, and this class
-// does the I/O. A FetchOperation transfers each row.
+// does the I/O. A FetchOperation transfers each row. A GC watermark is the timestamp up to which tombstones may have
+// been collected.
 
 using Torc.Core.Maps;
 using Torc.Core.Repair;
@@ -75,9 +76,9 @@ internal sealed class ExchangeOperation(
     private readonly RangeScan _scan = new(shard.ForRows);
     private readonly RangeListing _local = new();
     private PartitionExchange? _exchange;
-    private ReplicaSet _finished, _inSyncAtStart;
+    private ReplicaSet _finished, _inSyncAtStart; // sources that were pulled from; those of them that were in sync
     private int _nextFetch, _merged, _fetchedInTick, _restFailures, _rowFailures;
-    private ulong _proposedWatermark, _peerWatermark, _peerProven;
+    private ulong _proposedWatermark, _peerWatermark, _peerProven; // _peerProven: see PeerProvenLiveMax
     private bool _wantsWatermarks, _wantsPromises, _isRecheckingWatermark;
     private bool _waitsForLog; // the log had no room, so the exchange restarts on the next tick
     private bool _isEnded;
@@ -113,6 +114,7 @@ internal sealed class ExchangeOperation(
     /// <summary>Whether all peers that the exchange still needs are down.</summary>
     public bool IsWaitingForPeers => _exchange is null;
 
+    /// <summary>Whether enough peers were pulled from for the replica to be in sync within its data center.</summary>
     public bool IsLocallyComplete => CompletionRule.IsLocallyInSync(replicas, _finished.And(_inSyncAtStart).Count);
 
     private bool IsInSync(bool complete, bool isLocallyInSync) =>
@@ -322,7 +324,8 @@ internal sealed class ExchangeOperation(
     {
         if (exchange != _exchange)
             return;
-        // A peer may have lost a page that no other replica has, although the others have the same row.
+        // Repeated failures switch to another peer. This one may have lost a page of a large row. Each replica divides
+        // a row into pages differently, so the others can supply the row, but not that page.
         _rowFailures++;
         // Without space an immediate retry would fail again, in a busy loop with the peer.
         if (Shard.Store.IsMemoryFull || Shard.Store.IsDiskFull)

@@ -9,7 +9,7 @@ namespace Torc.Node.Replication.Repair;
 
 /// <summary>
 /// Fetches one row that an <see cref="ExchangeOperation"/> has found to differ, and merges it into the local replica
-/// through <see cref="PromisedRows"/>.
+/// through <see cref="PromisedRows"/>. That class deals with keys for which a Paxos promise forbids older writes.
 /// </summary>
 internal sealed class FetchOperation(ExchangeOperation owner, PartitionExchange exchange, ReadOnlySpan<byte> key)
     : Operation(owner.Shard), IResumable
@@ -18,7 +18,7 @@ internal sealed class FetchOperation(ExchangeOperation owner, PartitionExchange 
     private readonly byte _keyspace = exchange.Keyspace;
     private readonly ByteWriter _row = new();
     private Version _version;
-    private ChunkFetch? _transfer;
+    private ChunkFetch? _transfer; // the download of a large value's chunks, which the merge waits for
 
     private ShardForRepair Shard { get; } = owner.Shard;
 
@@ -75,7 +75,7 @@ internal sealed class FetchOperation(ExchangeOperation owner, PartitionExchange 
         // A row below the untrusted timestamp may be deleted data whose tombstone has already been collected.
         ApplyResult applied = Shard.ApplyRepaired(key, row, owner.UntrustedBelow(exchange), finished);
         _transfer = applied.Outcome == ApplyOutcome.Stalled ? Shard.Chunks.TransferOf(key) : null;
-        if (applied.Outcome is ApplyOutcome.Cold or ApplyOutcome.Stalled)
+        if (applied.Outcome is ApplyOutcome.Cold or ApplyOutcome.Stalled) // waits for a disk read, log space or chunks
             Shard.Park(this, applied.Cold);
         else
             Finish(applied.Outcome == ApplyOutcome.Applied);

@@ -8,7 +8,8 @@
 // - A replica that is catching up stores the row anyway. That is safe while it is catching up, because every request
 //   still needs a quorum of in-sync replicas, which keep their promises. So CatchUp does not declare it in sync until
 //   the bypassed promise has ended. Later promises do not extend that wait, because they are answered with the row.
-//   For the same reason, a replica that was locally in sync stops counting toward the local levels.
+//   A replica that was in sync only within its data center stops counting toward LOCAL_ONE and LOCAL_QUORUM when it
+//   bypasses a promise.
 // - An in-sync replica must keep its promise, so it reads the key instead. A read whose repair is refused rewrites
 //   the row at a newer timestamp, which every replica accepts.
 

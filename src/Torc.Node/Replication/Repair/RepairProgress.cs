@@ -4,7 +4,7 @@ namespace Torc.Node.Replication.Repair;
 /// <summary>
 /// The progress and totals of a shard's repair exchanges, and the way for an operator to request a round of
 /// <see cref="AntiEntropy"/>. The shard writes the figures and any thread may read them, but they do not form a
-/// consistent snapshot.
+/// consistent snapshot. An exchange compares one partition with a peer, and fetches the rows that differ.
 /// </summary>
 /// <param name="partitions">The number of partitions in the cluster.</param>
 public sealed class RepairProgress(int partitions)

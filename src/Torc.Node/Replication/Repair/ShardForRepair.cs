@@ -13,33 +13,36 @@ namespace Torc.Node.Replication.Repair;
 internal sealed class ShardForRepair(Shard shard) : ShardCore(shard)
 {
     // This protocol's own state.
-    public RepairBudget RepairBudget => Shard.RepairBudget;
+    public RepairBudget RepairBudget => Shard.RepairBudget; // the bandwidth limit
     public RepairProgress Repairs => Shard.Repairs;
 
     // Other components of the shard.
-    public ChunkedRows Chunks => Shard.Chunks;
+    public ChunkedRows Chunks => Shard.Chunks; // large values that are stored in chunks
     public CommandTable Commands => Shard.Commands;
-    public FlushWatermarks FlushWatermarks => Shard.FlushWatermarks;
-    public GcWatermarks GcWatermarks => Shard.GcWatermarks;
-    public Promises Promises => Shard.Promises;
-    public Tombstones Tombstones => Shard.Tombstones;
-    public RowTrees Trees => Shard.Trees;
+    public FlushWatermarks FlushWatermarks => Shard.FlushWatermarks; // versions up to which FLUSHDB has deleted data
+    public GcWatermarks GcWatermarks => Shard.GcWatermarks; // timestamps up to which tombstones may be collected
+    public Promises Promises => Shard.Promises; // Paxos promises to reject older writes of a key
+    public Tombstones Tombstones => Shard.Tombstones; // tombstone garbage collection
+    public RowTrees Trees => Shard.Trees; // Merkle trees
 
     // The shard's state and functions.
-    public bool IsBehind(int partition) => Shard.IsBehind(partition);
-    public bool IsLocallyInSync(int partition) => Shard.IsLocallyInSync(partition);
+    public bool IsBehind(int partition) => Shard.IsBehind(partition); // must catch up, as its replica set is changing
+    public bool IsLocallyInSync(int partition) => Shard.IsLocallyInSync(partition); // within this data center
     public bool IsLogDurableUpTo(long offset) => Shard.IsLogDurableUpTo(offset);
+    // Both report an unreadable record. The second also discards the partition's Merkle trees.
     public void OnDamageFoundByScan(ushort partition) => Shard.OnDamageFoundByScan(partition);
     public void OnDamagedRecord(ushort partition) => Shard.OnDamagedRecord(partition);
     public void OnRepairExchangeEnded(ExchangeOperation exchange) => Shard.OnRepairExchangeEnded(exchange);
+    // Merges a row fetched from a peer. A row no newer than doubtedBelow may be deleted data, and is accepted only if
+    // this replica has the key. "finished" is the disk read that the caller waited for, if any.
     public ApplyResult ApplyRepaired(in RecordKey key, in RowView fetched, ulong doubtedBelow, ColdRead? finished) =>
         Shard.ApplyRepaired(key, fetched, doubtedBelow, finished);
-    public void RunHere(Request request) => Shard.RunHere(request);
+    public void RunHere(Request request) => Shard.RunHere(request); // with this node as the coordinator
     public void SetBehind(int partition, bool behind) => Shard.SetBehind(partition, behind);
     public void SetInSync(ushort partition, bool isInSync) => Shard.SetInSync(partition, isInSync);
     public void SetLocallyInSync(ushort partition, bool isInSync) => Shard.SetLocallyInSync(partition, isInSync);
 
     // Only for passing to the protocols that this one calls.
-    public ShardForRows ForRows => Shard.For.Rows;
+    public ShardForRows ForRows => Shard.For.Rows; // access to the local replicas
     public ShardForTombstoneGc ForTombstoneGc => Shard.For.TombstoneGc;
 }

@@ -38,7 +38,7 @@ internal sealed class ShardRepair
     public void Run()
     {
         _shard.Trees.SetEnabled(_shard.View.Map!.ReplicasPerPartition > 1);
-        int scale = _shard.View.Map.PartitionLimitMultiplier;
+        int scale = _shard.View.Map.PartitionLimitMultiplier; // above 1 if nodes have many partitions
         _startsBetweenTicksLeft = (scale - 1) * _shard.Options.ExchangesMax;
         StartExchanges();
         _builder.PriorityPartition = CatchUp.PartitionAwaitingTrees;
@@ -77,7 +77,7 @@ internal sealed class ShardRepair
     {
         _hasExchangeEnded = false;
         CatchUp.Run();
-        _shard.Tombstones.Participant.Run(CatchUp);
+        _shard.Tombstones.Participant.Run(CatchUp); // the exchanges that tombstone collection needs
         _antiEntropy.Run();
     }
 

@@ -42,7 +42,7 @@ internal sealed class TreeBuilder(ShardForRepair shard) : IScanVisitor, IResumab
     private byte _keyspace;
     private ushort _partition;
     private int _buildCursor, _rebuildCursor, _budget, _visited;
-    private bool _isParked, _foundNewDamage, _isRebuild;
+    private bool _isParked, _foundNewDamage, _isRebuild; // _isParked: waiting for a disk read
 
     /// <summary>The partition whose catch-up waits for its trees, if any. It is set on every tick.</summary>
     public ushort? PriorityPartition { get; set; }

@@ -29,13 +29,14 @@ internal sealed class LocalState(int partitionCount, int oldShards)
     private const ulong NextIncarnation = ulong.MaxValue;
 
     private readonly bool[] _wasInSync = new bool[partitionCount];
+    // The progress of tombstone collection.
     private readonly ReplicaWatermark[] _watermarks = new ReplicaWatermark[partitionCount];
     private readonly List<LogRuns> _runs = []; // for each old log, how far it got in recent runs of the process
-    private readonly List<PrepareMessage> _prepared = [];
-    private readonly List<LegacyBatch> _legacyBatches = [];
+    private readonly List<PrepareMessage> _prepared = []; // prepared transactions
+    private readonly List<LegacyBatch> _legacyBatches = []; // unfinished transactions of the older commit protocol
     private readonly List<BatchKey> _unwritten = []; // writes of each log's last transaction that a crash cut off
     private Version _promised; // an upper bound on all Paxos promises
-    private bool _isLogProvedComplete = true;
+    private bool _isLogProvedComplete = true; // no old log can have lost an acknowledged write
 
     public void Read(int shard, ShardStore store, IDisk disk, RecoveryReport report)
     {
@@ -43,13 +44,13 @@ internal sealed class LocalState(int partitionCount, int oldShards)
         var watermarks = GcWatermarks.Open(store, disk, new HybridClock(default), sync);
         for (int partition = shard; partition < partitionCount; partition += oldShards)
         {
-            _wasInSync[partition] = sync.LacksOnlyLogTail(partition);
+            _wasInSync[partition] = sync.LacksOnlyLogTail(partition); // in sync, apart from a lost end of the log
             _watermarks[partition] = watermarks.Of(partition);
         }
         _runs.Add(sync.ProcessRuns);
         _isLogProvedComplete &= sync.IsLogProvedComplete;
         _promised = Version.Max(_promised, Promises.ReadBound(store, disk));
-        _unwritten.AddRange(TurnLog.ReadUnwritten(store, disk, watermarks));
+        _unwritten.AddRange(TurnLog.ReadUnwritten(store, disk, watermarks)); // from the redo record
         PrepareMessage[] prepared =
             [.. PreparedLog.Read(store, disk).Select(static entry => entry.Part).OfType<PrepareMessage>()];
         _prepared.AddRange(prepared);

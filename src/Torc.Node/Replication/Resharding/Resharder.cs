@@ -44,8 +44,9 @@ public sealed class Resharder(StorageOptions options, int partitionCount, Instan
                 $"the new logs need {(neededBytes >> 20) + 1} MiB of disk space, but only {freeBytes >> 20} MiB are "
                 + "free; free some space");
 
-        // Peers detect a rolled-back directory by the sum of its log offsets, so that sum must keep growing. A log that
-        // begins with segment 1 would also tell a restore that it holds the whole history of its keys.
+        // Peers detect a rolled-back directory by the sum of its log offsets, so the new logs start at a segment number
+        // that keeps that sum growing. It is never 1, which would tell a restore that the log holds the whole history
+        // of its keys.
         long firstSequence = (offsets / options.SegmentBytes / targets.Count) + 2;
         ulong seed = StableHash.Combine((ulong)now.WallMs, (ulong)offsets);
         LogBuilder[] logs =

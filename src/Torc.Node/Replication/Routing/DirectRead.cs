@@ -132,6 +132,8 @@ internal sealed class DirectRead(ShardForRouting shard)
                 if (!IsSuitable(node, request.Partition))
                     continue;
                 (int Distance, ulong Rank) cost =
+                    // The rank prefers peers that this node talks to most. Turn (a batch counter) only varies the
+                    // tie-break.
                     (shard.View.PeerOf(node)!.Distance, shard.Affinities.RankOf(shard.View, node, shard.Turn));
                 if (cost.CompareTo(bestCost) >= 0)
                     continue;

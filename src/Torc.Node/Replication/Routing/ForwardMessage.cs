@@ -18,7 +18,7 @@ namespace Torc.Node.Replication.Routing;
 /// </code>
 /// From <see cref="ClusterLevel.Dialects"/> on, the highest bit of the protocol selects <see cref="Dialect.Valkey"/>.
 /// From <see cref="ClusterLevel.DirectReads"/> on, the next bit marks a <see cref="DirectRead"/>, for which the sender
-/// itself confirms the reply with the rest of the quorum.
+/// itself confirms the reply with the rest of the quorum. A cluster level is a feature version that all nodes support.
 /// </remarks>
 public static class ForwardMessage
 {

@@ -41,12 +41,12 @@ internal sealed class ForwardOperation(ShardForRouting shard) : Operation(shard)
     private Request _request = null!;
     private long _startedMicros;
     private ushort _node;
-    private int _forwards;
+    private int _forwards; // attempts so far
     private byte[]? _refusal; // the most recent refusal
     private DirectRead? _direct; // null unless the current attempt is a direct read
     private bool _hasRequestId;
     private bool _wasRetried;
-    private bool _wasLate;
+    private bool _wasLate; // it has timed out once already
     private bool _isRerouted;
     private bool _isHedged; // the coordinator has stalled, so a duplicate goes to another one
     private bool _isOffer; // the receiver must commit in one round trip or decline
@@ -162,6 +162,7 @@ internal sealed class ForwardOperation(ShardForRouting shard) : Operation(shard)
             ForwardMessage.Write(to, Id, _request, isDirectRead: direct is not null);
             return;
         }
+        // Tells the coordinator which of this node's requests may still run, so that the row keeps their IDs.
         ulong first = Shard.InDoubt.FirstUnsettledToReport(_request, out ReadOnlySpan<ulong> repeated);
         IdentifiedForwardMessage.Write(to, Id, _request, first, repeated, isOffer);
     }
@@ -276,6 +277,7 @@ internal sealed class ForwardOperation(ShardForRouting shard) : Operation(shard)
         SetRerouted(true);
     }
 
+    /// <summary>Sends the final reply. If this node ran the hedge, the reply must wait for the local log.</summary>
     public void EndHedging(ReadOnlySpan<byte> reply, bool isLocal)
     {
         if (isLocal)

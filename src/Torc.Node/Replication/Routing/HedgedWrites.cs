@@ -1,5 +1,6 @@
 // Gets one connection's read-modify-writes on one key past a stalled coordinator. Each is sent to another coordinator
-// too, with the same request ID. That second attempt is a hedge. Hedges run one at a time, which keeps their order.
+// too, with the same request ID. That second attempt is a hedge. Hedges run one at a time, which keeps their order. A
+// coordinator is stalled if it has stopped answering but does not count as down yet.
 //
 // The first attempt is not simply abandoned, as it is when its coordinator goes down, because a stall is often short
 // and a hedge cannot always learn the result (a long reply is not recorded in the row, for example). The client then
@@ -134,6 +135,7 @@ internal sealed class HedgedWrites(ShardForRouting shard, Queue<ForwardOperation
         _phase = Phase.Sent;
         DeadlineMicros = Shard.Deadline(Shard.Options.ForwardTimeoutMs);
         request.MayBeApplied = true;
+        // Tells the coordinator which of this node's requests may still run, so that the row keeps their IDs.
         ulong first = Shard.InDoubt.FirstUnsettledToReport(request, out ReadOnlySpan<ulong> repeated);
         using var body = new ByteWriter();
         IdentifiedForwardMessage.WriteBody(body, Id, request, first, repeated, isHedge: true);

@@ -7,15 +7,15 @@ namespace Torc.Node.Replication.Routing;
 /// <summary>
 /// A <see cref="ForwardMessage"/> for a read-modify-write. It adds the request ID, which stays the same across all
 /// attempts, and the sender's unsettled requests on the key (<see cref="Paxos.InDoubtRequests"/>),
-/// whose IDs must stay in the row.
+/// which may still be running somewhere. Their IDs must stay in the row, so that a retry is not applied twice.
 /// </summary>
 /// <remarks>
 /// <code>
 /// attempt kind u8 | ID node u16 | ID number u64 | first unsettled u64 | count u8 | resent u64 ... | forward message
 /// </code>
-/// The attempt kind is 1 if an earlier attempt may have been applied, 2 for a hedged request
-/// (<see cref="HedgedWrites"/>), 3 for an offer, which the receiver must either commit in one round or refuse, and
-/// otherwise 0.
+/// The attempt kind is 1 if an earlier attempt may have been applied, 2 for a hedge, which duplicates a request whose
+/// coordinator is unresponsive (<see cref="HedgedWrites"/>), 3 for an offer, which the receiver must either commit in
+/// one round trip or refuse, and otherwise 0.
 /// </remarks>
 public static class IdentifiedForwardMessage
 {

@@ -10,7 +10,7 @@ namespace Torc.Node.Replication.Routing;
 /// A connection can have several requests for one key in flight. When one is refused, later ones may still run; for
 /// example, a node with a wrong clock still serves reads. So a refused request waits until all requests of its
 /// connection and key (its <see cref="ForwardSequence"/>) are answered, and the refused ones are then resent in order. If a
-/// later write has run, the earlier request stays refused.
+/// later write has run, the earlier request stays refused, because resending it would reorder the two.
 /// <para>
 /// A session lets writes of a key overlap as long as it expects one coordinator for them
 /// (<see cref="Clients.Sessions.KeyOrder"/>). A write that goes to another node after all is rerouted. Later writes of

@@ -18,7 +18,7 @@ namespace Torc.Node.Replication.Routing;
 internal sealed class RequestReplies(ShardForRouting shard, RequestRouting routing)
 {
     private readonly int _bytesMax = shard.Options.ReplyBytesMax;
-    private readonly ByteWriter _forwarded = new();
+    private readonly ByteWriter _forwarded = new(); // the reply to a request without a local client
     private int _start;
 
     /// <summary>Returns the buffer for a request's reply. <see cref="End"/> sends it.</summary>
@@ -39,7 +39,7 @@ internal sealed class RequestReplies(ShardForRouting shard, RequestRouting routi
     /// </param>
     public void End(Request request, bool refused = false, bool isReady = false, UnconfirmedRow? unconfirmed = null)
     {
-        shard.InDoubt.OnAnswered(request);
+        shard.InDoubt.OnAnswered(request); // its request ID is no longer in progress
         if (request.Session is not null)
         {
             Outbox outbox = shard.Outbox;
@@ -116,7 +116,7 @@ internal sealed class RequestReplies(ShardForRouting shard, RequestRouting routi
 
     /// <summary>
     /// Passes the reply of a request with <see cref="Request.IsReplyObserved"/> to hot-key sampling and coalescing. Returns
-    /// true for a coalesced request, whose reply goes to no client directly.
+    /// true for a coalesced request, which stands for several clients' requests, and whose listener answers them.
     /// </summary>
     /// <param name="request">A request that originated on this node.</param>
     /// <param name="reply">The reply, which is valid only during the call.</param>

@@ -27,8 +27,8 @@ namespace Torc.Node.Replication.Routing;
 internal sealed class RequestRouting(ShardForRouting shard, Action<Request> runTask)
 {
     /// <summary>
-    /// A shard runs at least once per tick, so a gap this long between its turns means that the process was paused or
-    /// starved.
+    /// A shard runs at least once per tick, so a gap this long between its turns (batches of inputs) means that the
+    /// process was paused or starved.
     /// </summary>
     private const int PauseMs = 1_000;
 
@@ -78,8 +78,8 @@ internal sealed class RequestRouting(ShardForRouting shard, Action<Request> runT
             && (map.MembersOf(request.Partition).Length > 1 || !request.RequestId.IsNone || request.IsLinearizable);
 
     /// <summary>
-    /// Whether that protocol is available for this request, whatever its kind. It is not for siblings, because
-    /// rewriting the entire row would keep only one of them.
+    /// Whether that protocol is available for this request, whatever its kind. It is not for siblings (concurrent
+    /// values of a key), because rewriting the entire row would keep only one of them.
     /// </summary>
     public static bool SupportsAtomicUpdate(ClusterMap map, Request request) =>
         map.Level >= ClusterLevel.AtomicUpdates && !StaysInDataCenter(map, request)
@@ -108,7 +108,7 @@ internal sealed class RequestRouting(ShardForRouting shard, Action<Request> runT
             shard.Replies.Error(request, refusal, refused: true);
             return;
         }
-        if (request.Work is { } work)
+        if (request.Work is { } work) // internal work in place of a command
         {
             work.Start(shard.ForExecution, request);
             shard.WakeBlockedClients();
@@ -131,7 +131,8 @@ internal sealed class RequestRouting(ShardForRouting shard, Action<Request> runT
             || ReferenceEquals(request.Spec.Name, HoldCommands.WaitUntilLogged)
             || (forwarded && (request.Kind == CommandKind.Chunk || CanRunForwarded(request)));
         bool mustWait = chosen == Router.None && shard.RefusedForwards.CouldOvertake(request, coordinator);
-        // Behind a write that is still forwarded, this one is forwarded and refused too, which keeps their order.
+        // A write that a change feed covers is diverted: it runs here, as a transaction. But behind a write that is
+        // still forwarded, it is forwarded and refused too, which keeps their order.
         if (!runsHere && !mustWait && shard.DivertedWrites.MustDivertOrQueue(request))
             runsHere = !shard.Operations.IsForwarding(ForwardSequence.Of(request));
         if (runsHere && !mustWait)
@@ -221,7 +222,10 @@ internal sealed class RequestRouting(ShardForRouting shard, Action<Request> runT
                 "-UNAVAILABLE the coordinator is still starting; try again\r\n"u8);
     }
 
-    /// <summary>Replies to a forwarded request, and returns the request to its pool.</summary>
+    /// <summary>
+    /// Replies to a forwarded request, and returns the request to its pool. A reply is ready if it need not wait for
+    /// the log, and unconfirmed if the sender must still check its row against a quorum.
+    /// </summary>
     public void AnswerForwarded(
         Request request, bool refused, ReadOnlySpan<byte> reply, bool isReady, UnconfirmedRow? unconfirmed)
     {
@@ -231,7 +235,7 @@ internal sealed class RequestRouting(ShardForRouting shard, Action<Request> runT
             _repliesWaitForLogUntilMicros = shard.Deadline(shard.Options.ForwardTimeoutMs);
         isReady &= shard.Now.MonotonicMicros >= _repliesWaitForLogUntilMicros;
         bool mayBeApplied = request.MayBeApplied && !request.IsUnwrittenHedge;
-        if (request.OriginNode == shard.View.Self)
+        if (request.OriginNode == shard.View.Self) // a hedge (duplicate attempt) that this node sent to itself
             shard.StalledForwards.OnLocalReply(request.OriginOperation, refused, mayBeApplied, reply);
         else
             ForwardReply.Write(

@@ -92,6 +92,7 @@ public static class Router
             int penalty = view.RoutingPenaltyOf(node);
             if (penalty == 0 && (needsFirst || node == view.Self))
                 return node;
+            // A relayed peer's status is known only through other nodes, so its latency is unknown.
             long latency = view.PeerOf(node) is { IsRelayed: false } peer ? peer.LatencyMicros : long.MaxValue;
             bool isBetter = best == None || (needsFirst
                 ? penalty < bestPenalty

@@ -16,31 +16,31 @@ namespace Torc.Node.Replication.Routing;
 internal sealed class ShardForRouting(Shard shard) : ShardCore(shard)
 {
     // This protocol's own state.
-    public RefusedForwards RefusedForwards => Shard.RefusedForwards;
-    public RequestReplies Replies => Shard.Replies;
-    public StalledForwards StalledForwards => Shard.StalledForwards;
+    public RefusedForwards RefusedForwards => Shard.RefusedForwards; // resends requests that a coordinator refused
+    public RequestReplies Replies => Shard.Replies; // sends replies to clients and forwarding nodes
+    public StalledForwards StalledForwards => Shard.StalledForwards; // moves requests off unresponsive coordinators
 
     // Other components of the shard.
-    public PeerAffinities Affinities => Shard.Affinities;
+    public PeerAffinities Affinities => Shard.Affinities; // ranks peers by this node's traffic with them
     public CommandTable Commands => Shard.Commands;
-    public DivertedWrites DivertedWrites => Shard.DivertedWrites;
-    public HoldLocations HoldLocations => Shard.HoldLocations;
-    public InDoubtRequests InDoubt => Shard.InDoubt;
-    public KeyCounters KeyStats => Shard.KeyStats;
-    public PlacementGate Placement => Shard.Placement;
+    public DivertedWrites DivertedWrites => Shard.DivertedWrites; // writes run as transactions for a change feed
+    public HoldLocations HoldLocations => Shard.HoldLocations; // which node has each transaction's lock on a key
+    public InDoubtRequests InDoubt => Shard.InDoubt; // assigns request IDs and tracks those that may still run
+    public KeyCounters KeyStats => Shard.KeyStats; // hits, misses, expirations and so on
+    public PlacementGate Placement => Shard.Placement; // checks that a peer uses the same replica sets
     public OperationPool Pool => Shard.Pool;
     public HotKeySampler Sampler => Shard.Sampler;
-    public StallDetector Stalls => Shard.Stalls;
-    public WriteCounters WriteCounts => Shard.WriteCounts;
+    public StallDetector Stalls => Shard.Stalls; // detects unresponsive peers before they count as down
+    public WriteCounters WriteCounts => Shard.WriteCounts; // how many writes used each protocol
 
     // The shard's state and functions.
-    public ulong Turn => Shard.Turn;
-    public bool CanServe(Request request) => Shard.CanServe(request);
-    public bool HasJustMoved(int partition) => Shard.HasJustMoved(partition);
-    public bool IsRemote(ClusterMap map, ushort node) => Shard.IsRemote(map, node);
-    public void RunHere(Request request) => Shard.RunHere(request);
-    public void WakeBlockedClients() => Shard.WakeBlockedClients();
+    public ulong Turn => Shard.Turn; // the sequence number of the current batch of inputs
+    public bool CanServe(Request request) => Shard.CanServe(request); // in sync for the request's consistency level
+    public bool HasJustMoved(int partition) => Shard.HasJustMoved(partition); // its replica set changed recently
+    public bool IsRemote(ClusterMap map, ushort node) => Shard.IsRemote(map, node); // in another data center
+    public void RunHere(Request request) => Shard.RunHere(request); // with this node as the coordinator
+    public void WakeBlockedClients() => Shard.WakeBlockedClients(); // clients in BLPOP and the like
 
     // Only for passing to the protocols that this one calls.
-    public ShardForExecution ForExecution => Shard.For.Execution;
+    public ShardForExecution ForExecution => Shard.For.Execution; // running transactions
 }

@@ -4,9 +4,9 @@ using Torc.Node.Replication.Contracts;
 namespace Torc.Node.Replication.Routing;
 
 /// <summary>
-/// Finds the forwarded requests whose coordinator has stalled, and gives them to another one. Reads and locks simply
-/// move, and writes with a request ID are hedged (<see cref="HedgedWrites"/>). Any other write has to wait, because the
-/// stalled node could apply it a second time.
+/// Finds the forwarded requests whose coordinator has stalled (stopped answering, but is not down yet), and gives them
+/// to another one. Reads and locks simply move. Writes with a request ID are hedged, that is, sent to both
+/// (<see cref="HedgedWrites"/>). Any other write has to wait, because the stalled node could apply it a second time.
 /// </summary>
 internal sealed class StalledForwards(ShardForRouting shard, RequestRouting routing)
 {
@@ -56,6 +56,7 @@ internal sealed class StalledForwards(ShardForRouting shard, RequestRouting rout
     public void OnLocalReply(ulong operation, bool refused, bool mayBeApplied, ReadOnlySpan<byte> reply) =>
         _localReplies.Enqueue((operation, refused, mayBeApplied, reply.ToArray()));
 
+    /// <summary>Delivers those replies at the end of the shard's batch of inputs.</summary>
     public void OnTurnEnding()
     {
         while (_localReplies.TryDequeue(out (ulong Operation, bool Refused, bool MayBeApplied, byte[] Reply) next))

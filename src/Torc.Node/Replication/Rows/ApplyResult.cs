@@ -53,4 +53,6 @@ internal static class ApplyOutcomes
 /// The merged row's greatest version. For a flush watermark (the write that implements FLUSHDB), it is the greatest
 /// version in the database, which may have rows that the watermark does not cover.
 /// </param>
+/// <param name="WasDamaged">The old record was unreadable.</param>
+/// <param name="Cold">The disk read to wait for, if the outcome is Cold.</param>
 internal readonly record struct ApplyResult(ApplyOutcome Outcome, bool IncludesWrite, Version Winner, bool WasDamaged, ColdRead? Cold);

@@ -4,7 +4,8 @@ namespace Torc.Node.Replication.Rows;
 
 /// <summary>
 /// Tracks the unreadable records that <see cref="LocalRows"/> has found, and decides when their data is lost for good.
-/// A lookup reports a key. A scan reports only a log offset, because it cannot read the key.
+/// A lookup reports a key. A scan reports only a log offset, because it cannot read the key. An exchange is a repair
+/// that compares a partition with other replicas, and fetches the rows that differ.
 /// </summary>
 /// <remarks>
 /// For a key, the replica catches up with an exchange that starts after the discovery. If that brings nothing, no other

@@ -26,14 +26,17 @@ internal sealed class ExpirySweep(ShardForRows shard) : IScanVisitor, IRequestOw
     // The running deletes, by gate key (a hash of database and key). A second delete of a key would only time out
     // behind the first.
     private readonly Dictionary<ulong, ExpiredParts> _inProgress = [];
-    private int _position;
-    private ulong _from;
+    private int _position; // the index of the current (partition, keyspace) pair
+    private ulong _from; // the key hash at which its scan continues
     private int _visited;
     private byte _keyspace; // the keyspace being scanned
 
     /// <summary>The number of deletes in progress.</summary>
     public int Outstanding { get; private set; }
 
+    /// <summary>
+    /// The sweep for partitions that are partly on disk. It only looks for keys that a change feed covers.
+    /// </summary>
     private ColdExpirySweep OnDisk => field ??= new ColdExpirySweep(shard, this);
 
     /// <summary>Returns false unless the record's key or one of its fields has a TTL.</summary>

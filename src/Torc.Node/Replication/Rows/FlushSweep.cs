@@ -16,16 +16,17 @@ namespace Torc.Node.Replication.Rows;
 internal sealed class FlushSweep(ShardForRows shard) : IScanVisitor, IResumable
 {
     private const int RecordsPerTickMax = 2_048;
-    private readonly List<byte[]> _covered = [];
+    private readonly List<byte[]> _covered = []; // keys whose rows are entirely below the watermark
     private readonly List<byte[]> _coveredInPart = [];
     private Version _watermark;
-    private ulong _from;
-    private bool _isParked;
+    private ulong _from; // the key hash at which the scan continues
+    private bool _isParked; // waiting for a disk read
     private ColdRead? _finished;
 
     public void Run()
     {
         long scannedMax = shard.Store.ScannedTotal + RecordsPerTickMax;
+        // The multiplier is above 1 if nodes have many partitions, which are then smaller.
         for (int step = 0; step < shard.View.Map!.PartitionLimitMultiplier && shard.Store.ScannedTotal < scannedMax; step++)
             Step();
     }

@@ -25,6 +25,7 @@ internal sealed class FlushWatermarks(ShardStore store, KeyCounters keys)
     private readonly FlushWatermark[]?[] _watermarks = new FlushWatermark[KeyspaceSettings.UserKeyspacesMax][];
     private readonly List<int> _toSweep = [];
 
+    /// <summary>Returns the database that a watermark's row is for. Its key is that one byte.</summary>
     public static byte KeyspaceOf(ReadOnlySpan<byte> systemKey) => systemKey[0];
 
     public static bool IsWatermarkKey(byte keyspace, ReadOnlySpan<byte> key) => keyspace == KeyspaceSettings.SystemId && key.Length == 1;

@@ -40,8 +40,8 @@ internal interface IRowObserver
     }
 
     /// <summary>
-    /// Returns true if the observer ignores writes of this key with such a timestamp. The next write then needs a
-    /// fresh timestamp instead of the successor of the old one.
+    /// Returns true if the observer ignores writes of this key with such a timestamp. An update may normally reuse the
+    /// timestamp of the row's previous write, but must then take a fresh one from the clock.
     /// </summary>
     bool Ignores(in RecordKey key, long stampedMs) => false;
 

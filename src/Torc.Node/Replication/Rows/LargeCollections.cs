@@ -8,7 +8,10 @@ using Torc.Storage.Large;
 
 namespace Torc.Node.Replication.Rows;
 
-/// <summary>Adapts a <see cref="LargeRow"/> to the store's interface.</summary>
+/// <summary>
+/// Adapts a <see cref="LargeRow"/> to the store's interface. A chunked row keeps its data in separate records (chunks),
+/// and its own record is a manifest that lists them.
+/// </summary>
 internal sealed class LargeCollection(LargeRow row) : ILargeRow
 {
     /// <summary>

@@ -5,7 +5,8 @@
 //
 // A promise, as in Paxos, commits this replica to rejecting older writes of a key. The outbox collects the output of
 // the shard's current turn (batch of inputs), and its barrier is the log offset that must be durable before that output
-// is sent.
+// is sent. A delta is a write, encoded as a partial row. The GC watermark is the timestamp up to which tombstones may
+// have been collected.
 //
 // Invariants:
 //
@@ -45,7 +46,7 @@ internal sealed class LocalRows(
     private bool _isOnlyReplica; // the key being evicted has no other replica
     private long _evictedOffset; // the log offset after the last eviction that left no tombstone
     private readonly DamagedRecords _damaged = new();
-    private readonly ByteWriter _joined = new();
+    private readonly ByteWriter _joined = new(); // a row merged with its flush watermark
     private readonly ByteWriter _merged = new();
 
     public ChunkedRows Chunks => chunks;
@@ -251,6 +252,7 @@ internal sealed class LocalRows(
             JoinAndRemember(key, watermark, ref row, outbox);
     }
 
+    /// <summary>Merges a row with its flush watermark, and remembers the request IDs that this removes.</summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
     private void JoinAndRemember(scoped in RecordKey key, FlushWatermark watermark, ref RowView row, Outbox outbox)
     {

@@ -11,8 +11,9 @@ namespace Torc.Node.Replication.Rows;
 /// This is needed for correctness, not only for space: if the partition moved back, leftover rows whose tombstones have
 /// been collected would reappear. Hints stay, because they belong to other nodes.
 /// <para>
-/// A full node also drops its partial replica of a postponed move. That replica receives no deletes and takes part in
-/// no GC watermark, so nothing else would free its space. The current replicas have all of its acknowledged writes.
+/// A node with a full disk also drops its partial replica of a postponed move. That replica receives no deletes and
+/// takes no part in tombstone collection, so nothing else would free its space. The current replicas have all of its
+/// acknowledged writes.
 /// </para>
 /// </remarks>
 internal sealed class MovedPartitionCleanup(ShardForRows shard)
@@ -39,6 +40,7 @@ internal sealed class MovedPartitionCleanup(ShardForRows shard)
         }
         if (map.IsChanging && (shard.Now.MonotonicMicros < _dropPostponedMicros || !shard.HasFullDisk))
             return;
+        // The multiplier is 1, or more if nodes have many partitions.
         for (int left = map.PartitionLimitMultiplier; _next < map.PartitionCount; _next++)
         {
             if (!shard.OwnsPartition(_next) || !IsUnused(map, _next) || !shard.Rows.HasRowsIn(_next))

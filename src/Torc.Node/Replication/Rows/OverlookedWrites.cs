@@ -16,6 +16,7 @@ internal static class OverlookedWrites
     {
         if (superseded is not { Kind: RowKind.String, HasRequestIds: false, HasCounterTotals: false })
             return false;
+        // A read-modify-write records, among the row's request IDs, the SET that it was built on.
         RequestId id = RequestId.OfWrite(superseded.BaseVersion);
         return shard.Rows.Read(key, finished, shard.Outbox, out RowView row, out _) == FindOutcome.Found
             && row.HasRequestIds && !RowRequestIds.TryFind(row.RequestIds, id, out _);

@@ -18,8 +18,8 @@ internal sealed class ParkedMessage(ShardForRows shard, ushort from, in PeerMess
     private readonly byte[] _body = message.Body.ToArray();
 
     /// <summary>
-    /// The chunk transfer that the message waits for, if any. A transfer can take minutes, so the message is not
-    /// retried until it ends.
+    /// The transfer of a large value's chunks that the message waits for, if any. A transfer can take minutes, so the
+    /// message is not retried until it ends.
     /// </summary>
     public ChunkFetch? Transfer { get; init; }
 
@@ -30,7 +30,7 @@ internal sealed class ParkedMessage(ShardForRows shard, ushort from, in PeerMess
     {
         if (Transfer is { IsTransferring: true } && Transfer.DelaysMessagesFrom(from))
         {
-            shard.Park(this, null);
+            shard.Park(this, null); // until the next tick
             return;
         }
         shard.ReplicaRequests.ParkedCount--;

@@ -18,7 +18,7 @@ namespace Torc.Node.Replication.Rows;
 /// </remarks>
 internal static class PartitionCount
 {
-    private const int GroupAt = 2;
+    private const int GroupAt = 2; // the group's index among the arguments
 
     public static ReadOnlySpan<byte> GroupRefused => "*0\r\n"u8;
 

@@ -44,7 +44,9 @@ internal sealed class RangeScan(ShardForRows shard) : IScanVisitor
     public bool Wants(ReadOnlySpan<byte> key) => Pattern?.Matches(key) ?? true;
 
     /// <summary>
-    /// Scans for a client. If the outcome is Cold but no disk read is returned, the caller must retry on the next tick.
+    /// Scans for a client. The outcome Cold means that the caller must wait for the returned disk read. If there is
+    /// none, the database's conflict policy is being changed and earlier writes are still running, so retry on the next
+    /// tick.
     /// </summary>
     public ScanOutcome Run(
         byte keyspace, ushort partition, ulong from, int budget, ColdRead? finished, out ColdRead? cold)

@@ -52,7 +52,7 @@ internal sealed class ReplicaRequests(ShardForRows shard)
     public void Handle(ushort from, in PeerMessage message, ColdRead? finished)
     {
         if (IsCatchUp(message))
-            shard.Commits.ServedCatchUps.Add(message.Partition, from);
+            shard.Commits.ServedCatchUps.Add(message.Partition, from); // it may have lost its commit votes
         if (!shard.Placement.Admits(from, message)
             || (!shard.Locks.IsEmpty && TryWaitForLocks(from, message, finished)))
             return;

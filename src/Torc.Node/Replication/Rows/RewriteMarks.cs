@@ -6,7 +6,8 @@ namespace Torc.Node.Replication.Rows;
 /// <summary>
 /// A read that finds an incomplete write, or a command that changes nothing, may write the row again under a new
 /// version. Such a row is marked with the version of the last write that did change it, so that WATCH can ignore the
-/// rewrite. Comparing values instead would miss a key that was changed and changed back.
+/// rewrite. Comparing values instead would miss a key that was changed and changed back. A write is incomplete if it
+/// has reached only some replicas.
 /// </summary>
 /// <remarks>
 /// The mark has the form of a request ID (<see cref="RowRequestIds"/>) of a node that cannot exist, so earlier releases

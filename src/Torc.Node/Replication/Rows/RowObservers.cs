@@ -34,8 +34,8 @@ internal sealed class RowObservers(IRowObserver[] all)
     }
 
     /// <summary>
-    /// Whether some observer would ignore a write of the key with this timestamp, so that the write needs a fresh
-    /// timestamp.
+    /// Whether some observer would ignore a write of the key with this timestamp. An update must then take a fresh
+    /// timestamp instead of reusing that of the row's previous write.
     /// </summary>
     public bool Ignores(in RecordKey key, long stampedMs)
     {

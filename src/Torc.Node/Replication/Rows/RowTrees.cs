@@ -34,7 +34,7 @@ internal sealed class RowTrees(ShardStore store, FlushWatermarks flushWatermarks
     private readonly DeferredChange[] _deferred = new DeferredChange[DeferredMax];
     private readonly ulong[] _differences = new ulong[DeferredMax]; // each change's old hash XOR its new hash
     private readonly PartitionTree?[]?[] _trees = new PartitionTree?[KeyspaceCount][];
-    private readonly byte[] _drops = new byte[partitions];
+    private readonly byte[] _drops = new byte[partitions]; // how often damage has discarded each partition's trees
     private int _deferredCount;
 
     private readonly record struct DeferredChange(ulong KeyHash, byte Keyspace, ushort Partition);

@@ -21,34 +21,35 @@ namespace Torc.Node.Replication.Rows;
 internal sealed class ShardForRows(Shard shard) : ShardCore(shard)
 {
     // This protocol's own state.
-    public FlushWatermarks FlushWatermarks => Shard.FlushWatermarks;
-    public PlacementGate Placement => Shard.Placement;
-    public ReplicaRequests ReplicaRequests => Shard.ReplicaRequests;
-    public RowTrees Trees => Shard.Trees;
+    public FlushWatermarks FlushWatermarks => Shard.FlushWatermarks; // versions up to which FLUSHDB has deleted data
+    public PlacementGate Placement => Shard.Placement; // checks that a peer uses the same replica sets
+    public ReplicaRequests ReplicaRequests => Shard.ReplicaRequests; // serves peers' requests to the local replicas
+    public RowTrees Trees => Shard.Trees; // Merkle trees
 
     // Other components of the shard.
-    public ChunkedRows Chunks => Shard.Chunks;
+    public ChunkedRows Chunks => Shard.Chunks; // large values that are stored in chunks
     public CommandTable Commands => Shard.Commands;
-    public ShardCommits Commits => Shard.Commits;
-    public ConflictDetector Conflicts => Shard.Conflicts;
-    public PeerContacts PeerContacts => Shard.PeerContacts;
-    public DivertedWrites DivertedWrites => Shard.DivertedWrites;
-    public GcWatermarks GcWatermarks => Shard.GcWatermarks;
-    public HintStore Hints => Shard.Hints;
-    public KeyCounters KeyStats => Shard.KeyStats;
-    public KeyLocks Locks => Shard.Locks;
-    public OneRoundCommands OneRound => Shard.OneRound;
-    public Promises Promises => Shard.Promises;
-    public ReplacedRequests ReplacedRequests => Shard.ReplacedRequests;
-    public Tombstones Tombstones => Shard.Tombstones;
+    public ShardCommits Commits => Shard.Commits; // the commit protocol for transactions
+    public ConflictDetector Conflicts => Shard.Conflicts; // finds conflicting writes of different data centers
+    public PeerContacts PeerContacts => Shard.PeerContacts; // when each peer was last heard from
+    public DivertedWrites DivertedWrites => Shard.DivertedWrites; // writes run as transactions for a change feed
+    public GcWatermarks GcWatermarks => Shard.GcWatermarks; // timestamps up to which tombstones may be collected
+    public HintStore Hints => Shard.Hints; // writes kept for replicas that are down
+    public KeyCounters KeyStats => Shard.KeyStats; // hits, misses, expirations and so on
+    public KeyLocks Locks => Shard.Locks; // keys locked by prepared transactions
+    public OneRoundCommands OneRound => Shard.OneRound; // atomic updates that take a single round trip
+    public Promises Promises => Shard.Promises; // Paxos promises to reject older writes of a key
+    public ReplacedRequests ReplacedRequests => Shard.ReplacedRequests; // request IDs of overwritten rows
+    public Tombstones Tombstones => Shard.Tombstones; // tombstone garbage collection
 
     // The shard's state and functions.
-    public ulong MapEpoch => Shard.MapEpoch;
+    public ulong MapEpoch => Shard.MapEpoch; // the version of the cluster map in use
+    // Merges a write that other replicas already have, and that may therefore use the store's reserved space.
     public ApplyResult ApplyReplicated(in RecordKey key, in RowView delta, ColdRead? finished) =>
         Shard.ApplyReplicated(key, delta, finished);
-    public bool IsLocallyInSync(int partition) => Shard.IsLocallyInSync(partition);
+    public bool IsLocallyInSync(int partition) => Shard.IsLocallyInSync(partition); // within this data center
     public void OnDamagedRecord(ushort partition) => Shard.OnDamagedRecord(partition);
-    public void RunHere(Request request) => Shard.RunHere(request);
+    public void RunHere(Request request) => Shard.RunHere(request); // with this node as the coordinator
 
     // Shared by all shards of the node.
     public bool HasFullDisk => Shard.Node.HasFullDisk;

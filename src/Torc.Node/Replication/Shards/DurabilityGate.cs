@@ -18,7 +18,8 @@ public enum GateMode
 
 /// <summary>
 /// What the host must do with a turn's gated effects, which are the replies and peer messages that depend on the log. A
-/// turn is one batch of inputs that a shard handles under its lock.
+/// turn is one batch of inputs that a shard handles under its lock. A frame is a network packet of peer messages, and
+/// the outbox collects a turn's output.
 /// </summary>
 public enum GateDecision
 {

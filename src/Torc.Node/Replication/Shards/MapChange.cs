@@ -44,7 +44,7 @@ internal sealed class MapChange(Shard shard)
         NoteMoves(previous, map);
         if (previous is null)
             return;
-        shard.ReadsThisTurn.Clear();
+        shard.ReadsThisTurn.Clear(); // later reads must not share a quorum read that began under the old map
         shard.RemoteWrites.OnMapChanged(previous, map);
         shard.Relays.OnMapChanged(previous, map);
         shard.Operations.MapChanged(previous, map, shard.Pool);
@@ -95,7 +95,7 @@ internal sealed class MapChange(Shard shard)
         if (changed)
         {
             shard.SetLocallyInSync(partition, false);
-            shard.Tombstones.Abandon(partition);
+            shard.Tombstones.Abandon(partition); // gives up the current attempt to collect tombstones
             // A replica that stays in a changing replica set may have to catch up too.
             shard.SetBehind(partition, RetainedReplicaRule.MustCatchUp(map, partition, self));
         }

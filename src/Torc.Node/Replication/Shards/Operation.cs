@@ -68,6 +68,9 @@ internal abstract class Operation(ShardCore shard)
     {
     }
 
+    /// <summary>
+    /// A peer has listed a range of its rows for a repair. The next two replies carry Merkle tree hashes.
+    /// </summary>
     public virtual void OnListReply(ushort from, in ListReply reply)
     {
     }
@@ -80,6 +83,9 @@ internal abstract class Operation(ShardCore shard)
     {
     }
 
+    /// <summary>
+    /// A peer has answered a step in agreeing on the timestamp up to which tombstones may be collected.
+    /// </summary>
     public virtual void OnWatermarkReply(ushort from, in WatermarkReply reply)
     {
     }

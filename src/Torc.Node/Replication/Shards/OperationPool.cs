@@ -20,7 +20,7 @@ internal sealed class OperationPool(Shard shard)
 
     private readonly Stack<ReadOperation> _reads = new();
     private readonly Stack<WriteOperation> _writes = new();
-    private readonly Stack<LocalUpdateOperation> _localUpdates = new();
+    private readonly Stack<LocalUpdateOperation> _localUpdates = new(); // read-modify-writes without Paxos
     private readonly Stack<ReadModifyWriteOperation> _readModifyWrites = new();
     private readonly Stack<OneRoundOperation> _oneRounds = new(); // atomic updates in one round trip
     private readonly Stack<HoldOperation> _holds = new(); // reservations of keys for transactions

@@ -11,7 +11,8 @@ namespace Torc.Node.Replication.Shards;
 /// <summary>
 /// The operations in progress in one shard, by ID: <c>generation (32 bits) | slot (32 bits)</c>. Removing an operation
 /// or giving it a new ID raises its slot's generation, so <see cref="PeerReplies"/> finds nothing for a stale answer.
-/// The table also notifies its operations of ticks, timeouts, new maps and peer failures. $GK
+/// The table also notifies its operations of ticks, timeouts, new maps and peer failures. A gate key is a hash of the
+/// database and the key.
 /// </summary>
 internal sealed class OperationTable(int operationsMax)
 {
@@ -29,7 +30,7 @@ internal sealed class OperationTable(int operationsMax)
     private readonly Dictionary<ulong, int> _forwardsByKey = [];
     private Operation?[] _operations = new Operation?[64];
     private uint[] _generations = new uint[64];
-    private int _used;
+    private int _used; // the number of slots that have ever been used
     private ulong _added;
 
     public int Count { get; private set; }

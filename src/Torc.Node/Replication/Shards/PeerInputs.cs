@@ -35,13 +35,14 @@ internal sealed class PeerInputs(Shard shard, RequestRouting routing)
                 shard.FeedLifecycle.Handle(from, message);
                 break;
             // The commit protocol for transactions.
-            case PeerMessageKind.SiteVote:
-            case >= PeerMessageKind.Prepare and <= PeerMessageKind.Wake:
+            case PeerMessageKind.SiteVote: // a vote that is passed on within a data center
+            case >= PeerMessageKind.Prepare and <= PeerMessageKind.Wake: // a range of message kinds
                 if (message.Kind is PeerMessageKind.Vote or PeerMessageKind.FetchReply)
                     shard.Stalls.OnAnswered(from, shard.Now);
                 shard.Commits.Handle(from, message);
                 break;
-            // Transactions that are sent, in envelopes, to the one shard that runs all work on their keys (the home).
+            // Transactions that are sent, in messages called envelopes, to the one shard that runs all work on their
+            // keys (the home).
             case >= PeerMessageKind.Envelope and <= PeerMessageKind.RecordReply:
                 if (message.Kind is PeerMessageKind.EnvelopeReply or PeerMessageKind.RecordReply)
                     shard.Stalls.OnAnswered(from, shard.Now);
@@ -50,11 +51,12 @@ internal sealed class PeerInputs(Shard shard, RequestRouting routing)
             case PeerMessageKind.OutboxReport: // keys with undelivered change feed entries
                 shard.FeedRelays.Handle(from, message);
                 break;
+            // A request that this shard issued itself has been answered.
             case PeerMessageKind.BackgroundReply when from == shard.View.Self:
                 shard.Background.Handle(message);
                 break;
             default:
-                shard.Stalls.OnAnswered(from, shard.Now);
+                shard.Stalls.OnAnswered(from, shard.Now); // the peer is responsive
                 _replies.Handle(from, message);
                 break;
         }

@@ -14,9 +14,9 @@ internal sealed class PeerReplies(Shard shard)
         switch (message.Kind)
         {
             case PeerMessageKind.WriteReply when WriteReply.TryRead(message.Body, out WriteReply write):
-                if (!shard.RemoteWrites.IsEmpty)
+                if (!shard.RemoteWrites.IsEmpty) // measures the lag of other data centers
                     shard.RemoteWrites.Answered(write.Operation, from);
-                if (!shard.Relays.IsEmpty)
+                if (!shard.Relays.IsEmpty) // writes sent through a node of another data center
                     shard.Relays.Answered(write.Operation, from);
                 if (write.Status == WriteStatus.NeedsFullRow) // the replica lacked the base row of a diff
                     shard.LaggingReplicas.MarkLagging(from, shard.Now);
@@ -24,6 +24,7 @@ internal sealed class PeerReplies(Shard shard)
                 writing?.OnWriteReply(from, write);
                 shard.Pool.Return(writing);
                 break;
+            // A replica has refused a Paxos proposal that tried to commit in one round trip.
             case PeerMessageKind.ProposalRefusal when ProposalRefusal.TryRead(message.Body, out ProposalRefusal reply):
                 shard.OneRound.OnRefusal(reply.Acceptor ?? from, message.Partition, reply);
                 break;
@@ -47,6 +48,7 @@ internal sealed class PeerReplies(Shard shard)
             case PeerMessageKind.TreeNodesReply when TreeNodesReply.TryRead(message.Body, out TreeNodesReply nodes):
                 shard.Operations.Find(nodes.Operation)?.OnTreeNodesReply(from, nodes);
                 break;
+            // "Floor" is the message name for the watermark of tombstone collection.
             case PeerMessageKind.FloorReply when WatermarkReply.TryRead(message.Body, out WatermarkReply watermark):
                 shard.Operations.Find(watermark.Operation)?.OnWatermarkReply(from, watermark);
                 break;

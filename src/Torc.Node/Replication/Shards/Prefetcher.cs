@@ -27,7 +27,7 @@ public sealed class Prefetcher
     private readonly Shard _shard;
     private readonly RecordPrefetch[] _prefetches = new RecordPrefetch[BatchMax];
     private readonly ulong[] _answered = new ulong[BatchMax]; // operation IDs, because references cost a write barrier
-    private readonly NamePrefetcher _names = new(BatchMax);
+    private readonly NamePrefetcher _names = new(BatchMax); // for hash fields and set members
     private int _answeredCount, _addedCount;
 
     internal Prefetcher(Shard shard) => _shard = shard;
@@ -168,6 +168,7 @@ public sealed class Prefetcher
         int count = 0;
         foreach (ulong id in answered)
         {
+            // A one-round Paxos proposer stores its own row only when a peer's acceptance arrives.
             if (_shard.Operations.Find(id) is OneRoundOperation proposer && proposer.PrefetchForStore())
                 Begin(proposer.RecordKey, RecordUse.Write, ref _prefetches[count++]);
         }

@@ -17,8 +17,8 @@ namespace Torc.Node.Replication.Paxos.OneRound;
 /// <remarks>
 /// A proposal that would have to wait for a lock or for log space is refused. It may wait for one disk read, but is
 /// refused if its coordinator goes down in the meantime. The coordinator's promise is known only to the coordinator, so
-/// a parked proposal could otherwise outlive that promise if the coordinator lost its disk. On the same
-/// condition, a proposal from another site waits for the lock of a batch from that site.
+/// a parked proposal could otherwise outlive that promise if the coordinator lost its disk. On the same condition, a
+/// proposal from another site (data center) waits for a key that a transaction from that site has locked.
 /// </remarks>
 internal static class ProposalAcceptor
 {
@@ -83,6 +83,7 @@ internal static class ProposalAcceptor
     public static bool IsUserKey(ShardCore shard, byte keyspace, ushort partition) =>
         keyspace < KeyspaceSettings.DataKeyspacesMax && partition < shard.ClusterPartitionCount;
 
+    /// <summary>Whether the proposal may have waited here, and its coordinator may have gone down since.</summary>
     private static bool IsOrphaned(ShardForPaxos shard, ushort from, Version version, ColdRead? finished) =>
         (finished is not null || shard.View.IsMultiSite) && shard.InDoubt.WasDownSince(from, version);
 

@@ -13,7 +13,9 @@ namespace Torc.Node.Replication.Paxos.OneRound;
 internal readonly record struct ProposalRoute(
     ReplicaSet Peers, byte Local, byte Majority, ReplicaSet Usable, ReplicaSet Near)
 {
-    /// <summary>The number of nodes at the ends of a proposal chain: the coordinator and the acceptor.</summary>
+    /// <summary>
+    /// The number of nodes at the ends of a proposal chain: the coordinator, and the acceptor that stores the row.
+    /// </summary>
     public const int ChainEnds = 2;
 
     /// <summary>
@@ -70,7 +72,10 @@ internal sealed class ProposalRoutes(int partitions)
         return _routes[partition];
     }
 
-    /// <summary>A stalled peer is not asked, because its silence would leave a refused command in doubt.</summary>
+    /// <summary>
+    /// A stalled (unresponsive) peer is not asked. If the other peers refused the proposal, its silence would leave
+    /// open whether the command was accepted.
+    /// </summary>
     private static ProposalRoute Compute(ClusterView view, ushort partition)
     {
         if (view.Map is not { } map || !map.IsReplica(partition, view.Self))

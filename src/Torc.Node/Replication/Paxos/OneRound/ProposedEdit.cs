@@ -8,7 +8,8 @@ namespace Torc.Node.Replication.Paxos.OneRound;
 
 /// <summary>
 /// The change that a <see cref="OneRoundOperation"/> proposes for a large row. It is a copy, because the row reuses its
-/// <see cref="LargeEdit"/> for the next command. The coordinator later applies it in the same way as its peers.
+/// <see cref="LargeEdit"/> for the next command. The coordinator later applies it in the same way as its peers. The
+/// base (<c>basis</c>) is the version of the row that the change was computed from.
 /// </summary>
 internal sealed class ProposedEdit(LargeEdit edit, Version basis, Version version)
 {
@@ -32,7 +33,7 @@ internal sealed class ProposedEdit(LargeEdit edit, Version basis, Version versio
     {
         FindOutcome found = shard.Rows.Read(
             key, finished, shard.Outbox, out RowView row, out RecordView record, out ColdRead? cold, forRangeUpdate: true);
-        if (found == FindOutcome.Cold)
+        if (found == FindOutcome.Cold) // the row must be read from disk first
             return new ApplyResult(ApplyOutcome.Cold, false, Version.None, false, cold);
         if (found == FindOutcome.Damaged)
         {
@@ -41,7 +42,7 @@ internal sealed class ProposedEdit(LargeEdit edit, Version basis, Version versio
         }
         if (row.MaxVersion >= message.Version)
         {
-            bool wasRepaired = row.MaxVersion == message.Version && row.HasValue;
+            bool wasRepaired = row.MaxVersion == message.Version && row.HasValue; // a repair delivered it first
             return new ApplyResult(ApplyOutcome.Applied, wasRepaired, row.MaxVersion, false, null);
         }
         return row.HasValue && message.TryApplyTo(row, shard.OneRound.Row, out RowView edited)
