@@ -47,9 +47,9 @@ public sealed class Proposer
     private Phase _phase;
     private ulong _round, _highestSeen;
     private int _attempts;
-    private uint _answered;
+    private uint _answered; // one bit for each voter that has replied in this phase
     private Ballot _highestAccepted;
-    private ReadOnlyMemory<byte> _own, _value;
+    private ReadOnlyMemory<byte> _own, _value; // this node's value, and the one that this attempt proposes
     private long _wakeMicros;
 
     /// <param name="self">This node; it need not be a voter.</param>

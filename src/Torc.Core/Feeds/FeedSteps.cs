@@ -6,8 +6,8 @@ namespace Torc.Core.Feeds;
 public static class FeedSteps
 {
     /// <summary>
-    /// Adds a feed, and assigns its ID and its database's storage number. It raises every partition's epoch, so a
-    /// replica that has this map refuses the requests of nodes that do not know the feed.
+    /// Adds a change feed, and assigns its ID and its database's storage number. It raises every partition's epoch.
+    /// Requests carry that epoch, so a replica that has this map refuses those of nodes that do not know the feed.
     /// </summary>
     public static ClusterMap Add(ClusterMap map, FeedDefinition feed)
     {

@@ -28,7 +28,7 @@ internal sealed class HealingRules
     /// Caches plans by dead node and spare, because the rules run every second and planning a large cluster is slow.
     /// </summary>
     private readonly Dictionary<(ushort Dead, NodeInfo? Spare), PlacementPlan> _placements = [];
-    private ClusterMap? _planned;
+    private ClusterMap? _planned; // the map that the cached plans are based on
 
     public HealingPlan Plan(ClusterSnapshot cluster, ushort dead, bool rebuildsInPlace)
     {
@@ -84,7 +84,8 @@ internal sealed class HealingRules
         const string Advice = "; start a spare node with --seeds";
         if (plan.FirstMap is null || plan.Moves.Any(static move => move.Added.Count < move.Dropped.Count))
             return new HealingPlan.Blocked($"too few nodes would remain for the replication factor{Advice}");
-        // A full node already refuses writes, perhaps because of tombstones that only the removal can free.
+        // Skip the space check if a node is already full. It may be full of tombstones, which cannot be collected until
+        // the dead node is removed.
         if (!cluster.Members.Any(static member => member.IsFull) && FindOverfilled(cluster, plan) is { } member)
             return new HealingPlan.Blocked($"node {member.Id} has too little space for more replicas{Advice}");
         return new HealingPlan.Ready($"remove node {dead}", plan.FirstMap);

@@ -24,8 +24,8 @@ namespace Torc.Core.Maps;
 /// conflict policy is changed.</description></item>
 /// <item><term>7</term><description>Transactions commit atomically across partitions. Commands on one key take
 /// one round trip. A new cluster places its replicas in a ring.</description></item>
-/// <item><term>8</term><description>Transactions on busy keys run at one node. A database has a pipeline order.
-/// </description></item>
+/// <item><term>8</term><description>Transactions on contended keys run at one node. A database has a setting for
+/// the order of pipelined commands.</description></item>
 /// <item><term>9</term><description>Collections are paged, and can be larger than memory.</description></item>
 /// </list>
 /// </remarks>
@@ -144,7 +144,7 @@ public static class ClusterLevel
     public const byte TypeCheckedSqlScans = 7;
 
     /// <summary>
-    /// From this level on nodes send transactions on busy keys to a single shard (the keys' home), and mirror each
+    /// From this level on nodes send transactions on contended keys to a single shard (the keys' home), and mirror each
     /// other's large rows.
     /// </summary>
     public const byte TransactionHomes = 8;

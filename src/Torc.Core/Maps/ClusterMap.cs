@@ -96,7 +96,7 @@ public sealed class ClusterMap
     /// <summary>The members.</summary>
     public IReadOnlyList<NodeInfo> Nodes { get; }
 
-    /// <summary>The former members, which are permanently fenced.</summary>
+    /// <summary>The former members, which are permanently fenced: their messages are ignored.</summary>
     public IReadOnlyList<RemovedNode> Removed { get; }
 
     /// <summary>The members that decide the next map.</summary>
@@ -226,7 +226,7 @@ public sealed class ClusterMap
 
     public bool HasActiveActive => _activeActiveMask != 0;
 
-    public bool HasFences => _fencedMask != 0;
+    public bool HasFences => _fencedMask != 0; // some database's conflict policy is being changed
 
     /// <summary>Whether the conflict policy of the database with a storage number is being changed.</summary>
     public bool IsFenced(byte storageId) => storageId < KeyspaceSettings.UserKeyspacesMax && (_fencedMask >> storageId & 1) != 0;

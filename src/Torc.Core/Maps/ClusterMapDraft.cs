@@ -6,7 +6,7 @@ namespace Torc.Core.Maps;
 /// <summary>A mutable builder for a <see cref="ClusterMap"/>, which is validated when the map is created.</summary>
 internal sealed class ClusterMapDraft
 {
-    public required byte Level { get; set; }
+    public required byte Level { get; set; } // the feature version that all members support
 
     public required ulong ClusterId { get; set; }
 
@@ -20,15 +20,16 @@ internal sealed class ClusterMapDraft
 
     public required ushort[] Voters { get; set; }
 
-    public required KeyspaceSettings[] Keyspaces { get; set; }
+    public required KeyspaceSettings[] Keyspaces { get; set; } // the settings of each database
 
+    /// <summary>The number under which each database's rows are stored, which SWAPDB changes.</summary>
     public DatabaseMapping StorageIds { get; set; } = DatabaseMapping.Identity;
 
     public ReadOnlyMemory<byte> Users { get; set; }
 
     public ReadOnlyMemory<byte> Indexes { get; set; }
 
-    public ReadOnlyMemory<byte> Scaling { get; set; }
+    public ReadOnlyMemory<byte> Scaling { get; set; } // the autoscaler's encoded policy and state
 
     public FailoverHistory Failovers { get; set; } = FailoverHistory.None;
 

@@ -3,7 +3,7 @@ using Torc.Core.Replication;
 
 namespace Torc.Core.Maps;
 
-/// <summary>All failovers that led to a cluster map, oldest first.</summary>
+/// <summary>All failovers (declarations that a data center is lost) that led to a cluster map, oldest first.</summary>
 /// <remarks>
 /// A data center that was wrongly declared lost may keep deciding maps, so epochs cannot order the maps of the two
 /// sides. Their histories can, which is why a record is never dropped. The numbers below are sizes in bytes.

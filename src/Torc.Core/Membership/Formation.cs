@@ -144,7 +144,7 @@ public sealed class Formation
             return Adopt(map);
         bool hasMap = greeting.Map is not null || greeting.OmitsMap;
         if (hasMap && greeting.Sender.Id < _greetings.Length)
-            _greetings[greeting.Sender.Id] = null; // it has a map now, so its confirmation no longer counts
+            _greetings[greeting.Sender.Id] = null; // it has a map now, so this node must not create another
         if (_self.Id == NodeInfo.NoId || hasMap)
             return FormationOutcome.Waiting;
         if (greeting.SettingsDigest != _settingsDigest)

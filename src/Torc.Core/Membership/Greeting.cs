@@ -7,10 +7,8 @@ namespace Torc.Core.Membership;
 /// The message that nodes exchange while a cluster forms. It starts with a format byte, whose value is 2. The numbers
 /// below are sizes in bytes.
 /// <code>
-/// +----------+--------------------+----------------------------+----------+-------------------+-------------------+-------------+
-/// | format 1 | settings digest  8 | sender, as in cluster map  | level  1 | identity count  2 | identities  8 each |
-/// map, a blob |
-/// +----------+--------------------+----------------------------+----------+-------------------+-------------------+-------------+
+/// format 1 | settings digest 8 | sender, as in the cluster map | level 1 | identity count 2 | identities, 8 each |
+/// map, a blob
 /// </code>
 /// The highest bit of the level is <see cref="AllowsDefaultPartitions"/>. Older versions read it as part of a level
 /// above their own, which does not change the level that they choose.

@@ -181,7 +181,7 @@ public sealed class PeerHealth(ushort self, PeerHealthTunables tunables)
         public long IgnoredUntilMicros;
         public long HeartbeatMicros;
         public long SilenceMsMax;
-        public long EpochMs;
+        public long EpochMs; // the peer's wall time when this node's monotonic clock was 0 (median of the samples)
         public long LatencyMicros;
     }
 }

@@ -17,7 +17,7 @@ namespace Torc.Core.Placement;
 /// </remarks>
 internal sealed class ReplicaPlacement
 {
-    private readonly PlacementPart _part;
+    private readonly PlacementPart _part; // the nodes to place replicas on: one data center, or the whole cluster
     private readonly int _partitions;
     private readonly int _replicaCount;
     private readonly FailureDomain? _root; // null if these nodes store no replicas

@@ -4,7 +4,8 @@ namespace Torc.Core.Placement;
 
 /// <summary>
 /// Plans the join of several nodes to members that each store every partition, such as three nodes with three replicas.
-/// Any placement then copies data only to the new nodes, so a ring (<see cref="RingOrder"/>) costs no additional moves.
+/// Any placement then copies data only to the new nodes, so a ring (<see cref="RingOrder"/>), in which each partition
+/// is stored on neighboring nodes, costs no additional moves.
 /// </summary>
 /// <remarks>
 /// Other joins use <see cref="IncrementalPlacement"/> and do not keep the ring, because a new node that takes its share

@@ -24,7 +24,7 @@ internal sealed class RingRebalance
     private const double PeersTolerance = 1.05;
 
     private readonly NodeInfo[] _nodes;
-    private readonly List<PlacementPart> _parts;
+    private readonly List<PlacementPart> _parts; // separately planned data centers, or the whole cluster
     private readonly int[][] _current;
     private readonly int[][] _ring; // sets of positions; in a new cluster, position i has node i
     private readonly SharedPartitions _sharedNow;

@@ -42,8 +42,8 @@ public static class LeftOutRule
     /// <summary>
     /// Whether every write that was acknowledged at its database's consistency level also exists outside the nodes that
     /// are left out. A cache needs this if some of its keys must not be lost. If all levels require two
-    /// acknowledgments, a write is either on two replicas, or on its coordinator and in hints that the agreement waits
-    /// for, so one node may be left out.
+    /// acknowledgments, a write is either on two replicas, or on its coordinator and in a hint (a copy kept for a
+    /// replica that is down). The agreement waits for hints, so in both cases one node may be left out.
     /// </summary>
     public static bool KeepsAllWrites(ClusterMap map, int partition, ReadOnlySpan<ushort> leftOut)
     {

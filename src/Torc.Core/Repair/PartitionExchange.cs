@@ -63,7 +63,7 @@ public sealed class PartitionExchange : IDisposable
     private readonly PeerRoot[] _peerRoots;
     private int _keyspaceIndex = -1;
     private int _rangeIndex;
-    private ulong _remoteEnd, _stepEnd;
+    private ulong _remoteEnd, _stepEnd; // where the peer's listing ends, and the range that both listings cover
 
     /// <param name="partition">The partition to repair.</param>
     /// <param name="peer">The node ID of the replica to pull from.</param>

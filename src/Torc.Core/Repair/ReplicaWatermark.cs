@@ -16,8 +16,9 @@ namespace Torc.Core.Repair;
 /// This node no longer issues timestamps at or below this one, and stores no hints that old.
 /// </param>
 /// <remarks>
-/// A watermark is agreed in three steps (<see cref="WatermarkAgreement"/>), which advance Closed, Held and Floor in
-/// that order. docs/internals/tombstones.md explains why it is safe to drop tombstones below the watermark.
+/// A watermark is agreed in three steps (<see cref="WatermarkAgreement"/>): Close advances ClosedUpTo, Hold advances
+/// MergedUpTo, and Raise advances GcWatermark. docs/internals/tombstones.md explains why it is safe to drop tombstones
+/// below the watermark.
 /// </remarks>
 public readonly record struct ReplicaWatermark(ulong GcWatermark, ulong MergedUpTo, ulong ClosedUpTo)
 {

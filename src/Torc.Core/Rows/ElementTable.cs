@@ -28,7 +28,7 @@ public ref struct ElementTable
     private int _moved; // the only slot of a sorted set that may be out of order, or None or Many
     private int _searches;
     private int[]? _index; // a hash table by name; each entry is slot + 1, or 0 if empty
-    private readonly LargeRow? _large;
+    private readonly LargeRow? _large; // set if the collection is too large to repack on every write
 
     /// <param name="kind">The type of the collection.</param>
     /// <param name="packed">The packed value, which is empty for a new collection.</param>

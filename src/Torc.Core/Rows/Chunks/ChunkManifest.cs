@@ -135,7 +135,10 @@ public sealed class ChunkManifest
         to.Write(encoded[(1 + sizeof(int) + SummaryOf(encoded).Length)..]);
     }
 
-    /// <summary>Copies an encoded manifest with a new version and expiry time, and without request IDs.</summary>
+    /// <summary>
+    /// Copies an encoded manifest with a new version and expiry time, and without the request IDs by which the row
+    /// detects retries.
+    /// </summary>
     public static Version CopyWithNewVersion(ByteWriter to, ReadOnlySpan<byte> encoded, Version version, RowKind kind, long expiryMs)
     {
         using var summary = new ByteWriter();

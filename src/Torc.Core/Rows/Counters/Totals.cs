@@ -38,8 +38,8 @@ public static class Totals
         var head = new RowHead(stamp, isLive ? row.BaseVersion : NewBaseVersion(row, baseStampMin, stamp), RowKind.String, Version.None, 0);
         Check.That(head.Base < stamp);
         RowCodec.WriteHead(to, head, isShort: false);
-        // The row's lineage (a version vector, stored among its request IDs) must travel with the base, because the
-        // base may win a conflict.
+        // The row's lineage is a version vector of the writes that its base descends from, and is stored in the cell of
+        // its request IDs. It must travel with the base, because the base may win a conflict at another replica.
         bool hasLineage = Lineage.IsIn(row);
         // The number of cells: the value, the total, and the lineage if there is one.
         Varint.Write(to, hasLineage ? 3UL : 2UL);

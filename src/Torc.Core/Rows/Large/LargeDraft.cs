@@ -67,7 +67,7 @@ public sealed class LargeDraft(LargeRow row)
     public QueueRun? QueueRunAt(Version version, long wallMs, bool atHead, bool pops)
     {
         if (row.Paged is not null)
-            return null; // only a command can handle a page fault
+            return null; // callers of the batch cannot handle a page fault
         if (_queueRun?.Accepts(atHead, pops) == true)
             return _queueRun;
         View(version, out RowView view);

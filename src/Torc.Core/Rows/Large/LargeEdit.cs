@@ -22,7 +22,7 @@ public sealed class LargeEdit : LargeValue
 
     private readonly LargeRow _row;
     private readonly ByteWriter _pieces = new(0), _summary = new(0), _difference = new(0), _flattened = new(0);
-    private long _end, _length;
+    private long _end, _length; // the old offset at which the last replacement ends, and the new content length
     private int _addedAt, _count; // _addedAt: the offset of the last piece's new bytes in _pieces, or -1
 
     internal LargeEdit(LargeRow row) => _row = row;

@@ -455,7 +455,7 @@ internal sealed class LargeElements : ElementContent
         if (_bookmark.Page == page.Id && at < _bookmark.Start)
             _bookmark = default;
         if (OpenSnapshots == 0)
-            page.Thaw();
+            page.Thaw(); // no snapshot shares the page, so it need not be copied on write
         _capacityBytes -= page.CapacityBytes;
         page.Replace(at, removed, removedCount, added, addedCount);
         _capacityBytes += page.CapacityBytes;

@@ -252,8 +252,9 @@ public sealed class LargeRow : LargeValue
     }
 
     /// <summary>
-    /// The edit that puts a chunked hash or set into <see cref="NameOrder"/>. It only sets the flag. Each replica then
-    /// counts the row as not loaded, and sorts it on another thread as it pages or loads it.
+    /// The edit that puts a chunked hash or set into <see cref="NameOrder"/> (sorted by the hashes of the names). It
+    /// only sets a flag in the header. Each replica then counts the row as not loaded, and sorts it on another thread
+    /// as it pages or loads it.
     /// </summary>
     public LargeEdit OrderByName(Version version, long expiryMs)
     {

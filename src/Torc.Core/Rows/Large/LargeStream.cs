@@ -198,7 +198,7 @@ internal sealed class LargeStream : BlockContent
             _changed.Add(page);
         }
         if (OpenSnapshots == 0)
-            page.Thaw();
+            page.Thaw(); // no snapshot shares the page, so it need not be copied on write
         page.Replace(at, removed, counted, added, 0);
         _tree.Update(page, -counted, added.Length - removed);
         if (page.Length == 0 && Length > 0)

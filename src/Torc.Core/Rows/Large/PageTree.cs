@@ -91,7 +91,7 @@ internal sealed class PageTree(RowKind kind)
         return page.Packed[offset..];
     }
 
-    /// <summary>See <see cref="LargeContent.Freeze"/>.</summary>
+    /// <summary>Returns the bytes of all pages for a snapshot, and makes the pages copy-on-write.</summary>
     public List<ReadOnlyMemory<byte>> Freeze(int pages)
     {
         var pieces = new List<ReadOnlyMemory<byte>>(pages);
