@@ -49,7 +49,7 @@ internal static class NodeConfiguration
         LargeReplyLogLengthMax = settings.Get(CommandLogSettings.ReplyLogLength),
         LatencyMonitorFromMs = settings.Get(SettingTable.LatencyMonitorThreshold),
         KeyEvents = settings.Get(SettingTable.KeyEvents),
-        Families = new CommandOptions
+        Families = new CommandOptions // a family is a group of related commands
         {
             Search = SearchSettings.Options(settings, ProcessLimits.MemoryBytes),
             Scripts = new ScriptLimits

@@ -47,10 +47,10 @@ internal sealed class NodeHost : IDisposable
     private readonly ILogger _log;
     private readonly CancellationTokenSource _stopping = new();
     private readonly LoopTransport _transport;
-    private readonly ColdReaders _coldReaders;
-    private readonly MemoryBrake _brake = new(ResidentMemory.ReadBytes);
+    private readonly ColdReaders _coldReaders; // Threads that read records from disk for the shards.
+    private readonly MemoryBrake _brake = new(ResidentMemory.ReadBytes); // Delays work above the memory limit.
     private readonly ClientBudget _clientBudget;
-    private readonly HostParts _parts;
+    private readonly HostParts _parts; // The components that the shards, control plane and broker share.
     private readonly ControlHost _control;
     private readonly BrokerHost _broker;
     private readonly IdleMemoryTrimmer _memoryTrimmer = new();
@@ -58,8 +58,8 @@ internal sealed class NodeHost : IDisposable
     private PeerListener? _peerListener;
     private PeerDialers? _dialers;
     private HostTimer? _timer, _memoryTimer;
-    private MemoryGovernor? _governor;
-    private HeapGovernor? _heapGovernor;
+    private MemoryGovernor? _governor; // Enforces the memory limit on the stores.
+    private HeapGovernor? _heapGovernor; // Divides the .NET heap among the shards.
     private StorageTotals _totals = new() { Shards = [] };
     private long _totalsExpireMicros;
     private long _startedMicros;
@@ -98,7 +98,7 @@ internal sealed class NodeHost : IDisposable
         Clients = clients;
         var links = new PeerLinks(OnLinkUp, OnLinkDown)
         {
-            QueueOf = node.Control.QueueOf,
+            QueueOf = node.Control.QueueOf, // the frames that wait for a link that opens on demand
             OnNeeded = peer => _control!.OnLinkNeeded(peer),
         };
         _parts = new HostParts(node, clients, links, new EventSink(_log), new OutboxPool(), fatalErrors);
@@ -141,7 +141,7 @@ internal sealed class NodeHost : IDisposable
     /// <summary>Canceled when the node closes its peer links during shutdown.</summary>
     internal CancellationToken Stopping => _stopping.Token;
 
-    internal PauseBarrier PauseBarrier { get; }
+    internal PauseBarrier PauseBarrier { get; } // Makes clients wait after the process was suspended.
 
     internal IReadOnlyList<ShardHost> Shards => _shards;
 
@@ -365,7 +365,7 @@ internal sealed class NodeHost : IDisposable
         _timer?.Dispose();
         _memoryTimer?.Dispose();
         _coldReaders.Dispose();
-        _parts.Alarms.Dispose();
+        _parts.Alarms.Dispose(); // the timers that wake shards between ticks
         foreach (ShardHost shard in _shards)
             shard.Dispose();
         _stopping.Dispose();

@@ -31,7 +31,7 @@ internal sealed class PeerListener(
     /// <summary>The memory limit of the process, which sizes the buffers of new links.</summary>
     internal Func<long> MemoryBytes { get; init; } = static () => long.MaxValue;
 
-    internal CausalClock? Clock { get; init; }
+    internal CausalClock? Clock { get; init; } // The logical clock that links exchange for consistent backups.
 
     /// <summary>Serves a connection that a peer opened.</summary>
     internal async Task OnAccepted(ConnectionContext connection)
@@ -94,7 +94,7 @@ internal sealed class PeerListener(
                 LogRefusal(connection, dialed, refused.Message);
             if (handshake is { OwnLogRolledBack: true })
                 control.OnLogRolledBack(refused.Message);
-            if (handshake is { IsReplaced: true })
+            if (handshake is { IsReplaced: true }) // Another process runs with a copy of this node's data directory.
                 control.OnReplaced(refused.Message);
             return refused.Message;
         }
@@ -119,7 +119,7 @@ internal sealed class PeerListener(
         connection.Abort(new ConnectionAbortedException(reason));
         return reason;
 
-        bool MayAnswer(PeerGreeting peer, bool isLast)
+        bool MayAnswer(PeerGreeting peer, bool isLast) // isLast: the answer completes the handshake.
         {
             if (handshake!.IsGuest)
                 return true;

@@ -1,8 +1,9 @@
 namespace Torc.Core.Rows;
 
 /// <summary>
-/// The version vector of a row in an active-active database: for each data center, the local writes that the row was
-/// built on. It never affects a merge. It only lets a replica tell a successor of its row from a concurrent write.
+/// The version vector of a row in an active-active database, where each data center orders its own writes. For each
+/// data center, it lists the local writes that the row was built on. It never affects a merge. It only lets a replica
+/// tell a successor of its row from a concurrent write.
 /// </summary>
 /// <remarks>
 /// A row records the IDs of recent requests to detect retries (<see cref="RowRequestIds"/>). The lineage is stored as

@@ -108,6 +108,7 @@ public static class PackedCheck
                     return false;
             }
         }
+        // The groups may be followed by the producers' records for idempotent XADD.
         return new StreamProducers(groups.ProducerSection(), nowMs: 0).IsValid();
     }
 }

@@ -208,7 +208,7 @@ internal static class RowCodec
         if ((first & 1) != 0)
         {
             (kind, item) = ((RowKind)rest, default);
-            // Sibling is a kind of cell, and is invalid for a row.
+            // Only a cell can be a Sibling (one coordinator's concurrent values), so it is invalid for a row.
             return rest is >= FirstHighKind and <= LastKind and not (int)RowKind.Sibling;
         }
         (kind, item) = (RowKind.String, new ItemAttributes(from.ReadUInt64(), (uint)(rest >> MarkBits), (ItemMarks)(rest & ((1 << MarkBits) - 1))));

@@ -69,16 +69,18 @@ public static class RowMerge
 
     /// <summary>
     /// Whether a row replaces a chunked row (a large value stored in several records), which is never combined with
-    /// another. Only a delete of exactly that version, or a newer value based on it, does so. A concurrent write that
-    /// another data center based on an older version is treated as the earlier write. Replicas that receive such rows
-    /// in different orders may differ until they exchange their rows.
+    /// another. The caller has already handled a newer base, so only a delete of exactly the chunked row's version, or
+    /// a newer value based on that version, replaces it here. A concurrent write that another data center based on an
+    /// older version is treated as the earlier write. Replicas that receive such rows in different orders may differ
+    /// until they exchange their rows.
     /// </summary>
     private static bool Replaces(in RowView other, in RowView chunked) =>
         other.BaseVersion == chunked.MaxVersion && (other.IsDeleted || (other.MaxVersion > chunked.MaxVersion && other.HasValue));
 
     /// <summary>
-    /// Whether a write took effect in <paramref name="merged"/>, which must contain every component that has the
-    /// delta's greatest version. If not, the write was superseded and must be retried with a new timestamp.
+    /// Whether a write (the delta, a partial row) took effect in <paramref name="merged"/>, which must contain every
+    /// component that has the delta's greatest version. If not, the write was superseded and must be retried with a new
+    /// timestamp.
     /// A write that replaces the entire row must also be the newest component, because otherwise the expiry from an
     /// earlier write with a faster clock would apply to it. A TTL change has no effect on a row that was deleted before
     /// it.

@@ -197,8 +197,8 @@ public static class RowWriter
     }
 
     /// <summary>
-    /// Whether a copy without values keeps this cell. Only the request ID cell of the newest version is dropped. An
-    /// older one is kept because a replica that received only the newest delta may lack it.
+    /// Whether a copy without values keeps this cell. Only the request ID cell (of kind None) of the newest version is
+    /// dropped. An older one is kept because a replica that received only the newest delta may lack it.
     /// </summary>
     private static bool IsCopied(in RowCell cell, in RowHead head) => cell.Kind != RowKind.None || cell.Version != head.Max;
 }

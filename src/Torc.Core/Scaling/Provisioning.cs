@@ -24,7 +24,7 @@ internal sealed class Provisioning(IProvisioner? provisioner)
     /// </summary>
     private const long StragglerMicros = 30_000_000;
 
-    private (uint Number, long Micros)? _proposed;
+    private (uint Number, long Micros)? _proposed; // the call that this node asked the voters to authorize, and when
     private ProvisionerCall? _call;
     private long? _failedMicros, _awaitsSinceMicros, _askedSinceMicros, _noProvisionerSinceMicros;
     private string _failure = "";

@@ -9,7 +9,7 @@ internal sealed class RebalanceMonitor
     /// <summary>How long a node may be down before the rebalance is canceled. This allows for a restart.</summary>
     private const long DownMicrosMax = 60_000_000;
 
-    private readonly LoadHistory _history = new();
+    private readonly LoadHistory _history = new(); // the nodes' mean load in consecutive time slices
     private Dictionary<ushort, long> _downSinceMicros = [];
 
     /// <summary>Takes a sample. Returns the reason to cancel the rebalance, or null to let it continue.</summary>

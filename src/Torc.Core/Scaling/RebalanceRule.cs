@@ -27,7 +27,7 @@ internal sealed class RebalanceRule
 
     /// <param name="map">A map without a change in progress.</param>
     /// <param name="policy">The limits for CPU usage and latency.</param>
-    /// <param name="history">The load since the last change.</param>
+    /// <param name="history">The load since the last change, averaged over consecutive time slices.</param>
     /// <param name="hold">The decision of the other rules, which stands unless a rebalance is due.</param>
     public ScalingDecision Decide(ClusterMap map, ScalingPolicy policy, LoadHistory history, ScalingDecision.Hold hold)
     {

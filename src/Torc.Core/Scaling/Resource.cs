@@ -13,7 +13,9 @@ internal sealed record Resource(string Adjective, double Limit, Func<NodeLoad, d
 
     public static Resource Cpu(ScalingPolicy policy) => new("busy", policy.ProcessorPercent / 100.0, static load => load.CpuUsage);
 
-    /// <summary>Returns the cluster's total usage, where 1 is the full capacity of one node.</summary>
+    /// <summary>
+    /// Returns the cluster's total usage during a time slice, where 1 is the full capacity of one node.
+    /// </summary>
     public double Total(LoadSlice slice) => slice.Nodes.Sum(node => UsageOf(node.Value));
 
     public double Mean(LoadSlice slice) => Total(slice) / slice.Nodes.Count;

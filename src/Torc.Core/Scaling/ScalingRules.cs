@@ -62,7 +62,7 @@ internal sealed class ScalingRules
     private readonly ScalingState _state;
     private readonly ScalingPolicy _policy;
     private readonly LoadHistory _history;
-    private readonly LoadSlice _recent;
+    private readonly LoadSlice _recent; // each node's mean load over the history's last few time slices
     private readonly Resource _processor;
     private readonly Resource[] _resources;
 
@@ -83,7 +83,7 @@ internal sealed class ScalingRules
     /// <summary>False if an earlier attempt found that moving weight would not move any partition.</summary>
     public bool MayMoveWeight { get; init; } = true;
 
-    public IProvisioner? Provisioner { get; init; }
+    public IProvisioner? Provisioner { get; init; } // starts and terminates nodes
 
     private int Nodes => _map.Nodes.Count;
 

@@ -70,7 +70,7 @@ public sealed record ScalingState
 
     public ScalingPolicy Policy { get; init; } = new();
 
-    public ushort Controller { get; init; } = NodeInfo.NoId;
+    public ushort Controller { get; init; } = NodeInfo.NoId; // the member that runs the autoscaler
 
     public ScalingTask Task { get; init; }
 

@@ -77,7 +77,7 @@ public sealed class SpooledCollection(RowKind kind, Stream file)
     {
         using var header = new ByteWriter();
         ElementWriter.WriteHeader(header, Count);
-        Header = NameOrder.WithFlag(kind, header.Written);
+        Header = NameOrder.WithFlag(kind, header.Written); // marks a hash or a set as sorted by name hash
         return Count > 0 && (kind == RowKind.List || !(kind == RowKind.SortedSet ? _byName : _main).HasDuplicates());
     }
 

@@ -32,8 +32,9 @@ public sealed class FailoverPlanner(ClusterMap map, string dataCenter, IReadOnly
         2 * map.Voters.Count(voter => Survives(voter) && HasKeptItsDisk(voter)) > map.Voters.Count;
 
     /// <summary>
-    /// If the voters cannot decide the first map, it skips <see cref="ChangeSteps.RecoveryEpochs"/> epochs, and takes
-    /// effect on the operator's authority.
+    /// Plans the failover. If too few voters survive to decide the first map, it takes effect on the operator's
+    /// authority, and skips <see cref="ChangeSteps.RecoveryEpochs"/> epochs to override any maps that the lost voters
+    /// decided.
     /// </summary>
     /// <param name="isForced">Also gives up all other nodes that are down, and accepts the loss of writes.</param>
     public PlacementPlan Plan(bool isForced)

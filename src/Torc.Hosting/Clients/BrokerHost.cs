@@ -74,6 +74,7 @@ internal sealed class BrokerHost(HostParts parts, EventLoop? defaultLoop) : Seri
     /// <summary>Runs the queued work during an iteration (round) of the event loop.</summary>
     void IRoundWork.RunInRound() => Pump();
 
+    /// <summary>Schedules the remaining work to continue later.</summary>
     protected override void HandOver()
     {
         if (defaultLoop is not null)
@@ -87,7 +88,7 @@ internal sealed class BrokerHost(HostParts parts, EventLoop? defaultLoop) : Seri
         int finished = 0;
         try
         {
-            Outbox outbox = parts.Outboxes.Rent();
+            Outbox outbox = parts.Outboxes.Rent(); // collects the turn's output
             _broker.BeginTurn(HostClock.Now, outbox);
             for (int inputs = 0; inputs < InputsPerTurnMax && HasRoom(outbox); inputs++)
             {

@@ -36,12 +36,13 @@ internal sealed class ClientAccount(ClientBudget budget, Session session, PipeSe
     private long _unansweredBytes;
     private long _partialBytes;
     private long _commandsAccepted;
-    private long _admittedCommand;
+    private long _admittedCommand; // The sequence number of the partly received command that was admitted.
     private long _chargedBytes;
     private bool _hasAdmission; // The next input has already been admitted.
 
     private bool IsWithinAdmittedCommand => _partialBytes > 0 && _admittedCommand == session.CommandsAccepted + 1;
 
+    /// <summary>The expected size of a read's reply: that of recent replies, or a guess before the first.</summary>
     private long ReplyBytesExpected => session.ReadReplyBytes
         ?? (session.CommandsAccepted - session.Outstanding < CommandsToAssumeSmallReplies ? budget.LargeValueBytes : 0);
 
@@ -57,6 +58,7 @@ internal sealed class ClientAccount(ClientBudget budget, Session session, PipeSe
     private long HeldBytes => (Copies * (_unansweredBytes + ExpectedBytes))
         + session.BufferedReplyBytes + Math.Min(ClientPacedBytes, budget.BytesMax / ClientPacedDivisor);
 
+    /// <summary>The memory that taking the next input is expected to need.</summary>
     private long NextBytes => Math.Max(Copies * ReplyBytesExpected, PartialCommandBytes);
 
     /// <summary>How much output may gather for a client that writes all its commands before it reads.</summary>

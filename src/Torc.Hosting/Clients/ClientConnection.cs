@@ -61,7 +61,7 @@ internal sealed class ClientConnection : IRequestSource
     private readonly MemcachedSession? _memcached; // Translates the memcached protocol for the session.
     private readonly RequestDispatch _dispatch;
     private readonly PipeSender _sender;
-    private readonly ClientAccount _account;
+    private readonly ClientAccount _account; // Charges this connection's memory to the budget of all clients.
     private OutputLimits _limits;
     private SubscriberOutputLimit _subscriberLimit;
     private InputPacer _pacer;
@@ -74,12 +74,12 @@ internal sealed class ClientConnection : IRequestSource
     private long _unreadBytes; // Received, but not yet consumed by the session.
     private long _reads;
     private long _writes;
-    private bool _waitsForAll;
+    private bool _waitsForAll; // Reading has ended, and the reader waits until every command is answered.
     private long _discardingSinceMicros;
     private readonly CancellationTokenSource _ending = new();
     private volatile bool _closed;
     private volatile bool _isFinishing;
-    private volatile bool _waitsForAdmission;
+    private volatile bool _waitsForAdmission; // Input is waiting for memory, for its turn, or for a rate limit.
     private string _endReason = "";
 
     internal ClientConnection(
@@ -126,7 +126,7 @@ internal sealed class ClientConnection : IRequestSource
 
     internal long UnreadBytes => Interlocked.Read(ref _unreadBytes);
 
-    internal int ReplyBytesMax { get; private set; }
+    internal int ReplyBytesMax { get; private set; } // The largest single write so far.
 
     internal long Descriptor => _connection.Features.Get<IConnectionSocketFeature>()?.Socket.Handle ?? -1;
 
@@ -220,8 +220,8 @@ internal sealed class ClientConnection : IRequestSource
                 input.AdvanceTo(bytes.Start, full || close ? bytes.Start : bytes.End);
                 if (close || _isFinishing || IsClosed || (read.IsCompleted && bytes.IsEmpty))
                     break;
-                // Wait for a full session only if input is left over. A command that must run alone usually ends its
-                // pipeline, so the next read can start at once.
+                // Wait for a full session only if input is left over. A session also counts as full during an exclusive
+                // command (one that runs alone). That usually ends its pipeline, so the next read can start at once.
                 if (full && !bytes.IsEmpty)
                     await WhenDrained(all: false);
             }

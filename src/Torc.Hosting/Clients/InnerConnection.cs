@@ -47,7 +47,9 @@ internal sealed class InnerConnection
     /// <summary>The connection was closed because a reply exceeded its limits.</summary>
     internal bool WasReplyTooLarge { get; private set; }
 
-    /// <summary>See <see cref="ISqlHost.Call"/>.</summary>
+    /// <summary>
+    /// Sends commands in one pipeline and waits for all their replies. See <see cref="ISqlHost.Call"/>.
+    /// </summary>
     internal RespValue[] Call(ReadOnlySpan<byte> commands, int count, Func<bool> isCancelled)
     {
         Send(commands);

@@ -59,7 +59,8 @@ internal struct InputPacer
     internal void OnTaken(InputBacklog? backlog, long bytes, long commands, bool isShareUsedUp)
     {
         long costBytes = bytes + (commands * CommandOverheadBytes);
-        // A turn uses up the backlog's credit. Input that skipped the queue adds credit, so the backlog cannot starve.
+        // The backlog grants turns while it has credit, which is counted in bytes and used up by each turn. Input that
+        // skipped the queue adds credit, so the backlog cannot starve.
         if (_state == State.TakingTurn)
             backlog?.Charge(costBytes);
         else

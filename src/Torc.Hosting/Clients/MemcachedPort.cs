@@ -49,6 +49,7 @@ internal sealed class MemcachedPort
                 return false;
             if (request.Binary is { } call)
                 call.Fail(replies, BinaryStatus.TemporaryFailure, error.AsSpan(1..^2));
+            // A classic get is parsed as one request per key, so only its end-of-keys request is answered.
             else if (request.IsMeta || !(request.IsQuiet || request.Verb == MemcachedVerb.Get))
                 replies.Write(ToServerError(error));
         }

@@ -1,4 +1,4 @@
-// Keeps a node that resumes from running commands whose clients gave up during the pause.
+// Keeps a node that resumes after its process was paused from running commands whose clients gave up during the pause.
 //
 // Such a client has usually retried at another node, and its old command would undo writes that were acknowledged
 // since. TCP does not distinguish a client that has left from one that only closed its sending side and still waits
@@ -6,8 +6,8 @@
 // which also covers connections that waited in the accept queue, however late a busy node gets to them.
 //
 // A Unix socket is the opposite: it shows that its client has left, but has no arrival time. Its input is dropped if
-// the client has left and the node resumed recently. Portable mode treats TCP the same way, but it notices that a
-// client has left only if no unread input remains.
+// the client has left and the node resumed recently. Portable mode, which avoids Linux-specific calls, treats TCP the
+// same way, but it notices that a client has left only if no unread input remains.
 
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Connections.Features;

@@ -8,8 +8,9 @@ namespace Torc.Hosting.Clients;
 /// <summary>Dispatches a connection's requests to the node's shards and to its pub/sub broker.</summary>
 internal sealed class RequestDispatch(ClientConnection client, Session session, ShardHost[] shards, BrokerHost broker)
 {
-    // The staging queues of the first event loop, one per shard. The connection keeps using them even if another loop
-    // takes over its reading, so that its requests stay in order.
+    // The queues, one per shard, in which the first event loop to read this connection stages requests until it can run
+    // them. The connection keeps using them even if another loop takes over its reading, so that its requests stay in
+    // order.
     private StagedRequests[]? _staged;
 
     /// <summary>
@@ -42,7 +43,7 @@ internal sealed class RequestDispatch(ClientConnection client, Session session, 
             if (TakeBatch(shard) is not { } batch)
                 continue;
             queued += batch.Requests.Count;
-            _staged?[shard].Release();
+            _staged?[shard].Release(); // moves earlier, staged requests to the shard's queue first
             shards[shard].AddRequests(batch);
         }
         return queued;

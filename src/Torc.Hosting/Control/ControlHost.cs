@@ -139,10 +139,11 @@ internal sealed class ControlHost(HostParts parts, ILogger log, Action<ClusterMa
 
     private void Turn(Action<ControlPlane, Instant, Outbox> step)
     {
-        Outbox outbox = parts.Outboxes.Rent();
+        Outbox outbox = parts.Outboxes.Rent(); // collects the turn's output
         step(_control, HostClock.Now, outbox);
         _peerDowns.OnEvents(outbox.Events, _published);
         parts.Events.Record(outbox.Events);
+        // A link queue holds the frames for a peer whose link opens on demand.
         foreach ((LinkQueue queue, LinkQueueAction action) in outbox.LinkQueueActions)
             parts.Links.Apply(queue, action);
         parts.Links.SendOnOpenLinks(outbox);

@@ -8,7 +8,7 @@ namespace Torc.Core.Rows.Large;
 /// contiguous row and a <see cref="LargeRow"/>.
 /// <code>
 ///  patch    length of the splices u32 | splices | the new header
-///  splice   offset | bytes removed | length u32 | bytes added          the first two use WideNumber
+///  splice   offset | bytes removed | length u32 | bytes added    the first two are u32, or wider from 2 GB on
 /// </code>
 /// The header is the part of a value before its elements or blocks. Offsets are in ascending order, and are relative to
 /// the end of the header in the old value.

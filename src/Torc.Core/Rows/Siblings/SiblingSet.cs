@@ -66,7 +66,7 @@ public sealed class SiblingSet
     {
         var set = new SiblingSet { _head = new RowHead(stamp, stamp, RowKind.String, expiryMs == 0 ? Version.None : stamp, expiryMs) };
         Version dot = stamp;
-        // Following derives the writer's next version without reading the clock.
+        // SecondSuccessor derives the writer's next version without reading the clock.
         List<Sibling> own = [.. values.Select(value => new Sibling(dot = dot.SecondSuccessor, value))];
         set.Write(to, stamp.ActorValue, own);
         return dot;

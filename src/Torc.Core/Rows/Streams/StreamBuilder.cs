@@ -53,6 +53,7 @@ public sealed class StreamBuilder : IDisposable
         return _groups.TryAdd(name.ToArray(), packed.Written.ToArray());
     }
 
+    /// <summary>Writes the stream, given its greatest deleted ID and the number of entries ever added.</summary>
     public void Pack(ByteWriter to, StreamId lastId, StreamId removedId, long added)
     {
         EndBlock();

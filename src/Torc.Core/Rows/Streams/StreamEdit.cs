@@ -52,7 +52,11 @@ public ref struct StreamEdit
 
     public StreamId MaxDeletedId { readonly get; set; }
 
-    /// <summary>Replaces all groups if they have changed. It cannot be combined with <see cref="SetGroup"/>.</summary>
+    /// <summary>
+    /// The consumer groups, opened for a deletion with DELREF (drops their references to an entry) or ACKED (deletes
+    /// only acknowledged entries). They replace all stored groups if they have changed, so this cannot be combined with
+    /// <see cref="SetGroup"/>.
+    /// </summary>
     public GroupReferences? References { readonly get; init; }
 
     /// <summary>If set, replaces the stream's records for idempotent XADD (<see cref="StreamProducers"/>).</summary>

@@ -30,7 +30,7 @@ public readonly record struct StreamHeader
     /// <summary>The greatest ID that was ever assigned.</summary>
     public StreamId LastId { get; init; }
 
-    internal long BlocksLength { get; init; }
+    internal long BlocksLength { get; init; } // the total bytes of the blocks, each of which is a run of entries
 
     internal long LastBlockOffset { get; init; }
 

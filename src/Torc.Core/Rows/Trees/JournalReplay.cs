@@ -45,7 +45,7 @@ public sealed class JournalReplay
 
     public long BacklogBytes { get; private set; }
 
-    /// <summary>A change has failed halfway: see <see cref="LargeRow.Reopen"/>.</summary>
+    /// <summary>A change has failed halfway, so the trees must be reopened (<see cref="LargeRow.Reopen"/>).</summary>
     public bool IsBroken => Value.IsBroken;
 
     internal INodeSource Source { get; }
@@ -66,6 +66,7 @@ public sealed class JournalReplay
         Value.Cache.Access = new NodeAccess(MayFault: true);
         try
         {
+            // The cache defers changes while memory is short.
             if (isLoaded && !Value.Cache.DefersChanges && TryApplyEntry(entry))
                 return true;
         }
@@ -84,7 +85,7 @@ public sealed class JournalReplay
     /// <summary>Applies the next changes of the backlog. It may fault, and can then be called again.</summary>
     internal ReplayStep Step(ChunkManifest journal)
     {
-        Value.LoadPinnedData();
+        Value.LoadPinnedData(); // data that is always in memory, such as a stream's consumer groups
         if (_buffer.Count < BacklogBytes && !HasEntryAt(0))
         {
             // Older journal bytes are stored in chunks, and the newest are in memory, in its tail.

@@ -77,7 +77,7 @@ internal sealed class PagedElements : PagedValue
                     throw new PageFaultException(PageFault.Damaged);
                 if (TreeElements.TryFindIn(Side, 0, member.Name(rest), out FoundElement entry))
                 {
-                    using Mutation mutation = BeginMutation();
+                    using Mutation mutation = BeginMutation(); // leaves the value marked as broken unless completed
                     Side.Replace(entry.Location, entry.Packed.Length, default);
                     mutation.Complete();
                 }

@@ -118,7 +118,8 @@ internal sealed class PagedTree(TreeLayout layout, TreeRoot stored, TreeNodes no
     {
         var path = new Path(nodes, ref _root);
         if (path.Children.IsEmpty || NodeCodec.Summarize(path.Children).StreamEntryCount != allEntries)
-            return default; // entry counts can only be too low, so they are all exact only if their total is
+            // a stored branch may omit entry counts, so they can be too low, and are all exact only if their total is
+            return default;
         (long Length, int Entries) prefix = default;
         while (path.Children is { IsEmpty: false } children)
         {

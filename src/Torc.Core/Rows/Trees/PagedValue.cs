@@ -127,8 +127,8 @@ public abstract class PagedValue
     private protected Mutation BeginMutation() => new(this);
 
     /// <summary>
-    /// A change cannot stop halfway, so it waits for the disk if it needs a node after all, for example to merge two
-    /// leaves. If it fails nevertheless, the value is broken.
+    /// The scope of one change to the trees. A change cannot stop halfway, so if it needs a node that Prepare did not
+    /// read, for example to merge two leaves, it waits for the disk. If it fails nevertheless, the value is broken.
     /// </summary>
     private protected readonly ref struct Mutation
     {

@@ -123,7 +123,10 @@ public sealed class TreeAudit
     private static bool IsWellFormed(TreeRoot root) =>
         root.IsEmpty ? root == default : root.Node is { Id.Length: > 0, Level: <= LevelMax };
 
-    /// <summary>Compares all bits, because <see cref="LargeRow.Count"/> ignores the high ones.</summary>
+    /// <summary>
+    /// Whether the header declares this element count. Compares all bits, because <see cref="LargeRow.Count"/> ignores
+    /// the high ones.
+    /// </summary>
     private static bool HasHeaderFor(LargeRow row, int count)
     {
         ReadOnlySpan<byte> header = row.Header;

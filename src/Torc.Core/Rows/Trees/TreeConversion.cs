@@ -19,7 +19,9 @@ public sealed class TreeConversion : INodeSequence
     /// <param name="kind">The value's type.</param>
     /// <param name="snapshot">The value.</param>
     /// <param name="shape">The sizes of the nodes.</param>
-    /// <param name="needsSorting">The value is a hash or a set that is not in <see cref="NameOrder"/> yet.</param>
+    /// <param name="needsSorting">
+    /// The value is a hash or a set that is not yet sorted by the hashes of its names (<see cref="NameOrder"/>).
+    /// </param>
     public TreeConversion(RowKind kind, ContentSnapshot snapshot, TreeShape shape, bool needsSorting) =>
         _steps = Build(kind, snapshot.Pieces, shape, needsSorting).GetEnumerator();
 

@@ -15,7 +15,7 @@ internal sealed class TreeNodes(NodeCache cache, INodeSource source)
     public int Generation { get; set; } = 1;
 
     /// <summary>
-    /// The memory of the nodes that were created since the last checkpoint began, dead ones included.
+    /// The memory of the nodes that were created since the last checkpoint began, including those no longer in a tree.
     /// </summary>
     public long DirtyBytes { get; set; }
 
@@ -35,8 +35,10 @@ internal sealed class TreeNodes(NodeCache cache, INodeSource source)
             node = cache.Find(id) ?? Read(id, following);
             subtree.Node = node;
         }
+        // Limit the size of the running command's reply at each leaf. Do so even if the leaf was just visited, because
+        // identical leaves share one node.
         if (node.Level == 0)
-            cache.CheckReplyMemory(); // even if the leaf was just visited, because identical leaves share one node
+            cache.CheckReplyMemory();
         if (node == _lastLeaf)
             return node;
         node.IsReferenced = true;
