@@ -105,7 +105,7 @@ internal static class ItemChanges
             context.Reply.Error(NotNumberError);
             return;
         }
-        MemcachedWords.TryParseUInt64(context.Arguments[2], out ulong delta);
+        _ = MemcachedWords.TryParseUInt64(context.Arguments[2], out ulong delta);
         ReadOnlySpan<byte> value = Format(options.Has(ItemOption.Decr) ? number - Math.Min(number, delta) : unchecked(number + delta), text);
         ItemAttributes attributes = context.Row.Attributes with { Cas = ItemCas.ForWrite(context, options) };
         long expiryMs = options.Has(ItemOption.Ttl) ? ItemOptions.ExpiryOf(options.Ttl, context.Now) : context.Row.ExpiryMs;
