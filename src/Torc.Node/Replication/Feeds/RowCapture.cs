@@ -16,7 +16,7 @@ namespace Torc.Node.Replication.Feeds;
 /// expiry, ahead of its own entry. All commands on the row see the same time, so no more can expire later.
 /// </remarks>
 /// <param name="feeds">The feeds that cover the key. None at a coordinator that runs commands for another node.</param>
-/// <param name="values">The values that any of them needs.</param>
+/// <param name="values">The values (old, new or both) that any of the feeds includes in its entries.</param>
 internal sealed class RowCapture(FeedDefinition[] feeds, FeedValues values)
 {
     public FeedDefinition[] Feeds => feeds;
@@ -65,7 +65,10 @@ internal sealed class RowCapture(FeedDefinition[] feeds, FeedValues values)
         return DescribeExpiry(shard, row, shard.Now.WallMs);
     }
 
-    /// <summary>Records a command that has run. Returns a fault, and records nothing, if a page is missing.</summary>
+    /// <summary>
+    /// Records the changes of a command that has run. If that needs a page of the value that is not in memory, it
+    /// records nothing and returns the page fault.
+    /// </summary>
     public PageFaultException? Record(
         ShardForFeeds shard, in WriteContext context, in WriteResult write, bool isFirstChange)
     {
@@ -92,8 +95,8 @@ internal sealed class RowCapture(FeedDefinition[] feeds, FeedValues values)
     }
 
     /// <summary>
-    /// Records a change without its values, when a command has replaced a large row of another node with a value that
-    /// exceeds the entry size limit.
+    /// Records a change without its old and new values. It is used when the new value is too large for a feed entry,
+    /// and the old value is a large row that is stored on another node.
     /// </summary>
     public void RecordWithoutValues(in WriteContext context, in RowView after) => Pending.Add(new CapturedChange(
         KeyEvents.ForFeed(context, after), after.Kind, after.ExpiryMs, SnapshotFeedId: 0, ChangeValues.Truncated));

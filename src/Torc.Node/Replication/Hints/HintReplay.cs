@@ -37,7 +37,8 @@ internal sealed class HintReplay(ShardForHints shard) : IScanVisitor, IResumable
     private bool _isWalking;
     private bool _stoppedEarly;
     private bool _isParked;
-    private bool _mayHaveIntact; // the current partition may have a readable hint
+    // the current partition may have a readable hint, so its hints must not be discarded as corrupt
+    private bool _mayHaveIntact;
 
     private ClusterMap Map => shard.View.Map!;
 

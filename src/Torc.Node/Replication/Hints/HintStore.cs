@@ -54,7 +54,7 @@ internal sealed class HintStore(ShardForHints shard) : IScanVisitor
     private readonly Dictionary<ushort, long> _downSinceMicros = [];
     private readonly HashSet<ushort> _overBudget = [];
     private readonly ByteWriter _name = new();
-    private HashSet<ushort>? _unreached; // the peers that have been down since the first view
+    private HashSet<ushort>? _unreached; // the peers that this node has not reached since it started
     private long _connectingUntilMicros;
     private ushort _loadingPartition;
 
@@ -68,7 +68,8 @@ internal sealed class HintStore(ShardForHints shard) : IScanVisitor
     public long LastDeliveredMs { get; private set; }
 
     /// <summary>
-    /// This shard's share of the node's budget for one target. A cache allows less, because hints displace its keys.
+    /// This shard's share of the node's hint budget for one target. It is lower if eviction is enabled, because storing
+    /// hints then evicts clients' keys.
     /// </summary>
     private long BytesMax => Math.Min(
         shard.Options.HintBytesPerTargetMax / shard.ShardCount,
@@ -134,8 +135,8 @@ internal sealed class HintStore(ShardForHints shard) : IScanVisitor
     /// <summary>Merges a hint with the stored one for the same key and target, and appends the result.</summary>
     public HintResult Accept(in HintMessage hint, ushort partition, ColdRead? finished)
     {
-        // Refuse a write at or below the cutoff of tombstone garbage collection, because raising the GC watermark
-        // relies on no node having such a hint.
+        // Refuse a write at or below the cutoff of tombstone garbage collection (ClosedUpTo). Delivering it after a
+        // newer tombstone has been collected would resurrect a deleted key.
         bool isClosed = hint.Delta.MaxVersion.Stamp <= shard.GcWatermarks.Of(partition).ClosedUpTo;
         if (!shard.View.IsFormed || hint.Target == shard.View.Self || isClosed || !AcceptsHintsFor(hint.Target))
             return Refuse(hint.Target, partition);

@@ -18,7 +18,7 @@ public sealed class NodeHotKeys(TorcNode node)
     /// <summary>The measurement begun by HOTKEYS START. Null before that command, and after HOTKEYS RESET.</summary>
     internal HotKeyTracking? Tracking => Volatile.Read(ref _tracking);
 
-    /// <summary>The keys in all shards' sketches, with their load per second.</summary>
+    /// <summary>The busiest keys of every shard, with their load per second.</summary>
     internal IEnumerable<HotKey> All => Shards.SelectMany(shard => shard.Sampler.Sketch.Keys(Databases, 1 / shard.Sampler.Seconds));
 
     /// <summary>The approximate period over which the figures are averaged.</summary>

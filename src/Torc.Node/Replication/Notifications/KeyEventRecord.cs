@@ -1,10 +1,10 @@
 namespace Torc.Node.Replication.Notifications;
 
 /// <summary>
-/// A key event on its way from a shard or session to the node's pub/sub broker: <c>number u8 | keyspace u8 | key
-/// blob</c>. Events for client-side caching have reserved numbers, and append <c>client u64 | change u64</c>. A MONITOR
-/// line travels the same way, in place of the key, so that it is released together with the replies to the same batch
-/// of requests.
+/// A key event on its way from a shard or session to the node's pub/sub broker: <c>event code u8 | keyspace u8 | key
+/// blob</c>. Events for client-side caching have reserved codes, and append <c>client u64 | change number u64</c>. A
+/// MONITOR line uses the same format, with its text in place of the key, so that it is sent at the same time as the
+/// replies to its batch of requests.
 /// </summary>
 public readonly ref struct KeyEventRecord
 {

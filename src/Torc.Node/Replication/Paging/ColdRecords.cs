@@ -9,9 +9,9 @@ namespace Torc.Node.Replication.Paging;
 /// element would read the entire record.
 /// </summary>
 /// <remarks>
-/// A collection that one command has written is an ordinary record, and leaves memory with its part of the log. Such
-/// keys wait here in log order, so only the first has to be watched, and data that fits into memory costs nothing. The
-/// queue is bounded and not persisted. A key that was dropped from it is detected on its second read from disk.
+/// A collection that one command has written is an ordinary log record, and leaves memory with its part of the log. Its
+/// key is queued here until then. Records leave memory in log order, so only the head of the queue has to be checked.
+/// The queue is bounded and not persisted. A key that was dropped from it is detected on its second read from disk.
 /// </remarks>
 internal sealed class ColdRecords(ShardForChunks shard, PagedRows paging)
 {
@@ -47,7 +47,10 @@ internal sealed class ColdRecords(ShardForChunks shard, PagedRows paging)
             _reread.Enqueue(new Entry(key.Keyspace, key.Partition, key.Key.ToArray(), version, length));
     }
 
-    /// <summary>Starts the next conversion, if one is due. The caller must not hold a view of any record.</summary>
+    /// <summary>
+    /// Starts the next conversion, if one is due. This may invalidate spans that point into the store's records, so the
+    /// caller must hold none.
+    /// </summary>
     public void Advance()
     {
         _running.RemoveAll(static running => !running.Owner.IsRunning<PendingIo>());
@@ -106,7 +109,9 @@ internal sealed class ColdRecords(ShardForChunks shard, PagedRows paging)
         public RecordKey Key => new(Keyspace, Partition, Name);
     }
 
-    /// <summary>Reads the record into a large row, and starts to page it.</summary>
+    /// <summary>
+    /// Loads the record into an in-memory collection (a large row), and starts to write that as a tree of pages.
+    /// </summary>
     private sealed class Conversion(ChunkOwner owner, bool mayStayInMemory) : PendingIo(owner.Shard)
     {
         protected override IEnumerable<PendingIoWait> Run()

@@ -39,7 +39,7 @@ internal sealed class NameOrderCommand(ChunkOwner owner) : PendingIo(owner.Shard
 
     /// <summary>
     /// Starts the command. Returns null if it is already running, this replica cannot coordinate a write, or the row is
-    /// about to be chunked.
+    /// so long that it is about to be split into chunks.
     /// </summary>
     public static NameOrderCommand? TryStart(ChunkOwner owner, LargeRow row)
     {
@@ -84,8 +84,9 @@ internal sealed class NameOrderCommand(ChunkOwner owner) : PendingIo(owner.Shard
     }
 
     /// <summary>
-    /// The ordered row replaces any write that it has not read, and no client expects a conflict with a command that it
-    /// has not sent. So all replicas are read, unless one is down and the database's writes reach a quorum.
+    /// Chooses the consistency level. The sorted row overwrites any write that the command has not read, so background
+    /// work could lose a client's write. The command therefore reads all replicas. If one is down, a quorum is enough,
+    /// provided that the database's writes also reach a quorum.
     /// </summary>
     private ConsistencyLevel ChooseLevel(ClusterMap map)
     {

@@ -16,7 +16,10 @@ internal sealed class NodeCollector(ShardForChunks shard)
     private const int GarbageThresholdDivisor = 8;
     private const int DeletesPerYield = 128;
 
-    /// <summary>While checkpoints write nodes, a sweep has to outpace them, or garbage would fill the disk.</summary>
+    /// <summary>
+    /// The higher limit that applies while changed trees are being written to disk. Deletion has to outpace those
+    /// writes, or garbage would fill the disk.
+    /// </summary>
     private const int BusyDeletesPerYield = 512;
 
     /// <summary>
@@ -29,7 +32,7 @@ internal sealed class NodeCollector(ShardForChunks shard)
     private PendingIo? _running;
     private long _nextMicros;
 
-    /// <summary>Registers a key that has a lease.</summary>
+    /// <summary>Registers a key that has a leased tree, so that the key is swept after the lease ends.</summary>
     public void Add(ChunkOwner owner) => _owners.Add(owner);
 
     public void OnTick()

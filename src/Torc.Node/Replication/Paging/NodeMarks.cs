@@ -14,8 +14,9 @@ namespace Torc.Node.Replication.Paging;
 /// since this object was created. Only branches are read, which are about 2% of a tree.
 /// </summary>
 /// <remarks>
-/// A checkpoint, a fetch or a prepared batch that began earlier may rely on nodes that no root reaches yet, so the walk
-/// first waits for those to end. Later ones report their nodes through <see cref="Claim"/>.
+/// A running task that writes a new tree (a checkpoint) or copies one from a peer (a fetch), or a prepared transaction,
+/// may need nodes that no root reaches yet. So the walk first waits for those to end. Work that starts later protects
+/// its nodes through <see cref="Claim"/>.
 /// </remarks>
 internal sealed class NodeMarks : IDisposable
 {
@@ -47,8 +48,8 @@ internal sealed class NodeMarks : IDisposable
     public TreeRoots? Current { get; private set; }
 
     /// <summary>
-    /// The leases that had ended when this object was created, which the walk has removed from the owner. A fetch that
-    /// began since may rely on any later tree without claiming its nodes.
+    /// The leases that had ended when this object was created, which the walk has removed from the key's list. A lease
+    /// that ended later is kept, because a fetch that began since may reuse that tree's nodes without claiming them.
     /// </summary>
     public List<OwnedTrees.Lease> ExpiredLeases { get; } = [];
 
@@ -108,7 +109,8 @@ internal sealed class NodeMarks : IDisposable
         object? holder = Shard.Locks.HolderOf(gateKey);
         return () => Array.Exists(tasks, static task => !task.IsOver)
             || (holder is not null && Shard.Locks.HolderOf(gateKey) == holder)
-            || Shard.LegacyBatches.BlocksPromise(gateKey, RequestId.None); // a pending batch of the older protocol
+            // an unfinished transaction of the older commit protocol
+            || Shard.LegacyBatches.BlocksPromise(gateKey, RequestId.None);
     }
 
     private FindOutcome ReadRoots(PendingIo task, out ColdRead? cold)

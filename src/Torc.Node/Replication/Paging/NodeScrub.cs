@@ -29,7 +29,10 @@ internal sealed class NodeScrub(ShardForChunks shard, bool isLogDamaged)
 
     public bool IsIdle => _hasStarted && _dueMicros.Count == 0 && _running is not { IsOver: false };
 
-    /// <summary>Scrubs a partition after a pause, in which another attempt may still use the orphaned nodes.</summary>
+    /// <summary>
+    /// Schedules a scrub of a partition. It is delayed, so that the retry of an interrupted write of a tree can still
+    /// reuse the nodes that the first attempt stored.
+    /// </summary>
     public void Request(ushort partition)
     {
         if (shard.Store.Counts(KeyspaceSettings.TreeNodesId, partition).Records > 0
@@ -140,7 +143,8 @@ internal sealed class NodeScrub(ShardForChunks shard, bool isLogDamaged)
         }
 
         /// <summary>
-        /// Fetches the row's missing nodes. Usually there are none, and a concurrent sweep only deleted old ones.
+        /// Fetches the row's missing nodes from other replicas. Usually none are missing, and the scan found fewer
+        /// nodes than expected only because the garbage collector has deleted those of a replaced tree in the meantime.
         /// </summary>
         private IEnumerable<PendingIoWait> FetchMissing(ChunkOwner owner)
         {

@@ -31,7 +31,8 @@ internal sealed class NodeSource(ShardForChunks shard, scoped in RecordKey key) 
         OwnedTrees trees = shard.Chunks.OwnerOf(key).Trees;
         if (trees.IsLost(id)) // a recent search has found it on no replica
             return PageFault.Damaged;
-        // Search the other replicas, but start later, because the running command holds a view into the store.
+        // Schedule a search of the other replicas. Starting it now could invalidate the span through which the running
+        // command reads its record.
         trees.Load(id, holdsRecordView: true);
         return PageFault.Missing;
     }

@@ -7,8 +7,9 @@ using Torc.Storage;
 namespace Torc.Node.Replication.Paging;
 
 /// <summary>
-/// The tree nodes that this replica stores for one paged collection. Unlike chunks they are not listed in memory,
-/// because there can be millions. Trees other than the row's current ones are remembered by their roots, as leases.
+/// Manages the tree nodes that this replica stores for one paged collection, whose nodes are read from disk on demand.
+/// The nodes are not listed in memory, because there can be millions. Trees other than the row's current ones are
+/// remembered by their roots, as leases. A sweep is a garbage collection pass that deletes unreachable nodes.
 /// </summary>
 internal sealed class OwnedTrees(ChunkOwner owner) : IChunkStore
 {
@@ -48,7 +49,7 @@ internal sealed class OwnedTrees(ChunkOwner owner) : IChunkStore
     public long InUseUntilMicros { get; set; }
 
     /// <summary>
-    /// The earliest time for the next attempt to page the row, after an attempt has started or failed.
+    /// The earliest time for the next attempt to convert the row to trees, after an attempt has started or failed.
     /// </summary>
     public long NextPagingMicros { get; set; }
 
@@ -56,8 +57,9 @@ internal sealed class OwnedTrees(ChunkOwner owner) : IChunkStore
     public ChunkId? MissingNode { get; set; }
 
     /// <summary>
-    /// The trees that the last <see cref="TreeStaging"/> has found complete ahead of a RENAME, COPY or MOVE, for as
-    /// long as a fetch may rely on them.
+    /// The trees that a RENAME, COPY or MOVE is about to store under this key, and whose nodes
+    /// <see cref="TreeStaging"/> has all found on this replica. The commit skips their subtrees when it checks for
+    /// missing nodes. Null once their lease has expired or was marked incomplete.
     /// </summary>
     public TreeRoots? Staged => Leases.Exists(lease =>
         lease.IsComplete && lease.Roots == _staged && Shard.Now.MonotonicMicros < lease.UntilMicros) ? _staged : null;
@@ -79,7 +81,9 @@ internal sealed class OwnedTrees(ChunkOwner owner) : IChunkStore
             Leases[index] = new Lease(roots, Shard.Deadline(ms), isComplete);
     }
 
-    /// <summary>Protects complete trees that a transaction is about to give to the row, perhaps with changes.</summary>
+    /// <summary>
+    /// Leases complete trees that a transaction is about to store as this key's value, perhaps after editing them.
+    /// </summary>
     public void Stage(TreeRoots roots)
     {
         _staged = roots;

@@ -16,7 +16,10 @@ internal struct PageFaults
 {
     private const int CountMax = 64;
 
-    /// <summary>A search by name or rank takes this many faults, and gains nothing from reading ahead.</summary>
+    /// <summary>
+    /// Finding one element by name or rank takes about this many faults on its way down the tree, so prefetching starts
+    /// only after them.
+    /// </summary>
     private const int FaultsPerSearch = 3;
     private const int ReadAheadBitsMax = 6;
 
@@ -52,8 +55,8 @@ internal struct PageFaults
     }
 
     /// <summary>
-    /// Returns these faults for a command inside a transaction. Its memory limit also covers the earlier replies, and
-    /// exceeding it is returned as a fault, because the whole transaction has to fail.
+    /// Returns a copy for a command inside a transaction, whose earlier commands have produced this many bytes of
+    /// replies. Those bytes count toward the command's memory limit, and exceeding it fails the whole transaction.
     /// </summary>
     public readonly PageFaults AfterReplies(long bytes) =>
         this with { _earlierReplyBytes = _earlierReplyBytes.GetValueOrDefault() + bytes };
@@ -109,7 +112,8 @@ internal struct PageFaults
         }
 
         /// <summary>
-        /// Restores the outer scope. The granted memory carries over, because the commands of a transaction share it.
+        /// Restores the outer scope. Memory reserved in this scope stays reserved, because the commands of a
+        /// transaction share one reservation.
         /// </summary>
         public void Dispose() =>
             _cache.Access = _outer.Reply is null ? _outer : _outer with { GrantedBytes = _cache.Access.GrantedBytes };

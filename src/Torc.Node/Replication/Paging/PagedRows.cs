@@ -9,9 +9,9 @@ using Torc.Storage;
 
 namespace Torc.Node.Replication.Paging;
 
-// Collections whose checkpoint is a tree of nodes, of which only those in use are in memory
-// (docs/internals/paged-collections.md). A paged row is a chunked row in every other respect: it is stored and sent as
-// its manifest, and its changes are edits that go to its journal.
+// Manages a shard's paged rows: collections stored as trees of nodes, of which only those in use are in memory
+// (docs/internals/paged-collections.md). Such a row is logged and replicated as a manifest, a small record that lists
+// the trees' roots and a journal of later edits. A checkpoint writes the nodes that those edits have changed.
 //
 // Invariants:
 //
@@ -19,7 +19,7 @@ namespace Torc.Node.Replication.Paging;
 //   - A manifest is logged only after every node that it reaches (TreeCheckpoint, TreeFetch).
 //   - Only clean nodes are evicted. A checkpoint makes nodes clean.
 //   - A node is deleted only after a complete walk of the row's trees and of all leased (temporarily retained) trees
-//     has not reached it, and nothing has stored or reserved it since that walk was announced (NodeMarks).
+//     has not reached it, and nothing has stored or reserved it since that walk began (NodeMarks).
 internal sealed class PagedRows
 {
     /// <summary>A record must be able to hold this many nodes.</summary>
@@ -63,7 +63,7 @@ internal sealed class PagedRows
     /// <summary>The bytes of all edits of paged rows since the start.</summary>
     public long EditedBytes { get; set; }
 
-    /// <summary>The commands and replays that had to wait for the disk.</summary>
+    /// <summary>How often a command or a journal replay had to wait for a node to be read from disk.</summary>
     public long Faults { get; set; }
 
     /// <summary>The rows that have become paged since the start.</summary>
@@ -116,7 +116,7 @@ internal sealed class PagedRows
     public ColdRead? Load(in RecordKey key, PageFaultException fault)
     {
         if (fault.Fault != PageFault.Cold)
-            return null; // the search for the node, or for memory, has already started
+            return null; // nothing to read: the command is waiting for a peer's copy of the node, or for free memory
         Faults++;
         ChunkOwner owner = _shard.Chunks.OwnerOf(key);
         ColdRead? first = null;

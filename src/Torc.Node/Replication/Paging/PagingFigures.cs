@@ -23,7 +23,7 @@ public sealed record PagingFigures
     /// <summary>How often work had to wait for the disk. A miss that the file cache serves is not a fault.</summary>
     public long Faults { get; init; }
 
-    /// <summary>The total size of the pages that checkpoints have written.</summary>
+    /// <summary>The total size of the new and changed pages that have been written to disk.</summary>
     public long WrittenBytes { get; init; }
 
     /// <summary>The total size of the edits to paged values.</summary>

@@ -25,7 +25,8 @@ public sealed record PagingOptions
     public long MemoryBytesMax { get; init; } = long.MaxValue;
 
     /// <summary>
-    /// The memory that one command may always use for its reply or its changes, however small the budget is.
+    /// The memory that one command may always use for its reply or its changes, however low the shard's memory limit
+    /// is.
     /// </summary>
     public long CommandBytesMin { get; init; } = 32 << 20;
 }

@@ -37,7 +37,7 @@ internal sealed class RowMemory(ShardForChunks shard, PagedRows paging)
     private long _reservedBytes;
     private long _evictions;
     private long _evictingUntilMicros;
-    private long _loadWaitsUntilMicros; // until then, a load counts as waiting for memory
+    private long _loadWaitsUntilMicros; // until then, extra memory is freed for a row that is waiting to be loaded
     private long _delayedDeadlineMaxMicros;
     private bool _wakesWaiters;
     private int _clockHand;

@@ -125,8 +125,8 @@ internal sealed class TreeCheckpoint(ChunkOwner owner, LargeRow row) : PendingIo
     }
 
     /// <summary>
-    /// Cleans up after a failed checkpoint. No manifest references the nodes that were written, so the open row must
-    /// not rely on them either.
+    /// Cleans up after a failed checkpoint. No manifest references the nodes that were written, so they will be
+    /// deleted. A paged row is therefore reopened from its old manifest, which drops its in-memory references to them.
     /// </summary>
     private void Abandon()
     {

@@ -9,7 +9,9 @@ namespace Torc.Node.Replication.Paging;
 /// compares them level by level with the row's current trees, and skips shared subtrees, so the cost of catching up is
 /// proportional to the difference.
 /// </summary>
-/// <remarks>A stored branch alone proves nothing, because the nodes below it may have been deleted.</remarks>
+/// <remarks>
+/// Having a branch node does not prove that its subtree is complete, because the nodes below it may have been deleted.
+/// </remarks>
 /// <param name="task">The task that runs the fetch.</param>
 /// <param name="owner">The storage state of the collection's key.</param>
 /// <param name="sendsKeepAlives">

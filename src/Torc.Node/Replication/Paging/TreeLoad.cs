@@ -6,9 +6,9 @@ using Torc.Node.Replication.Chunks;
 namespace Torc.Node.Replication.Paging;
 
 /// <summary>
-/// Replays the unapplied edits in a paged row's journal, reading only the tree nodes that they change. If those nodes
-/// do not fit into memory, checkpoints store the progress in between. A paged row is a collection stored as trees whose
-/// nodes are read on demand.
+/// Replays the unapplied edits in a paged row's journal, reading only the tree nodes that they change. If the changed
+/// nodes fill memory, the replay pauses while a checkpoint writes them to disk. A paged row is a collection stored as
+/// trees whose nodes are read on demand.
 /// </summary>
 internal sealed class TreeLoad(PendingIo task, ChunkOwner owner, LargeRow row)
 {

@@ -23,7 +23,8 @@ internal sealed class TreeNodeLoad(ChunkOwner owner, ChunkId node) : PendingIo(o
         }
         else
         {
-            yield return PendingIoWait.Yield; // yield first, because a transaction may still be using the row
+            // OnLost may take the row out of service, so let the code that is using the row finish first
+            yield return PendingIoWait.Yield;
             // No replica has the node. That is damage only if the row still has the same trees, which its manifest
             // lists.
             if (owner.Row is LargeRow { IsPaged: true } row && row.Manifest == manifest)

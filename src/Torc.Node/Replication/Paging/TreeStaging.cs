@@ -9,8 +9,8 @@ namespace Torc.Node.Replication.Paging;
 /// and would time out. A lease keeps trees from being garbage collected for a limited time.
 /// </summary>
 /// <remarks>
-/// The client's node repeats its request until the staging has ended. Unlike a <see cref="ChunkFetch"/>, a staging does
-/// not delay commands on the key. If it fails, the commit finds the same problem and reports it.
+/// The node that runs the client's command polls this replica until the check (the staging) has ended. Commands on the
+/// key keep running in the meantime. If the staging fails, the commit finds the same problem and reports it.
 /// </remarks>
 internal sealed class TreeStaging(ChunkOwner owner, TreeRoots roots) : PendingIo(owner.Shard)
 {
@@ -18,8 +18,8 @@ internal sealed class TreeStaging(ChunkOwner owner, TreeRoots roots) : PendingIo
     private long _stalledMicros = owner.Shard.Deadline(ChunkSweep.ReleasedGraceMs(owner.Shard));
 
     /// <summary>
-    /// Whether the staging is unfinished and making progress. It is false if the disk has stalled, because the other
-    /// replicas may form a quorum without this one.
+    /// Whether the staging is unfinished and making progress. If the disk has stalled, the command should not wait for
+    /// this replica, because the others may form a quorum.
     /// </summary>
     public bool IsWorthWaitingFor => Shard.Now.MonotonicMicros < _stalledMicros;
 
@@ -53,7 +53,8 @@ internal sealed class TreeStaging(ChunkOwner owner, TreeRoots roots) : PendingIo
         _stalledMicros = 0;
         if (fetch.Missing is null)
             owner.Trees.Stage(roots);
-        while (WasAskedWithin(ChunkSweep.ReleasedGraceMs(Shard))) // so that the next request does not start over
+        // stay alive, so that the next poll finds this result instead of starting over
+        while (WasAskedWithin(ChunkSweep.ReleasedGraceMs(Shard)))
             yield return PendingIoWait.NextTickOrLogWrite;
     }
 

@@ -21,7 +21,10 @@ internal static class AppliedRequests
     /// <param name="row">The row that the request updates.</param>
     /// <param name="reply">The request's reply, or null if the request is not to be recorded.</param>
     /// <param name="to">Receives the encoded list.</param>
-    /// <param name="attempt">The version to tag the reply with (<see cref="RecordedReply"/>), or none.</param>
+    /// <param name="attempt">
+    /// A version that is stored with the reply to distinguish this attempt from others of the same request
+    /// (<see cref="RecordedReply"/>), or none.
+    /// </param>
     public static void Write(
         ShardForPaxos shard, Request request, in RowView row, ByteWriter? reply, ByteWriter to,
         Version attempt = default)
@@ -82,8 +85,9 @@ internal static class AppliedRequests
     }
 
     /// <summary>
-    /// Records the plain write that made the row, if it is recent. Its coordinator may find it superseded and retry it,
-    /// without knowing that the new row was built on it.
+    /// Adds an entry for the plain write (such as SET, which records no ID itself) that made the previous row, if it is
+    /// recent. That write's coordinator may see the newer row and retry. Without the entry, the retry would undo the
+    /// update that was built on the write.
     /// </summary>
     public static void WritePlainWrite(ShardCore shard, in RowView row, ByteWriter to)
     {
@@ -102,7 +106,10 @@ internal static class AppliedRequests
             to, new RowRequestEntry(request.RequestId, shard.Now.WallMs, fits ? reply.Written : default), attempt);
     }
 
-    /// <summary>The record of a request that a transaction commits. Only committed rows ever have it.</summary>
+    /// <summary>
+    /// Encodes the list entry for a request that runs as a transaction. The entry is stored only if the transaction
+    /// commits.
+    /// </summary>
     public static byte[] Encode(RequestId id, long wallMs, ReadOnlySpan<byte> reply)
     {
         using var record = new ByteWriter();

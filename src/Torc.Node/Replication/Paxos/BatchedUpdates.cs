@@ -17,8 +17,8 @@ namespace Torc.Node.Replication.Paxos;
 /// Batched commands keep their places in the <see cref="KeyGate"/>. If the write commits, each is answered when its
 /// turn comes. If not, each runs by itself, and learns from the quorum's row whether it was applied.
 /// <para>
-/// A command that had nothing to do is recorded by the next one that changes the row. Otherwise it could be retried on
-/// top of that change, which its own client may have sent later.
+/// If a command changes nothing, the next command that changes the row stores its request ID and reply. Otherwise a
+/// retry of the first command could see the effect of the second, which the same client may have sent later.
 /// </para>
 /// </remarks>
 internal sealed class BatchedUpdates(ReadModifyWriteOperation first)
@@ -107,7 +107,8 @@ internal sealed class BatchedUpdates(ReadModifyWriteOperation first)
             if (_members.Count == CountMax || !applied.IncludesWrite || waiter is not ReadModifyWriteOperation next
                 || !MayJoin(next) || !TryReadLarge(next, stamp, out RowView row) || MayBeApplied(row, next))
                 return;
-            Version following = stamp.SecondSuccessor; // skips one version, which any node may derive for itself
+            // the immediate successor is reserved, because any node may derive and use it
+            Version following = stamp.SecondSuccessor;
             if (!next.TryEditOnTop(row, following, skippedRead, _unrecorded, out PreviousWrite nextPrevious, out ApplyResult nextApplied))
                 return;
             bool isChange = nextPrevious.Difference is not null;

@@ -17,8 +17,8 @@ namespace Torc.Node.Replication.Paxos;
 internal readonly record struct EarlierAttempt(RequestId RequestId, bool MayBeApplied, bool IsTooRecentForRetry, ulong SinceStamp)
 {
     /// <summary>
-    /// Returns whether the row merges several writes, and so may contain the attempt without its ID. A write at a level
-    /// local to one data center may have dropped the row's request IDs.
+    /// Returns whether the row is a merge of several writes, and so may include the attempt's effect without its ID.
+    /// One of those writes may have dropped the row's request IDs, as a write at LOCAL_QUORUM can.
     /// </summary>
     public bool MayBeMergedInto(in RowView row) => MayBeApplied && !row.IsAbsent && !row.IsSingleVersion;
 

@@ -3,7 +3,8 @@ namespace Torc.Node.Replication.Paxos;
 /// <summary>
 /// Upper bounds on the Paxos promises (commitments to reject older writes of a key) that <see cref="Promises"/> no
 /// longer tracks individually, because they have expired, precede a restart, or were inherited from other replicas. One
-/// bound stands for many keys, so it only forces a writer to take a newer timestamp, and never blocks a repair.
+/// bound covers many keys, so it is enforced only against new updates, which can retry with a newer timestamp. Rows
+/// that repair copies from other replicas are accepted even below it.
 /// </summary>
 internal sealed class ExpiredPromises
 {
@@ -24,8 +25,9 @@ internal sealed class ExpiredPromises
     public Version OfKey(ulong keyHash) => _keyBounds is null ? Version.None : _keyBounds[keyHash % Buckets];
 
     /// <summary>
-    /// Records an expired promise. The bound is just above it, so the update that obtained the promise is rejected too,
-    /// because repair may now store data that the update has not seen.
+    /// Records an expired promise. The bound is just above it, so that a late write of the update that obtained the
+    /// promise is rejected too. That write could otherwise overwrite a row that repair has stored since the expiry, and
+    /// that the update never read.
     /// </summary>
     public void Add(ulong keyHash, Version promised)
     {

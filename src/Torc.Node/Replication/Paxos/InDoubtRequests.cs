@@ -60,7 +60,9 @@ internal sealed class InDoubtRequests(ShardForPaxos shard)
     private readonly Stack<KeyRequests> _free = new();
     private readonly Queue<(ulong Key, ulong Number, long UntilMicros)> _resent = new();
 
-    /// <summary>The plain writes that were superseded and then committed as read-modify-writes.</summary>
+    /// <summary>
+    /// The writes, such as SET, that lost to a newer version and were then retried as read-modify-writes.
+    /// </summary>
     public SupersededWrites Superseded { get; } = new(shard.Options.UpdateLifetimeMs * Instant.MicrosPerMs);
 
     /// <summary>Issues a request ID for a client of this node.</summary>
@@ -71,7 +73,7 @@ internal sealed class InDoubtRequests(ShardForPaxos shard)
     /// </remarks>
     private RequestId NextId()
     {
-        // The ID comes from the hybrid clock, so it is above every flush that this node has seen.
+        // The ID is a hybrid clock timestamp, so comparing it with that of a FLUSHDB shows which came first.
         ulong number = StampNow();
         number += unchecked(shard.Clock.Actor.Incarnation - number) % IncarnationStride;
         shard.Clock.Observe(new Version(number, 0));
@@ -95,7 +97,8 @@ internal sealed class InDoubtRequests(ShardForPaxos shard)
         if (!request.RequestId.HasTime)
             return;
         RecordStartStamp();
-        // A hedge (a duplicate sent because a coordinator stalled) must write above a later version than its ID.
+        // A hedge (a duplicate sent because a coordinator stalled) advances the clock further, to MinVersionOf. A shard
+        // whose clock is still below that version then knows that it has seen no hedge of the request.
         var idVersion = new Version(request.RequestId.Number, 0);
         if (idVersion.WallMs < shard.Now.WallMs + shard.Options.ClockSkewMsMax) // do not adopt the time of a skewed clock
             shard.Clock.Observe(request.IsUnwrittenHedge ? HedgedWrites.MinVersionOf(request.RequestId) : idVersion);
@@ -226,7 +229,8 @@ internal sealed class InDoubtRequests(ShardForPaxos shard)
                 first = Math.Min(first, unreported);
             repeated = repeated[..ResentMax];
         }
-        // A write batch is listed under its first key only, but it holds all of its keys, so check the holder too.
+        // A transaction's commit is listed in _byKey under its first key only. On its other keys it appears only as the
+        // holder (the front of the key's queue), so check that too.
         Request? holder = shard.KeyGate.HolderOf(request.GateKey)?.Request;
         return holder is { Session: not null } && holder.RequestId.Node == shard.View.Self ? Math.Min(first, holder.RequestId.Number) : first;
     }

@@ -27,8 +27,9 @@ internal static class LastWriter
 
     /// <summary>
     /// Returns whether this node wrote the entire row recently, has not restarted since, and has promised no newer
-    /// version to another coordinator. The update reuses the row's timestamp, so that timestamp must not be so old that
-    /// tombstone collection has passed it, or that an index ignores it.
+    /// version to another coordinator. The update reuses the row's timestamp, so that timestamp must be above the
+    /// cutoff of tombstone garbage collection. It must also follow the creation of any search index with
+    /// SKIPINITIALSCAN, which would otherwise ignore the update.
     /// </summary>
     public static bool MaySkipRead(ReadModifyWriteOperation operation, in RowView row)
     {
@@ -37,7 +38,8 @@ internal static class LastWriter
             return false;
         if (operation.Request.Policy == KeyspacePolicy.ActiveActive)
             return false; // active-active conflict detection needs a distinct timestamp for each write
-        // If only this replica acknowledged the write, the other two could commit a conflicting one-round-trip update.
+        // At level ONE, this replica alone would acknowledge the write. Without a quorum read, the other two replicas
+        // would know nothing of it, and could commit a conflicting update between themselves (OneRoundCommands).
         bool isAcknowledgedAlone = operation.Request.WriteLevel is ConsistencyLevel.One or ConsistencyLevel.LocalOne;
         if (isAcknowledgedAlone && row.Large is null && OneRoundCommands.AreEnabled(operation.Map))
             return false;

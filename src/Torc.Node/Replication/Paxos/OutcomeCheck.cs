@@ -68,7 +68,10 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
         }
     }
 
-    /// <summary>All replicas have answered, and none has a row that could still complete an attempt.</summary>
+    /// <summary>
+    /// All replicas have answered, and none has an attempt in its current row, from where it could still spread to a
+    /// quorum.
+    /// </summary>
     public bool AreAllAttemptsGone => !_isInSomeRow && _applied.Or(_notApplied).Count == operation.Replicas.Length;
 
     /// <summary>Asks all replicas.</summary>
@@ -78,7 +81,9 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
     /// <param name="checksFlush">
     /// Whether a replica that was flushed after the request began must report that it cannot know the outcome.
     /// </param>
-    /// <param name="plainAttempt">The version that a plain write has used after a quorum read, or none.</param>
+    /// <param name="plainAttempt">
+    /// If the request is itself a plain write, the version of its attempt that followed a quorum read; otherwise none.
+    /// </param>
     public CheckedOutcome Begin(
         in QuorumRule rule, RequestId requestId, Version stamp, bool checksFlush, Version plainAttempt)
     {
@@ -151,8 +156,8 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
     }
 
     /// <summary>
-    /// Whether the row is a newer SET. A tombstone does not count, because it may be the remains of an expired row that
-    /// was computed from the old value.
+    /// Whether the row comes from a SET that is newer than this request's attempt. A tombstone does not count, because
+    /// it may be the expired result of a command such as INCR, which did read the old value.
     /// </summary>
     private bool IsNewerPlainWrite(in RowView row) => !_plainAttempt.IsNone && row.MaxVersion > _plainAttempt
         && row is { IsSingleVersion: true, Kind: RowKind.String, HasRequestIds: false, HasCounterTotals: false };
@@ -210,7 +215,10 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
     private bool MayBeCommitted(ReplicaSet holders, ReplicaSet undecided) =>
         MayBeQuorum(holders.Or(undecided.Except(_unreachable))) && !IsOnlyHereAndOnStalled(holders, undecided);
 
-    /// <summary>Whether any quorum would include this node and a replica that stalled before the request.</summary>
+    /// <summary>
+    /// Whether an attempt could have reached a quorum only on this node together with replicas that stopped responding
+    /// (stalled) before the request began. They have not communicated since, so no such attempt was committed.
+    /// </summary>
     private bool IsOnlyHereAndOnStalled(ReplicaSet holders, ReplicaSet undecided)
     {
         ReplicaSet stalled = ReplicaSet.Empty;

@@ -4,10 +4,10 @@ using Torc.Node.Replication.Shards;
 namespace Torc.Node.Replication.Paxos;
 
 /// <summary>
-/// Records the shard's hybrid clock after each message from a peer. If a request is newer than that, the peer has
-/// neither acknowledged, sent nor read a local row with the request's ID, so the two cannot have formed a quorum for
-/// it. <see cref="Paxos.OutcomeCheck"/> then does not need to wait for a stalled peer. A peer is stalled if it has
-/// stopped answering but does not count as down yet.
+/// Records the shard's hybrid clock after each message from a peer. <see cref="Paxos.OutcomeCheck"/> uses this when it
+/// determines whether an earlier attempt of a request was committed. A peer that has been silent since before the
+/// request began cannot have formed a quorum for it with this node, so the check need not wait for that peer. A peer is
+/// stalled if it has stopped answering but does not count as down yet.
 /// </summary>
 internal sealed class PeerContacts(ShardCore shard)
 {

@@ -4,7 +4,8 @@
 // A read-modify-write reads a quorum and then writes. In between, a plain write or another coordinator could reach the
 // same replicas with an older timestamp. That write would be acknowledged, and then overwritten by a command that never
 // saw it. So the read carries the timestamp of the coming write, and a replica that answers accepts nothing older,
-// whether it arrives as a write, a hint or a repair. PromisedRows explains the one exception.
+// whether it arrives as a write, a hint or a repair. Only a replica that is still catching up, and so counts toward no
+// quorum, may store an older row, which bypasses the promise (PromisedRows).
 //
 // A promise ends when a version at least as new is stored. If its command wrote nothing or its coordinator died, the
 // promise expires after a while, which is safe because no operation continues past its deadline. The command's row may
@@ -122,7 +123,8 @@ internal sealed class Promises : IResumable
     }
 
     /// <summary>
-    /// The timestamp from which a promise's command may still be running. Null unless eviction is enabled.
+    /// Promises at or above this timestamp protect their key from eviction, because their command may still be running.
+    /// Null unless eviction is enabled.
     /// </summary>
     public ulong? ProtectsValuesFrom { get; set; }
 
@@ -132,7 +134,10 @@ internal sealed class Promises : IResumable
     /// </summary>
     public bool ProtectsValueOf(in RecordKey key) => !IsEmpty && ProtectsValuesFrom is { } from && (_pinned.ContainsKey(GateKeyOf(key)) || Of(key).Stamp >= from);
 
-    /// <summary>Gives a promise that does not expire. The caller must have it in the log.</summary>
+    /// <summary>
+    /// Gives a promise that does not expire, for a key of an unfinished transaction. The caller must have logged that
+    /// transaction, because the promise itself is not persisted.
+    /// </summary>
     public void Pin(ulong gateKey, Version stamp) => _pinned[gateKey] = stamp;
 
     public void Unpin(ulong gateKey) => _pinned.Remove(gateKey);
@@ -155,7 +160,10 @@ internal sealed class Promises : IResumable
     public Version ExpiredBound(in RecordKey key) =>
         Version.Max(_expired.OfKey(GateKeyOf(key)), _expired.Of(key.Partition));
 
-    /// <summary>Whether a version could be promised without preempting another promise above the given base.</summary>
+    /// <summary>
+    /// Whether a version could be promised without overriding another promise that is newer than the basis, the version
+    /// of the row that the command has read.
+    /// </summary>
     public bool IsFree(in RecordKey key, Version basis, Version version) =>
         (Of(key) <= basis || Of(key) == version) && ExpiredBound(key) <= version;
 
@@ -208,8 +216,8 @@ internal sealed class Promises : IResumable
 
     /// <summary>
     /// Sets the key's promise aside so that an older row can be stored. Call <see cref="Reinstate"/> right after that.
-    /// Returns false for a pinned promise: a logged write batch has a patch (a diff) for that row, so it must not
-    /// change.
+    /// Returns false for a pinned promise, because its transaction has logged a diff against the current row, which
+    /// must therefore not change.
     /// </summary>
     public bool TrySuspend(in RecordKey key, out Version promised)
     {

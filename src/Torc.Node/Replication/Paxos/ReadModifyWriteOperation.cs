@@ -19,7 +19,7 @@
 //
 // A command that changes nothing, such as SET NX on an existing key, is answered at once if all replicas that were
 // asked have the same row. Otherwise a write may be incomplete, so the command first writes back the row that it read.
-// So does a read that finds a row which it may not repair.
+// A read command runs here for the same write-back if it cannot repair the stale replicas under the row's own version.
 
 using Torc.Core.Maps;
 using Torc.Core.Replication;
@@ -107,8 +107,9 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     private bool IsRead => Request.Kind == CommandKind.Read;
 
     /// <summary>
-    /// Whether this is a SET that runs here only to have a request ID. Like INCR it writes whatever the old value is,
-    /// so it may skip the read. A superseded write may not, because <see cref="OutcomeCheck"/> relies on its read.
+    /// Whether this is a SET that runs here only to get a request ID, which makes it safe to resend. Like INCR it
+    /// writes whatever the old value is, so it may skip the quorum read. The retry of a superseded SET may not, because
+    /// <see cref="OutcomeCheck"/> assumes that its version was chosen after such a read.
     /// </summary>
     private bool IsUnconditionalSet =>
         Request.Kind == CommandKind.ReadModifyWrite && Request.Spec.IsPlainSet(Request.Arguments);
@@ -239,8 +240,9 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     }
 
     /// <summary>
-    /// Another replica has a newer chunked row, which can be loaded only when it is stored here. This replica has
-    /// promised to accept nothing that old, so the row is rewritten at the promised version.
+    /// Adopts another replica's newer chunked row (a large value stored in pieces), and then retries. The chunks can be
+    /// loaded only after the row is stored here. This replica has promised to reject the row's own version, so the row
+    /// is rewritten at the promised version.
     /// </summary>
     private void AdoptChunkedRow(in RowView row)
     {
@@ -321,7 +323,10 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         }
     }
 
-    /// <summary>The committed attempt need not be the one whose discovery started the check.</summary>
+    /// <summary>
+    /// Replies with the result of the attempt that the outcome check found committed. That may differ from the attempt
+    /// whose recorded reply prompted the check.
+    /// </summary>
     private void AnswerCheckedAttempt()
     {
         if (_outcomeCheck.CommittedAttempt is { } recorded)
@@ -635,8 +640,9 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     }
 
     /// <summary>
-    /// Whether a reply may rely on the row without writing it back. In an active-active database, an earlier attempt
-    /// may have reached the quorum inside another data center's row, which bypasses promises and so commits nothing.
+    /// Whether a reply may rely on the row without writing it back. In an active-active database, finding an earlier
+    /// attempt on a quorum does not prove that it was committed, because it may have arrived in a row from another data
+    /// center, which replicas store regardless of their promises.
     /// </summary>
     private bool IsSettled(in RowView row, bool hasRead, bool hasEarlierAttempt) =>
         (Replicas.Length == 1 || (hasRead && (ReadPhase.IsAgreed || ReadPhase.IsRepaired)))
@@ -662,8 +668,8 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     private ApplyResult ApplyHere(in RowView newRow, in RowView row, long author)
     {
         Shard.Rows.WriterClientId = author;
-        // The entire row is rewritten even for a new TTL. A write that does not grow the value may use the memory
-        // reserve.
+        // The entire row is rewritten even for a new TTL, which must work when memory is full. So a write that does not
+        // grow the value goes through ApplyReplicated, which may use the memory reserve.
         bool needsMemory = Request.Spec.Has(CommandFlags.DenyOutOfMemory) || _batch.NeedMemory;
         ApplyResult applied = needsMemory && IsLonger(newRow, row)
             ? Shard.Apply(RecordKey, newRow, CompletedRead)
@@ -693,7 +699,8 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         if (!_isCounted)
             result.Statistics.AddTo(Shard.KeyStats);
         _isCounted = true;
-        // No plain write can intervene in a linearizable database.
+        // Decide whether the command may skip the quorum read. In a linearizable database any change may, because no
+        // plain write can intervene.
         isUnconditionalUpdate = result.DependsOnOldValue || (result.IsChanged && (Request.IsLinearizable || IsUnconditionalSet));
         _edit = result.Edit;
         Events = result.Events;

@@ -89,8 +89,8 @@ internal sealed class ReplacedRequests(long lifeMicros, long clientIdLifeMicros)
     }
 
     /// <summary>
-    /// Forgets a first attempt that no replica has stored. A retry's record is kept, because its reply is tagged with a
-    /// version and so does not match.
+    /// Forgets a first attempt that no replica has stored. If a retry has replaced the entry, it is kept: a retry's
+    /// recorded reply is prefixed with its version, and so differs from the given reply.
     /// </summary>
     public void Withdraw(ulong keyHash, RequestId id, ReadOnlySpan<byte> reply)
     {
@@ -109,10 +109,10 @@ internal sealed class ReplacedRequests(long lifeMicros, long clientIdLifeMicros)
         (followsPlainWrite || MayFollowUnrecordedWrite(entry, newer)) && !RowRequestIds.ProvesUncommitted(newer, entry.Reply);
 
     /// <summary>
-    /// Returns whether an unrecorded plain write may have removed the ID. A client-supplied ID lives longer than a
-    /// row's record of a plain write. So if the ID is old and a newer row lacks it, a plain write may have come in
-    /// between although the row does not show it. The row's version says nothing about its age, because an update that
-    /// skips the read keeps the timestamp.
+    /// Returns whether a plain write may have removed a client-supplied ID although the newer row shows no sign of that
+    /// write. A row lists the plain write that it was built on only briefly, but keeps client-supplied IDs much longer.
+    /// So if an old, unexpired ID is missing from the newer row, such a write may have come in between. The age comes
+    /// from the entry, because consecutive updates of a row may share one timestamp.
     /// </summary>
     private bool MayFollowUnrecordedWrite(in RowRequestEntry entry, in RowView newer)
     {

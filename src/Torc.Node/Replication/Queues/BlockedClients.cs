@@ -47,7 +47,10 @@ internal sealed class BlockedClients(AwaitedKeys awaited, KeyGate gate)
         ? waiting.Find(operation => operation.HoldId == holdId)
         : null;
 
-    /// <summary>Makes all waits end by the deadline, so that the clients' nodes request them again.</summary>
+    /// <summary>
+    /// Makes all waits end by the deadline. The clients stay blocked, because the nodes that they are connected to then
+    /// send new hold requests.
+    /// </summary>
     public void EndWaitsBy(long deadlineMicros)
     {
         foreach (HoldOperation operation in All)
@@ -55,9 +58,10 @@ internal sealed class BlockedClients(AwaitedKeys awaited, KeyGate gate)
     }
 
     /// <summary>
-    /// A key's coordinator also changes without a new map, for example when a node's disk recovers. Clients that stayed
-    /// here would be overtaken by later clients at the new coordinator. So their waits end, and their nodes renew them
-    /// there. This continues for one heartbeat interval, because those nodes may learn of the change later.
+    /// Starts redirecting blocked clients if coordinators have changed, as they can without a new cluster map when a
+    /// node's disk recovers. Clients that stayed here would be overtaken by later clients at the new coordinator. So
+    /// their waits end, and their nodes send new requests there. This continues for one heartbeat interval, because
+    /// those nodes may learn of the change later.
     /// </summary>
     public void OnViewChanged(ShardCore shard, ClusterView previous)
     {

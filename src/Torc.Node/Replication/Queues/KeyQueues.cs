@@ -1,12 +1,11 @@
 // The requests that have reached a shard and cannot start yet because of their key, with the reason (WaitReason).
 // Whatever removes a reason calls Resume, which routes the waiting requests again in their order of arrival. A request
-// A batch, or write batch, is the set of writes of one transaction.
 // that then meets another obstacle waits again, so no reason has to know about the others.
 //
 // Each reason has its own queue on a key, because requests that wait for different things may pass each other: a read
-// only needs a batch to unlock the key, while a write also waits for the transactions that have claimed it.
+// waits only for the transaction that has locked the key, while a write also waits for those that are next in line.
 //
-// A request here has no operation yet. Once it has an operation, it waits in the KeyGate instead, where it can be
+// A request here has not started. Once it runs as a KeyOperation, it waits in the KeyGate instead, where it can be
 // batched into the write of the operation ahead (BatchedUpdates).
 
 using Torc.Node.Replication.Contracts;
@@ -27,7 +26,7 @@ internal enum WaitReason
     Fence,
 
     /// <summary>
-    /// The key is in an unfinished write batch of the older commit protocol
+    /// The key belongs to an unfinished transaction of the older commit protocol
     /// (<see cref="Transactions.LegacyCommits.PendingBatches"/>).
     /// </summary>
     LegacyBatch,

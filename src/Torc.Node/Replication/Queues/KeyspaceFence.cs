@@ -1,4 +1,5 @@
-// While the conflict policy of a database is being changed, the cluster map fences the database.
+// The conflict policy of a database may change only while the database is empty. The cluster map therefore fences the
+// database (stops new requests) while a scan of all replicas checks that it has no keys.
 //
 // Coordinators delay new requests for a fenced database until the fence is lifted, and then run them under the policy
 // that is in effect. Requests that began earlier run to their end, so that no transaction is cut in half, and scans

@@ -137,7 +137,8 @@ internal abstract class KeyOperation(ShardForQuorum shard) : Operation(shard), I
         Map, ActiveActiveRules.EffectiveLevel(Map, Request.Keyspace, level), Request.Partition, Shard.View.Self);
 
     /// <summary>
-    /// The word for this request in error messages. The coordinator does not know which command a lock is for.
+    /// The word for this request in error messages. A transaction's lock request gets a generic term, because it does
+    /// not say which command the transaction will run.
     /// </summary>
     protected string RequestNoun => Request.Kind switch
     {
@@ -261,7 +262,8 @@ internal abstract class KeyOperation(ShardForQuorum shard) : Operation(shard), I
     }
 
     /// <summary>
-    /// The request was applied here before it queued, so it stays even if this replica is catching up.
+    /// Whether the request was applied locally before it queued. It is then not rerouted, even if this replica has
+    /// fallen out of sync since.
     /// </summary>
     protected virtual bool HasStartedHere => false;
 
@@ -285,9 +287,9 @@ internal abstract class KeyOperation(ShardForQuorum shard) : Operation(shard), I
     protected virtual bool IsUnstarted => !Request.MayBeApplied;
 
     /// <summary>
-    /// Times out, unless the request has waited for the key's chunks or pages, or for memory. In that case a
-    /// local client keeps waiting as if it had just asked, and a forwarded request is refused, because its sender would
-    /// not wait that long.
+    /// Times out, unless the request has only been waiting for a large value to load, or for memory. In that case a
+    /// local client's request gets a new deadline, and a forwarded request is refused, because its sender would not
+    /// wait that long.
     /// </summary>
     public override void OnDeadline()
     {
@@ -363,7 +365,10 @@ internal abstract class KeyOperation(ShardForQuorum shard) : Operation(shard), I
         }
     }
 
-    /// <summary>Parks the operation if too few replicas are in sync and the partition has just moved.</summary>
+    /// <summary>
+    /// Parks the operation if too few replicas are in sync just after the partition has moved, because the new replicas
+    /// may only lack the new map or a connection.
+    /// </summary>
     protected bool TryWaitForMove(in QuorumRule rule)
     {
         if (!Shard.HasJustMoved(Request.Partition) || rule.IsMetBy(InSyncReplicas))
@@ -372,7 +377,9 @@ internal abstract class KeyOperation(ShardForQuorum shard) : Operation(shard), I
         return true;
     }
 
-    /// <summary>Reserves the key for this operation, after the write batch that has currently locked it.</summary>
+    /// <summary>
+    /// Reserves the next turn on the key, so that this operation runs when the transaction that has locked it ends.
+    /// </summary>
     protected virtual void ClaimKey() => Shard.Commits.WriteClaims.ClaimForRunningWrites(GateKey);
 
     /// <summary>
@@ -422,7 +429,8 @@ internal abstract class KeyOperation(ShardForQuorum shard) : Operation(shard), I
     /// <summary>Replies with TIMEOUT, because too few replicas answered.</summary>
     protected void AnswerTimeout(string what, int acknowledged, int required)
     {
-        // A quorum rule with several replica sets can fail although the total is high enough.
+        // A rule may need a quorum in each of several replica sets (such as data centers), so it can fail although the
+        // total is high enough.
         string answers = acknowledged < required
             ? $"{acknowledged} of {required} required replicas answered in time"
             : $"{acknowledged} replicas answered in time, but not all of those that the consistency level requires";
@@ -436,7 +444,8 @@ internal abstract class KeyOperation(ShardForQuorum shard) : Operation(shard), I
         string advice = Request.Spec.IsWrite
             ? "the write may have been applied, so read the key before you retry"
             : "try again";
-        // A hedge (a duplicate sent past a stalled coordinator) that wrote nothing counts as refused.
+        // A hedge is a duplicate request, sent here because the first coordinator stalled. If it wrote nothing, it is
+        // reported as refused, so that its sender can still use the first coordinator's reply.
         Shard.Replies.Error(Request, $"TIMEOUT {why}; {advice}", refused: Request.IsUnwrittenHedge);
         End();
     }

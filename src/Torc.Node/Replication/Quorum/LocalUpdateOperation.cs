@@ -14,8 +14,9 @@ namespace Torc.Node.Replication.Quorum;
 /// atomic updates. It holds the key, reads at quorum, runs the handler and writes, all without Paxos promises.
 /// </summary>
 /// <remarks>
-/// It is atomic only among the commands that one coordinator runs (<see cref="Router"/>). Hints never count toward its
-/// level, because the next update's read quorum must overlap this write, and nodes that store hints are never read.
+/// It is atomic only among the commands that one coordinator runs (<see cref="Router"/>). Hints (writes that other
+/// nodes keep for down replicas) never count toward its level, because the next update's read quorum must overlap this
+/// write, and reads do not see hints.
 /// </remarks>
 internal sealed class LocalUpdateOperation(ShardForQuorum shard) : ReadThenWriteOperation(shard)
 {
@@ -27,8 +28,9 @@ internal sealed class LocalUpdateOperation(ShardForQuorum shard) : ReadThenWrite
     protected override WriteRoute Route => WriteRoute.LocalUpdate; // for statistics
 
     /// <summary>
-    /// The lowest timestamp for a new counter that keeps one total per coordinator, so that concurrent increments
-    /// merge, or 0 if such counters are not used. It is just above the cutoff of tombstone garbage collection.
+    /// The lowest timestamp at which INCR may create a mergeable counter, which keeps one total per coordinator so that
+    /// concurrent increments add up. It is just above the cutoff of tombstone garbage collection, or 0 if such counters
+    /// are not used.
     /// </summary>
     protected override ulong CounterStampMin => Map.Level >= ClusterLevel.CounterTotals && Replicas.Length > 1 ? Shard.GcWatermarks.Of(Request.Partition).ClosedUpTo + 1 : 0;
 
@@ -61,9 +63,9 @@ internal sealed class LocalUpdateOperation(ShardForQuorum shard) : ReadThenWrite
     }
 
     /// <summary>
-    /// Upgrades the update of a chunked row to an atomic read-modify-write. Chunked rows cannot be merged, so their
-    /// updates, like those of collections, need one order across all data centers. Returns true if this operation has
-    /// ended.
+    /// Upgrades the update of a chunked row (a large value stored in pieces) to an atomic read-modify-write. Concurrent
+    /// updates of such a row cannot be merged, so they need one order across all data centers. Returns true if this
+    /// operation has ended.
     /// </summary>
     private bool TryUpgrade(in RowView row)
     {

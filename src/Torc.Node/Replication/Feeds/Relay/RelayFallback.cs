@@ -34,7 +34,8 @@ internal sealed class RelayFallback(ShardForFeeds shard, StreamRelay relay)
     {
         _reads--;
         if (ReplyReader.IsError(reply))
-            relay.Forget(outbox); // safe, because its replicas will report it again
+            // safe, because the outbox's replicas keep reporting it to the relay until it is empty
+            relay.Forget(outbox);
         else if (ReplyReader.IsNull(reply))
             relay.OnDone(outbox, emptied: reported);
         else
@@ -53,7 +54,10 @@ internal sealed class RelayFallback(ShardForFeeds shard, StreamRelay relay)
         shard.Background.Run(relay.Feed.Database, RelaySteps.Move, arguments, reply => OnMoved(outboxes, reply));
     }
 
-    /// <summary>A failure halves the next transaction, so one outbox cannot keep failing the others.</summary>
+    /// <summary>
+    /// Halves the number of outboxes in the next transaction after a failure, so that one bad outbox cannot keep
+    /// failing the others. A success doubles the number.
+    /// </summary>
     private void OnMoved(List<PendingOutbox> outboxes, ReadOnlySpan<byte> reply)
     {
         _isMoving = false;

@@ -18,14 +18,18 @@ internal static class RelayPlacement
     public static int CoordinatorOf(ShardForFeeds shard, ushort partition) => Router.Coordinator(
         shard.View, CommandKind.ReadModifyWrite, partition, shard.IsInSyncOnNode(partition), isLocal: false);
 
-    /// <summary>The node that reports a partition's outboxes first: the relay's own node, if it has them.</summary>
+    /// <summary>
+    /// Returns the replica that has priority in reporting a partition's nonempty outboxes to the relay node: the relay
+    /// node itself if it is a healthy replica, and otherwise the partition's coordinator.
+    /// </summary>
     public static int ReporterOf(ShardForFeeds shard, ushort partition, ushort relay) =>
         shard.View.Map!.IsReplica(partition, relay) && IsHealthy(shard, relay, partition)
             ? relay
             : CoordinatorOf(shard, partition);
 
     /// <summary>
-    /// Whether a majority of the partition's replicas is healthy. Otherwise a batch with any of its keys would fail.
+    /// Whether a majority of the partition's replicas is healthy. Otherwise a transaction that moves entries out of any
+    /// of the partition's outboxes would fail.
     /// </summary>
     public static bool HasMajority(ShardForFeeds shard, ushort partition)
     {

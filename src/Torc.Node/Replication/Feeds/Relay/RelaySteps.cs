@@ -23,7 +23,10 @@ internal static class RelaySteps
     /// <summary><c>stream feed-id entries</c>: appends the entries.</summary>
     public const string Append = "torc.feed.append";
 
-    /// <summary><c>stream feed-id outbox [outbox ...]</c>: all the steps, as an ordinary transaction.</summary>
+    /// <summary>
+    /// <c>stream feed-id outbox [outbox ...]</c>: moves the outboxes' entries into the stream in one ordinary
+    /// transaction, which does the work of the three commands above.
+    /// </summary>
     public const string Move = "torc.feed.move";
 
     private const int BatchBytesMax = 512 << 10;
@@ -51,7 +54,9 @@ internal readonly ref struct PeekedEntries
     /// <summary>Each entry is preceded by its length as a u32.</summary>
     public ReadOnlySpan<byte> Entries { get; }
 
-    /// <summary>Adds the entries to those of a transaction. Returns false if they have to wait for the next.</summary>
+    /// <summary>
+    /// Appends the entries to the batch that one transaction will move. Returns false if they do not fit.
+    /// </summary>
     public bool TryAddTo(ByteWriter batch, int bytesMax)
     {
         if (batch.Length > 0 && batch.Length + Entries.Length > bytesMax)

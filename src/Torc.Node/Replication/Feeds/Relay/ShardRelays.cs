@@ -33,7 +33,7 @@ internal sealed class ShardRelays
     /// </summary>
     public RelayDraft Draft => field ??= new RelayDraft(_shard);
 
-    /// <summary>The shard has adopted a new map.</summary>
+    /// <summary>Starts and stops relays to match the feeds in a new cluster map.</summary>
     public void OnFeeds(FeedTable feeds)
     {
         foreach ((FeedStreamId stream, StreamRelay relay) in _relays)

@@ -11,7 +11,7 @@ namespace Torc.Node.Replication.Feeds.Relay;
 /// <summary>
 /// Queues the outboxes (per-key rows of undelivered change feed entries) for one stream, and moves their entries with
 /// one <see cref="RelayBatch"/> at a time, so batches grow with the load. It may forget any outbox, because the
-/// replicas repeat their reports.
+/// outbox's replicas keep reporting it to this relay until it is empty.
 /// </summary>
 internal sealed class StreamRelay(ShardForFeeds shard, FeedDefinition feed, byte[] key)
 {
@@ -50,8 +50,8 @@ internal sealed class StreamRelay(ShardForFeeds shard, FeedDefinition feed, byte
     public bool IsIdle => _isStopped || (_pending.Count == 0 && _batch is null);
 
     /// <summary>
-    /// Whether this shard may relay. Any in-sync replica of the stream acts on the reports that it gets, because their
-    /// sender may be unable to reach another replica.
+    /// Whether this shard may move entries. Any in-sync replica of the stream may, not only its coordinator, because
+    /// the node that reported an outbox may be unable to reach another replica.
     /// </summary>
     public bool CanRun => !_isStopped && shard.View is { NotMemberError: null, ClockIsTrusted: true }
         && shard.IsReplicaOf(Id.Partition) && shard.IsInSync(Id.Partition);
@@ -122,7 +122,10 @@ internal sealed class StreamRelay(ShardForFeeds shard, FeedDefinition feed, byte
         return taken;
     }
 
-    /// <summary>Finishes a processed outbox, or queues it again if it may have more entries.</summary>
+    /// <summary>
+    /// Forgets a processed outbox if the version that was emptied is at least the newest one reported. Otherwise the
+    /// outbox may have more entries, and is queued again.
+    /// </summary>
     public void OnDone(PendingOutbox outbox, Version emptied)
     {
         outbox.Failures = 0;
@@ -167,7 +170,9 @@ internal sealed class StreamRelay(ShardForFeeds shard, FeedDefinition feed, byte
         return _queue.Count > 0 && shard.Turn > _endedTurn && shard.Now.MonotonicMicros >= _resumeMicros;
     }
 
-    /// <summary>One trim removes a limited amount, so another follows soon.</summary>
+    /// <summary>
+    /// Schedules another trim soon if this one failed or removed entries, because one trim removes a limited amount.
+    /// </summary>
     private void OnTrimmed(ReadOnlySpan<byte> reply)
     {
         _isTrimming = false;

@@ -43,7 +43,10 @@ internal sealed class CoalescedKey
     /// <summary>Whether the key is still hot for writes, so that its lane must stay open.</summary>
     private bool WantsLane => Shard.Now.MonotonicMicros < _writesHotUntilMicros;
 
-    /// <summary>Whether sessions may rely on the lane to order their requests.</summary>
+    /// <summary>
+    /// Whether sessions may send pipelined requests for the key without waiting for earlier replies, because the lane
+    /// will keep them in order.
+    /// </summary>
     public bool OffersLane => WantsLane && !_lane.IsCrowded;
 
     public void Assign(Request request)
@@ -123,8 +126,8 @@ internal sealed class CoalescedKey
     }
 
     /// <summary>
-    /// Initializes a request that represents many. It takes its consistency levels, protocol and session from one of
-    /// them. The caller adds the arguments.
+    /// Initializes the shared request that is sent on behalf of several coalesced requests. It takes its consistency
+    /// levels, protocol and session from the template, which is one of them. The caller adds the arguments.
     /// </summary>
     public void Prepare(Request shared, Request template, CommandSpec spec, CommandKind kind, IReplyListener listener)
     {

@@ -48,8 +48,8 @@ internal sealed class CoalescedKeys(ShardForHotKeys shard, HotKeySampler sampler
     public bool IsEmpty => _byId.Count == 0;
 
     /// <summary>
-    /// The limit on the replies that one shared read or write batch produces in a turn. Further reads wait for the next
-    /// one.
+    /// The limit on the bytes of replies that are produced from one coalesced read or one batch of writes. Reads beyond
+    /// the limit are answered from a later read or batch.
     /// </summary>
     public int SharedBytesMax => shard.Options.ReplyBytesMax / SharedBytesDivisor;
 
@@ -62,8 +62,8 @@ internal sealed class CoalescedKeys(ShardForHotKeys shard, HotKeySampler sampler
     public void CountCoalesced(int reads, int writes = 0, int increments = 0) => _coalesced += new CoalescingCounts(0, reads, writes, increments);
 
     /// <summary>
-    /// Whether a read-modify-write should make its key hot without waiting for the sampler: it is part of a burst on
-    /// the key, or batches are already queuing there.
+    /// Whether a read-modify-write should make its key hot without waiting for the sampler, because it is part of a
+    /// burst on the key, or because transactions are already competing for the key.
     /// </summary>
     public bool NeedsBatches(Request request)
     {
@@ -150,7 +150,8 @@ internal sealed class CoalescedKeys(ShardForHotKeys shard, HotKeySampler sampler
         }
     }
 
-    // Whether transactions compete for the key: one has reserved (claimed) it, or its route is marked as contended.
+    // Whether transactions compete for the key: one has reserved (claimed) it, or the table that routes transactions to
+    // shards marks it as busy.
     private bool IsUsedByTransactions(ulong gateKey) => shard.Commits.Claims.HasOptimisticClaim(gateKey)
         || (!shard.Routes.IsEmpty && shard.Routes.Find(gateKey) is { IsBusy: true });
 

@@ -33,7 +33,7 @@ internal sealed class CoalescedWrites(CoalescedKey key, KeyLane lane)
     private long _readReplyBytes; // the estimated size of the replies to the batch's reads
     private bool _isMerged;
     private bool _isReady; // the reply may be sent without waiting for the local log to become durable
-    private bool _isContended; // a write was superseded, so other nodes write the key too
+    private bool _isContended; // a write lost to a newer version (was superseded), so other nodes write the key too
 
     public bool IsEmpty => _members.Count == 0;
 
@@ -178,9 +178,10 @@ internal sealed class CoalescedWrites(CoalescedKey key, KeyLane lane)
     }
 
     /// <summary>
-    /// Concurrent writes from several replicas supersede each other, and each loser takes several round trips, so a
-    /// replica that has lost sends its writes to the coordinator of read-modify-writes. They need a request ID for
-    /// that, because a plain write cannot be sent again if its coordinator freezes.
+    /// Whether to send a plain write as a read-modify-write, which has a request ID. Concurrent writes from several
+    /// replicas supersede each other, and each loser takes several round trips. So after losing once, this node
+    /// forwards its writes to the single node that coordinates the key's read-modify-writes. The ID makes it safe to
+    /// resend a write if that node stops responding.
     /// </summary>
     private bool NeedsRequestId(Request write) =>
         _isContended && write is { Kind: CommandKind.Write, Arguments.ArgumentBytes: <= CopiedBytesMax }

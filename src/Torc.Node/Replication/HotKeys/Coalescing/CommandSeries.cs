@@ -11,8 +11,9 @@ using Torc.Node.Replication.Transactions.Homes;
 namespace Torc.Node.Replication.HotKeys.Coalescing;
 
 /// <summary>
-/// Commands on a hot key, such as LPUSH or XADD, that run as optimistic transactions. They then reach the replicas as
-/// one patch, and need no request IDs. Commands that cannot be committed this way are routed as usual.
+/// Runs a batch of commands on a hot key, such as LPUSH or XADD, as optimistic transactions that commit together. The
+/// replicas then receive one patch (a diff of the row) for all of them, and the row need not record an ID per command
+/// to detect retries. Commands that cannot be committed this way are routed individually.
 /// </summary>
 internal sealed class CommandSeries : TransactionSeries
 {
@@ -41,7 +42,7 @@ internal sealed class CommandSeries : TransactionSeries
         request is { Kind: CommandKind.ReadModifyWrite, WriteLevel: ConsistencyLevel.Quorum, RequestId.IsNone: true }
         && request.Keyspace < KeyspaceSettings.UserKeyspacesMax && !request.Spec.Has(CommandFlags.UpdatesRange)
         && !request.Spec.Has(CommandFlags.NoMulti) // memcached's commands derive CAS values from the final version
-        && !ReferenceEquals(request.Spec.Name, HoldCommands.Rewrite) // it must send the whole row, not a patch
+        && !ReferenceEquals(request.Spec.Name, HoldCommands.Rewrite) // a rewrite must replicate the whole row
         && shard.View.Map is { Level: >= ClusterLevel.AtomicCommits, ReplicasPerPartition: > 1 }
         && (shard.IsInSync(request.Partition) || shard.View.Map.Level >= ClusterLevel.TransactionHomes)
         && request.Session?.Broker.ReadTracker is null; // CLIENT TRACKING NOLOOP needs to know the client of each write.

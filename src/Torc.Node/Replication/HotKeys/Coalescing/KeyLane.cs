@@ -6,8 +6,8 @@
 // connection's requests therefore take effect in order, and its session does not have to hold any back (KeyOrder).
 // Without the lane, a pipeline would need a round trip for every switch between reading and writing.
 //
-// For this to work, every request for the key uses the lane while it is open, and the lane opens behind the requests in
-// progress. Connections take turns: those that did not fit into a batch come first in the next.
+// For this to work, every request for the key uses the lane while it is open, and a lane that opens also tracks the
+// requests already in progress. Connections take turns: those that did not fit into a batch come first in the next.
 
 using System.Runtime.InteropServices;
 using Torc.Node.Clients.Sessions;
@@ -122,8 +122,9 @@ internal sealed class KeyLane : IReplyListener
     }
 
     /// <summary>
-    /// Like <see cref="Await"/>, for a member of a <see cref="CommandSeries"/>. It delays only its own connection,
-    /// because the shard that runs the series forms its own batches, and a second wait here would halve their size.
+    /// Like <see cref="Await"/>, for a member of a <see cref="CommandSeries"/>. Only the request's own connection waits
+    /// for the reply. The shard that runs the series batches transactions itself, and holding back other connections
+    /// here as well would halve the size of those batches.
     /// </summary>
     public void AwaitInSeries(Request request)
     {

@@ -30,10 +30,16 @@ internal sealed class ReadRound(CoalescedKey key) : IReplyListener
     /// </summary>
     public bool IsReady { get; private set; }
 
-    /// <summary>The number of reads that had arrived when the round began. The round may answer only those.</summary>
+    /// <summary>
+    /// The number of reads that had arrived when the round began. The round may answer only those, because it could
+    /// miss a write that was acknowledged before a later read arrived.
+    /// </summary>
     public long CoveredReads { get; private set; }
 
-    /// <summary>Whether the round runs the client's own command, so that all its reads get the same reply.</summary>
+    /// <summary>
+    /// Whether the round sends a client's command instead of fetching the row, which is too large. Its reads are then
+    /// identical commands, and all get the same reply.
+    /// </summary>
     public bool RunsCommand { get; private set; }
 
     /// <summary>Starts the round, and returns the request for the caller to route.</summary>

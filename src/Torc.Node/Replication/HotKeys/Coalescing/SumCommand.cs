@@ -5,8 +5,9 @@ namespace Torc.Node.Replication.HotKeys.Coalescing;
 
 /// <summary>
 /// The internal command <c>torc.sum key sums</c>, which applies several increments as one write for
-/// <see cref="CoalescedWrites"/>, and returns the number from before them. The sums are three i64 values: the total,
-/// and the lowest and highest running totals. If any of them would overflow, nothing changes.
+/// <see cref="CoalescedWrites"/>, and returns the key's previous value. The sums are three i64 values: the total of the
+/// increments, and their lowest and highest running totals. If adding any of these to the value would overflow, nothing
+/// changes.
 /// </summary>
 internal static class SumCommand
 {

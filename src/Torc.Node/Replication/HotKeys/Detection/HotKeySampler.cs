@@ -98,10 +98,15 @@ internal sealed class HotKeySampler(ShardForHotKeys shard)
         return hasKey ? Begin(keyspace, name, ForwardMessage.KindOf(body) != CommandKind.Read, weight) : default;
     }
 
-    /// <summary>Starts a sample of the work on a coalesced key's waiting requests.</summary>
+    /// <summary>
+    /// Starts a sample of the time spent on a hot key's queued requests, which are sent and answered in batches.
+    /// </summary>
     public Sample Begin(byte keyspace, ReadOnlySpan<byte> key, bool isWrite) => Begin(keyspace, key, isWrite, _sampler.Take(RatioMax));
 
-    /// <summary>Takes a due sample of a client's command that has run in a group of transactions.</summary>
+    /// <summary>
+    /// Samples a client's command that has already run inside a transaction, without its CPU time. Call it only after
+    /// <c>IsDue</c> has returned true.
+    /// </summary>
     public void Count(byte keyspace, Request request, int replyBytes)
     {
         ulong gateKey = Request.GateKeyOf(keyspace, request.KeyHash);
@@ -146,8 +151,8 @@ internal sealed class HotKeySampler(ShardForHotKeys shard)
     private static bool IsWrite(Request request) => request.Spec.IsWrite || request.Kind == CommandKind.Lock;
 
     /// <summary>
-    /// Whether a request counts as a client call. Only a transaction's first request for a key counts, and requests for
-    /// chunks never do.
+    /// Whether a request adds to its key's request count. A transaction sends several internal requests per key, of
+    /// which only the first counts. Requests for the chunks of a large value never count.
     /// </summary>
     private static bool IsCall(Request request) => request.Kind == CommandKind.Lock ? !HoldCommands.IsForHeldKey(request.Spec) : KeyLane.IsOrdered(request);
 

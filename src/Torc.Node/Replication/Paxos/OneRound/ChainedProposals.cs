@@ -3,8 +3,8 @@
 // base (the row that the command ran on), and promises to reject versions older than the proposed one. They are in the
 // site (data center) of the coordinator or of the acceptor, so the proposal still crosses between sites only once.
 //
-// Only the last node of a chain stores the row. Any node can refuse on its behalf, so the coordinator gets one answer
-// for each acceptor, as it does without chains.
+// Only the last node of a chain, the acceptor, stores the row. An earlier node that cannot promise sends a refusal in
+// the acceptor's name, so the coordinator gets one answer for each acceptor, as it does without chains.
 
 using Torc.Core.Rows;
 using Torc.Node.Cluster.Messages;
@@ -84,8 +84,8 @@ internal static class ChainedProposals
             : ProposalAcceptor.TryHandleEdit(shard, chain.Coordinator, chain.Proposal, finished);
 
     /// <summary>
-    /// Whether the earlier promises still hold, and the later nodes can answer. A node that has begun to catch up may
-    /// have lost its promise with its disk.
+    /// Whether the promises of the chain's earlier nodes still hold, and its later nodes can answer. An earlier node
+    /// that has begun to copy the partition from this one (a catch-up) may have lost its disk, and its promise with it.
     /// </summary>
     private static bool IsIntact(ShardForPaxos shard, in ProposalChain chain, int position, Version version)
     {
@@ -120,7 +120,8 @@ internal static class ChainedProposals
         if (found is not (FindOutcome.Found or FindOutcome.NotFound))
             return false;
         if (row.MaxVersion == header.Version)
-            return true; // another chain has already gathered a majority's promises
+            // the proposed row is already stored, so another acceptor's chain has gathered a majority's promises
+            return true;
         // A missing row may be a delete whose tombstone was garbage collected, at any timestamp up to this one.
         ulong collectedUpTo = found == FindOutcome.NotFound ? shard.GcWatermarks.InEffect(key.Partition) : 0;
         return !ProposalAcceptor.IsNewer(row, collectedUpTo, header.Base)

@@ -49,7 +49,10 @@ internal sealed class OneRoundCommands(ShardForPaxos shard)
     private readonly (ulong GateKey, long UntilMicros)[] _contended = new (ulong, long)[ContendedSlots];
     private readonly ProposalRoutes _routes = new(shard.ClusterPartitionCount);
 
-    /// <summary>The size limit for a key and its row together, except after <see cref="CanTakeOver"/>.</summary>
+    /// <summary>
+    /// The size limit for a key and its row together. It does not apply with several sites, or to a command that the
+    /// two-round protocol hands over (<see cref="CanTakeOver"/>).
+    /// </summary>
     public int RowBytesMax { get; } = Math.Min(shard.Options.OneRoundBytesMax, shard.RecordBytesMax / 2);
 
     /// <summary>A scratch buffer for the request IDs of a new row.</summary>
@@ -130,9 +133,9 @@ internal sealed class OneRoundCommands(ShardForPaxos shard)
     }
 
     /// <summary>
-    /// Whether a forwarded command can be proposed, whatever the size of its row. The two-round protocol calls this
-    /// after it has loaded the row and found that it cannot skip the read. A key with waiters stays with that protocol,
-    /// which can batch them.
+    /// Whether the two-round protocol (a quorum read, then a write) may hand a forwarded command over to this one,
+    /// whatever the size of its row. That protocol asks after it has loaded the row, just before its quorum read. A key
+    /// with queued commands stays with that protocol, which can batch them.
     /// </summary>
     public bool CanTakeOver(KeyOperation holder, in RowView row) =>
         RowBytesMax > 0
@@ -211,7 +214,8 @@ internal sealed class OneRoundCommands(ShardForPaxos shard)
         if (partition >= shard.ClusterPartitionCount)
             return;
         var key = new RecordKey(refusal.Keyspace, partition, refusal.Key);
-        if (!shard.View.IsMultiSite) // a distant usual coordinator is worth its cost only after a proposal has failed
+        // with several sites, forwarding is slow, so the key is marked only if the whole proposal fails
+        if (!shard.View.IsMultiSite)
             MarkContended(Promises.GateKeyOf(key));
         if (shard.Operations.Find(refusal.Operation) is OneRoundOperation operation)
         {
@@ -274,8 +278,8 @@ internal sealed class OneRoundCommands(ShardForPaxos shard)
         && !NeedsSerialSyncs(map, partition);
 
     /// <summary>
-    /// Without both peers' answers, the reply waits for one peer's sync and then for the local one. The two-round
-    /// protocol is faster then, because its syncs overlap.
+    /// Whether a replica's slow disk would make the reply wait for two fsyncs in sequence: the accepting peer's, and
+    /// then the local one. The two-round protocol is faster then, because its fsyncs overlap.
     /// </summary>
     private bool NeedsSerialSyncs(ClusterMap map, ushort partition)
     {
@@ -289,7 +293,7 @@ internal sealed class OneRoundCommands(ShardForPaxos shard)
         return false;
     }
 
-    // Whether transactions have locked or reserved (claimed) the key, or commands that compete with them have.
+    // Whether a transaction has locked or reserved (claimed) the key, or a write has reserved the next turn after one.
     private bool IsWantedByTransactions(ulong gateKey) =>
         shard.Locks.HolderOf(gateKey) is not null
         || shard.Commits.Claims.IsClaimed(gateKey)

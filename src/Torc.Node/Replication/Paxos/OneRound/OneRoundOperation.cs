@@ -101,8 +101,8 @@ internal sealed class OneRoundOperation(ShardForPaxos shard) : KeyOperation(shar
         && (_isForwarded ? Shard.OneRound.CanProposeForwarded(Request) : Shard.OneRound.IsEligible(Request));
 
     /// <summary>
-    /// Whether the chains seem stuck. One silent node can block all of them, although the other replicas are a
-    /// majority.
+    /// Whether the proposals that travel through chains of replicas seem stuck. One unresponsive node can be part of
+    /// every chain and block them all, although the other replicas are a majority.
     /// </summary>
     private bool MayHaveLostChains => _route.IsChained && !IsParked
         && (Shard.View.HasStalledPeer || _sinceMicros < Shard.Deadline(-Shard.Options.OperationTimeoutMs / 2));
@@ -147,7 +147,9 @@ internal sealed class OneRoundOperation(ShardForPaxos shard) : KeyOperation(shar
         CpuCache.Prefetch(this, ObjectBytes);
     }
 
-    /// <summary>Prefetches what an acceptance needs. Returns false if the next answer will store no row.</summary>
+    /// <summary>
+    /// Prefetches the proposed row into the CPU cache. Returns whether a peer's acceptance would cause it to be stored.
+    /// </summary>
     public bool PrefetchForStore()
     {
         _result.Prefetch();
@@ -201,8 +203,8 @@ internal sealed class OneRoundOperation(ShardForPaxos shard) : KeyOperation(shar
     }
 
     /// <summary>
-    /// Reads the local row, and returns whether it can be the base. Its version must identify it, which rules out a
-    /// merge of several writes.
+    /// Reads the local row, and returns whether it can be the base. Peers compare only its version, so it must not be a
+    /// merge of several writes, whose content the version does not determine.
     /// </summary>
     private bool TryReadBase(out RowView basis, out ColdRead? cold)
     {

@@ -11,14 +11,14 @@ namespace Torc.Node.Replication.Paxos.OneRound;
 
 /// <summary>
 /// The Paxos acceptor of a <see cref="OneRoundOperation"/>. It stores the proposed row if it could promise the row's
-/// version and has nothing newer than the base (the row that the command ran on). No promise is recorded, because
-/// storing the row would end it at once.
+/// version (commit to rejecting older writes) and has nothing newer than the base (the row that the command ran on). No
+/// promise is recorded, because a promise lasts only until a row of its version is stored.
 /// </summary>
 /// <remarks>
-/// A proposal that would have to wait for a lock or for log space is refused. It may wait for one disk read, but is
-/// refused if its coordinator goes down in the meantime. The coordinator's promise is known only to the coordinator, so
-/// a parked proposal could otherwise outlive that promise if the coordinator lost its disk. On the same condition, a
-/// proposal from another site (data center) waits for a key that a transaction from that site has locked.
+/// A proposal that would have to wait for a lock or for log space is refused. It may wait only for one disk read, or,
+/// if it comes from another site (data center), for a lock held by a transaction from that site. It is refused if its
+/// coordinator goes down during the wait: the coordinator's own promise is part of the majority, and may have been lost
+/// with its disk.
 /// </remarks>
 internal static class ProposalAcceptor
 {
@@ -107,10 +107,10 @@ internal static class ProposalAcceptor
     }
 
     /// <summary>
-    /// Whether the replica can vote for this version. A proposal never preempts a promise above its base, so it cannot
-    /// disturb a command or a lock that has the promises of a majority. A version at or below the cutoff of tombstone
-    /// collection is refused, because it may have been on no replica when the replicas synchronized for that
-    /// collection.
+    /// Whether the replica can vote for this version. A proposal never overrides a promise above its base, because
+    /// another command may have obtained that promise from a majority. A version at or below the cutoff of tombstone
+    /// garbage collection is refused too, because that collection assumes that the replicas have already exchanged all
+    /// writes that old.
     /// </summary>
     public static bool CanPromise(ShardForPaxos shard, in RecordKey key, Version version, Version basis) =>
         shard.OneRound.CanParticipate(key)

@@ -28,7 +28,8 @@ internal readonly record struct ProposalRoute(
     public ReplicaSet Followers => Usable.Except(Peers);
 
     /// <summary>
-    /// Fills a chain of <see cref="Majority"/> nodes. Returns false if the sites of its ends have too few replicas.
+    /// Fills a chain of <see cref="Majority"/> nodes that leads from this node to the acceptor, using only replicas in
+    /// the sites of those two. Returns false if there are too few.
     /// </summary>
     public bool TryGetChain(ClusterMap map, ushort partition, int acceptor, Span<ushort> chain)
     {

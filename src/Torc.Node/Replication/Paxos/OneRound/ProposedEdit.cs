@@ -21,14 +21,20 @@ internal sealed class ProposedEdit(LargeEdit edit, Version basis, Version versio
     public void WriteProposal(PeerBuffer to, in RecordKey key, ulong operation) =>
         Write(to, key, operation, PeerMessageKind.EditProposal);
 
-    /// <summary>Writes an ordinary edit, for a replica that was not asked to accept the proposal.</summary>
+    /// <summary>
+    /// Encodes an edit that a peer has already accepted as an ordinary replicated write, for a replica that was not
+    /// asked to vote on it.
+    /// </summary>
     public void WriteAccepted(PeerBuffer to, in RecordKey key, ulong operation) =>
         Write(to, key, operation, PeerMessageKind.Edit);
 
     public ApplyResult Apply(ShardForPaxos shard, in RecordKey key, ColdRead? finished) =>
         Apply(shard, key, EditMessage.OfLargeRow(version, _difference, basis, _checksum), finished);
 
-    /// <summary>Stores an edit if the local row is its base. A newer row supersedes it, as in a merge.</summary>
+    /// <summary>
+    /// Stores an edit if the local row is its base. If the local row is newer than the edit, the edit is dropped and
+    /// counts as applied and then overwritten.
+    /// </summary>
     public static ApplyResult Apply(ShardForPaxos shard, in RecordKey key, in EditMessage message, ColdRead? finished)
     {
         FindOutcome found = shard.Rows.Read(
