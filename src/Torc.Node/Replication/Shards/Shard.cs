@@ -127,8 +127,8 @@ public sealed class Shard
         FlushWatermarks = new FlushWatermarks(store, KeyStats);
         Trees = new RowTrees(store, FlushWatermarks, node.PartitionCount);
         _syncState = SyncState.Open(store, disk, storage.Durability, node.PartitionCount, report, node.Identity.Incarnation);
-        // Without a stored map, the log is not suspect yet. Peers may still report that this node was a member before
-        // (see OnViewChanged).
+        // A node without a stored cluster map appears to be new, so an empty log is expected. If peers later report
+        // that its log used to be longer, OnViewChanged marks the log as suspect.
         _isLogSuspect = !_syncState.IsLogProvedComplete && node.Identity.Map is not null;
         _behind = new bool[node.PartitionCount];
         GcWatermarks = GcWatermarks.Open(store, disk, Clock, _syncState);
@@ -230,8 +230,8 @@ public sealed class Shard
     public CommandTable Commands => Node.Commands;
 
     /// <summary>
-    /// The epoch of the map that this shard uses, and to which <see cref="InSyncPartitions"/> refers, or 0 before the
-    /// first map. The shard acts on no request for a partition that has changed since. Any thread may read it.
+    /// The epoch (version) of the cluster map that this shard has adopted, and to which <see cref="InSyncPartitions"/>
+    /// refers, or 0 before the first map. Any thread may read it.
     /// </summary>
     public ulong MapEpoch => _mapChange.Epoch;
 
@@ -267,8 +267,8 @@ public sealed class Shard
     public long SafeOffset => _storage.Mode == StorageMode.Memory || _storage.Durability == Durability.Always ? Store.DurableOffset : Store.WrittenOffset;
 
     /// <summary>
-    /// <see cref="SafeOffset"/> as reported to peers. It is 0 until this run is recorded in the log. Any thread may
-    /// read it.
+    /// <see cref="SafeOffset"/> as reported to peers. It is 0 until the log has safely recorded this start of the
+    /// process. Any thread may read it.
     /// </summary>
     public long AdvertisedOffset => IsLogDurableUpTo(_syncState.RunsEndOffset) ? SafeOffset : 0;
 
@@ -312,7 +312,7 @@ public sealed class Shard
     /// </summary>
     internal Instant Now { get; private set; }
 
-    /// <summary>The same time by this node's own clock, as a session expects it.</summary>
+    /// <summary><see cref="Now"/> before its correction. Client sessions take the time in this form.</summary>
     internal Instant UncorrectedNow { get; private set; }
 
     internal Outbox Outbox { get; private set; } = null!;
@@ -428,7 +428,8 @@ public sealed class Shard
     /// <summary>Measures the replication lag of other data centers.</summary>
     internal RemoteWrites RemoteWrites { get; } = new();
 
-    internal LaggingReplicas LaggingReplicas { get; } = new(); // get entire rows, because they missed an edit
+    // The peers that recently could not apply a write sent as a diff, and so are sent entire rows.
+    internal LaggingReplicas LaggingReplicas { get; } = new();
 
     /// <summary>Sends a write to each remote data center once, through a replica that forwards it there.</summary>
     internal Relays Relays { get; }
@@ -763,8 +764,9 @@ public sealed class Shard
         NoteDamage(key.Partition, Rows.ApplyReplicated(key, delta, finished, Outbox));
 
     /// <summary>
-    /// Like <see cref="Apply"/>, for a row that a repair exchange has fetched. A row at or below
-    /// <paramref name="untrustedBelow"/> may be deleted data, and is accepted only if this replica has the key.
+    /// Like <see cref="Apply"/>, for a row that repair has fetched from a peer. A row at or below
+    /// <paramref name="untrustedBelow"/> may have been deleted by a tombstone that is already collected, so it is
+    /// accepted only if this replica has the key.
     /// </summary>
     internal ApplyResult ApplyRepaired(in RecordKey key, in RowView fetched, ulong untrustedBelow, ColdRead? finished) =>
         NoteDamage(key.Partition, _repair.PromisedRows.ApplyRepaired(key, fetched, untrustedBelow, finished));
@@ -787,7 +789,8 @@ public sealed class Shard
     }
 
     /// <summary>
-    /// Handles an unreadable record that the tree builder has found. The new tree omits it, and so can be kept.
+    /// Handles an unreadable record found while building a Merkle tree. That tree omits the record, so it need not be
+    /// rebuilt.
     /// </summary>
     internal void OnDamageFoundByScan(ushort partition)
     {
@@ -831,7 +834,10 @@ public sealed class Shard
             BlockedClients.Wake();
     }
 
-    /// <summary>Runs a write, or a read that found an incomplete write, as an atomic read-modify-write.</summary>
+    /// <summary>
+    /// Runs a request as an atomic read-modify-write. A read needs this if it found a row that may not have reached a
+    /// quorum, and so must be written back first.
+    /// </summary>
     internal void RunReadModifyWrite(Request request) => _dispatcher.RunReadModifyWrite(request);
 
     /// <summary>
@@ -873,8 +879,8 @@ public sealed class Shard
     }
 
     /// <summary>
-    /// Reports a locally applied write to the simulator's checkers, unless it was written under another version than
-    /// the new timestamp.
+    /// Reports to the simulator's checkers that a write was applied locally under the newly issued timestamp. Does
+    /// nothing if the row was written with a different version.
     /// </summary>
     internal void TraceStamped(Request request, Version stamp, Version written)
     {

@@ -13,9 +13,9 @@ namespace Torc.Node.Replication.Shards;
 /// nothing else is running yet.
 /// </summary>
 /// <remarks>
-/// An unreadable flush watermark takes its partition out of sync, because flushed rows would reappear. Before the
-/// replica counts toward quorums again, it gets the watermark from another replica, or <see cref="TreeBuilder"/> finds
-/// the record readable after all.
+/// If a flush watermark is unreadable, flushed rows would reappear, so the replica is marked out of sync and stops
+/// counting toward quorums. It recovers by copying the watermark from another replica, or when a later scan
+/// (<see cref="TreeBuilder"/>) succeeds in reading the record.
 /// </remarks>
 internal static class ShardRecovery
 {

@@ -38,7 +38,7 @@ public sealed class WriteCounters
     public IEnumerable<(long? SizeMax, long Count)> GroupSizes => _groupSizes.Select(
         static (count, bucket) => (bucket < GroupSizeBuckets - 1 ? 1L << bucket : (long?)null, count));
 
-    public long GroupedTransactions => _routes[(int)WriteRoute.Group]; // those that ran in a group commit
+    public long GroupedTransactions => _routes[(int)WriteRoute.Group]; // transactions committed in shared write batches
 
     /// <summary>The number of holds (reservations of a key) that were granted to transactions.</summary>
     public long Holds { get; private set; }
@@ -52,7 +52,10 @@ public sealed class WriteCounters
     /// <summary>The sent envelopes that their home returned without running any of their transactions.</summary>
     public long EnvelopesReturned { get; private set; }
 
-    /// <summary>The sent envelopes whose outcome had to be determined without their home.</summary>
+    /// <summary>
+    /// The sent envelopes for which the sender had to find out, without an answer from the home, whether their
+    /// transactions had committed.
+    /// </summary>
     public IEnumerable<(string Result, long Count)> Settlements =>
         Enum.GetValues<SettlementResult>().Select(result => (LabelOf(result), _settlements[(int)result]));
 

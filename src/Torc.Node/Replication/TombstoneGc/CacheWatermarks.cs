@@ -23,12 +23,15 @@ internal sealed class CacheWatermarks(ShardForTombstoneGc shard)
     private const int AttemptsMax = 16, PartitionsPerTickMax = 64;
 
     /// <summary>
-    /// The range of a new watermark's age. Each failed attempt doubles the age, because another node's clock may be
-    /// behind.
+    /// How far in the past a new watermark lies. A node whose clock is behind refuses a watermark that is in its
+    /// future, so each failed attempt doubles this age.
     /// </summary>
     private const long AgeMsMin = 1_000, AgeMsMax = 8_000;
 
-    /// <summary>The minimum rise of a watermark, and the extra delay per position in the replica list.</summary>
+    /// <summary>
+    /// A watermark rises by at least StepMs. Each replica waits StaggerMs longer than the one before it in the replica
+    /// list, so that they do not start competing attempts.
+    /// </summary>
     private const long StepMs = 250, StaggerMs = 2_000;
 
     /// <summary>A partition is quiet when no tombstone has arrived for this long.</summary>
@@ -67,8 +70,9 @@ internal sealed class CacheWatermarks(ShardForTombstoneGc shard)
     private bool TombstonesExceed(int divisor) => shard.Tombstones.YoungTombstones.Bytes > shard.Store.Cache.BytesMax / divisor;
 
     /// <summary>
-    /// Returns whether a quiet partition needs one more watermark. A replica collects only the tombstones that it had
-    /// when the agreement on a watermark began, so replicas differ in those that arrived during the agreement.
+    /// Returns whether a quiet partition received tombstones after the time of its current watermark, and so needs one
+    /// more. A replica collects only the tombstones that it had when the nodes began to agree on the watermark, so a
+    /// late tombstone could otherwise remain on some replicas and not on others.
     /// </summary>
     private bool HasLeftovers(ushort partition)
     {
@@ -100,8 +104,8 @@ internal sealed class CacheWatermarks(ShardForTombstoneGc shard)
             _leftOut.Add(node.Id);
         }
         ReadOnlySpan<ushort> leftOut = System.Runtime.InteropServices.CollectionsMarshal.AsSpan(_leftOut);
-        // A cache that may evict any key, and has no linearizable database, can afford to lose a left-out node's
-        // writes.
+        // Writes that only the left-out nodes have may be lost. That is acceptable if any key may be evicted anyway,
+        // and no database is linearizable.
         bool mayLoseKeys = !shard.Options.Eviction.OnlyKeysWithTtl && map.LinearizableMask == 0;
         return leftOut.IsEmpty || (LeftOutRule.LeavesMajority(map, partition, leftOut) && (mayLoseKeys || LeftOutRule.KeepsAllWrites(map, partition, leftOut)));
     }

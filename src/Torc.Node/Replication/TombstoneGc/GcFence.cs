@@ -34,12 +34,13 @@ internal sealed class GcFence(ShardForTombstoneGc shard)
     public void Raise(ushort partition, ulong stamp) => _stamps[partition] = Math.Max(_stamps[partition], stamp);
 
     /// <summary>
-    /// Restores the fence from stored or inherited watermarks whose agreement left out permanently failed nodes.
+    /// Raises the fence to each of this replica's watermarks that was agreed without permanently failed ("gone") nodes.
+    /// The fence is not logged, so this is needed after a restart, and after adopting the watermarks of peers.
     /// </summary>
     public void Restore(ushort partition)
     {
         ReplicaWatermark own = shard.GcWatermarks.Of(partition);
-        // An agreement has three steps, and the replica stores a timestamp for each.
+        // Check the watermark in effect, and the two timestamps that record progress toward the next one.
         foreach (ulong stamp in (ReadOnlySpan<ulong>)[own.GcWatermark, own.MergedUpTo, own.ClosedUpTo])
         {
             if (LeftOutRule.WasAgreedWithoutGoneNodes(stamp))
@@ -78,8 +79,9 @@ internal sealed class GcFence(ShardForTombstoneGc shard)
     public bool MayAnswer(ushort from, ushort partition, in RequesterWatermarks requester, bool hasRecord)
     {
         ReplicaWatermark own = shard.GcWatermarks.Of(partition);
-        // A replica was left out if the other's watermark is above the timestamp up to which its own rows are proven
-        // not to be deleted.
+        // ProvenLiveUpTo (Proven, for the requester) is the timestamp up to which a replica has merged the others'
+        // data, including their deletes. If the other side's watermark is higher, the replica was left out and may have
+        // missed deletes.
         if (requester.Watermark > own.ProvenLiveUpTo && shard.IsReplicaOf(partition))
         {
             shard.Tombstones.Participant.OnPeerWatermark(partition, requester.Watermark);
@@ -89,7 +91,9 @@ internal sealed class GcFence(ShardForTombstoneGc shard)
             return true;
         shard.Outbox.RequireDurable(shard.GcWatermarks.EndOffset);
         new WatermarkMessage(HintMessage.NoReplyWanted, WatermarkStep.Raise, own.GcWatermark).Write(shard.Outbox.WhenDurable(from), partition);
-        return hasRecord; // a missing record may be a collected tombstone, so the requester's deleted row could win
+        // Without a record, this replica may have collected the key's tombstone. Answering "not found" would then let
+        // the requester's stale row win the merge.
+        return hasRecord;
     }
 
     /// <summary>

@@ -60,9 +60,9 @@ internal sealed class GcWatermarks
     public long EndOffset { get; private set; }
 
     /// <summary>
-    /// Makes a replica that is catching up enforce its peers' watermark, until another is set or observed. Otherwise a
-    /// late write to a range that was already compared could resurrect a key whose tombstone the peers have collected.
-    /// This is not logged, because after a restart the comparison starts over.
+    /// Temporarily applies the peers' watermark to a replica that is catching up, that is, comparing its key ranges
+    /// with theirs. Otherwise a delayed write to a range that was already compared could resurrect a key whose
+    /// tombstone the peers have collected. This is not logged, because after a restart the comparison starts over.
     /// </summary>
     public void ObservePeer(int partition, ulong watermark) => _inEffect[partition] = Math.Max(_watermarks[partition].GcWatermark, watermark);
 
@@ -147,8 +147,9 @@ internal sealed class GcWatermarks
     public void Invalidate(int partition) => SetUnlogged(partition, _watermarks[partition].ResetAfterDataLoss());
 
     /// <summary>
-    /// Adopts and logs the peers' watermarks at the end of a catch-up, before the replica is declared in sync. Returns
-    /// false if the caller must try again later.
+    /// Adopts and logs the peers' watermarks at the end of a catch-up, before the replica is declared in sync.
+    /// <paramref name="peerProven"/> is the timestamp up to which the peers had merged all replicas' data, including
+    /// deletes. Returns false if the caller must try again later.
     /// </summary>
     public bool TryAdoptFromPeers(ShardForTombstoneGc shard, int partition, ulong peerWatermark, ulong peerProven)
     {

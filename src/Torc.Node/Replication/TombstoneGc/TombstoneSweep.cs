@@ -23,8 +23,8 @@ internal sealed class TombstoneSweep(ShardForTombstoneGc shard) : IScanVisitor, 
     private const int RecordsPerTickMax = 1_024;
 
     /// <summary>
-    /// The limit on consecutive repeats of a sweep. While many keys expire, every sweep leaves young tombstones, so the
-    /// repeats would never end.
+    /// A sweep that skips young tombstones marks its partition as not covered, which asks for another watermark and
+    /// sweep. This limits such repeats, because while many keys expire, every sweep skips some.
     /// </summary>
     private const int RepeatsMax = 16;
 
@@ -100,7 +100,9 @@ internal sealed class TombstoneSweep(ShardForTombstoneGc shard) : IScanVisitor, 
         _isParked = false;
         _finished = finished;
         if (finished is not null && shard.Store.Cache.Evicts && shard.View.NotMemberError is null)
-            Step(); // by the next tick other records of the range would have left memory
+            // Continue now, because by the next tick a cache may have pushed other records of the range out of memory,
+            // which would take another disk read.
+            Step();
     }
 
     public void Visit(in RecordView record)
@@ -109,12 +111,13 @@ internal sealed class TombstoneSweep(ShardForTombstoneGc shard) : IScanVisitor, 
             return;
         if (_young.Contains(record.Hash))
         {
-            _hasSkippedYoung = true; // peers that received this tombstone earlier are collecting it now
+            _hasSkippedYoung = true; // ask for a repeat, because peers that got it earlier are collecting it now
             return;
         }
         if (record.EndOffset > _offset)
         {
-            // Compaction may have moved the record, so only the next sweep can prove that it is old.
+            // The record was appended after the timestamp was closed. It may be a late arrival, or an old record that
+            // compaction has moved, so leave it to the next sweep.
             _coveredUpTo.Remove(_partition);
             return;
         }

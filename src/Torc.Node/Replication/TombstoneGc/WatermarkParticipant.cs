@@ -18,7 +18,8 @@ internal sealed class WatermarkParticipant(ShardForTombstoneGc shard)
     private readonly Dictionary<ushort, Hold> _holds = [];
 
     /// <summary>
-    /// The partitions whose Hold step is unfinished. Finished steps are kept too, and are far more numerous.
+    /// The partitions whose Hold step is unfinished. This spares each tick a scan of _holds, which also keeps the far
+    /// more numerous finished steps.
     /// </summary>
     private readonly SortedSet<ushort> _pulling = [];
 
@@ -48,7 +49,7 @@ internal sealed class WatermarkParticipant(ShardForTombstoneGc shard)
         ClusterMap map = shard.View.Map!;
         bool isReplica = map.IsReplica(partition, shard.View.Self);
         bool canParticipate = !isReplica || shard.IsInSync(partition);
-        // At an older cluster level, this node's repair exchanges would ignore watermarks.
+        // Below this cluster level (feature version), repair ignores watermarks and could restore deleted rows.
         if (map.Level < ClusterLevel.GcWatermarks || map.IsMoving(partition) || !canParticipate
             || (leftOut.Length > 0 && !LeftOutRule.LeavesMajority(map, partition, leftOut)))
             return WatermarkAnswer.Refused;
@@ -145,8 +146,9 @@ internal sealed class WatermarkParticipant(ShardForTombstoneGc shard)
     }
 
     /// <summary>
-    /// Returns whether hints must be delivered first. Hints for a node that is left out may stay, because their
-    /// coordinators have the writes, and that node will adopt the watermark.
+    /// Returns whether hints (writes kept for an unreachable replica) must be delivered before the Close step. Hints
+    /// for a node that is left out of the agreement may stay, because the coordinators of those writes have stored them
+    /// too, and that node will adopt the watermark.
     /// </summary>
     private bool HasHints(ushort partition, ushort[] leftOut) =>
         shard.Store.Counts(KeyspaceSettings.HintsId, partition).Records > 0 && (leftOut.Length == 0 || shard.Hints.WaitingBytes.Keys.Except(leftOut).Any());
@@ -161,8 +163,9 @@ internal sealed class WatermarkParticipant(ShardForTombstoneGc shard)
             _holds[partition] = hold = new Hold(closed, shard.Operations.LastSequenceNumber);
             _pulling.Add(partition);
         }
-        // A later agreement may include a replica that this agreement leaves out. That replica has already pulled from
-        // this node, and would miss the rows that are pulled now.
+        // Give up if an attempt for a higher watermark has begun. That attempt may include a replica that this one
+        // leaves out. If that replica has already pulled from this node, it would miss the rows that this node pulls
+        // now.
         if (!hold.IsHeld && hold.Closed.LeftOut.Length > 0 && shard.GcWatermarks.Of(partition).ClosedUpTo > stamp)
         {
             _holds.Remove(partition);

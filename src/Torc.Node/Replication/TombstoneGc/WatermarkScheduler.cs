@@ -44,10 +44,16 @@ internal sealed class WatermarkScheduler(ShardForTombstoneGc shard)
     /// <summary>While a node is out of memory or disk space, tombstones are collected at this age.</summary>
     private const long AgeWhenFullMs = 10_000;
 
-    /// <summary>Space counts as short for this long afterwards, or collection would stop after one partition.</summary>
+    /// <summary>
+    /// How long a shortage of space is assumed to last after a node was last seen full. Otherwise the space freed in
+    /// the first partition would end the early collection for all others.
+    /// </summary>
     private const int ShortageMs = 60_000;
 
-    /// <summary>An attempt may itself wait for space, which only attempts for other partitions can free.</summary>
+    /// <summary>
+    /// The concurrent attempts while space is short. One is not enough, because an attempt copies rows between
+    /// replicas, and so may wait for space that only collection in other partitions can free.
+    /// </summary>
     private const int AttemptsWhenFullMax = 8;
 
     /// <summary>
@@ -83,8 +89,10 @@ internal sealed class WatermarkScheduler(ShardForTombstoneGc shard)
     public void Begin(ushort partition, long ageMs, ushort[] leftOut, WatermarkAttemptKind kind)
     {
         long wallMs = shard.Now.WallMs - ageMs;
-        // The highest counter values of a timestamp mark a watermark as agreed without the gone nodes. Hints are
-        // drained up to just below those values, and OnHintsDrained then proposes a marked timestamp.
+        // Leaving out gone nodes takes two attempts. The first only waits until all hints (writes kept for unreachable
+        // replicas) are delivered. The second, started by OnHintsDrained, proposes a "marked" timestamp, whose counter
+        // has one of the highest values to record that nodes were left out. The first uses the timestamp just below
+        // those.
         ulong stamp = kind == WatermarkAttemptKind.DrainHints
             ? LeftOutRule.LastUnmarked(wallMs)
             : (ulong)wallMs << Version.CounterBits | (uint)OwnIndex(partition);
@@ -167,9 +175,9 @@ internal sealed class WatermarkScheduler(ShardForTombstoneGc shard)
     }
 
     /// <summary>
-    /// Shortens the pause before an attempt is repeated. The sweep that removes tombstones runs after the attempt, so
-    /// the need for a repeat (a skipped tombstone) can show up only when the attempt has ended. The pause after that
-    /// attempt was then based on the normal tombstone age, and would delay the repeat by a quarter of that age.
+    /// Brings the next attempt forward to match the shorter tombstone age that applies after a missed sweep. The pause
+    /// was set from the normal age when the last attempt ended, before its sweep (the scan that removes tombstones)
+    /// turned out to be incomplete.
     /// </summary>
     private void ShortenPause(ushort partition)
     {
@@ -184,8 +192,9 @@ internal sealed class WatermarkScheduler(ShardForTombstoneGc shard)
     private long StepMs(ushort partition) => Math.Max(1, AgeMs(partition) / StepsPerAge);
 
     /// <summary>
-    /// Returns whether a shortage raised the watermark early and this replica missed the sweep, for example in a
-    /// restart. It would differ from its peers for a whole tombstone age if it waited for the next ordinary watermark.
+    /// Returns whether a shortage of space raised the watermark early, and this replica did not remove all tombstones
+    /// below it, for example because it restarted. Without another early attempt, it would keep tombstones that its
+    /// peers have removed for a whole tombstone age.
     /// </summary>
     private bool HasMissedEarlySweep(ushort partition)
     {

@@ -11,9 +11,10 @@ namespace Torc.Node.Replication.TombstoneGc;
 /// to be on all replicas.
 /// </summary>
 /// <remarks>
-/// A shard that evicts lists all of them. It creates about one tombstone per write, with an old version and at a log
-/// position that says nothing about its arrival. When a watermark rises, it collects them from this list without a
-/// scan. Other shards list only tombstones that arrive with an already closed version.
+/// A shard that evicts keys lists all its tombstones. Each has the version of the evicted value, and neither that
+/// version nor its log position shows when it arrived. When a watermark (the timestamp up to which tombstones may be
+/// collected) rises, the shard collects them from this list without a scan. Other shards list only tombstones whose
+/// version is at or below a timestamp that was already closed.
 /// <para>
 /// The lists are in memory only. An unlisted tombstone arrived before any timestamp that the replica closes in this
 /// run, and <see cref="TombstoneSweep"/> finds it.

@@ -62,7 +62,10 @@ internal static class Proposals
     /// <summary>The coordinator's commit at ballot 0, which needs no promise because no ballot is lower.</summary>
     public const ulong CommitAtBallotZero = 1;
 
-    /// <summary>The ballot under which a recovery announces the chosen outcome to other recoveries.</summary>
+    /// <summary>
+    /// A ballot above all real ones. A node that has run Paxos to recover a stalled batch sends the outcome under it,
+    /// so that other recovering nodes see that the outcome is final.
+    /// </summary>
     public const ulong Chosen = 1UL << 63;
 
     private const int RoundShift = 33;

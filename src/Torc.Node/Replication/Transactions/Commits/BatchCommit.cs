@@ -27,10 +27,16 @@ internal sealed class BatchCommit
     /// <summary>How long outstanding votes may take after another replica has reported a conflict.</summary>
     private const int ConflictWaitMs = 15;
 
-    /// <summary>If the local sync takes longer than this, the peers commit in two rounds without it.</summary>
+    /// <summary>
+    /// How long to wait for this shard's or site's own votes, which may need a log sync. After that, the other parts
+    /// are sent anyway, and the commit may take an extra round trip.
+    /// </summary>
     private const int OwnVoteMsMax = 40;
 
-    /// <summary>Later attempts wait for stalled replicas too, because retries have not helped.</summary>
+    /// <summary>
+    /// For this many attempts, a batch with a conflict aborts instead of waiting for the votes of stalled
+    /// (unresponsive) replicas. Later attempts wait for them, because retrying has not helped.
+    /// </summary>
     private const int AttemptsWithoutStalledMax = 10;
 
     /// <summary>
@@ -42,12 +48,16 @@ internal sealed class BatchCommit
     /// <summary>How often, and for how long, replicas are reminded of a commit that they have not confirmed.</summary>
     private const int ResendMs = 1_000, ResolveMsMax = 60_000;
 
-    /// <summary>The first attempts abort on a local conflict, because a retry beats asking other sites.</summary>
+    /// <summary>
+    /// For this many attempts, a conflict in this site aborts the batch at once, because a retry is faster than waiting
+    /// for other sites to outvote the conflict.
+    /// </summary>
     private const int AttemptsWithinSiteMax = 2;
 
     /// <summary>
-    /// The conditions under which a read-only batch takes locks. With replicas in only two sites, a network partition
-    /// would leave the locks in place, and nearby sites gain nothing.
+    /// A read-only batch takes locks only if it spans this many sites, this far apart. With two sites, a network
+    /// partition would leave one without the majority that it needs to release the locks. Between nearby sites, a
+    /// second validation round is cheap.
     /// </summary>
     private const int ReadLockSitesMin = 3, ReadLockRoundTripMsMin = 10;
 
@@ -286,7 +296,8 @@ internal sealed class BatchCommit
         _phase = Phase.Preparing;
         _sites?.ChooseAcceptingSites();
         Prepare(_votes.Parts);
-        CountVotes(mayShortenDeadline: false); // only a peer's vote shows how long a round trip takes
+        // A shorter deadline is based on the round-trip time, which is unknown until a peer has voted.
+        CountVotes(mayShortenDeadline: false);
     }
 
     private void CountVotes(bool mayShortenDeadline)
@@ -305,7 +316,8 @@ internal sealed class BatchCommit
         }
         else if (_hasConflict && mayShortenDeadline)
         {
-            // The batch now depends on replicas that may be frozen, and a retry would not.
+            // After a conflict, the quorum needs the replicas that have not voted, and they may be unresponsive. Wait
+            // only briefly, because a retry can succeed without them.
             bool isWorthWaiting = _votes.Parts.Exists( // a node without a routing penalty appears healthy
                 part => part.IsAwaited && _shard.View.RoutingPenaltyOf(part.Node) == 0);
             int waitMs = (isWorthWaiting ? ConflictWaitMs : 1) << Math.Min(_proposal!.Attempt, BackoffShiftMax);

@@ -11,16 +11,16 @@ using Torc.Storage;
 namespace Torc.Node.Replication.Transactions.Commits;
 
 /// <summary>One key of a write batch, and its new row.</summary>
-/// <param name="Stamp">
-/// The new row's version. If the key was reserved before the transaction ran, a quorum promised to reject older writes,
-/// so the transaction has read everything older, and everything newer came later.
-/// </param>
+/// <param name="Stamp">The new row's version.</param>
 /// <param name="Base">
 /// If set, the row contains a <see cref="ValuePatch"/> against the row of this version, instead of a full value.
 /// </param>
 internal sealed record BatchEntry(byte Keyspace, byte[] Key, Version Stamp, byte[] Row, Version Base = default)
 {
-    /// <summary>The whole row is logged instead of an edit that has at least 1/N of the row's size.</summary>
+    /// <summary>
+    /// If an edit of a large row is at least the row's size divided by this number, the store logs the whole row
+    /// instead of the edit.
+    /// </summary>
     private const int EditDivisor = 4;
 
     /// <summary>A hash of the database and the key, which identifies the key in locks and queues.</summary>

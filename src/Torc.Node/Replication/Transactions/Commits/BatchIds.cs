@@ -40,7 +40,8 @@ internal sealed class BatchIds(ShardForCommits shard)
     {
         ClusterMap map = shard.View.Map!;
         ReadOnlySpan<ushort> recordNodes = map.MembersOf(recordPartition), keyNodes = map.MembersOf(partition);
-        // A peer can accept the commit along with its vote only if the record is in the shard that has the keys.
+        // Require the same shard too. A replica can then vote on the keys and update the commit record in one step,
+        // which saves a round trip.
         return recordPartition == partition || (shard.ShardOf(recordPartition) == shard.ShardOf(partition)
             && recordNodes.Length == keyNodes.Length && !recordNodes.ContainsAnyExcept(keyNodes)
             && !map.IsMoving(recordPartition) && !map.IsMoving(partition));

@@ -7,7 +7,8 @@ using Torc.Storage;
 namespace Torc.Node.Replication.Transactions.Commits;
 
 /// <summary>
-/// One key of a write batch: the rows that a replica may have for the batch to be valid, and the new row, if any.
+/// One key of a transaction's write batch, with its new row, if any. Each replica checks that its stored row is valid,
+/// meaning that no other write has changed the key since the transaction read it.
 /// <code>
 /// partition u16 | epoch u64 | valid below 16 | digest u64 | flags u8 | keyspace u8 | version 16 | patch base 16
 ///     | key blob | row blob
@@ -15,7 +16,7 @@ namespace Torc.Node.Replication.Transactions.Commits;
 /// </code>
 /// </summary>
 /// <param name="Partition">The key's partition.</param>
-/// <param name="Epoch">The epoch at which the partition last changed in the coordinator's map.</param>
+/// <param name="Epoch">The version of the coordinator's cluster map in which the partition last changed.</param>
 /// <param name="ValidBelow">Any row older than this version is valid.</param>
 /// <param name="Digest">The digest of the row that the transactions read, which is valid too.</param>
 /// <param name="Entry">The key and its new row. The row is empty if the key was only read.</param>
@@ -33,12 +34,14 @@ internal readonly record struct BatchKey(ushort Partition, ulong Epoch, Version 
     /// <summary>A command such as GET has read the key, which resets its idle time and counts for eviction.</summary>
     public bool CountsAsAccess { get; init; }
 
-    /// <summary>How many changes the coordinator's statistics count for the key. This is not sent.</summary>
+    /// <summary>
+    /// The number of writes that the coordinator adds to its statistics on commit. It is not encoded.
+    /// </summary>
     public int Changes { get; init; }
 
     /// <summary>
-    /// The key stores the results of forwarded transactions (<see cref="Homes.RequestRecord"/>). It is validated only
-    /// by its version, and not by its digest.
+    /// Whether this is not a client's key, but the internal row that stores the results of transactions forwarded by
+    /// another node (<see cref="Homes.RequestRecord"/>). It is validated only by its version, and not by its digest.
     /// </summary>
     public bool IsRequestRecord => Entry.Keyspace == KeyspaceSettings.SystemId;
 

@@ -4,7 +4,7 @@ using Torc.Node.Replication.Rows;
 namespace Torc.Node.Replication.Transactions.Commits;
 
 /// <summary>The keys of one or more transactions that have run, and are to be committed together.</summary>
-/// <param name="Keys">Every key that was read or written. Their epochs are filled in when they are sent.</param>
+/// <param name="Keys">Every key that was read or written.</param>
 /// <param name="Level">The consistency level that each key must meet; at least a quorum.</param>
 /// <param name="OnEnded">Is called once, and never during the call that starts the commit.</param>
 internal sealed record BatchProposal(BatchKey[] Keys, ConsistencyLevel Level, Action<BatchResult> OnEnded)
@@ -21,12 +21,16 @@ internal sealed record BatchProposal(BatchKey[] Keys, ConsistencyLevel Level, Ac
     public int SlowAttempts { get; init; }
 
     /// <summary>
-    /// A read-only batch gets one validation round instead of two. Its rows then show each transaction entirely or not
-    /// at all, and each connection's writes in order, but may not all have been current at one instant.
+    /// Whether the replicas check the rows of a read-only batch for changes once instead of twice. The reader then
+    /// still sees each transaction entirely or not at all, and each connection's writes in order, but the rows may not
+    /// all have been current at one instant.
     /// </summary>
     public bool ValidatesOnce { get; init; }
 
-    /// <summary>The ID of the local client that wrote the batch, or 0. See <see cref="LocalRows.WriterClientId"/>.</summary>
+    /// <summary>
+    /// The ID of the local client that wrote the batch, or 0. CLIENT TRACKING NOLOOP uses it to avoid notifying a
+    /// client of its own writes (<see cref="LocalRows.WriterClientId"/>).
+    /// </summary>
     public long WriterClientId { get; init; }
 }
 

@@ -21,8 +21,8 @@ internal sealed class BatchPart(ushort node, ushort partition, ushort number)
     public int Bytes { get; set; }
 
     /// <summary>
-    /// The number of parts in this part's site (data center) that must be prepared before that site may accept the
-    /// commit by itself, or 0 if it may not.
+    /// If nonzero, the replicas in this part's site (data center) may accept the batch's commit without waiting for the
+    /// coordinator, as soon as this many parts there have voted in favor.
     /// </summary>
     public ushort SiteParts { get; set; }
 

@@ -21,7 +21,7 @@ internal sealed class CommitDecision(ShardForCommits shard, BatchId batch)
     private ulong _highest, _accepted; // the highest ballot seen, and the highest proposal that was accepted
     private long _sentMicros, _retryMicros;
     private int _rounds;
-    private bool _mayCommit; // every key is known to be prepared; otherwise an open outcome becomes an abort
+    private bool _mayCommit; // every key is known to be prepared; if not, an undecided batch is aborted
 
     private enum Phase
     {
@@ -80,7 +80,10 @@ internal sealed class CommitDecision(ShardForCommits shard, BatchId batch)
             OnReply(replies[index].From, replies[index].Reply);
     }
 
-    /// <summary>Fences all earlier proposals, and chooses the outcome that may already have been chosen.</summary>
+    /// <summary>
+    /// Starts a full Paxos round with a higher ballot, which blocks earlier proposals and adopts any outcome that may
+    /// already have been chosen.
+    /// </summary>
     public void Recover()
     {
         _accepted = 0;
@@ -94,7 +97,8 @@ internal sealed class CommitDecision(ShardForCommits shard, BatchId batch)
         // These versions encode a batch's sequence number in Stamp, and a proposal in ActorValue.
         Version highest = Version.Max(reply.Promised, reply.Accepted);
         ulong accepted = reply.Accepted.Stamp == batch.Sequence ? reply.Accepted.ActorValue : 0;
-        // A record is reused only after an abort, or after a quorum has applied the batch. Nothing is left to do then.
+        // Stop if the outcome was announced as final, or if a later batch has reused the record. Reuse means that this
+        // batch was aborted or that a quorum has applied it, so discarding the local writes is safe in both cases.
         if (highest.Stamp > batch.Sequence || accepted >= Proposals.Chosen)
         {
             End(accepted >= Proposals.Chosen && Proposals.Commits(accepted));
@@ -167,8 +171,8 @@ internal sealed class CommitDecision(ShardForCommits shard, BatchId batch)
     }
 
     /// <summary>
-    /// Counts a node as failed. This also shortens the round, because the members that could still complete it may be
-    /// frozen.
+    /// Counts a node as failed, and schedules an earlier retry, because the round now depends on members that have not
+    /// answered and may be unresponsive.
     /// </summary>
     private void Fail(ushort node)
     {
@@ -233,8 +237,9 @@ internal sealed class CommitDecision(ShardForCommits shard, BatchId batch)
         && IsQuorumOf(_map.MoveTargetsOf(batch.RecordPartition), granted, counted);
 
     /// <summary>
-    /// An in-sync majority, or all replicas that still exist, in sync or not. Replicas cannot catch up until the locks
-    /// of their peers are resolved, so without the second case a restart of all nodes would deadlock.
+    /// Whether the grants come from an in-sync majority, or from all replicas that still exist, in sync or not. A
+    /// replica cannot get back in sync while its peers hold locks for undecided batches, so without the second case a
+    /// restart of all nodes would deadlock.
     /// </summary>
     private bool IsQuorumOf(ReadOnlySpan<ushort> set, ReplicaSet granted, ReplicaSet counted)
     {

@@ -6,10 +6,11 @@ namespace Torc.Node.Replication.Transactions.Commits;
 /// Sends the commit protocol's messages to any shard of any node, including this node and this shard.
 /// </summary>
 /// <remarks>
-/// No message may reveal a vote that a crash could lose. The durability gate ensures this by delaying "gated" messages
-/// until the log is durable. If that takes a sync, this shard's own votes pass the gate like those of its peers, so
-/// requests can leave at once and all replicas sync in parallel. Otherwise waiting for the log is cheap, so its own
-/// votes count immediately, and every message passes the gate instead.
+/// No message may reveal a replica's vote on a transaction while a crash could still lose that vote. So "gated"
+/// messages are held back until the log is durable. If that takes an fsync (WaitsForSync), only replies are gated,
+/// including this shard's votes to itself. Requests then leave at once, and all replicas sync in parallel. Otherwise
+/// waiting for the log is cheap, so this shard counts its own votes immediately, and gates all messages to other
+/// shards.
 /// </remarks>
 internal sealed class CommitLinks(ShardForCommits shard)
 {
@@ -23,7 +24,10 @@ internal sealed class CommitLinks(ShardForCommits shard)
 
     public bool HasLocal => _local.Count > 0;
 
-    /// <summary>Peers are assumed to have as many shards as this node, until a vote says otherwise.</summary>
+    /// <summary>
+    /// Returns the index of the node's shard that has the partition. A peer is assumed to have as many shards as this
+    /// node until it reports its shard count, which every vote includes.
+    /// </summary>
     public int ShardOf(ushort node, ushort partition) =>
         partition % _shardCounts.GetValueOrDefault(node, shard.ShardCount);
 

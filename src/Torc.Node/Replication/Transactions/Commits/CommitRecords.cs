@@ -6,8 +6,8 @@
 //   version  | the batch's sequence number | the proposal |
 //
 // Rows merge by their greatest version, so repair, moves and backups carry commit records like any other data. Repair
-// may copy an accepted proposal past a promise. That is safe, because a copy is never counted as an acceptance, and
-// every proposal above a chosen one has the chosen outcome.
+// may copy an accepted proposal to a replica that has promised a higher ballot. That is safe, because a proposer never
+// counts such a copy as an acceptance, and every proposal above a chosen one has the chosen outcome.
 
 using System.Buffers.Binary;
 using Torc.Core.Maps;

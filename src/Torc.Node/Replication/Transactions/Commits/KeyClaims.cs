@@ -60,7 +60,7 @@ internal sealed class KeyClaims(ShardForCommits shard)
     /// <summary>Claims last longer when there are very many, which bounds the cost of renewing them.</summary>
     private const int LifetimeMsMin = 150, KeysPerLifetimeMs = 5, RenewalsPerLifetime = 3;
 
-    /// <summary>By this time a claim has reached every replica that has a link to its node.</summary>
+    /// <summary>The time allowed for a claim to reach the replicas. Before that, it causes no refusals.</summary>
     private const int PropagationMs = 10;
 
     /// <summary>Replaces the writer ID in the priority of read-only work; see <see cref="ForReads"/>.</summary>
@@ -117,9 +117,10 @@ internal sealed class KeyClaims(ShardForCommits shard)
     }
 
     /// <summary>
-    /// Whether to refuse a key because of an older claim that the batch's coordinator has not seen, since their link is
-    /// down or the claim is new. Conflicts between two nodes of another data center are left to the replicas there,
-    /// which learn of a withdrawal in time.
+    /// Whether this replica should vote against a batch's key because older work has claimed it. The batch's
+    /// coordinator may have missed that claim, for example because its link to the claimant is down. If both are in the
+    /// same remote data center, the claim is ignored here, because its withdrawal may still be on the way. The replicas
+    /// there enforce it.
     /// </summary>
     public bool Refuses(PrepareMessage prepare, in BatchKey key)
     {
@@ -246,7 +247,7 @@ internal sealed class KeyClaims(ShardForCommits shard)
         Claim claim = FindWatch(gateKey, owner, priority) ?? Insert(gateKey, owner, Claimants.Watch);
         claim.Priority = priority;
         claim.SentMicros = shard.Now.MonotonicMicros;
-        claim.IsGranted = false; // a renewal asks again
+        claim.IsGranted = false; // so that a renewal is answered with another grant
         GrantOldest(gateKey, WatchClaimStep.Granted);
     }
 

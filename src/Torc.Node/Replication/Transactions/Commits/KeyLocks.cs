@@ -121,7 +121,8 @@ internal sealed class KeyLocks
         public PreparedPart Holder;
 
         /// <summary>
-        /// Further holders, oldest first. They are readers, except if key hashes collide or a log has lost an unlock.
+        /// Further holders, oldest first. Normally only readers share a lock. A writer can be among them if two keys
+        /// have the same hash, or if a restart has restored a lock whose release was lost from the log.
         /// </summary>
         public List<PreparedPart>? Others;
 

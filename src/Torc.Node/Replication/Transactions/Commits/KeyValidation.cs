@@ -8,7 +8,10 @@ using Torc.Storage;
 
 namespace Torc.Node.Replication.Transactions.Commits;
 
-/// <summary>Decides a replica's vote on one key of a batch, and repairs the differences that it finds.</summary>
+/// <summary>
+/// Decides a replica's vote on one key of a transaction's write batch. If the local row differs from the row that the
+/// transaction read, it also fetches or sends the newer row, so that a retry can succeed.
+/// </summary>
 internal sealed class KeyValidation(ShardForCommits shard)
 {
     /// <summary>The minimum interval between two transfers of large rows.</summary>
@@ -82,14 +85,16 @@ internal sealed class KeyValidation(ShardForCommits shard)
             return row.MaxVersion < key.ValidBelow ? KeyVote.Prepared : KeyVote.Newer;
         // A missing row may be a collected tombstone, of any version up to the watermark.
         Version version = row.IsDeleted ? Version.Max(row.MaxVersion, WatermarkOf(key.Partition)) : row.MaxVersion;
-        // A sole replica never lags, and may delete or evict a row without leaving a tombstone.
+        // An older row is normally valid, because this replica may just be lagging. A sole replica never lags, and may
+        // delete or evict a row without leaving a tombstone, so its digest must match.
         bool mayLag = shard.View.Map!.MembersOf(key.Partition).Length > 1;
         bool isValid = (mayLag && version < key.ValidBelow) || row.Digest == key.Digest;
         if (isValid && (!key.Entry.IsPatch || key.Entry.IsPatchFor(row)))
             return KeyVote.Prepared;
-        // For a key that is only read, an optimistic batch sends the version that it read as the entry's version.
+        // If the key was only read, without a Paxos promise, Entry.Stamp is the version that the transaction saw.
         bool isBehind = isValid || (!key.IsWrite && !key.IsPromised && version < key.Entry.Stamp);
-        // On a first attempt, a small difference is usually a write that is still on its way.
+        // On a first attempt, the rows usually differ because a write is still in flight, so repair waits for a retry.
+        // The exception is a patch (partial update) whose base row is missing here.
         if (isBehind && (key.IsWrite || prepare.Attempt > 0))
             RequestRow(prepare.Batch.Node, key, isLarge: key.IsWrite || row.Large is not null);
         else if (!isBehind && prepare.Attempt > 0 && !key.IsPromised)

@@ -67,9 +67,10 @@ internal sealed record PrepareMessage(
     public ushort SiteParts { get; init; }
 
     /// <summary>
-    /// How long other requests wait for the locks before the replica starts a recovery. The time doubles with each slow
-    /// attempt, so that a slow coordinator commits eventually. A stalled coordinator is probably frozen, so its backoff
-    /// begins later. It must begin at some point, because a busy node can stall during every attempt.
+    /// How long the batch's locks may block other requests before the replica decides the outcome without the
+    /// coordinator (a recovery), which may abort the batch. The time doubles with each slow attempt, so that a slow
+    /// coordinator commits eventually. For a stalled (unresponsive) coordinator, the doubling starts only after several
+    /// attempts: that node is probably frozen, but may just be overloaded.
     /// </summary>
     public long RecoveryDelayMsFor(bool isCoordinatorStalled)
     {

@@ -16,8 +16,8 @@ namespace Torc.Node.Replication.Transactions.Commits;
 internal sealed class PreparedPart(ShardForCommits shard, PrepareMessage prepare) : IBatchWaiter
 {
     /// <summary>
-    /// How long a part waits for a lock of another batch from the same remote data center. That batch is probably
-    /// decided already, and this request has overtaken its outcome.
+    /// How long a part waits for a lock held by another batch from the same remote data center. That batch has probably
+    /// been decided there already, and the message that releases its locks is still on the way.
     /// </summary>
     private const int OvertakenWaitMs = 20;
 
@@ -225,8 +225,9 @@ internal sealed class PreparedPart(ShardForCommits shard, PrepareMessage prepare
         var vote = new VoteMessage(
             Batch, prepare.Part, HasCommitted: false, (ushort)shard.ShardCount, _newest, _votes,
             catchUps.IsEmpty ? [] : catchUps.Of(prepare.Keys.Select(static key => key.Partition).Append(Batch.RecordPartition)));
-        // Accepting the commit along with this vote relies on the coordinator's own vote. A coordinator that has begun
-        // to catch up from this replica may have lost that vote with its log, and only it can tell.
+        // In LockAndCommit mode, this vote and the coordinator's form a majority, so this replica can accept the commit
+        // now. It must not if the coordinator recently began to catch up from this replica, because the coordinator may
+        // have lost its log, and its vote with it.
         bool mayCommit = prepare.Mode == PrepareMode.LockAndCommit && BatchVotes.IsInFavor(vote)
             && !Array.Exists(vote.CatchUps, served => served.Node == Batch.Node);
         if (mayCommit && shard.Commits.Records.TryCommit(Batch, prepare.RecordEpoch))
@@ -248,7 +249,8 @@ internal sealed class PreparedPart(ShardForCommits shard, PrepareMessage prepare
             ApplyResult applied = Store(prepare.Keys[_next]);
             shard.Locks.IsBypassed = shard.Store.ReservedSpace.IsUsingReservation = false;
             if (applied.Outcome is ApplyOutcome.LacksBase or ApplyOutcome.TooLarge)
-                shard.OnDamagedRecord(prepare.Keys[_next].Partition); // its chunks were lost after the vote
+                // pieces of the large value were lost after the vote
+                shard.OnDamagedRecord(prepare.Keys[_next].Partition);
             else if (applied.Outcome is not (ApplyOutcome.Applied or ApplyOutcome.RejectedByPromise))
                 return Wait(applied.Cold);
         }
@@ -313,7 +315,8 @@ internal sealed class PreparedPart(ShardForCommits shard, PrepareMessage prepare
         shard.Rows.WriterClientId = _confirmation?.WriterClientId ?? 0;
         ApplyResult applied = key.Entry.Apply(shard, key.Partition, _read);
         shard.Rows.WriterClientId = 0;
-        // Every later write builds on a committed row, so a transaction that reads it need not write it again.
+        // A linearizable read must write a row back to a quorum unless its version is known to be final (chosen). A
+        // committed row is final, so record that.
         if (shard.View.Map!.PolicyAt(key.Entry.Keyspace) == KeyspacePolicy.Linearizable)
             shard.ChosenVersions.OnChosen(key.GateKey, key.Entry.Stamp);
         return applied;

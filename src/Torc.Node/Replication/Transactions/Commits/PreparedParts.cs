@@ -49,8 +49,8 @@ internal sealed class PreparedParts(ShardForCommits shard)
     }
 
     /// <summary>
-    /// Locks the keys of writes that are committed without a commit record, because this is their only replica. They
-    /// are applied from the next tick on, when the shard has its map even if it has only just started.
+    /// Locks the keys of unapplied writes that were committed without a commit record, because this is their only
+    /// replica. The writes are applied on the next tick, because during startup the shard has no cluster map yet.
     /// </summary>
     public PreparedPart AddCommitted(BatchKey[] keys)
     {
@@ -161,8 +161,9 @@ internal sealed class PreparedParts(ShardForCommits shard)
 
     private void Confirm(ResolveMessage message)
     {
-        // A change of the shard count has moved keys of this part to another shard. That shard needs the commit record,
-        // which the coordinator may reuse after a confirmation.
+        // After a restart with a different shard count, another shard may have some keys of this part, and may still
+        // need the commit record to learn the outcome. Do not confirm, because the coordinator could then reuse that
+        // record.
         if (RestoredByOtherShards.Contains((message.Batch, message.Part)))
             return;
         if (_confirmations.Count == 0)

@@ -9,7 +9,8 @@ namespace Torc.Node.Replication.Transactions.Commits;
 internal readonly record struct ServedCatchUp(ushort Node, long AgeMicros);
 
 /// <summary>
-/// Remembers which nodes have recently begun to catch up from this shard, so that votes can report them.
+/// Remembers which nodes have recently begun to catch up (copy missing data) from this shard. The shard attaches this
+/// list to its votes on whether a transaction commits.
 /// </summary>
 /// <remarks>
 /// A replica can vote, lose its disk, and catch up from a peer that has not received the same request yet. If that

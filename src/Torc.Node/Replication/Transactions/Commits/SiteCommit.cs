@@ -30,9 +30,9 @@ internal sealed class SiteCommit(ShardForCommits shard, ClusterMap map, BatchVot
         static site => Array.TrueForAll(site, static part => part.Vote is { } vote && SiteVotes.IsReported(vote)));
 
     /// <summary>
-    /// Returns null unless the batch needs exactly one other site for its majorities. A batch that needs every site, as
-    /// in an active-active database, must stay abortable, or an undetected network partition would lock out local
-    /// writes.
+    /// Returns null unless this site's votes are not a quorum, but would be with one other site. It also returns null
+    /// if the batch needs every site, as in an active-active database. The coordinator must remain able to abort such a
+    /// batch by itself, or a network partition would leave its keys locked against local writes.
     /// </summary>
     public static SiteCommit? TryCreate(ShardForCommits shard, BatchVotes votes)
     {

@@ -23,9 +23,10 @@ internal readonly record struct SiteVoteMessage(BatchId Batch, ulong RecordEpoch
 }
 
 /// <summary>
-/// The side of a <see cref="SiteCommit"/> that runs in the remote site (data center). It counts the site's prepared
-/// parts, and accepts the commit when all have reported. Losing a report is harmless, because the coordinator sends its
-/// own ballot in any case.
+/// The side of a <see cref="SiteCommit"/> that runs in a site (data center) other than the coordinator's. When all of
+/// the site's parts are prepared, this replica of the commit record accepts the commit without waiting for the
+/// coordinator's Paxos request (ballot), which saves a round trip. Losing a report is harmless, because that request is
+/// sent in any case.
 /// </summary>
 internal sealed class SiteVotes(ShardForCommits shard)
 {

@@ -19,9 +19,9 @@ internal readonly record struct SpaceNeed(long Bytes, bool Grows, bool AddsKey)
     public long FreedBytes { get; init; }
 
     /// <summary>
-    /// Whether the writes may use the space that is reserved for deletes. Feed entries qualify only together with
-    /// writes that free at least as much, because they could otherwise exhaust the reserve, which dropping the feed
-    /// needs too.
+    /// Whether the writes may use the space that a full store reserves for deletes. Writes that add change feed entries
+    /// qualify only if they free at least as much as they add. Otherwise the entries could exhaust the reserve, and
+    /// leave no room even to delete the feed.
     /// </summary>
     public bool MayUseReserve => !Grows && OutboxBytes <= FreedBytes;
 

@@ -36,7 +36,10 @@ internal enum KeyVote : byte
 /// </summary>
 /// <param name="Batch">The batch.</param>
 /// <param name="Part">The number of the part, which is the share of the batch that was sent to this shard.</param>
-/// <param name="HasCommitted">The replica has accepted the commit (<see cref="PrepareMode.LockAndCommit"/>).</param>
+/// <param name="HasCommitted">
+/// Besides voting, the replica has accepted "commit" in the Paxos round that decides the batch's outcome
+/// (<see cref="PrepareMode.LockAndCommit"/>).
+/// </param>
 /// <param name="Shards">The number of shards on the replica's node.</param>
 /// <param name="Newest">The newest version that made the replica refuse a key.</param>
 /// <param name="Votes">One vote for each key of the part.</param>

@@ -29,7 +29,10 @@ internal sealed class WatchClaim(ClaimedKey[] keys, Version priority, bool isRet
     /// <summary>How long the keys stay claimed after WATCH has stopped waiting.</summary>
     public const int LeaseMs = 100;
 
-    /// <summary>The round trips between data centers that extend the lease: for WATCH, two reads and EXEC.</summary>
+    /// <summary>
+    /// The number of round trips between data centers to add to the lease. It allows a client one each for WATCH, two
+    /// reads and EXEC.
+    /// </summary>
     public const int LeaseRoundTrips = 4;
 
     private const int RenewalMs = 40, SettlingMs = 5;
@@ -46,8 +49,9 @@ internal sealed class WatchClaim(ClaimedKey[] keys, Version priority, bool isRet
         New,
 
         /// <summary>
-        /// Grants are ignored until the first renewal. A plain write in flight may meet a newer version and be retried,
-        /// which would abort EXEC again. The replicas make the claim wait for that write only once its retry has begun.
+        /// After an aborted EXEC, grants are ignored for SettlingMs, and then requested again. Another client's write,
+        /// such as a SET, may still be in flight, and be retried with a newer version, which would abort EXEC again.
+        /// The pause lets that retry begin, so that the replicas queue this claim behind it.
         /// </summary>
         Settling,
         Waiting,
@@ -65,7 +69,10 @@ internal sealed class WatchClaim(ClaimedKey[] keys, Version priority, bool isRet
 
     public bool HasEnded => _phase == Phase.Ended;
 
-    /// <summary>Ends the claim at the next tick, or when the work is sent again. Any thread may call this.</summary>
+    /// <summary>
+    /// Ends the claim at the next tick, or when the session sends this object to the shard again. Any thread may call
+    /// this.
+    /// </summary>
     public void Release() => _isReleased = true;
 
     public void Start(ShardForExecution shard, Request request)

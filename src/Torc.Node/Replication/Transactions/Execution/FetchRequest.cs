@@ -97,7 +97,7 @@ internal sealed class FetchRequest(
             body.WriteUInt32(MayMirror(row) ? (uint)row.Length : 0);
         if (state is not (FetchState.Ready or FetchState.Mirrored))
             return;
-        RowBounds.Of(shard, key, row).Write(body); // the version limits for writing the key
+        RowBounds.Of(shard, key, row).Write(body); // includes the version that a write of the key must exceed
         body.WriteVersion(row.MaxVersion);
         if (state == FetchState.Ready)
             body.Write(row.Encoded);

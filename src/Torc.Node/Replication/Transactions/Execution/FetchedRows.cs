@@ -46,12 +46,15 @@ internal sealed class FetchedRow(byte keyspace, ushort partition, byte[] key)
     /// <summary>When the row was last requested; null until the first request.</summary>
     public long? RequestedMicros { get; set; }
 
-    /// <summary>The priority of the first request, or of the latest request that did not come from a read.</summary>
+    /// <summary>
+    /// The priority (transaction timestamp; older goes first) with which the row was last requested. A repeated request
+    /// by a read-only transaction leaves it unchanged.
+    /// </summary>
     public Version Priority { get; set; }
 
     public bool WasAskedByRead { get; set; } // a read-only transaction has requested the row
 
-    /// <summary>The version limits that the replica has reported for the key.</summary>
+    /// <summary>Versions reported with the row, such as the one that a write of the key must exceed.</summary>
     public RowBounds Bounds { get; set; }
 
     public Version Version { get; set; }

@@ -5,10 +5,11 @@ namespace Torc.Node.Replication.Transactions.Execution;
 
 /// <summary>
 /// Decides how to run a transaction that needs large rows of other shards. The transaction moves to one of those
-/// shards, its home, which keeps cached copies of the other rows (<see cref="RowMirrors"/>). These mirrors are created
-/// immediately if the keys are busy (contended). Otherwise the transaction falls back to holds (pessimistic
-/// reservations of its keys), until those have cost more than a mirror would. A route says where the home of some keys
-/// is. It is pinned if a row there cannot be mirrored. A gate key is a hash of the database and the key.
+/// shards, its home, which keeps cached copies (mirrors) of the other rows (<see cref="RowMirrors"/>). If the keys are
+/// busy (contended), the mirrors are created immediately. Otherwise transactions use holds (pessimistic locks on their
+/// keys), and a row is mirrored only once repeated holds have cost more than copying it would. A route says where the
+/// home of some keys is. A pinned route keeps the home at the shard of a row that cannot be mirrored. A gate key is a
+/// hash of the database and the key.
 /// </summary>
 internal sealed class LargeRowAccess(ShardForExecution shard, Workspace workspace, FetchedRows fetched)
 {

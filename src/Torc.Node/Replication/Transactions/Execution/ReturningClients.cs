@@ -7,9 +7,9 @@ namespace Torc.Node.Replication.Transactions.Execution;
 /// commands, for at most half the duration of a commit.
 /// </summary>
 /// <remarks>
-/// Queue workers send their next command as soon as they have a reply. Without the delay, they just miss the next
-/// group, so they split into two alternating halves, and each command waits for two commits. Clients that send at their
-/// own pace do not benefit, so if too few return in time, the delay is only tried occasionally.
+/// Clients such as job queue workers send their next command as soon as they have a reply. Without the delay, that
+/// command arrives just after the next commit has begun, and has to wait for that commit as well as its own. Clients
+/// that send at their own pace do not benefit, so if too few return in time, the delay is only tried occasionally.
 /// </remarks>
 internal sealed class ReturningClients(ShardCore shard)
 {

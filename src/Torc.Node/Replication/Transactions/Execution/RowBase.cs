@@ -17,7 +17,9 @@ namespace Torc.Node.Replication.Transactions.Execution;
 /// conflict.
 /// </param>
 /// <param name="ReadBelow">The bound to use if the key is only read.</param>
-/// <param name="ReadVersion">The version of the key's batch entry if the key is only read.</param>
+/// <param name="ReadVersion">
+/// The version that the batch sends in place of a new row's version if the key is only read.
+/// </param>
 /// <param name="Digest">The digest of the row.</param>
 /// <param name="RequestIds">
 /// The IDs of the row's recent commands that may still be retried. The new row must keep them, or a retry would run
@@ -30,9 +32,9 @@ internal readonly record struct RowBase(
     public bool IsPromised { get; private init; }
 
     /// <summary>
-    /// Creates the base for a row that was read from a single replica. A write is valid on this row and on any older
-    /// row that it supersedes. A read is valid only on an identical row, because this row could otherwise be a write
-    /// that never reached a quorum.
+    /// Creates the base for a row that was read from a single replica. If the transaction writes the key, the other
+    /// replicas may have this row or an older one, because the new row replaces either. If it only reads the key, they
+    /// must have exactly this row, or the transaction could return a write that never reached a quorum.
     /// </summary>
     public static RowBase FromSingleReplica(
         ShardForExecution shard, in RecordKey key, in RowView row, bool isLive, Version watermark)
@@ -94,8 +96,8 @@ internal readonly record struct RowBase(
             if (isKept)
                 RowRequestIds.Write(kept, entry);
         }
-        // Also record the plain write that made the row, which may be retried too, and the row's ancestry, which
-        // reveals conflicts between data centers.
+        // If an unconditional write such as SET made the row, record it too, so that its retry is not applied twice.
+        // Then add the versions that the row descends from, which reveal concurrent writes in different data centers.
         AppliedRequests.WritePlainWrite(shard, row, kept);
         shard.Conflicts.WriteLineage(key.Keyspace, row, collectedUpTo, kept);
         return kept.Written.ToArray();

@@ -7,10 +7,12 @@ using Torc.Storage;
 
 namespace Torc.Node.Replication.Transactions.Execution;
 
-/// <summary>What a replica knows about a key besides its row. It is encoded as four versions.</summary>
+/// <summary>The versions that a transaction needs from a key's replica in addition to the row.</summary>
 /// <param name="LowerBound">A write of the key must have a higher version.</param>
 /// <param name="Watermark">The partition's tombstones up to this version may have been collected.</param>
-/// <param name="Absence">The versions that WATCH compares if the key is missing.</param>
+/// <param name="Absence">
+/// For a missing key, the versions by which WATCH detects that it was created and deleted again.
+/// </param>
 internal readonly record struct RowBounds(Version LowerBound, Version Watermark, Absence Absence)
 {
     public static RowBounds Of(ShardForExecution shard, in RecordKey key, in RowView row) => new(
@@ -25,11 +27,13 @@ internal readonly record struct RowBounds(Version LowerBound, Version Watermark,
     {
         ClusterMap map = shard.View.Map!;
         ulong gateKey = Promises.GateKeyOf(key); // a hash of the database and the key
-        // A single replica makes no Paxos promises, so only the key's queue protects commands that are in progress.
+        // With several replicas, Paxos detects a conflict with a command that is running on the key. A single replica
+        // does not use Paxos, so the transaction must not bypass that command.
         bool isInUse = shard.KeyGate.HolderOf(gateKey) is not null && map.MembersOf(key.Partition).Length == 1;
         // A database is fenced while its conflict policy is being changed.
         return shard.IsReplicaOf(key.Partition) && shard.IsInSync(key.Partition) && !map.IsFenced(key.Keyspace)
-            && !isInUse && !shard.LegacyBatches.BlocksPromise(gateKey, RequestId.None); // the older commit protocol
+            // no unfinished batch of the older commit protocol has the key
+            && !isInUse && !shard.LegacyBatches.BlocksPromise(gateKey, RequestId.None);
     }
 
     public static RowBounds Read(ref ByteReader from) =>

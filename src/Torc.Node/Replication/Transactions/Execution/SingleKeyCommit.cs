@@ -40,9 +40,10 @@ internal sealed class SingleKeyCommit(ShardForExecution shard, TransactionSeries
     public static bool Is(CommandSpec spec) => ReferenceEquals(spec.Name, Name);
 
     /// <summary>
-    /// Whether a compare-and-set may replace the write batch. Only a batch can use the place that WATCH has reserved in
-    /// the key's queue, or leave a tombstone for a key that was created and deleted again. Across data centers, a batch
-    /// is as fast, and does not depend on a distant coordinator after a refusal.
+    /// Whether a compare-and-set may replace the write batch. A batch is needed if WATCH has given the series priority
+    /// on the key, because only a batch carries a priority. It is also needed to leave a tombstone for a key that the
+    /// series created and deleted again. Across data centers a batch is preferred, because it is as fast, and a
+    /// compare-and-set that the replicas refuse falls back to a coordinator that may be far away.
     /// </summary>
     public static bool MayCommit(ShardCore shard, TransactionSeries series, TransactionRow row) =>
         // Route is set if the key's transactions all run on one shard, and FeedCapture if a change feed covers the key.

@@ -30,7 +30,8 @@ internal sealed class TransactionGroup(Workspace workspace)
     /// </summary>
     public Obstacle Add(TransactionSeries series, int countMax = int.MaxValue)
     {
-        int count = 0, prefetched = series.CommittedCount + 1; // the first transaction may have to wait
+        // Prefetching starts at the second transaction, because it would be wasted if the first cannot run.
+        int count = 0, prefetched = series.CommittedCount + 1;
         Obstacle obstacle;
         do
         {
@@ -47,8 +48,9 @@ internal sealed class TransactionGroup(Workspace workspace)
     }
 
     /// <summary>
-    /// Finalizes the rows for the commit, which may drop trailing members. Returns false if the members must instead
-    /// run with holds, which reserve their keys pessimistically.
+    /// Finalizes the rows for the commit. If the transactions have to run again, those that no longer succeed leave the
+    /// group. Returns false if a value is too large for a group commit, so that the members must instead run with holds
+    /// (pessimistic locks on their keys).
     /// </summary>
     public bool TrySeal()
     {

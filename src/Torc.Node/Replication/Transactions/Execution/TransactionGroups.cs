@@ -33,8 +33,8 @@ internal sealed class TransactionGroups
     private const int ManyKeysMin = 64;
 
     /// <summary>
-    /// The limit on runs that discover undeclared keys. Each step in a chain of such keys takes another run, and holds
-    /// cope better with long chains.
+    /// How often a transaction may run only to discover keys that it did not declare. If each fetched value names the
+    /// next key, every key costs another run, so beyond this limit the transaction uses holds.
     /// </summary>
     private const int DiscoveryRunsMax = 4;
 
@@ -202,8 +202,8 @@ internal sealed class TransactionGroups
         bool nodeHasAllKeys = map.Nodes.Count <= map.ReplicasPerPartition;
         if (!(nodeHasAllKeys && _shard.ShardCount == 1) && MustWaitForCopies(waiter, fetchesAhead: !nodeHasAllKeys))
             return;
-        // Guessing that an unfetched row is missing turns the group into a dry run, which must wait for the fetch. That
-        // pays off only if its members need the same keys anyway.
+        // A dry run makes the whole group wait for a fetch. So only the first member may cause one, or a series that
+        // was routed to this home, and so probably shares its keys with the other members.
         _workspace.AllowsDryRun = (First ?? waiter).KeyDiscoveryRuns < DiscoveryRunsMax
             && (First is null || series.Route is not null || series.OriginNode is not null);
         Obstacle obstacle = _group.Add(series);
@@ -352,9 +352,9 @@ internal sealed class TransactionGroups
     }
 
     /// <summary>
-    /// One conflict aborts the whole group, so groups shrink until most of them commit. That cannot help if the first
-    /// transaction alone would have met the conflict, as on a queue that all of them use. Smaller groups would only
-    /// need more handovers between the nodes, which cause more conflicts.
+    /// One conflict aborts the whole group, so groups shrink until most of them commit. They do not shrink if the
+    /// conflict is on a key of the first transaction, because even a group of one would have failed. Smaller groups
+    /// would only make the nodes alternate on that key more often, and so cause more conflicts.
     /// </summary>
     private void AdaptGroupSize(BatchResult result, BatchKey[] keysOfFirst)
     {
@@ -377,7 +377,8 @@ internal sealed class TransactionGroups
         if (result.Outcome == BatchOutcome.Committed)
         {
             _shard.WriteCounts.CountGroup(size);
-            _shard.Homes.UntaggedKeys.OnCommitted(keys, size); // finds keys that need a hash tag
+            // detects contended keys that a common {hash tag} would speed up
+            _shard.Homes.UntaggedKeys.OnCommitted(keys, size);
         }
         Fetched.Release(keys);
         Rescan();

@@ -1,10 +1,10 @@
 namespace Torc.Node.Replication.Transactions.Execution;
 
 /// <summary>
-/// The memory for the values that a node's transactions load. A transaction with large values reserves its part before
-/// it loads them, and the host (the server around the shards) then shrinks the stores' memory to make room. Without
-/// that, the process would grow by hundreds of megabytes before the host notices. Large commands on paged values ask
-/// for room in the same way.
+/// The memory budget for the values that a node's transactions load. A transaction with large values reserves memory
+/// before it loads them, and polls until the host (the server around the shards) has shrunk the stores' memory to make
+/// room. Without that, the process would grow by hundreds of megabytes before the host notices. A single command that
+/// loads much of a very large value from disk asks for room in the same way.
 /// </summary>
 /// <remarks>
 /// Any thread may use it. Only the totals are exact; a race on the other fields costs at most another poll.
@@ -12,8 +12,8 @@ namespace Torc.Node.Replication.Transactions.Execution;
 public sealed class TransactionMemory
 {
     /// <summary>
-    /// A value is in memory about this many times: as read from disk, at its coordinator, in the transaction, and
-    /// then either in the stages of the reply or as read again for the commit.
+    /// The approximate number of copies of a value that a transaction keeps in memory at once: in the disk read buffer,
+    /// at the key's coordinator, in the transaction itself, and in the buffers for the reply or the commit.
     /// </summary>
     internal const int CopiesOfValue = 8;
 

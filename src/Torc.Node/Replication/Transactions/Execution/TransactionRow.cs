@@ -111,7 +111,10 @@ internal sealed class TransactionRow : ITurnRow
     /// </summary>
     public int LoadedBytes => Math.Max(_bytes.Length, _value.Length);
 
-    /// <summary>The length of a row that its coordinator had to load whole, even if it sent only a header.</summary>
+    /// <summary>
+    /// The stored length of a small row, or 0 for a large one. It is used to estimate memory, because the coordinator
+    /// loads a small row in full even if the transaction asks only for its header.
+    /// </summary>
     public int StoredBytes => IsSmall ? _readBytes : 0;
 
     /// <summary>The commands on a large row that stays at its coordinator, or null if the row is here.</summary>
@@ -155,12 +158,15 @@ internal sealed class TransactionRow : ITurnRow
     public PageFaultException? Fault { get; private set; }
 
     /// <summary>
-    /// Whether the draft of a paged row has used so much of a command's memory budget that no other transaction should
-    /// join the group.
+    /// Whether the edits of a paged row (a very large value that is loaded page by page) use so much memory that no
+    /// further transaction should be added to the same commit.
     /// </summary>
     public bool IsDraftLarge => _draft?.Paged?.IsDraftLarge == true;
 
-    /// <summary>The changes that INFO counts: one for each command, or one in all if they ran elsewhere.</summary>
+    /// <summary>
+    /// The number of writes to count in INFO: one for each command that changed the row here, or a total of one if the
+    /// commands ran at the row's coordinator.
+    /// </summary>
     public int Changes => _changes ?? 1;
 
     /// <summary>Whether a command such as GET has read the key, which resets its idle time.</summary>
@@ -179,7 +185,10 @@ internal sealed class TransactionRow : ITurnRow
     /// </summary>
     public bool MayLackQuorum => !_isOnQuorum;
 
-    /// <summary>The <see cref="LastChangeVersion"/> that a script had used before it flushed the key, if any.</summary>
+    /// <summary>
+    /// The key's <see cref="LastChangeVersion"/> if a script used the key and then flushed its database, and otherwise
+    /// null.
+    /// </summary>
     public Version? VersionReadBeforeFlush { get; set; }
 
     /// <summary>Takes an object from the pool for the given key. <see cref="Return"/> gives it back.</summary>
@@ -367,7 +376,7 @@ internal sealed class TransactionRow : ITurnRow
     /// <summary>Whether a command has written the row, possibly in an earlier transaction of the same group.</summary>
     public bool IsChanged => _isChanged;
 
-    /// <summary>What is known about a key that was missing when it was read.</summary>
+    /// <summary>For a missing key, the versions by which WATCH detects that it was created and deleted again.</summary>
     public Absence Absence { get; private set; }
 
     public bool HasKey(byte storageKeyspace, ReadOnlySpan<byte> key) => StorageKeyspace == storageKeyspace && Key.SequenceEqual(key);
@@ -504,7 +513,8 @@ internal sealed class TransactionRow : ITurnRow
         if (FeedCapture is not null)
         {
             context.HidesExpiredValue = FeedCapture.Expired is not null && !_isChanged;
-            // Provisional versions repeat across transactions, so the salt makes them unique.
+            // Memcached CAS tokens are derived from the version. Provisional versions repeat across transactions, so
+            // the salt keeps the tokens unique.
             context.StampSalt = StableHash.Combine(_commitVersion.Stamp, _commitVersion.ActorValue);
         }
         WriteResult write = context.Run(Version.Max(_version, FirstVersion).SecondSuccessor, faults);
@@ -624,7 +634,9 @@ internal sealed class TransactionRow : ITurnRow
     /// </summary>
     public ReadOnlySpan<byte> HeaderOf(RowKind kind) => Head.Kind != kind ? default : _isPatch ? new ValuePatch(Head.Value).Header : Head.Value;
 
-    /// <summary>A view of the current row. For a large value, it has only the summary or the patch.</summary>
+    /// <summary>
+    /// A view of the current row. For a large value, it has only the metadata or the patch, and not the elements.
+    /// </summary>
     private RowView Head
     {
         get

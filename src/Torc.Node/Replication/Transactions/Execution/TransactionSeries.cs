@@ -32,8 +32,8 @@ internal abstract class TransactionSeries
     public bool IsReadOnly { get; protected init; }
 
     /// <summary>
-    /// The key that kept the first transaction from running on the only replica, because another transaction holds it,
-    /// or null.
+    /// The key whose lock, held by another transaction, kept the first transaction from running, or null. It is set
+    /// only when the series runs directly on the sole replica of its keys.
     /// </summary>
     public byte[]? HeldKey { get; set; }
 
@@ -61,8 +61,8 @@ internal abstract class TransactionSeries
     public virtual ushort? OriginNode => null;
 
     /// <summary>
-    /// Offers to run the next transaction at the home of a route, which has a large row that it needs. If this returns
-    /// true, the series ends here.
+    /// Called when the next transaction needs a row that is too large to copy to this shard. Returns true if the series
+    /// will continue at the route's home, in which case this shard stops running it.
     /// </summary>
     public virtual bool TryReroute(HomeRoute route) => false;
 
@@ -92,7 +92,10 @@ internal abstract class TransactionSeries
     /// <summary>Calls <see cref="Workspace.Declare"/> for the keys that are known before a transaction runs.</summary>
     public abstract void DeclareKeys(int index, Workspace workspace);
 
-    /// <summary>Prefetches for transactions after the first one, and returns the index where it stopped.</summary>
+    /// <summary>
+    /// Loads the rows of upcoming transactions into the CPU cache, starting at the given index. Returns the index of
+    /// the first transaction that was not prefetched.
+    /// </summary>
     public virtual int Prefetch(int index, Prefetcher prefetcher) => Count;
 
     /// <summary>Runs a transaction. Returns false if it cannot finish synchronously on this shard.</summary>

@@ -30,7 +30,7 @@ internal sealed class TurnLog(ShardForExecution shard) : IResumable
     private readonly List<ulong> _keyHashes = []; // hashes of the keys in the record; sorted on first lookup
     private bool _isSorted, _isReading;
     private ColdRead? _read; // the disk read that loaded the record
-    private PreparedPart? _unfinished; // a stalled transaction, which needs the record until it is applied
+    private PreparedPart? _unfinished; // a partly applied transaction; its record must not be overwritten yet
 
     public static RecordKey Key => new(KeyspaceSettings.LocalId, 0, "turn"u8);
 
@@ -134,7 +134,10 @@ internal sealed class TurnLog(ShardForExecution shard) : IResumable
     // Locks the keys, and applies their writes from the next tick on.
     private void Finish(BatchKey[] keys) => _unfinished = shard.Commits.Parts.AddCommitted(keys);
 
-    /// <summary>Whether all rows fit. A check is enough, because nothing else writes during the turn.</summary>
+    /// <summary>
+    /// Whether the store has room for all rows. The room need not be reserved, because nothing else writes during the
+    /// turn.
+    /// </summary>
     private bool Admits(IReadOnlyList<ITurnRow> rows)
     {
         long bytes = 0;

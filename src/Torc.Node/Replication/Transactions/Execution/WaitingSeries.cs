@@ -37,13 +37,16 @@ internal sealed class WaitingSeries(ShardForExecution shard, TransactionSeries s
     /// <summary>The number of aborts because a commit took too long.</summary>
     public int SlowAborts { get; set; }
 
-    /// <summary>How often the next transaction was first in a group that turned out to need undeclared keys.</summary>
+    /// <summary>
+    /// How often the next transaction, at the head of a group commit, had to run again because the group used
+    /// undeclared keys whose rows had not been copied yet.
+    /// </summary>
     public int KeyDiscoveryRuns { get; set; }
 
     /// <summary>
-    /// The copies that are still missing after a dry run, which runs transactions only to discover their keys. All
-    /// series of that run share the stack. They form the next group by themselves, because another series would need
-    /// further copies.
+    /// The copies that are still missing after a dry run, which runs a group of transactions only to discover their
+    /// keys. All series of that run share the stack, and run again together when it is empty. No other series may join
+    /// them, because it could need further copies and delay them again.
     /// </summary>
     public Stack<FetchedRow>? DryRunRows { get; set; }
 

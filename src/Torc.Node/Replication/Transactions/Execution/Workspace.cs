@@ -100,9 +100,10 @@ internal sealed class Workspace(ShardForExecution shard, FetchedRows fetched)
     public bool IsReading { get; set; }
 
     /// <summary>
-    /// Whether to run in spite of other batches' read locks. Across data centers, read-only scripts take locks too, and
-    /// must not queue behind each other, so a first attempt ignores those locks. If it writes the key, it is aborted
-    /// within its own data center.
+    /// Whether to run even if other committing transactions hold read locks on the keys. Across data centers, read-only
+    /// scripts take such locks, and should not queue behind each other. Whether a script writes is unknown until it
+    /// runs, so its first attempt ignores them. If it does write a locked key, the local data center's replicas abort
+    /// it cheaply.
     /// </summary>
     public bool IgnoresReadLocks { get; set; }
 
@@ -184,7 +185,8 @@ internal sealed class Workspace(ShardForExecution shard, FetchedRows fetched)
     public TransactionRow Find(byte keyspace, ReadOnlySpan<byte> key)
     {
         HasOnlyReads &= IsReading;
-        // A script may write a key that it has not declared, and whose lock an earlier reader has shared.
+        // An earlier read in this group may have loaded the row under another batch's read lock. This transaction may
+        // write the key, so it has to check the lock again.
         bool wasShared = !IsReading && _sharedKeys.Count > 0
             && _sharedKeys.Contains(Request.GateKeyOf(keyspace, StableHash.Hash64(key)));
         if (wasShared)
@@ -347,7 +349,8 @@ internal sealed class Workspace(ShardForExecution shard, FetchedRows fetched)
 
     private FetchedRow? LocateCopy(in RecordKey key, ulong gateKey, bool allowsDryRun)
     {
-        // A row of this node is read at once, and the copy would be outdated by the time that the transaction can run.
+        // The transaction has to wait anyway. Do not copy a row from another shard of this node yet, because that copy
+        // is made instantly, and would be outdated after the wait.
         if (Obstacle >= Obstacle.Queued && fetched.IsOnThisNode(key.Partition))
             return null;
         FetchedRow? copy = fetched.FindOrAdd(key, Priority);
@@ -377,7 +380,8 @@ internal sealed class Workspace(ShardForExecution shard, FetchedRows fetched)
         if (copy is not null)
             return Draft(key, copy.View(), copy.Bounds);
         FindOutcome outcome = shard.Rows.Read(key, null, shard.Outbox, out RowView found, out _);
-        if (outcome == FindOutcome.Cold && !IsOnlyReplica) // fetch from this same shard, which waits for the disk
+        // the row is on disk; load it through a fetch request to this shard
+        if (outcome == FindOutcome.Cold && !IsOnlyReplica)
         {
             FetchedRow? cold = LocateCopy(key, Promises.GateKeyOf(key), AllowsDryRun);
             return cold is not null && Obstacle == Obstacle.None ? Draft(key, cold.View(), cold.Bounds) : null;

@@ -17,7 +17,9 @@ internal struct FeedHold
     /// <summary>The ID of the request that the transaction checks for an earlier attempt, if any.</summary>
     public RequestId Sought { get; set; }
 
-    /// <summary>That request's reply, from a replica whose row no longer records it.</summary>
+    /// <summary>
+    /// The reply of that earlier attempt, if a replica still remembers it although the row has been overwritten.
+    /// </summary>
     public byte[]? SoughtReply { get; set; }
 
     /// <summary>Whether the replicas still have to be asked about the sought request.</summary>
@@ -43,10 +45,9 @@ internal struct FeedHold
     }
 
     /// <summary>
-    /// Returns the record of the sought request's earlier attempt if the row has lost it, for example with a collected
-    /// tombstone. Transactions record plain replies, so a reply tagged with an attempt's version comes from a
-    /// single-key write made before the key had a change feed. That attempt may never have committed, so its reply is
-    /// omitted.
+    /// Encodes the sought request's ID and earlier reply for the transaction, if a replica remembers them outside the
+    /// row. Otherwise returns no bytes. A row normally records both, but loses them when it is overwritten or its
+    /// tombstone is collected.
     /// </summary>
     public readonly byte[] RecordOfSought(HoldOperation hold, in RowView row)
     {
@@ -54,6 +55,8 @@ internal struct FeedHold
             hold.Shard.ReplacedRequests.TryFind(hold.RecordKey, row, Sought, out byte[] own) ? own : SoughtReply;
         if (recorded is null)
             return [];
+        // Transactions record a bare reply. A reply with a version tag in front comes from a single-key write made
+        // before the key had a change feed. That write may never have reached a quorum, so its reply is omitted.
         // ReplyOf strips the tag, so an unchanged length means that there is none.
         bool isCommitted = hold.Replicas.Length == 1 || RecordedReply.ReplyOf(recorded).Length == recorded.Length;
         return AppliedRequests.Encode(Sought, hold.Shard.Now.WallMs, isCommitted ? recorded : []);

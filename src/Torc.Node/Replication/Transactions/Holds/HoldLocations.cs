@@ -60,8 +60,9 @@ internal sealed class HoldLocations(ShardForHolds shard)
     }
 
     /// <summary>
-    /// Releases the lock that an abandoned request may still obtain. The node may even be healthy, because after a
-    /// pause this node briefly considers all its peers down.
+    /// Called when this node stops waiting for another node's reply. If the request was for a lock, that node may still
+    /// grant it, so a release is sent. This applies even if that node seems down, because after a pause of its own
+    /// process, this node briefly considers all its peers down.
     /// </summary>
     public void OnAbandoned(Request request, ushort node)
     {

@@ -89,8 +89,9 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
     protected override bool IsUnstarted => _state == State.Acquiring;
 
     /// <summary>
-    /// The request ID that the transaction checks for an earlier attempt, or else the hold request's own ID, which
-    /// batch recovery sets.
+    /// The request ID to send with the quorum read. If the transaction must detect a retry, it is the client's ID,
+    /// which the replicas look up. Otherwise it is the hold request's own ID, by which the recovery of an unfinished
+    /// write batch avoids waiting for that same batch.
     /// </summary>
     protected override RequestId PromiseRequestId => _feed.IsSeeking ? _feed.Sought : Request.RequestId;
 
@@ -201,7 +202,8 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
         _state = State.InBatch;
         DeadlineMicros = long.MaxValue;
         (Request.RequestId, Request.Session, Request.OriginNode) = (commit.RequestId, commit.Session, commit.OriginNode);
-        // The origin's oldest unfinished update of the key, which decides which request IDs the row must keep.
+        // The sending node's oldest unfinished update of the key. The row must keep the request IDs from that update
+        // on, to detect retries.
         Request.Attempt.FirstUnsettled = commit.Attempt.FirstUnsettled;
         Delta.Clear();
         value.WriteRow(Delta, _stamp);
@@ -210,7 +212,8 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
         var row = new ByteWriter(Delta.Length + 64);
         WriteWithRequestIds(Row, _stamp, isNew: true, row);
         var entry = new BatchEntry(Request.Keyspace, Request.Key.ToArray(), _stamp, row.Written.ToArray(), value.Base);
-        // Send the full row, because the base may have come from other replicas and be missing here.
+        // Expand a patch of a small row into the full row, because the version that it patches may have been read from
+        // other replicas and be missing here.
         return _isLarge ? entry : entry.WithFullRow(Row);
     }
 
@@ -288,7 +291,7 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
             return;
         }
         _feed.SoughtReply = answer.ToArray();
-        base.OnPreempted(Version.None); // reads again, without the ID
+        base.OnPreempted(Version.None); // repeats the quorum read, this time without looking up the request ID
     }
 
     protected override void ClaimKey() => _claim.ClaimOrRenew(Request);

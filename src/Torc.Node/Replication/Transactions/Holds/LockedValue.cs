@@ -18,8 +18,8 @@ namespace Torc.Node.Replication.Transactions.Holds;
 /// </remarks>
 /// <param name="kind">The value's type, or None if the key does not exist.</param>
 /// <param name="value">
-/// The entire value, or a <see cref="ValuePatch"/>. When a transaction reads a missing key, this is the key's version
-/// history for WATCH (<see cref="Rows.Absence"/>).
+/// The entire value, or a diff (<see cref="ValuePatch"/>). When a transaction reads a missing key, it instead holds the
+/// versions by which WATCH detects that the key was created and deleted again (<see cref="Rows.Absence"/>).
 /// </param>
 /// <param name="deadlineMs">The key's expiry time, or 0.</param>
 /// <param name="baseVersion">The version that the patch applies to, or none if the value is not a patch.</param>
@@ -68,7 +68,9 @@ internal readonly ref struct LockedValue(RowKind kind, ReadOnlySpan<byte> value,
     public static LockedValue Unchanged(scoped in RowView row, long wallMs) =>
         row.IsExpired(wallMs) ? default : new LockedValue(row.Kind, ValuePatch.Unchanged(row), row.ExpiryMs, row.MaxVersion);
 
-    /// <summary>Whether <see cref="HeaderOf"/> can stand in for a row, except where its elements are read.</summary>
+    /// <summary>
+    /// Whether <see cref="HeaderOf"/> describes the row well enough for a transaction that will not read its contents.
+    /// </summary>
     public static bool HasUsableHeader(scoped in RowView row, long wallMs) =>
         row is { IsSingleVersion: true, Large: null, HasCounterTotals: false, HasFieldExpiries: false } && row.IsLive(wallMs)
         && row.Kind is RowKind.String or RowKind.Json or RowKind.Hash or RowKind.Set or RowKind.SortedSet
