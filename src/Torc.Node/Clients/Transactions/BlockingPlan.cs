@@ -4,9 +4,8 @@
 //    do this together, up to and including the first call that finds nothing.
 // 2. Otherwise it waits at each key's coordinator. The first coordinator with data holds (reserves) the key for this
 //    client, so no other client can take the data.
-// 3. The command runs as a transaction on that key. The other waits end only afterward, so that if several keys
-//    received data at once, the rest of this key's data goes to the next waiting client before that client is offered
-//    another key.
+// 3. The command runs as a transaction on that key, and only then ends its waits on the other keys. If keys A and B
+//    receive data at once and this client takes from A, the next waiting client is thus offered the rest of A before B.
 //
 // Each wait expires after a short time, and is renewed with the time at which the client began to wait. The client
 // therefore finds a new coordinator when one dies, and keeps its place in the queue.

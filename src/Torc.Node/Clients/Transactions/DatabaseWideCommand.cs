@@ -11,7 +11,8 @@ internal sealed class DatabaseWideCommand : ISubrequestSink, IDisposable
 {
     private readonly PlanContext _outer; // the plan (multi-request command) that runs the transaction
     private readonly PlanContext _plan;
-    private readonly int _first; // the outer plan's number for this command's first subrequest, or "part"
+    // The outer plan numbers its subrequests ("parts") in sequence. This command's numbers start here.
+    private readonly int _first;
 
     public DatabaseWideCommand(PlanContext outer, Request command, Transaction? transaction)
     {

@@ -10,8 +10,9 @@ namespace Torc.Node.Clients.Transactions;
 /// <summary>
 /// Runs the commands that MULTI has queued as one <see cref="Transaction"/>. Database-wide commands at the end of the
 /// queue run after the commit, so that no locks are held for them. A database-wide change such as FLUSHDB cannot be
-/// part of a transaction, so it splits the queue and runs between two transactions. If one of these
-/// parts fails, the rest of the queue does not run. Each part checks the watched keys until one part has written.
+/// part of a transaction, so it splits the queue and runs between two transactions. If any of these steps fails, the
+/// rest of the queue does not run. The watched keys are checked by each transaction, until EXEC has made its first
+/// write.
 /// </summary>
 internal sealed class ExecPlan : CommandPlan, ITransactionBody
 {
@@ -43,7 +44,7 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
     private Phase _phase;
     private Transaction? _current;
     private TransactionExecutor _executor = null!;
-    private ExternalCommands? _external; // runs the commands that the transaction's rows cannot answer
+    private ExternalCommands? _external; // runs commands such as KEYS, which need more than the transaction's keys
     private ISuspendedScript? _script;
     private IScriptLoader? _loader; // loads the current transaction's scripts, if necessary
     private Dictionary<int, byte[]>? _preparedReplies; // the replies to SELECT, by position in the queue
@@ -225,8 +226,8 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
     }
 
     /// <summary>
-    /// Whether an empty transaction has to check the watched keys, because the queue begins with a command that runs
-    /// alone, or because such a command is about to change something.
+    /// Whether the watched keys must be checked now, if necessary by a transaction without commands. This is the case
+    /// at the start of the queue, and again before a database-wide change such as FLUSHDB.
     /// </summary>
     private bool MustCheckWatch() =>
         _watched.Count > 0 && _watchCheckedAt < _next

@@ -3,8 +3,9 @@ using Torc.Node.Replication.Transactions.Execution;
 namespace Torc.Node.Clients.Transactions;
 
 /// <summary>
-/// Tracks a script's flushes, and its other changes that no abort can undo, across the runs of a
-/// <see cref="Transaction"/>. A later run may only commit if it repeats those changes, and the reads that led to them.
+/// Tracks a script's irreversible changes, such as FLUSHDB. A <see cref="Transaction"/> runs the script again after a
+/// conflict, but such a change has already taken effect. The new run may therefore commit only if it requests the same
+/// changes, based on the same reads.
 /// </summary>
 internal sealed class FlushState
 {

@@ -16,7 +16,7 @@ internal sealed class HeldCommit : IShardWork
 {
     private readonly BatchProposal _proposal;
     private readonly Transaction _transaction;
-    private readonly RowCapture?[] _captures; // the change feed state of each key in the proposal
+    private readonly RowCapture?[] _captures; // for each key, the change feeds that covered it when it was read
     private NotificationHandoff _handoff;
     private ShardForExecution _shard = null!;
     private Request _request = null!;
@@ -69,9 +69,9 @@ internal sealed class HeldCommit : IShardWork
     }
 
     /// <summary>
-    /// Rewrites the large rows for which the batch carried only a patch, and whose previous version some replicas
-    /// lacked. A rewrite sends the row in full. Repair could not copy these rows, because each hold made the replicas
-    /// promise to reject versions older than the hold, and the existing row is older.
+    /// Sends large rows in full to the replicas, after a replica refused the batch's patch because it lacked the
+    /// version to apply it to. Ordinary repair cannot supply that version: taking the hold made the replicas promise
+    /// (as in Paxos) to reject all older versions of the key.
     /// </summary>
     public void RewriteLaggingRows(PlanContext context)
     {
@@ -110,8 +110,8 @@ internal sealed class HeldCommit : IShardWork
         // If the client has already disconnected, the shard must publish the notifications in place of the session.
         if (_handoff.FinishAndCheckIfLast() && result.Outcome == BatchOutcome.Committed)
             _shard.Outbox.KeyEvents.Write(_transaction.PendingEvents);
-        // The reply only wakes the session, which reads the outcome from Result. isReady means "ready to send": the
-        // reply does not wait for this shard's log. It is set if that wait would include an fsync (WaitsForSync).
+        // The reply only wakes the session, which reads the outcome from Result. If waiting for this shard's log would
+        // cost an fsync (WaitsForSync), the reply skips that wait (isReady).
         _shard.Replies.Send(_request, "+OK\r\n"u8, refused: false, isReady: _shard.WaitsForSync);
     }
 }

@@ -41,7 +41,8 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
     private const int OutboxRetriesMax = 8;
 
     /// <summary>
-    /// If more chunks than this must be sent, the holds are released first, and the transaction runs again afterward.
+    /// Large values are sent to the replicas in chunks before the commit. With more chunks than this, the transaction
+    /// releases its keys during the transfer, so as not to block other clients, and runs again afterward.
     /// </summary>
     private const int HeldChunksMax = 64;
 
@@ -54,7 +55,7 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
     private readonly TransactionRows _rows = transaction.Rows;
     private readonly HoldOrder _order = new(transaction.Rows);
     private Phase _phase;
-    private int _attempts, _slowAttempts; // slow attempts are those whose commit ended as TooSlow
+    private int _attempts, _slowAttempts; // _slowAttempts counts the commits that aborted for taking too long
     private bool _isConfirmed; // the reads were validated after the last key was held
 
     // The current round of requests to coordinators, in the phases Holding and Evaluating.
@@ -88,7 +89,8 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
         Validating,
 
         /// <summary>
-        /// A batch without the run's changes rewrites rows whose last write may not have reached a quorum.
+        /// Rows whose last write may not have reached a quorum are written again, unchanged, so that the values that
+        /// the transaction has read cannot be lost.
         /// </summary>
         Rewriting,
 
@@ -98,7 +100,9 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
         /// <summary>Each partition commits separately, or there is nothing to write.</summary>
         CommittingByPartition,
 
-        /// <summary>A second transaction writes the <see cref="RowsAfterFlush"/>.</summary>
+        /// <summary>
+        /// A second transaction writes the keys that a script set after a flush (<see cref="RowsAfterFlush"/>).
+        /// </summary>
         WritingAfterFlush,
 
         BackingOff,
@@ -235,7 +239,10 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
             Commit();
     }
 
-    /// <summary>See <see cref="Transaction.TryValidateReads"/>.</summary>
+    /// <summary>
+    /// Returns true if the reads so far are known to be consistent. Otherwise starts to validate them, and later
+    /// resumes or restarts the body.
+    /// </summary>
     public bool TryValidateReads()
     {
         if (!NeedsValidation)
@@ -280,7 +287,8 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
         }
         long nowMicros = Session.Now.MonotonicMicros;
         int missingKeys = _rows.Count - heldKeys;
-        // Coordinators load even the values that they do not send, so those limit the size of a round too.
+        // Even a value that the commands ignore is loaded at its coordinator, so its size must limit how many keys are
+        // requested at once.
         memory.Sample(IgnoresValues ? _rows.Held.Sum(static row => (long)row.StoredBytes) : heldBytes, heldKeys);
         // The values are in memory already if all keys are held, so waiting would gain nothing.
         if (missingKeys == 0 || memory.TryReserveNextRound(heldBytes, missingKeys, _order.WasRefused, nowMicros))
@@ -613,9 +621,10 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
     }
 
     /// <summary>
-    /// Runs a blocking command again with new holds on its outboxes only, after a conflict with a feed's relay.
-    /// Releasing its key would let the next blocked client overtake it. The version that the key's hold reserved can be
-    /// used again, because no replica stores the rows of an aborted batch.
+    /// Retries a blocking command whose commit conflicted with a feed's relay on an outbox. Only the outboxes are
+    /// released and held again, because releasing the command's own key would let the next blocked client overtake it.
+    /// That key's hold has reserved a version number for the write, which the retry can reuse, because no replica
+    /// stored the aborted write.
     /// </summary>
     private bool TryRenewOutboxes(HeldCommit commit)
     {

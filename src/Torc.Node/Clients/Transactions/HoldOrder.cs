@@ -25,7 +25,8 @@ internal sealed class HoldOrder(TransactionRows rows)
 
     private const int TriedKeysMin = 16;
 
-    // Limits a round that does not wait. It shrinks under contention, because the holds after a refused key are wasted.
+    // The most keys to request at once without waiting. It shrinks under contention, because if one key is in use, the
+    // holds on all later keys must be released again.
     private int _triedKeysMax = Transaction.KeysMax;
 
     /// <summary>
@@ -37,9 +38,9 @@ internal sealed class HoldOrder(TransactionRows rows)
     public bool MayWait { get; private set; }
 
     /// <summary>
-    /// A partition's position in the order. Below the cluster level (feature version) of atomic commits, every
-    /// transaction takes holds, and nodes of earlier releases order them by first replica and shard, so a rolling
-    /// upgrade needs the same order here.
+    /// Returns a partition's position in the order, which is normally its number. Until the cluster's feature level
+    /// reaches AtomicCommits, nodes of earlier releases may be running. They order holds by first replica and shard, so
+    /// this node must do the same to avoid deadlocks with them.
     /// </summary>
     public static int RankOf(Session session, int partition) => session.View.Map!.Level >= ClusterLevel.AtomicCommits
         ? partition

@@ -2,7 +2,10 @@ using Torc.Node.Replication.Contracts;
 
 namespace Torc.Node.Clients.Transactions;
 
-/// <summary>A script inside MULTI that waits for one of the <see cref="ExternalCommands"/>.</summary>
+/// <summary>
+/// A script inside MULTI that is paused while a command that it has called, such as KEYS or FLUSHDB, runs outside the
+/// transaction (<see cref="ExternalCommands"/>).
+/// </summary>
 internal interface ISuspendedScript : IDisposable
 {
     Request Command { get; }

@@ -37,8 +37,8 @@ internal interface ITransactionBody
     bool IsRead => false;
 
     /// <summary>
-    /// Called when the transaction cannot commit optimistically. Returns true if the body runs by another route,
-    /// instead of holding (reserving) its keys.
+    /// Called when the transaction cannot commit optimistically, and is about to hold (lock) its keys. Returns true if
+    /// the body instead runs its command outside any transaction, as a pipelined single-key command can.
     /// </summary>
     bool TryRunWithoutHolds(Transaction transaction) => false;
 
@@ -59,7 +59,10 @@ internal interface ITransactionBody
     /// <summary>Runs the body from the start.</summary>
     TransactionOutcome Run(Transaction transaction);
 
-    /// <summary>Continues the run that <see cref="Transaction.TryValidateReads"/> has suspended.</summary>
+    /// <summary>
+    /// Resumes a run that was paused before an irreversible command, such as FLUSHDB, until
+    /// <see cref="Transaction.TryValidateReads"/> had confirmed that the keys it has read are unchanged.
+    /// </summary>
     void OnValidated(Transaction transaction) => throw new InvariantException("this transaction makes no external changes");
 
     /// <summary>Called when the latest run has committed, or has ended without changes.</summary>

@@ -24,13 +24,13 @@ internal sealed class MemoryReservation(TransactionMemory memory)
     /// <summary>The size of the first round, for which there is no estimate.</summary>
     private const int FirstKeysMax = 4;
 
-    /// <summary>A later round requests values that total about 1/16 of the limit.</summary>
+    /// <summary>A later round requests about 1/16 of the value bytes that one command may hold.</summary>
     private const int RoundDivisor = 16;
 
     /// <summary>A round has at most this many times as many keys as the estimate is based on.</summary>
     private const int GrowthFactor = 16;
 
-    /// <summary>A command that needs less than 1/128 of the limit reserves nothing.</summary>
+    /// <summary>A command that needs less than 1/128 of the transactions' memory budget reserves nothing.</summary>
     private const int UnreservedDivisor = 128;
 
     /// <summary>

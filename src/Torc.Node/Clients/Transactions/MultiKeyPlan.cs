@@ -22,7 +22,8 @@ internal sealed class MultiKeyPlan(KeyUsage? readUsage = null) : CommandPlan, IT
     public override void Start(PlanContext context)
     {
         if (IsRead)
-            // If the transaction has to hold (reserve) its keys, it reads them at the write level.
+            // A transaction that locks its keys reads them at the write consistency level, so make that the level that
+            // the client chose for reads.
             context.Call.WriteLevel = context.Call.ReadLevel;
         Prepare(context).Begin();
     }

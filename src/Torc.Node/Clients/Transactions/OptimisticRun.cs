@@ -43,7 +43,9 @@ internal sealed class OptimisticRun : TransactionSeries, IShardWork
         IsReadOnly = transactions.TrueForAll(static each => each.Context.Call.Spec.Has(CommandFlags.ReadOnly));
     }
 
-    /// <summary>The number of the request that is answered when the run has ended.</summary>
+    /// <summary>
+    /// The sequence number of the session's request to the shard, which the shard answers when the run ends.
+    /// </summary>
     public int Part { get; private set; }
 
     public override Request Client => _request;
@@ -141,7 +143,8 @@ internal sealed class OptimisticRun : TransactionSeries, IShardWork
         Transaction transaction = _transactions[index];
         if (!transaction.TryRunIn(workspace))
             return false;
-        // Ignore a run that only discovers keys (a dry run), or that could not finish (an obstacle).
+        // A command that is going to block ends the series here. That is not known yet if the run only discovered keys
+        // (a dry run), or found a key locked or not loaded (an obstacle).
         if (transaction.StopsPipeline && workspace is { IsDryRun: false, Obstacle: Obstacle.None })
             Count = index + 1;
         return true;
@@ -152,7 +155,8 @@ internal sealed class OptimisticRun : TransactionSeries, IShardWork
         Transaction next = _transactions[CommittedCount];
         bool canReach = _shard.IsInSyncOnNode(route.Partition)
             || (_shard.View.Map!.Level >= ClusterLevel.TransactionHomes && PortableTransactions.IsPortable(next));
-        // Rerouting only ever picks a better route, so it cannot form a cycle.
+        // Routes have a fixed order of preference. Moving only to a preferred one keeps a transaction from being sent
+        // back and forth between shards.
         bool isBetter = HomeRoute.Better(next.RouteToLargeRow, route) != next.RouteToLargeRow;
         _betterRoute = canReach && isBetter && route != Route ? route : null;
         return _betterRoute is not null;
@@ -193,8 +197,9 @@ internal sealed class OptimisticRun : TransactionSeries, IShardWork
         _unknownOutcomes = unknown;
         if (_handoff.FinishAndCheckIfLast())
             WriteEvents(_shard.Outbox.KeyEvents);
-        // isReady means "ready to send": the reply does not wait for this shard's log. On the only replica, TryBegin
-        // has issued a separate request for that wait. WaitsForSync means that the wait would include an fsync.
+        // isReady sends the reply without waiting for this shard's log. On the only replica, TryBegin has issued a
+        // separate request for that wait. Otherwise the wait is skipped if it would cost an fsync (WaitsForSync),
+        // unless one of the commits depends on the local log (AwaitsLog).
         bool isReady = _isOnlyReplica || (_shard.WaitsForSync && !AwaitsLog);
         _shard.Replies.Send(_request, "+OK\r\n"u8, refused: false, isReady);
     }

@@ -406,7 +406,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
         if (outcome != TransactionOutcome.Done)
             return;
         if (IsMissingRows && context.IssuedCount == 0)
-            Begin(); // a script that declared no keys has now shown which shard it needs
+            Begin(); // a script declared no keys, but has now used some, so a shard can be chosen to run it
         else
             Held.OnBodyDone();
     }

@@ -33,8 +33,8 @@ internal sealed class TransactionChunks(PlanContext context)
     private long _journalFreshUntilMicros;
 
     /// <summary>
-    /// The number of chunks that remain to be sent, or <see cref="int.MaxValue"/> if a pending branch node may have any
-    /// number below it.
+    /// The number of chunks that remain to be sent. It is <see cref="int.MaxValue"/> while an upper tree node is
+    /// queued, because the size of that node's subtree is unknown.
     /// </summary>
     public int Waiting => _nodes.Any(static node => node.Level > 1) ? int.MaxValue : _waiting.Count + _nodes.Count;
 
@@ -86,7 +86,7 @@ internal sealed class TransactionChunks(PlanContext context)
     public void OnReply(int number, ReadOnlySpan<byte> reply)
     {
         if (!_inFlight.Remove(number, out PendingChunk pending))
-            return; // the reply to the release of a key
+            return; // not a chunk request: the transaction also passes on the replies to its unlock requests
         if (ReplyReader.IsError(reply))
             Error ??= ReplyReader.ErrorText(reply).ToArray();
         else if (pending.Bytes.IsEmpty)

@@ -152,7 +152,7 @@ internal static class TransactionCommands
             }
         }
 
-        // Sends the plan's subrequest ("part") with the given index: the claim, or the read of one key.
+        // Sends the subrequest ("part") with the given index, which either joins the watchers' queue or reads one key.
         protected override void Issue(PlanContext context, int part)
         {
             if (_awaited is not null)

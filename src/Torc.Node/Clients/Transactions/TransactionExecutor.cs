@@ -38,7 +38,7 @@ internal sealed class TransactionExecutor(Transaction transaction, KeyUsage? usa
     /// </summary>
     public bool NeedsSession { get; private set; }
 
-    /// <summary>See <see cref="Transaction.IsMissingRows"/>.</summary>
+    /// <summary>Whether this run has used data that is not loaded yet, and so must be repeated.</summary>
     public bool IsMissingRows => transaction.IsMissingRows;
 
     /// <summary>
@@ -47,9 +47,9 @@ internal sealed class TransactionExecutor(Transaction transaction, KeyUsage? usa
     public bool WillBeRepeated => IsMissingRows || NeedsSession || transaction.Workspace is { IsDryRun: true };
 
     /// <summary>
-    /// Whether a script's command is denied by ACLs, but this run must not log the denial. A transaction from another
-    /// node, which runs here in a "guest" session, is sent back there, because the entry belongs in that node's log,
-    /// with the client's address.
+    /// Whether ACLs deny a script's command, but this run must not add the denial to the ACL log. That applies to a run
+    /// that will be repeated, and to one on behalf of another node's client (a "guest" session). The latter is sent
+    /// back, so that the client's own node logs the denial with the client's address.
     /// </summary>
     public bool MustHideDenial(CommandSpec spec, CommandBuffer arguments)
     {

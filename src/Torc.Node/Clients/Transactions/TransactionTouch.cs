@@ -8,8 +8,9 @@ using Torc.Storage;
 namespace Torc.Node.Clients.Transactions;
 
 /// <summary>
-/// TOUCH inside a transaction or script. The command runs on a draft of the row, but the idle time is in the stored
-/// record. Resetting it is harmless to repeat, so it does not wait for the commit.
+/// Implements TOUCH inside a transaction or script. Commands there run on a private copy of the row, but the idle time
+/// is kept in the stored record, so it is reset there directly. Doing so is harmless to repeat, and does not wait for
+/// the commit.
 /// </summary>
 internal static class TransactionTouch
 {

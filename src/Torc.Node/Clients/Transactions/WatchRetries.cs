@@ -12,9 +12,9 @@ namespace Torc.Node.Clients.Transactions;
 /// aborts, and keeps claiming for as long as it has to wait behind other clients.
 /// </summary>
 /// <remarks>
-/// A claim delays other clients, and is wasted on an attempt that is not prompt, meaning that it takes longer than the
-/// lease. Aborts of slow attempts must still count, because other clients may have caused the delay. After each wasted
-/// claim, however, more of those aborts are required for the next claim.
+/// An attempt is "prompt" if EXEC follows WATCH within the length of a lease. A claim for a slower attempt is wasted:
+/// it delays other clients, and expires before EXEC. Aborts of slow attempts still lead to a claim, because contention
+/// may be what slowed them, but each wasted claim raises the number of such aborts that the next claim requires.
 /// </remarks>
 internal sealed class WatchRetries
 {
@@ -26,7 +26,10 @@ internal sealed class WatchRetries
     private int _aborts, _promptAborts, _abortsNeeded = AbortsBeforeClaim;
     private bool _isPrompt;
 
-    /// <summary>The priority of the connection's transactions while it has claims, and otherwise none.</summary>
+    /// <summary>
+    /// The timestamp of the connection's claims, or None if it has none. Among competing transactions, the oldest
+    /// timestamp goes first.
+    /// </summary>
     public Version Priority => _claims is null ? Version.None : _priority;
 
     /// <summary>Returns the claim that a WATCH has to wait for, or null.</summary>

@@ -101,9 +101,9 @@ internal sealed class WatchedKey
     }
 
     /// <summary>
-    /// Whether garbage collection, which erases tombstones up to the watermark, may have erased the tombstone of a
-    /// write since WATCH. A write that replaces a record may keep that record's old timestamp, but any other write has
-    /// a recent one, which an old watermark cannot cover.
+    /// Whether garbage collection, which erases tombstones up to the watermark, may have erased the evidence of a write
+    /// since WATCH. If the key had a tombstone or expired row at WATCH, a later write may have reused that old
+    /// timestamp. Otherwise the write has a recent timestamp, so only a recent watermark can have reached it.
     /// </summary>
     private bool MayHaveErased(Version watermark, Absence then)
     {

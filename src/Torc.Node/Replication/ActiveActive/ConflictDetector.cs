@@ -17,8 +17,8 @@ internal readonly record struct LostWrites(int Count, ulong LastStamp);
 /// center, a row includes), and finds the writes that lose to a concurrent write in another data center.
 /// </summary>
 /// <remarks>
-/// Only the losing data center reports a write. A local quorum stored it, so a replica there must replace it some day.
-/// The winning side may never receive the loser, or receive it many times.
+/// A lost write is reported by the data center that made it. A quorum there has stored the write, so a replica there is
+/// sure to see it being overwritten. The other data center may never receive the write, or receive it many times.
 /// </remarks>
 internal sealed class ConflictDetector(ShardForActiveActive shard)
 {
@@ -35,8 +35,8 @@ internal sealed class ConflictDetector(ShardForActiveActive shard)
         IsActiveActive(keyspace) && row.IsSingleVersion && WriterOf(row) is not Lineage.AllSites and uint site && site != OwnSite;
 
     /// <summary>
-    /// Whether some replica in the request's quorum regards the row as remote, and so may have accepted it despite a
-    /// Paxos promise.
+    /// Whether a replica in the request's quorum may have stored the row despite a Paxos promise to reject it. Promises
+    /// do not apply to rows that another data center wrote at a local consistency level.
     /// </summary>
     public bool MayHaveBypassedPromises(Request request, in RowView row) => request.IsOrderedPerDataCenter
         ? IsRemote(request.Keyspace, row)
@@ -78,16 +78,17 @@ internal sealed class ConflictDetector(ShardForActiveActive shard)
         Load(_newer, newer);
         uint site = OwnSite;
         var missing = new LostWrites(_older.CountMissingFrom(_newer, site), _older.LastWriteOf(site));
-        // Unless another data center has written since, the newer row is based on a quorum read here, so it can only
-        // have dropped an attempt that was never acknowledged. Increments are the exception, because Paxos promises do
-        // not block them.
+        // If no other data center has written since, the newer row was built on a quorum read in this one, which saw
+        // every acknowledged write. Any write that it lacks was never acknowledged, and does not count as lost. Counter
+        // increments do count, because they bypass Paxos and can be acknowledged after that read.
         return _newer.HasOtherSiteSince(site, missing.LastStamp) || older.HasCounterTotals ? missing : default;
     }
 
     /// <summary>
-    /// Checks two rows of a local write's quorum read for lost writes. A loss is normally noticed when the winner
-    /// replaces the loser on a replica. But a partly replicated cluster-wide write may be based on the winner, and the
-    /// local write may replace the loser before the loser's replicas have seen either of those rows.
+    /// Compares the rows that two replicas returned to a local quorum read, and reports the writes that the newer row
+    /// lacks. Normally a replica notices such a loss when the newer row overwrites its own. But if the newer row is a
+    /// cluster-wide write that has reached only some replicas, the write that follows this read may overwrite the older
+    /// row first, and the loss would go unnoticed.
     /// </summary>
     public void CompareAnswers(in RecordKey key, in RowView one, in RowView other)
     {

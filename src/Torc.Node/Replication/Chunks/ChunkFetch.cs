@@ -10,8 +10,9 @@ namespace Torc.Node.Replication.Chunks;
 /// <see cref="ChunkedRows"/> starts it, and the row's write waits until it ends.
 /// </summary>
 /// <remarks>
-/// A key normally has one fetch at a time, and its other messages wait too. In an active-active database, local writes
-/// must not depend on another data center, so they bypass a remote fetch and get a local-only fetch beside it.
+/// A key normally has one fetch at a time, and peers' other messages about the key wait for it too. In an active-active
+/// database, local writes must not depend on another data center. They therefore do not wait for a fetch from there,
+/// and if they need chunks, they start a second fetch that asks only local replicas.
 /// </remarks>
 /// <param name="owner">The row's key.</param>
 /// <param name="chunks">The row's chunks.</param>
@@ -26,8 +27,8 @@ internal sealed class ChunkFetch(ChunkOwner owner, ChunkId[] chunks, TreeRoots? 
     private const int RefusalMs = 200;
 
     /// <summary>
-    /// The limit on the writes that wait for this fetch. Further writes are refused, and the replica later catches up
-    /// with another, shorter fetch.
+    /// The limit on the total size of the writes that wait for this fetch. Further writes are refused, and the replica
+    /// fetches the data that they added later.
     /// </summary>
     private const int WaitingBytesMax = 16 << 20;
 
@@ -92,13 +93,14 @@ internal sealed class ChunkFetch(ChunkOwner owner, ChunkId[] chunks, TreeRoots? 
         if (fetch.Missing is not null)
         {
             Refuse(null, trees);
-            owner.Trees.InUseUntilMicros = Shard.Deadline(ChunkSweep.UnusedGraceMs(Shard)); // the next try needs most nodes
+            // Keep the tree nodes that did arrive, so that the next attempt need not fetch them again.
+            owner.Trees.InUseUntilMicros = Shard.Deadline(ChunkSweep.UnusedGraceMs(Shard));
             // The scrub, a background scan, eventually deletes the tree nodes that no row refers to.
             Shard.Paging.Scrub.Request(owner.Key.Partition);
             yield break;
         }
         if (trees is not null)
-            owner.Trees.AddLease(trees, ChunkSweep.UnusedGraceMs(Shard)); // keeps them until the row is written
+            owner.Trees.AddLease(trees, ChunkSweep.UnusedGraceMs(Shard)); // not deleted before the row is written
         Array.ForEach([.. chunks.Where(owner.Chunks.ContainsKey)], owner.Retain);
         _hasAll = true;
         owner.OnChunksLoaded();

@@ -57,10 +57,16 @@ internal sealed class ChunkOwner(ShardForChunks shard, byte keyspace, ushort par
     /// <summary>Until this time, a reader may still need chunks that the row no longer refers to.</summary>
     public long ReadUntilMicros { get; set; }
 
-    /// <summary>The result of the last <see cref="ChunkFetch"/> that failed.</summary>
+    /// <summary>
+    /// Set after a <see cref="ChunkFetch"/> from other replicas has failed. It says which incoming rows to refuse, and
+    /// for how long, instead of fetching again.
+    /// </summary>
     public FetchRefusal? Refusal { get; set; }
 
-    /// <summary>A request whose deadline is before this time may have waited for the row's disk I/O.</summary>
+    /// <summary>
+    /// A request whose deadline is before this time may have spent its time waiting for the row's I/O. Instead of
+    /// timing out, it gets a new deadline or a LOADING error.
+    /// </summary>
     public long IoDelayUntilMicros { get; private set; }
 
     /// <summary>Whether the row's chunks are unreadable, both here and on the other replicas.</summary>
@@ -106,12 +112,15 @@ internal sealed class ChunkOwner(ShardForChunks shard, byte keyspace, ushort par
         return null;
     }
 
-    /// <summary>A load or a fetch has succeeded.</summary>
+    /// <summary>
+    /// Called after a load or fetch has succeeded, so that the requests that waited for it do not time out.
+    /// </summary>
     public void OnChunksLoaded() => IoDelayUntilMicros = shard.Deadline(shard.Options.OperationTimeoutMs);
 
     /// <summary>
-    /// Called when a page has been read, or a checkpoint has advanced. It extends IoDelayUntilMicros only if a request
-    /// has already waited for a while, because this object has to stay in memory until that time.
+    /// Called when a page has been read, or a checkpoint has advanced, to keep waiting requests from timing out. It
+    /// does nothing unless a request has waited for more than a tick, because extending IoDelayUntilMicros keeps this
+    /// object in memory.
     /// </summary>
     public void OnProgress()
     {
@@ -153,8 +162,8 @@ internal sealed class ChunkOwner(ShardForChunks shard, byte keyspace, ushort par
         bool isNewDamage = !IsDamaged;
         IsDamaged = true;
         NextSweepMicros = 0;
-        // Other retained (leased) versions of the row's trees may share the unreadable node, so they no longer count as
-        // complete.
+        // Other versions of the row's trees that are being kept from deletion (leased) may share the unreadable node.
+        // Mark them as incomplete, so that an incoming row that uses them is first checked for missing nodes.
         _trees?.DistrustLeases();
         if (isNewDamage && shard.IsMemberOf(partition))
             shard.OnDamagedRecord(partition);

@@ -11,9 +11,9 @@ namespace Torc.Node.Replication.Chunks;
 
 /// <summary>
 /// Runs a <see cref="ChunkCommand"/> for <see cref="RequestDispatcher"/>: gets or stores a chunk of a large value, or a
-/// tree node if the value is paged (stored as trees that load on demand). It ignores the key's row and queue, because
-/// chunks are immutable and are stored before the row that refers to them. The owner tracks the key's stored data and
-/// running tasks.
+/// tree node if the value is paged (stored as trees that load on demand). It neither reads the key's row nor waits
+/// behind the key's other requests, because chunks are immutable and are stored before the row that refers to them. The
+/// <c>owner</c> parameter tracks the key's stored chunks and running tasks.
 /// </summary>
 internal sealed class ChunkRequest(ChunkOwner owner, Request request) : PendingIo(owner.Shard)
 {
@@ -39,7 +39,8 @@ internal sealed class ChunkRequest(ChunkOwner owner, Request request) : PendingI
 
     private IEnumerable<PendingIoWait> Get()
     {
-        // If the row does not refer to this chunk, delay garbage collection, because the reader may need more of them.
+        // If the current row does not use this chunk, the requester is reading another version of the value. Delay the
+        // deletion of the key's unused chunks, so that it can read the rest.
         if (owner.Chunks.TryGetValue(_chunk, out long until) && until != ChunkOwner.InUse)
             owner.ReadUntilMicros = Shard.Deadline(ChunkSweep.ReleasedGraceMs(Shard));
         bool isAnswered;

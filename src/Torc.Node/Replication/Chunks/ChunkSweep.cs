@@ -73,9 +73,9 @@ internal sealed class ChunkSweep(ShardForChunks shard, bool discovers) : Pending
     }
 
     /// <summary>
-    /// Whether a chunk may be deleted. Every new reference to a chunk renews its retention time
-    /// (<see cref="ChunkOwner.Retain"/>, <see cref="ChunkOwner.MarkInUse"/>), so a chunk whose time precedes the last mark
-    /// phase is unreferenced.
+    /// Whether a chunk may be deleted. Its retention time must have run out before TryMark last compared the chunks
+    /// with the row. A reference made since then would have renewed that time (<see cref="ChunkOwner.Retain"/>,
+    /// <see cref="ChunkOwner.MarkInUse"/>).
     /// </summary>
     private bool IsCollectable(ChunkOwner owner, ChunkId chunk) =>
         owner.Chunks.TryGetValue(chunk, out long until)

@@ -21,7 +21,9 @@ internal sealed class ChunkedGetPlan : CommandPlan
 {
     private const int SliceBytes = 256 * 1024;
 
-    /// <summary>Limits how fast slices pile up in the connection's output, which a plan cannot see.</summary>
+    /// <summary>
+    /// Limits the sending rate, because this class cannot see how much output the client has yet to read.
+    /// </summary>
     private const int BytesPerMicroMax = 512;
 
     /// <summary>The bytes that are sent before that limit applies.</summary>

@@ -109,8 +109,8 @@ internal sealed class ChunkedRows(ShardForChunks shard)
     }
 
     /// <summary>
-    /// Whether an edit would grow a row while memory is full. A paged row never waits, because it can leave its edits
-    /// in the journal.
+    /// Whether an edit would grow a row while memory is full. A paged row never waits, because it can append the edit
+    /// to its journal and apply it to its pages later.
     /// </summary>
     public bool MustWaitForMemory(LargeEdit edit) =>
         shard.Paging.Memory.IsFull && edit.Row is { IsPaged: false, IsLoaded: true } && edit.Length > edit.Row.Length;
@@ -227,7 +227,7 @@ internal sealed class ChunkedRows(ShardForChunks shard)
             Checkpoint(OwnerOf(key), row);
         if (row is { IsLoaded: false, Kind: not RowKind.String }
             && (row.IsPaged || row.Unsorted is not null || !shard.Paging.Memory.IsReleasingRows))
-            Load(key); // this replica may have to coordinate it at any time
+            Load(key); // this replica may become the key's coordinator at any time, and then needs the value
     }
 
     /// <summary>

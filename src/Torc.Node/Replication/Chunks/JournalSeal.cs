@@ -11,8 +11,9 @@ namespace Torc.Node.Replication.Chunks;
 internal sealed class JournalSeal(ChunkOwner owner, LargeRow row) : PendingIo(owner.Shard)
 {
     /// <summary>
-    /// The manifest is logged again whenever the journal has grown by 1/N of the maximum record size, because a restart
-    /// loads all edits since the last logged manifest into the tail.
+    /// The manifest is written to the log again whenever the journal has grown by 1/N of the maximum record size.
+    /// Recovery puts all edits since the last logged manifest back into the tail, so this bounds the tail's size after
+    /// a restart.
     /// </summary>
     private const int RewriteDivisor = 8;
 

@@ -84,7 +84,10 @@ internal abstract class PendingIo(ShardForChunks shard) : IResumable
     /// <summary>The peers that a <see cref="ChunkSearch"/> asks, in order, until it has every chunk.</summary>
     public virtual IEnumerable<ushort> SourcesFor(ChunkOwner key) => ChunkCall.OtherLiveReplicasOf(key);
 
-    /// <summary>Whether the task may wait for a peer from which it needs no chunk right now.</summary>
+    /// <summary>
+    /// Whether the task may send a peer a keep-alive and wait for the reply. Keep-alives stop peers from deleting an
+    /// old version of a value while this task is still copying it.
+    /// </summary>
     public virtual bool MayWaitFor(ushort peer) => true;
 
     protected abstract IEnumerable<PendingIoWait> Run();

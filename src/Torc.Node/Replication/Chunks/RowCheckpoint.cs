@@ -30,8 +30,9 @@ internal sealed class RowCheckpoint(ChunkOwner owner, LargeRow row) : PendingIo(
         || manifest.JournalBytes > (JournalRatioMax * manifest.CheckpointBytes) + bytesMin;
 
     /// <summary>
-    /// A checkpoint hashes the entire row, and frees only the part of the journal that did not make the row grow. So a
-    /// stream that receives large appends, as a change feed does, is not rewritten at every pause.
+    /// Whether a checkpoint of an idle row would free enough space to justify hashing the entire row. Journal bytes
+    /// that made the row grow do not count, because they would only move into the checkpoint. A stream that is only
+    /// appended to is therefore not rewritten at every pause.
     /// </summary>
     public static bool IsDueWhenIdle(LargeRow row)
     {

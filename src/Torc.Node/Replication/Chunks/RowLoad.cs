@@ -26,7 +26,8 @@ internal sealed class RowLoad(ChunkOwner owner) : PendingIo(owner.Shard)
             yield return PendingIoWait.NextTickOrLogWrite; // the checkpoint is about to replace the manifest
         if (owner.Row is not { IsLoaded: false } row || (row.IsPaged && row.Replay is null))
             yield break;
-        // Drop the content that was kept from before the row's fields were reordered, because the load rebuilds it.
+        // A row whose elements are being sorted for paging keeps its unsorted content. Drop that copy, because the load
+        // rebuilds the content from the chunks.
         row.Unsorted = null;
         var replay = new TreeLoad(this, owner, row);
         foreach (PendingIoWait wait in row.IsPaged ? replay.Run() : LoadWithinBudget(row))

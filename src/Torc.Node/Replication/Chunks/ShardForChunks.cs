@@ -14,7 +14,7 @@ namespace Torc.Node.Replication.Chunks;
 /// <summary>What a shard provides for chunked values and paged collections, besides <see cref="ShardCore"/>.</summary>
 internal sealed class ShardForChunks(Shard shard) : ShardCore(shard)
 {
-    // This protocol's own state.
+    // The state of the shard's chunked and paged values.
     public ChunkedRows Chunks => Shard.Chunks; // large values that are stored in chunks
     public PagedRows Paging => Shard.Paging; // collections stored as trees of pages that load on demand
 
@@ -39,6 +39,6 @@ internal sealed class ShardForChunks(Shard shard) : ShardCore(shard)
     public int ShardOf(int partition) => Shard.Node.ShardOf(partition);
     public bool ShouldThrottle(long bytes) => Shard.Node.MemoryBrake(bytes); // true above the process's memory limit
 
-    // Only for passing to the protocols that this one calls.
+    // The view of the shard that command handlers need. Chunk and paging code only passes it on.
     public ShardForHandlers ForHandlers => Shard.For.Handlers;
 }

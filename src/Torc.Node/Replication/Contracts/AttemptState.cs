@@ -12,7 +12,10 @@ internal sealed class AttemptState
     /// </summary>
     public Version SupersededVersion { get; set; }
 
-    /// <summary>The superseding write got its timestamp from the same node, and so really came later.</summary>
+    /// <summary>
+    /// Whether this node also issued the superseding write's timestamp. That write then really came later, and did not
+    /// just win through clock skew.
+    /// </summary>
     public bool IsSupersededLocally { get; set; }
 
     /// <summary>The reply that the client gets once the superseded write has taken effect.</summary>
@@ -40,7 +43,8 @@ internal sealed class AttemptState
 
     /// <summary>
     /// For a forwarded request, the ID number of the sending (origin) node's oldest update of the key that is still in
-    /// progress. All older updates have finished, except those in <see cref="ResentRequests"/>.
+    /// progress. All older updates have finished, except those in <see cref="ResentRequests"/>, so the row no longer
+    /// needs their IDs to detect retries.
     /// </summary>
     public ulong FirstUnsettled { get; set; }
 
@@ -50,10 +54,16 @@ internal sealed class AttemptState
     /// </summary>
     public bool IsUpgradedToGlobalQuorum { get; set; }
 
-    /// <summary>This coordinator must not try the single-round-trip protocol again for the forwarded command.</summary>
+    /// <summary>
+    /// This coordinator has already tried to commit the forwarded command in a single round trip to the replicas, and
+    /// must now use full Paxos.
+    /// </summary>
     public bool HasTriedOneRound { get; set; }
 
-    /// <summary>This node must refuse the forwarded command unless it can commit it in one round.</summary>
+    /// <summary>
+    /// The sender chose this node over the key's usual, more distant coordinator only for a single-round-trip commit.
+    /// If that is not possible, this node must refuse the command.
+    /// </summary>
     public bool IsOneRoundOnly { get; set; }
 
     /// <summary>An earlier operation on this node has added the command to the keyspace statistics.</summary>

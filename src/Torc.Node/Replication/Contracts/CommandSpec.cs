@@ -247,7 +247,8 @@ public sealed record CommandSpec
     public Func<CommandBuffer, bool>? IsTransaction { get; init; }
 
     /// <summary>
-    /// Counts a call's keys for <see cref="CommandTraits.AtomicAtQuorum"/>, if a repeated key counts only once.
+    /// Counts a call's distinct keys, to decide whether a command with <see cref="CommandTraits.AtomicAtQuorum"/> needs
+    /// a transaction. If null, every key argument counts.
     /// </summary>
     internal Func<CommandBuffer, int>? CountKeys { get; init; }
 
@@ -266,8 +267,9 @@ public sealed record CommandSpec
 
     /// <summary>
     /// Creates the plan for a command that a client sends outside a transaction. At consistency levels local to one
-    /// data center, a multi-key command does not become a transaction, unless the conflict policy must refuse it
-    /// (siblings) or raises its level (active-active).
+    /// data center, a multi-key command normally runs key by key. It still becomes a transaction in an active-active
+    /// database, where it then uses a cluster-wide quorum, and in a database that keeps concurrent values side by side
+    /// (Siblings), which then refuses it.
     /// </summary>
     internal CommandPlan NewPlan(Request call, ClusterMap map) =>
         Blocking is not null && (!Blocking.BlocksOnlyWithOption || Blocking.TimeoutMs(call.Arguments) >= 0)

@@ -2,7 +2,7 @@ namespace Torc.Node.Replication.Contracts;
 
 /// <summary>
 /// Properties of a command that the engine acts on, so that it never has to compare command names. Unlike
-/// <see cref="CommandFlags"/>, clients do not see them.
+/// <see cref="CommandFlags"/>, clients do not see them. A command name after a colon below is an example.
 /// </summary>
 [Flags]
 internal enum CommandTraits
@@ -48,7 +48,9 @@ internal enum CommandTraits
     /// <summary>Turns client-side caching on or off.</summary>
     SetsTracking = 1 << 12,
 
-    /// <summary>A CLIENT CACHING before it still applies to the command after it: MULTI and CLIENT.</summary>
+    /// <summary>
+    /// Does not use up a preceding CLIENT CACHING, which normally affects only the next command: MULTI and CLIENT.
+    /// </summary>
     KeepsCachingChoice = 1 << 13,
 
     /// <summary>Decides itself whether its reply is sent: CLIENT REPLY.</summary>
@@ -82,7 +84,8 @@ internal enum CommandTraits
     ChangesOnlyExpiry = 1 << 22,
 
     /// <summary>
-    /// An internal command that, like a client's command, may run at any coordinator: a step of TS.ADD.
+    /// An internal command that a nearby replica may coordinate instead of the key's usual coordinator in another data
+    /// center, which is otherwise allowed only for clients' commands: the write that TS.ADD issues.
     /// </summary>
     AllowsAnyCoordinator = 1 << 23,
 

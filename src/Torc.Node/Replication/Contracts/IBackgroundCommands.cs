@@ -8,9 +8,9 @@ namespace Torc.Node.Replication.Contracts;
 internal delegate void BackgroundReply(ReadOnlySpan<byte> reply);
 
 /// <summary>
-/// Runs commands for a shard's background work as if a client of this node had sent them, so they can be plans and
-/// transactions on any keys. Internal commands are allowed, and ACLs, pauses and statistics do not apply. A plan runs
-/// one client command as several requests.
+/// Runs commands for a shard's background work as if a client of this node had sent them, so they can be multi-step
+/// commands and transactions on any keys. Internal commands are allowed, and ACLs, CLIENT PAUSE and statistics do not
+/// apply.
 /// </summary>
 internal interface IBackgroundCommands
 {
@@ -21,7 +21,10 @@ internal interface IBackgroundCommands
     /// <param name="onReply">Is called exactly once, and never during this call.</param>
     void Run(byte database, string command, IEnumerable<byte[]> arguments, BackgroundReply onReply);
 
-    /// <summary>Runs a copy of a routed write as a transaction, with its level, protocol and request ID.</summary>
+    /// <summary>
+    /// Runs a copy of a write that has already reached a shard as a transaction, with the same consistency level, RESP
+    /// version and request ID.
+    /// </summary>
     void RunAsTransaction(Request write, BackgroundReply onReply);
 
     /// <summary>

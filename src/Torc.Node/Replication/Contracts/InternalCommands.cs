@@ -30,8 +30,8 @@ public static class InternalCommands
     public const string Scan = "torc.scan";
 
     /// <summary>
-    /// <c>torc.flush keyspace-byte</c>, in the system keyspace: raises a database's flush watermark, which deletes all
-    /// older rows.
+    /// <c>torc.flush keyspace-byte</c>: empties a database in one partition. It writes a marker (the flush watermark)
+    /// to the internal system keyspace, and all rows older than that marker count as deleted.
     /// </summary>
     public const string Flush = "torc.flush";
 

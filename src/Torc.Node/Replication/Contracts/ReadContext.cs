@@ -47,7 +47,9 @@ public ref struct ReadContext(Request request, Instant now, ByteWriter reply)
     /// </summary>
     public int? AccessFrequency { readonly get; internal set; }
 
-    /// <summary>The shard that read the row. Null in transactions and coalesced reads.</summary>
+    /// <summary>
+    /// The shard that read the row. Null in transactions, and when several reads of a hot key share one lookup.
+    /// </summary>
     internal ShardForHandlers? Shard { get; }
 
     /// <summary>Provides the cluster map where <see cref="Shard"/> is null.</summary>

@@ -55,8 +55,8 @@ public sealed class Request
     internal bool IsForwardedAsValkey { get; set; }
 
     /// <summary>
-    /// For a <see cref="DirectRead"/> (a forwarded read whose sender checks the quorum itself), the partition's epoch
-    /// at the sender. Otherwise 0.
+    /// For a <see cref="DirectRead"/> (a forwarded read whose sender checks the quorum itself), the version (epoch) of
+    /// the partition's replica assignment that the sender knows. Otherwise 0.
     /// </summary>
     internal ulong DirectReadEpoch { get; set; }
 
@@ -112,8 +112,8 @@ public sealed class Request
     internal Request? ClientCommand { get; set; }
 
     /// <summary>
-    /// The sequence number of the session's command. Any session may reuse a request, so this number exposes a late
-    /// reply to an earlier command's plan.
+    /// The sequence number of the session's command. Request objects are pooled, so the session compares this number to
+    /// recognize a late reply that belongs to an earlier command.
     /// </summary>
     internal long CommandSequence { get; set; }
 
@@ -126,7 +126,8 @@ public sealed class Request
     internal bool IsMuted { get; set; }
 
     /// <summary>
-    /// A shard has found that a change feed captures this write, even if the session's cluster map does not show that.
+    /// The write must run as a transaction, because only transactions record change feed entries. A shard has found
+    /// that a feed covers the key, although the session's cluster map may not show that feed yet.
     /// </summary>
     internal bool NeedsTransaction { get; set; }
 

@@ -119,8 +119,8 @@ public ref struct WriteContext
 
     /// <summary>
     /// Nonzero if other coordinators may increment the key concurrently. A counter then adds the increment to this
-    /// node's own total instead of storing the sum (<see cref="Totals"/>). The value is the lowest timestamp at which a
-    /// new counter may begin, just above the tombstone GC watermark.
+    /// node's own total instead of storing the sum (<see cref="Totals"/>). The value is the lowest timestamp that a new
+    /// counter may have, which is just above those of all tombstones that may have been garbage-collected.
     /// </summary>
     public ulong CounterStampMin { get; init; }
 
@@ -134,7 +134,8 @@ public ref struct WriteContext
     internal readonly Version Stamp => _stamp;
 
     /// <summary>
-    /// In a transaction, <see cref="Stamp"/> is provisional, and is unique only in combination with this salt.
+    /// Different transactions can see the same provisional <see cref="Stamp"/>. A handler that derives a unique value
+    /// from it, such as a memcached CAS token, must mix in this salt.
     /// </summary>
     internal ulong StampSalt { readonly get; set; }
 
@@ -258,8 +259,9 @@ public ref struct WriteContext
         Check.That(!Changed);
         if (Row.HasCounterTotals)
         {
-            // Write the full row, and mark it as derived from the old row, so that the increments that it includes are
-            // not applied again.
+            // The new value already includes the counter's per-node totals. Write a full row with an empty list of
+            // request IDs, which marks it as computed from the old row, so that a merge does not add those totals
+            // again.
             using var encoded = new ByteWriter();
             RowWriter.String(encoded, _stamp, value, Row.ExpiryMs);
             bool isRow = RowView.TryDecode(_stamp, encoded.Written, out RowView fullRow);
@@ -308,7 +310,7 @@ public ref struct WriteContext
         bytes[old.Length..].Clear();
         range.CopyTo(bytes[offset..]);
         DependsOnOldValue = true;
-        if (AllowsEdits) // later edits need a row that consists of a single write
+        if (AllowsEdits) // write a full row, because later edits cannot build on a row merged from deltas
             SetString(bytes, IsLive ? Row.ExpiryMs : 0);
         else
             UpdateString(bytes);
@@ -470,8 +472,8 @@ public ref struct WriteContext
     }
 
     /// <summary>
-    /// Replaces an expired row with a tombstone for its existing versions, without a new timestamp
-    /// (docs/internals/formats/row.md).
+    /// Replaces an expired row with a tombstone that takes no new timestamp, so that it cannot delete a newer write
+    /// that this replica has not seen (docs/internals/formats/row.md).
     /// </summary>
     public void ReplaceExpiredWithTombstone()
     {

@@ -6,7 +6,10 @@ using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Contracts;
 
-/// <summary>The form in which a write path needs the change that a write handler makes.</summary>
+/// <summary>
+/// The form in which a write handler must produce its change. A delta is a partial row that is merged into the stored
+/// one. An edit changes some elements of a large row in place.
+/// </summary>
 internal enum WriteMode
 {
     /// <summary>A delta that merges with concurrent writes on other replicas.</summary>
@@ -15,7 +18,9 @@ internal enum WriteMode
     /// <summary>A delta or an edit of the local row, because the key has no other replica.</summary>
     OnlyReplica,
 
-    /// <summary>The entire row or an edit, as Paxos needs it.</summary>
+    /// <summary>
+    /// The entire row or an edit, because a Paxos update replaces one exact version instead of merging.
+    /// </summary>
     FullRow,
 
     /// <summary>

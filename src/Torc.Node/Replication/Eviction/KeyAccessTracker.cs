@@ -5,10 +5,11 @@ using Torc.Storage.Eviction;
 namespace Torc.Node.Replication.Eviction;
 
 /// <summary>
-/// Decides which requests count as an access to a key, and supplies the second in which it happened. The store saves
-/// that second in the record (<see cref="Torc.Storage.ShardStore.RecordAccess"/>). It comes from this node's monotonic clock, so
-/// a wrong wall clock cannot make a key look idle. Only the node that answers the client records the time, but replicas
-/// that are asked for a digest also count an access for eviction.
+/// Decides which requests count as an access to a key, and supplies the access time in seconds, which the store saves
+/// in the record (<see cref="Torc.Storage.ShardStore.RecordAccess"/>). The time comes from this node's monotonic clock,
+/// so a wrong wall clock cannot make a key look idle. Only the node that answers the client records it. The other
+/// replicas in a quorum read, which return just a hash of the row, still count the key as used when they choose keys to
+/// evict.
 /// </summary>
 internal sealed class KeyAccessTracker
 {

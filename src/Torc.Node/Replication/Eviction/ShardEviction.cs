@@ -1,9 +1,9 @@
 // Evicts the keys that the store selects. It runs at the end of a turn (the shard's handling of one batch of inputs),
 // when no code holds a view of a row. docs/internals/eviction.md explains why this is safe.
 //
-// In a single-node cluster, the key is simply removed. Otherwise the row becomes a delete of the versions that it has,
-// without a new timestamp, as an expired row does. Such a delete cannot cover a write that this replica has missed. It
-// is sent to the replicas that are up without waiting for answers, and repair brings it to the others.
+// In a single-node cluster, the key is simply removed. Otherwise the row is replaced with a tombstone that keeps the
+// row's timestamp, as on expiry, so it cannot delete a newer write that this replica has missed. The tombstone is sent
+// to the replicas that are up without waiting for answers, and repair brings it to the others.
 
 using Torc.Core.Maps;
 using Torc.Core.Rows;
@@ -45,7 +45,7 @@ public sealed class ShardEviction : IKeyOwner
         set => Volatile.Write(ref _largeBytesMax, value);
     }
 
-    /// <summary>Room on the runtime's heap for data that is derived from rows. Any thread may set it.</summary>
+    /// <summary>Room on the runtime's heap for this shard's search indexes. Any thread may set it.</summary>
     public long SpareHeapBytes
     {
         get => Volatile.Read(ref _spareHeapBytes);
@@ -62,8 +62,9 @@ public sealed class ShardEviction : IKeyOwner
 
     long IKeyOwner.MsToLive(Unsigned128 version, ReadOnlySpan<byte> row)
     {
-        // Treat a counter with per-node totals as having no TTL under a volatile policy. Another data center may have
-        // changed its expiry time, and that write does not carry the totals, so evicting would lose them.
+        // Under a volatile-* policy, never evict a counter that keeps a total per node. Another data center may have
+        // just removed or extended its TTL. That write does not contain the totals, so the key would survive without
+        // its count.
         if (!RowView.TryDecode(Version.FromNumber(version), row, out RowView view) || !view.HasExpiry
             || (_needsExpiry && ExpirySweep.MayHaveCounterTotals(_shard, view)))
             return long.MaxValue;
@@ -113,7 +114,8 @@ public sealed class ShardEviction : IKeyOwner
         (_needsExpiry, _isConfigured) = (policy.OnlyKeysWithTtl, true);
         _shard.Store.Cache.LimitHeap(LargeBytesMax);
         _shard.Store.Cache.Configure(BytesMax, policy.Rule with { ExemptKeyspaces = _shard.View.Map?.LinearizableMask ?? 0 }, _shard.Now);
-        // Protect the values of Paxos updates that are recent enough to be still running.
+        // A running Paxos update may be about to build on its key's value, so do not evict keys whose Paxos promise is
+        // younger than the operation timeout.
         ulong inFlightFrom = (ulong)Math.Max(0, _shard.Now.WallMs - _shard.Options.OperationTimeoutMs) << Version.CounterBits;
         _shard.Promises.ProtectsValuesFrom = _shard.Store.Cache.Evicts ? inFlightFrom : null;
     }
@@ -125,7 +127,7 @@ public sealed class ShardEviction : IKeyOwner
     {
         StoreCache cache = _shard.Store.Cache;
         if (!_isConfigured)
-            OnTick(); // before maintenance reads segments into memory
+            OnTick(); // apply the memory limit before the store's background work first loads log segments
         _shard.Tombstones.YoungTombstones.OnTurnEnded(); // the list of recent tombstones that await collection
         if (!cache.IsSweepDisabled && cache.MakeRoom(this) && _shard.IsWaitingForLogSpace)
             _shard.OnStorageProgress();

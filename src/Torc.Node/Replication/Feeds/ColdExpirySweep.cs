@@ -44,7 +44,7 @@ internal sealed class ColdExpirySweep(ShardCore shard, ExpirySweep sweep) : ISca
 
     /// <summary>
     /// Schedules the partition's next scan no later than the expiry time of a row that was stored or scanned. It does
-    /// not call the store.
+    /// not call the store, so it is safe to call in the middle of a write or scan.
     /// </summary>
     public void OnRow(in RecordKey key, in RowView row)
     {

@@ -4,8 +4,8 @@
 // The writes of a key run one at a time in a background session, and its other commands wait behind them. Keys are
 // identified by their gate key, a hash of database and key.
 //
-// A write that may already have been applied cannot switch protocols. It stays on its original path, which determines
-// its outcome, and WriteContext refuses to make a new change.
+// A write whose earlier attempt may already have been applied is not diverted, because a transaction could apply it
+// twice. Its normal retry finds out whether that attempt took effect. If not, WriteContext fails the write.
 
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Routing;
@@ -33,7 +33,8 @@ internal sealed class DivertedWrites(ShardForFeeds shard)
         && feeds.Covers(request.Keyspace, request.Key) && !request.Spec.Has(CommandTraits.InvisibleToClients);
 
     /// <summary>
-    /// Whether a request must be turned into a transaction. A transaction's own commit is refused instead.
+    /// Whether a request must be turned into a transaction. This excludes a request that is itself the commit of a
+    /// transaction, which is refused if it would change a covered key without a feed entry.
     /// </summary>
     public bool NeedsFeedTransaction(Request request) => IsCoveredByFeed(request) && request is { MayBeApplied: false, Owner: null }
         && !RequestRouting.IsCommit(request) && !SingleKeyCommit.Is(request.Spec);

@@ -22,7 +22,7 @@ public sealed class FeedMonitor
 
     internal FeedMonitor(ShardForFeeds shard) => _shard = shard;
 
-    /// <summary>The host enables the monitor of one shard.</summary>
+    /// <summary>Whether this monitor runs. Every shard has one, but the server enables only one per node.</summary>
     public bool IsEnabled { get; set; }
 
     /// <summary>The latest reports, without the feeds whose last read failed. Thread-safe.</summary>

@@ -23,7 +23,10 @@ internal readonly ref struct ValueChange(RowView before, long beforeMs, RowView 
 {
     public RowView Before { get; } = before;
 
-    /// <summary>The hash fields that have expired at this time do not count. With 0, all fields count.</summary>
+    /// <summary>
+    /// The Unix time at which the old value is read: hash fields that have expired by then are left out. With 0, all
+    /// fields are included.
+    /// </summary>
     public long BeforeMs { get; } = beforeMs;
 
     public RowView After { get; } = after;

@@ -11,7 +11,7 @@ internal sealed class DropTask(ShardForFeeds shard, FeedDefinition feed)
 {
     public const string CloseCommand = "torc.feed.close", PurgeCommand = "torc.feed.purge";
 
-    private long _lastEntryMs; // an upper bound on the time in the deleted streams' entry IDs
+    private long _lastEntryMs; // no entry ID in the deleted streams has a later millisecond part
 
     protected override void Begin() => RunOnStreams(CloseCommand, lastMs =>
     {

@@ -1,14 +1,15 @@
-// A shard's part of the barrier that a starting feed must pass before it records changes.
+// A shard's part of the barrier that a new change feed must pass before it records changes.
 //
 // A node that knows the feed writes its keys only in transactions. But an earlier write may still be running, or be
 // stored only as a hint or on a minority. If it surfaced later, it would change a key without a feed entry. So the
 // driver (StartTask) takes all nodes through two steps, and begins the second when all have finished the first:
 //
-//   Drain   The shard has the map, its earlier operations and write batches have ended, and it has no hints.
+//   Drain   The shard has the cluster map that defines the feed, its earlier operations and write batches have ended,
+//           and it has delivered all hints (writes that it kept for unreachable replicas).
 //   Pull    The shard has fetched whatever the other replicas of its partitions have, in repair exchanges.
 //
-// A barrier is identified by the latest epoch in which any partition changed, so a move makes it start over. It keeps
-// nothing on disk, because a restarted shard can simply repeat the steps.
+// A barrier is identified by the latest epoch (cluster map version) in which any partition changed, so it starts over
+// if a partition moves to other nodes. It keeps nothing on disk, because a restarted shard can repeat the steps.
 
 using Torc.Core.Maps;
 using Torc.Node.Cluster.Messages;

@@ -6,8 +6,8 @@ namespace Torc.Node.Replication.Feeds.Lifecycle;
 
 /// <summary>
 /// Starts a change feed. It takes every shard of the cluster through the <see cref="StartBarrier"/>, in which the
-/// shards finish their earlier writes (Drain) and then fetch what other replicas have (Pull). It then creates the
-/// feed's streams, which an earlier flush can no longer delete.
+/// shards finish their earlier writes (Drain) and then fetch what other replicas have (Pull). Only then does it create
+/// the feed's streams, so that a FLUSHDB that was still in flight cannot delete them.
 /// </summary>
 internal sealed class StartTask(ShardForFeeds shard, FeedDefinition feed) : FeedTask(shard, feed)
 {

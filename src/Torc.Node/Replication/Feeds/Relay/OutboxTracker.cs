@@ -41,7 +41,9 @@ internal sealed class OutboxTracker(ShardForFeeds shard)
 
     public int CountIn(ushort partition) => _countsByPartition[partition];
 
-    /// <summary>Whether a write that would start this outbox should first let the relay catch up.</summary>
+    /// <summary>
+    /// Whether a write that would add this outbox to the backlog should first let the relay catch up.
+    /// </summary>
     public bool MustDelay(in RecordKey outbox) =>
         Count >= BacklogMax && !_byHash.ContainsKey(outbox.Hash)
         && FeedStreamId.OfOutbox(shard.View.Map, outbox.Key) is { } stream
@@ -53,12 +55,15 @@ internal sealed class OutboxTracker(ShardForFeeds shard)
         Volatile.Read(ref _overflowing) is [_, ..] streams
         && streams.Contains(new FeedStreamId(feed.Id, FeedKeys.StreamOf(feed, key)));
 
-    /// <summary>Records an outbox row that was stored or scanned. It does not call the store.</summary>
+    /// <summary>
+    /// Records an outbox row that was stored or scanned. It does not call the store, so it is safe to call in the
+    /// middle of a write or scan.
+    /// </summary>
     public void OnRow(in RecordKey key, in RowView row)
     {
         LinkedListNode<Tracked>? node = _byHash.GetValueOrDefault(key.Hash);
         if (node is not null && !key.Key.SequenceEqual(node.Value.Report.Key))
-            return; // a scan finds it when the other key with this hash is gone
+            return; // a hash collision; OutboxScan finds this outbox once the other one has been emptied
         if (row.IsDeleted)
         {
             Remove(node);
@@ -71,7 +76,8 @@ internal sealed class OutboxTracker(ShardForFeeds shard)
     }
 
     /// <summary>
-    /// Reports the outboxes that have changed since the last call, if this replica is their first reporter.
+    /// Reports the outboxes that have changed since the last call, if this is the one replica that is chosen to report
+    /// them immediately.
     /// </summary>
     public void ReportChanges()
     {

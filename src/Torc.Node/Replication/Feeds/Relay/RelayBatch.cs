@@ -20,8 +20,9 @@ internal sealed class RelayBatch(ShardForFeeds shard, StreamRelay relay)
     private const int OutboxWaitMs = 20, CommitMsMax = 100;
 
     /// <summary>
-    /// After the first abort, the batch claims the refused outboxes, and after the second all of them. After further
-    /// aborts, it leaves the refused outboxes out.
+    /// A commit aborts if replicas refuse some of its keys because of a conflict. After the first abort, the batch
+    /// claims the refused outboxes, and after the second all of its outboxes. After further aborts, it leaves the
+    /// refused ones out.
     /// </summary>
     private const int AbortsToClaimAll = 2, AbortsMax = 6;
 
@@ -51,8 +52,8 @@ internal sealed class RelayBatch(ShardForFeeds shard, StreamRelay relay)
     private long PhaseMs => (shard.Now.MonotonicMicros - _sinceMicros) / Instant.MicrosPerMs;
 
     /// <summary>
-    /// Whether a transaction has a hold on the stream (a lock at its coordinator) without a claim. That transaction
-    /// began before this batch, and a commit would abort it.
+    /// Whether a transaction has locked the stream at its coordinator (a hold) without claiming it, so that the usual
+    /// check for older claims misses it. The batch waits for that transaction, because a commit would abort it.
     /// </summary>
     private bool IsStreamHeld => shard.KeyGate.HolderOf(relay.Id.GateKey) is HoldOperation
         && !shard.Commits.Claims.HasOlder(relay.Id.GateKey, LowestPriority, own: Claimants.Hold, others: Claimants.None);

@@ -26,7 +26,9 @@ internal sealed class RelayDraft(ShardForFeeds shard)
     /// <summary>The row that must still be fetched from another shard for the last key, if any.</summary>
     public FetchedRow? RowToFetch => _workspace.MissingRows.FirstOrDefault();
 
-    /// <summary>Returns the obstacle that prevents the use of a key, if there is one.</summary>
+    /// <summary>
+    /// Returns why a key cannot be used now, for example because it is locked or not fetched yet, or None.
+    /// </summary>
     public Obstacle Check(byte keyspace, byte[] key, Version priority)
     {
         _workspace.Priority = priority;
@@ -70,7 +72,7 @@ internal sealed class RelayDraft(ShardForFeeds shard)
         // Moving entries does not count as a change in the keyspace statistics.
         BatchKey[] keys =
             [.. _workspace.Rows.Select(row => row.ToBatchKey(shard.Now.WallMs, shard.ScratchRow) with { Changes = 0 })];
-        Array.Reverse(keys); // the commit record is placed with the first key, which is then the stream
+        Array.Reverse(keys); // put the stream first, because a batch's outcome is recorded in its first key's partition
         return keys;
     }
 
@@ -85,8 +87,8 @@ internal sealed class RelayDraft(ShardForFeeds shard)
     private bool TryTake(PendingOutbox outbox, TransactionRow row)
     {
         Version version = row.Base!.Value.ReadVersion;
-        // A row older than the reported version is rejected below as stale. But a sole replica is never stale, and may
-        // keep no tombstone that would show the version, so assume the reported one.
+        // The check below rejects a row as stale if it is older than the version in which a replica reported entries. A
+        // sole replica is never stale, but may have deleted the row without a tombstone, so let its missing row pass.
         if (shard.View.Map!.MembersOf(row.Partition).Length == 1 && row.Version.IsNone)
             version = outbox.Report.Version;
         int bytesMax = RelaySteps.BytesMaxOf(shard.RecordBytesMax);
