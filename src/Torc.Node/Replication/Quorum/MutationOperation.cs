@@ -45,8 +45,8 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
 
     /// <summary>
     /// The fast path for a key whose only replica is this node: applies the write without an operation if it needs no
-    /// disk read. Returns false if nothing was done, and an operation must run or refuse the request. No other
-    /// operation may be ahead on the key.
+    /// disk read. Returns false if nothing was done, and an operation must run or refuse the request. The caller
+    /// ensures that no earlier operation is queued for the key.
     /// </summary>
     public static bool TryApply(ShardForQuorum shard, Request request)
     {
@@ -160,9 +160,10 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
         AnswerTimeout(RequestNoun, _write.Acknowledged, RuleOf(EffectiveWriteLevel).Required);
 
     /// <summary>
-    /// Replies, except after the first round of a flush. A flush must cover every write that was acknowledged before it
-    /// began, whichever clock timestamped it. If the first round finds newer rows, a second round runs above everything
-    /// that a quorum had. Any row that is newer still was written concurrently.
+    /// Sends the reply, unless a FLUSHDB needs a second round. A flush deletes the rows older than its own timestamp,
+    /// but a node with a faster clock may have given an earlier write a higher timestamp. So if the replicas report
+    /// newer rows, the flush is repeated once, with a timestamp above them. Any row that is newer still was written
+    /// concurrently, and may survive.
     /// </summary>
     public void OnAcknowledged()
     {
@@ -327,8 +328,8 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
     }
 
     /// <summary>
-    /// Ends the operation if a change feed has begun to cover its key, because the write must then run as a
-    /// transaction.
+    /// Ends the operation if a change feed has begun to cover its key. The write must then run as a transaction, which
+    /// also writes the feed entry.
     /// </summary>
     private bool TryLeaveForFeed()
     {
@@ -354,8 +355,9 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
     }
 
     /// <summary>
-    /// Ends a superseded INCR or APPEND that must not run again, because the superseding write may be built on it. A
-    /// retry is safe only if a later write replaced the value (<see cref="RowView.MayBeBuiltOn"/>).
+    /// Ends a superseded INCR or APPEND if the newer row may already include its effect, so that a retry could apply it
+    /// twice. A retry is safe only after a plain SET or DEL has replaced the value
+    /// (<see cref="RowView.MayBeBuiltOn"/>).
     /// </summary>
     private bool TryEndWithoutRerun(in RowView row)
     {
@@ -425,7 +427,8 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
     /// <param name="last">The previous write that the delta builds on, if any.</param>
     protected void Send(Version version, ByteWriter delta, in ApplyResult applied, in PreviousWrite last)
     {
-        Check.That(applied.Outcome == ApplyOutcome.Applied); // scans and tombstone collection rely on the local copy
+        // Scans and tombstone collection assume that a coordinator stores each write before any other node gets it.
+        Check.That(applied.Outcome == ApplyOutcome.Applied);
         OnSending();
         _wasSent = true;
         _stamp = version;
@@ -455,7 +458,8 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
         Request.Spec.Has(CommandFlags.DenyOutOfMemory) && (Shard.IsPersistent || IsLonger(delta, row));
 
     /// <summary>
-    /// Whether the new value is larger than the old one. Request IDs in the row are temporary and do not count.
+    /// Whether the new value is larger than the old one. The request IDs that a row keeps to detect retries are
+    /// temporary, and do not count.
     /// </summary>
     public static bool IsLonger(in RowView delta, in RowView row) => !row.HasValue
         || (delta.Large is LargeEdit { Row.IsPaged: true } edit ? edit.Grows : delta.ValueLength > row.ValueLength);

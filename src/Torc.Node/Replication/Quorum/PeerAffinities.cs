@@ -35,8 +35,8 @@ internal sealed class PeerAffinities
     }
 
     /// <summary>
-    /// Returns a peer's rank; the lowest rank is asked first. The top byte is the affinity, and the rest is a hash that
-    /// breaks ties.
+    /// Returns a peer's rank; the lowest rank is asked first. The top byte is the inverted grade, and the rest is a
+    /// hash that breaks ties.
     /// </summary>
     public ulong RankOf(ClusterView view, ushort peer, ulong tieBreakSeed) =>
         ((ulong)(GradeMax - GradeOf(view.Map!, view.Self, peer)) << 56) | (StableHash.Combine(tieBreakSeed, peer) >> 8);

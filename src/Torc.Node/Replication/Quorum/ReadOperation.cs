@@ -39,7 +39,8 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
     private readonly List<(ReadOperation Operation, ulong Id)> _followers = []; // the reads that share this one
     private readonly ByteWriter _earlyReply = new(0); // the reply, built early because a large row may change
     private ulong _rowDigest;
-    private bool _earlyReplyIsLive, _lackedChunks; // the key exists; its value's chunks were not in memory
+    private bool _earlyReplyIsLive, // the key existed when the early reply was built
+        _lackedChunks; // no early reply was built, because the value's chunks were not in memory
     private int _followersEnded;
     private bool _isFollowing;
     private int _preemptions, _rereads;
@@ -75,7 +76,7 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
 
     /// <summary>
     /// The fast path: answers without an operation if the read needs no other replica and no disk read. Returns false
-    /// otherwise. No other operation may be ahead on the key.
+    /// otherwise. The caller ensures that no earlier operation is queued for the key.
     /// </summary>
     public static bool TryAnswer(ShardForQuorum shard, Request request)
     {
@@ -94,7 +95,7 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
             shard.Store.RecordAccess(record.Location, shard.Accesses.NowSeconds);
         else
             (context.UnusedSeconds, context.AccessFrequency) = (shard.Accesses.SecondsSince(shard.Store.LastAccessTime(record.Location)), KeyAccessTracker.FrequencyOf(shard, request));
-        // Runs the handler, including for a GET of a chunked string. A non-null result is a page fault.
+        // Runs the command's handler. A non-null result means that part of the value must first be read from disk.
         if (ChunkedGetPlan.Read(shard, context, default) is not null)
             return false;
         CountHitOrMiss(shard, request, context.IsLive);
@@ -156,7 +157,8 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
     /// </summary>
     private void Reply(in RowView row, bool isConfirmed)
     {
-        // A linearizable row may be shown only if it is chosen, as in Paxos. Agreement of all replicas proves that.
+        // A linearizable read may return only a version that Paxos has chosen (committed). If the read has asked all
+        // replicas, their agreement proves that.
         if (_asksAllUntilMicros > 0)
             Shard.ChosenVersions.OnChosen(GateKey, row.MaxVersion);
         if (!Shard.ChosenVersions.MayShow(this, row))
@@ -168,7 +170,7 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
         if (!usesEarlyReply && (_lackedChunks || Shard.Chunks.NeedsLoad(Request, row)))
         {
             _isFollowing = _lackedChunks = false;
-            OnPreempted(row.MaxVersion); // the chunks can be loaded once the row is stored here
+            OnPreempted(row.MaxVersion); // retry, because chunks can be loaded only for a locally stored row
             return;
         }
         ByteWriter reply = Shard.Replies.Begin(Request);
@@ -201,8 +203,8 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
     }
 
     /// <summary>
-    /// Builds the reply for a large row before the other replicas are asked, because they only confirm its digest. The
-    /// reads that share this one get new replies too whenever it restarts.
+    /// Builds the reply for a large row before the other replicas are asked. Such a row is too large to copy, and may
+    /// have changed by the time they confirm its digest. Also rebuilds the replies of the reads that share this one.
     /// </summary>
     private PageFaultException? BuildEarlyReply(in RowView row, in PageFaults faults)
     {
@@ -234,12 +236,15 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
         throw new InvariantException("a plain read was reported as an applied write");
 
     /// <summary>
-    /// A read-modify-write is in progress, and normally ends by the next tick, so the read waits and retries. If that
-    /// write was abandoned, the read completes it by rewriting the row. Doing so at once would only preempt healthy
-    /// writes. A linearizable read does so at once, because it just queues behind the writes that this node
-    /// coordinates. A read of siblings (concurrent values of a key) only retries, because a rewrite would keep just
-    /// one.
+    /// Called when the read cannot finish now, usually because a replica has given a Paxos promise to a
+    /// read-modify-write. That write normally ends by the next tick, so the read waits and retries. After several tries
+    /// it assumes that the write was abandoned, and rewrites the row through Paxos itself.
     /// </summary>
+    /// <remarks>
+    /// A linearizable read rewrites at once: it queues behind the writes that this node coordinates, and so does not
+    /// disturb them. A read of siblings (concurrent values of a key) only retries, because a rewrite would keep just
+    /// one value.
+    /// </remarks>
     public void OnPreempted(Version promised)
     {
         Shard.Clock.Observe(promised);
@@ -339,8 +344,9 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
     }
 
     /// <summary>
-    /// Whether this replica may leave the quorum to the sender of a <see cref="DirectRead"/>. A key-miss notification
-    /// could not be taken back if the row turned out to be stale.
+    /// Whether this replica may reply from its own row, and let the forwarding node confirm that row with a quorum
+    /// (<see cref="DirectRead"/>). It may not if key-miss notifications are enabled, because a notification could not
+    /// be taken back if the row turned out to be stale.
     /// </summary>
     private bool CanSenderConfirm(in RowView row) =>
         Request.DirectReadEpoch == Map.EpochOf(Request.Partition) && MayCoordinate && _followers.Count == 0

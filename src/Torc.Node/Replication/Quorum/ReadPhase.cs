@@ -47,8 +47,9 @@ internal interface IReadPhaseOwner
 /// <para>
 /// Repairs go directly to each replica, even across data centers, because few are needed and a relay would add a hop.
 /// The read before a read-modify-write also requests promises. It sends no repairs, because the write replaces the rows
-/// anyway. The exception is a row from another data center of an active-active database. Writing that row back under a
-/// new timestamp could undo that data center's next write, so it is repaired, which promises do not prevent.
+/// anyway. The exception is a row that another data center wrote in an active-active database. Rewriting that row under
+/// a new timestamp could undo that data center's next write, so it is repaired with its original timestamp. Replicas
+/// accept such rows despite their promises.
 /// </para>
 /// </remarks>
 internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
@@ -65,8 +66,11 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
     private Version _localVersion, _mergedVersion, _promise;
     private RequestId _requestId;
     private bool _checksFlush;
-    private RequesterWatermarks? _watermarks; // the local GC watermarks at the time the row was read
-    private byte[]? _idsWithRequest; // the request IDs of a peer's row that has this request's ID
+    // How far this replica had collected tombstones when it read the row. Peers compare that with their own progress,
+    // so that the merge cannot bring back a deleted row.
+    private RequesterWatermarks? _watermarks;
+    // Rows list the IDs of the requests applied to them. This is a peer's list, if it contains this request.
+    private byte[]? _idsWithRequest;
     private bool _hasMerged;
     private bool _isActive;
     private bool _asksAll;
@@ -106,9 +110,12 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
     /// <param name="local">The local row.</param>
     /// <param name="rule">The quorum to reach.</param>
     /// <param name="promise">The timestamp that replicas must promise, or none for a plain read.</param>
-    /// <param name="requestId">The request ID, unless no other attempt can have been applied.</param>
+    /// <param name="requestId">
+    /// The ID by which replicas recognize an earlier attempt of the request, or none if there cannot be one.
+    /// </param>
     /// <param name="checksFlush">
-    /// Whether a replica that was flushed after the request began must report that it cannot know the outcome.
+    /// Whether a replica must report an unknown outcome if a FLUSHDB since the request began may have erased an earlier
+    /// attempt.
     /// </param>
     public void Begin(in RowView local, in QuorumRule rule, Version promise = default, RequestId requestId = default, bool checksFlush = false)
     {
@@ -182,7 +189,8 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
         int replica = operation.Replicas.IndexOf(from);
         if (!_isActive || replica < 0)
             return;
-        // A refusal may mean that this replica has just learned that it missed a GC watermark, and must reroute.
+        // Restart after a refusal too if this node can no longer coordinate, for example because it has just learned
+        // that its peers collected tombstones without it.
         if (reply.Status == ReadStatus.Preempted || (reply.Status == ReadStatus.Refused && !operation.MayCoordinate))
         {
             owner.OnPreempted(reply.MaxVersion);
@@ -198,8 +206,8 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
             Fail(replica);
             return;
         }
-        // In the state Waiting, the replica was considered down after it was asked for its row. Its answer still
-        // counts, so its row must be merged.
+        // A requested row can also arrive in the state Waiting, if its sender was briefly considered down. That answer
+        // still counts, so the row must be merged.
         if (reply.HasData && _quorum.Decision is ReadDecision.FetchData or ReadDecision.Waiting)
             MergeRow(reply.Row);
         if (RowRequestIds.TryFind(reply.Row.RequestIds, _requestId, out _))
@@ -207,7 +215,8 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
         bool counts = operation.CountsTowardQuorum(replica, reply.IsInSync, reply.IsLocallyInSync);
         if (counts && _isHeaderOnly && _promise.IsNone && TryEndWithCurrentRow(replica, reply.Digest))
             return;
-        bool isCovered = _isHeaderOnly && reply.MaxVersion < _localVersion; // a large row covers all its older versions
+        // an older version would add nothing to a large row
+        bool isCovered = _isHeaderOnly && reply.MaxVersion < _localVersion;
         _hasUncovered |= _isHeaderOnly && !isCovered && reply.Digest != View(_localVersion, _local).Digest;
         _quorum.Answer(replica, reply.Digest, reply.MaxVersion, counts, reply.HasData || isCovered);
         if (!counts)
@@ -250,7 +259,10 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
         Decide();
     }
 
-    /// <summary>A read with a promise does not depend on its repair, because its operation can write back.</summary>
+    /// <summary>
+    /// Ends the read of a read-modify-write although its repair has failed, because that operation can write the merged
+    /// row itself. Returns false for a plain read.
+    /// </summary>
     private bool TryEndWithoutRepair()
     {
         if (_promise.IsNone || _quorum.Decision != ReadDecision.Repair)
@@ -276,10 +288,10 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
     }
 
     /// <summary>
-    /// Whether a newer version may have been built without the merged row. A read-modify-write that the next one's
-    /// quorum did not see was never committed, and must not be shown. Versions that its own coordinator wrote right
-    /// after it do include it. Those keep its timestamp, and only count up in the low 16 bits of the version's actor
-    /// (writer ID).
+    /// Whether the version that superseded a repair may have been built without the merged row. If that row came from a
+    /// read-modify-write, it may then never have been committed, and the read must not return it.
+    /// Follow-up updates by the same coordinator always include the row. They are recognized by having the same
+    /// timestamp, and an actor (writer ID) that is at most 65,535 higher.
     /// </summary>
     private bool MayLackMergedRow(Version newer) =>
         View(_mergedVersion, _merged).HasRequestIds && !IsRemote(_mergedVersion, _merged)
@@ -328,10 +340,10 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
     }
 
     /// <summary>
-    /// Whether a plain read has asked a replica that is late (an answer is a few milliseconds overdue), and an equally
-    /// near one is not. A loaded peer that keeps answering is never late, and after a pause of this node all peers are,
-    /// so load alone rarely adds reads. Returns false while a replica has a slow disk, because the others then do its
-    /// share of the work, and are often late without being frozen.
+    /// Whether a plain read waits for a late replica (one whose answer is a few milliseconds overdue) while an equally
+    /// near replica is not late. Load alone rarely causes this: a busy peer that keeps answering is not late, and after
+    /// a pause of this node all peers are late. Returns false while any replica has a slow disk, because the others
+    /// then take over its work, and are often late although they are healthy.
     /// </summary>
     private bool HasFasterReplica()
     {
@@ -412,7 +424,8 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
     {
         int best = -1, bestDistance = 0;
         ulong bestRank = 0;
-        // The locks of a partition all ask the same node, so that blocked clients are answered in wake-up order.
+        // Blocked clients (BLPOP) read through lock requests. Within a partition these all ask the same peer, so that
+        // the answers arrive in the order in which the clients were woken.
         ulong turn = operation.Request.Kind == CommandKind.Lock ? operation.Request.Partition : Shard.Turn;
         foreach (int replica in candidates)
         {
@@ -542,8 +555,9 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
     }
 
     /// <summary>
-    /// Finds an attempt of the request that a plain write has replaced in the merged row, but not yet on every replica.
-    /// The replica that still has the attempt may be this one.
+    /// Finds the recorded reply of an earlier attempt of this request, if a plain write has since overwritten that
+    /// attempt. The merged row then lacks the request's ID, but the older row of a peer or of this replica still has
+    /// it.
     /// </summary>
     private bool TryFindReplaced(scoped in RowView merged, out ReadOnlySpan<byte> recorded)
     {
@@ -581,8 +595,9 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
                 || (applied is { Outcome: ApplyOutcome.Applied, IncludesWrite: false }
                     && (MayLackMergedRow(applied.Winner)
                         || OverlookedWrites.IsOverlooked(Shard, operation.RecordKey, merged, operation.CompletedRead)));
-            // A lock is brief. Skipping this replica would make the read depend on a peer that may be frozen or down.
-            // The chunks of a remote row are worth waiting for too, because other local replicas may also lack them.
+            // Wait if a transaction has locked the key here: the lock is brief, and the peer that would be asked
+            // instead may be down. In an active-active database, also wait while a large value's chunks arrive from
+            // another data center, because the other replicas in this one may lack them too.
             bool mustWait = applied.Outcome == ApplyOutcome.Stalled
                 && (Shard.Locks.Blocks(operation.RecordKey) || operation.Request.IsOrderedPerDataCenter);
             if ((isPreempted || mustWait) && _quorum.Decision == ReadDecision.Repair)

@@ -22,8 +22,8 @@ internal abstract class ReadThenWriteOperation : MutationOperation, IReadPhaseOw
     internal UpdatePhase Phase { get; set; }
 
     /// <summary>
-    /// The level of the read: at least a quorum, and no lower than the write level. A quorum may have missed a delete
-    /// that was local to one data center, and an APPEND at ALL would then resurrect the value or be lost with it.
+    /// The level of the read: at least a quorum, and no lower than the write level. For example, an APPEND at ALL that
+    /// read only a quorum could miss a DEL that was acknowledged at LOCAL_QUORUM, and would build on the deleted value.
     /// </summary>
     protected abstract ConsistencyLevel ReadLevel { get; }
 
@@ -33,15 +33,17 @@ internal abstract class ReadThenWriteOperation : MutationOperation, IReadPhaseOw
     protected virtual bool MayBeApplied => WasSent;
 
     /// <summary>
-    /// Whether the request is too recent for another node to have completed it. Otherwise its ID might already be gone
-    /// from the local row, and only other replicas would know that it was applied.
+    /// Whether the request is so recent that no other coordinator can have completed a retry of it. Rows record the IDs
+    /// of applied requests, but an older request's ID may already be gone from the local row, so the other replicas
+    /// must be asked whether it was applied.
     /// </summary>
     internal bool IsTooRecentForRetry => Request.RequestId.HasTime
         && Shard.Now.WallMs - (long)(Request.RequestId.Number >> Version.CounterBits) < Shard.Options.ForwardTimeoutMs / 4
         && !MayHaveSeenHedge;
 
     /// <summary>
-    /// Whether this shard's rows may be newer than a hedged (duplicate) attempt of the request at another coordinator.
+    /// Whether this shard may have received a hedge of the request (a duplicate that was sent to another coordinator),
+    /// or a write that overwrote the hedge. Either would have advanced its clock to the hedge's minimum timestamp.
     /// </summary>
     private bool MayHaveSeenHedge => Request.Session is null && Map.Level >= ClusterLevel.StallDetection
         && Shard.Clock.Latest >= HedgedWrites.MinVersionOf(Request.RequestId).Stamp;
@@ -140,7 +142,9 @@ internal abstract class ReadThenWriteOperation : MutationOperation, IReadPhaseOw
     protected override ConsistencyLevel LowestLevel =>
         AlwaysNeedsQuorum ? ConsistencyLevel.Quorum : ConsistencyLevel.LocalQuorum;
 
-    /// <summary>Blames the read if there is no majority, because a lower write level would not help then.</summary>
+    /// <summary>
+    /// Names the quorum read in the error if no majority is available, because a lower write level would not help then.
+    /// </summary>
     protected override string UnavailableError() => RuleOf(LowestLevel).IsMetBy(InSyncReplicas)
         ? base.UnavailableError()
         : QuorumError($"the {ReadPhaseNoun}", ReadLevel);

@@ -6,10 +6,10 @@
 // consistency level. It resends the write directly as soon as the relay goes down, or after a timeout if answers are
 // missing. After a timeout, that relay is avoided for a while.
 //
-// Duplicates are harmless: a replica may apply a delta twice, and QuorumWrite counts only its first answer. An answer
-// carries the operation's ID and generation, so it cannot count for another operation. A relay refuses messages of an
-// older epoch like any replica (PlacementGate). The operation then restarts with the new map, and its entry here is
-// dropped.
+// Duplicates are harmless: a replica may apply a write twice, and QuorumWrite counts only its first answer. Operation
+// IDs are not reused, so a late answer cannot count for another operation. Like any replica, a relay refuses a message
+// that was sent under an outdated cluster map (PlacementGate). The operation then restarts with the new map, and its
+// entry here is dropped.
 
 using Torc.Core.Maps;
 using Torc.Core.Replication;
@@ -83,7 +83,9 @@ internal sealed class Relays(ShardCore shard)
         }
     }
 
-    /// <summary>Whether a write of an operation with this number or a lower one may yet be sent again.</summary>
+    /// <summary>
+    /// Whether a write may still be resent for an operation with this sequence number or an earlier one.
+    /// </summary>
     public bool HasWriteOf(ulong operationNumber)
     {
         foreach (Relayed relayed in _inOrder)

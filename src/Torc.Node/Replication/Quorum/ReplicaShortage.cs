@@ -11,7 +11,7 @@ namespace Torc.Node.Replication.Quorum;
 /// describes one set that falls short, and counts only the replicas that the request could use.
 /// </remarks>
 /// <param name="Map">The cluster map that the rule was built from.</param>
-/// <param name="Partition">The partition whose members the replica sets index.</param>
+/// <param name="Partition">The partition. Each replica set below holds indexes into its list of nodes.</param>
 /// <param name="InSync">The replicas that are up and in sync now.</param>
 /// <param name="Failed">The replicas that this request has given up on.</param>
 /// <param name="Hintable">

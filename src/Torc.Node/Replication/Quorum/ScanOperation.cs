@@ -212,8 +212,9 @@ internal sealed class ScanOperation : Operation, IResumable
     }
 
     /// <summary>
-    /// Returns whether a replica's listing counts toward the quorum. During a move, a new replica counts toward the new
-    /// replica set even while it is catching up; see <see cref="JointRules"/>.
+    /// Returns whether a replica's listing counts toward the quorum. A moving partition needs quorums of both its old
+    /// and its new replicas, and a new replica counts toward the latter even while it is catching up; see
+    /// <see cref="JointRules"/>.
     /// </summary>
     private bool Counts(int replica, bool isInSync) =>
         JointRules.CountsTowardQuorum(Shard.View.Map!, _request.Partition, Replicas[replica], isInSync);

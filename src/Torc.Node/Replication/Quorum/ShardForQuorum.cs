@@ -24,7 +24,7 @@ namespace Torc.Node.Replication.Quorum;
 /// <summary>What a shard provides for quorum reads, writes and scans, besides <see cref="ShardCore"/>.</summary>
 internal sealed class ShardForQuorum(Shard shard) : ShardCore(shard)
 {
-    // This protocol's own state.
+    // Components that belong to quorum reads and writes.
     public PeerAffinities Affinities => Shard.Affinities; // ranks peers by this node's traffic with them
     public LaggingReplicas LaggingReplicas => Shard.LaggingReplicas; // peers that need entire rows instead of diffs
     public Relays Relays => Shard.Relays; // sends a write only once to each remote data center
@@ -35,7 +35,8 @@ internal sealed class ShardForQuorum(Shard shard) : ShardCore(shard)
     public ChunkedRows Chunks => Shard.Chunks; // large values that are stored in chunks
     public ShardCommits Commits => Shard.Commits; // the commit protocol for transactions
     public ConflictDetector Conflicts => Shard.Conflicts; // finds conflicting writes of different data centers
-    public DivertedWrites DivertedWrites => Shard.DivertedWrites; // writes run as transactions for a change feed
+    // Runs writes to keys with a change feed as transactions, which also write the feed entry.
+    public DivertedWrites DivertedWrites => Shard.DivertedWrites;
     public Fallbacks Fallbacks => Shard.Fallbacks; // chooses the node that stores a hint for a down replica
     public FlushWatermarks FlushWatermarks => Shard.FlushWatermarks; // versions up to which FLUSHDB has deleted data
     public KeyGate KeyGate => Shard.KeyGate; // queues the started operations of each key
@@ -48,7 +49,8 @@ internal sealed class ShardForQuorum(Shard shard) : ShardCore(shard)
     public OperationPool Pool => Shard.Pool;
     public Promises Promises => Shard.Promises; // Paxos promises to reject older writes of a key
     public ChosenVersions ChosenVersions => Shard.ChosenVersions; // versions known to be committed by Paxos
-    public ReplacedRequests ReplacedRequests => Shard.ReplacedRequests; // request IDs of overwritten rows
+    // Remembers which requests were applied to rows that have since been overwritten, to detect retries.
+    public ReplacedRequests ReplacedRequests => Shard.ReplacedRequests;
     public ReplicaRequests ReplicaRequests => Shard.ReplicaRequests; // serves peers' requests to the local replicas
     public RequestReplies Replies => Shard.Replies; // sends replies to clients and forwarding nodes
     public StallDetector Stalls => Shard.Stalls; // detects unresponsive peers before they count as down
@@ -89,7 +91,7 @@ internal sealed class ShardForQuorum(Shard shard) : ShardCore(shard)
     public void TraceStamped(Request request, Version stamp, Version written) =>
         Shard.TraceStamped(request, stamp, written);
 
-    // Only for passing to the protocols that this one calls.
+    // Views of the same shard for other subsystems, to pass as arguments when calling them.
     public ShardForHandlers ForHandlers => Shard.For.Handlers; // command handlers
     public ShardForPaxos ForPaxos => Shard.For.Paxos;
     public ShardForRows ForRows => Shard.For.Rows; // access to the local replicas

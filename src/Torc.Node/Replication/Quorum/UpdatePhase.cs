@@ -15,6 +15,9 @@ internal enum UpdatePhase
     /// <summary>Asking the replicas whether an earlier attempt of the same request was committed.</summary>
     CheckingOutcome,
 
-    /// <summary>Committed together with an operation ahead of it in the queue. Only the reply is left.</summary>
+    /// <summary>
+    /// An earlier operation on the same key has included this update in its own write. Only the reply remains to be
+    /// sent.
+    /// </summary>
     Batched,
 }

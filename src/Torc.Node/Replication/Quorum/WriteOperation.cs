@@ -9,9 +9,9 @@ using Torc.Storage;
 namespace Torc.Node.Replication.Quorum;
 
 /// <summary>
-/// A write that does not depend on the old value, such as a plain SET or the watermark of a FLUSHDB.
-/// <see cref="RequestDispatcher"/> starts it. It reads the local row only to choose a timestamp above it, and then
-/// follows the write path of <see cref="MutationOperation"/>.
+/// A write that does not depend on the old value, such as a plain SET, or the marker that FLUSHDB writes to each
+/// partition. <see cref="RequestDispatcher"/> starts it. It reads the local row only to choose a timestamp above it,
+/// and then follows the write path of <see cref="MutationOperation"/>.
 /// </summary>
 /// <remarks>
 /// Writes of one key overlap, but must take effect in arrival order. A superseded write (one that lost to a newer
@@ -55,8 +55,9 @@ internal sealed class WriteOperation(ShardForQuorum shard) : MutationOperation(s
     }
 
     /// <summary>
-    /// Continues as a <see cref="SupersededWriteOperation"/> where possible. The superseding command may have been
-    /// built on this write, and then repeating the write above it would undo an acknowledged command.
+    /// Retries through Paxos, as a <see cref="SupersededWriteOperation"/>, where possible. The newer version may come
+    /// from a command such as INCR that has already read this write. Simply repeating the write with a higher timestamp
+    /// would undo that command.
     /// </summary>
     protected override void Retry()
     {
@@ -74,7 +75,8 @@ internal sealed class WriteOperation(ShardForQuorum shard) : MutationOperation(s
             request.RequestId = RequestId.OfWrite(Stamp);
             request.MayBeApplied = true;
         }
-        // The operations in the key's queue (its gate) arrived after this write, unless they are superseded writes too.
+        // Go to the front of the key's queue, because its operations arrived after this write. Other superseded writes
+        // may be older, so do not overtake those.
         bool isNext = Shard.KeyGate.WaitersOf(GateKey).First?.Value is not SupersededWriteOperation;
         var update = new SupersededWriteOperation(
             Shard.ForPaxos, WasSent ? Stamp : Shard.Clock.Stamp(Shard.Now, VersionLowerBound), _merged);
@@ -88,8 +90,9 @@ internal sealed class WriteOperation(ShardForQuorum shard) : MutationOperation(s
     protected override void OnResume(ColdRead? finished) => Run(finished);
 
     /// <summary>
-    /// Delays or refuses a write that needs replicas to which this node is still connecting after its start, and for
-    /// which hints will count only later. The sender of a refused write tries another replica.
+    /// Delays or refuses a write that lacks a quorum while this node, having just started, is still connecting to a
+    /// replica. During that time, a hint for that replica does not count toward a sloppy quorum. A forwarded write is
+    /// refused, so that its sender tries another coordinator.
     /// </summary>
     private bool TryWaitForLinks()
     {
@@ -123,8 +126,8 @@ internal sealed class WriteOperation(ShardForQuorum shard) : MutationOperation(s
                 Reroute();
                 break;
             case FindOutcome.Damaged:
-                // The old row cannot be recovered here, so replace it. The clock is above every version that this node
-                // recovered.
+                // The old row is unreadable, so replace it. The new timestamp is still higher, because at startup the
+                // clock was advanced past every version in the log.
                 RunLocalUpdate(RowView.Absent, record.Location);
                 break;
             default:

@@ -31,7 +31,7 @@ internal interface IWritePhaseOwner
 /// The row is a <see cref="Torc.Core.Rows.Large.LargeRow"/>, and only the difference has been encoded.
 /// </param>
 /// <param name="IsPromised">
-/// The quorum read was not skipped, so replicas have promised to reject anything older than the new version.
+/// Replicas have given a Paxos promise for the new version, during a quorum read that preceded this write.
 /// </param>
 internal readonly record struct PreviousWrite(Version Version, ByteWriter? Difference = null, uint Checksum = 0, bool IsLarge = false, bool IsPromised = false);
 
@@ -143,8 +143,8 @@ internal sealed class WritePhase(KeyOperation operation, IWritePhaseOwner owner)
     }
 
     /// <summary>
-    /// Sends an edit (a diff of the row) that <see cref="Begin"/> will follow with another. A replica that accepts the
-    /// later edit has this one too, so no answer is requested.
+    /// Sends an intermediate diff of the row, when several updates are replicated together. <see cref="Begin"/> sends
+    /// the last diff. A replica can apply that one only after all earlier ones, so they need no answers.
     /// </summary>
     public void SendAhead(Version version, in PreviousWrite last)
     {
@@ -244,8 +244,8 @@ internal sealed class WritePhase(KeyOperation operation, IWritePhaseOwner owner)
 
     private bool SendHint(int replica)
     {
-        // A hint holds an entire row, so large rows are left to a repair exchange, which transfers them once. A
-        // linearizable key accepts data only from its coordinator or from another replica.
+        // A hint would have to hold the entire row, so a large row is left to background repair. Linearizable keys get
+        // no hints, because they accept data only from their coordinator or from another replica.
         if (_last.IsLarge || operation.Request.IsLinearizable || ChunkManifest.IsManifest(_delta.Written))
             return false;
         if (!_hasHints)

@@ -8,15 +8,16 @@ namespace Torc.Node.Replication.Repair;
 /// <see cref="CatchUp"/>. It only pulls, because the other replica does the same.
 /// </summary>
 /// <remarks>
-/// To stay out of the clients' way, it starts at most one pair per <see cref="NodeOptions.RepairIntervalMs"/> and
-/// compares only Merkle trees, which takes two small messages for equal replicas. A round that an operator has
-/// requested does not pause between pairs, and lists rows where there is no tree.
+/// A round is one pass over all (partition, peer) pairs. To stay out of the clients' way, a background round starts at
+/// most one pair per <see cref="NodeOptions.RepairIntervalMs"/> and compares only Merkle trees, which takes two small
+/// messages for equal replicas. A round that an operator has requested does not pause between pairs, and compares lists
+/// of keys and versions where no tree has been built.
 /// </remarks>
 internal sealed class AntiEntropy(ShardForRepair shard, CatchUp catchUp)
 {
     private RepairRequest? _request; // null unless an operator requested the current round
     private int _partition, _replica, _inProgress;
-    private bool _isRoundOpen; // a round is one pass over all (partition, peer) pairs
+    private bool _isRoundOpen;
     private long _nextMicros;
 
     public RepairProgress Progress { get; } = new(shard.ClusterPartitionCount);

@@ -11,11 +11,11 @@ namespace Torc.Node.Replication.Repair;
 /// is an exchange by which an in-sync replica gets the writes that it missed during an outage.
 /// </summary>
 /// <remarks>
-/// First come the replicas that are not in sync, which count again once <see cref="Core.Repair.CompletionRule"/> is
-/// met, and in-sync replicas that remain in a shrinking set (<see cref="RetainedReplicaRule"/>). Next come in-sync
-/// replicas that may have missed writes while this node or a peer was unreachable. Those count all along, because a
-/// quorum has what they lack; the exchange restores the replication factor and corrects DBSIZE. All of them wait for
-/// the local Merkle trees, which take no messages to build, so that only the differences are transferred.
+/// Two kinds of replicas have priority: those that are not in sync, which pull until
+/// <see cref="Core.Repair.CompletionRule"/> is met, and those that remain in a shrinking replica set, which need the
+/// writes of the departing replicas (<see cref="RetainedReplicaRule"/>). Refreshes come next. They are less urgent,
+/// because a quorum read finds the missed writes on other replicas; they restore the replication factor and correct
+/// DBSIZE. All of them wait until the local Merkle trees are built, so that only the differences are transferred.
 /// <para>
 /// A partition that is moving here starts out of sync. It pulls from a read quorum of the current replicas, and then
 /// from the others that are up. So a topology change only has to wait for <see cref="ShardCore.IsInSync"/>.
@@ -113,8 +113,8 @@ internal sealed class CatchUp(ShardForRepair shard)
     }
 
     /// <summary>
-    /// Starts an exchange with one replica before a GC watermark is raised. Returns false if the caller must try again
-    /// later.
+    /// Starts an exchange with one replica for tombstone collection, which needs all replicas to have a tombstone
+    /// before it is discarded. Returns false if the caller must try again later.
     /// </summary>
     public bool TryPullForWatermark(ushort partition, ushort peer)
     {
@@ -125,8 +125,8 @@ internal sealed class CatchUp(ShardForRepair shard)
     }
 
     /// <summary>
-    /// Starts an exchange with all other replicas, or returns null if this replica is not ready. The caller limits the
-    /// number of these exchanges.
+    /// Starts an exchange with all other replicas before a change feed starts, or returns null if this replica is not
+    /// ready. The caller limits the number of these exchanges.
     /// </summary>
     public ExchangeOperation? TryPullFromAll(ushort partition) =>
         shard.IsInSync(partition) && !_inProgress.ContainsKey(partition) && shard.Trees.IsReady(partition)
@@ -156,8 +156,8 @@ internal sealed class CatchUp(ShardForRepair shard)
             if (isWanted && !_inProgress.ContainsKey(partition) && !_awaitingLog.ContainsKey(partition) && IsReady(partition))
                 Start(partition, SourcesOf(partition), shard.IsInSync(partition) ? ExchangePurpose.CatchUp : ExchangePurpose.RestoreSync);
         }
-        // In an active-active database, no quorum masks the writes that a data center has missed, so refreshes are
-        // urgent.
+        // An active-active database reads only within one data center, so clients do not see missed writes of other
+        // data centers until a refresh. Run more refreshes at once.
         int refreshesMax = Map.HasActiveActive ? Math.Max(RefreshesMax, shard.Options.ExchangesMax - 1) : RefreshesMax;
         while (_toRefresh.Count > 0 && _refreshes < refreshesMax * _concurrencyMultiplier && _inProgress.Count < ExchangesMax)
         {
@@ -254,14 +254,17 @@ internal sealed class CatchUp(ShardForRepair shard)
         _durablePartitions.Clear();
         foreach ((ushort partition, (long offset, _)) in _awaitingLog)
         {
-            // Also wait for the end of any Paxos promise that the catch-up has ignored (see PromisedRows).
+            // The catch-up may have stored a row that this replica had promised a Paxos proposer to reject
+            // (PromisedRows). Wait until that promise ends, so that no quorum counts a replica that has broken it.
             if (shard.IsLogDurableUpTo(offset) && !shard.Promises.IsAnyBypassed(partition))
                 _durablePartitions.Add(partition);
         }
         foreach (ushort partition in _durablePartitions)
         {
             ExchangeOperation exchange = _awaitingLog[partition].Exchange;
-            // Adopt the peers' GC watermark first, because an in-sync replica must enforce it too.
+            // First adopt two timestamps from the peers. Tombstones up to the GC watermark may be gone, so an in-sync
+            // replica must not let writes that old recreate a key. Up to PeerProvenLiveMax, a peer is known to have
+            // missed no delete, which now holds for this replica too.
             if (exchange.RestoresSync
                 && !shard.GcWatermarks.TryAdoptFromPeers(
                     shard.ForTombstoneGc, partition, exchange.PeerWatermarkMax, exchange.PeerProvenLiveMax))
@@ -280,7 +283,8 @@ internal sealed class CatchUp(ShardForRepair shard)
             }
             else if (!shard.IsInSync(partition))
             {
-                // The replica has since learned of a GC watermark that it missed, and needs a full catch-up.
+                // The replica has since learned that its peers collected tombstones without it. It may have missed
+                // those deletes, and needs a full catch-up.
                 continue;
             }
             shard.SetBehind(partition, false);

@@ -76,9 +76,12 @@ internal sealed class ExchangeOperation(
     private readonly RangeScan _scan = new(shard.ForRows);
     private readonly RangeListing _local = new();
     private PartitionExchange? _exchange;
-    private ReplicaSet _finished, _inSyncAtStart; // sources that were pulled from; those of them that were in sync
+    private ReplicaSet _finished, // the sources that were pulled from
+        _inSyncAtStart; // the finished sources that were in sync when their pull began
     private int _nextFetch, _merged, _fetchedInTick, _restFailures, _rowFailures;
-    private ulong _proposedWatermark, _peerWatermark, _peerProven; // _peerProven: see PeerProvenLiveMax
+    private ulong _proposedWatermark, // the GC watermark that was being agreed on when the current pull began
+        _peerWatermark, // the current peer's GC watermark
+        _peerProven; // the timestamp up to which the current peer is known to have missed no delete
     private bool _wantsWatermarks, _wantsPromises, _isRecheckingWatermark;
     private bool _waitsForLog; // the log had no room, so the exchange restarts on the next tick
     private bool _isEnded;
@@ -100,7 +103,10 @@ internal sealed class ExchangeOperation(
     /// <summary>The highest GC watermark among the in-sync peers that were pulled from.</summary>
     public ulong PeerWatermarkMax { get; private set; }
 
-    /// <summary>The highest timestamp up to which one of those peers is proven to store no deleted data.</summary>
+    /// <summary>
+    /// The highest timestamp up to which one of those peers is known to have missed no delete. Fetching that peer's
+    /// older rows cannot bring back a deleted key.
+    /// </summary>
     public ulong PeerProvenLiveMax { get; private set; }
 
     /// <summary>
@@ -250,8 +256,9 @@ internal sealed class ExchangeOperation(
     }
 
     /// <summary>
-    /// Adopts the peer's highest Paxos promise, which precedes the Merkle roots in its reply. Returns false if the
-    /// exchange must retry later.
+    /// Adopts the peer's highest Paxos promise, because this replica may have lost or never received the promises that
+    /// a quorum relies on. The promise precedes the Merkle roots in the reply. Returns false if the exchange must retry
+    /// later.
     /// </summary>
     private bool TryInherit(ref ReadOnlySpan<byte> rest)
     {
@@ -324,8 +331,8 @@ internal sealed class ExchangeOperation(
     {
         if (exchange != _exchange)
             return;
-        // Repeated failures switch to another peer. This one may have lost a page of a large row. Each replica divides
-        // a row into pages differently, so the others can supply the row, but not that page.
+        // Repeated failures switch to another peer, because this peer may have lost a page of a large row. That page
+        // cannot be fetched elsewhere, since each replica divides a row differently, but the entire row can.
         _rowFailures++;
         // Without space an immediate retry would fail again, in a busy loop with the peer.
         if (Shard.Store.IsMemoryFull || Shard.Store.IsDiskFull)
@@ -486,9 +493,9 @@ internal sealed class ExchangeOperation(
     }
 
     /// <summary>
-    /// Returns the timestamp up to which a fetched row may be deleted data
-    /// (<see cref="ExchangeWatermarks.UntrustedBelow"/>). It uses the current GC watermark, which may have risen since
-    /// the exchange began.
+    /// Returns the timestamp up to which the peer may have missed deletes, so that fetching a row that old could bring
+    /// back a deleted key (<see cref="ExchangeWatermarks.UntrustedBelow"/>). It uses the current GC watermark, which
+    /// may have risen since the exchange began.
     /// </summary>
     public ulong UntrustedBelow(PartitionExchange exchange)
     {

@@ -64,15 +64,16 @@ internal sealed class FetchOperation(ExchangeOperation owner, PartitionExchange 
         }
         if (Shard.Store.IsDiskFull && !Shard.IsReplicaOf(owner.Partition))
         {
-            // A full disk accepts nothing for an incoming move, because even its tombstones would use up the reserve
-            // that tombstone collection needs.
+            // The partition is still moving to this node, whose disk is full. Store nothing, not even tombstones: they
+            // would use up the reserved disk space that tombstone collection needs to free more.
             Finish(merged: false);
             return;
         }
         if (!Torc.Core.Rows.RowView.TryDecode(_version, _row.Written, out Torc.Core.Rows.RowView row))
             throw new InvariantException("a fetched row does not decode");
         var key = new RecordKey(_keyspace, owner.Partition, _key);
-        // A row below the untrusted timestamp may be deleted data whose tombstone has already been collected.
+        // The peer may have missed deletes up to the timestamp UntrustedBelow. A row that old is stored only if this
+        // replica has the key, so that a deleted key cannot come back.
         ApplyResult applied = Shard.ApplyRepaired(key, row, owner.UntrustedBelow(exchange), finished);
         _transfer = applied.Outcome == ApplyOutcome.Stalled ? Shard.Chunks.TransferOf(key) : null;
         if (applied.Outcome is ApplyOutcome.Cold or ApplyOutcome.Stalled) // waits for a disk read, log space or chunks

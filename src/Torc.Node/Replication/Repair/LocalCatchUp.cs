@@ -11,8 +11,9 @@ namespace Torc.Node.Replication.Repair;
 /// catch-up. It is then locally in sync, and counts toward LOCAL_ONE and LOCAL_QUORUM.
 /// </summary>
 /// <remarks>
-/// For every other purpose it is still catching up, because a QUORUM write may have been on this replica and on the
-/// absent ones only. <see cref="ShardCore.IsInSync"/> stays false, so code that ignores this state is safe.
+/// For every other purpose the replica is still catching up. It may have lost a QUORUM write that now exists only on
+/// the unreachable replicas. <see cref="ShardCore.IsInSync"/> stays false, so code that is unaware of local sync stays
+/// correct.
 /// </remarks>
 internal sealed class LocalCatchUp(ShardForRepair shard)
 {

@@ -7,11 +7,11 @@
 //
 // - A replica that is catching up stores the row anyway. That is safe while it is catching up, because every request
 //   still needs a quorum of in-sync replicas, which keep their promises. So CatchUp does not declare it in sync until
-//   the bypassed promise has ended. Later promises do not extend that wait, because they are answered with the row.
+//   the bypassed promise has ended. Later promises do not extend that wait, because their holders see the stored row.
 //   A replica that was in sync only within its data center stops counting toward LOCAL_ONE and LOCAL_QUORUM when it
 //   bypasses a promise.
-// - An in-sync replica must keep its promise, so it reads the key instead. A read whose repair is refused rewrites
-//   the row at a newer timestamp, which every replica accepts.
+// - An in-sync replica must keep its promise, so it starts a quorum read of the key instead. When the promise blocks
+//   the read repair too, that read rewrites the row with a timestamp above the promise, which every replica accepts.
 
 using Torc.Core.Maps;
 using Torc.Core.Replication;
@@ -28,8 +28,9 @@ internal sealed class PromisedRows(ShardForRepair shard) : IRequestOwner
     private readonly HashSet<ulong> _beingRead = []; // by gate key (hash of database and key)
 
     /// <summary>
-    /// Merges a fetched row. The outcome is <see cref="ApplyOutcome.RejectedByPromise"/> if it must wait. A row at or below
-    /// <paramref name="untrustedBelow"/> may be deleted data, and is accepted only if this replica has the key.
+    /// Merges a fetched row. The outcome is <see cref="ApplyOutcome.RejectedByPromise"/> if it must wait. The peer may
+    /// have missed deletes up to the timestamp <paramref name="untrustedBelow"/>, so a row that old is accepted only if
+    /// this replica has the key.
     /// </summary>
     public ApplyResult ApplyRepaired(in RecordKey key, in RowView fetched, ulong untrustedBelow, ColdRead? finished)
     {

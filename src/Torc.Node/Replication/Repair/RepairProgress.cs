@@ -47,8 +47,8 @@ public sealed class RepairProgress(int partitions)
         Interlocked.CompareExchange(ref _request, new RepairRequest(chosen), null) is null;
 
     /// <summary>
-    /// Gets a recent combined Merkle root of the local replica. It is equal on replicas that have the same versions of
-    /// the same keys, and 0 for an empty partition. Returns false if it is not known yet.
+    /// Gets a recent hash of the partition's Merkle roots in all databases. It is equal on replicas that have the same
+    /// versions of the same keys, and 0 for an empty partition. Returns false if it is not known yet.
     /// </summary>
     public bool TryGetRoot(int partition, out ulong root)
     {

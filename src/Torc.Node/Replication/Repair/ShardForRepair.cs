@@ -12,7 +12,7 @@ namespace Torc.Node.Replication.Repair;
 /// <summary>What a shard provides for catching up and anti-entropy, besides <see cref="ShardCore"/>.</summary>
 internal sealed class ShardForRepair(Shard shard) : ShardCore(shard)
 {
-    // This protocol's own state.
+    // Components that belong to repair.
     public RepairBudget RepairBudget => Shard.RepairBudget; // the bandwidth limit
     public RepairProgress Repairs => Shard.Repairs;
 
@@ -26,15 +26,17 @@ internal sealed class ShardForRepair(Shard shard) : ShardCore(shard)
     public RowTrees Trees => Shard.Trees; // Merkle trees
 
     // The shard's state and functions.
-    public bool IsBehind(int partition) => Shard.IsBehind(partition); // must catch up, as its replica set is changing
+    // Whether an in-sync replica must still pull the writes that it missed, because its replica set is shrinking.
+    public bool IsBehind(int partition) => Shard.IsBehind(partition);
     public bool IsLocallyInSync(int partition) => Shard.IsLocallyInSync(partition); // within this data center
     public bool IsLogDurableUpTo(long offset) => Shard.IsLogDurableUpTo(offset);
     // Both report an unreadable record. The second also discards the partition's Merkle trees.
     public void OnDamageFoundByScan(ushort partition) => Shard.OnDamageFoundByScan(partition);
     public void OnDamagedRecord(ushort partition) => Shard.OnDamagedRecord(partition);
     public void OnRepairExchangeEnded(ExchangeOperation exchange) => Shard.OnRepairExchangeEnded(exchange);
-    // Merges a row fetched from a peer. A row no newer than doubtedBelow may be deleted data, and is accepted only if
-    // this replica has the key. "finished" is the disk read that the caller waited for, if any.
+    // Merges a row fetched from a peer. The peer may have missed deletes up to the timestamp doubtedBelow, so a row
+    // that old is accepted only if this replica has the key. "finished" is the disk read that the caller waited for, if
+    // any.
     public ApplyResult ApplyRepaired(in RecordKey key, in RowView fetched, ulong doubtedBelow, ColdRead? finished) =>
         Shard.ApplyRepaired(key, fetched, doubtedBelow, finished);
     public void RunHere(Request request) => Shard.RunHere(request); // with this node as the coordinator
@@ -42,7 +44,7 @@ internal sealed class ShardForRepair(Shard shard) : ShardCore(shard)
     public void SetInSync(ushort partition, bool isInSync) => Shard.SetInSync(partition, isInSync);
     public void SetLocallyInSync(ushort partition, bool isInSync) => Shard.SetLocallyInSync(partition, isInSync);
 
-    // Only for passing to the protocols that this one calls.
+    // Views of the same shard for other subsystems, to pass as arguments when calling them.
     public ShardForRows ForRows => Shard.For.Rows; // access to the local replicas
     public ShardForTombstoneGc ForTombstoneGc => Shard.For.TombstoneGc;
 }

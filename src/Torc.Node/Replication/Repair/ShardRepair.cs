@@ -10,7 +10,7 @@ namespace Torc.Node.Replication.Repair;
 /// </summary>
 internal sealed class ShardRepair
 {
-    /// <summary>The number of partitions whose Merkle roots are published per tick.</summary>
+    /// <summary>The number of partitions whose Merkle roots are copied into the progress report per tick.</summary>
     private const int RootsPerTick = 8;
 
     private readonly ShardForRepair _shard;
@@ -28,6 +28,7 @@ internal sealed class ShardRepair
         _builder = new TreeBuilder(shard);
     }
 
+    /// <summary>Stores fetched rows, including those that a Paxos promise on their key would reject.</summary>
     public PromisedRows PromisedRows { get; }
 
     public CatchUp CatchUp { get; }
@@ -45,7 +46,7 @@ internal sealed class ShardRepair
         _builder.Run();
         // Damaged log segments may be cleaned up once their lost records have been restored from other replicas.
         _shard.Store.MaySalvage = _shard.Store.HasDamage && IsDamageRepaired();
-        int keyspaces = RowTrees.UsedKeyspaces(_shard.Store); // a bit mask
+        int keyspaces = RowTrees.UsedKeyspaces(_shard.Store); // one bit for each keyspace that may have records
         for (int count = 0; count < RootsPerTick * scale; count++)
         {
             _nextRoot = (_nextRoot + 1) % _shard.ClusterPartitionCount;

@@ -172,8 +172,9 @@ internal sealed class TreeBuilder(ShardForRepair shard) : IScanVisitor, IResumab
         _budget -= Math.Max(_visited, 1);
         if (!_foundNewDamage)
             return true;
-        // A new tree lacks the damaged rows, so a comparison finds them missing. A tree that is being rebuilt still
-        // includes them, and must be discarded.
+        // A first build leaves the damaged rows out of the tree, so the next comparison with a peer fetches them.
+        // During a rebuild, the old tree still has their hashes and would hide the loss, so OnDamagedRecord discards
+        // it.
         if (_isRebuild)
             shard.OnDamagedRecord(_partition);
         else

@@ -23,8 +23,8 @@ namespace Torc.Node.Replication.Resharding;
 internal sealed class LocalState(int partitionCount, int oldShards)
 {
     /// <summary>
-    /// A placeholder for the node's next incarnation (process run), which replaces it at startup. No real incarnation
-    /// is this large.
+    /// A placeholder for the ID of the node's next process run (its incarnation). The node replaces it with the real ID
+    /// at startup. No real ID is this large.
     /// </summary>
     private const ulong NextIncarnation = ulong.MaxValue;
 
@@ -34,7 +34,8 @@ internal sealed class LocalState(int partitionCount, int oldShards)
     private readonly List<LogRuns> _runs = []; // for each old log, how far it got in recent runs of the process
     private readonly List<PrepareMessage> _prepared = []; // prepared transactions
     private readonly List<LegacyBatch> _legacyBatches = []; // unfinished transactions of the older commit protocol
-    private readonly List<BatchKey> _unwritten = []; // writes of each log's last transaction that a crash cut off
+    // The writes of each log's last transaction that are in its redo record, but were not applied before a crash.
+    private readonly List<BatchKey> _unwritten = [];
     private Version _promised; // an upper bound on all Paxos promises
     private bool _isLogProvedComplete = true; // no old log can have lost an acknowledged write
 
@@ -44,13 +45,14 @@ internal sealed class LocalState(int partitionCount, int oldShards)
         var watermarks = GcWatermarks.Open(store, disk, new HybridClock(default), sync);
         for (int partition = shard; partition < partitionCount; partition += oldShards)
         {
-            _wasInSync[partition] = sync.LacksOnlyLogTail(partition); // in sync, apart from a lost end of the log
+            // was in sync, but a crash may have lost its last writes
+            _wasInSync[partition] = sync.LacksOnlyLogTail(partition);
             _watermarks[partition] = watermarks.Of(partition);
         }
         _runs.Add(sync.ProcessRuns);
         _isLogProvedComplete &= sync.IsLogProvedComplete;
         _promised = Version.Max(_promised, Promises.ReadBound(store, disk));
-        _unwritten.AddRange(TurnLog.ReadUnwritten(store, disk, watermarks)); // from the redo record
+        _unwritten.AddRange(TurnLog.ReadUnwritten(store, disk, watermarks)); // TurnLog keeps the redo record
         PrepareMessage[] prepared =
             [.. PreparedLog.Read(store, disk).Select(static entry => entry.Part).OfType<PrepareMessage>()];
         _prepared.AddRange(prepared);
@@ -69,7 +71,8 @@ internal sealed class LocalState(int partitionCount, int oldShards)
 
     public void Write(LogBuilder[] logs)
     {
-        // Peers track only the sum of a node's log offsets, so the first log inherits the offsets of all earlier runs.
+        // Peers detect a rolled-back disk by comparing the sum of a node's log offsets with what it reported in earlier
+        // runs. To preserve those sums, the first new log gets the totals and the others get zero.
         LogRuns runs = LogRuns.Sum([.. _runs]);
         for (int shard = 0; shard < logs.Length; shard++)
         {
@@ -92,8 +95,8 @@ internal sealed class LocalState(int partitionCount, int oldShards)
             TurnLog.Write(log, unwritten);
         PendingBatches.Write(log, _legacyBatches.FindAll(batch => isHere(batch.Partition)));
 
-        // A shard has one record for each part of a prepared write batch, so pieces that an earlier resharding
-        // separated are joined again.
+        // A part is the share of a prepared transaction that was sent to one shard. An earlier resharding may have
+        // split it over several logs. A log holds one record per part, so pieces that meet again are joined.
         PreparedLog.Write(log,
         [
             .. _prepared.GroupBy(static part => (part.Batch, part.Part))

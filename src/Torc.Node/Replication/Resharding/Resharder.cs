@@ -44,9 +44,9 @@ public sealed class Resharder(StorageOptions options, int partitionCount, Instan
                 $"the new logs need {(neededBytes >> 20) + 1} MiB of disk space, but only {freeBytes >> 20} MiB are "
                 + "free; free some space");
 
-        // Peers detect a rolled-back directory by the sum of its log offsets, so the new logs start at a segment number
-        // that keeps that sum growing. It is never 1, which would tell a restore that the log holds the whole history
-        // of its keys.
+        // Peers assume that a node's data was rolled back if the sum of its log offsets shrinks, so the new logs start
+        // at a segment number that keeps the sum growing. That number is never 1: a restore from backup assumes that a
+        // log with segment 1 has every write ever made, but these logs have only the current records.
         long firstSequence = (offsets / options.SegmentBytes / targets.Count) + 2;
         ulong seed = StableHash.Combine((ulong)now.WallMs, (ulong)offsets);
         LogBuilder[] logs =

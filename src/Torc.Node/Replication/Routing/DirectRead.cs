@@ -2,9 +2,9 @@
 // coordinator asks the other replicas (the witnesses) for their digests. Here the client's node asks the witnesses
 // itself, while the coordinator answers from its own row and adds that row's digest.
 //
-// Equal digests prove what they prove in ReadPhase: a quorum of in-sync replicas, all at the same epoch, had the row
-// after the read began. In any other case ForwardOperation forwards the read again in the ordinary way, so merging and
-// read repair stay with the replicas. Sending the reply instead of the row keeps reads of large collections cheap.
+// Equal digests prove that a quorum of in-sync replicas had the same row after the read began. In any other case
+// ForwardOperation forwards the read again in the ordinary way, so merging and read repair stay with the replicas. The
+// coordinator sends the command's reply instead of the row, which keeps reads of large collections cheap.
 
 using Torc.Core.Maps;
 using Torc.Core.Replication;
@@ -39,8 +39,8 @@ internal sealed class DirectRead(ShardForRouting shard)
     public bool IsConfirmed => !Reply.IsEmpty && _unanswered.IsEmpty && !_isUnconfirmable;
 
     /// <summary>
-    /// Whether confirmation has failed. It stays false until the coordinator replies, because that reply may need no
-    /// confirmation.
+    /// Whether confirmation has failed. It stays false until the coordinator replies, because the coordinator may
+    /// choose to run a quorum read itself, and then the witnesses do not matter.
     /// </summary>
     public bool HasFailed => !Reply.IsEmpty && _isUnconfirmable;
 

@@ -97,8 +97,8 @@ public static class ForwardMessage
     }
 
     /// <summary>
-    /// Returns whether to set the Valkey flag. A request without a session has the flag only if a peer sent it, which
-    /// proves that the cluster level allows it.
+    /// Returns whether to ask for a reply in Valkey's dialect. The flag may be sent only if all nodes understand it. A
+    /// request that is forwarded a second time keeps its flag, because the first sender has checked that.
     /// </summary>
     private static bool SendsValkeyFlag(Request request) => request.Session is { } session
         ? ReferenceEquals(request.Dialect, Dialect.Valkey) && session.View.Map?.Level >= ClusterLevel.Dialects

@@ -18,7 +18,8 @@ internal readonly record struct ForwardSequence(Session? Session, ushort Origin,
     public static ForwardSequence Of(Request request) => new(request.Session, request.OriginNode, request.GateKey);
 
     /// <summary>
-    /// Returns whether the request is a client's write, which its session may overlap with earlier writes.
+    /// Returns whether the request is a client's write. A connection can have several writes of a key in flight, so
+    /// forwarding must keep their order.
     /// </summary>
     public static bool IsOrdered(Request request) => request.Session is not null
         && request.Kind is CommandKind.Write or CommandKind.ReadModifyWrite && !RequestRouting.IsCommit(request);
@@ -60,7 +61,8 @@ internal sealed class ForwardOperation(ShardForRouting shard) : Operation(shard)
     public bool IsForHold { get; private set; }
 
     /// <summary>
-    /// The first attempt was answered, so nothing refers to the operation, and its state for retries is untouched.
+    /// Whether the operation may return to its pool. That requires an answer to the first attempt, because retries
+    /// leave references to the operation, and change fields that are not reset for reuse.
     /// </summary>
     public bool IsReusable { get; private set; }
 
@@ -75,7 +77,8 @@ internal sealed class ForwardOperation(ShardForRouting shard) : Operation(shard)
     public ushort Coordinator => _node;
 
     /// <summary>
-    /// The request's age. It includes the time of an earlier attempt with the same request ID, up to the hedging delay.
+    /// The time since forwarding began. If the request already had an ID, the time since it got that ID is added, up to
+    /// the delay after which a write is hedged (also sent to a second coordinator).
     /// </summary>
     public long AgeMs => (Shard.Now.MonotonicMicros - _startedMicros) / Instant.MicrosPerMs;
 
@@ -140,8 +143,8 @@ internal sealed class ForwardOperation(ShardForRouting shard) : Operation(shard)
     public void Begin(ushort node) => Send(node, _directRead.TryBegin(_request, node, Id) ? _directRead : null);
 
     /// <summary>
-    /// Sends the write as an offer, which the replica either commits in one round or declines. Later writes of the
-    /// sequence wait, because they could overtake this one at the usual coordinator.
+    /// Offers the write to a replica, which either commits it in one Paxos round trip or declines it. A declined write
+    /// goes to the key's usual coordinator, so later writes of the sequence wait in order not to arrive there first.
     /// </summary>
     public void BeginOffer(ushort proposer)
     {
@@ -162,7 +165,8 @@ internal sealed class ForwardOperation(ShardForRouting shard) : Operation(shard)
             ForwardMessage.Write(to, Id, _request, isDirectRead: direct is not null);
             return;
         }
-        // Tells the coordinator which of this node's requests may still run, so that the row keeps their IDs.
+        // Rows record the IDs of applied requests to detect retries. Report which IDs the row must keep: those from
+        // this node's oldest unanswered request on, and older ones that were resent and may still be running.
         ulong first = Shard.InDoubt.FirstUnsettledToReport(_request, out ReadOnlySpan<ulong> repeated);
         IdentifiedForwardMessage.Write(to, Id, _request, first, repeated, isOffer);
     }

@@ -2,10 +2,10 @@
 // too, with the same request ID. That second attempt is a hedge. Hedges run one at a time, which keeps their order. A
 // coordinator is stalled if it has stopped answering but does not count as down yet.
 //
-// The first attempt is not simply abandoned, as it is when its coordinator goes down, because a stall is often short
-// and a hedge cannot always learn the result (a long reply is not recorded in the row, for example). The client then
-// gets the first coordinator's reply instead of TIMEOUT. That reply counts only if no hedge has written, because
-// otherwise "nothing to do" could be the answer to a command that took effect.
+// The first attempt is not abandoned, because a stall is often short and a hedge cannot always learn the result. A row
+// records the ID and reply of each applied request, but omits long replies. In such a case the client gets the first
+// coordinator's reply instead of TIMEOUT. That reply is used only if no hedge has written. Otherwise it could report
+// that nothing changed, although the hedge has applied the command.
 
 using System.Runtime.InteropServices;
 using Torc.Core.Rows;
@@ -25,7 +25,7 @@ internal sealed class HedgedWrites(ShardForRouting shard, Queue<ForwardOperation
     private Phase _phase;
     private ushort _node;
     private bool _mayHaveWritten; // a hedge may have applied the first write in the queue
-    private bool _hasOvertaken; // a hedge has answered an earlier write
+    private bool _hasOvertaken; // an earlier write in the queue ended without the first coordinator's reply
 
     private ShardForRouting Shard { get; } = shard;
 
@@ -39,8 +39,9 @@ internal sealed class HedgedWrites(ShardForRouting shard, Queue<ForwardOperation
     }
 
     /// <summary>
-    /// A hedge writes only above this version. A shard whose clock is still below it has therefore seen neither a hedge
-    /// of the request nor a write that replaced one, however much the wall clocks differ.
+    /// Returns the version that every hedge of the request writes above. A shard's hybrid clock advances past each
+    /// version that it receives. So a shard whose clock is still lower has received neither a hedge nor a write that
+    /// overwrote one.
     /// </summary>
     public static Version MinVersionOf(RequestId id) => new(id.Number + ((ulong)DelayMs << Version.CounterBits), 0);
 
@@ -113,9 +114,10 @@ internal sealed class HedgedWrites(ShardForRouting shard, Queue<ForwardOperation
     }
 
     /// <summary>
-    /// Returns whether the first coordinator's reply can go to the client. That coordinator may have found nothing to
-    /// do before a hedge applied an earlier write of the pipeline. Its reply would then be out of order, so it is used
-    /// only if the row records the request but the reply was too long to record.
+    /// Returns whether the first coordinator's reply can go to the client. If a hedge has applied an earlier write in
+    /// the queue, that coordinator may have computed this reply without it, for example nil for an LPOP that follows an
+    /// LPUSH. The reply is then used only if this write's hedge is undecided and the reply is too long for the row to
+    /// have recorded it.
     /// </summary>
     private bool CanUse(byte[]? firstReply) => firstReply is { Length: > 0 } && !_mayHaveWritten
         && (!_hasOvertaken
@@ -135,7 +137,8 @@ internal sealed class HedgedWrites(ShardForRouting shard, Queue<ForwardOperation
         _phase = Phase.Sent;
         DeadlineMicros = Shard.Deadline(Shard.Options.ForwardTimeoutMs);
         request.MayBeApplied = true;
-        // Tells the coordinator which of this node's requests may still run, so that the row keeps their IDs.
+        // Report which request IDs the row must keep to detect retries: those from this node's oldest unanswered
+        // request on, and older ones that were resent and may still be running.
         ulong first = Shard.InDoubt.FirstUnsettledToReport(request, out ReadOnlySpan<ulong> repeated);
         using var body = new ByteWriter();
         IdentifiedForwardMessage.WriteBody(body, Id, request, first, repeated, isHedge: true);

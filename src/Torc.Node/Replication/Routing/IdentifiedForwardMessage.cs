@@ -6,8 +6,9 @@ namespace Torc.Node.Replication.Routing;
 
 /// <summary>
 /// A <see cref="ForwardMessage"/> for a read-modify-write. It adds the request ID, which stays the same across all
-/// attempts, and the sender's unsettled requests on the key (<see cref="Paxos.InDoubtRequests"/>),
-/// which may still be running somewhere. Their IDs must stay in the row, so that a retry is not applied twice.
+/// attempts. A row records the IDs of applied requests, so that a retry is not applied twice. The message also says
+/// which IDs the row must keep: those of the sender's unsettled requests on the key, which may still be running
+/// somewhere (<see cref="Paxos.InDoubtRequests"/>).
 /// </summary>
 /// <remarks>
 /// <code>

@@ -12,9 +12,9 @@ namespace Torc.Node.Replication.Routing;
 /// connection and key (its <see cref="ForwardSequence"/>) are answered, and the refused ones are then resent in order. If a
 /// later write has run, the earlier request stays refused, because resending it would reorder the two.
 /// <para>
-/// A session lets writes of a key overlap as long as it expects one coordinator for them
-/// (<see cref="Clients.Sessions.KeyOrder"/>). A write that goes to another node after all is rerouted. Later writes of
-/// its sequence could overtake it at the expected coordinator, so they wait here too.
+/// A connection sends a write without waiting for earlier writes of the key if it expects the same coordinator for all
+/// of them (<see cref="Clients.Sessions.KeyOrder"/>). A write that ends up at a different node is called rerouted.
+/// Later writes of its sequence could overtake it at the expected coordinator, so they wait here too.
 /// </para>
 /// </remarks>
 internal sealed class RefusedForwards(OperationTable operations)

@@ -33,7 +33,9 @@ internal sealed class RequestReplies(ShardForRouting shard, RequestRouting routi
 
     /// <param name="request">The request to answer.</param>
     /// <param name="refused">The reply proves that nothing was applied.</param>
-    /// <param name="isReady">The reply reveals no local record, and so need not wait for the log.</param>
+    /// <param name="isReady">
+    /// The reply depends on no local write that a crash could lose, and so need not wait for the log.
+    /// </param>
     /// <param name="unconfirmed">
     /// The row behind a read's reply, if the forwarding node must still confirm it with a quorum.
     /// </param>
@@ -71,8 +73,8 @@ internal sealed class RequestReplies(ShardForRouting shard, RequestRouting routi
     }
 
     /// <summary>
-    /// Sends a reply to a local client without waiting for the log. Use it only for replies that reveal no local
-    /// record.
+    /// Sends a reply to a local client without waiting for the log. The reply must not depend on a local write that a
+    /// crash could lose.
     /// </summary>
     public void SendReady(Request request, ReadOnlySpan<byte> reply)
     {
@@ -96,8 +98,9 @@ internal sealed class RequestReplies(ShardForRouting shard, RequestRouting routi
     /// </param>
     public void Error(Request request, string error, bool refused)
     {
-        // The client's node retries a refused write at another coordinator. That is unsafe if the write may have been
-        // applied and only this node knows its request ID.
+        // A refusal invites a retry. If the write may have been applied, that is safe only with the same request ID. A
+        // local client does not know the ID, and neither does a forwarding node if this node assigned the ID when it
+        // upgraded the write from a local to a global quorum. Both get TIMEOUT instead.
         if (refused && request is { MayBeApplied: true } and ({ Session: not null } or { Attempt.IsUpgradedToGlobalQuorum: true }))
             (error, refused) = ($"TIMEOUT the outcome is not known: {error}", false);
         Begin(request).Error(error);
@@ -120,7 +123,9 @@ internal sealed class RequestReplies(ShardForRouting shard, RequestRouting routi
     /// </summary>
     /// <param name="request">A request that originated on this node.</param>
     /// <param name="reply">The reply, which is valid only during the call.</param>
-    /// <param name="isReady">Another node coordinated the request, so the reply reveals no local record.</param>
+    /// <param name="isReady">
+    /// Another node coordinated the request, so the reply need not wait for the local log.
+    /// </param>
     private bool NotifyWatchers(Request request, ReadOnlySpan<byte> reply, bool isReady)
     {
         if (request.SampleWeight > 0)

@@ -37,8 +37,8 @@ internal sealed class RequestRouting(ShardForRouting shard, Action<Request> runT
 
     /// <summary>
     /// The number of holds (transactions' locks on keys) that a shard allows beyond
-    /// <see cref="NodeOptions.OperationsMax"/>. The largest transaction needs two for each key when it is retried,
-    /// because its releases are still in flight.
+    /// <see cref="NodeOptions.OperationsMax"/>. It is two for each key of the largest transaction, because a retry
+    /// takes new holds while the old ones are still being released.
     /// </summary>
     private const int ExtraHoldsMax = 2 * TransactionRow.CountMax;
 
@@ -68,18 +68,17 @@ internal sealed class RequestRouting(ShardForRouting shard, Action<Request> runT
     }
 
     /// <summary>
-    /// Whether the request needs the protocol of <see cref="ReadModifyWriteOperation"/>. A single replica orders its
-    /// writes by itself, and needs the protocol only to look up an existing request ID or for a linearizable key.
-    /// Levels of one data center use it only in an active-active database. Expiry never does, because its delete has
-    /// no timestamp of its own.
+    /// Whether the request must run through Paxos (<see cref="ReadModifyWriteOperation"/>). A key's only replica orders
+    /// its writes by itself, and needs Paxos only to detect a retry by its request ID, or for a linearizable key.
     /// </summary>
     public static bool NeedsAtomicUpdate(ClusterMap map, Request request) =>
         request.Kind == CommandKind.ReadModifyWrite && SupportsAtomicUpdate(map, request)
             && (map.MembersOf(request.Partition).Length > 1 || !request.RequestId.IsNone || request.IsLinearizable);
 
     /// <summary>
-    /// Whether that protocol is available for this request, whatever its kind. It is not for siblings (concurrent
-    /// values of a key), because rewriting the entire row would keep only one of them.
+    /// Whether Paxos is available for this request, whatever its kind. It is not for siblings (concurrent values of a
+    /// key), because rewriting the row would keep only one of them. Of the shard's own requests, only NameOrderCommand,
+    /// which re-sorts a hash or set, uses it. The delete of an expired key cannot, because it takes no new timestamp.
     /// </summary>
     public static bool SupportsAtomicUpdate(ClusterMap map, Request request) =>
         map.Level >= ClusterLevel.AtomicUpdates && !StaysInDataCenter(map, request)
@@ -87,9 +86,10 @@ internal sealed class RequestRouting(ShardForRouting shard, Action<Request> runT
         && request.Keyspace < KeyspaceSettings.DataKeyspacesMax && request.Policy != KeyspacePolicy.Siblings;
 
     /// <summary>
-    /// Whether the request's local consistency level rules out Paxos promises. Updates still use them if one-round
-    /// commands are enabled, because those bypass the usual coordinator's queue, and only promises can order the two.
-    /// Such a cluster has one data center, so a local quorum is a majority.
+    /// Whether the request runs without Paxos because of a level such as LOCAL_QUORUM. There are two exceptions. An
+    /// active-active database runs Paxos within each data center. And if one-round commands are enabled, several
+    /// replicas can commit updates of a key, so only Paxos can order them. That feature requires a single data center,
+    /// where a local quorum is a majority.
     /// </summary>
     private static bool StaysInDataCenter(ClusterMap map, Request request) =>
         request.HasLocalLevel && !ActiveActiveRules.UsesLocalPromises(request)
@@ -131,13 +131,15 @@ internal sealed class RequestRouting(ShardForRouting shard, Action<Request> runT
             || ReferenceEquals(request.Spec.Name, HoldCommands.WaitUntilLogged)
             || (forwarded && (request.Kind == CommandKind.Chunk || CanRunForwarded(request)));
         bool mustWait = chosen == Router.None && shard.RefusedForwards.CouldOvertake(request, coordinator);
-        // A write that a change feed covers is diverted: it runs here, as a transaction. But behind a write that is
-        // still forwarded, it is forwarded and refused too, which keeps their order.
+        // A write to a key with a change feed runs here, as a transaction. But it must not overtake an earlier write of
+        // its connection that is still forwarded. In that case it is forwarded too, the coordinator refuses it, and it
+        // is retried here in order.
         if (!runsHere && !mustWait && shard.DivertedWrites.MustDivertOrQueue(request))
             runsHere = !shard.Operations.IsForwarding(ForwardSequence.Of(request));
         if (runsHere && !mustWait)
             shard.RunHere(request);
-        else if (SiblingRules.Refuses(request)) // forwarding would drop its request ID
+        // Checked here because a database with siblings rejects request IDs, and the coordinator would not see the ID.
+        else if (SiblingRules.Refuses(request))
             shard.Replies.Error(request, SiblingRules.OtherWriteError, refused: false);
         else if (forwarded && !(mayForwardAgain && coordinator != Router.None))
             shard.Replies.Error(request, NotCoordinatorError, refused: true);

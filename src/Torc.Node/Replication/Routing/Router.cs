@@ -130,8 +130,9 @@ public static class Router
     }
 
     /// <summary>
-    /// The map that ends a move can arrive before the heartbeat in which the new replica reports that it is in sync.
-    /// So a replica whose last report is older than that map is worth trying. It refuses if it is not in sync.
+    /// The last resort when no replica is known to be in sync: returns one whose last heartbeat predates the
+    /// partition's latest change. A new replica may have caught up without having reported that yet. If it has not
+    /// caught up, it refuses the request.
     /// </summary>
     private static int NewReplica(ClusterView view, int partition, bool isLocal, ReadOnlySpan<ushort> excluded)
     {

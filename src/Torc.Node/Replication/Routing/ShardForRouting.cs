@@ -15,7 +15,7 @@ namespace Torc.Node.Replication.Routing;
 /// <summary>What a shard provides for routing and forwarding requests, besides <see cref="ShardCore"/>.</summary>
 internal sealed class ShardForRouting(Shard shard) : ShardCore(shard)
 {
-    // This protocol's own state.
+    // Components that belong to routing.
     public RefusedForwards RefusedForwards => Shard.RefusedForwards; // resends requests that a coordinator refused
     public RequestReplies Replies => Shard.Replies; // sends replies to clients and forwarding nodes
     public StalledForwards StalledForwards => Shard.StalledForwards; // moves requests off unresponsive coordinators
@@ -23,7 +23,8 @@ internal sealed class ShardForRouting(Shard shard) : ShardCore(shard)
     // Other components of the shard.
     public PeerAffinities Affinities => Shard.Affinities; // ranks peers by this node's traffic with them
     public CommandTable Commands => Shard.Commands;
-    public DivertedWrites DivertedWrites => Shard.DivertedWrites; // writes run as transactions for a change feed
+    // Runs writes to keys with a change feed as transactions, which also write the feed entry.
+    public DivertedWrites DivertedWrites => Shard.DivertedWrites;
     public HoldLocations HoldLocations => Shard.HoldLocations; // which node has each transaction's lock on a key
     public InDoubtRequests InDoubt => Shard.InDoubt; // assigns request IDs and tracks those that may still run
     public KeyCounters KeyStats => Shard.KeyStats; // hits, misses, expirations and so on
@@ -41,6 +42,6 @@ internal sealed class ShardForRouting(Shard shard) : ShardCore(shard)
     public void RunHere(Request request) => Shard.RunHere(request); // with this node as the coordinator
     public void WakeBlockedClients() => Shard.WakeBlockedClients(); // clients in BLPOP and the like
 
-    // Only for passing to the protocols that this one calls.
+    // A view of the same shard for another subsystem, to pass as an argument when calling it.
     public ShardForExecution ForExecution => Shard.For.Execution; // running transactions
 }

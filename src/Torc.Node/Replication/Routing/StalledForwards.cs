@@ -37,8 +37,9 @@ internal sealed class StalledForwards(ShardForRouting shard, RequestRouting rout
     }
 
     /// <summary>
-    /// Sends a hedge (a second attempt). A hedge for this node is handled like a peer's request, because the original
-    /// request object is still in use by its forward.
+    /// Sends a hedge (a second attempt). If this node is the new coordinator, it decodes the message as if a peer had
+    /// sent it. That creates a second request object, which is needed because the first attempt still uses the
+    /// original.
     /// </summary>
     public void SendHedge(ushort node, ushort partition, ReadOnlySpan<byte> body)
     {
@@ -52,7 +53,10 @@ internal sealed class StalledForwards(ShardForRouting shard, RequestRouting rout
         to.End();
     }
 
-    /// <summary>Keeps the reply to a local hedge until the operation that is replying has ended.</summary>
+    /// <summary>
+    /// Queues the reply to a hedge that ran on this node. Delivering it at once could start the next hedge while the
+    /// replying operation is still on the stack.
+    /// </summary>
     public void OnLocalReply(ulong operation, bool refused, bool mayBeApplied, ReadOnlySpan<byte> reply) =>
         _localReplies.Enqueue((operation, refused, mayBeApplied, reply.ToArray()));
 

@@ -50,8 +50,8 @@ internal static class ApplyOutcomes
 /// </summary>
 /// <param name="IncludesWrite">The merged row includes the delta. False means that a newer version supersedes it.</param>
 /// <param name="Winner">
-/// The merged row's greatest version. For a flush watermark (the write that implements FLUSHDB), it is the greatest
-/// version in the database, which may have rows that the watermark does not cover.
+/// The merged row's greatest version. For a FLUSHDB, which deletes the rows older than its own version, it is the
+/// database's greatest version in this partition, so that the coordinator can tell whether any rows survived.
 /// </param>
 /// <param name="WasDamaged">The old record was unreadable.</param>
 /// <param name="Cold">The disk read to wait for, if the outcome is Cold.</param>

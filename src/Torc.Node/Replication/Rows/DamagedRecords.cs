@@ -13,13 +13,13 @@ namespace Torc.Node.Replication.Rows;
 /// makes it an ordinary key again.
 /// <para>
 /// For an offset, each new discovery takes the replica out of sync until an exchange that started afterward has
-/// finished; an earlier exchange proves nothing. So on an in-sync replica, no other replica has the data at a known
-/// offset either.
+/// finished. If the record is still unreadable then, no peer had a row to replace it with, so finding the same offset
+/// again needs no further repair.
 /// </para>
 /// <para>
-/// An entry is removed if the record turns out to be readable, because the exchange did not replace a record that it
-/// found equal, and losing it later is a new failure. Entries are not persisted: after a restart the record is found
-/// again, and the replica catches up again.
+/// An entry is removed if its record becomes readable again. An exchange may then find the record intact and leave it
+/// in place, so a later read failure must trigger a new repair. Entries are not persisted: after a restart the damage
+/// is found again, and the replica catches up again.
 /// </para>
 /// </remarks>
 public sealed class DamagedRecords

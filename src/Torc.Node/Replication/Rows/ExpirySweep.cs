@@ -112,8 +112,8 @@ internal sealed class ExpirySweep(ShardForRows shard) : IScanVisitor, IRequestOw
     }
 
     /// <summary>
-    /// Returns whether the row may be a counter with per-coordinator totals, either here or in a data center whose
-    /// writes have not arrived yet.
+    /// Returns whether the row may be a CRDT counter, which stores a separate total of each coordinator's increments.
+    /// With several data centers, any integer may be one, because remote increments may not have arrived yet.
     /// </summary>
     public static bool MayHaveCounterTotals(ShardCore shard, in RowView row) =>
         row.HasCounterTotals || (shard.View.Map?.DataCenterCount > 1 && row is { Kind: RowKind.String, IsLoaded: true }
@@ -144,9 +144,9 @@ internal sealed class ExpirySweep(ShardForRows shard) : IScanVisitor, IRequestOw
         == Router.Coordinator(shard.View, CommandKind.ReadModifyWrite, partition, shard.IsInSync(partition), isLocal: false);
 
     /// <summary>
-    /// Starts to remove a key's expired data. A counter with totals is deleted at EACH_QUORUM, because another data
-    /// center may have extended its TTL. Such an extension carries an ordinary value with it, but not the totals, which
-    /// other coordinators may still be incrementing.
+    /// Starts to remove a key's expired data. A CRDT counter is deleted at EACH_QUORUM, because another data center may
+    /// have extended its TTL. For other keys, the write that extends a TTL includes the value, and so restores it after
+    /// a premature delete. It cannot include a counter's totals, which other coordinators may still be incrementing.
     /// </summary>
     private void Delete(byte keyspace, byte[] key, bool hasTotals, ExpiredParts parts)
     {

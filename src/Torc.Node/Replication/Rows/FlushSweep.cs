@@ -10,8 +10,9 @@ namespace Torc.Node.Replication.Rows;
 /// are already invisible; the sweep frees their space and corrects DBSIZE.
 /// </summary>
 /// <remarks>
-/// A row that is only partly older than the watermark is stored merged with it, which usually leaves a tombstone. Other
-/// replicas may have merged the two on arrival, and this makes all replicas count and collect the same rows.
+/// The parts of a row have separate versions, so its value can be older than the watermark while its TTL is newer. The
+/// sweep rewrites such a row without the flushed parts, which usually leaves a tombstone. A replica that received the
+/// row after the flush has stored it that way already, so all replicas end up with the same records.
 /// </remarks>
 internal sealed class FlushSweep(ShardForRows shard) : IScanVisitor, IResumable
 {

@@ -1,9 +1,9 @@
 // Flush watermarks implement FLUSHDB with one write per partition.
 //
-// The watermark of a database and partition is the base version of a row in the system keyspace, which is replicated
-// and merged like any other row. LocalRows reads every row of that database as merged with a delete at the watermark,
-// and FlushSweep frees the space later. Deleting key by key would cost a tombstone for each key, and would miss writes
-// to keys that the scan has already passed.
+// A watermark is the version up to which a database is deleted in one partition. It is stored as the version of a
+// marker row in the system keyspace, which is replicated like any other row. LocalRows treats every key of that
+// database as if it had been deleted at that version, and FlushSweep frees the space later. Deleting key by key would
+// cost a tombstone for each key, and would miss writes to keys that the scan has already passed.
 
 using Torc.Core.Maps;
 using Torc.Core.Rows;
@@ -15,7 +15,8 @@ namespace Torc.Node.Replication.Rows;
 /// <summary>The point up to which FLUSHDB has deleted a database in one partition.</summary>
 /// <param name="Version">Everything with this version or an older one is deleted.</param>
 /// <param name="EndOffset">
-/// The end of the watermark's record in the log. A reply that relies on it waits for that offset.
+/// The end of the watermark's record in the log. A reply that shows the flush waits until the log is durable up to this
+/// offset.
 /// </param>
 internal readonly record struct FlushWatermark(Version Version, long EndOffset);
 

@@ -40,8 +40,9 @@ internal interface IRowObserver
     }
 
     /// <summary>
-    /// Returns true if the observer ignores writes of this key with such a timestamp. An update may normally reuse the
-    /// timestamp of the row's previous write, but must then take a fresh one from the clock.
+    /// Returns true if the observer would ignore a write of this key with this timestamp. For example, a search index
+    /// with SKIPINITIALSCAN ignores writes that predate it. An update that would otherwise reuse the timestamp of the
+    /// row's previous write must then take a fresh one.
     /// </summary>
     bool Ignores(in RecordKey key, long stampedMs) => false;
 

@@ -20,8 +20,8 @@ internal sealed class LargeCollection(LargeRow row) : ILargeRow
     private const int RetainedMs = 5_000;
 
     /// <summary>
-    /// How long a row is pinned in memory after a task has worked on it, so that the requests that waited for its load
-    /// can run.
+    /// How long a row is pinned in memory after background work such as loading its chunks, so that the waiting
+    /// requests can run before it is unloaded again.
     /// </summary>
     private const int PinnedMs = 250;
 
@@ -40,6 +40,7 @@ internal sealed class LargeCollection(LargeRow row) : ILargeRow
 
     public long MemoryBytes => row.MemoryBytes;
 
+    /// <summary>The encoded row up to its first element, which is its metadata.</summary>
     public ReadOnlySpan<byte> Summary => row.Summary;
 
     public void NoteAccess(ShardCore shard) => (_shard, _retainedUntilMicros) = (shard, shard.Deadline(RetainedMs));

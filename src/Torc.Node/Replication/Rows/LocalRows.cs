@@ -14,8 +14,8 @@
 //     does not have to visit each key. A row that the watermark covers is never stored.
 //   - A row, its hash in the Merkle tree (RowTrees) and its index entries (RowObservers) change in one step. No other
 //     code writes replicated rows.
-//   - A write to a key without a record is merged with a delete at the GC watermark (GcWatermarks), so collected
-//     tombstones still cover what they covered. Reads see no record, which means the same to them.
+//   - A key without a record is treated as deleted at the GC watermark (GcWatermarks) when a write arrives, so a
+//     delayed old write cannot bring back a key whose tombstone was collected.
 //
 // A key's only replica needs no tombstones if it is stored in memory, because no older version can come back from
 // anywhere. It forgets deleted keys immediately.
@@ -54,7 +54,7 @@ internal sealed class LocalRows(
     /// <summary>Null unless a client tracks keys.</summary>
     public IKeyListener? Listener { get; set; }
 
-    /// <summary>Is notified of every tombstone in a user database.</summary>
+    /// <summary>Tracks newly stored tombstones for garbage collection.</summary>
     public required YoungTombstones YoungTombstones { private get; init; }
 
     public required RowObservers Observers { get; init; }
@@ -64,7 +64,7 @@ internal sealed class LocalRows(
     /// <summary>Tracks the rows of undelivered change feed entries, which are unrelated to the turn's outbox.</summary>
     public required OutboxTracker Outboxes { get; init; }
 
-    /// <summary>Null until a database with a change feed has expiring keys on disk.</summary>
+    /// <summary>Finds expired keys on disk for change feeds. Null until there are such keys to track.</summary>
     public ColdExpirySweep? ColdExpiries { private get; set; }
 
     /// <summary>Is notified of writes, for the keys that clients WATCH.</summary>
@@ -76,7 +76,9 @@ internal sealed class LocalRows(
     /// <summary>Deletes leave no tombstone, because there is no other replica and no log on disk.</summary>
     public bool SkipsTombstones { get; set; }
 
-    /// <summary>The cluster level allows <see cref="RecordFlags.HasFieldDeadlines"/> in the log.</summary>
+    /// <summary>
+    /// Whether all nodes run a release that can read <see cref="RecordFlags.HasFieldDeadlines"/> in the log.
+    /// </summary>
     public bool FlagsFieldDeadlines { get; set; }
 
     /// <summary>Whether any replicated row of the partition is stored here.</summary>
@@ -141,8 +143,8 @@ internal sealed class LocalRows(
     }
 
     /// <summary>
-    /// Reads a row outside a turn, and so without waiting for the disk or converting the record. The caller does not
-    /// learn whether the row is durable. Returns false if the row needs an ordinary read.
+    /// Reads a row between turns, without waiting for the disk or changing how the row is stored. The row may not be
+    /// durable yet. Returns false if it needs an ordinary read.
     /// </summary>
     public bool TryPeek(scoped in RecordKey key, out RowView row)
     {
@@ -157,7 +159,10 @@ internal sealed class LocalRows(
         return outcome == FindOutcome.NotFound;
     }
 
-    /// <summary>Decodes a row that is neither large nor long enough to be converted to a large one.</summary>
+    /// <summary>
+    /// Decodes a row unless it is, or should become, a large row: an in-memory structure that can be edited without
+    /// being copied.
+    /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private bool TryDecodeSmall(scoped in RecordView record, out RowView row)
     {
@@ -214,8 +219,8 @@ internal sealed class LocalRows(
     }
 
     /// <summary>
-    /// Turns a record into a large row in order to page it, even if it is on disk or memory is short. Returns the disk
-    /// read to wait for, if any.
+    /// Turns a record into a large row, so that it can be split into pages that load separately. It does so even if the
+    /// record is on disk or memory is short. Returns the disk read to wait for, if any.
     /// </summary>
     public ColdRead? ConvertToLargeRow(scoped in RecordKey key, ColdRead? finished)
     {
@@ -252,7 +257,10 @@ internal sealed class LocalRows(
             JoinAndRemember(key, watermark, ref row, outbox);
     }
 
-    /// <summary>Merges a row with its flush watermark, and remembers the request IDs that this removes.</summary>
+    /// <summary>
+    /// Merges a row with its flush watermark. If that erases the row's list of applied request IDs, the list is kept in
+    /// memory, so that retries are still detected.
+    /// </summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
     private void JoinAndRemember(scoped in RecordKey key, FlushWatermark watermark, ref RowView row, Outbox outbox)
     {
@@ -338,7 +346,7 @@ internal sealed class LocalRows(
     /// </summary>
     private bool IsPromised(in RecordKey key, in RowView delta, in RowView current, Outbox outbox, out ApplyResult refused)
     {
-        // Counter totals from other coordinators can be merged at any time, so promises do not apply to them.
+        // Each coordinator's total in a CRDT counter merges in any order, so promises do not apply to totals.
         bool isFree = promises.IsEmpty || delta.HasCounterTotals
             || (delta.MaxVersion <= current.MaxVersion
             && !(IsEviction(delta, current) && promises.ProtectsValueOf(key)));
@@ -429,7 +437,7 @@ internal sealed class LocalRows(
         return true;
     }
 
-    /// <summary>Finds a row that has a value and is in memory. Unlike a read, this never converts the record.</summary>
+    /// <summary>Finds a row that has a value and is in memory, without converting it to a large row.</summary>
     public bool TryFindValue(scoped in RecordKey key, Outbox outbox, out RowView row, out RecordLocation place)
     {
         row = default;
@@ -441,8 +449,9 @@ internal sealed class LocalRows(
     }
 
     /// <summary>
-    /// Replaces the row from <see cref="TryFindValue"/> with a delete of its own versions. A single-node cluster stores
-    /// no tombstone. Returns false if the key cannot be evicted now.
+    /// Replaces the row from <see cref="TryFindValue"/> with a tombstone of the same version, so that any newer write
+    /// survives the eviction. A single-node cluster stores no tombstone. Returns false if the key cannot be evicted
+    /// now.
     /// </summary>
     public bool TryEvict(in RecordKey key, in RowView row, in RecordLocation place, in RowView delete, bool isAlone, Outbox outbox)
     {
@@ -473,8 +482,8 @@ internal sealed class LocalRows(
     public static bool IsTombstone(in RowView row) => row.Kind == RowKind.None && !row.BaseVersion.IsNone;
 
     /// <summary>
-    /// Whether the tombstone may be the remains of an expired or evicted row with the same version. A delete by a
-    /// read-modify-write is not, and records its request ID.
+    /// Whether the row may be a tombstone left by expiry or eviction, which keep the version of the removed value. A
+    /// tombstone with request IDs comes from a client's command instead.
     /// </summary>
     public static bool MayBeExpiredOrEvicted(in RowView row) => IsTombstone(row) && !row.HasRequestIds;
 
@@ -487,8 +496,9 @@ internal sealed class LocalRows(
         current.IsAbsent || (IsTombstone(current) && current.MaxVersion == flushWatermarks.Of(key.Keyspace, key.Partition).Version);
 
     /// <summary>
-    /// Whether the delta may be older than a collected tombstone. A replica that is catching up cannot tell for a delta
-    /// that is only partly that old, and keeps it.
+    /// Whether the delta must be treated as deleted up to the GC watermark, because the key's tombstone may have been
+    /// collected. A replica that is catching up may simply not have received the key yet, so it does this only if the
+    /// entire delta is that old.
     /// </summary>
     private bool IsBelowGcWatermark(in RecordKey key, in RowView delta, in RowView current, ulong watermark) =>
         IsDataKeyspace(key.Keyspace) && HasNoRecord(key, current)
@@ -499,7 +509,10 @@ internal sealed class LocalRows(
     /// <param name="key">The row's key.</param>
     /// <param name="delta">The change to merge.</param>
     /// <param name="current">The current row.</param>
-    /// <param name="counted">The row as the Merkle tree has it, which is absent for a delete without a record.</param>
+    /// <param name="counted">
+    /// The row whose hash is in the Merkle tree. It is absent if the current row only stands in for a collected
+    /// tombstone.
+    /// </param>
     /// <param name="place">The position of the current record in the store.</param>
     /// <param name="outbox">The outbox, whose barrier is raised to cover the new record.</param>
     private ApplyResult Merge(in RecordKey key, in RowView delta, in RowView current, in RowView counted, in RecordLocation place, Outbox outbox)
@@ -509,7 +522,7 @@ internal sealed class LocalRows(
         MergeOutcome merge = RowMerge.Merge(current, delta, _merged, out Version max);
         if (merge == MergeOutcome.KeptLeft)
         {
-            NotifyWatchers(key, delta.MaxVersion); // a flush may have overtaken the write
+            NotifyWatchers(key, delta.MaxVersion); // WATCH must see the write even if a newer flush hides it
             return new ApplyResult(ApplyOutcome.Applied, RowMerge.ContainsWrite(current, delta), Version.Max(newest, current.MaxVersion), false, null);
         }
 
@@ -643,7 +656,8 @@ internal sealed class LocalRows(
             if (key.Keyspace == KeyspaceSettings.OutboxId)
                 Outboxes.OnRow(key, row);
             ColdExpiries?.OnRow(key, row);
-            if (row.Large is not LargeEdit edit || edit.Row != current.Large) // an edit may build on a peer's row
+            // Release the old row's chunks, unless this write edited that same row in place.
+            if (row.Large is not LargeEdit edit || edit.Row != current.Large)
                 chunks.OnReplaced(key, current.Large);
             promises.OnWritten(key, row.MaxVersion);
             awaited.OnStored(key, row.Kind);

@@ -9,18 +9,18 @@ namespace Torc.Node.Replication.Rows;
 /// </summary>
 /// <remarks>
 /// This is needed for correctness, not only for space: if the partition moved back, leftover rows whose tombstones have
-/// been collected would reappear. Hints stay, because they belong to other nodes.
+/// been collected would reappear. Hints (writes kept for replicas that are down) are not dropped.
 /// <para>
-/// A node with a full disk also drops its partial replica of a postponed move. That replica receives no deletes and
-/// takes no part in tombstone collection, so nothing else would free its space. The current replicas have all of its
-/// acknowledged writes.
+/// A move to a node with a full disk is postponed, and that node also drops the rows that it has received so far. They
+/// get no deletes and take no part in tombstone collection, so nothing else would free their space. The partition's
+/// current replicas still have every acknowledged write.
 /// </para>
 /// </remarks>
 internal sealed class MovedPartitionCleanup(ShardForRows shard)
 {
     /// <summary>
-    /// The delay before the partial replica of a postponed move is dropped. The move resumes after the drop, so the
-    /// current replicas first get time to collect their tombstones.
+    /// The delay before the rows of a postponed move are dropped. Freeing their space makes the move resume, so the
+    /// current replicas first get time to collect tombstones, which leaves less to copy.
     /// </summary>
     private const int DropPostponedAfterMs = 15_000;
 

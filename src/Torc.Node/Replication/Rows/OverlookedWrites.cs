@@ -5,9 +5,9 @@ using Torc.Storage;
 namespace Torc.Node.Replication.Rows;
 
 /// <summary>
-/// Detects a SET that lost to a read-modify-write which never saw it. A read must not return that SET's value, although
-/// it is the newest among the rows that the read has collected: later reads would go back to the older value that the
-/// read-modify-write has changed. The SET takes effect only when its coordinator retries it.
+/// Detects a SET that lost to a read-modify-write which never saw it. For example, a key is 1, SET 10 reaches one
+/// replica, and an INCR with a newer timestamp writes 2. A read that has found 10 must not return it, because later
+/// reads would return 2, which cannot follow from 10. The SET takes effect only when its coordinator retries it.
 /// </summary>
 internal static class OverlookedWrites
 {
@@ -16,7 +16,7 @@ internal static class OverlookedWrites
     {
         if (superseded is not { Kind: RowKind.String, HasRequestIds: false, HasCounterTotals: false })
             return false;
-        // A read-modify-write records, among the row's request IDs, the SET that it was built on.
+        // A read-modify-write lists the IDs of applied requests in the row, including an ID for the SET that it read.
         RequestId id = RequestId.OfWrite(superseded.BaseVersion);
         return shard.Rows.Read(key, finished, shard.Outbox, out RowView row, out _) == FindOutcome.Found
             && row.HasRequestIds && !RowRequestIds.TryFind(row.RequestIds, id, out _);

@@ -6,9 +6,9 @@ using Torc.Storage;
 namespace Torc.Node.Replication.Rows;
 
 /// <summary>
-/// A copy of a peer's message that <see cref="Rows.ReplicaRequests"/> cannot handle yet, because it needs a disk read,
-/// log space, a newer cluster map or the end of a write batch. When it resumes, the message is handled again from the
-/// start.
+/// A copy of a peer's message that <see cref="Rows.ReplicaRequests"/> cannot handle yet, because it waits for a disk
+/// read, log space, a newer cluster map, or a transaction (write batch) that has locked its key. When it resumes, the
+/// message is handled again from the start.
 /// </summary>
 internal sealed class ParkedMessage(ShardForRows shard, ushort from, in PeerMessage message) : IBatchWaiter
 {

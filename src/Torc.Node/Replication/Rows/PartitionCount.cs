@@ -12,9 +12,10 @@ namespace Torc.Node.Replication.Rows;
 /// third number, the hashes with field TTLs. Older nodes ignore that argument and send two numbers.
 /// </summary>
 /// <remarks>
-/// From <see cref="ClusterLevel.GroupedCounts"/> on, <c>fields</c> or <c>keys</c> can be followed by a group,
-/// <c>map epoch u64 | partition u16 …</c>. The reply is then the sum over the group, or <see cref="GroupRefused"/>
-/// unless this shard has that map and an in-sync replica of each partition.
+/// Once all nodes support <see cref="ClusterLevel.GroupedCounts"/>, one request can count a group of partitions. Its
+/// first argument is <c>fields</c>, or <c>keys</c> for the single count, and its second is
+/// <c>map epoch u64 | partition u16 …</c>. The reply is the sum over the group, or <see cref="GroupRefused"/> unless
+/// this shard has that version of the cluster map and an in-sync replica of each partition.
 /// </remarks>
 internal static class PartitionCount
 {

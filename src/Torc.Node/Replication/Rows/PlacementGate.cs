@@ -3,9 +3,9 @@
 //
 // Every message about a partition carries the epoch at which that partition last changed in the sender's map:
 //
-//   older than ours  The sender's quorum is outdated. It gets no answer that it could count. It gets our map
-//                    instead, and restarts the operation (MapChange).
-//   newer than ours  This node may no longer be a replica, or may have to meet a rule that it does not know. The
+//   older than ours  The sender counts its quorum among outdated replicas. It gets our map instead of an answer,
+//                    and restarts the operation (MapChange).
+//   newer than ours  This node may no longer be a replica, or may have to catch up before its answer counts. The
 //                    message waits until the newer map arrives.
 //
 // Answers need no check, because an operation that restarts gets a new ID, which earlier answers do not carry.

@@ -31,8 +31,8 @@ internal sealed class RangeScan(ShardForRows shard) : IScanVisitor
     public ulong End { get; private set; }
 
     /// <summary>
-    /// Whether records in or near the range are unreadable. If this replica is in sync, no other replica has their data
-    /// either.
+    /// Whether the scan met unreadable records. New damage takes the replica out of sync until it is repaired. So if
+    /// the replica is still in sync, repair has already run, and no peer had those rows.
     /// </summary>
     public bool FoundDamage { get; private set; }
 
@@ -44,9 +44,9 @@ internal sealed class RangeScan(ShardForRows shard) : IScanVisitor
     public bool Wants(ReadOnlySpan<byte> key) => Pattern?.Matches(key) ?? true;
 
     /// <summary>
-    /// Scans for a client. The outcome Cold means that the caller must wait for the returned disk read. If there is
-    /// none, the database's conflict policy is being changed and earlier writes are still running, so retry on the next
-    /// tick.
+    /// Scans for a client. The outcome Cold means that the caller must wait for the returned disk read, or for the next
+    /// tick if that is null. The latter happens during a change of the database's conflict policy, when the scan must
+    /// wait for writes under the old policy so as not to miss their keys.
     /// </summary>
     public ScanOutcome Run(
         byte keyspace, ushort partition, ulong from, int budget, ColdRead? finished, out ColdRead? cold)

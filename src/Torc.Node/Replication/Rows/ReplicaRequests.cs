@@ -21,14 +21,17 @@ namespace Torc.Node.Replication.Rows;
 /// <see cref="PlacementGate"/>, and work on <see cref="LocalRows"/>.
 /// </summary>
 /// <remarks>
-/// An answer about a row is gated: it leaves only when the log is durable past that row, so a coordinator never counts
-/// a write that a crash could lose. A message that needs the disk is parked (<see cref="ParkedMessage"/>) and handled
-/// again from the start. A GC fence is the version up to which peers' writes are rejected, because tombstones were
-/// collected without some replica. A gate key is a hash of the database and the key.
+/// An answer about a row leaves only when the log is durable past that row, so a coordinator never counts a write that
+/// a crash could lose. A message that needs the disk is parked (<see cref="ParkedMessage"/>) and handled again from the
+/// start. The GC fence rejects old writes after tombstones were collected while a replica was away, because that
+/// replica could bring deleted rows back. A gate key is a hash of the database and the key.
 /// </remarks>
 internal sealed class ReplicaRequests(ShardForRows shard)
 {
-    /// <summary>The minimum interval between a shard's requests for a row whose edits it cannot apply.</summary>
+    /// <summary>
+    /// The minimum interval between a shard's requests for an entire row, which it needs when it cannot apply an edit
+    /// (a diff).
+    /// </summary>
     private const int RowRequestIntervalMs = 100;
 
     /// <summary>The rows of active-active databases that a shard may request in one such interval.</summary>
@@ -51,8 +54,9 @@ internal sealed class ReplicaRequests(ShardForRows shard)
 
     public void Handle(ushort from, in PeerMessage message, ColdRead? finished)
     {
+        // A peer that starts to catch up may have lost its log, so its earlier votes on transactions must not count.
         if (IsCatchUp(message))
-            shard.Commits.ServedCatchUps.Add(message.Partition, from); // it may have lost its commit votes
+            shard.Commits.ServedCatchUps.Add(message.Partition, from);
         if (!shard.Placement.Admits(from, message)
             || (!shard.Locks.IsEmpty && TryWaitForLocks(from, message, finished)))
             return;
@@ -122,22 +126,23 @@ internal sealed class ReplicaRequests(ShardForRows shard)
             ulong gateKey = Request.GateKeyOf(promise.Read.Keyspace, StableHash.Hash64(promise.Read.Key));
             return shard.Locks.RegisterWaitingWriter(gateKey);
         }
-        // A proposal does not wait, because a refusal tells its coordinator for certain that nothing was applied.
+        // A Paxos proposal is refused instead of delayed, so that its coordinator knows that it was not applied here.
         if (message.Kind is PeerMessageKind.Proposal or PeerMessageKind.EditProposal
             || !TryKeyOf(message, out RecordKey key, out _))
             return null;
         if (message.Kind != PeerMessageKind.Read)
             return shard.Locks.RegisterWaitingWriter(Promises.GateKeyOf(key));
         PreparedPart? holder = shard.Locks.HolderOf(Promises.GateKeyOf(key), onlyWrites: true);
-        // The sender of a request for the data has already waited for the digest, or is repairing a replica.
+        // A read asks for the digest first, and waits for locks then. Requests for the data, including those of
+        // repairs, do not wait.
         return holder is not null && ReadMessage.TryRead(message.Body, out ReadMessage read) && read.WantsData
             ? null
             : holder;
     }
 
     /// <summary>
-    /// Returns whether the message starts a replica's catch-up. That replica inherits no locks, so it has to wait until
-    /// they are released.
+    /// Returns whether the message starts a peer's catch-up. A catch-up copies rows but not prepared transactions, so
+    /// it must wait for those to end, or the peer would miss their writes.
     /// </summary>
     private static bool IsCatchUp(in PeerMessage message) => message.Kind == PeerMessageKind.TreeRoots
         && TreeRootsMessage.TryRead(message.Body, out TreeRootsMessage roots) && roots.WantsPromises;
@@ -203,10 +208,10 @@ internal sealed class ReplicaRequests(ShardForRows shard)
     }
 
     /// <summary>
-    /// The lowest version that a write may have. Linearizable keys also honor expired promises, because they do not
-    /// rely on clocks. Other keys cannot, because read repairs arrive as the same message and must pass, so they honor
-    /// only the bound that replaces promises lost in a restart. Databases that keep concurrent values as siblings have
-    /// no promises.
+    /// The lowest version that a write may have, apart from the check against current promises. Linearizable keys also
+    /// honor expired promises, so that their safety does not depend on timing. For other keys that would block read
+    /// repairs, which arrive as ordinary writes. They only honor the restart bound, a version above all promises that a
+    /// recent restart has erased. Databases that keep concurrent values as siblings have no promises.
     /// </summary>
     private Version MinWriteVersion(in RecordKey key) => shard.View.Map!.PolicyAt(key.Keyspace) switch
     {
@@ -240,8 +245,8 @@ internal sealed class ReplicaRequests(ShardForRows shard)
     }
 
     /// <summary>
-    /// The version that a write must be based on if it skips the quorum read. An eviction keeps the row's version, so
-    /// it counts as one version newer.
+    /// The version that a write must be based on if it skips the quorum read. Expiry and eviction remove a value
+    /// without changing its version, so the next version is returned then, to reject writes based on that value.
     /// </summary>
     private Version NewestFor(in RecordKey key, in RowView row) =>
         Version.Max(
@@ -274,17 +279,18 @@ internal sealed class ReplicaRequests(ShardForRows shard)
     }
 
     /// <summary>
-    /// Parks a message behind a row that is waiting for its chunks. Otherwise the replica would never catch up with a
-    /// row that changes constantly.
+    /// Parks a message while the chunks of its key's large value are being fetched from the sender. Otherwise edits
+    /// that arrive during the transfer would be lost, and the fetched row would already be stale.
     /// </summary>
     private bool TryWaitForChunks(ushort from, in PeerMessage message, in RecordKey key) =>
         shard.Chunks.IsFetching(key, from) && ParkedCount < shard.Options.ParkedMessagesMax / 2
         && TryPark(from, message, null);
 
     /// <summary>
-    /// Asks for the entire row. A large row is also requested separately, because the write may have reached its quorum
-    /// and ignore the answer. In an active-active database, no read in this data center would repair the row, so it
-    /// is requested even if it is not chunked, and the interval applies to each key.
+    /// Answers an edit that cannot be applied by asking for the entire row. The coordinator ignores that answer if it
+    /// already has its quorum, so a large row is also requested in a separate, rate-limited message. Active-active
+    /// databases get a higher limit, and also request rows that are not chunked, because their reads stay in one data
+    /// center and would not repair the row.
     /// </summary>
     private void AskForFullRow(ushort from, in PeerMessage message, in EditMessage edit, Version localVersion)
     {
@@ -302,7 +308,7 @@ internal sealed class ReplicaRequests(ShardForRows shard)
             RequestRow(from, key, onlyIfChunked: !isUrgent);
     }
 
-    /// <summary>Asks a peer to send its row as an ordinary write. Older versions send only chunked rows.</summary>
+    /// <summary>Asks a peer to send its row as an ordinary write. Older releases send only chunked rows.</summary>
     public void RequestRow(ushort node, in RecordKey key, bool onlyIfChunked)
     {
         PeerBuffer to = shard.Outbox.Immediate(node);
@@ -321,7 +327,10 @@ internal sealed class ReplicaRequests(ShardForRows shard)
             to, key.Partition, HintMessage.NoReplyWanted, key.Keyspace, key.Key, row.MaxVersion, row.Encoded);
     }
 
-    /// <summary>Sends a chunked row on the same channel as its edits, so that the next edit builds on it.</summary>
+    /// <summary>
+    /// Answers a peer's request for an entire row. The row is sent in order with this node's edits, so that the peer
+    /// can apply the next edit to it.
+    /// </summary>
     private bool TrySendRow(ushort from, in PeerMessage message)
     {
         if (!ReadMessage.TryRead(message.Body, out ReadMessage read) || !IsReplicated(read.Keyspace))
@@ -452,7 +461,8 @@ internal sealed class ReplicaRequests(ShardForRows shard)
         bool mayHaveForgotten = read.ChecksFlush
             && shard.FlushWatermarks.WasFlushedSince(read.Keyspace, message.Partition, promise.RequestId)
             && !RowRequestIds.TryFind(row.RequestIds, promise.RequestId, out _);
-        // Reading the row may have revealed that it was replaced. An empty reply means that the outcome is unknown.
+        // Check whether an earlier attempt was applied and then overwritten. This comes after the read, which saves the
+        // request IDs of a flushed row. An empty answer means that the outcome is unknown.
         if (shard.ReplacedRequests.TryFind(key, row, promise.RequestId, out byte[] answer) || mayHaveForgotten)
             ReadReply.WriteAlreadyApplied(shard.Outbox.WhenDurable(from), message.Partition, read.Operation, answer);
         else if (!promise.Stamp.IsNone && row.MaxVersion >= promise.Stamp)

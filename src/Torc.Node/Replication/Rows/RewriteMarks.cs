@@ -10,8 +10,9 @@ namespace Torc.Node.Replication.Rows;
 /// has reached only some replicas.
 /// </summary>
 /// <remarks>
-/// The mark has the form of a request ID (<see cref="RowRequestIds"/>) of a node that cannot exist, so earlier releases
-/// can read the row. They may copy the mark into later rows, which is why it also names the version that it is for.
+/// A row has a list of the requests applied to it, each with a node ID, a number and a reply
+/// (<see cref="RowRequestIds"/>). The mark is an entry with a reserved node ID, so earlier releases can read the row.
+/// They may copy it into later versions of the row, so it names the version that it is for. Sizes are in bytes:
 /// <code>
 /// node 0xFFFD | timestamp of the rewrite u64 | length 32 | version of the rewrite 16 | version of the last change 16
 /// </code>

@@ -34,8 +34,9 @@ internal sealed class RowObservers(IRowObserver[] all)
     }
 
     /// <summary>
-    /// Whether some observer would ignore a write of the key with this timestamp. An update must then take a fresh
-    /// timestamp instead of reusing that of the row's previous write.
+    /// Whether some observer would ignore a write of the key with this timestamp, as a search index with
+    /// SKIPINITIALSCAN does for writes that predate it. An update that would otherwise reuse the timestamp of the row's
+    /// previous write must then take a fresh one.
     /// </summary>
     public bool Ignores(in RecordKey key, long stampedMs)
     {

@@ -20,7 +20,7 @@ namespace Torc.Node.Replication.Rows;
 /// </summary>
 internal sealed class ShardForRows(Shard shard) : ShardCore(shard)
 {
-    // This protocol's own state.
+    // Components that belong to the local replicas.
     public FlushWatermarks FlushWatermarks => Shard.FlushWatermarks; // versions up to which FLUSHDB has deleted data
     public PlacementGate Placement => Shard.Placement; // checks that a peer uses the same replica sets
     public ReplicaRequests ReplicaRequests => Shard.ReplicaRequests; // serves peers' requests to the local replicas
@@ -32,14 +32,16 @@ internal sealed class ShardForRows(Shard shard) : ShardCore(shard)
     public ShardCommits Commits => Shard.Commits; // the commit protocol for transactions
     public ConflictDetector Conflicts => Shard.Conflicts; // finds conflicting writes of different data centers
     public PeerContacts PeerContacts => Shard.PeerContacts; // when each peer was last heard from
-    public DivertedWrites DivertedWrites => Shard.DivertedWrites; // writes run as transactions for a change feed
+    // Runs writes to keys with a change feed as transactions, which also write the feed entry.
+    public DivertedWrites DivertedWrites => Shard.DivertedWrites;
     public GcWatermarks GcWatermarks => Shard.GcWatermarks; // timestamps up to which tombstones may be collected
     public HintStore Hints => Shard.Hints; // writes kept for replicas that are down
     public KeyCounters KeyStats => Shard.KeyStats; // hits, misses, expirations and so on
     public KeyLocks Locks => Shard.Locks; // keys locked by prepared transactions
     public OneRoundCommands OneRound => Shard.OneRound; // atomic updates that take a single round trip
     public Promises Promises => Shard.Promises; // Paxos promises to reject older writes of a key
-    public ReplacedRequests ReplacedRequests => Shard.ReplacedRequests; // request IDs of overwritten rows
+    // Remembers which requests were applied to rows that have since been overwritten, to detect retries.
+    public ReplacedRequests ReplacedRequests => Shard.ReplacedRequests;
     public Tombstones Tombstones => Shard.Tombstones; // tombstone garbage collection
 
     // The shard's state and functions.
@@ -54,7 +56,7 @@ internal sealed class ShardForRows(Shard shard) : ShardCore(shard)
     // Shared by all shards of the node.
     public bool HasFullDisk => Shard.Node.HasFullDisk;
 
-    // Only for passing to the protocols that this one calls.
+    // Views of the same shard for other subsystems, to pass as arguments when calling them.
     public ShardForLegacyCommits ForLegacyCommits => Shard.For.LegacyCommits;
     public ShardForPaxos ForPaxos => Shard.For.Paxos;
     public ShardForQueues ForQueues => Shard.For.Queues;

@@ -1,11 +1,14 @@
 // Records which of a shard's replicas are in sync, and which may lack acknowledged writes and must not count toward a
 // consistency level. CatchUp brings the latter back in sync.
 //
-// A run is one lifetime of the process, from start to exit. One record in the local keyspace holds the durability
-// setting of the run that wrote it, one bit for each in-sync partition, and the history of recent runs (LogRuns). It is
-// a single record so that it changes atomically: a crash during the update leaves the old run's flags, which are judged
-// by the old run's durability. Without that record, or without proof that the log is complete, no partition is in sync
-// until it has caught up.
+// A run is one lifetime of the process, from start to exit. One unreplicated record holds the durability (fsync)
+// setting of the run that wrote it, one bit for each in-sync partition, and the history of recent runs (LogRuns). The
+// next run trusts those bits only if the log is proved complete: recovery found it intact, and the previous run either
+// stopped cleanly or synced every write. Otherwise every partition must catch up. Using one record ensures that a crash
+// cannot pair one run's bits with another run's setting.
+//
+// A node advertises its run and log offset to its peers, which later compare them with its history to detect a
+// rolled-back disk.
 
 using System.Diagnostics.CodeAnalysis;
 using Torc.Core.Maps;

@@ -78,7 +78,7 @@ public sealed class DurabilityGate(GateMode mode, bool repliesMayOvertake, Actio
     public void Advance(long writtenOffset, long durableOffset) =>
         Interlocked.Exchange(ref _safeOffset, mode == GateMode.UntilSynced ? durableOffset : writtenOffset);
 
-    /// <summary>Whether the log is safe up to the barrier, which is a log offset.</summary>
+    /// <summary>Whether the log has been written or synced, as the mode requires, up to the given offset.</summary>
     public bool IsOpen(long barrier) => mode == GateMode.Open || barrier <= Interlocked.Read(ref _safeOffset);
 
     public GateDecision Decide(Outbox outbox)

@@ -65,7 +65,8 @@ public sealed class KeyCounters
     }
 
     /// <summary>
-    /// Adds hits and misses atomically. This is thread-safe only on an instance that no shard writes to.
+    /// Adds a transaction's hits and misses, from any thread. Use it only on the node's separate instance for
+    /// transactions, because a shard updates its own instance without atomic operations.
     /// </summary>
     internal void AddLookups(int hits, int misses)
     {

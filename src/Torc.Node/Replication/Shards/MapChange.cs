@@ -96,7 +96,7 @@ internal sealed class MapChange(Shard shard)
         {
             shard.SetLocallyInSync(partition, false);
             shard.Tombstones.Abandon(partition); // gives up the current attempt to collect tombstones
-            // A replica that stays in a changing replica set may have to catch up too.
+            // When a replica set shrinks, the remaining replicas may first have to pull the writes that they missed.
             shard.SetBehind(partition, RetainedReplicaRule.MustCatchUp(map, partition, self));
         }
     }

@@ -21,8 +21,8 @@ internal interface IResumable
 /// </summary>
 /// <remarks>
 /// An operation often replies in a later turn (batch of shard inputs) than the one in which it read or appended a
-/// record. It therefore remembers the log offset past those records, and the turn in which it ends waits for the log up
-/// to that offset. This is why the local replica can count toward a quorum without an acknowledgment message.
+/// record. It therefore remembers the log offset past those records, and its reply is held back until the log is
+/// durable up to that offset. So a local write can count toward a quorum at once, before it is on disk.
 /// </remarks>
 internal abstract class Operation(ShardCore shard)
 {

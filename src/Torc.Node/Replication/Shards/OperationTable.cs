@@ -97,7 +97,10 @@ internal sealed class OperationTable(int operationsMax)
         return false;
     }
 
-    /// <summary>Whether this shard coordinates a request in a database. Blocked clients do not count.</summary>
+    /// <summary>
+    /// Whether this shard is coordinating a single-key request in the database. Clients that only wait for a key, as in
+    /// BLPOP, do not count.
+    /// </summary>
     public bool HasKeyOperationIn(byte keyspace)
     {
         for (int slot = 0; slot < _used; slot++)

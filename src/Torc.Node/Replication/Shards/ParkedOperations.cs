@@ -5,8 +5,8 @@ namespace Torc.Node.Replication.Shards;
 
 /// <summary>
 /// Work that waits for storage, because a shard must not block during a turn (one batch of inputs). A disk read, or
-/// cold read, is handed to the host through the outbox, and its waiters resume when it finishes. Work that found the
-/// log full resumes, in order, whenever storage makes progress and on every tick.
+/// cold read, is added to the turn's output (the outbox). The server performs it in the background, and its waiters
+/// then resume. Work that found the log full resumes, in order, whenever storage makes progress and on every tick.
 /// </summary>
 internal sealed class ParkedOperations(OperationPool pool)
 {

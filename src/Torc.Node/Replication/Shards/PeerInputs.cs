@@ -15,8 +15,9 @@ internal sealed class PeerInputs(Shard shard, RequestRouting routing)
     {
         switch (message.Kind)
         {
-            // Requests to this node as a replica. Besides plain reads, writes and repair, they include Paxos steps,
-            // updates by a key's last writer (Follow), tombstone GC (Floor) and legacy write batches (ChangeSet).
+            // Requests to this node as a replica: reads, writes, repair and Paxos steps. Follow is an update that
+            // builds on its sender's previous write, Floor is a step of tombstone collection, and ChangeSet belongs to
+            // the older commit protocol for transactions.
             case PeerMessageKind.Proposal or PeerMessageKind.EditProposal or PeerMessageKind.ProposalChain:
             case PeerMessageKind.Write or PeerMessageKind.Follow or PeerMessageKind.Edit or PeerMessageKind.Read
                 or PeerMessageKind.Promise or PeerMessageKind.Hint or PeerMessageKind.Scan or PeerMessageKind.List
@@ -41,8 +42,8 @@ internal sealed class PeerInputs(Shard shard, RequestRouting routing)
                     shard.Stalls.OnAnswered(from, shard.Now);
                 shard.Commits.Handle(from, message);
                 break;
-            // Transactions that are sent, in messages called envelopes, to the one shard that runs all work on their
-            // keys (the home).
+            // An envelope carries a transaction to its home, the one shard that runs all transactions on its keys. This
+            // range of message kinds belongs to that protocol.
             case >= PeerMessageKind.Envelope and <= PeerMessageKind.RecordReply:
                 if (message.Kind is PeerMessageKind.EnvelopeReply or PeerMessageKind.RecordReply)
                     shard.Stalls.OnAnswered(from, shard.Now);

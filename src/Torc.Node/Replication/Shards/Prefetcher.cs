@@ -26,7 +26,8 @@ public sealed class Prefetcher
 
     private readonly Shard _shard;
     private readonly RecordPrefetch[] _prefetches = new RecordPrefetch[BatchMax];
-    private readonly ulong[] _answered = new ulong[BatchMax]; // operation IDs, because references cost a write barrier
+    // The operations that the upcoming messages answer. Storing IDs instead of references avoids GC write barriers.
+    private readonly ulong[] _answered = new ulong[BatchMax];
     private readonly NamePrefetcher _names = new(BatchMax); // for hash fields and set members
     private int _answeredCount, _addedCount;
 
@@ -43,7 +44,7 @@ public sealed class Prefetcher
         int count = Math.Min(next.Length, BatchMax);
         if (count <= 1)
             return count;
-        // On the stack, because a field would move between the caches of the event loops that run this shard.
+        // On the stack, because different threads run this shard, and a shared array would bounce between CPU caches.
         Unsafe.SkipInit(out Scratch scratch);
         Span<RecordPrefetch> prefetches = scratch;
         bool namesElements = false;
@@ -168,7 +169,8 @@ public sealed class Prefetcher
         int count = 0;
         foreach (ulong id in answered)
         {
-            // A one-round Paxos proposer stores its own row only when a peer's acceptance arrives.
+            // This kind of update writes its local row only once a peer has accepted it, so the answer will cause a
+            // write.
             if (_shard.Operations.Find(id) is OneRoundOperation proposer && proposer.PrefetchForStore())
                 Begin(proposer.RecordKey, RecordUse.Write, ref _prefetches[count++]);
         }

@@ -17,9 +17,9 @@ namespace Torc.Node.Replication.Shards;
 /// update, and <see cref="HoldOperation"/> for a hold (a transaction's lock at the coordinator).
 /// </summary>
 /// <remarks>
-/// A request that needs neither a peer nor the disk is answered without an operation, but only while no operation
-/// occupies a key (the KeyGate is empty), so that it cannot overtake such an operation. A request that cannot start yet
-/// waits in <see cref="KeyQueues"/>.
+/// A request that needs neither a peer nor the disk is answered without an operation. That shortcut is taken only while
+/// the per-key queues of running operations (KeyGate) are empty, so that the request cannot overtake an earlier one. A
+/// request that cannot start yet waits in <see cref="KeyQueues"/>.
 /// </remarks>
 internal sealed class RequestDispatcher(Shard shard)
 {
@@ -88,7 +88,7 @@ internal sealed class RequestDispatcher(Shard shard)
             case CommandKind.Tick when ReferenceEquals(request.Spec.Name, InternalCommands.Yield):
                 shard.Replies.Send(request, "+OK\r\n"u8, refused: false);
                 break;
-            case CommandKind.Tick:
+            case CommandKind.Tick: // an internal sleep, which a later timer tick answers
                 shard.Operations.Add(new TickOperation(shard, request), shard.Deadline(shard.Options.OperationTimeoutMs));
                 break;
             case CommandKind.PartitionCount:
@@ -100,12 +100,14 @@ internal sealed class RequestDispatcher(Shard shard)
         }
     }
 
-    /// <summary>Runs a write, or a read that found an incomplete write, as an atomic read-modify-write.</summary>
+    /// <summary>
+    /// Runs a request through Paxos. A read needs this when it must finish a write that reached only some replicas.
+    /// </summary>
     public void RunReadModifyWrite(Request request) => Begin(shard.Pool.TakeReadModifyWrite(), request);
 
     /// <summary>
-    /// Queues the request behind earlier commands on its key that wait for a transaction. While a change of the
-    /// conflict policy fences the database, those commands must reach the fence first.
+    /// Queues the request behind earlier commands on its key that wait for a transaction. If it waited at the fence
+    /// instead, those commands would arrive there after it, and run out of order.
     /// </summary>
     private bool TryJoinWaitingWrites(Request request) =>
         request.Kind is CommandKind.Read or CommandKind.Write or CommandKind.ReadModifyWrite
@@ -135,7 +137,7 @@ internal sealed class RequestDispatcher(Shard shard)
             HoldOperation.Release(shard.For.Holds, request);
         else if (HoldCommands.IsExtend(request.Spec))
             HoldOperation.Extend(shard.For.Holds, request);
-        else if (RemoteRunCommand.Is(request.Spec))
+        else if (RemoteRunCommand.Is(request.Spec)) // runs a transaction's commands on a large value that it holds here
             HoldOperation.RunRemote(shard.For.Holds, request);
         else if (request.Policy == KeyspacePolicy.Siblings)
             shard.Replies.Error(request, SiblingRules.OtherWriteError, refused: false);
