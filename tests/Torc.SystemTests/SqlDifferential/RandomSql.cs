@@ -4,8 +4,9 @@ using System.Text.RegularExpressions;
 namespace Torc.SystemTests.SqlDifferential;
 
 /// <summary>
-/// Generates random statements from templates. <see cref="SqlGrammar"/> explains the notation, and its statements use
-/// the three tables defined here.
+/// Generates random SQL statements from templates. In a template, <c>«x;y»</c> becomes x or y, <c>{name}</c> expands a
+/// rule, and <c>§</c> becomes a table alias. <see cref="SqlGrammar"/> has the templates for the three tables defined
+/// here.
 /// </summary>
 internal sealed partial class RandomSql(int seed, Dictionary<string, string[]> rules)
 {

@@ -9,7 +9,9 @@ internal static class ValueGrammar
 {
     internal const int Rows = 40;
 
-    /// <summary>Each column has the name of the rule whose constants fill it.</summary>
+    /// <summary>
+    /// The columns of the test table. Most are named after the grammar rule that generates their values.
+    /// </summary>
     internal const string Columns = "id integer PRIMARY KEY, small smallint, int integer, big bigint, "
         + "money numeric(12, 2), number numeric, wide numeric(30, 10), single real, real double precision, "
         + "date date, time timestamp, coarse timestamp(2), zoned timestamptz, span interval, code char(5), "

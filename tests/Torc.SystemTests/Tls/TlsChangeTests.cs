@@ -16,6 +16,7 @@ public sealed class TlsChangeTests : IDisposable
 {
     private const int RoundsBetween = 20;
     private readonly TemporaryDirectory _files = new();
+    /// <summary>A background client for each node ID, which sets and gets one key in a loop.</summary>
     private readonly Dictionary<int, PoliteClient> _clients = [];
 
     public void Dispose()

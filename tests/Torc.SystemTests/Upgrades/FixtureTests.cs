@@ -102,7 +102,8 @@ public sealed class FixtureTests
         JsonElement[] records = [.. fixture.Expected.GetProperty("clean").EnumerateArray()];
         RecordedReplies.Check(cluster[0], records.Where(static record => !ReadsSiblings(record)));
 
-        // A restore gives keys new versions, so the siblings are the same but their context is not.
+        // TORC.GET returns a key's siblings (concurrent values) and a context that encodes their versions. A restore
+        // assigns new versions, so only the values are compared.
         JsonElement siblings = records.Single(ReadsSiblings);
         using RespClient client = cluster[0].Connect();
         client.Text("SELECT", $"{siblings[0]}").ShouldBe("OK");

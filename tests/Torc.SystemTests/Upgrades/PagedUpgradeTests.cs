@@ -72,7 +72,7 @@ public sealed class PagedUpgradeTests(ITestOutputHelper output)
 
     private static string Element(int number) => $"{number:000000}".PadRight(ElementBytes, (char)('a' + (number % 26)));
 
-    /// <summary>These values do not compress.</summary>
+    /// <summary>Returns a time series value that compresses poorly, so that the series exceeds 4 MB.</summary>
     private static double Sample(int time) => time * 2_654_435_761L % 1_000_003 / 7.0;
 
     private static void WaitForMore(AlternatingClient[] clients) =>
@@ -106,10 +106,13 @@ public sealed class PagedUpgradeTests(ITestOutputHelper output)
         Call(client, "CONFIG", "SET", "maxmemory", "8mb");
     }
 
-    /// <summary>Keeps reading the collections, because only a loaded value is paged.</summary>
+    /// <summary>
+    /// Waits until the node has converted all collections to pages. Keeps reading them, because a node converts only
+    /// values that it has loaded into memory.
+    /// </summary>
     private static void WaitUntilPaged(TorcNode node)
     {
-        // The sorted set stores its members twice.
+        // Five collections count as six, because the sorted set stores its members twice. The series adds 4 MB.
         const long bytesMin = (6L * Elements * ElementBytes) + (4 << 20);
         using RespClient client = node.Connect();
         string[] reads =

@@ -105,8 +105,8 @@ public sealed class ReleasedVersionTests(ITestOutputHelper output)
     }
 
     /// <summary>
-    /// Checks that INCR is atomic after the upgrade: each value is returned once, even though the nodes disagree about
-    /// the coordinator during a restart.
+    /// Checks that INCR is atomic after the upgrade: each value is returned once, even though during a restart the
+    /// nodes disagree about which of them coordinates the key's updates.
     /// </summary>
     private static void CountWhileOneRestarts(TorcCluster cluster)
     {

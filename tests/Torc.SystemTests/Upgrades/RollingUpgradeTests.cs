@@ -26,7 +26,7 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output)
         using TorcCluster cluster = TorcCluster.Start(4, LevelCap);
         cluster[0].Level.ShouldBe(2);
         TorcNode clientNode = cluster[3];
-        // Reads may be stale until the hints for a restarted node have been delivered.
+        // Reads may be stale until a restarted node has received the writes that it missed (hinted handoff).
         var totals = new LoadTotals { MayReadOldValues = true };
         LoadWorker[] workers = [.. Enumerable.Range(0, 2).Select(number => new LoadWorker(number, clientNode, totals, seed) { BatchPauseMs = BatchPauseMs })];
         foreach (LoadWorker worker in workers)

@@ -100,7 +100,10 @@ public sealed class ShardCountTests(ITestOutputHelper output)
         Earlier.Check(cluster[0]);
     }
 
-    /// <summary>Returns a point in time at which the archive has the keys.</summary>
+    /// <summary>
+    /// Writes the keys, waits until the continuous backup (the archive) includes them, and returns a point in time from
+    /// which they can be restored.
+    /// </summary>
     private static long WriteAndArchive(TorcNode node, KnownKeys keys)
     {
         AwaitArchive();

@@ -16,13 +16,14 @@ public sealed class NodeLayerTests
     /// <summary>The files that still refer to a higher layer. This list may only shrink.</summary>
     private static readonly string[] Exceptions =
     [
-        // A request refers to the connection that waits for it, and a command spec has handlers of both layers.
+        // A request refers to the client connection that waits for it, and a command spec has handlers in both
+        // Replication and Clients.
         "Replication/Contracts/CommandSpec.cs",
         "Replication/Contracts/CommandTable.cs",
         "Replication/Contracts/Request.cs",
         "Replication/Contracts/SessionContext.cs",
 
-        // These use a connection as the identity by which requests are kept in order.
+        // These refer to a client's connection so that they can keep that client's requests in order.
         "Replication/HotKeys/Coalescing/KeyLane.cs",
         "Replication/Routing/ForwardOperation.cs",
 

@@ -11,7 +11,8 @@ public sealed class PrecompilationTests
         | BindingFlags.Static | BindingFlags.DeclaredOnly;
 
     /// <summary>
-    /// The precompiler skips methods that pass a UInt128 or an Int128; see <see cref="Unsigned128"/>.
+    /// The ReadyToRun compiler skips methods that pass a UInt128 or an Int128, so a newly started node would run them
+    /// unoptimized. Use <see cref="Unsigned128"/> instead.
     /// </summary>
     [Theory]
     [InlineData(typeof(ShardStore), "Torc.Storage")]

@@ -6,8 +6,9 @@ using Torc.Node.Replication.Shards;
 namespace Torc.Tests.Architecture;
 
 /// <summary>
-/// A protocol in Torc.Node/Replication reaches its shard only through <see cref="ShardCore"/> and the subclass in its
-/// own folder, such as <c>ShardForHints</c>. Only the Shards folder, which connects the protocols, uses all of it.
+/// Each protocol in Torc.Node/Replication, such as hinted handoff, may access its shard only through a narrow wrapper,
+/// called its interface here: <see cref="ShardCore"/> or the subclass in its own folder, such as <c>ShardForHints</c>.
+/// Only the Shards folder, which connects the protocols, may use the Shard class directly.
 /// </summary>
 public sealed class ProtocolInterfaceTests
 {
@@ -28,7 +29,7 @@ public sealed class ProtocolInterfaceTests
         const string ShardAsType = @"\bShard(\??(\[\])? (?!is\b)\w|\??>|, \w+>)";
         string[] exceptions =
         [
-            "Contracts/CommandFamily.cs", // creates the state of features, which are above Replication
+            "Contracts/CommandFamily.cs", // passes the shard or node to higher layers, which create their state for it
             "HotKeys/NodeHotKeys.cs", // adds up the statistics of all shards
         ];
 
@@ -56,7 +57,7 @@ public sealed class ProtocolInterfaceTests
             select $"{path[..path.LastIndexOf('/')]} uses {type.Name}";
         string[] exceptions =
         [
-            "Paging uses ShardForChunks", // a paged collection is a chunked row, and shares its I/O tasks
+            "Paging uses ShardForChunks", // paging builds on the code that stores large values in chunks
             "Contracts uses ShardForExecution", // IShardWork, which starts a transaction's work on a shard
             "Transactions/Commits uses ShardForExecution", // WatchClaim, which implements IShardWork
         ];

@@ -20,8 +20,8 @@ public sealed class BusyScriptTests
     private Session _other = null!;
 
     /// <summary>
-    /// The node that runs the script. It is not the coordinator of the empty key, through which a paused script
-    /// resumes, so each pause takes a round trip and the test can advance the script step by step.
+    /// The node that runs the script. A long script yields by sending a no-op request for the key "", and resumes on
+    /// the reply. Another node (Peer) serves that key, so the test advances the script by delivering messages.
     /// </summary>
     private LoopNode Node => _cluster[_cluster[0].ReplicasOf("")[1]];
 

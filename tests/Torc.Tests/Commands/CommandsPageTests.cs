@@ -79,7 +79,9 @@ public sealed class CommandsPageTests
 
     private static string AsTyped(string name) => name.ToUpperInvariant().Replace('|', ' ');
 
-    /// <summary>Derives the kind from the spec, and names the commands whose spec does not tell.</summary>
+    /// <summary>
+    /// Returns the text of the Kind column. Commands whose spec does not imply their kind are matched by name.
+    /// </summary>
     private static string KindOf(CommandSpec spec) => spec switch
     {
         _ when spec.Has(CommandFlags.Admin) || spec.Name == "torc.put" => "",

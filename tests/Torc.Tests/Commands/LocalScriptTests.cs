@@ -5,8 +5,8 @@ using Torc.Tests.Node;
 namespace Torc.Tests.Commands;
 
 /// <summary>
-/// Tests the lookup of functions and loaded scripts in two data centers. One has nodes 0, 2 and 4, and the other nodes
-/// 1, 3 and 5.
+/// Functions and loaded scripts are stored as replicated data. Tests which replicas a node needs in order to look them
+/// up, with nodes 0, 2 and 4 in one data center, and nodes 1, 3 and 5 in another.
 /// </summary>
 public sealed class LocalScriptTests
 {

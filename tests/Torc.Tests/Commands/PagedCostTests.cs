@@ -10,9 +10,8 @@ using Torc.Tests.Node.Replication.Paging;
 namespace Torc.Tests.Commands;
 
 /// <summary>
-/// Tests commands on paged values (stored on disk as trees of pages) that exceed the memory limit of one command. The
-/// expected replies come from a model node, which stores values in one piece and runs at a cluster level that always
-/// reads whole values.
+/// Tests commands on paged values (stored on disk as trees of pages) that exceed the memory limit of one command. Each
+/// command must read only a few pages or be refused. The expected replies come from a reference node without paging.
 /// </summary>
 public sealed class PagedCostTests
 {

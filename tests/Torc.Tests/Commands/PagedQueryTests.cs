@@ -9,8 +9,9 @@ using Torc.Tests.Node.Replication.Paging;
 namespace Torc.Tests.Commands;
 
 /// <summary>
-/// Tests queries on paged values, which are stored on disk as trees of pages. Indexes and scatter-gather queries read
-/// such values outside of command handlers, so they must handle page faults themselves.
+/// Tests queries on paged values, which are stored on disk as trees of pages. Needing a page that is not in memory is a
+/// "fault". Indexes and cluster-wide queries bypass the code that handles faults for ordinary commands, so they must
+/// wait for such pages themselves.
 /// </summary>
 public sealed class PagedQueryTests
 {

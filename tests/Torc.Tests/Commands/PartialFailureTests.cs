@@ -39,7 +39,8 @@ public class PartialFailureTests
         cluster.Kill(5);
         for (int node = 1; node < 4; node++)
             cluster.Cut(0, node);
-        cluster[0].Call("TORC.CONSISTENCY", "WRITE", "TWO").ShouldBe("+OK"); // at QUORUM, MSET is a transaction
+        // At QUORUM, MSET would be an all-or-nothing transaction. At TWO, it writes each key separately.
+        cluster[0].Call("TORC.CONSISTENCY", "WRITE", "TWO").ShouldBe("+OK");
         cluster[0].CallAndWait("MSET", lost, "v", refused, "v").ShouldBe("");
         cluster.Elapse(2_500);
         cluster[0].TakeOutput().ShouldStartWith("-TIMEOUT");

@@ -3,7 +3,10 @@ using Torc.Tests.Node;
 
 namespace Torc.Tests.Commands;
 
-/// <summary>Commands and options that an older node would misinterpret require cluster level 7.</summary>
+/// <summary>
+/// Commands and options that an older node would misinterpret require cluster level 7. The level is a feature version
+/// that rises only after all nodes are upgraded.
+/// </summary>
 public sealed class Redis8OptionsTests
 {
     private static readonly string[] Commands =

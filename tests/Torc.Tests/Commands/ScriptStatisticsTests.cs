@@ -6,7 +6,9 @@ namespace Torc.Tests.Commands;
 /// <summary>Tests that a script's commands are counted and logged once, however often the script is retried.</summary>
 public sealed class ScriptStatisticsTests
 {
-    /// <summary>Each undeclared key forces a retry of the script.</summary>
+    /// <summary>
+    /// Uses keys that are not passed in KEYS. The node restarts a script when it discovers such a key.
+    /// </summary>
     private const string Script = "redis.call('ping') redis.call('incr', 'a') return redis.call('incr', 'b')";
 
     [Theory]

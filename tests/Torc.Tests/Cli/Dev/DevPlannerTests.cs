@@ -3,6 +3,10 @@ using Torc.Platform.Settings;
 
 namespace Torc.Tests.Cli.Dev;
 
+/// <summary>
+/// Tests how <c>torc dev</c> chooses the ports and options of a local cluster. The "first nodes", or founders, are the
+/// nodes that formed the cluster, as opposed to those that joined later.
+/// </summary>
 public sealed class DevPlannerTests
 {
     [Fact]

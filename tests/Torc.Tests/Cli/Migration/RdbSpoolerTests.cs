@@ -13,8 +13,8 @@ using Torc.Tests.Architecture;
 namespace Torc.Tests.Cli.Migration;
 
 /// <summary>
-/// A large collection that is spooled through a scratch file during an import must produce exactly the same page trees
-/// as when it is read into memory.
+/// An import converts a large collection from an RDB file to Torc's storage format, trees of pages. The trees must be
+/// identical whether the collection is spooled through a scratch file or read into memory.
 /// </summary>
 public sealed class RdbSpoolerTests
 {
@@ -120,7 +120,7 @@ public sealed class RdbSpoolerTests
         var elements = new ElementTable(kind, default, wallMs: 0);
         for (int index = 0; index < count; index++)
         {
-            // A few elements are longer than the merge's buffers, and all have the same prefix.
+            // Stress the spooler's merge sort: a few names exceed its buffers, and all have the same prefix.
             string padding = new('x', random.Chance(0.001) ? 9_000 : random.Below(40));
             byte[] name = Encoding.ASCII.GetBytes($"a-common-prefix-{random.Below(1_000)}-{index}{padding}");
             if (kind == RowKind.Stream)

@@ -5,8 +5,9 @@ using Torc.Services.Migration;
 namespace Torc.Tests.Cli.Migration;
 
 /// <summary>
-/// A command that an import replays must have the same result as on the source, even if it is merged with other
-/// commands.
+/// An import from Redis replays the source's commands, which must have the same result in Torc, even if several are
+/// merged into one. A key whose commands cannot be replayed exactly is copied with DUMP when the import ends (the
+/// cutover).
 /// </summary>
 public sealed class ReplayResultTests
 {

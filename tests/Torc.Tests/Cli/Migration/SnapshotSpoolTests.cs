@@ -5,6 +5,10 @@ using Torc.Commands.Migration;
 
 namespace Torc.Tests.Cli.Migration;
 
+/// <summary>
+/// Tests the disk buffer (spool) for a snapshot that an import receives from Redis. Redis either announces the
+/// snapshot's length, or ends it with a 40-byte mark.
+/// </summary>
 public sealed class SnapshotSpoolTests
 {
     private static readonly byte[] Mark = [.. Enumerable.Range(0, 40).Select(static at => (byte)('a' + (at % 7)))];

@@ -97,7 +97,7 @@ public sealed class FailedDownloadTests : IDisposable
         error.Message.ShouldStartWith($"cannot reach {_folder.Destination.Address}");
     }
 
-    /// <summary>Returns the damage that was found, or the empty string.</summary>
+    /// <summary>Downloads a one-chunk log segment, and describes any damage, or returns the empty string.</summary>
     private async Task<string> Stage(SegmentPiece chunk)
     {
         using var work = WorkDirectory.Open(_work.Path, "source");

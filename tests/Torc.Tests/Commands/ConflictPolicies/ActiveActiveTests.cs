@@ -100,7 +100,10 @@ public sealed class ActiveActiveTests
         cluster.Ask(0, Increment).ShouldContain("torc failover --lost dc2");
     }
 
-    /// <summary>Nodes 3 and 5 are a local quorum, which could overwrite the result without having seen it.</summary>
+    /// <summary>
+    /// Four of six nodes are a majority, but nodes 3 and 5 are a quorum of the west. If the global write succeeded
+    /// without them, they could accept a local write that overwrites it without having seen it.
+    /// </summary>
     [Theory]
     [InlineData(Increment)]
     [InlineData("LPUSH k x")]
@@ -209,7 +212,8 @@ public sealed class ActiveActiveTests
         int coordinator = _cluster[0].ReplicasOf("k").First(static node => node % 2 == West);
         ForEachLink((_, to) => to % 2 == West && to != coordinator, Loop.Cut);
         WriteLocally(East, "SADD k a");
-        Loop.Elapse(500); // the node that relays the write within the west may be unreachable
+        // allows for a retry, because the east sends the write through one western node, which may be cut off
+        Loop.Elapse(500);
         Cut();
         ForEachLink(static (from, to) => from % 2 == West && to % 2 == West, Loop.Lose);
         ForEachLink(static (from, to) => from % 2 == West && to % 2 == West, Loop.Heal);

@@ -8,8 +8,8 @@ using Torc.Tests.Node;
 namespace Torc.Tests.Commands.ConflictPolicies;
 
 /// <summary>
-/// The west data center has won a conflict with a large value, and the network between the data centers fails while the
-/// east is still fetching the value's chunks.
+/// Two data centers have written the same large hash concurrently, and the west's later write wins. The network between
+/// them fails while the east is still fetching the chunks of the winning value.
 /// </summary>
 public sealed class InterruptedTransferTests
 {
@@ -64,7 +64,9 @@ public sealed class InterruptedTransferTests
     private bool IsFetching(int node) =>
         _cluster[node].Node.Shards[0].Chunks.Owners.Any(static owner => owner.IsRunning<ChunkFetch>());
 
-    /// <summary>Cuts each eastern node off from the west as soon as it has received the winner's manifest.</summary>
+    /// <summary>
+    /// Creates the conflict, and cuts each eastern node off from the west as soon as it starts to fetch the chunks.
+    /// </summary>
     private void StartTransfers()
     {
         ForEachLink(East, Loop.Cut);

@@ -54,8 +54,8 @@ public sealed class LinearizableTests
     }
 
     /// <summary>
-    /// The delay is measured in simulated time. A killed process closes its connections, while a machine that loses
-    /// power just goes silent.
+    /// Fails a node either as a killed process, which closes its connections, or as a machine that loses power and goes
+    /// silent. Only silence may delay updates, measured in simulated time.
     /// </summary>
     [Theory]
     [InlineData(0, false)]

@@ -11,7 +11,10 @@ public sealed class PolicyChangeTests
 {
     private const int AdminNode = 2;
 
-    /// <summary>The siblings policy does not allow TTLs, and the other policies do not allow TORC.PUT.</summary>
+    /// <summary>
+    /// The siblings policy, which keeps concurrent values side by side, does not allow TTLs. The other policies, such
+    /// as last-write-wins (lww), do not allow TORC.PUT.
+    /// </summary>
     [Theory]
     [InlineData("lww", "siblings", "SET k v EX 100")]
     [InlineData("siblings", "lww", "TORC.PUT k v")]
@@ -169,7 +172,8 @@ public sealed class PolicyChangeTests
     }
 
     /// <summary>
-    /// Sends the policy command. On return, it has counted the keys, but its request has not reached the control plane.
+    /// Starts a policy change. On return, the command has found the database empty, and waits for the test to submit
+    /// its request to change the cluster's configuration.
     /// </summary>
     private static void Begin(IndexedCluster cluster, string policy) =>
         cluster[AdminNode].Call("TORC.CLUSTER", "POLICY", "0", policy).ShouldBeEmpty();

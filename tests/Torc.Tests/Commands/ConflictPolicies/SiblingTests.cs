@@ -15,6 +15,10 @@ using Version = Torc.Core.Clocks.Version;
 
 namespace Torc.Tests.Commands.ConflictPolicies;
 
+/// <summary>
+/// Tests the conflict policy that keeps concurrent values of a key (siblings). TORC.GET returns them with a context,
+/// and a TORC.PUT with that context replaces exactly those values.
+/// </summary>
 public sealed class SiblingTests
 {
     private readonly IndexedCluster _cluster = new(3, storage: new()
@@ -46,8 +50,8 @@ public sealed class SiblingTests
     }
 
     /// <summary>
-    /// Under other conflict policies, a restarted replica refuses repairs that are older than a Paxos promise that it
-    /// may have made before the restart.
+    /// A restarted replica has forgotten its Paxos promises, so it briefly refuses writes with a version below
+    /// RestartBound. Keys with siblings do not use Paxos, so their read repair must not be refused.
     /// </summary>
     [Fact]
     public void A_read_repairs_a_restarted_replica_immediately()
@@ -70,8 +74,8 @@ public sealed class SiblingTests
     }
 
     /// <summary>
-    /// Under other conflict policies, the read would fall back to rewriting the key with a single value. Here that
-    /// would drop siblings.
+    /// The test makes node 2 refuse the read repair, by giving it a Paxos promise for a newer version. Under other
+    /// conflict policies, the read would then rewrite the key with a single value, which here would drop siblings.
     /// </summary>
     [Fact]
     public void A_read_whose_repair_is_refused_fails_and_loses_no_value()

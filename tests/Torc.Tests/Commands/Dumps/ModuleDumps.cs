@@ -16,7 +16,9 @@ internal static class ModuleDumps
     public static string Restore(this LoopNode node, string key, byte[] payload) =>
         node.Ask([[.. "RESTORE"u8], Encoding.UTF8.GetBytes(key), [.. "0"u8], payload]).Text;
 
-    /// <summary>A payload with one module item for each integer, double, string or byte array.</summary>
+    /// <summary>
+    /// Builds the DUMP payload of a Redis module type from integers, doubles, strings and byte arrays.
+    /// </summary>
     public static byte[] Of(string type, int version, params object[] items)
     {
         using var to = new ByteWriter();

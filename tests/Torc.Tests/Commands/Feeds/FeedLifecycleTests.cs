@@ -106,7 +106,8 @@ public sealed class FeedLifecycleTests
         _admin.Run(SetKeys(200)).ShouldBe("+OK");
         _cluster[1].SendPipelined($"{Create} SNAPSHOT");
         _admin.Until(() => _admin.Feed is { HasStreams: true });
-        _cluster[0].HoldsOwnFrames = true; // slows the driver down, so that it records a checkpoint
+        // Delay the messages between the driver's shards, so that the snapshot lasts long enough to save its progress.
+        _cluster[0].HoldsOwnFrames = true;
         _cluster.Elapse(11_000);
         _admin.Until(() =>
         {

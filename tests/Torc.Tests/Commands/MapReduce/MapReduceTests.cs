@@ -149,7 +149,7 @@ public sealed class MapReduceTests
 
     /// <summary>
     /// The test advances time without running any background work. The script fails as soon as it runs, so a timeout
-    /// proves that it did not run under the shard's lock.
+    /// proves that it did not run in the foreground, where it would block other commands.
     /// </summary>
     [Fact]
     public void Scripts_run_only_in_the_background_and_a_stalled_step_times_out()

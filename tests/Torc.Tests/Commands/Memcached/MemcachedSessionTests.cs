@@ -109,7 +109,10 @@ public sealed class MemcachedSessionTests
         }
     }
 
-    /// <summary>Updates that queue up for one key are batched into a single write, and so share one version.</summary>
+    /// <summary>
+    /// Updates that queue up for one key are stored as a single write with one version, so that version alone cannot
+    /// serve as their CAS values.
+    /// </summary>
     [Fact]
     public void Batched_updates_are_each_applied_once_and_get_distinct_CAS_values()
     {

@@ -6,6 +6,10 @@ using Torc.Tests.Commands.Indexes;
 
 namespace Torc.Tests.Commands.PrefixWatches;
 
+/// <summary>
+/// Tests TORC.WATCH, which returns the keys under a prefix that have changed since a revision, the cursor from the
+/// previous reply. "reset" marks a reply that starts over with all keys, and "more" marks an incomplete one.
+/// </summary>
 public sealed class WatchTests
 {
     private readonly IndexedCluster _cluster = new(3, storage: new() { SegmentBytes = 4 << 20, Mode = StorageMode.Memory });

@@ -21,8 +21,9 @@ using Torc.Tests.Node.Replication.Paging;
 namespace Torc.Tests.Commands.Restore;
 
 /// <summary>
-/// Tests restore, import and export of paged collections. Such a value is stored as trees of pages ("nodes") and a
-/// manifest that refers to them. The "root" of a cluster or backup is a checksum of all its keys and values.
+/// Tests restore, import and export of paged collections. Such a value is stored as trees of pages ("nodes"), a journal
+/// of recent edits, and a manifest that refers to both. A flat value is a single byte array instead. The "root" of a
+/// cluster or backup is a checksum of all its keys and values.
 /// </summary>
 public sealed class PagedRestoreTests
 {

@@ -198,7 +198,8 @@ public sealed class SavedClusterTests
         RecordsOf(log).Select(record => (Convert.ToInt64(record.File[8..24], 16) * log.Shard.SegmentBytes) + record.Offset + record.Bytes);
 
     /// <summary>
-    /// Flips one bit in the first matching record of each storage keyspace, except the node's local keyspace.
+    /// Flips one bit in the first matching record of each keyspace (storage namespace), except the keyspace that holds
+    /// the node's unreplicated state.
     /// </summary>
     private static void Corrupt(LogBackup log, Func<string, bool> isChosen)
     {

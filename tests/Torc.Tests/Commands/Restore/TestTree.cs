@@ -8,8 +8,8 @@ using Torc.Core.Rows.Trees;
 namespace Torc.Tests.Commands.Restore;
 
 /// <summary>
-/// The page tree of a large collection, which a test builds node by node. The totals and first keys in its branches are
-/// always consistent, even if the elements are invalid.
+/// The B-tree of a large collection, which a test builds node by node. Each branch correctly records the element count,
+/// length and first key of its children, even if the elements themselves are invalid.
 /// </summary>
 internal sealed record TestTree(NodeRef Top, int Level, byte[][] Nodes)
 {

@@ -97,7 +97,7 @@ internal static class TreeDefects
             .Zip(entries, static (leaf, claimed) => leaf with { Top = leaf.Top with { StreamEntryCount = claimed } }),
     ]);
 
-    /// <summary>See <see cref="StreamView"/> for the format.</summary>
+    /// <summary>Builds a stream block with the one entry f=v. See <see cref="StreamView"/> for the format.</summary>
     private static byte[] Block(int ms, int count = 1, int valueLength = 1) =>
         Blob([(byte)count, 0, (byte)ms, 0, 3, 1, 1, (byte)'f', 0, 0, 0, 2, (byte)valueLength, (byte)'v']);
 
@@ -144,7 +144,8 @@ internal static class TreeDefects
     }
 
     /// <summary>
-    /// Returns a name that differs from the others only after the eight bytes that a tree key stores.
+    /// Returns a nine-byte member name. Tree branches store only the first eight bytes of a name, so they cannot tell
+    /// these names apart.
     /// </summary>
     private static byte[] Long(char last) => [9, .. "12345678"u8, (byte)last];
 

@@ -6,7 +6,7 @@ using Torc.Tests.Node;
 
 namespace Torc.Tests.Commands.TimeSeries;
 
-/// <summary>Aggregates and roll-ups treat a NaN sample as if it were not there.</summary>
+/// <summary>Aggregates and roll-ups (the destination series of TS.CREATERULE) ignore NaN samples.</summary>
 public sealed class NanSampleTests
 {
     private readonly LoopNode _node = new LoopCluster(1, replicas: 1)[0];

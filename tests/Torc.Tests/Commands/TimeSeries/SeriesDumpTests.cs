@@ -61,7 +61,10 @@ public sealed class SeriesDumpTests
         }
     }
 
-    /// <summary>RedisTimeSeries 8.8 wrote this payload, and accepted the dump whose checksum is frozen here.</summary>
+    /// <summary>
+    /// RedisTimeSeries 8.8 wrote this payload, and was able to restore Torc's dump of the same series. The last
+    /// assertion checks that dump's checksum, so that its bytes cannot change unnoticed.
+    /// </summary>
     [Fact]
     public void A_series_from_Redis_loads_and_its_dump_is_frozen()
     {

@@ -4,6 +4,10 @@ using Version = Torc.Core.Clocks.Version;
 
 namespace Torc.Tests.Core.Clocks;
 
+/// <summary>
+/// Tests the hybrid logical clock, which issues the versions of writes. A version is a timestamp plus an actor, which
+/// identifies the issuing node and its incarnation (one run of its process).
+/// </summary>
 public sealed class HybridClockTests
 {
     private static readonly Actor Me = Actor.Of(1, 5);

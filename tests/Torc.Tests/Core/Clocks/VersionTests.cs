@@ -4,6 +4,10 @@ using Version = Torc.Core.Clocks.Version;
 
 namespace Torc.Tests.Core.Clocks;
 
+/// <summary>
+/// Tests the versions of writes. A version is a timestamp plus an actor, which breaks ties and identifies the issuing
+/// node and its incarnation (one run of its process).
+/// </summary>
 public sealed class VersionTests
 {
     [Fact]

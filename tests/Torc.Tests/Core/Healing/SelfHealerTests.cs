@@ -9,8 +9,9 @@ using Torc.Tests.Core.Placement;
 namespace Torc.Tests.Core.Healing;
 
 /// <summary>
-/// Feeds a self-healer one cluster snapshot per second. Node 1 is the node that fails. An inquiry asks the platform
-/// whether a node's machine is permanently gone.
+/// Tests the self-healer, which removes or replaces a node that stays down, by giving it one cluster snapshot per
+/// second. Node 1 fails. An inquiry asks the hosting platform, played by this class, whether a node's machine is
+/// permanently gone.
 /// </summary>
 public sealed class SelfHealerTests : IMachineCheck
 {

@@ -57,7 +57,7 @@ public sealed class GossipTests
     }
 
     /// <summary>
-    /// Nodes gossip heartbeats but not verdicts, so one node's view of a peer does not affect any other node.
+    /// Nodes gossip only heartbeats. Each decides for itself whether a peer is down, and never shares that verdict.
     /// </summary>
     [Fact]
     public void A_verdict_that_a_peer_is_down_does_not_spread()

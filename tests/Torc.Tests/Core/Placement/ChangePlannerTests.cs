@@ -30,7 +30,10 @@ public sealed class ChangePlannerTests(ITestOutputHelper output)
         }
     }
 
-    /// <summary>Produces the figures in <c>docs/internals/topology-changes.md</c>.</summary>
+    /// <summary>
+    /// A node that joins N equal nodes takes 1/(N+1) of the replicas. Prints the percentages that
+    /// <c>docs/internals/topology-changes.md</c> quotes.
+    /// </summary>
     [Theory]
     [InlineData(3, 256)]
     [InlineData(3, 1024)]

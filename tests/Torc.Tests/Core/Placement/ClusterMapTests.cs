@@ -39,7 +39,9 @@ public sealed class ClusterMapTests
         hex[..2].ShouldBe("02");
     }
 
-    /// <summary>This encoding exists from cluster level 3 on.</summary>
+    /// <summary>
+    /// This encoding requires cluster level 3. The level is the feature version that all nodes support.
+    /// </summary>
     [Fact]
     public void Encoding_of_a_replication_factor_per_data_center_is_frozen()
     {

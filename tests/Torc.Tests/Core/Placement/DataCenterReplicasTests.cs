@@ -56,7 +56,8 @@ public sealed class DataCenterReplicasTests(ITestOutputHelper output)
     }
 
     /// <summary>
-    /// Checks the claim in <c>docs/internals/topology-changes.md</c> for a data center with its own replication factor.
+    /// A node that joins N equal nodes in a data center takes 1/(N+1) of that data center's replicas, as
+    /// <c>docs/internals/topology-changes.md</c> states.
     /// </summary>
     [Theory]
     [InlineData(3, 256)]

@@ -8,8 +8,8 @@ public sealed class FallbackOrderTests
     private const int Nodes = 8;
 
     /// <summary>
-    /// A fallback node stores hints for a replica that is down. Coordinators that run different releases must rank
-    /// fallbacks identically, or the hints of a hot key would be scattered over many nodes.
+    /// A fallback node stores writes (hints) for a replica that is down. Nodes of different releases must rank
+    /// fallbacks identically, or the hints for a frequently written key would be scattered over many nodes.
     /// </summary>
     [Fact]
     public void Ranks_are_frozen() =>

@@ -5,7 +5,10 @@ using Torc.Core.Topology;
 
 namespace Torc.Tests.Core.Placement;
 
-/// <summary>Placement gives each node few peers, so that its messages can be batched.</summary>
+/// <summary>
+/// Tests that each node shares partitions with only a few other nodes, its peers, so that its messages can be batched.
+/// A partition's first replica coordinates the requests of Redis Cluster clients.
+/// </summary>
 public sealed class FewPeersTests
 {
     [Fact]
@@ -146,8 +149,9 @@ public sealed class FewPeersTests
         Sets(map).Where(set => set.Contains(node)).SelectMany(set => set).Distinct().Count() - 1;
 
     /// <summary>
-    /// The peers of an average node when first replicas coordinate, weighted by traffic: two peers with half of the
-    /// messages each count as 2, and a peer with few messages adds little (the inverse Simpson index).
+    /// Returns the average number of peers per node, weighted by the traffic between each partition's first replica and
+    /// its other replicas. Two peers with half of the messages each count as 2, and a peer with few messages adds
+    /// little (the inverse Simpson index).
     /// </summary>
     private static double EffectivePeers(ClusterMap map) => Sets(map)
         .SelectMany(set => set[1..].SelectMany(other => new[] { (set[0], other), (other, set[0]) }))

@@ -4,6 +4,7 @@ using Torc.Core.Topology;
 
 namespace Torc.Tests.Core.Placement;
 
+/// <summary>Tests from which surviving replicas the partitions of a dead node are copied.</summary>
 public sealed class RecoverySourcesTests
 {
     [Fact]

@@ -5,9 +5,9 @@ using Torc.Core.Topology;
 namespace Torc.Tests.Core.Placement;
 
 /// <summary>
-/// Tests when a topology change may take its next step. A replica is fenced once it has adopted the map with the move,
-/// because it then refuses requests that are based on an older map. A node is gone if an operator has declared it
-/// permanently lost.
+/// Tests when the move of a partition from an old to a new replica set may end. A replica is fenced once it has adopted
+/// the cluster map that announces the move, because it then refuses requests that are based on an older map. A node is
+/// gone if an operator has declared it permanently lost.
 /// </summary>
 public sealed class StepRulesTests
 {

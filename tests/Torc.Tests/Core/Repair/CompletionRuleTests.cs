@@ -4,8 +4,8 @@ using Torc.Core.Replication;
 namespace Torc.Tests.Core.Repair;
 
 /// <summary>
-/// Tests when a replica that is catching up counts as in sync. It must have pulled from all other replicas, or from so
-/// many in-sync replicas that every quorum contains one of them.
+/// Tests when a replica that is catching up counts as in sync. It must have copied (pulled) the data of all other
+/// replicas, or of enough in-sync replicas that every quorum contains one of them.
 /// </summary>
 public sealed class CompletionRuleTests
 {
@@ -29,7 +29,8 @@ public sealed class CompletionRuleTests
         CompletionRule.IsInSync(5, 4, ReplicaSet.FirstN(2), ReplicaSet.FirstN(4)).ShouldBeFalse();
 
     /// <summary>
-    /// A new replica is not a member of the current set, so it must pull even if that set has only one replica.
+    /// A new replica of a moving partition is not one of its current replicas. So even if there is only one current
+    /// replica, there is another node to pull from.
     /// </summary>
     [Theory]
     [InlineData(1, 0, 0, false)]
@@ -43,7 +44,8 @@ public sealed class CompletionRuleTests
         CompletionRule.IsInSync(replicas, replicas, ReplicaSet.FirstN(finished), ReplicaSet.FirstN(inSync)).ShouldBe(expected);
 
     /// <summary>
-    /// A write at LOCAL_QUORUM is only on a majority of one data center, which may have included this replica.
+    /// A write at LOCAL_QUORUM may exist only on a majority of one data center. This replica may have acknowledged and
+    /// then lost it, so pulling from other data centers is not enough.
     /// </summary>
     [Theory]
     [InlineData(0, 0, true)]

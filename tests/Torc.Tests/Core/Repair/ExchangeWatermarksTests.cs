@@ -6,9 +6,9 @@ using Version = Torc.Core.Clocks.Version;
 namespace Torc.Tests.Core.Repair;
 
 /// <summary>
-/// Tests which rows an anti-entropy exchange skips or prunes because of GC watermarks. Tombstones up to a replica's
-/// watermark may have been collected, so an older row that the replica lacks may be a deleted one. A peer's "proof" is
-/// the timestamp up to which it is known to have seen every delete.
+/// Tests which rows a replica skips (does not fetch) or prunes (deletes locally) when it syncs from a peer. Tombstones
+/// up to a replica's GC watermark may have been collected, so an older row that the replica lacks may be a deleted one.
+/// The peer's "proof", PeerProvenLiveUpTo, is the timestamp up to which it has seen every delete.
 /// </summary>
 public sealed class ExchangeWatermarksTests
 {
@@ -27,7 +27,7 @@ public sealed class ExchangeWatermarksTests
     }
 
     [Theory]
-    // The peer's proof covers the watermark, so the old row is fetched. The tombstone is not.
+    // The peer has seen every delete up to the local watermark, so its old row is fetched, but not its tombstone.
     [InlineData(100UL, 40UL, new[] { 1 })]
     [InlineData(0UL, 40UL, new int[0])]
     public void Missing_rows_below_the_watermark_are_fetched_only_if_the_proof_of_the_peer_covers_it(ulong proof, ulong own, int[] fetched)

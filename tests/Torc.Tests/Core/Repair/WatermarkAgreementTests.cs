@@ -4,8 +4,8 @@ namespace Torc.Tests.Core.Repair;
 
 /// <summary>
 /// Tests the three steps that advance a partition's GC watermark, the timestamp up to which tombstones may be
-/// collected. Close: all nodes stop issuing older timestamps and keeping older hints. Hold: each replica pulls from all
-/// others. Raise: the replicas adopt the new watermark.
+/// collected. Close: all nodes stop issuing older writes, and stop storing them for unreachable replicas. Hold: each
+/// replica copies the older writes that it lacks from all others. Raise: the replicas adopt the new watermark.
 /// </summary>
 public sealed class WatermarkAgreementTests
 {

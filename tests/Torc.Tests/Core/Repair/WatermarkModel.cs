@@ -139,8 +139,8 @@ internal sealed class WatermarkModel
 
     private void Check()
     {
-        // A replica that was left out of a watermark is not checked, because GcFence excludes it from quorum reads
-        // until it has caught up.
+        // Skip a replica if a watermark was raised without it. It may still have deleted rows, but a real cluster
+        // excludes it from quorum reads until it has caught up.
         foreach (Replica replica in _replicas.Where(one => one.IsInSync && one.Watermark.ProvenLiveUpTo >= one.LeftOutOf))
         {
             foreach ((int key, Row row) in replica.Rows)
@@ -187,8 +187,8 @@ internal sealed class WatermarkModel
     }
 
     /// <summary>
-    /// Applies a write as LocalRows does. A write up to the watermark is ignored if the key has no row, because the
-    /// key's tombstone may have been collected.
+    /// Applies a write as a real replica does. A write up to the watermark is ignored if the key has no row, because
+    /// the key's tombstone may have been collected.
     /// </summary>
     private void Apply(Replica node, int key, ulong version, bool isDelete)
     {
@@ -233,7 +233,8 @@ internal sealed class WatermarkModel
         bool prunes = !node.IsInSync;
         Send(() =>
         {
-            // An exchange that relies on the peer's watermark checks at the end that it has not changed.
+            // Discard a catch-up or hold-step pull if the peer's watermark has changed, because the peer may have
+            // collected more tombstones since the pull began.
             bool hasRisen = from.IsInSync && from.Watermark.GcWatermark != watermark && (prunes || holding != 0);
             if (node.Incarnation == incarnation && from.Incarnation == peerIncarnation && from.IsInSync == wasInSync && node.IsInSync != prunes && !hasRisen)
                 FinishPull(node, from, wasInSync, watermark, proven, holding);
@@ -286,7 +287,8 @@ internal sealed class WatermarkModel
     }
 
     /// <summary>
-    /// Rebuilds the fence, which is kept only in memory, from the timestamps that the replica has stored.
+    /// Recomputes the replica's Fence, which a restart loses, from those of its stored timestamps that belong to
+    /// agreements without the last replica.
     /// </summary>
     private void RestoreFence(Replica node)
     {
@@ -465,7 +467,8 @@ internal sealed class WatermarkModel
         public HashSet<int> PulledFromInSync { get; } = [];
 
         /// <summary>
-        /// Replicated values at or below this timestamp are refused. It is set by agreements that leave out a replica.
+        /// Replicated values at or below this timestamp are refused. An agreement that leaves out a replica sets it, so
+        /// that late writes from that replica cannot resurrect deleted keys.
         /// </summary>
         public ulong Fence { get; set; }
 

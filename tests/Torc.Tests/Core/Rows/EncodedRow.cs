@@ -5,8 +5,8 @@ using Version = Torc.Core.Clocks.Version;
 namespace Torc.Tests.Core.Rows;
 
 /// <summary>
-/// A row in its wire form: its greatest version and its bytes. Tests store these because a <see cref="RowView"/> is a
-/// ref struct, which cannot be kept in fields or lambdas.
+/// A row (the stored state of one key) in its wire form: the version of its newest write, and its bytes. Tests store
+/// these because a <see cref="RowView"/> is a ref struct, which cannot be kept in fields or lambdas.
 /// </summary>
 internal sealed record EncodedRow(Version Max, byte[] Bytes)
 {
@@ -46,6 +46,7 @@ internal sealed record EncodedRow(Version Max, byte[] Bytes)
         return new EncodedRow(max, bytes);
     }
 
+    /// <summary>Whether this row contains the given write, with no part of it superseded.</summary>
     public bool Reflects(EncodedRow delta) => RowMerge.ContainsWrite(View, delta.View);
 
     public bool Equals(EncodedRow? other) => other is not null && Max == other.Max && Bytes.AsSpan().SequenceEqual(other.Bytes);

@@ -37,8 +37,8 @@ public sealed class RowChangesTests
     }
 
     /// <summary>
-    /// A write at a consistency level local to one data center changes only the value. An update in flight elsewhere
-    /// must still find its request ID in the row.
+    /// An update at a level such as LOCAL_QUORUM writes only the value (StringCell), while a SET replaces the whole
+    /// row. The former must keep the request IDs, so that a retry from another data center is still recognized.
     /// </summary>
     [Fact]
     public void Request_IDs_survive_a_merged_value_but_not_a_replacement_of_the_row()
@@ -64,8 +64,8 @@ public sealed class RowChangesTests
     }
 
     /// <summary>
-    /// A replica can receive an update without the version that it was based on, and then lacks that version's request
-    /// IDs. Digests must reveal this, even when rows are listed without their values.
+    /// A replica that receives the update at version 60 but missed version 50 has the right value, but lacks the
+    /// request IDs of version 50. Its digest must differ, even in a listing without values, so that it gets repaired.
     /// </summary>
     [Fact]
     public void The_digest_of_a_row_without_values_reflects_the_request_IDs_of_its_base_version()

@@ -109,7 +109,7 @@ public sealed class RowDecodeHostileTests
             return;
         if (row is { HasRequestIds: true, IsDeleted: true, IsSingleVersion: true })
         {
-            // The request IDs of a tombstone are not exposed as a cell, so the model cannot represent them.
+            // The reference model cannot represent a tombstone with request IDs, so use the real encoder instead.
             using var again = new ByteWriter();
             RowView.TryDecode(max, RowWriter.TombstoneBytes, out RowView tombstone).ShouldBeTrue();
             RowWriter.WithRequestIds(again, tombstone, row.RequestIds);

@@ -6,8 +6,9 @@ using Version = Torc.Core.Clocks.Version;
 namespace Torc.Tests.Core.Rows;
 
 /// <summary>
-/// Generates random rows from small pools of values, so that versions, kinds and sub-keys often collide. A row consists
-/// of a base (version and data type), an expiry, and cells (versioned values).
+/// Generates random rows from small pools of values, so that versions, data types and sub-keys often collide. A row is
+/// the stored state of one key: a base (the version and data type of the last write that replaced the whole key), an
+/// expiry, and cells (versioned values, each named by a sub-key such as a hash field).
 /// </summary>
 internal static class RowGenerators
 {
@@ -23,7 +24,8 @@ internal static class RowGenerators
     public static Arbitrary<RowModel> AnyRow => Rows(unconstrained: true).ToArbitrary();
 
     /// <summary>
-    /// Rows in which a component's version determines its contents, as the replication protocol guarantees.
+    /// Rows as replication produces them: two writes of a base, expiry or cell with the same version have the same
+    /// contents.
     /// </summary>
     public static Arbitrary<RowModel> ProtocolRow => Rows(unconstrained: false).ToArbitrary();
 

@@ -14,7 +14,8 @@ public sealed class RowMergeTests
     private static readonly Config Thorough = Config.QuickThrowOnFailure.WithMaxTest(3_000);
 
     /// <summary>
-    /// Excludes Sibling, which is never the kind of a base. <see cref="SiblingSetTests"/> tests its merges.
+    /// The data types that a base can have. Sibling marks only cells that hold concurrent values, and
+    /// <see cref="SiblingSetTests"/> tests their merges.
     /// </summary>
     public static TheoryData<RowKind> Kinds => [.. Enum.GetValues<RowKind>().Except([RowKind.Sibling])];
 

@@ -4,10 +4,11 @@ using Version = Torc.Core.Clocks.Version;
 namespace Torc.Tests.Core.Rows;
 
 /// <summary>
-/// A naive reference model of a row. It lists every base (version and data type), expiry and cell (versioned value)
-/// that was ever written, and drops superseded ones only when encoding. Its encoder was written from
-/// <c>docs/internals/formats/row.md</c>, independently of the real codec.
-/// A base of kind Counter stands for a string that has <see cref="Item"/> as its memcached attributes.
+/// A naive reference model of a row, the stored state of one key. It lists every base (the version and data type of a
+/// write that replaced the whole key), expiry and cell (versioned value) that was ever written, and drops superseded
+/// ones only when encoding. Its encoder follows <c>docs/internals/formats/row.md</c>, independently of the real codec.
+/// The format reuses the type code of Counter for a string with memcached attributes, which the model takes from
+/// <see cref="Item"/>.
 /// </summary>
 internal sealed record RowModel(
     IReadOnlyList<(Version Version, RowKind Kind)> Bases,
@@ -88,6 +89,7 @@ internal sealed record RowModel(
         return new EncodedRow(max, [.. bytes]);
     }
 
+    /// <summary>Whether the row can use the short encoding, which has no cell count or cell headers.</summary>
     private static bool IsShort(RowKind kind, List<CellModel> cells, Version max) =>
         kind == RowKind.None ? cells.Count == 0 : cells is [{ SubKey: "", Value: not null } sole] && sole.Kind == kind && sole.Version == max;
 

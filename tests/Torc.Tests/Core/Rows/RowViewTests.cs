@@ -12,7 +12,8 @@ namespace Torc.Tests.Core.Rows;
 public sealed class RowViewTests
 {
     /// <summary>
-    /// Replicas that run different releases compare digests, so the fast path must compute the same digest.
+    /// A simple row, which a single write produced, has its own faster decoder. Replicas of different releases compare
+    /// row digests, so both decoders must compute the same one.
     /// </summary>
     [Fact]
     public void The_fast_paths_for_simple_rows_agree_with_the_general_decoder()

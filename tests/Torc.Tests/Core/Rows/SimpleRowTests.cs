@@ -4,6 +4,7 @@ using Version = Torc.Core.Clocks.Version;
 
 namespace Torc.Tests.Core.Rows;
 
+/// <summary>Tests the fast decoder for simple rows: stored values that a single write produced.</summary>
 public sealed class SimpleRowTests
 {
     [Fact]

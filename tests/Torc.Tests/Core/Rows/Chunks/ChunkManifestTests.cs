@@ -9,8 +9,8 @@ namespace Torc.Tests.Core.Rows.Chunks;
 public sealed class ChunkManifestTests
 {
     /// <summary>
-    /// The manifest of the chunked string "abcd". It refers to one chunk with "abc", and has an inline journal entry
-    /// that appends "d".
+    /// A manifest is the record that lists the chunks of a large value, and its recent edits. This one describes "abcd"
+    /// as one chunk with "abc", and an edit that appends "d".
     /// </summary>
     private static readonly byte[] Manifest = Convert.FromHexString(
         "07" + "01000000" + "09" + "04000000" + "00000000" + "14000000" + "BA7816BF8F01CFEA414140DE5DAE2223" + "03000000" + "00000000" + "00000000"

@@ -79,8 +79,8 @@ public sealed class LargeRowTests
     }
 
     /// <summary>
-    /// A row records the request IDs of all updates in flight, but a difference carries only the IDs that were added or
-    /// removed.
+    /// A row records the request IDs of all updates in flight, so that retries are recognized. A difference carries
+    /// only the IDs that were added or removed.
     /// </summary>
     [Fact]
     public void A_difference_does_not_resend_unchanged_request_IDs()
