@@ -75,7 +75,8 @@ public sealed class BackupTests
         node.Backup("MOMENTS").Items.Count.ShouldBe(2);
         node.Get("/metrics").ShouldContain("torc_backup_archive_gaps_total 1");
 
-        // A clean stop sends the last writes.
+        // A clean stop must upload the remaining writes to the archive (the continuous backup of the log). The long
+        // interval ensures that no periodic upload does so first.
         node.Set("backup-archive-interval-ms", "3600000");
         later.Write(node);
         long last = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() + 1;

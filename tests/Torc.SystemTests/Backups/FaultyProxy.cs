@@ -88,7 +88,9 @@ internal sealed class FaultyProxy : IDisposable
             body.AsMemory(0, fault == ProxyFault.Truncate ? body.Length / 2 : body.Length));
     }
 
-    /// <summary>The signature covers the Host header, so that is passed on too.</summary>
+    /// <summary>
+    /// Sends the request to the S3 server with all its headers, including Host, which the S3 signature covers.
+    /// </summary>
     private async Task<HttpResponseMessage> Forward(HttpRequest from, string target, byte[] content)
     {
         using var request =

@@ -48,7 +48,10 @@ internal sealed class MinioServer : IDisposable
         $"--backup-s3-access-key={User}", $"--backup-s3-secret-key={Password}",
     ];
 
-    /// <summary>How many nodes' folders have an object of this name. MinIO keeps each object in a directory.</summary>
+    /// <summary>
+    /// Counts the Torc nodes whose folder in the bucket has an object of this name. It looks for directories, because
+    /// MinIO stores each object as a directory on disk.
+    /// </summary>
     internal int Count(string name) => Directory.GetDirectories(_root.Sub($"data/{Bucket}"), "node-*", NodeFolders)
         .Count(node => Directory.Exists(Path.Combine(node, name)));
 

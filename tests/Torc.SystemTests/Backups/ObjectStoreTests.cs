@@ -116,7 +116,8 @@ public sealed class ObjectStoreTests(ITestOutputHelper output)
         _keys.Write(source[1]);
         long restoreTimeMs = ArchiveLaterKeys(source);
 
-        // After a backup, each node cleans up the destination, and the newer nodes store their archive index.
+        // A backup makes each node delete its old files from the bucket. The two nodes of the current version then also
+        // write an index of the periods that can be restored, which must agree with what the old node lists.
         source[0].Await(source[0].Backup("TAKE").Text)["state"]!.Text.ShouldBe("complete");
         source[1].Until("the indexes", () => minio.Count("archive-index.json") == 2);
         string[] Starts(TorcNode node) =>
@@ -135,6 +136,7 @@ public sealed class ObjectStoreTests(ITestOutputHelper output)
 
     private static string NodeOption(TorcNode node) => $"--node=127.0.0.1:{node.Port}";
 
+    /// <summary>Whether the request is for a piece: an object with backed-up log data, not metadata.</summary>
     private static bool IsPiece(string request) => request.Contains("/pieces/", StringComparison.Ordinal);
 
     private static string[] TakeDownloads(FaultyProxy proxy)
@@ -154,7 +156,10 @@ public sealed class ObjectStoreTests(ITestOutputHelper output)
         proxy.Log.Clear();
     }
 
-    /// <summary>Returns an archived time after the later keys were written, and before all keys were deleted.</summary>
+    /// <summary>
+    /// Turns on continuous backup (the archive), writes the second set of keys, and then deletes all keys. Returns a
+    /// restorable point in time between the writes and the deletion.
+    /// </summary>
     private long ArchiveLaterKeys(TorcCluster cluster)
     {
         cluster[1].Backup("ARCHIVE", "ON");

@@ -47,8 +47,8 @@ internal sealed class RandomStreamCommands(int seed)
     };
 
     /// <summary>
-    /// Returns trim options. <c>MINID ~</c> is excluded, because Redis keeps a block based on its last ID even if that
-    /// entry was deleted.
+    /// Returns trim options. <c>MINID ~</c> is excluded, because Torc and Redis can trim different entries for it:
+    /// Redis removes whole blocks of entries, and judges a block by its last ID even if that entry was deleted.
     /// </summary>
     private string[] Trim() => _random.Next(3) switch
     {

@@ -63,9 +63,9 @@ public sealed class RedisFactsTests(SharedCluster shared)
             expected[name] = expected[name].Replace(ToEachShard, "[]", StringComparison.Ordinal);
         foreach (string name in AllowedInScripts)
             expected[name] = Regex.Replace(expected[name], ",?noscript", "");
-        // Scripts cannot call SWAPDB, because it changes the cluster map.
+        // Torc forbids SWAPDB in scripts, because it changes cluster-wide metadata that the nodes must agree on.
         expected["swapdb"] = expected["swapdb"].Replace("[fast,write]", "[fast,noscript,write]", StringComparison.Ordinal);
-        // A transaction cannot wait for another server.
+        // Torc forbids MIGRATE in MULTI and in scripts, because they cannot wait for the target server's reply.
         expected["migrate"] = expected["migrate"].Replace("movablekeys,", "movablekeys,no_multi,noscript,");
         string[] both = [.. described.Keys.Where(expected.ContainsKey).Except(ChangedInRedis72).Except(WithStoreKeyword)];
 

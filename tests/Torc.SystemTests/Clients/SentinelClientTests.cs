@@ -62,7 +62,10 @@ public sealed class SentinelClientTests
         }
     }
 
-    /// <summary>Lettuce tries the next Sentinel only if its handshake fails, not after a null reply.</summary>
+    /// <summary>
+    /// The node must close the connection instead of replying that it knows no master, because the Java client Lettuce
+    /// tries the next Sentinel only after a failed handshake.
+    /// </summary>
     [SystemFact]
     public void A_node_that_knows_no_master_closes_new_Sentinel_connections()
     {

@@ -105,7 +105,10 @@ public sealed class NodeOptionTests(SharedCluster shared)
 
     private static int PortOf(TcpListener listener) => ((IPEndPoint)listener.LocalEndpoint).Port;
 
-    /// <summary>The options go before the command of <c>torc cli</c>, and last for the other verbs.</summary>
+    /// <summary>
+    /// Runs a torc subcommand against a port. Options go last, except for <c>torc cli</c>, which would take them for
+    /// arguments of the Redis command.
+    /// </summary>
     private static ToolResult Torc(string command, int port, params string[] more)
     {
         string[] words = command.Split(' ');

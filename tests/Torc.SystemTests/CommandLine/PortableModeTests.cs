@@ -4,6 +4,7 @@ using Torc.SystemTests.Processes;
 
 namespace Torc.SystemTests.CommandLine;
 
+/// <summary>Tests portable mode, in which a node uses portable .NET APIs instead of Linux system calls.</summary>
 public sealed class PortableModeTests
 {
     private const string Warning = "portable mode, which is for development only";

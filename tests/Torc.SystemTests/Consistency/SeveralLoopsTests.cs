@@ -6,8 +6,8 @@ using Torc.SystemTests.Wire;
 namespace Torc.SystemTests.Consistency;
 
 /// <summary>
-/// Tests ordering when several event loops compete for the same shards, and one loop may release the replies of a batch
-/// that another loop ran.
+/// Tests that commands and notifications stay in order when a node has several event loop threads. Any of them may run
+/// a shard's commands, and a different one may then send the replies.
 /// </summary>
 public sealed class SeveralLoopsTests
 {

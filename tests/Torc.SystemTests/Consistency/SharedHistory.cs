@@ -48,7 +48,8 @@ internal sealed class SharedHistory(bool withPlainWrites)
             {
                 Id = id,
                 Observer = observer,
-                // The simulator's checker treats keys that begin with h, l, s or z as collections, so avoid those.
+                // The linearizability checker infers a key's type from its first letter (h, l, s or z for a
+                // collection), so these string keys must begin with another letter.
                 Key = string.Create(CultureInfo.InvariantCulture, $"order:{id / (KeysAtOnce * OperationsPerKey)}:{random.Next(KeysAtOnce)}"),
                 Kind = kind,
                 InvokedMicros = NowMicros,

@@ -38,8 +38,8 @@ internal sealed class WriteIncrementRaces : IDisposable
     internal int IncrementsFirst { get; private set; }
 
     /// <summary>
-    /// The number of INCRs with an unknown outcome, because their coordinator died and the SET overwrote the evidence
-    /// (see docs/reference/errors.md).
+    /// The number of INCRs that got TIMEOUT. Their coordinator died, and the retry could not tell whether they had been
+    /// applied, because the SET had overwritten the row that recorded their request ID (see docs/reference/errors.md).
     /// </summary>
     internal int UnknownOutcomes { get; private set; }
 

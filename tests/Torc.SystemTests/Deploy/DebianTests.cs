@@ -49,8 +49,8 @@ public sealed class DebianTests(ReleaseFiles release) : IDisposable
     }
 
     /// <summary>
-    /// Replaces every program that the maintainer scripts call with a stub that logs its arguments and fails all
-    /// lookups.
+    /// Replaces every program that the maintainer scripts call with a stub that logs its arguments. As on a first
+    /// install, the stubs report that the torc user and the file permission override do not exist.
     /// </summary>
     [SystemFact]
     public void Installing_starts_nothing_and_purging_keeps_the_data()

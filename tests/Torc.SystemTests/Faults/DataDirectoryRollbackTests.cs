@@ -35,7 +35,8 @@ public sealed class DataDirectoryRollbackTests
             for (int key = 0; key < Keys; key++)
                 RespClient.TextOf(client.ReadReply()).ShouldBe("OK");
         }
-        // Wait for a heartbeat, because peers can detect a rollback only of progress that the node has reported.
+        // Wait until a heartbeat has told the peers how far the node has written. They detect the rollback when it
+        // later reports an earlier position.
         Thread.Sleep(HeartbeatsMs);
 
         node.StopCleanly();
@@ -63,8 +64,8 @@ public sealed class DataDirectoryRollbackTests
     }
 
     /// <summary>
-    /// Starts and stops the node while its peers are paused. Pausing, unlike a restart, preserves their in-memory
-    /// state.
+    /// Starts and stops the node while it cannot reach its peers. They are paused instead of stopped, so that they
+    /// remember the position that the node last reported.
     /// </summary>
     private static void RunAlone(TorcCluster cluster, TorcNode node, int times)
     {

@@ -77,6 +77,7 @@ public sealed class DataDirectoryTests
     {
         using TorcCluster cluster = TorcCluster.Start(3);
         TorcNode node = cluster[1];
+        // The vote file stores the node's Paxos promises about cluster membership, which it must never forget.
         string file = Path.Combine(node.Directory, VoteFile.FileName);
         node.StopCleanly();
         byte[] vote = File.ReadAllBytes(file);

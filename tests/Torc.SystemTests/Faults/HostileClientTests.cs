@@ -16,7 +16,8 @@ public sealed class HostileClientTests(ITestOutputHelper output)
     private const long GrowthBytesMax = 96L << 20;
 
     /// <summary>
-    /// The number of reads that a connection may start before the node knows how large the replies are.
+    /// The number of pipelined GETs that a node may start for a connection before it has seen how large their replies
+    /// are. Those replies can exceed the output buffer limit, so the memory bound allows for them.
     /// </summary>
     private const int FirstReadsMax = 64;
 

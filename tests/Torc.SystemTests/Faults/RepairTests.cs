@@ -102,8 +102,9 @@ public sealed class RepairTests(ITestOutputHelper output)
     }
 
     /// <summary>
-    /// Checks that the damaged segments disappear. Their readable records have been copied, segments with unreadable
-    /// live records are removed after one restart, and a second restart finds no damage.
+    /// Checks that the node gets rid of its damaged log segment files. It has already copied their readable records to
+    /// new segments, but deletes a file with unreadable live records only after a restart. A second restart must then
+    /// find no damage.
     /// </summary>
     private static void CheckDamageIsRemoved(TorcNode node, KnownKeys keys)
     {

@@ -13,7 +13,10 @@ public sealed class MirrorTests
 {
     private const int WritesPerPhase = 300;
 
-    /// <summary>The load never changes half of the numbered keys, so only the snapshot has them.</summary>
+    /// <summary>
+    /// The keys to compare. The load never writes the upper half of the numbered keys, so consumers can learn of those
+    /// only from the snapshot of existing keys with which the feed begins.
+    /// </summary>
     private static readonly string[] Keys =
     [
         HashLoad.Counter, HashLoad.Large,

@@ -4,7 +4,8 @@ using Torc.SystemTests.Networks;
 using Xunit.Sdk;
 using Xunit.v3;
 
-// Each test starts several processes, and some measure memory and time. .ci/run splits the tests between two runners.
+// Tests run one at a time, because each starts several processes, and some measure memory and time. To save time,
+// .ci/run splits them between two runners instead.
 [assembly: Parallelization(Mode = ParallelMode.None)]
 
 namespace Torc.SystemTests.Harness;

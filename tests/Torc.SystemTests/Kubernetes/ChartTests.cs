@@ -62,7 +62,10 @@ public sealed class ChartTests
             .GetProperty("automountServiceAccountToken").GetBoolean().ShouldBeFalse();
     }
 
-    /// <summary>The last case is what <c>--reuse-values</c> passes for a release that predates the value.</summary>
+    /// <summary>
+    /// The last case has no podSecurityContext at all, as after <c>helm upgrade --reuse-values</c> from an older chart
+    /// that lacked it. The pods must then keep the default user and group ID, 1654.
+    /// </summary>
     [SystemTheory]
     [InlineData("replicas=3", "1654 1654 1654")]
     [InlineData("podSecurityContext.runAsUser=20000", "20000 1654 1654")]

@@ -3,13 +3,14 @@ using Torc.SystemTests.Harness;
 namespace Torc.SystemTests.Kubernetes;
 
 /// <summary>
-/// Tests that a rollout never stops a pod while another is down, and that the guard (two admission policies) that
-/// ensures this blocks nothing else.
+/// Tests that a rollout never stops a pod while another is down, and that the guard that ensures this blocks nothing
+/// else. The guard consists of two admission policies. The first checks that the other existing pods are ready. The
+/// second reads the PodDisruptionBudget, which also counts missing pods.
 /// </summary>
 [Trait(Nightly.Trait, Nightly.Kubernetes)]
 public sealed class RolloutTests : IDisposable
 {
-    private const string Release = "5bbd9a3a";
+    private const string Release = "5bbd9a3a"; // the Git commit of the earlier release to upgrade from
     private static readonly TimeSpan PolicyRefreshInterval = TimeSpan.FromSeconds(1);
     private readonly TestCluster _cluster = new();
 
@@ -47,7 +48,8 @@ public sealed class RolloutTests : IDisposable
         _cluster.WriteKeys();
         _cluster.Logs("torc-0").ShouldContain("shard 1 opened", customMessage: "it counts the machine's CPUs");
 
-        // Recreating the guard disables its second policy, so this tests the first one alone.
+        // Test the first policy alone. Deleting and recreating the guard disables the second, because the API server
+        // (as of 1.34) then stops refreshing its cached PodDisruptionBudgets.
         _cluster.Run("kubectl apply -f deploy/kubernetes/rollout-guard.yaml");
         _cluster.Await("the guard", () => _cluster.Logs("kube-apiserver").Contains("Kind=PodDisruptionBudget"));
         _cluster.Run("kubectl delete -f deploy/kubernetes/rollout-guard.yaml");
@@ -62,8 +64,9 @@ public sealed class RolloutTests : IDisposable
     }
 
     /// <summary>
-    /// The controller recreates a missing pod and deletes the next one within milliseconds. The chart is installed
-    /// twice, because the policy for this case stops working if it is deleted and created again.
+    /// In a rollout, the StatefulSet controller may delete a pod while another is briefly missing. The test makes that
+    /// state last with a quota, and requests the deletion as the controller. It reinstalls the chart first, to check
+    /// that a reinstall does not disable the second policy.
     /// </summary>
     [SystemFact(Need.Network)]
     public void The_guard_counts_a_pod_that_does_not_exist()

@@ -28,7 +28,8 @@ public sealed class LiveMigrationTests
         load.AwaitMore();
         load.Stop();
 
-        Transfer.CutOver(import).ShouldContain("Imported 0 keys."); // It resumed, and never copied again.
+        // No keys are copied, because the second import resumed from the killed import's replication offset.
+        Transfer.CutOver(import).ShouldContain("Imported 0 keys.");
         string[] expected = ServerContents.Of(source.Port);
         ServerContents.ShouldHave(cluster[1].Port, expected);
         using var folder = new TemporaryDirectory();
@@ -106,6 +107,7 @@ public sealed class LiveMigrationTests
         client.Text("SET", "other", "1");
         Transfer.Run(cluster[0], 1, "import", Transfer.Url(source.Port), "--follow").ShouldContain("an empty cluster");
 
+        // Change the recorded phase to the one that an import leaves if it is killed during SWAPDB or a flush.
         client.Text("TORC.IMPORT", "SET", client.Text("TORC.IMPORT", "GET")!.Replace("Replaying", "Flushing"));
         using TorcProcess import = Transfer.Follow(source.Port, cluster[0]);
 

@@ -4,7 +4,10 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Migration;
 
-/// <summary>Commands of a real Redis that are hard to replay. The cut-over compares both sides.</summary>
+/// <summary>
+/// Tests commands that are hard for <c>torc import --follow</c> to replay from the replication stream of a real Redis.
+/// The cutover ends the import, which with <c>--verify</c> then compares the data in Redis and Torc.
+/// </summary>
 [Trait(Nightly.Trait, Nightly.Migration)]
 public sealed class ReplayedCommandTests
 {

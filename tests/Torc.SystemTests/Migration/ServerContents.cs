@@ -44,7 +44,7 @@ internal static class ServerContents
 
     private static string HashOf(RespClient client, string key, string[] fields) =>
         $"{string.Join(' ', fields)} {client.Call(["HMGET", key, .. fields])} " + string.Join(' ', client
-            .Call(["HPEXPIRETIME", key, "FIELDS", $"{fields.Length}", .. fields]).Items // Redis 7.0 refuses this
+            .Call(["HPEXPIRETIME", key, "FIELDS", $"{fields.Length}", .. fields]).Items // an error on Redis 7.0
             .Zip(fields).Where(static pair => pair.First.Integer > 0));
 
     private static string[] Sorted(RespValue list) =>

@@ -14,7 +14,10 @@ internal sealed class SourceWorkload(IEnumerable<int> ports, int seed) : IDispos
     private const string Library = "#!lua name=shop\nredis.register_function('one', function() return 1 end)";
     private const int Tags = 40, CommandsMax = 2_000_000;
 
-    /// <summary>@ is a hash tag, # a small number and $ a value. A server refuses the commands that it lacks.</summary>
+    /// <summary>
+    /// The commands to choose from. @ stands for a hash tag, # for a digit and $ for a value. Older servers lack some
+    /// of these commands, and their error replies are ignored.
+    /// </summary>
     private static readonly string[] Templates =
     [
         "INCR @count", "APPEND @log #", "SET @string# $", "SET @session $ EX 9000", "EXPIRE @count 90#0",
@@ -45,7 +48,8 @@ internal sealed class SourceWorkload(IEnumerable<int> ports, int seed) : IDispos
             Call([command, $"large:{command}", .. numbers]);
         Call(["HEXPIRE", "large:HSET", "9000", "FIELDS", "1", "0"]);
         Call(["SET", "large:string", new string('x', 5 << 20)]);
-        Call(["XADD", "large:item", "1-1", "f", new string('y', 16_378)]); // a listpack item of 2^14 - 1 bytes
+        // This value makes a listpack item of 2^14 - 1 bytes, a boundary case of the length encoding in RDB files.
+        Call(["XADD", "large:item", "1-1", "f", new string('y', 16_378)]);
         Write(3_000);
     }
 

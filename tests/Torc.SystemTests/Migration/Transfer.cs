@@ -43,6 +43,7 @@ internal static class Transfer
         import.Errors.ShouldContain(text, customMessage: import.Errors);
     }
 
+    /// <summary>Makes a live import apply its remaining writes and exit (SIGTERM). Returns its output.</summary>
     internal static string CutOver(TorcProcess import)
     {
         import.HasExited.ShouldBeFalse(import.Errors);

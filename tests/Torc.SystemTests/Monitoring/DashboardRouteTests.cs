@@ -8,7 +8,10 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Monitoring;
 
-/// <summary>Tests who may run commands through the dashboard's HTTP routes on a real node.</summary>
+/// <summary>
+/// Tests who may run commands through the dashboard's HTTP routes on a real node. A guest is a caller that has not
+/// logged in. The guard is the check of a request's origin, host name and address.
+/// </summary>
 public sealed class DashboardRouteTests : IDisposable
 {
     private const string Repair = """{"command":["TORC.REPAIR","START"]}""", SlowLog = """{"command":["SLOWLOG","GET"],"onAllNodes":true}""";
@@ -83,7 +86,8 @@ public sealed class DashboardRouteTests : IDisposable
         PostData(Data("SET app:1 new", expected: "stale"), DashboardHeader).Text.ShouldContain("changed");
         client.Text("GET", "app:1").ShouldBe("old");
 
-        // This user may not run MULTI, and the command must not run outside the transaction instead.
+        // A write with a condition (an expected current value) runs in WATCH and MULTI. This user may not run MULTI, so
+        // the write must fail instead of running unconditionally.
         client.Text("ACL", "SETUSER", "app", "on", ">app-password", "~app:*", "+get", "+set", "+watch").ShouldBe("OK");
         client.Text("CONFIG", "SET", "requirepass", "long-password").ShouldBe("OK");
         PostData(get, DashboardHeader).Code.ShouldBe(401);

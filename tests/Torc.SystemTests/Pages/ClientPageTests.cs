@@ -13,14 +13,19 @@ namespace Torc.SystemTests.Pages;
 [Trait(Nightly.Trait, Nightly.Migration)]
 public sealed class ClientPageTests
 {
-    /// <summary>Follows the Python example. For each input line, it increments a counter and prints it.</summary>
+    /// <summary>
+    /// Code appended to the Python example. For each input line, it increments a counter and prints it.
+    /// </summary>
     private const string PythonDriver = """
         import sys
         for _ in sys.stdin:
             print(write_once("INCR", "python"), flush=True)
         """;
 
-    /// <summary>Follows the Node.js example. Each input line is a request ID; it prints the reply or error.</summary>
+    /// <summary>
+    /// Code appended to the Node.js example. It increments a counter with each input line as the request ID, and prints
+    /// the reply or error.
+    /// </summary>
     private const string NodeDriver = """
         require("node:readline").createInterface({ input: process.stdin }).on("line", async (id) =>
           console.log(await torc.call("TORC.REQUEST", id, "INCR", "node").catch(String)));

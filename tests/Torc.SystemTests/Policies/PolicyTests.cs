@@ -8,8 +8,9 @@ using Torc.SystemTests.Wire;
 namespace Torc.SystemTests.Policies;
 
 /// <summary>
-/// Tests the linearizable and siblings conflict policies end to end: the command line, the documented recipes,
-/// contention, a node failure and a restore.
+/// Tests two conflict policies end to end: linearizable, and siblings, which keeps all concurrently written values of a
+/// key for the client to merge. Covers the command line, the documented recipes, contention, a node failure and a
+/// restore.
 /// </summary>
 public sealed class PolicyTests(ITestOutputHelper output)
 {

@@ -19,8 +19,8 @@ internal sealed record ReleasedBuild(string Commit, int Level, bool HasClusterPo
     internal static readonly ReleasedBuild Third = new("55fdf1ba", Level: 7, HasClusterPort: true);
 
     /// <summary>
-    /// A later SDK may have new warnings, which must not fail the build of old code. Precompiling takes longer than it
-    /// saves in one test.
+    /// The options for <c>dotnet build</c>. A later SDK may have new warnings, which must not fail the build of old
+    /// code. Ahead-of-time compilation is off, because it takes longer than the startup time that it saves in one test.
     /// </summary>
     private static readonly string[] Options =
     [

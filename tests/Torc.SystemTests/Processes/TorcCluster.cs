@@ -12,7 +12,7 @@ internal sealed class TorcCluster : IDisposable
 {
     internal const int PortsPerNode = 4;
 
-    // Files this small are sealed, compacted and read back within seconds of load.
+    // Small log segments fill within seconds, so that even short tests cover segment rotation and compaction.
     private const string SegmentBytes = "--segment-bytes=4mb";
     private readonly TemporaryDirectory _root = new();
 

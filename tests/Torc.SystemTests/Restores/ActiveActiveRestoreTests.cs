@@ -6,8 +6,9 @@ using Torc.SystemTests.Wire;
 namespace Torc.SystemTests.Restores;
 
 /// <summary>
-/// Restores an active-active database whose default consistency levels differ from those that its conflict policy
-/// implies.
+/// Tests the restore of a database with the active-active conflict policy, in which each data center accepts writes on
+/// its own. Setting that policy also changes the database's default consistency levels, so a restore must bring back
+/// the levels that the user chose afterward.
 /// </summary>
 [Trait(Nightly.Trait, Nightly.Operations)]
 public sealed class ActiveActiveRestoreTests

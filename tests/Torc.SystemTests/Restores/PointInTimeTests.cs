@@ -57,8 +57,8 @@ public sealed class PointInTimeTests(ITestOutputHelper output)
     }
 
     /// <summary>
-    /// Returns the times that expose an error of one millisecond, however slow the load is: the last time that must
-    /// exclude a write, or the first that must include it.
+    /// Returns the restore times at which an error of one millisecond would change the result. For each acknowledged
+    /// write, that is either the last time that must exclude it, or the first time that must include it.
     /// </summary>
     private static IEnumerable<long> BoundaryTimes(TimedWriter[] writers, bool useSendTimes) => writers
         .SelectMany(static writer => writer.Sequences).SelectMany(static sequence => sequence.Writes)

@@ -42,8 +42,9 @@ internal static class Availability
     ];
 
     /// <summary>
-    /// Waits until the nodes serve these kinds, and answer the others with UNAVAILABLE. Any command may time out until
-    /// the nodes have noticed a fault, but a command of another kind must never succeed.
+    /// Waits until the site's nodes serve the given kinds of command, and answer all others with UNAVAILABLE. Timeouts
+    /// are retried, because the nodes need time to notice a fault. The check fails at once if a command succeeds that
+    /// should be refused.
     /// </summary>
     internal static void ShouldServeOnly(this Site site, CommandKinds served) => Parallel.ForEach(site.Nodes, node =>
     {

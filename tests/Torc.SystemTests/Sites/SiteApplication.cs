@@ -4,7 +4,10 @@ using Torc.SystemTests.Harness;
 
 namespace Torc.SystemTests.Sites;
 
-/// <summary>Drives <c>sites.js</c>, which runs a session store and BullMQ against one node of each site.</summary>
+/// <summary>
+/// Drives <c>sites.js</c>, which runs a session store and BullMQ against one node of each site (data center). A visit
+/// is one write to a session. With sticky sessions, each site writes only its own sessions.
+/// </summary>
 internal sealed class SiteApplication(SiteCluster cluster, bool hasStickySessions = false) : IDisposable
 {
     /// <summary>
@@ -21,7 +24,8 @@ internal sealed class SiteApplication(SiteCluster cluster, bool hasStickySession
 
     /// <summary>
     /// Waits until the sites serve sessions and jobs. Workers compete for jobs, so any of the sites may complete them.
-    /// From then until the next outage, a BUSY error in these sites is a violation.
+    /// Then tells the script that these sites have recovered, so that any BUSY (overload) reply from them fails the
+    /// test until the next outage begins.
     /// </summary>
     internal void ShouldServeSessionsAndJobs(params Site[] sites)
     {

@@ -7,9 +7,10 @@ using Torc.SystemTests.Processes;
 namespace Torc.SystemTests.Soak;
 
 /// <summary>
-/// Four nodes run a <see cref="ChurnLoad"/> for an hour. Halfway, one node is killed for good, and self-healing removes
-/// it. In each half, the peak usage of the last quarter is compared with that of the second quarter. Usage that grows
-/// with the keys ever written would double between them in the first half.
+/// Checks for leaks while four nodes run a <see cref="ChurnLoad"/> (short-lived keys) for an hour. Halfway, one node is
+/// killed permanently, and the cluster removes it automatically. Each half hour is split into quarters, and the peak
+/// usage of the fourth is compared with that of the second. In the first half hour, a leak for every key written would
+/// double the usage between the two.
 /// </summary>
 /// <remarks>Tombstones are kept for a minute instead of an hour, so that the test sees many rounds of collection.</remarks>
 [Trait(Nightly.Trait, Nightly.Soak)]

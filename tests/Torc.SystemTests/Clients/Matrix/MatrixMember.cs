@@ -8,7 +8,8 @@ internal sealed class MatrixMember(ClientLibrary library, string mode, MatrixLis
 {
     private const int PauseMs = 100;
 
-    // Clients that cannot cope with a server hang for far longer; those that can need a second or two, even on a busy machine.
+    // The time limit of one check. A working client needs a second or two even on a busy machine, and a client that is
+    // incompatible with the server hangs for far longer.
     private static readonly TimeSpan TimeLimit = TimeSpan.FromSeconds(10);
     private IMatrixClient _client = start();
 
@@ -31,8 +32,8 @@ internal sealed class MatrixMember(ClientLibrary library, string mode, MatrixLis
     /// and returns the last answer.
     /// </summary>
     /// <remarks>
-    /// A check is always retried once after a known crash of the library. Such crashes can happen even while all nodes
-    /// are up, because a node with a slow disk hands its slots to another master.
+    /// A check is always retried once after a known crash of the library. A topology change can trigger such a crash
+    /// even while all nodes are up, because a Torc node with a slow disk hands its hash slots to another master.
     /// </remarks>
     internal async Task<MatrixAnswer> AskAsync(string check, bool retry)
     {

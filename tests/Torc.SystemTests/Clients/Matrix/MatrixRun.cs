@@ -14,7 +14,8 @@ internal sealed class MatrixRun : IDisposable
     // On two cores, more clients would spend their time limit waiting for each other's CPU time.
     private const int ClientsAtOnce = 5;
 
-    // A client that spreads its 600 commands evenly sends more than 100 of them to the fourth node.
+    // The number of a client's commands that must reach a newly added node. The write and read checks send 600 commands
+    // in total, so a client that uses all four nodes sends well over 100 to each.
     private const int CommandsMin = 30;
     private static readonly TimeSpan StartLimit = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan LoadLimit = TimeSpan.FromSeconds(10);

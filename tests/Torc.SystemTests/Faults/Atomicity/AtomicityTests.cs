@@ -18,8 +18,8 @@ public sealed class AtomicityTests(ITestOutputHelper output)
     private const int FaultMsMin = 100;
     private const int DeliveryMs = 150;
 
-    // A fault must outlast peer-down-ms and the requests in flight, or the nodes never act on their different views of
-    // the cluster. The default, short run lowers those timeouts to get there sooner.
+    // A fault must outlast the failure detection and request timeouts. Otherwise the nodes simply wait for it to end,
+    // and never recover an interrupted commit. The default, short run lowers those timeouts to save time.
     private static readonly int FaultMsMax = KillScale.IsFull ? 10_000 : 3_000;
     private static readonly string[] Options = KillScale.IsFull
         ? []
@@ -119,8 +119,9 @@ public sealed class AtomicityTests(ITestOutputHelper output)
                 break;
         }
 
-        // A cut at a random moment seldom splits a round of messages. Replies pile up at the victim while it is
-        // paused, so when it resumes, all its transactions take their next step and reach only one of its peers.
+        // Cuts a link so that commit messages reach only one of the victim's two peers, which a cut at a random moment
+        // seldom achieves. Replies pile up while the victim is paused, so all its transactions send their next message
+        // just after the cut.
         void CutDuringCommits()
         {
             victim.Process.Signal(Signals.Pause);

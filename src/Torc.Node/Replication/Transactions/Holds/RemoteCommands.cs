@@ -32,10 +32,10 @@ internal sealed class RemoteCommands(int rowBytes, RowCapture? capture = null)
 
     private readonly List<byte[]> _commands = [];
     private readonly List<Answer> _answers = [];
-    private byte[] _head = [], _value = []; // the two strings that encode Value
+    private byte[] _head = [], _value = []; // the header and the payload of Value, as the coordinator sent them
     private int _next, _evaluated, _rounds; // commands issued in this run, commands evaluated, round trips
     private int _leadingReads; // the commands before the first one that may write
-    private int _skipped; // the commands that the current round has not sent
+    private int _skipped; // leading reads that the current round omits, because their replies are known
     private bool _changesKey;
 
     /// <summary>The number of rounds after which the row is fetched instead.</summary>
@@ -74,6 +74,7 @@ internal sealed class RemoteCommands(int rowBytes, RowCapture? capture = null)
     /// <summary>Whether this run's commands change the key. The result is <see cref="Value"/>.</summary>
     public bool ChangesKey => _changesKey && _next > 0;
 
+    /// <summary>The key's value after the evaluated commands, according to the coordinator.</summary>
     public LockedValue Value => LockedValue.Read(_head, _value);
 
     public void BeginRun() => _next = 0;
@@ -84,7 +85,8 @@ internal sealed class RemoteCommands(int rowBytes, RowCapture? capture = null)
     public bool TryAnswer(Request request, ByteWriter reply, out KeyEventList events)
     {
         using var command = new ByteWriter();
-        // The index makes repeated commands such as SPOP choose different random elements.
+        // The operation number seeds random choices, so using the command's position makes repeated commands such as
+        // SPOP choose different elements.
         ForwardMessage.WriteBody(command, operation: (ulong)_next, request);
         if (_next == _commands.Count || !command.Written.SequenceEqual(_commands[_next]))
         {

@@ -114,7 +114,7 @@ internal static class RemoteRunCommand
             command.Reset();
         }
         FreeList<Request>.Return(command);
-        row.EndDraft();
+        row.EndDraft(); // turns the commands' edits into a patch, and restores the stored row
         reply.BulkInteger(row.IsToBeWritten ? 1 : 0);
         row.ValueAt(now.WallMs).WriteReply(reply);
         PageFaultException? fault = row.Fault is { Fault: PageFault.TooLarge } ? null : row.Fault;

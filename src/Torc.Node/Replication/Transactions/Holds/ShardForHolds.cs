@@ -16,7 +16,10 @@ using Torc.Node.Replication.Transactions.LegacyCommits;
 
 namespace Torc.Node.Replication.Transactions.Holds;
 
-/// <summary>What a shard provides for reserving keys for a transaction, besides <see cref="ShardCore"/>.</summary>
+/// <summary>
+/// The parts of a shard, besides <see cref="ShardCore"/>, that the code for holds may use. A hold is a transaction's
+/// lock on a key, kept by the node that coordinates the key.
+/// </summary>
 internal sealed class ShardForHolds(Shard shard) : ShardCore(shard)
 {
     // Other components of the shard.
@@ -32,18 +35,20 @@ internal sealed class ShardForHolds(Shard shard) : ShardCore(shard)
     public OperationPool Pool => Shard.Pool; // reusable operation objects
     public Promises Promises => Shard.Promises; // Paxos promises to reject older writes of a key
     public ChosenVersions ChosenVersions => Shard.ChosenVersions; // row versions that Paxos is known to have chosen
-    public ReplacedRequests ReplacedRequests => Shard.ReplacedRequests; // overwritten request IDs, to detect retries
+    // The request IDs that were stored in rows since overwritten, kept so that a retried request is still recognized.
+    public ReplacedRequests ReplacedRequests => Shard.ReplacedRequests;
     public RequestReplies Replies => Shard.Replies; // delivers replies to clients and forwarding nodes
     public StalledForwards StalledForwards => Shard.StalledForwards; // reroutes requests around stalled coordinators
     public StallDetector Stalls => Shard.Stalls; // detects peers that are up but have stopped answering
     public WriteCounters WriteCounts => Shard.WriteCounts; // statistics on the protocols that writes use
 
     // The shard's state and functions.
-    // Returns the versions by which WATCH detects writes to a key that is now missing.
+    // For a missing key, returns the version of its tombstone, and the version up to which tombstones may have been
+    // erased. WATCH uses them to detect that the key was created and deleted again.
     public Absence AbsenceOf(byte keyspace, ushort partition, in RowView row) =>
         Shard.AbsenceOf(keyspace, partition, row);
 
-    // Only for passing to the protocols that this one calls.
+    // The same shard as other protocols see it. The code for holds only passes these on when it calls those protocols.
     public ShardForExecution ForExecution => Shard.For.Execution;
     public ShardForFeeds ForFeeds => Shard.For.Feeds;
     public ShardForPaxos ForPaxos => Shard.For.Paxos;

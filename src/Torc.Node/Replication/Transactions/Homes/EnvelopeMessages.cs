@@ -18,7 +18,8 @@ internal enum EnvelopeOutcome : byte
     UnknownScript = 3,
 
     /// <summary>
-    /// A batch with some of the calls may commit. The origin must check the <see cref="RequestRecord"/>.
+    /// The home tried to commit some of the calls, and does not know whether it succeeded. The origin must find out
+    /// from the <see cref="RequestRecord"/>, a row that is written in the same commit.
     /// </summary>
     Unknown = 4,
 }

@@ -16,8 +16,8 @@ namespace Torc.Node.Replication.Transactions.Homes;
 internal sealed class Envelopes(ShardForHomes shard)
 {
     /// <summary>
-    /// Each envelope in flight uses one request record. Several overlap, so that a call need not wait for the round
-    /// trip of an earlier one.
+    /// The maximum number of envelopes in flight to one partition, since each needs its own request record. With more
+    /// than one, a call need not wait for the round trip of an earlier envelope.
     /// </summary>
     private const int RecordsPerPartition = 4;
 
@@ -126,7 +126,8 @@ internal sealed class Envelopes(ShardForHomes shard)
                 RunHere(entry);
                 continue;
             }
-            // Any replica can run a series whose keys are not busy, so the home of a busy one has priority.
+            // The envelope goes to one node. Prefer the home of a series with contended keys, because the other series
+            // can run on any replica of the partition.
             home = home is null || entry.Series.Route is { IsBusy: true } ? own : home;
             members.Add((entry, written));
             calls += written;

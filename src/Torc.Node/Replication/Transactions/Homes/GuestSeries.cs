@@ -79,11 +79,11 @@ internal sealed class GuestSeries : TransactionSeries
         _runs[count - 1].HasChanged ? _header.Record.Commit(ResultsOf(count), _shard.Now.WallMs) : null;
 
     /// <summary>
-    /// Gives up if a replica has a newer request record, because no retry could commit. The origin reuses a record's
-    /// key for successive envelopes, and each may only replace a row older than its ID, a timestamp of the origin. So a
-    /// newer row means that the origin has canceled this envelope, or that an earlier envelope got a higher ID because
-    /// the origin's clock was further ahead before a restart. That row would block a cancellation too, so the calls are
-    /// explicitly returned to the origin.
+    /// Gives up if a replica refused the batch because its request record is newer than this envelope's ID (a timestamp
+    /// of the origin). An envelope may only overwrite an older record, so no retry could commit.
+    /// Usually the origin has canceled the envelope. But the record may also come from an earlier envelope, if the
+    /// origin restarted and its clock went back. The origin could not write a cancellation over that record either, so
+    /// it needs this shard's reply that no call has run.
     /// </summary>
     public override void OnConflict(BatchResult result) => _isCanceled |= result.Refusals.Any(refusal =>
         refusal is { Vote: KeyVote.Newer, Key.Entry.Keyspace: KeyspaceSettings.SystemId }

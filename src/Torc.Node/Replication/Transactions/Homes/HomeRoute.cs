@@ -9,16 +9,19 @@ namespace Torc.Node.Replication.Transactions.Homes;
 /// </summary>
 /// <param name="Since">When the route was created, and by which node.</param>
 /// <param name="Partition">The partition whose shard runs the transactions.</param>
-/// <param name="IsBusy">Transactions have competed for the keys. Otherwise the route only leads to a large row.</param>
+/// <param name="IsBusy">
+/// Whether transactions have competed for the keys. If not, the route exists only so that transactions run where a
+/// large row is stored, instead of fetching it.
+/// </param>
 /// <param name="IsPinned">
 /// The partition has a row that is too large for another shard to keep a copy of, so the transactions must run there.
 /// </param>
 internal sealed record HomeRoute(Version Since, ushort Partition, bool IsBusy, bool IsPinned)
 {
     /// <summary>
-    /// Chooses between two routes that a transaction's keys have. All nodes choose alike: a pinned route, then a busy
-    /// one, then the older one, so that work stays at the home that it has. The partition breaks a tie, because the
-    /// clocks of two shards of one node can issue the same timestamp.
+    /// Chooses between the routes of two keys that one transaction uses. Every node prefers a pinned route, then a busy
+    /// one, then the older one, so that an established home does not move. The partition breaks a tie, because two
+    /// shards of one node can issue the same timestamp.
     /// </summary>
     public static HomeRoute? Better(HomeRoute? left, HomeRoute? right)
     {

@@ -32,8 +32,9 @@ internal interface IGuestTransaction
     bool TryRun(Workspace workspace, ByteWriter results);
 
     /// <summary>
-    /// Publishes the keyspace notifications of the latest run, because only the node that ran the transactions knows
-    /// their order.
+    /// Called after the commit, to publish the keyspace notifications of the transaction's last run through the shard's
+    /// outgoing message buffers. The client's node cannot publish them, because it does not know the order in which
+    /// different nodes' transactions committed.
     /// </summary>
     void OnCommitted(Outbox outbox);
 }

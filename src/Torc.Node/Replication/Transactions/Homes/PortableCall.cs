@@ -20,7 +20,10 @@ internal enum CallTraits : byte
     /// <summary>The client is connected to the port for cluster clients.</summary>
     ClusterClient = 4,
 
-    /// <summary>A command that runs as a transaction only to keep its order, and still counts hits and accesses.</summary>
+    /// <summary>
+    /// The call is an ordinary command, wrapped in a transaction only to keep its place in a pipeline. It must still
+    /// update the keyspace hit and miss counters and its keys' access times.
+    /// </summary>
     CountsKeyUsage = 8,
 
     /// <summary>A <see cref="CountsKeyUsage"/> command that only reads.</summary>
@@ -42,7 +45,10 @@ internal enum CallTraits : byte
 /// </summary>
 /// <param name="Traits">See <see cref="CallTraits"/>.</param>
 /// <param name="User">The user whose rights apply while the commands run. Empty if they need none.</param>
-/// <param name="RulesDigest">A digest of that user's rights and the script limits on the client's node, or 0.</param>
+/// <param name="RulesDigest">
+/// A hash of that user's ACL rules and of the script limits on the client's node, or 0. The receiving node compares it
+/// with its own, to be sure that it would enforce the same rules.
+/// </param>
 /// <param name="Commands">
 /// The commands, which the client's node has already checked. They carry the client's database numbers, not the IDs
 /// under which the databases are stored, which can differ after SWAPDB.

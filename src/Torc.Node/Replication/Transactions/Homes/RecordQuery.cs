@@ -13,7 +13,8 @@ namespace Torc.Node.Replication.Transactions.Homes;
 /// reply is an <see cref="EnvelopeReply"/>: committed if the record has the envelope's ID, and otherwise unknown.
 /// </summary>
 /// <remarks>
-/// Only committed batches store a record, so one replica's value is final, and the query need not wait for locks.
+/// No quorum read is needed. The row is written only after its commit has been decided, so finding it on one replica
+/// proves the outcome, even while another commit has locked the row.
 /// </remarks>
 internal sealed class RecordQuery(ShardForHomes shard, ushort origin, EnvelopeHeader header) : IResumable
 {

@@ -22,13 +22,15 @@ internal sealed class RouteUpdates(ShardForHomes shard)
     private const int KeysPerEventMax = 32, KeysPerMessageMax = 1_024;
 
     /// <summary>
-    /// The age at which a route is no longer renewed. A single transaction can give two busy job queues the same home,
-    /// and the expiry separates them again.
+    /// The age at which a route is no longer renewed. One transaction that touches two unrelated sets of contended
+    /// keys, such as two job queues, gives both the same home. Expiry lets them get separate homes again.
     /// </summary>
     private const int AgeMsMax = 60_000;
 
     private readonly Dictionary<ulong, HomeRoute> _unannounced = [];
-    private readonly Dictionary<ulong, ushort> _lastOrigins = []; // by key: the node that last sent all of a batch
+    // For each key whose route is due for renewal: the node that sent all transactions of its last committed batch.
+    // If a different node sends the next batch, the key is still contended, and the route is renewed.
+    private readonly Dictionary<ulong, ushort> _lastOrigins = [];
     private bool _hasAnnouncedSinceTick;
 
     private RouteTable Table => shard.Routes;
@@ -62,8 +64,9 @@ internal sealed class RouteUpdates(ShardForHomes shard)
     }
 
     /// <summary>
-    /// Routes a transaction's keys to the partition of a row that is too large to copy. The route is pinned there
-    /// unless other shards can keep a cached copy (mirror) of the row.
+    /// Routes a transaction's keys to the partition of a row that is too large to fetch for every transaction. Unless
+    /// other shards can keep a cached copy (mirror) of the row, the route is pinned, which makes it win over unpinned
+    /// routes.
     /// </summary>
     public HomeRoute OnLargeRow(ushort partition, bool canMirror, List<ClaimedKey> keys)
     {

@@ -10,9 +10,10 @@ namespace Torc.Node.Replication.Transactions.Homes;
 /// record's replicas (<see cref="RecordQuery"/>), until either succeeds.
 /// </summary>
 /// <remarks>
-/// If the home's batch is prepared, the cancellation runs into its locks, so the replicas finish or abort that batch.
-/// The replicas are queried by message, because the record's partition can belong to another shard of this node, in
-/// which case this shard cannot run an ordinary read on it.
+/// If the home stopped in the middle of its commit, that commit still has the record locked. The attempt to cancel then
+/// makes the replicas finish or abort the commit, so that a later attempt or query succeeds.
+/// The replicas are queried by message, because this shard can run an ordinary read only on its own partitions, and the
+/// record may be in another shard's partition.
 /// </remarks>
 /// <param name="shard">The shard that sent the envelope.</param>
 /// <param name="record">

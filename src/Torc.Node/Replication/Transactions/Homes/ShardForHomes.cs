@@ -7,7 +7,8 @@ using Torc.Node.Replication.Transactions.Execution;
 namespace Torc.Node.Replication.Transactions.Homes;
 
 /// <summary>
-/// What a shard provides for running the transactions on contended keys at one shard, besides <see cref="ShardCore"/>.
+/// The parts of a shard, besides <see cref="ShardCore"/>, that the code for homes may use. The home of some contended
+/// keys is the one shard in the cluster that runs all transactions on them.
 /// </summary>
 internal sealed class ShardForHomes(Shard shard) : ShardCore(shard)
 {
@@ -27,7 +28,8 @@ internal sealed class ShardForHomes(Shard shard) : ShardCore(shard)
     // Shared by all shards of the node.
     public RouteTable Routes => Shard.Node.Routes; // maps contended keys to their homes
     public UntaggedKeyReports UntaggedKeys => Shard.Node.UntaggedKeys; // keys that a common hash tag would speed up
-    public bool IsInSyncOnNode(int partition) => Shard.Node.IsInSyncHere(partition); // on any local shard
+    // Whether this node's replica of the partition is up to date, whichever of its shards stores it.
+    public bool IsInSyncOnNode(int partition) => Shard.Node.IsInSyncHere(partition);
     public IGuestRunner NewGuestRunner() => Shard.Node.NewGuestRunner(Index); // runs other nodes' transactions
     public int ShardOf(int partition) => Shard.Node.ShardOf(partition);
 }

@@ -1,5 +1,5 @@
-// Transactions on busy (contended) keys run on one shard, their home, because nodes that take turns on a key spend most
-// of their time on handovers. docs/internals/homes.md explains the design.
+// Transactions on busy (contended) keys run on one shard, their home. If each node ran its own, most of the time would
+// go into passing the right to write the keys from node to node. docs/internals/homes.md explains the design.
 //
 // RouteUpdates decides which keys have a home. The node of a client, the origin, sends its transactions there in
 // messages called envelopes (Envelopes), and the home runs them in its next batch (GuestSeries). A RequestRecord makes
@@ -42,8 +42,9 @@ internal sealed class ShardHomes(ShardForHomes shard)
     /// </summary>
     public void Run(TransactionSeries series)
     {
-        // A priority means that the connection's WATCH has reserved the keys. An envelope carries no priority, so the
-        // transactions would wait behind their own reservation.
+        // A series has a priority (a timestamp) if its connection's WATCH has reserved the keys under that timestamp.
+        // Such a series must run here. An envelope does not carry the timestamp, so the home would take the reservation
+        // for another client's, and wait for it.
         if (!series.Priority.IsNone || RemoteHomeOf(series) is null)
             shard.Transactions.Add(series);
         else
@@ -158,8 +159,8 @@ internal sealed class ShardHomes(ShardForHomes shard)
     }
 
     /// <summary>
-    /// Replies through CommitLinks, which delays the message until this shard's own vote on the commit is durable, just
-    /// as for the reply to a local client.
+    /// Sends an envelope's outcome to its origin. Commits.Links delays the message until this shard's log record of the
+    /// commit is durable, so that no client sees a result that a crash could undo.
     /// </summary>
     private void Reply(ushort origin, EnvelopeHeader header, EnvelopeOutcome outcome, ReadOnlySpan<byte> results)
     {

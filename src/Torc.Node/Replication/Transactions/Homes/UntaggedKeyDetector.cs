@@ -1,11 +1,13 @@
 // Finds the busy (contended) keys that a hash tag would make faster, and reports them to all nodes for the cluster's
 // status.
 //
-// Contended keys that transactions use together share a route to their home, the shard that runs those transactions. If
-// a batch commits such keys on different shards or replicas, the home has to copy rows and needs a second round of
-// messages. The other keys of a batch prove nothing, because a batch also contains unrelated transactions. Keys with a
-// hash tag are left out for the same reason: two tagged queues can share a route by accident. A gate key is a hash of
-// the database and the key.
+// Contended keys that transactions use together share a route to their home, the shard that runs those transactions and
+// commits them in batches. If such keys are stored on different shards or replicas, the home has to fetch rows and
+// needs a second round of messages, which a common hash tag would avoid.
+//
+// Only keys with the same home count as used together, because a batch also contains unrelated transactions. Keys that
+// already have a hash tag are ignored, because unrelated tags can get the same home by accident. A gate key is a hash
+// of the database and the key.
 //
 //   message  | UntaggedKeys | ...
 
@@ -22,9 +24,9 @@ internal sealed class UntaggedKeyDetector(ShardForHomes shard)
     public const int WindowMs = 2_000;
 
     /// <summary>
-    /// A load is sustained if it commits the minimum number of transactions in a window, spread over the minimum number
-    /// of intervals. The number of batches would be a poor measure, because the slower a queue is, the fewer and larger
-    /// its batches are.
+    /// Keys are reported only under sustained load: at least TransactionsMin transactions in a window, spread over at
+    /// least IntervalsMin intervals. Batches are not counted instead, because slow commits produce fewer, larger
+    /// batches, which would hide the worst cases.
     /// </summary>
     private const int TransactionsMin = 40, IntervalsMin = 4, IntervalMs = 200;
 
@@ -32,7 +34,8 @@ internal sealed class UntaggedKeyDetector(ShardForHomes shard)
 
     private static readonly SearchValues<byte> Separators = SearchValues.Create(":/.|_-"u8);
 
-    // By home partition and by the database's storage ID (its place).
+    // Keyed by home partition and by Place, the internal ID under which a database is stored. After SWAPDB, that ID
+    // differs from the database number that clients use.
     private readonly Dictionary<(ushort Home, byte Place), Tally> _tallies = [];
     private long _batch, _windowEndMicros;
     private int _batchesInTick;

@@ -8,7 +8,10 @@ namespace Torc.Node.Replication.Transactions.Homes;
 /// </summary>
 public sealed class UntaggedKeyReports
 {
-    /// <summary>A report outlasts two detection windows, so that one quiet window does not make it flicker.</summary>
+    /// <summary>
+    /// A shard repeats its report once per detection window while the keys stay contended. A report lives for more than
+    /// two windows, so that one quiet window does not remove the keys from the cluster's status.
+    /// </summary>
     internal const int LifetimeMs = 5 * UntaggedKeyDetector.WindowMs / 2;
 
     private readonly ConcurrentDictionary<(ushort Node, ushort Shard), Report> _bySource = new();

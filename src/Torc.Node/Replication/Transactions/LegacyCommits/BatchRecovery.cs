@@ -4,15 +4,16 @@
 // Recovery takes a hold (a lock at the coordinator) on each key of the batch. A hold reads the row from a quorum, whose
 // replicas promise to reject older writes, which stops the old coordinator. The rows then decide the outcome:
 //
-//   - A row records the batch. A quorum stored it, so it is committed. Missing rows are written, and existing ones
-//     are written again, because too few replicas may have them.
-//   - All rows are as they were before. The outcome is open, and no command has relied on it, so it is written now.
-//   - A row has another read-modify-write. The batch finished earlier or never committed, because a quorum that
-//     stores a batch gives no promises for its keys until it has finished. The batch is dropped.
+//   - Some row already has the batch's write. Rows are applied only after the commit, so the batch is committed.
+//     All its rows are written, including those that were found, because too few replicas may have them.
+//   - All rows are older than the batch. No client has seen either outcome, so recovery commits the batch now.
+//   - No row has the batch's write, and a later read-modify-write (such as INCR) has changed one. That needed a
+//     quorum's promises, which replicas withhold while they store an unfinished batch for the key. So the batch
+//     either finished earlier or never committed, and it is dropped.
 //
-// A later plain write replaces the batch's row for its key. A patch needs the row that it applies to, but a quorum may
-// show a newer row from an uncommitted write. Then only a replica that stores the batch can finish it, because it has
-// preserved that row. A gate key is a hash of the database and the key.
+// A key that a later plain write (such as SET) has overwritten is skipped. A batch's entry may be a patch: a diff from
+// a base row. If the quorum returns a different row, left by an uncommitted write, then only a replica that stores the
+// batch can finish it, because that replica has kept the base row. A gate key is a hash of the database and the key.
 
 using Torc.Core.Rows;
 using Torc.Node.Replication.Contracts;
@@ -149,8 +150,8 @@ internal sealed class BatchRecovery(ShardForLegacyCommits shard, LegacyBatch bat
     public static bool IsObsolete(RowState[] found) => Array.IndexOf(found, RowState.Applied) < 0 && Array.IndexOf(found, RowState.Superseded) >= 0;
 
     /// <summary>
-    /// Classifies a row. A replica that stores the batch can lose a patch's base row only to a flush or to expiry, so
-    /// on such a replica a missing base counts as replaced.
+    /// Classifies a row. Without a client, recovery is running on a replica that stores the batch. Such a replica keeps
+    /// a patch's base row unless the key is flushed or expires, so a missing base counts as a later write.
     /// </summary>
     private RowState Classify(BatchEntry entry, in RowView row) =>
         Classify(batch.Id, entry, row, shard.GcWatermarks.InEffect(batch.Partition)) is var found
@@ -175,8 +176,8 @@ internal sealed class BatchRecovery(ShardForLegacyCommits shard, LegacyBatch bat
     {
         shard.LegacyBatches.Forget(batch.Id);
         Send(shard, BatchStep.Drop, batch);
-        // A former replica that handed the batch over is not covered by Send. Unless it is notified too, it retries
-        // forever and keeps renewing the promises.
+        // The request may come from a former replica that still stores the batch, which Send does not reach. Unless it
+        // drops the batch too, it requests recovery forever, and each attempt locks the keys again.
         if (client is { Session: null, Owner: null } && !shard.View.Map!.IsMember(batch.Partition, client.OriginNode))
             LegacyBatchMessage.Write(shard.Outbox.Immediate(client.OriginNode), 0, BatchStep.Drop, batch);
     }

@@ -36,7 +36,8 @@ internal sealed class BatchRequests(ShardForLegacyCommits shard)
                 if (applied.Outcome == ApplyOutcome.Applied)
                     batches.Forget(step.BatchId);
                 else
-                    // if the message cannot wait, recovery finishes the batch later
+                    // Queue the message to be handled again. If that is refused, the batch stays stored, and
+                    // BatchRecovery applies it after a timeout.
                     shard.ReplicaRequests.TryPark(from, message, applied.Cold);
                 break;
             case BatchStep.Drop:
@@ -58,7 +59,7 @@ internal sealed class BatchRequests(ShardForLegacyCommits shard)
             ApplyOutcome.LacksBase when step.Batch is { HasPatches: true } => WriteStatus.NeedsFullRow,
             _ => WriteStatus.Refused,
         };
-        Answer(from, message, step.Operation, status, result.Winner); // Winner: the newest version, if one is reported
+        Answer(from, message, step.Operation, status, result.Winner); // Winner: the version that blocked the batch
     }
 
     private void Answer(ushort from, in PeerMessage message, ulong operation, WriteStatus status, Version winner) =>

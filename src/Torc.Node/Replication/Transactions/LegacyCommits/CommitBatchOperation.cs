@@ -190,7 +190,9 @@ internal sealed class CommitBatchOperation : BatchOperation, IResumable
         if (_isCommitted)
             return;
         _request.MayBeApplied = true;
-        if (_request.Owner is null) // a client sent the request, and not a recovery; its retry starts one
+        // A request without an owner comes from a client, and routing it again starts a BatchRecovery. Otherwise a
+        // recovery sent the request, and only needs to learn that this attempt failed.
+        if (_request.Owner is null)
             Shard.Route(_request);
         else
             Shard.Replies.Error(_request, "TIMEOUT too few replicas accepted the write batch", refused: false);

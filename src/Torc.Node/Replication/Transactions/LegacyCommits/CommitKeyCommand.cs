@@ -5,9 +5,11 @@ using Torc.Protocols.Resp;
 namespace Torc.Node.Replication.Transactions.LegacyCommits;
 
 /// <summary>
-/// The internal command <c>torc.keep key lock value version new-version</c>, which writes a <see cref="LockedValue"/>
-/// to one locked key and releases it. The reply is null if the key no longer has the version that was read (0 for a
-/// missing key). A newer plain write is ordered after the transaction, so the command then succeeds without writing.
+/// The internal command <c>torc.keep key lock value version new-version</c>, which commits a transaction that has
+/// locked one key: it writes the new <see cref="LockedValue"/> and releases the lock. The reply is null if the key no
+/// longer has the version that the transaction read (0 for a missing key).
+/// The exception is a plain write, such as SET, with a version above new-version. It would have overwritten the
+/// transaction's value anyway, so the command succeeds without writing.
 /// </summary>
 internal static class CommitKeyCommand
 {

@@ -165,8 +165,8 @@ internal sealed class PendingBatches(ShardForLegacyCommits shard)
             {
                 if (shard.Rows.Read(key, finished, shard.Outbox, out RowView row, out ColdRead? cold) == FindOutcome.Cold)
                     return new ApplyResult(ApplyOutcome.Cold, false, Version.None, false, cold);
-                // A row without request IDs comes from a plain write. Even a newer one is no conflict, because it is
-                // ordered after the batch.
+                // Only a newer read-modify-write conflicts with the batch, and only those store request IDs in a row. A
+                // newer plain write, such as SET, has read nothing, so it simply overwrites the batch's value.
                 promised = row.HasRequestIds ? row.MaxVersion : Version.None;
                 ApplyOutcome outcome = entry.Prepare(shard.ForCommits, batch.Partition, row, out SpaceNeed need);
                 if (outcome != ApplyOutcome.Applied)
@@ -213,7 +213,9 @@ internal sealed class PendingBatches(ShardForLegacyCommits shard)
                 return applied;
             if (applied.Outcome is ApplyOutcome.Stalled or ApplyOutcome.DiskFull or ApplyOutcome.MemoryFull)
                 return WaitResult(null);
-            pending.Advance(); // if a newer promise rejected the row, another coordinator finishes the batch
+            // Skip the entry even if a newer promise rejected it. The coordinator that obtained that promise is
+            // recovering the batch, and writes the row itself.
+            pending.Advance();
         }
         return new ApplyResult(ApplyOutcome.Applied, true, Version.None, false, null);
     }
@@ -338,10 +340,10 @@ internal sealed class PendingBatches(ShardForLegacyCommits shard)
     }
 
     /// <summary>
-    /// Drops older batches that share a key with this one. A newer batch proves that they finished or never committed,
-    /// because a quorum has voted on the key since. This replica may be the last to have an older batch, if it crashed
-    /// before it learned the outcome. Waiting for that batch could deadlock, because the newer batch may need this
-    /// replica.
+    /// Drops older batches that share a key with this one. The newer batch needed a quorum's promises for the key,
+    /// which an unfinished committed batch would have blocked. So the older ones have finished or never committed, and
+    /// this replica has missed the outcome, for example in a crash. Waiting for their recovery instead could deadlock:
+    /// it waits for the newer batch, which may need this replica for its quorum.
     /// </summary>
     private void ForgetOlder(LegacyBatch batch)
     {

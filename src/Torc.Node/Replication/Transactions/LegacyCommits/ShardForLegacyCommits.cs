@@ -33,7 +33,7 @@ internal sealed class ShardForLegacyCommits(Shard shard) : ShardCore(shard)
     public void Route(Request request, int coordinator = Router.None) => Shard.Route(request, coordinator);
     public void RunHere(Request request) => Shard.RunHere(request); // with this node as the coordinator
 
-    // Only for passing to the protocols that this one calls.
+    // The same shard as other protocols see it. This protocol only passes these on when it calls those protocols.
     public ShardForCommits ForCommits => Shard.For.Commits; // the current commit protocol
     public ShardForHolds ForHolds => Shard.For.Holds; // holds are a transaction's key locks at the coordinator
 }
