@@ -101,8 +101,8 @@ internal sealed class HostedShard : IDisposable, IFatalErrorHandler
     /// </summary>
     /// <param name="outputBytesMax">The limit on the client's unread replies.</param>
     /// <param name="cancelsFirstRead">
-    /// Cancels the connection's first read, as happens when a wake-up that was meant for its previous handler arrives
-    /// late.
+    /// Cancels the connection's first read. In production, this happens when the node finishes loading, and cancels the
+    /// read of the handler that answered LOADING after that handler has already returned.
     /// </param>
     public (IDuplexPipe End, Task Served, ClientConnection Connection) Connect(long outputBytesMax = 1 << 20, bool cancelsFirstRead = false)
     {

@@ -16,16 +16,16 @@ using Torc.Storage;
 namespace Torc.Tests.Node;
 
 /// <summary>
-/// In steady state, GET and SET must allocate nothing in the layers below Torc.Hosting, whether or not they are
-/// forwarded.
+/// In steady state, GET and SET must allocate nothing, even if they are forwarded to another node. The socket and
+/// thread layer (Torc.Hosting) is not covered.
 /// </summary>
 public class AllocationTests
 {
     private const int Rounds = 5_000;
 
     /// <summary>
-    /// Long enough for a pipeline to be treated as a bulk load. On a cluster, a shorter pipeline runs as a transaction,
-    /// which allocates.
+    /// Enough repeats of one command for a pipeline to count as a bulk load, whose commands run independently. On a
+    /// cluster, a shorter pipeline runs as a transaction to keep its order across keys, and that allocates.
     /// </summary>
     private const int KeysPerBatch = 8;
 

@@ -87,7 +87,10 @@ public class FrozenNumbersTests
         KeyspaceSettings.LocalId.ShouldBe((byte)255);
     }
 
-    /// <summary>A node that runs part of a transaction for another one answers with these numbers.</summary>
+    /// <summary>
+    /// An event's number is its position in this list. A node that runs commands for a peer's transaction reports their
+    /// events by number, so new names may only be appended.
+    /// </summary>
     [Fact]
     public void Keyspace_notifications_keep_their_numbers()
     {

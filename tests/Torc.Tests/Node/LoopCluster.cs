@@ -84,8 +84,8 @@ internal sealed class LoopCluster
     public long BytesSent { get; private set; }
 
     /// <summary>
-    /// Options that disable one-round updates, so that every read-modify-write runs two-round Paxos at the key's usual
-    /// coordinator.
+    /// Options under which every read-modify-write runs both Paxos rounds (promise, then write) at the key's
+    /// coordinator. By default, the client's node first tries to commit it in a single round trip.
     /// </summary>
     public static NodeOptions TwoRounds { get; } = new() { OneRoundBytesMax = 0 };
 

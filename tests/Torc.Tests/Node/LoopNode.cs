@@ -75,7 +75,9 @@ internal sealed class LoopNode
 
     public int Index { get; }
 
-    /// <summary>The number of this run of the node, which keeps its IDs apart from those of earlier runs.</summary>
+    /// <summary>
+    /// How often the node has started. It is part of the process's ID, so that each restart gets a different one.
+    /// </summary>
     public ushort Starts { get; }
 
     /// <summary>How far this node's wall clock is ahead of the cluster's.</summary>
@@ -380,7 +382,7 @@ internal sealed class LoopNode
             _cluster.Send(Index, node, frames);
     }
 
-    /// <summary>Nothing is synced from now on, so the frames that wait for the log stay here.</summary>
+    /// <summary>Simulates hung disks: log syncs stop, and outgoing frames that require a sync are held back.</summary>
     public void HangDisks() => _framesAwaitingSync = [];
 
     public void ResumeDisks()

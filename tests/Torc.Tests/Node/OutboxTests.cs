@@ -4,12 +4,14 @@ using Torc.Node.Cluster.Messages;
 namespace Torc.Tests.Node;
 
 /// <summary>
-/// Tests the outbox, which collects a shard's outgoing messages for the host. Gated messages wait for a log sync, and
-/// immediate messages do not.
+/// Tests the outbox, in which a shard collects messages for the server to send, with one buffer per destination node.
+/// Gated messages wait for a log sync, and immediate messages do not.
 /// </summary>
 public sealed class OutboxTests
 {
-    /// <summary>The host sends a node's frames once for each time that the node is listed.</summary>
+    /// <summary>
+    /// The server sends one buffer for each entry in the node lists, so a duplicate entry would send messages twice.
+    /// </summary>
     [Fact]
     public void A_node_is_listed_once_however_often_its_empty_buffer_is_asked_for()
     {

@@ -60,7 +60,9 @@ internal sealed class ModelCluster : IProvisioner
     /// <summary>If true, topology changes never finish.</summary>
     public bool IsStalled { get; set; }
 
-    /// <summary>If true, no proposed map is adopted, as if the voters had no majority.</summary>
+    /// <summary>
+    /// If true, no proposed map is adopted, as if the nodes that vote on cluster maps had lost their majority.
+    /// </summary>
     public bool HasNoVoters { get; set; }
 
     public string Reason => _controllers[State.Controller].Reason;

@@ -133,8 +133,8 @@ public sealed class RebalanceRuleTests
     }
 
     /// <summary>
-    /// Creates ten nodes with the scattered placement of an older release. They have no provisioner, and the load needs
-    /// all of them.
+    /// Creates ten nodes with the scattered placement of an older release. The autoscaler can only rebalance them: it
+    /// has no provisioner to start machines, and the load is too high to remove a node.
     /// </summary>
     private static ModelCluster Scattered()
     {

@@ -3,6 +3,10 @@ using Torc.Hosting.Shards;
 
 namespace Torc.Tests.Hosting.Clients;
 
+/// <summary>
+/// Tests the memory budget for client buffers. A connection must be admitted before it reads much input, and its charge
+/// records the memory that it uses. The memory brake delays admission while the process is above its limit.
+/// </summary>
 public sealed class ClientBudgetTests
 {
     private const long Limit = 160 << 20;

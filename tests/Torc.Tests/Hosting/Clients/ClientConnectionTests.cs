@@ -62,8 +62,8 @@ public sealed class ClientConnectionTests : IDisposable
     }
 
     /// <summary>
-    /// A client that connects while the node is loading has its pending read canceled when the node becomes ready. That
-    /// cancellation can arrive after the connection has been handed over.
+    /// While the node loads its data, a temporary handler serves each client, and the node cancels that handler's read
+    /// once it is ready. A late cancellation can hit the first read of the regular handler instead.
     /// </summary>
     [Fact]
     public async Task A_stale_read_cancellation_does_not_close_the_connection()

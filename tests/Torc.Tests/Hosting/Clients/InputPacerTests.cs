@@ -7,8 +7,9 @@ using Torc.Storage;
 namespace Torc.Tests.Hosting.Clients;
 
 /// <summary>
-/// On an overloaded event loop, connections with long pipelines wait in a backlog and take turns to submit commands. A
-/// backlog starts when a connection uses up its share of the budget for in-flight commands.
+/// On an overloaded event loop, connections with long pipelines wait in a queue (the backlog) and take turns to submit
+/// commands. Queuing starts when a connection uses up its share of the node's limit on in-flight commands. A round is
+/// one iteration of the loop.
 /// </summary>
 public sealed class InputPacerTests
 {

@@ -26,8 +26,8 @@ public sealed class LinkSecretsTests
     }
 
     /// <summary>
-    /// Returns the text of the secret that is tried first for an address. A secret does not expose its text, so this
-    /// checks which candidate verifies its proof.
+    /// Returns the text of the cluster secret that is tried first for an address. A secret does not expose its text, so
+    /// this signs a dummy handshake with it, and checks which known text verifies the signature (the proof).
     /// </summary>
     private static string CurrentSecret(LinkSecrets secrets, string address)
     {

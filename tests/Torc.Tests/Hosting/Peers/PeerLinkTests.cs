@@ -6,6 +6,10 @@ using Torc.Node.Cluster.Messages;
 
 namespace Torc.Tests.Hosting.Peers;
 
+/// <summary>
+/// Tests the connection between two nodes. First nodes are the configured founders of the cluster. The causal clock is
+/// the latest time that a node has read or received, which backups use to order events across nodes.
+/// </summary>
 public sealed class PeerLinkTests
 {
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(10);

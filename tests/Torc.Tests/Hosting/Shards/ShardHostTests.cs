@@ -9,7 +9,8 @@ public sealed class ShardHostTests
     private const int AlignmentBytes = 8;
 
     /// <summary>
-    /// The maintenance thread, which normally preallocates segments, has already stopped at that point of a shutdown.
+    /// The maintenance thread normally preallocates log segments, but it stops before the shutdown marker is written,
+    /// so the shutdown must create the segment itself.
     /// </summary>
     [Theory]
     [InlineData(Durability.Always)]

@@ -4,7 +4,8 @@ using Torc.Tests.Node.Replication.Transactions;
 namespace Torc.Tests.Node.Feeds;
 
 /// <summary>
-/// Tests that space can still be freed when the memory or disk of a cluster with a change feed is full.
+/// Tests deletes when memory or disk is full. Deleting a key that a change feed covers (records) also writes a feed
+/// entry, so it is allowed only if it frees more space than it takes.
 /// </summary>
 public sealed class FullStorageFeedTests
 {

@@ -120,7 +120,7 @@ public sealed class RelayTests
         var options = new NodeOptions { FeedBacklogKeysMax = 8 };
         LoopCluster cluster = new LoopCluster(3, shards: 1, options: options).WithFeed();
         cluster.Await("SET k first").ShouldBe("+OK");
-        // The relay pauses after that batch, and no time passes.
+        // After moving that entry, the relay sleeps briefly. The clock stands still here, so later entries pile up.
         int accepted = Enumerable.Range(0, 50).TakeWhile(key => cluster[0].Call("SET", $"k{key}", "v") != "").Count();
 
         accepted.ShouldBe(8);
@@ -203,7 +203,10 @@ public sealed class RelayTests
     private static string[] ByKey(IEnumerable<string> entries) =>
         [.. entries.OrderBy(static entry => entry.Split('=')[0], StringComparer.Ordinal)];
 
-    /// <summary>Only the first write is relayed, because the relay then pauses, and no time passes.</summary>
+    /// <summary>
+    /// Writes 20 keys, of which 19 stay in their outboxes: the relay sleeps briefly after moving the first entry, and
+    /// the simulated clock does not advance.
+    /// </summary>
     private static string[] WriteWithinPause(LoopCluster cluster, int node)
     {
         for (int key = 0; key < 20; key++)

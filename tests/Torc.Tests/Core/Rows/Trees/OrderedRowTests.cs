@@ -8,8 +8,8 @@ namespace Torc.Tests.Core.Rows.Trees;
 public sealed class OrderedRowTests
 {
     /// <summary>
-    /// A paged set has a header flag that marks it as ordered by name. A coordinator that stores the set unpaged
-    /// appends new members at the end, and clears that flag.
+    /// A set that is stored as an on-disk B+ tree has a header flag that marks its members as sorted. The edit imitates
+    /// a node that stores the same set as a flat list: it appends a member, and writes a header without the flag.
     /// </summary>
     [Fact]
     public void A_row_ordered_by_name_rejects_an_in_place_edit_that_breaks_the_order()

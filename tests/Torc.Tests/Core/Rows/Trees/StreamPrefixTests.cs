@@ -5,6 +5,11 @@ using Torc.Tests.Commands.Restore;
 
 namespace Torc.Tests.Core.Rows.Trees;
 
+/// <summary>
+/// Trimming a stream that is stored as a B+ tree can drop leading leaves without reading them, using the entry counts
+/// in their parent branch. Those counts may be too low, so they are trusted only if they add up to the stream's total.
+/// Here, each of three leaves has one entry, and the test cases give the branch's counts.
+/// </summary>
 public sealed class StreamPrefixTests
 {
     [Theory]

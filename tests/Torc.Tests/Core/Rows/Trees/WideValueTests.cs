@@ -9,7 +9,8 @@ using Version = Torc.Core.Clocks.Version;
 namespace Torc.Tests.Core.Rows.Trees;
 
 /// <summary>
-/// Tests offsets above 4 GB. All leaves of the list's tree are the same node, so the list needs almost no memory.
+/// Tests offsets above 4 GB in a list that is stored as a B+ tree. Its manifest names the root and a journal of later
+/// edits. All leaves are the same node, so the list needs almost no memory.
 /// </summary>
 public sealed class WideValueTests
 {

@@ -93,8 +93,8 @@ public sealed class EveryCommandTests
     }
 
     /// <summary>
-    /// Builds a call with the required number of arguments, using the protected name wherever a key or channel could
-    /// be.
+    /// Builds a call with the required number of arguments. It passes "secret", which the users no-keys and no-channels
+    /// may not access, wherever a key or channel could be.
     /// </summary>
     private static string[] BuildCall(CommandSpec spec)
     {

@@ -4,8 +4,9 @@ using Torc.Tests.Commands.Indexes;
 namespace Torc.Tests.Node.Clients.Access;
 
 /// <summary>
-/// Tests that a change of the cluster map is authorized against the ACL users of the latest map, and not those of a
-/// stale node. A policy change first fences its database, which blocks writes to it.
+/// The cluster map is the configuration that all nodes agree on, and includes the ACL users. Tests that a change to it
+/// is authorized against the latest map, even if it is requested through a node with an older one. Changing a
+/// database's conflict policy takes two steps, of which the first (the fence) blocks writes to the database.
 /// </summary>
 public sealed class MapAuthorizationTests
 {
@@ -43,8 +44,8 @@ public sealed class MapAuthorizationTests
     }
 
     /// <summary>
-    /// The links are only stalled and not closed, because a node that sees a peer as down would not even propose the
-    /// fence.
+    /// Messages to the stale node are delayed, but its links stay open. If it saw a peer as down, it would refuse the
+    /// policy change before reaching the permission check under test.
     /// </summary>
     [Theory]
     [InlineData(ClusterLevel.ConflictPolicies)]

@@ -325,7 +325,8 @@ public sealed class UserTests
     }
 
     /// <summary>
-    /// Sends the command, and submits its cluster map change to the node's control plane, as the real server would.
+    /// Sends an ACL command. Users are part of the cluster-wide configuration, so this also submits the requested
+    /// change for the nodes to agree on, as the real server would.
     /// </summary>
     private void Submit(int node, string command)
     {

@@ -56,8 +56,8 @@ public sealed class PauseTests
     }
 
     /// <summary>
-    /// The reply to PUBLISH normally makes the session resume reading commands. It must not do so while a command is
-    /// paused.
+    /// The reply to PUBLISH arrives asynchronously, and makes the session read more commands. The session must not read
+    /// the GET then, because the SET before it is still paused.
     /// </summary>
     [Fact]
     public void No_command_overtakes_a_paused_command()
@@ -118,8 +118,8 @@ public sealed class PauseTests
     }
 
     /// <summary>
-    /// A closed session must leave the count of paused commands. Otherwise <c>IsOver</c> would report forever that
-    /// there are commands to resume.
+    /// The node counts its paused commands, and closing a session must decrement that count. Otherwise
+    /// <c>ShouldResume</c> would stay true forever.
     /// </summary>
     [Fact]
     public void The_paused_command_of_a_disconnected_client_is_dropped()

@@ -12,9 +12,10 @@ using Torc.Tests.Commands.Indexes;
 namespace Torc.Tests.Node.Clients.Sessions;
 
 /// <summary>
-/// Tests pipelines and multi-key reads, which normally run optimistically as a group of transactions that commits in
-/// one batch. It also covers the fallbacks: running a command alone, or with holds, which make other requests for a key
-/// queue at its coordinator.
+/// To keep their order across keys, pipelined commands and multi-key reads run as a group of optimistic transactions,
+/// which the replicas validate and commit in one batch. These tests also cover the fallbacks: running a command alone,
+/// or first taking holds (locks at each key's coordinator). A bulk load is a long run of one command, which is exempt
+/// from the ordering.
 /// </summary>
 public sealed class PipelineGroupTests
 {

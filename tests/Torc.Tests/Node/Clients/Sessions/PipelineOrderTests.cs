@@ -411,9 +411,9 @@ public class PipelineOrderTests
     }
 
     /// <summary>
-    /// The write is superseded by an earlier one that its coordinator has missed, and shares the outcome of another
-    /// client's later write. Until that write is retried with a new timestamp, the other replicas still return the old
-    /// value.
+    /// The coordinator has missed a write with a higher timestamp, so the other replicas reject the pipelined SET. The
+    /// SET then waits for another client's later SET, which is retried with a new timestamp on behalf of both. The GET
+    /// must wait too, because the other replicas return the old value until that retry arrives.
     /// </summary>
     [Fact]
     public void A_read_sees_the_preceding_write_even_if_that_write_was_superseded()

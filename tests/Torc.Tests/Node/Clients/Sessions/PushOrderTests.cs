@@ -3,7 +3,10 @@ using Torc.Node.Clients.Sessions;
 
 namespace Torc.Tests.Node.Clients.Sessions;
 
-/// <summary>The order of pushes and replies on a RESP3 connection.</summary>
+/// <summary>
+/// Tests the order of pushes and replies on a RESP3 connection. A ticket is a command's sequence number on its
+/// connection.
+/// </summary>
 public sealed class PushOrderTests
 {
     private const string Message = ">3 $7 message $1 c $1 m";

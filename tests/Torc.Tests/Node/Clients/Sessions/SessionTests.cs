@@ -173,8 +173,9 @@ public class SessionTests
     }
 
     /// <summary>
-    /// With one replica, a read needs no other node. In a cluster, however, the coordinator may have a newer map, with
-    /// more replicas, than the client's node.
+    /// With one replica, the GET finishes locally before the SET runs, so both can be dispatched at once. With several
+    /// nodes, the key's coordinator may already know of added replicas. Its GET would then wait for them, and could see
+    /// the SET.
     /// </summary>
     [Theory]
     [InlineData(1, 2)]
@@ -187,8 +188,8 @@ public class SessionTests
     }
 
     /// <summary>
-    /// The client never pauses, so some out-of-order replies are always waiting, and the buffer that they share
-    /// overflows.
+    /// A reply that arrives early is buffered until the replies before it have been sent. The client never pauses, so
+    /// that buffer never drains, and large replies exceed its capacity.
     /// </summary>
     [Theory]
     [InlineData(1, 20)]

@@ -2,7 +2,10 @@ using Torc.Platform.Runtime;
 
 namespace Torc.Tests.Node.Clients.Transactions;
 
-/// <summary>TORC.CHECKPOINT, which EXEC skips after a command of the transaction has failed.</summary>
+/// <summary>
+/// Tests TORC.CHECKPOINT, which works like SET, except that EXEC skips it if an earlier command of the transaction has
+/// failed.
+/// </summary>
 public sealed class CheckpointCommandTests
 {
     private readonly LoopNode _node = new LoopCluster(1, replicas: 1)[0];

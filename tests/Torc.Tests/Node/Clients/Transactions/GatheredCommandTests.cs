@@ -5,8 +5,8 @@ using Torc.Tests.Commands;
 namespace Torc.Tests.Node.Clients.Transactions;
 
 /// <summary>
-/// Pipelined scripts and multi-key commands can be queued for some time before they start. Pauses and ACL changes
-/// during that time must still apply to them.
+/// A session gathers pipelined scripts and multi-key commands in a queue while earlier commands finish. A CLIENT PAUSE
+/// or an ACL change during that wait must still apply to them.
 /// </summary>
 public sealed class GatheredCommandTests
 {
@@ -73,7 +73,9 @@ public sealed class GatheredCommandTests
         _cluster[0].TakeOutput().ShouldMatch(replies);
     }
 
-    /// <summary>Hands the change to node 1's control plane, as the server does.</summary>
+    /// <summary>
+    /// Sends ACL SETUSER to node 1, and submits the change for all nodes to agree on, as the real server would.
+    /// </summary>
     private void ChangeUser(string rules)
     {
         _cluster[1].CallPipelined($"ACL SETUSER ada {rules}").ShouldBeEmpty();

@@ -14,7 +14,10 @@ public sealed class HeldKeyTests
 {
     private LoopCluster _cluster = new(1, shards: 1);
 
-    /// <summary>Each hold in the queue would force the next transaction to take a hold as well.</summary>
+    /// <summary>
+    /// The transaction waits by queuing a read. If it queued for its own hold, the next transaction would find the key
+    /// held again, and a busy key would never return to running without holds.
+    /// </summary>
     [Theory]
     [InlineData("LMOVE a b LEFT LEFT", "$1 x")]
     [InlineData("BLMOVE a b LEFT LEFT 0", "$1 x")]

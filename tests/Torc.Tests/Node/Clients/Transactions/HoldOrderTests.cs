@@ -45,7 +45,8 @@ public sealed class HoldOrderTests
     }
 
     /// <summary>
-    /// The holder might run on an earlier release that orders holds differently, and be waiting for the first key.
+    /// The transaction holds the first key and waits for the second. The second key's holder might run an older version
+    /// of Torc that takes holds in another order, and be waiting for the first key, which would be a deadlock.
     /// </summary>
     [Fact]
     public void A_transaction_releases_its_keys_if_the_holder_of_its_next_key_stalls()

@@ -7,7 +7,10 @@ using Torc.Tests.Commands;
 
 namespace Torc.Tests.Node.Clients.Transactions;
 
-/// <summary>Moves between large lists, whose pops and pushes are combined into few edits.</summary>
+/// <summary>
+/// Tests LMOVE between large lists, where consecutive pops and pushes are merged before they are stored. The merging
+/// must not be visible to clients.
+/// </summary>
 public sealed class LargeListMoveTests
 {
     private static readonly string[] Keys = ["a", "b", "c"], Ends = ["LEFT", "RIGHT"];
@@ -54,7 +57,10 @@ public sealed class LargeListMoveTests
             .ShouldBe(["lpop a", "rpush b", "lpop a", "rpush b", "rpop b", "lpush a"]);
     }
 
-    /// <summary>Some replies wait for a new log segment, which takes a timer tick.</summary>
+    /// <summary>
+    /// Runs a pipeline and returns its replies. Time must pass, because a write that fills the log waits until a timer
+    /// tick creates the next segment.
+    /// </summary>
     private static string Run(LoopCluster cluster, string[] commands)
     {
         string replies = cluster[0].CallPipelined(commands);

@@ -11,15 +11,16 @@ public sealed class LongScriptTests
     }
 
     /// <summary>
-    /// Returns how many more steps the script takes than a script with one command, as a measure of its pauses.
+    /// Estimates the script's pauses as the number of extra message delivery steps, compared with a script that calls
+    /// the command only once.
     /// </summary>
     private static int Pauses(string command, int times) => Steps(command, times) - Steps(command, 1);
 
     private static int Steps(string command, int times)
     {
         var cluster = new LoopCluster(3);
-        // A script pauses by sending a request to the coordinator of the empty key. Run it on another node, so that
-        // each pause is a message that the test can count.
+        // A script yields by awaiting a dummy request, which is routed to the first replica of the key "". Run the
+        // script on another node, so that each pause causes network messages that the test can count.
         LoopNode node = cluster[cluster[0].ReplicasOf("")[1]];
         string reply = node.Send("EVAL", $"for call = 1, {times} do {command} end return redis.call('STRLEN', KEYS[1]) > 0", "1", "key");
         int steps = 0;

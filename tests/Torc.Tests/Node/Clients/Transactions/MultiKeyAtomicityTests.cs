@@ -2,7 +2,10 @@ using Torc.Tests.Node.Replication.Eviction;
 
 namespace Torc.Tests.Node.Clients.Transactions;
 
-/// <summary>Commands that are transactions only when they name several keys.</summary>
+/// <summary>
+/// Tests commands that run as a transaction when they name several keys. A roll-up is the destination series of a
+/// TS.CREATERULE, and "@" stands for a fresh key prefix.
+/// </summary>
 public sealed class MultiKeyAtomicityTests
 {
     [Theory]

@@ -3,7 +3,10 @@ using Kind = Torc.Node.Cluster.Messages.PeerMessageKind;
 
 namespace Torc.Tests.Node.Clients.Transactions;
 
-/// <summary>A script's flush cannot be undone, so it has to agree with the script's reads and with its reply.</summary>
+/// <summary>
+/// Tests FLUSHDB in scripts. A script's other writes are buffered, so it can be rerun after a conflict, but a flush
+/// cannot be undone. A rerun must neither lose the values read before the flush nor hide that the flush happened.
+/// </summary>
 public sealed class ScriptFlushTests
 {
     private const string FlushOther = "redis.call('select',3) redis.call('flushdb') redis.call('select',0)";
@@ -37,7 +40,9 @@ public sealed class ScriptFlushTests
         client.CallAndWait("EVAL", script, "1", "flag").ShouldBe(":1");
     }
 
-    /// <summary>Another client writes at every point in the run, through a coordinator of its own.</summary>
+    /// <summary>
+    /// A client of another node increments the script's key, one message delivery later in each iteration.
+    /// </summary>
     [Theory]
     [InlineData("redis.call('set','a',0)")]
     [InlineData("redis.call('set','a',0) redis.call('select',3) redis.call('set','rebuilt',1)")]
@@ -64,7 +69,10 @@ public sealed class ScriptFlushTests
         serial.ShouldBeSubsetOf(outcomes);
     }
 
-    /// <summary>The first run finds an incomplete write, so it is abandoned while the script waits to flush.</summary>
+    /// <summary>
+    /// The transaction's first run finds that only one replica has the latest value of b. That run is abandoned while
+    /// its script is suspended at FLUSHDB.
+    /// </summary>
     [Fact]
     public void A_repeated_transaction_does_not_resume_the_script_of_an_abandoned_run()
     {
@@ -100,7 +108,7 @@ public sealed class ScriptFlushTests
         int flushes = 0;
         foreach (StagedCluster stage in StagedCluster.RoleAssignments(3).Select(WithIncompleteWrite))
         {
-            // The script ends at a limit, so that no commit follows its flush.
+            // The huge string exceeds the script's memory limit, so the script flushes but never commits.
             string script = $"if redis.call('get','b') == '1' then {FlushOther} string.rep('x', 2^30) end";
             stage[1].CallAndWait("EVAL", script, "1", "b");
             stage.Kill(0);

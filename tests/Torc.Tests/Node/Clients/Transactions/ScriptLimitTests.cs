@@ -6,7 +6,11 @@ using Torc.Tests.Node.Replication.Chunks;
 
 namespace Torc.Tests.Node.Clients.Transactions;
 
-/// <summary>A script is limited by the work that it does and the memory that it holds, never by waiting.</summary>
+/// <summary>
+/// Tests the limits on a script's CPU time and memory. Time spent waiting does not count. A script runs in slices of
+/// interpreter steps, and pauses between them. During a long run, it renews its key locks and the Paxos promises by
+/// which replicas reject older writes.
+/// </summary>
 public sealed class ScriptLimitTests
 {
     private const string Allocates = "return #string.rep(string.rep('x', 2^10), 2^11)";
@@ -52,8 +56,8 @@ public sealed class ScriptLimitTests
     public void The_default_limit_allows_many_cheap_calls_on_a_large_value(string body)
     {
         var cluster = new LoopCluster(3, storage: new() { SegmentBytes = 8 << 20, Mode = StorageMode.Memory });
-        // A script pauses through the coordinator of the empty key. Use another node, because LoopNode would recurse
-        // for each pause that it answers itself.
+        // A script pauses by awaiting a dummy request, which is routed to the first replica of the key "". Use another
+        // node, because the test harness answers local requests recursively, so every pause would deepen the stack.
         int node = cluster[0].ReplicasOf("")[1];
         cluster.Ask(node, "SET", "bits", new string('x', 1_000_000)).ShouldBe("+OK");
         cluster.Ask(node, "EVAL", $"{body} return 1", "1", "bits").ShouldBe(":1");
@@ -138,8 +142,8 @@ public sealed class ScriptLimitTests
     }
 
     /// <summary>
-    /// Starts the slow script. A script pauses by sending a request to the coordinator of the empty key. The chosen
-    /// node is not that coordinator, so each pause is a round trip.
+    /// Starts the slow script. A script pauses by awaiting a dummy request, which is routed to the first replica of the
+    /// key "". The script runs on another node, so each pause is a round trip that the test can delay.
     /// </summary>
     private static (LoopCluster Cluster, LoopNode Node) StartSlow(int replicas)
     {

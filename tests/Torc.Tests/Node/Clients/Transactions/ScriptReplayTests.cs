@@ -2,7 +2,10 @@ namespace Torc.Tests.Node.Clients.Transactions;
 
 public sealed class ScriptReplayTests
 {
-    /// <summary>The undeclared key makes the script run again, and the clock then selects the other branch.</summary>
+    /// <summary>
+    /// The script reads the key u without declaring it, so Torc fetches that key and runs the script again. TIME has
+    /// changed by then, so the second run calls a different command, and must not get the first run's saved reply.
+    /// </summary>
     [Theory]
     [InlineData("'KEYS', 'u*'", "'KEYS', 'k*'", "*1 $1 k")]
     [InlineData("'DBSIZE'", "'KEYS', 'k*'", "*1 $1 k")]

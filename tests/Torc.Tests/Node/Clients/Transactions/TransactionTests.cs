@@ -130,8 +130,8 @@ public sealed class TransactionTests
     }
 
     /// <summary>
-    /// Two nodes that cannot reach each other both act as the coordinator. One writes both keys between the other's two
-    /// reads.
+    /// Nodes 0 and 1 cannot reach each other, so each coordinates the keys itself. Node 1 writes both keys between the
+    /// two reads of node 0's script.
     /// </summary>
     [Theory]
     [InlineData(1)]

@@ -7,8 +7,9 @@ using Torc.Node.Cluster.Control;
 namespace Torc.Tests.Node.Cluster.Control;
 
 /// <summary>
-/// Tests the driver, the voter that advances a topology change by proposing each next cluster map. A node's birth is
-/// the random ID of its data directory, so it changes when the node is wiped.
+/// Voters are the nodes that agree on each cluster map by consensus. These tests cover the driver, the voter that
+/// advances a topology change by proposing the next map. A node's birth is the random ID of its data directory, so it
+/// changes when the node is wiped. The cluster level is the feature version that all nodes use.
 /// </summary>
 public class ChangeDriverTests
 {
@@ -57,8 +58,8 @@ public class ChangeDriverTests
         ClusterMap map = ChangePlanner.Plan(MapAtLevel(ClusterLevel.Newest, nodes: 6), new ChangeRequest.Leave([4, 5])).FirstMap!, before = map;
         for (; map.Nodes.Count == 6; map = Next(map).ShouldNotBeNull())
         {
-            // Make the leaving nodes voters once their data has moved. A node without replicas leaves without a move,
-            // so no earlier map has replaced it as a voter.
+            // Once all data has moved, make the leaving nodes voters again. This imitates a voter that stores no data:
+            // voters are normally replaced as their data moves, so it would still be one just before its removal.
             bool haveMoved = Enumerable.Range(0, map.PartitionCount).All(partition => map.MoveOf(partition) is null);
             before = map = haveMoved && before.Voters is not [0, 4, 5] ? ChangeSteps.SetVoters(map, [0, 4, 5]) : map;
             _reports.Epoch = map.Epoch;

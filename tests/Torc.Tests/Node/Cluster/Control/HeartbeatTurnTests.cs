@@ -4,8 +4,9 @@ using Torc.Node.Cluster.Control;
 namespace Torc.Tests.Node.Cluster.Control;
 
 /// <summary>
-/// Tests failure detection when heartbeats go round-robin over the temporary (on-demand) links. All links are open, so
-/// the interval between heartbeats on each temporary link is longer than the silence timeout.
+/// In a large cluster, a node sends every heartbeat to the voters (the nodes that decide the cluster map), but its
+/// temporary, on-demand links take turns. Here so many links are open that each waits longer for its turn than the
+/// failure detection timeout. Failures must still be detected in time, and without false alarms.
 /// </summary>
 public sealed class HeartbeatTurnTests
 {

@@ -10,7 +10,8 @@ namespace Torc.Tests.Node.Cluster.Control;
 
 /// <summary>
 /// Tests links that open on demand and close when idle. With one replica of each key, no two nodes share a partition,
-/// so only the links to the voters (nodes 0 to 4) stay open.
+/// so only the links to the voters (nodes 0 to 4, which decide the cluster map) stay open. The voters relay the status
+/// of unlinked peers. Near, Far and Third are the other nodes, and the tests observe Near.
 /// </summary>
 public sealed class PartialMeshTests
 {

@@ -3,7 +3,10 @@ using Torc.Tests.Commands.Indexes;
 
 namespace Torc.Tests.Node.Cluster.Control;
 
-/// <summary>Tests when a node may serve its clients again after its process was paused.</summary>
+/// <summary>
+/// After its process was paused, a node must check with its peers for a newer cluster map before it serves clients,
+/// because the map contains the ACL users and their passwords.
+/// </summary>
 public sealed class PauseRecoveryTests
 {
     private const int TickMs = 20;
@@ -22,7 +25,8 @@ public sealed class PauseRecoveryTests
         cluster.Ask(0, "ACL SETUSER default >secret").ShouldBe("+OK");
         MayServe(loop, 2).ShouldBeFalse("clients may be read before the first tick");
 
-        // Answers to heartbeats from before the pause arrive first, and name the old map.
+        // The queued heartbeat replies from before the pause arrive first. They report the old map as current, and must
+        // not end the wait.
         loop.Paused = -1;
         loop.Elapse(TickMs);
         while (loop[2].Node.Access.IsOpen)

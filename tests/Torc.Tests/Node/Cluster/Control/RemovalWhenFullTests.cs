@@ -8,8 +8,9 @@ using Torc.Storage;
 namespace Torc.Tests.Node.Cluster.Control;
 
 /// <summary>
-/// A dead node blocks the collection of tombstones until the other nodes are full, and is then removed. The GC
-/// watermark (floor) is the timestamp up to which tombstones have been collected.
+/// Tombstones are collected only once all replicas have them, so a dead node makes the others fill up. Tests that
+/// removing that node still succeeds and frees the space. The GC watermark (floor) is the timestamp up to which
+/// tombstones have been collected.
 /// </summary>
 public sealed class RemovalWhenFullTests
 {
@@ -32,13 +33,14 @@ public sealed class RemovalWhenFullTests
     [Theory]
     [InlineData(4, 4, 1_000, ClusterLevel.RingPlacement - 1)] // all partitions move at once
     [InlineData(5, 32, 1_000, ClusterLevel.RingPlacement - 1)]
-    [InlineData(4, 16, 100, ClusterLevel.Newest)] // small tombstones leave no gaps in memory
+    [InlineData(4, 16, 100, ClusterLevel.Newest)] // short keys, so many small tombstones fill the memory
     public void Removing_the_dead_node_frees_the_memory(int nodes, int partitions, int keyBytes, byte level) =>
         FillRemoveAndWrite(new LoopCluster(nodes, partitions, shards: 1, storage: InMemory, levelMax: level), keyBytes);
 
     /// <summary>
-    /// Nodes may fill up at different times. A node then holds expired keys, which DBSIZE counts, until their other
-    /// replica has room for a tombstone. Collection is gradual, so the first free space may be less than a burst needs.
+    /// Uses ring placement, in which neighboring nodes share partitions, and nodes may fill up at different times.
+    /// DBSIZE is checked last, because it counts an expired key until its replicas have room for the tombstone. The
+    /// test waits a second before it writes, because collection frees space gradually.
     /// </summary>
     [Theory]
     [InlineData(4, 4)] // all partitions move at once
@@ -120,7 +122,9 @@ public sealed class RemovalWhenFullTests
     }
 
     /// <summary>
-    /// A replica that runs the older version would forget on restart that it must reject the removed node's writes.
+    /// Once the watermark has risen without the removed node, replicas must reject that node's writes, which could
+    /// revive deleted keys. Below the required cluster level (feature version), a replica may run a release that
+    /// forgets this rule when it restarts.
     /// </summary>
     [Theory]
     [InlineData(ClusterLevel.WatermarksWithoutGoneNodes - 1, false)]
@@ -137,7 +141,10 @@ public sealed class RemovalWhenFullTests
         cluster.Events.Exists(static nodeEvent => nodeEvent.Kind == NodeEventKind.FloorRaised).ShouldBe(rises);
     }
 
-    /// <summary>The removed node coordinated the write, so hints are its only remaining copies.</summary>
+    /// <summary>
+    /// The removed node was the only replica that stored the write, which now survives only as hints on other nodes. If
+    /// the watermark rose before they were delivered, the replicas would discard the write as too old.
+    /// </summary>
     [Fact]
     public void The_GC_watermark_waits_for_late_hints_during_a_removal()
     {

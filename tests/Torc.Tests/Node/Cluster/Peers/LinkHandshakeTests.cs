@@ -233,8 +233,9 @@ public sealed class LinkHandshakeTests
     }
 
     /// <summary>
-    /// Each run starts at a higher offset than the previous one, so the current end of the log cannot reveal an earlier
-    /// rollback. The peer remembers that run 4 reported offset 100.
+    /// Each run starts at a higher log offset than the previous one, so the log's current end cannot reveal an earlier
+    /// rollback. The greeting therefore lists recent runs, each with the offset that it recovered at startup. The peer
+    /// remembers that run 4 reached offset 100.
     /// </summary>
     [Theory]
     [InlineData(4, 100, false)] // the run after run 4 recovered up to that offset

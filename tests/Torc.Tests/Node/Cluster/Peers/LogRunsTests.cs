@@ -20,7 +20,8 @@ public class LogRunsTests
     }
 
     /// <summary>
-    /// Otherwise, repeated restarts without contact to any peer would fill the history, and hide a rollback.
+    /// The history has a limited length. If every restart added an entry, a crash loop would push out the last run that
+    /// the peers know, which they need to detect a rollback.
     /// </summary>
     [Fact]
     public void A_run_that_reached_no_peer_is_replaced_but_its_recovered_offset_is_kept()

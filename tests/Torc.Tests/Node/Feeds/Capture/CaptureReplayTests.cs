@@ -27,8 +27,8 @@ public sealed class CaptureReplayTests
         """;
 
     /// <summary>
-    /// The write commands that have no example, because they need another server, a backup, or a database with
-    /// siblings.
+    /// The write commands that have no example, because they need another server, a backup, or a database that keeps
+    /// concurrent versions of a value (siblings).
     /// </summary>
     private static readonly string[] WithoutExample =
         ["migrate", "torc.put", "torc.restore|long", "torc.restore|nodes", "torc.restore|paged"];
@@ -46,7 +46,10 @@ public sealed class CaptureReplayTests
         Script,
     }
 
-    /// <summary>With <c>TORC_NIGHTLY=1</c>, four consecutive seeds give each example each form and size.</summary>
+    /// <summary>
+    /// The node count, value size and seed of each run. The seed rotates the form in which each example is sent, so the
+    /// four seeds of <c>TORC_NIGHTLY=1</c> cover every form at every size.
+    /// </summary>
     public static TheoryData<int, string, int> Runs => Environment.GetEnvironmentVariable("TORC_NIGHTLY") != "1"
         ? new() { { 4, "large", 2 }, { 1, "paged", 3 } }
         : new(from size in (string[])["small", "large", "paged"]

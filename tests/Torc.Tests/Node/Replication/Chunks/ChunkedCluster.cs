@@ -15,7 +15,10 @@ internal static class ChunkedCluster
 {
     public const int RecordBytes = 128 << 10;
 
-    /// <summary>Creates a cluster. Collections are paged only if the test passes paging options.</summary>
+    /// <summary>
+    /// Creates a cluster. Large collections are stored as on-disk B+ trees (paged) only if the test passes paging
+    /// options.
+    /// </summary>
     public static LoopCluster Of(
         int nodes, StorageMode mode = StorageMode.Log, long residentBytes = 1 << 26, int dataCenters = 1,
         PagingOptions? paging = null) => new(

@@ -8,7 +8,10 @@ using Torc.Tests.Node.Replication.Paging;
 
 namespace Torc.Tests.Node.Replication.Chunks;
 
-/// <summary>Tests collections that are too large for one log record, and are therefore stored in chunks.</summary>
+/// <summary>
+/// Tests collections that are too large for one log record, and are therefore stored in chunks. Later edits go to the
+/// collection's journal, until a checkpoint rewrites the chunks.
+/// </summary>
 public sealed class ChunkedRowTests
 {
     [Theory]

@@ -3,7 +3,10 @@ using static Torc.Tests.Node.Replication.Eviction.Caches;
 
 namespace Torc.Tests.Node.Replication.Eviction;
 
-/// <summary>A shard has plenty of memory, but little room for large rows on the runtime's heap.</summary>
+/// <summary>
+/// Large collections (large rows) live on the managed heap, which has its own limit. Tests a shard that reaches this
+/// limit while it has plenty of memory for other keys.
+/// </summary>
 public sealed class HeapShareTests
 {
     private const int HeapBytes = 100 << 10;

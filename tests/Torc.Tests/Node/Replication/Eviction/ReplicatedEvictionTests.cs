@@ -39,7 +39,8 @@ public sealed class ReplicatedEvictionTests
     }
 
     /// <summary>
-    /// Collecting the tombstones needs more log space than is preallocated, and no later write triggers another round.
+    /// Removing a tombstone logs its key, and these long keys need more log space than is preallocated. The collection
+    /// must resume by itself, because no later write triggers it.
     /// </summary>
     [Fact]
     public void Tombstone_collection_is_retried_after_it_ran_out_of_log_space()

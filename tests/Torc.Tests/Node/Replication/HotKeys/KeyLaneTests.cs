@@ -132,8 +132,8 @@ public sealed class KeyLaneTests
     }
 
     /// <summary>
-    /// The reference is a single node, which coalesces nothing. Lanes open and close constantly, even between a
-    /// session's check for a lane and the arrival of its request.
+    /// Compares the replies with those of a single node, which coalesces nothing. Only one key can be hot, and it cools
+    /// within 30 ms, so a lane can appear or disappear while a request is on its way to the shard.
     /// </summary>
     [Theory]
     [InlineData(1)]

@@ -6,7 +6,10 @@ using Torc.Tests.Node.Replication.Transactions;
 
 namespace Torc.Tests.Node.Replication.HotKeys;
 
-/// <summary>Coalesced commands are refused as they would be if each ran alone.</summary>
+/// <summary>
+/// Queued writes to a hot key are merged into one write (a group). Tests that, when memory or disk is full, each
+/// command is refused exactly as if it had run alone.
+/// </summary>
 public sealed class RefusedWriteTests
 {
     private static readonly string Large = new('v', 5_000);
@@ -42,7 +45,8 @@ public sealed class RefusedWriteTests
     }
 
     /// <summary>
-    /// Commands that free memory may use the memory reserve, but other commands in the same batch may not.
+    /// Part of the memory limit is reserved for commands that shrink data, such as RPOP. An RPUSH must not get to use
+    /// that reserve by being merged with them.
     /// </summary>
     [Fact]
     public void A_push_that_does_not_fit_is_refused_although_it_is_written_with_a_pop()

@@ -30,8 +30,8 @@ public sealed class ColdRecordTests
 
         for (int node = 0; node < nodes; node++)
         {
-            // A hash is sorted before it is paged. If two replicas sort it at the same time, it is paged only when a
-            // command loads it.
+            // Paging a hash first requires a replicated write that sorts its fields. If two replicas race to sort it,
+            // the hash may stay unpaged until a command next loads it, so allow a few such keys.
             UnpagedKeysOnDisk(cluster, node).Length.ShouldBeLessThan(nodes);
             cluster.ShardOf(node).Paging.Conversions.ShouldBeGreaterThan(Keys.Length / 3);
         }
@@ -48,7 +48,8 @@ public sealed class ColdRecordTests
         LargeRowMemory rows = cluster.StoreOf(0).LargeRows;
         Queue<(int Shard, ColdRead Read)> held = cluster[0].HeldReads = new();
 
-        cluster.ShardOf(0).Eviction.BytesMax = rows.Bytes * 7 / 4; // large rows get half of it
+        // collections get half of this, so they no longer fit
+        cluster.ShardOf(0).Eviction.BytesMax = rows.Bytes * 7 / 4;
         cluster.Elapse(6_000);
         rows.Bytes.ShouldBeGreaterThan(rows.BytesMax);
         rows.Count.ShouldBe(5);

@@ -42,8 +42,8 @@ public sealed class OrderLevelTests
     public void While_all_replicas_are_up_each_has_to_answer(bool isOneSilent)
     {
         LoopCluster cluster = WithHash(dataCenters: 1);
-        // Wait until the last writer may no longer skip the quorum read. It may do so shortly after a write, because
-        // its next version cannot hide another write.
+        // A node that wrote a key recently may update it without reading the other replicas. Wait until that shortcut
+        // has expired, so that the sort has to read them.
         cluster.Elapse(610_000);
         cluster.Paused = isOneSilent ? cluster[0].ReplicasOf("h")[2] : -1;
 
@@ -56,7 +56,7 @@ public sealed class OrderLevelTests
         var cluster = new LoopCluster(
             nodes: 3, partitions: 1, shards: 1,
             storage: new StorageOptions { SegmentBytes = 1 << 22, LargeRows = new LargeCollections() });
-        // The last replica delays its order commands, so that the other replicas can go first.
+        // Replicas stagger their sorts, and the last waits longest, so its sorts are still pending when counted.
         Shard shard = cluster.ShardOf(cluster[0].ReplicasOf("h")[2]);
         for (int key = 0; key < 8; key++)
             cluster.FillHash($"h{key}", 4);

@@ -6,7 +6,10 @@ using Torc.Tests.Node.Replication.Chunks;
 
 namespace Torc.Tests.Node.Replication.Paging;
 
-/// <summary>The memory that changes of a large consumer group allocate.</summary>
+/// <summary>
+/// Tests that XACK does not copy a large consumer group's pending entries, when the stream is stored as an on-disk B+
+/// tree (paged).
+/// </summary>
 public sealed class PagedGroupTests
 {
     private const int Pending = 30_000, GroupBytes = 10 * Pending;
@@ -34,7 +37,8 @@ public sealed class PagedGroupTests
     [Fact]
     public void An_acknowledgment_allocates_no_copy_of_the_group()
     {
-        // The minimum, because a garbage collection may take the reused buffers at any time.
+        // Take the minimum of several calls, because a garbage collection can free the cached buffers, which the next
+        // call then allocates again.
         long bytes = Enumerable.Range(1, 20).Min(id => AllocatedBy(() => Acknowledge(id * 1_000)));
 
         bytes.ShouldBeLessThan(GroupBytes / 10);

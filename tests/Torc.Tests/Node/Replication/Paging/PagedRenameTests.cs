@@ -7,8 +7,8 @@ using Torc.Tests.Node.Replication.Chunks;
 namespace Torc.Tests.Node.Replication.Paging;
 
 /// <summary>
-/// Tests RENAME and COPY of a paged list, which is stored as an on-disk B+ tree and a journal of recent edits. The
-/// disks are so slow that reading a list of 1 MB takes as long as reading many gigabytes.
+/// Tests RENAME and COPY of a paged list, which is stored as an on-disk B+ tree and a journal of recent edits. Disk
+/// reads are delayed so that copying a 1 MB list takes minutes, as a list of many gigabytes would.
 /// </summary>
 public sealed class PagedRenameTests
 {

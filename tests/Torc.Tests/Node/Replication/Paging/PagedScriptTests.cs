@@ -7,16 +7,18 @@ using Torc.Tests.Node.Replication.Chunks;
 namespace Torc.Tests.Node.Replication.Paging;
 
 /// <summary>
-/// Tests scripts that lock a paged (on-disk) hash that is too large to fetch. Trial runs of the script discover its
-/// commands, which then run at the key's coordinator. Each command that depends on an earlier reply costs a round trip.
+/// Tests scripts on a paged (on-disk) hash that is too large to copy into the script's transaction. Instead, a trial
+/// run of the script collects its commands, the shard that stores the hash executes them, and the script runs again
+/// with their replies. Each command that depends on an earlier reply costs another such round trip.
 /// </summary>
 public sealed class PagedScriptTests
 {
-    /// <summary>The hash has 4 MB, which allows about 60 round trips.</summary>
+    /// <summary>A script may use one round trip per 64 KB of the value, so this 4 MB hash allows about 60.</summary>
     private const int Fields = 4_000, FieldBytes = 1_000;
 
     /// <summary>
-    /// DBSIZE keeps the script from running in one step on its shard, so the script has to lock its key.
+    /// Starts every script. DBSIZE disables the fast path, in which a script runs directly on its key's shard without
+    /// trial runs.
     /// </summary>
     private const string Prelude = "redis.call('DBSIZE') ";
 

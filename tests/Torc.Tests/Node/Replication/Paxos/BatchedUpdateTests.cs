@@ -139,7 +139,10 @@ public sealed class BatchedUpdateTests
         _cluster[second].TakeOutput().ShouldBe(":0 :2");
     }
 
-    /// <summary>The replicas differ, so the removal writes the row back although it changes nothing.</summary>
+    /// <summary>
+    /// The SREM removes nothing, but it finds a stale replica, and so writes the unchanged set back to the replicas.
+    /// Its reply is lost, and its retry must not remove the member that the next command adds.
+    /// </summary>
     [Theory]
     [InlineData(0)]
     [InlineData(100)]
@@ -192,7 +195,10 @@ public sealed class BatchedUpdateTests
         _cluster[coordinator].CallAndWait("LRANGE", "k", "-3", "-1").ShouldBe("*3 $1 a $1 b $1 c");
     }
 
-    /// <summary>Creates a set at key k, and returns the key's replicas.</summary>
+    /// <summary>
+    /// Creates a set at key k, and returns the key's replicas. With 100 filler members, the set is large enough to be
+    /// replicated as edits.
+    /// </summary>
     private (int First, int Second, int Third) MakeSet(int fillers)
     {
         ushort[] replicas = _cluster[0].ReplicasOf("k");

@@ -9,7 +9,11 @@ using Torc.Tests.Node.Replication.Transactions.Commits;
 
 namespace Torc.Tests.Node.Replication.Paxos;
 
-/// <summary>A SET comes between two attempts of one request, so that the attempts build on different values.</summary>
+/// <summary>
+/// Tests a read-modify-write that is retried after a SET has replaced the value, so that its two attempts start from
+/// different values. Only one may take effect. To detect retries, a row records each recent request's ID and reply,
+/// tagged with the attempt that produced it. TORC.REQUEST lets the client choose the ID.
+/// </summary>
 public sealed class CompetingAttemptTests
 {
     private LoopCluster _cluster = null!;
@@ -34,7 +38,10 @@ public sealed class CompetingAttemptTests
         _cluster[2].Call("GET", _key).ShouldBe("$2 61");
     }
 
-    /// <summary>Node 0 remembers the first attempt, and only node 1 has the second.</summary>
+    /// <summary>
+    /// Node 0 stores only the first attempt, and node 1 only the second. Both replies are 4, but the values differ, so
+    /// neither attempt has reached a quorum.
+    /// </summary>
     [Fact]
     public void Two_attempts_with_the_same_reply_do_not_add_up_to_a_quorum()
     {
@@ -58,7 +65,10 @@ public sealed class CompetingAttemptTests
         Enumerable.Range(0, 3).Count(node => ValueAt(node) == "new!").ShouldBeGreaterThanOrEqualTo(2);
     }
 
-    /// <summary>The retry reads its own row and node 1, which has the SET but never had the first attempt.</summary>
+    /// <summary>
+    /// Node 0 retries the INCR, and reads from itself and node 1. Node 1 has the later SET but never saw the first
+    /// attempt, so only node 0's row shows that the INCR has already run.
+    /// </summary>
     [Fact]
     public void An_attempt_that_only_the_coordinators_own_row_shows_is_not_repeated()
     {
@@ -86,7 +96,10 @@ public sealed class CompetingAttemptTests
         _cluster[2].Call("GET", _key).ShouldBe("$2 60");
     }
 
-    /// <summary>Node 2 has the request, misses the SET, and then gets a row that no longer records the SET.</summary>
+    /// <summary>
+    /// Node 2 stores the INCR, and is down during the SET. It returns so much later that the row it receives no longer
+    /// shows that a SET erased the earlier request IDs. The resent INCR must still be recognized.
+    /// </summary>
     [Theory]
     [InlineData(0)]
     [InlineData(2)]

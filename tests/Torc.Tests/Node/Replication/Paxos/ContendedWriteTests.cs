@@ -17,7 +17,7 @@ public class ContendedWriteTests
     [InlineData(5)]
     public void Every_write_is_acknowledged_and_those_of_one_connection_keep_their_order(int nodes)
     {
-        // A superseded write continues as a read-modify-write, so no write needs more than one new timestamp.
+        // A SET that loses to a newer version is retried through Paxos, so one new timestamp (restamp) must be enough.
         var cluster = new LoopCluster(nodes, partitions: 1, shards: 1, replicas: nodes, options: new NodeOptions { RestampsMax = 1 });
         for (ulong seed = 1; seed <= Seeds; seed++)
         {

@@ -10,8 +10,9 @@ namespace Torc.Tests.Node.Replication.Paxos;
 /// INCR often have the same reply. <c>TORC_NIGHTLY=1</c> runs more seeds.
 /// </summary>
 /// <remarks>
-/// A SET that another client's SET replaces leaves no trace, so its retry can take effect a second time before its
-/// reply (docs/internals/read-modify-write.md). The check allows that only if several clients send SET.
+/// If another client overwrites a SET that is still in progress, its coordinator cannot tell that it took effect, and
+/// may apply it again before replying (docs/internals/read-modify-write.md). With several writers, the check therefore
+/// adds a duplicate of each SET to the history.
 /// </remarks>
 public sealed class DelayedWriteRaceTests(ITestOutputHelper output)
 {

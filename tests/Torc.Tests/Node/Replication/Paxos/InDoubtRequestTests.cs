@@ -27,8 +27,8 @@ public sealed class InDoubtRequestTests
         new(3, options: new NodeOptions { ForwardTimeoutMs = 1_000 }, levelMax: level);
 
     /// <summary>
-    /// The retry finds its key locked by a write batch. A later update is already waiting for that batch, and runs
-    /// first.
+    /// The retried push of "b" finds its key locked by a transaction's uncommitted writes (a write batch). The push of
+    /// "d" is already waiting for that lock and runs first, but must not drop the request ID of "b".
     /// </summary>
     [Fact]
     public void An_update_whose_retry_waits_for_a_write_batch_is_applied_once()
@@ -65,8 +65,9 @@ public sealed class InDoubtRequestTests
     }
 
     /// <summary>
-    /// Both updates reach their first coordinator after the second coordinator has applied them. The earlier request
-    /// cannot list the later one as pending, because that one did not exist yet.
+    /// Each update lists its node's pending requests, so that the row can drop the IDs of all others. The push of "b"
+    /// was sent before that of "c", and so does not list it. Both reach the first replica late, after their retries
+    /// succeeded at the second, and "b" must not drop the ID of "c".
     /// </summary>
     [Fact]
     public void An_update_behind_a_delayed_TORC_REQUEST_is_applied_once()

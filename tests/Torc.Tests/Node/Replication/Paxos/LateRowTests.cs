@@ -1,6 +1,9 @@
 namespace Torc.Tests.Node.Replication.Paxos;
 
-/// <summary>A replica is asked for its row, is then marked as down, and answers anyway.</summary>
+/// <summary>
+/// Stale node 0 learns from a digest that node 1 has a newer value, and requests the full row. Node 1 is briefly marked
+/// as down before the row arrives. Node 0 must not count it toward the quorum yet ignore its row.
+/// </summary>
 public sealed class LateRowTests
 {
     [Theory]

@@ -107,7 +107,10 @@ public sealed class OneRoundTests
         _cluster[1].CallAndWait("INCR", Key).ShouldBe(":8");
     }
 
-    /// <summary>Node 2 accepts, but the SET reaches both other nodes first and erases the request ID.</summary>
+    /// <summary>
+    /// Node 2 accepts node 1's proposal. Before its answer arrives, a newer SET reaches nodes 0 and 1, so their rows do
+    /// not show whether the proposal committed.
+    /// </summary>
     [Fact]
     public void A_plain_write_that_overtakes_the_acceptance_causes_no_timeout()
     {
@@ -161,7 +164,10 @@ public sealed class OneRoundTests
         }
     }
 
-    /// <summary>Only the usual coordinator has a promise left, so it refuses a row that the others commit.</summary>
+    /// <summary>
+    /// BLPOP makes the replicas promise to reject competing writes. The test withdraws that promise on nodes 1 and 2,
+    /// so they commit the RPUSH while node 0, where the client is blocked, refuses it.
+    /// </summary>
     [Theory]
     [InlineData(0)]
     [InlineData(2)]
@@ -194,7 +200,10 @@ public sealed class OneRoundTests
         _cluster[2].LiveRecords().ShouldBe(0);
     }
 
-    /// <summary>A tombstone or base with timestamp 0 stands for an absent row.</summary>
+    /// <summary>
+    /// A replica refuses a proposal if its own state is newer than the base. Each side has a GC watermark, up to which
+    /// it has collected tombstones, so a missing row may be a deleted one. Timestamp 0 stands for a missing row.
+    /// </summary>
     [Theory]
     [InlineData(0, 9, 5, false, 0, true)] // the base was deleted, and the tombstone collected
     [InlineData(0, 4, 5, false, 4, false)] // the replica has only missed the base

@@ -49,9 +49,10 @@ public sealed class RetriedUpdateTests
     }
 
     /// <summary>
-    /// Two replicas stored the DEL. One remembers its request ID after the SET, and the other still has its row.
+    /// Nodes 1 and 2 commit a retry of the DEL before its first attempt reaches node 0. A SET then overwrites the
+    /// tombstone on node 2, which remembers the request ID separately. Node 1 still has the tombstone.
     /// </summary>
-    /// <remarks>The number of extra ticks decides which of the two is asked first.</remarks>
+    /// <remarks>The number of extra ticks decides which of those nodes node 0 asks first.</remarks>
     [Theory]
     [InlineData(0)]
     [InlineData(1)]
@@ -295,7 +296,10 @@ public sealed class RetriedUpdateTests
         return count;
     }
 
-    /// <summary>More updates are in flight than their node can list individually to the coordinator.</summary>
+    /// <summary>
+    /// A forwarded update lists its node's pending request IDs, which the row must keep. Here, more are pending than
+    /// fit in that list.
+    /// </summary>
     [Theory]
     [InlineData(50)]
     [InlineData(200)]

@@ -6,8 +6,8 @@ namespace Torc.Tests.Node.Replication.Quorum;
 public sealed class FullDiskReadTests
 {
     /// <summary>
-    /// The failed APPEND leaves a Paxos promise on the stale replica, which then rejects the read repair. There is no
-    /// space to rewrite the row with a version above the promise.
+    /// The failed APPEND leaves the stale replica with a Paxos promise to reject older versions, so it rejects the
+    /// GET's read repair. The GET would normally rewrite the value with a newer version, but all disks are full.
     /// </summary>
     [Theory]
     [InlineData(0)]

@@ -8,8 +8,9 @@ public sealed class OutageTests
     private const int KeysPerOutage = 20;
 
     /// <summary>
-    /// With three nodes, no other node can store hints. The test runs 18 outages, because the outage counter in a
-    /// heartbeat wraps at 16.
+    /// Node 2 considers node 0 down, and sends it no writes. With three nodes, there is no spare node to store hints,
+    /// so node 0 learns of the gap only from an outage counter in node 2's heartbeats. That counter wraps at 16, so the
+    /// test runs 18 outages.
     /// </summary>
     [Fact]
     public void A_replica_catches_up_after_outages_that_only_the_coordinator_noticed()

@@ -55,7 +55,11 @@ public sealed class FrozenCoordinatorTests
         _nodes[1].Call("GET", "k").ShouldBe("$1 2");
     }
 
-    /// <summary>The first coordinator wrote the key last, and never saw the row that recorded the request ID.</summary>
+    /// <summary>
+    /// The INCR commits through the second replica, and SETs overwrite it. Its delayed first attempt then reaches the
+    /// first replica, whose own row has no trace of the INCR. Having written the key last, that replica would normally
+    /// skip reading the others.
+    /// </summary>
     [Theory]
     [InlineData(0)]
     [InlineData(-1_000)]

@@ -34,7 +34,10 @@ public sealed class FrozenReplicaTests
         }
     }
 
-    /// <summary>A stores the retried SET, and B's later SET then replaces it at A and makes B refuse it.</summary>
+    /// <summary>
+    /// A's SET loses to a newer version, and is retried with a new timestamp. Before the retry reaches B, a still newer
+    /// SET from B is stored on both A and B.
+    /// </summary>
     [Fact]
     public void A_retried_SET_that_a_quorum_has_overwritten_needs_no_frozen_peer()
     {
@@ -83,7 +86,10 @@ public sealed class FrozenReplicaTests
         first.CallAndWait("GET", "k").ShouldBe("$4 last");
     }
 
-    /// <summary>B refuses A's stale proposal, and A falls back just before it detects the stall.</summary>
+    /// <summary>
+    /// A has missed a write, so B refuses its proposal. A then forwards the INCR to the key's coordinator, which may be
+    /// F, just before it notices that F has frozen.
+    /// </summary>
     [Fact]
     public void The_time_spent_on_a_proposal_counts_toward_the_hedge()
     {

@@ -7,7 +7,11 @@ using Version = Torc.Core.Clocks.Version;
 
 namespace Torc.Tests.Node.Replication.Routing;
 
-/// <summary>Node F freezes in the middle of its work, while nodes A and B keep using the same keys.</summary>
+/// <summary>
+/// Node F freezes in the middle of its work, while nodes A and B keep using the same keys. To commit, a transaction
+/// sends its writes (a batch) to the replicas, which lock the keys and vote. If its node stalls, the replicas decide
+/// the outcome themselves to release the locks (a recovery).
+/// </summary>
 public sealed class FrozenTransactionTests
 {
     private const int F = 0, A = 1, B = 2;
@@ -34,7 +38,10 @@ public sealed class FrozenTransactionTests
         }
     }
 
-    /// <summary>B refuses its own batch because of its undecided INCR, and A votes in favor.</summary>
+    /// <summary>
+    /// B votes against its own transaction, because its earlier INCR of the same key is still in flight. A votes in
+    /// favor, so only F could break the tie.
+    /// </summary>
     [Fact]
     public void A_transaction_that_its_own_node_refuses_does_not_wait_for_the_frozen_vote()
     {
@@ -85,8 +92,8 @@ public sealed class FrozenTransactionTests
     }
 
     /// <summary>
-    /// Starts a transaction whose votes are delayed. With five replicas, peers do not commit along with their votes, so
-    /// a recovery aborts the batch.
+    /// Starts a transaction on F whose votes are delayed. It uses five replicas so that a recovery aborts the
+    /// transaction. With three, a single peer's vote would already commit it.
     /// </summary>
     private static StagedCluster WithUndecidedTransaction()
     {
@@ -104,7 +111,10 @@ public sealed class FrozenTransactionTests
         stage.Delay(static (_, _, kind) => kind == Kind.Vote);
     }
 
-    /// <summary>A claim reserves a contended key for waiting work, and makes younger writes wait.</summary>
+    /// <summary>
+    /// A transaction that loses a conflict can claim the key, which makes later writes on other nodes wait for it.
+    /// Claims from a node that was just frozen are ignored, because it may stall again.
+    /// </summary>
     [Fact]
     public void The_claims_of_a_node_that_has_woken_count_only_once_it_is_responsive()
     {

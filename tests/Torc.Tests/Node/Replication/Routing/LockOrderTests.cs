@@ -7,7 +7,7 @@ public sealed class LockOrderTests
     [Fact]
     public void Transactions_from_before_and_after_a_node_returns_do_not_deadlock()
     {
-        // At this level every transaction locks its keys before it runs.
+        // At this older cluster level (feature version), every transaction locks its keys before it runs.
         var cluster = new LoopCluster(3, partitions: 64, levelMax: ClusterLevel.AtomicCommits - 1);
         string[] script = ["EVAL", "return redis.call('EXISTS', KEYS[1], KEYS[2])", "2", KeyOn(0, 2), KeyOn(1, 2)];
         cluster.Kill(0);

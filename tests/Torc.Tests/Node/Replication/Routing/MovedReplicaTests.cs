@@ -5,7 +5,10 @@ namespace Torc.Tests.Node.Replication.Routing;
 
 public sealed class MovedReplicaTests
 {
-    /// <summary>The map that ends the move arrives before the new replica has reported that it is in sync.</summary>
+    /// <summary>
+    /// The key's partition moves to another node during a BLPOP. The client's node learns that the move has ended
+    /// before it hears that the new replica is in sync, so it briefly knows no usable replica.
+    /// </summary>
     [Theory]
     [InlineData(true)]
     [InlineData(false)]

@@ -16,6 +16,7 @@ namespace Torc.Tests.Node.Replication.Routing;
 public sealed class NonReplicaRowTests
 {
     private const string Key = HomeCluster.Tag;
+    /// <summary>For how long after a write the same node may update the row without first reading a quorum.</summary>
     private const int LastWriterMs = 2_000;
 
     public enum Row

@@ -4,8 +4,9 @@ using Torc.Core.Topology;
 namespace Torc.Tests.Node.Replication.Rows;
 
 /// <summary>
-/// A promise makes a replica reject older writes of a key, including repairs. Promises that are renewed without a
-/// write, for example by a blocked reader, must not keep a replica from catching up.
+/// An operation that may write a key first obtains a Paxos promise from each replica to reject older writes, including
+/// repairs. A blocked XREAD keeps renewing its promises without ever writing. This must not keep a replica from
+/// catching up.
 /// </summary>
 public sealed class RenewedPromiseTests
 {
@@ -49,7 +50,10 @@ public sealed class RenewedPromiseTests
         cluster[to].CallAndWait("XLEN", Key).ShouldBe(":1");
     }
 
-    /// <summary>The operation that holds the promise may not have seen the row, and may still write.</summary>
+    /// <summary>
+    /// The new replica copies the row although it has promised to reject it. The operation that got the promise may not
+    /// have read that row and could still overwrite it, so the replica must not count as in sync yet.
+    /// </summary>
     [Fact]
     public void A_replica_that_bypassed_a_promise_is_not_in_sync_until_the_promise_has_ended()
     {

@@ -5,9 +5,9 @@ using Torc.Node;
 namespace Torc.Tests.Node.Replication.Shards;
 
 /// <summary>
-/// One node removes or extends a key's TTL while the others find the key expired and delete it. The cluster runs at a
-/// level without atomic updates. There, as at consistency levels within one data center, the merge of the rows decides
-/// the outcome.
+/// One node removes or extends a key's TTL while the others find the key expired and delete it. The cluster runs at an
+/// old feature level at which updates do not use Paxos, as is still the case at LOCAL_QUORUM. Both writes can then
+/// succeed, and the rules for merging replicas' rows decide whether the key survives.
 /// </summary>
 public sealed class ExpiryRaceTests
 {

@@ -78,8 +78,8 @@ public sealed class FullMemoryTests
                 _accepted.Add($"{prefix}{key}");
                 continue;
             }
-            // Until a replica has reported that it is full, it may refuse a write that the coordinator has stored,
-            // which gives TIMEOUT.
+            // The coordinator may store a write before it learns that the other replicas are full. Their refusals then
+            // leave the outcome unknown, which gives TIMEOUT instead of OOM.
             (reply == OutOfMemory || reply.StartsWith("-TIMEOUT", StringComparison.Ordinal)).ShouldBeTrue(reply);
             return key;
         }

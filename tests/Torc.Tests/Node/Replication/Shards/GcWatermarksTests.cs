@@ -13,9 +13,10 @@ namespace Torc.Tests.Node.Replication.Shards;
 
 /// <summary>
 /// Tests how a replica treats writes and repaired rows below its GC watermark, and what it keeps of the watermark after
-/// a restart. Tombstones are collected up to the watermark, so a missing row of that age counts as deleted.
-/// A replica records three timestamps, in this order: the watermark itself (the floor), the one up to which it holds
-/// all data of its peers, and the one up to which it has stopped issuing timestamps (closed).
+/// a restart. Tombstones are collected up to the watermark, so a missing row of that age counts as deleted. The
+/// arguments of <c>ReplicaWatermark</c> are the watermark, the timestamp up to which the replica is known (proven) to
+/// have all of its peers' data, and the timestamp up to which it issues no more writes (closed). A write's base is the
+/// version of the value that it modifies.
 /// </summary>
 public sealed class GcWatermarksTests : IDisposable
 {
@@ -89,7 +90,7 @@ public sealed class GcWatermarksTests : IDisposable
     }
 
     [Theory]
-    [InlineData(90UL, 0UL, false, true)] // the peer has reached the watermark too, so the row was lost here
+    [InlineData(90UL, 0UL, false, true)] // a peer at the same watermark has the row, so it was not deleted
     [InlineData(90UL, 100UL, false, false)]
     [InlineData(110UL, 100UL, false, true)]
     [InlineData(90UL, 0UL, true, false)] // the tombstone would only be collected again

@@ -4,8 +4,9 @@ using Torc.Storage;
 namespace Torc.Tests.Node.Replication.Shards;
 
 /// <summary>
-/// When nodes are full, they raise the GC watermark early, and each replica sweeps away the tombstones below it. Tests
-/// that a replica whose sweep misses a tombstone starts another collection.
+/// Replicas agree on a timestamp, the GC watermark, and each then sweeps its log to remove older tombstones. Full nodes
+/// raise the watermark without waiting for tombstones to reach the usual age. Tests that a tombstone that this sweep
+/// misses is still removed soon.
 /// </summary>
 public sealed class MissedSweepTests
 {
@@ -14,12 +15,14 @@ public sealed class MissedSweepTests
         /// <summary>No sweep is pending, as after a restart while the nodes are full.</summary>
         NoSweep,
 
-        /// <summary>The tombstone lies beyond the log offset that the sweep covers, as after a compaction.</summary>
+        /// <summary>
+        /// Compaction has moved the tombstone past the log offset at which the sweep stops removing records.
+        /// </summary>
         Moved,
 
         /// <summary>
-        /// Like <see cref="Moved"/>, but this replica's own attempt to raise the watermark ends before the sweep finds
-        /// the tombstone.
+        /// Like <see cref="Moved"/>, but the replica finishes a round of raising the watermark before its sweep notices
+        /// the moved tombstone, so it must schedule another round.
         /// </summary>
         MovedAfterOwnAttempt,
 

@@ -89,7 +89,7 @@ public sealed class SlowDiskTests
         for (int rounds = 0; Coordinator(0, CommandKind.Lock) == before; rounds++)
         {
             rounds.ShouldBeLessThan(1_000);
-            _cluster[0].Reconnect(); // a new wait each time, so that no periodic renewal moves it
+            _cluster[0].Reconnect(); // block afresh, because an older wait would be rerouted by its timer
             _cluster[0].Call("BLPOP", _key, "0").ShouldBeEmpty();
             for (int shard = 0; shard < _cluster.ShardCount; shard++)
                 _cluster[1].ShardTurn(shard, static target => target.SyncTime.Add(SlowMicros));

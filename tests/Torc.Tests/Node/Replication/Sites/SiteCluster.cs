@@ -37,7 +37,7 @@ internal sealed class SiteCluster
             Distances = _distances,
         };
         Nodes = [.. Enumerable.Range(0, nodes).Select(index => Loop[index])];
-        // Wait until the catch-ups at startup are old enough that peers may commit along with their votes.
+        // The fast commit path is disabled for a while after a replica catches up, as all do at startup. Wait that out.
         Loop.Elapse(int.CreateChecked(Loop.Options.UpdateLifetimeMs));
     }
 

@@ -5,10 +5,10 @@ using Kind = Torc.Node.Cluster.Messages.PeerMessageKind;
 namespace Torc.Tests.Node.Replication.Sites;
 
 /// <summary>
-/// Like <see cref="StagedDefectTests"/>, each schedule must show its anomaly only with its deliberate defect. The three
-/// sites (data centers) have nodes 0 and 3, nodes 1 and 4, and node 2.
-/// An update travels in a chain from its proposer through another local replica (the promiser), which promises to
-/// reject older writes, to an acceptor in another site.
+/// Each schedule delivers messages in a fixed order, and returns whether a consistency anomaly occurred. That must
+/// happen only when the matching protocol bug (defect) is injected. The three sites (data centers) have nodes 0 and 3,
+/// nodes 1 and 4, and node 2. An update travels in a chain from its proposer through another local replica (the
+/// promiser), which promises to reject older writes, to an acceptor in another site.
 /// </summary>
 public sealed class SiteDefectTests
 {
@@ -56,7 +56,7 @@ public sealed class SiteDefectTests
         stage.Delay(static (from, to, kind) =>
             (from % 3 == 1) != (to % 3 == 1) || (to == Third && kind == Kind.ProposalChain));
         stage.Call(1, "SET a 5");
-        stage.Cluster.Elapse(300); // the write is sent again without a relay
+        stage.Cluster.Elapse(300); // node 1 times out, and resends the SET directly to each remote replica
         stage.Call(proposer, "INCR a");
         stage.Delay((_, to, _) => to == Third || to == proposer);
         stage.Delay((from, to, kind) => (to == Third || to == proposer) && from != proposer && IsWrite(kind));
@@ -69,7 +69,7 @@ public sealed class SiteDefectTests
     {
         (int proposer, int promiser) = FirstSite(stage);
         stage.Delay((from, to, kind) => from == proposer ? kind != Kind.ProposalChain : kind == Kind.ProposalChain);
-        stage[proposer].ClockErrorMs = 2_000; // so the version does not show that it is older than the wipe
+        stage[proposer].ClockErrorMs = 2_000; // makes the proposal's timestamp look later than the wipe
         stage.Call(proposer, "INCR a");
         stage.Wipe(promiser, keepsSent: true);
         stage.Cluster.EndLink(promiser, (ushort)proposer);

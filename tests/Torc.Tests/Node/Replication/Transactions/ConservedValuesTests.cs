@@ -7,8 +7,9 @@ using Torc.Tests.Node.Replication.HotKeys;
 namespace Torc.Tests.Node.Replication.Transactions;
 
 /// <summary>
-/// Clients at all nodes move tokens between untagged keys while other writes keep memory or disk at its limit.
-/// Messages are delayed at random, but no node dies and no message is lost. Every token must exist exactly once.
+/// Clients at all nodes move unique values (tokens) between keys in different partitions, while other writes keep
+/// memory or disk at its limit. Messages are delayed at random, but no node dies and no message is lost. Every token
+/// must exist exactly once.
 /// </summary>
 public sealed class ConservedValuesTests
 {

@@ -4,9 +4,10 @@ using Torc.Node.Replication.Transactions.Commits;
 namespace Torc.Tests.Node.Replication.Transactions.Commits;
 
 /// <summary>
-/// Tests commit records when nodes lose their data. A commit record holds the outcome of a write batch, which the
-/// replicas of the record's partition decide by Paxos. A peer commits early if it accepts the commit together with its
-/// vote.
+/// Tests commit records when nodes lose their data. A commit record holds the outcome of a transaction's writes (a
+/// batch), which the record's replicas decide by Paxos. Promising a higher ballot fences the coordinator, which can
+/// then no longer commit. A peer commits early if it records the commit as soon as it votes for the batch, which saves
+/// a round trip.
 /// </summary>
 public sealed class CommitRecordTests
 {

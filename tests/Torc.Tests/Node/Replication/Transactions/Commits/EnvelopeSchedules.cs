@@ -7,14 +7,16 @@ using Kind = Torc.Node.Cluster.Messages.PeerMessageKind;
 namespace Torc.Tests.Node.Replication.Transactions.Commits;
 
 /// <summary>
-/// The schedules of <see cref="StagedDefectTests"/> for envelopes. Each returns whether its anomaly occurred. An
-/// envelope carries transactions from the client's node (the origin) to the shard that runs all transactions on their
-/// keys (the home). Node 1 is the origin, and in some role assignments node 0 is the home.
+/// Fault scenarios for <see cref="StagedDefectTests"/>. Each returns true if the misbehavior in its name occurred. An
+/// envelope is a message that carries transactions from the client's node (the origin) to the shard that runs all
+/// transactions on their keys (the home). Node 1 is the origin. Each scenario runs with several numberings of the
+/// nodes, and in some of them node 0 is the home.
 /// </summary>
 internal static class EnvelopeSchedules
 {
     /// <summary>
-    /// The peers commit along with their votes, but the home receives no vote, and times out before the origin.
+    /// The other replicas commit the transaction, but their replies never reach the home, which times out. If the home
+    /// reports the transaction as not run, the origin runs it a second time.
     /// </summary>
     public static bool RunsUndecidedEnvelopeAgain(StagedCluster stage)
     {
@@ -24,8 +26,9 @@ internal static class EnvelopeSchedules
     }
 
     /// <summary>
-    /// The envelope arrives after the record of its cancellation has expired. The home allows so much clock skew that
-    /// it does not reject the envelope as too old.
+    /// The origin gives up on a delayed envelope, records it as canceled, and reruns the transaction. The envelope
+    /// arrives after that record has expired. The home allows so much clock skew that it does not reject the envelope
+    /// as too old.
     /// </summary>
     public static bool RunsEnvelopeAfterItsCancellationExpired(StagedCluster stage)
     {

@@ -13,8 +13,9 @@ using Torc.Storage;
 namespace Torc.Tests.Node.Replication.Transactions.Commits;
 
 /// <summary>
-/// A cluster in which a test delays chosen messages between shards, while heartbeats flow. Keys have five replicas
-/// on five nodes, and three otherwise. Keys a, b and c start at 0. Nodes are addressed by their role in the schedule.
+/// A cluster in which a test delays chosen messages between shards, while heartbeats flow. Keys have five replicas on
+/// five nodes, and three otherwise. Keys a, b and c start at 0. Tests address nodes by role, an index into a
+/// permutation of the node IDs. A defect is a protocol bug that is injected on purpose.
 /// </summary>
 internal sealed class StagedCluster
 {
@@ -31,7 +32,7 @@ internal sealed class StagedCluster
         Cluster = new LoopCluster(
             nodes.Length, partitions: 4, shards: 1, storage: storage, dataCenters: sites,
             factor: nodes.Length == 5 ? 5 : 3);
-        // Wait until the catch-ups at startup are old enough that peers may commit along with their votes.
+        // The fast commit path is disabled for a while after a replica catches up, as all do at startup. Wait that out.
         Cluster.Elapse(int.CreateChecked(Cluster.Options.UpdateLifetimeMs));
         foreach (string key in (string[])["a", "b", "c"])
             Call(0, $"SET {key} 0").ShouldBe("+OK");

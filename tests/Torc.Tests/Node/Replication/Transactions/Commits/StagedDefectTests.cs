@@ -93,7 +93,10 @@ public sealed class StagedDefectTests
         return stage[0].TakeOutput() == "*2 :1 :1" && stage[1].TakeOutput() == ":1";
     }
 
-    /// <summary>A write that the hold has missed spreads once its promise has expired, and a client reads it.</summary>
+    /// <summary>
+    /// The transaction's hold reads b without seeing node 0's write. After the hold's promises expire, that write
+    /// reaches the other replicas and a client reads it, so the transaction must not commit on the old value.
+    /// </summary>
     private static bool LosesWriteAfterPromiseExpired(StagedCluster stage)
     {
         WriteOnlyAtFirstNode(stage);
@@ -199,7 +202,8 @@ public sealed class StagedDefectTests
     }
 
     /// <summary>
-    /// Node 1 answers, and then asks node 2 for a catch-up before the same request has reached node 2.
+    /// Node 1 answers the request, and then starts to catch up from node 2, as if it had lost its disk. Node 2 has not
+    /// received the request yet, so node 1 does not regain it, and its answer must not count toward the quorum.
     /// </summary>
     private static bool CountsWipedReplica(StagedCluster stage, Kind request)
     {
@@ -250,7 +254,9 @@ public sealed class StagedDefectTests
         return stage.Call(0, "MSET a 1 {a}b 1");
     }
 
-    /// <summary>Nodes 0 and 1 prepare a batch. Of the new replicas 0, 2 and 3, that is only one.</summary>
+    /// <summary>
+    /// Nodes 0 and 1 prepare a batch. They are a majority of the old replicas, but not of the new ones (0, 2 and 3).
+    /// </summary>
     private static bool CommitsWithoutNewReplicas(StagedCluster stage)
     {
         if (!TryBeginMove(stage))
@@ -322,7 +328,10 @@ public sealed class StagedDefectTests
         return LosesOneOfTwoIncrements(stage);
     }
 
-    /// <summary>A transaction has incremented a and b, and another client has incremented a.</summary>
+    /// <summary>
+    /// Returns true if the transaction that increments a and b has committed, yet a is 1 although another client also
+    /// incremented it.
+    /// </summary>
     private static bool LosesOneOfTwoIncrements(StagedCluster stage)
     {
         stage.Cluster.Elapse(TimeoutMs);
@@ -355,8 +364,9 @@ public sealed class StagedDefectTests
     }
 
     /// <summary>
-    /// Nodes 1 and 2 promise a recovery, node 1 is wiped and accepts the commit, and then the recovery aborts. The test
-    /// sends the recovery's ballots itself, because a node that holds a lock would delay the catch-up.
+    /// Nodes 1 and 2 promise a higher ballot to a node that wants to abort the batch. Node 1 is wiped, forgets its
+    /// promise and accepts the commit, and then the abort is accepted too. The test sends these ballots itself, because
+    /// a real sender would hold the batch's locks, which would delay node 1's catch-up.
     /// </summary>
     private static bool CommitsBelowForgottenPromise(StagedCluster stage)
     {
@@ -428,8 +438,9 @@ public sealed class StagedDefectTests
     }
 
     /// <summary>
-    /// Node 2 accepts a proposal of 9, but its answer is lost. The fallback builds on the write that only node 0 has,
-    /// and returns 10. Of two values with the same version, a merge keeps the bytewise greater one.
+    /// Node 2 accepts a one-round proposal of 9, but its answer is lost. The command is retried with two-round Paxos,
+    /// finds the 1 that only node 0 has, and returns 10. If both attempts have the same version, "9" wins the merge,
+    /// because ties go to the bytewise greater value.
     /// </summary>
     private static bool ReadsAbandonedProposal(StagedCluster stage)
     {
@@ -489,7 +500,10 @@ public sealed class StagedDefectTests
         return IsLostWithFirstNode(stage);
     }
 
-    /// <summary>Only node 0 has accepted the commit. Node 1 recovers with its help, and then node 2 without.</summary>
+    /// <summary>
+    /// Only node 0 has accepted the commit. Node 1 determines the outcome from a quorum that includes node 0, and node
+    /// 2 later from a quorum that does not. Both must reach the same outcome.
+    /// </summary>
     private static bool RecoveriesDisagree(StagedCluster stage)
     {
         stage.Delay(static (from, to, kind) => kind == Kind.Ballot && !(from == 1 && to <= 2));
