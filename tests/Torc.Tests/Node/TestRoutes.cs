@@ -9,8 +9,9 @@ namespace Torc.Tests.Node;
 internal static class TestRoutes
 {
     /// <summary>
-    /// On every node, routes the transactions on the given keys of database 0 to the partition of the key
-    /// <paramref name="home"/>, as contention would.
+    /// Makes every node send the transactions on the given keys of database 0 to the shard that coordinates the key
+    /// <paramref name="home"/>. Nodes normally create such a route themselves, either because transactions compete for
+    /// the keys (<paramref name="isBusy"/>) or to run transactions where a large row is stored.
     /// </summary>
     public static void RouteTo(this LoopCluster cluster, string home, bool isBusy, params string[] keys)
     {

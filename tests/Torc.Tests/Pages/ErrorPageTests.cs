@@ -28,7 +28,10 @@ public sealed partial class ErrorPageTests
     [GeneratedRegex("`([^`]+)`")]
     private static partial Regex CodeSpan();
 
-    /// <summary>A placeholder, or the space after the error code, which the source often adds separately.</summary>
+    /// <summary>
+    /// Matches the places where a documented message may not be one literal in the source: a placeholder (… or N), or
+    /// the space after the error code.
+    /// </summary>
     [GeneratedRegex(@"…|\bN\b|(?<=^[A-Z]+) ")]
     private static partial Regex FragmentEnd();
 }

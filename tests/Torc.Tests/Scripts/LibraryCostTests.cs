@@ -11,7 +11,7 @@ public sealed class LibraryCostTests
     private const string LongArray = "local t = {} for i = 1, 2 ^ 16 do t[i] = '' end ";
     private const string LongText = "local s = (' '):rep(4e6) ";
 
-    /// <summary>Builds a table that has only 22 keys, but whose length is 2^21.</summary>
+    /// <summary>Builds a table that has only 22 keys, but for which Lua's length operator (#) returns 2^21.</summary>
     private const string SparseTable = "local t = {} for i = 21, 0, -1 do t[2 ^ i] = 1 end ";
 
     [Theory]

@@ -8,7 +8,10 @@ using Torc.Search.SqlScans;
 
 namespace Torc.Tests.Search;
 
-/// <summary>ORDER BY with LIMIT through the ordered index, compared with sorting all rows.</summary>
+/// <summary>
+/// Compares ORDER BY with LIMIT through the ordered index with sorting all rows. The index keeps the lowest and highest
+/// value of each block of 64 documents, so that a scan can skip most blocks.
+/// </summary>
 public sealed class OrderedScanTests : IDocumentSource
 {
     private const int Documents = 6_000;
@@ -59,8 +62,8 @@ public sealed class OrderedScanTests : IDocumentSource
                 .Where(row => scan.Filters.All(filter => filter.Accepts(Cell.Decode(row[filter.Column]))));
             Sorted(first, scan).ShouldBe(Sorted(all, scan).Take((int)scan.Limit), $"seed {seed}, round {round}");
 
-            // Removing the top rows is the worst case for the index, because it makes the value bounds of their blocks
-            // stale.
+            // Removing the returned rows is the worst case for the index, because their blocks are left with stale
+            // lowest or highest values.
             foreach (int key in first.Select(KeyOf).Append(random.Below(Documents)))
             {
                 Remove(key);

@@ -79,8 +79,8 @@ internal sealed class LoopSql : ISqlHost, IDisposable
     }
 
     /// <summary>
-    /// Like <c>Run(…).ShouldBe(…)</c>, whose message splits surrogate pairs. <c>dotnet test</c> cannot transmit such a
-    /// message, and then reports neither the test nor its failure.
+    /// Asserts the result of a statement. Use this instead of <c>Run(…).ShouldBe(…)</c> for text with emoji: Shouldly's
+    /// character diff splits surrogate pairs, and <c>dotnet test</c> silently drops a failure with such a message.
     /// </summary>
     public void ShouldAnswer(string expected, string text, params string?[] parameters)
     {

@@ -129,8 +129,8 @@ public class DamageTests
         _disk.FlipBits("segment-0000000000000001.torc", 200, 1, 1, new SeededRandom(1));
         harness.Reopen();
         harness.Report.Damages.Count.ShouldBe(isReported ? 1 : 0);
-        // Without the marker, corruption looks like a torn write. Only anti-entropy with other replicas can detect that
-        // loss.
+        // An idle log appends a marker that proves that its last flush was synced. Without that marker or reached.torc
+        // (the high-water mark file), recovery mistakes the corruption for a torn write, and reports no loss.
         harness.Report.LogProvedComplete.ShouldBe(!isReported);
         harness.Dispose();
     }

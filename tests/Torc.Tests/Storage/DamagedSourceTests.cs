@@ -29,14 +29,15 @@ public class DamagedSourceTests
                 for (int key = 1; key < KeysOfFirstSegment - 2; key++)
                     writer.Put(NameOf(key), RowOf(key, round));
             }
-            // This seals the segments and writes their hint files, which the next start trusts without reading the
-            // values.
+            // This seals the segments and writes their hint files (key indexes). The next start reads only those files,
+            // and so does not notice the corruption.
             writer.RunUntilIdle();
             writer.CloseClean();
         }
         FlipBitsOfRow(disk, KeysOfFirstSegment - 1);
 
-        // Slow compaction leaves time for loading segments into memory between its steps.
+        // Throttle compaction, so that warm-up (loading segments into memory) finds the corruption between two of its
+        // steps.
         using var harness = new StoreHarness(disk, options with
         {
             CompactionLiveRatioMax = 0.5,

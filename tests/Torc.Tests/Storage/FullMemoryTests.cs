@@ -83,7 +83,9 @@ public sealed class FullMemoryTests
     }
 
     /// <summary>
-    /// Tombstones are collected only after the node has stored its GC watermark, so that record must always fit.
+    /// Tombstones may use the memory that is reserved for deletes. The node can free them only after it has stored its
+    /// GC watermark ("garbage-floor"), the version up to which tombstones may be dropped, so that record must always
+    /// fit.
     /// </summary>
     [Fact]
     public void An_internal_record_fits_when_tombstones_have_used_up_the_reserve()

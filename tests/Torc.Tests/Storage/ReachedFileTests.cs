@@ -45,7 +45,9 @@ public class ReachedFileTests
         return cases;
     }
 
-    /// <summary>The corrupted segment is followed by an empty preallocated segment.</summary>
+    /// <summary>
+    /// The newest segment with records is not the last file, because an empty preallocated segment follows it.
+    /// </summary>
     [Theory]
     [MemberData(nameof(TailCorruptions))]
     public void A_lost_tail_of_the_newest_segment_is_detected(Durability durability, bool stopsCleanly, Corruption corruption)

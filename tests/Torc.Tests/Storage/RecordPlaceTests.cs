@@ -48,8 +48,8 @@ public class RecordPlaceTests
         harness.Get(new Name(0, 0, "key0"))!.Bytes.ShouldBe("new");
     }
 
-    // A few key names are shared by two partitions and two keyspaces, so that trusting a wrong location corrupts the
-    // result.
+    // The same few key names are used in two partitions and two keyspaces. A store that checked only the name at a
+    // hinted location would therefore replace the wrong record.
     private static void PutWithStaleLocations(ulong seed)
     {
         var random = new SeededRandom(seed);

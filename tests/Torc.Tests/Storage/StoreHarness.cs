@@ -167,7 +167,9 @@ internal sealed class StoreHarness : IDisposable
         return Store.Put(key, place, row.Flags, row.Version, Bytes(row.Bytes));
     }
 
-    /// <summary>Converts a row to the large-row form, which is updated by deltas, if the row qualifies.</summary>
+    /// <summary>
+    /// Converts a row that is long enough to a "large row": an in-memory object whose updates are logged as deltas.
+    /// </summary>
     public void Enlarge(Name name)
     {
         var key = new RecordKey(name.Keyspace, name.Partition, Bytes(name.Key));

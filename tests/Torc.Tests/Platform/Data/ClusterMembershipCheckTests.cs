@@ -14,7 +14,7 @@ public class ClusterMembershipCheckTests
     [Theory]
     [InlineData("a:1", 1, "a:2", null)] // another port
     [InlineData("a:1", 1, "b:1", null)] // another host
-    [InlineData("a:1", 1, "", null)] // The node now has only seeds, which a member does not need.
+    [InlineData("a:1", 1, "", null)] // The node is now started with --seeds instead of --first-nodes.
     [InlineData("a:1", 1, "a:1,b:1", "member count never exceeded 1, but --first-nodes lists 2")]
     [InlineData("a:1,b:1,c:1", 3, "a:1,b:1,d:1", null)] // One node was replaced.
     [InlineData("a:1,b:1,c:1", 3, "x:1,y:1,z:1", null)] // All nodes have new addresses.

@@ -8,6 +8,11 @@ using Torc.Tests.Core.Placement;
 
 namespace Torc.Tests.Platform.Data;
 
+/// <summary>
+/// Tests a node's data directory. Its identity file has a random ID of the directory (the birth), a number that is
+/// unique to each start (the incarnation), and the cluster's founding members (the first nodes). Its vote file has the
+/// node's Paxos state for agreeing on the cluster map.
+/// </summary>
 public sealed class DataDirectoryTests : IDisposable
 {
     private static readonly DataDirectoryOptions DefaultOptions = new("a:7379,b:7379", 2, 1 << 20);

@@ -3,6 +3,10 @@ using Torc.Platform.Data;
 
 namespace Torc.Tests.Platform.Data;
 
+/// <summary>
+/// Tests the content of a node's identity file. The birth is a random ID of the data directory, and the incarnation is
+/// a number that is unique to each start of the node.
+/// </summary>
 public sealed class IdentityTests
 {
     internal static readonly Identity Sample = new()

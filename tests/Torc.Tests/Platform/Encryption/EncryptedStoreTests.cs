@@ -133,8 +133,8 @@ public sealed class EncryptedStoreTests
     }
 
     /// <summary>
-    /// Writes a large row and then an edit to it. Such a row pins its segment and all later segments, even after a
-    /// restart.
+    /// Writes a large row and then an edit (a delta record) to it. Recovery needs both records, so the store must
+    /// rewrite the row in full before it can delete their segments, which use the previous encryption key.
     /// </summary>
     private void EditLargeRow(StoreHarness harness)
     {

@@ -2,6 +2,10 @@ using Torc.Platform.Runtime;
 
 namespace Torc.Tests.Platform.Runtime;
 
+/// <summary>
+/// Tests the pacer that triggers frequent small garbage collections, so that no single pause has to promote many
+/// surviving objects to an older generation.
+/// </summary>
 public sealed class PromotionPacerTests
 {
     [Fact]

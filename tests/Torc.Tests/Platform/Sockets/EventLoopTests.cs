@@ -25,7 +25,10 @@ public sealed class EventLoopTests
         failure.ShouldBeNull();
     }
 
-    /// <summary>Each completed disk read posts its shard to the event loop, so duplicate posts are common.</summary>
+    /// <summary>
+    /// Duplicate posts are common in the server, where every completed disk read posts the same work item to resume its
+    /// shard.
+    /// </summary>
     [Fact]
     public void Work_that_is_posted_repeatedly_runs_once_per_loop_iteration()
     {

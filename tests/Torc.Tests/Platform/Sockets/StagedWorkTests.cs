@@ -4,6 +4,9 @@ using Torc.Platform.Sockets;
 
 namespace Torc.Tests.Platform.Sockets;
 
+/// <summary>
+/// Tests staged work, which an event loop postpones for a limited time while another thread blocks it.
+/// </summary>
 public sealed class StagedWorkTests : IDisposable
 {
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(30);

@@ -90,7 +90,8 @@ public sealed class ArchiveTests : IDisposable
     }
 
     /// <summary>
-    /// An older Torc version deletes the oldest archive files and appends new files without updating the index.
+    /// The index is a cached summary of the archive's files. It becomes outdated when an older Torc version deletes or
+    /// appends files, because that version does not update the index.
     /// </summary>
     [Fact]
     public async Task An_outdated_or_corrupt_index_does_not_change_the_recovery_windows()

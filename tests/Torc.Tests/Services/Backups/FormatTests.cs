@@ -30,6 +30,10 @@ public sealed class FormatTests
         TimeFormat.BackupId(86_400_250).ShouldBe("19700102T000000.250Z");
     }
 
+    /// <summary>
+    /// HintsSettledMs is the time by which a shard had delivered all hinted handoffs that its log no longer contains.
+    /// Backups from older versions lack it.
+    /// </summary>
     [Fact]
     public void HintsSettledMs_is_an_optional_member() => ShouldBe(
         new NodeSnapshot("n", 2, 5, 4096, [1], [new ShardSnapshot(0, 64, [], []) { HintsSettledMs = 9 }]),

@@ -106,8 +106,9 @@ public sealed class KubernetesMachineCheckTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData($"{Hostname} In a1;{Zone} In a", "a1", $"{Hostname}=a1")] // It has lost its zone label.
-    [InlineData("topology.topolvm.io/node In a1", "a1", $"{Hostname}=a1")] // Its CSI driver has not started yet.
+    [InlineData($"{Hostname} In a1;{Zone} In a", "a1", $"{Hostname}=a1")] // The machine has lost its zone label.
+    // The machine's CSI driver has not added its label yet.
+    [InlineData("topology.topolvm.io/node In a1", "a1", $"{Hostname}=a1")]
     [InlineData("csi.example/nodeid In 4711", "provisioner-node", $"{Hostname}=a1")]
     [InlineData($"{Hostname} In a1", "a1.example", $"{Hostname}=a1")]
     public async Task A_machine_that_registered_again_with_other_labels_keeps_its_volume(

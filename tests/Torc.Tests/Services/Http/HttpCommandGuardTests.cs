@@ -5,8 +5,8 @@ using Torc.Services.Http;
 namespace Torc.Tests.Services.Http;
 
 /// <summary>
-/// Tests which HTTP requests may run commands. A guest is a caller who needs no password. The mark is a custom header
-/// that the dashboard sends to prevent cross-site request forgery.
+/// Tests which HTTP requests may run commands. A guest is a caller who needs no password. <c>hasMark</c> means that the
+/// request has the custom header that the dashboard sends to prevent cross-site request forgery.
 /// </summary>
 public sealed class HttpCommandGuardTests
 {

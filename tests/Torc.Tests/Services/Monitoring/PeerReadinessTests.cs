@@ -46,7 +46,8 @@ public class PeerReadinessTests
             .ShouldBe(serves);
 
     /// <summary>
-    /// A load balancer would otherwise drop all surviving nodes, although they can serve most requests.
+    /// If the surviving nodes reported that they are not ready, a load balancer would drop them all, although they can
+    /// serve most requests.
     /// </summary>
     [Theory]
     [InlineData(5)]

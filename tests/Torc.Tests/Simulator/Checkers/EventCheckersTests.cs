@@ -6,8 +6,9 @@ using Torc.Simulator.Checkers;
 namespace Torc.Tests.Simulator.Checkers;
 
 /// <summary>
-/// Tests the simulator's checkers that use events from inside the nodes instead of client histories. The invariant
-/// numbers are listed in docs/internals/verification.md.
+/// Tests the simulator's checkers that use events from inside the nodes instead of client histories. The invariants
+/// are: timestamps are unique and increasing (2), only in-sync replicas count toward a quorum (3), Merkle trees match
+/// their rows (7), nodes agree on one cluster map per epoch (9), and replicas converge (10).
 /// </summary>
 public class EventCheckersTests
 {

@@ -6,6 +6,10 @@ using Torc.Simulator.Checkers;
 
 namespace Torc.Tests.Simulator.Checkers;
 
+/// <summary>
+/// Tests the simulator's checker for invariant 9: each epoch has one cluster map, and no node returns to an earlier
+/// map.
+/// </summary>
 public class MapCheckerTests
 {
     private static readonly ClusterMap First = Planner.Create(

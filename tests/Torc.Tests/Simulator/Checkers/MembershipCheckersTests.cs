@@ -6,7 +6,10 @@ using Torc.Tests.Core.Placement;
 
 namespace Torc.Tests.Simulator.Checkers;
 
-/// <summary>Tests the invariants that the simulator checks while a cluster's members and replica sets change.</summary>
+/// <summary>
+/// Tests the invariants that the simulator checks while a cluster's members and replica sets change. They include that
+/// no acknowledged write is lost (invariant 1) and that removed nodes never return (invariant 9).
+/// </summary>
 public class MembershipCheckersTests
 {
     private const int Partition = 7;

@@ -40,8 +40,8 @@ public sealed class DataRollbackTests
     }
 
     /// <summary>
-    /// Such a node looks like a founding member of a new cluster, but lacks every write that was acknowledged since the
-    /// cluster formed.
+    /// A node that is restored from such a directory looks like a founding member of a new cluster, but lacks every
+    /// write that was acknowledged since the cluster formed.
     /// </summary>
     [Theory]
     [InlineData(1UL)]

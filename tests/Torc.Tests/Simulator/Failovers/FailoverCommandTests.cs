@@ -6,8 +6,9 @@ using Torc.Simulator.Failovers;
 namespace Torc.Tests.Simulator.Failovers;
 
 /// <summary>
-/// Tests failover and failback between two simulated data centers (sites). The even-numbered nodes are in dc0, which
-/// has the majority of the voters and is the site that is lost.
+/// Tests failover and failback between two simulated data centers (sites). The even-numbered nodes are in dc0, the site
+/// that is lost. It has the majority of the voters, the nodes that agree on the cluster map. After a failover, its
+/// nodes are fenced: the survivors refuse them permanently.
 /// </summary>
 public sealed class FailoverCommandTests : IDisposable
 {
@@ -206,7 +207,8 @@ public sealed class FailoverCommandTests : IDisposable
         SimulatedMachine wiped = _sites.Survivors[^1];
         wiped.Wipe();
         _sites.Cut([wiped], _sites.Survivors);
-        // Let the old connections time out, which drops the cluster maps queued in them.
+        // Let the old connections time out. Otherwise the cluster maps queued in them would reveal the failover to the
+        // lost site.
         _sites.Cluster.Run(micros: 5_000_000);
         _sites.Heal([wiped], _sites.Lost);
         wiped.Start();

@@ -9,6 +9,10 @@ using Torc.Simulator.Topology;
 
 namespace Torc.Tests.Simulator.Feeds;
 
+/// <summary>
+/// Simulates change feeds (change data capture). A write stores its feed entry in an outbox, from which a relay later
+/// moves it to the feed. A defect is a bug that the simulator injects to test its own checkers.
+/// </summary>
 public sealed class FeedRunTests
 {
     private const int SeedsMax = 200;

@@ -106,7 +106,10 @@ public sealed class OverloadTests(ITestOutputHelper output)
 
     private static double RateOf(LoadTally tally) => (double)tally.LatencyMicros.Count / MeasuredSeconds;
 
-    /// <summary>Gives the nodes about the same speed, whatever machine the costs were measured on.</summary>
+    /// <summary>
+    /// Scales the simulated CPU costs so that a socket call, a command and two peer messages take 900 microseconds in
+    /// total, whatever machine the costs were measured on.
+    /// </summary>
     private static ProcessorCosts SlowDown(ProcessorCosts costs) =>
         costs.Times(900 / (costs.SocketMicros + costs.CommandMicros + (2 * costs.MessageMicros)));
 

@@ -21,7 +21,8 @@ public sealed class ActiveActiveRunTests
     [InlineData(Defect.RetryGetsNewRequestId, SiteChecker.AtomicityInvariant)]
     [InlineData(Defect.BaseUnchecked, SiteChecker.AtomicityInvariant)]
     [InlineData(Defect.PolicyIgnored, SiteChecker.AvailabilityInvariant)]
-    // This defect also drops the write history in each row, which is needed to report lost writes.
+    // A row's history of writes is stored among its request IDs. Without that history, a node cannot report which
+    // writes were lost in a conflict between data centers.
     [InlineData(Defect.RequestIdsNotReplicated, SiteChecker.ReportInvariant)]
     [InlineData(Defect.RootsAlwaysMatch, ActiveActiveRun.ConvergenceInvariant)]
     public void A_deliberate_defect_is_caught(Defect defect, int invariant)

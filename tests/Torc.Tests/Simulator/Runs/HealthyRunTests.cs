@@ -3,6 +3,10 @@ using Torc.Simulator.Runs;
 
 namespace Torc.Tests.Simulator.Runs;
 
+/// <summary>
+/// Simulates runs without faults, in which "ledger" clients transfer money between a few accounts. The comment on each
+/// seed describes the cluster that it generates.
+/// </summary>
 public sealed class HealthyRunTests
 {
     private const long RunMicros = 14_000_000;

@@ -26,7 +26,7 @@ public sealed class HotKeyRunTests
                 Workload = settings.Workload with { Clients = 8, PipelineMax = 10, PauseMeanMicros = 40_000, KeyLifeMicros = 1_000_000 },
                 OrderedWorkload = settings.OrderedWorkload with
                 {
-                    Families = "xxxy",
+                    Families = "xxxy", // three counter keys (x) for each key that is appended to (y)
                     StreamShare = 0,
                     Clients = 4,
                     PipelineMax = 6,

@@ -33,7 +33,7 @@ public sealed class LeftoverMemoryTests
     private static WeakReference RunWithCrashes()
     {
         // Fill the request pool as earlier runs would have. A killed node never returns the requests that it has
-        // rented.
+        // rented, so any reference that the pool keeps to a rented request would keep that node alive.
         for (int request = 0; request < PooledRequests; request++)
             FreeList<Request>.Return(new Request());
         var settings = new RunSettings

@@ -3,6 +3,10 @@ using Torc.Simulator.Runs;
 
 namespace Torc.Tests.Simulator.Runs;
 
+/// <summary>
+/// Simulates paged collections, which are stored as trees on disk and loaded on demand. In the coverage counts, a fault
+/// is a wait for the disk, and fetched nodes are tree nodes that were copied from another replica.
+/// </summary>
 public sealed class PagingRunTests
 {
     private const long DurationMicros = 8_000_000;

@@ -4,6 +4,10 @@ using Torc.Simulator.Runs;
 
 namespace Torc.Tests.Simulator.Runs;
 
+/// <summary>
+/// Simulates two databases with different conflict policies. One is linearizable, and the other keeps concurrent writes
+/// side by side as siblings, as Riak does.
+/// </summary>
 public sealed class PolicyTests
 {
     private const long DurationMicros = 12_000_000;

@@ -36,7 +36,10 @@ public sealed class SlowReplicaTests(ITestOutputHelper output)
         with.ShouldBeLessThanOrEqualTo(without * 6 / 5);
     }
 
-    /// <summary>Pools three seeds, because the ratio from a single run varies by about 0.02.</summary>
+    /// <summary>
+    /// Returns the p99 latency over three seeds. With a single seed, the ratio of the slow to the healthy p99 varies by
+    /// about 0.02.
+    /// </summary>
     private static long Percentile99(RunSettings settings)
     {
         long[] latencies = [.. ((ulong[])[1, 2, 3]).SelectMany(seed => Latencies(settings, seed)).Order()];

@@ -76,7 +76,7 @@ public sealed class KeyDirectoryMemoryTests
         using var arena = new BucketArena(1L << 32);
         var hashes = new HashesByAddress();
         using var directory = new KeyDirectory(arena, hashes);
-        // Insert a thousand groups of hashes. Each group shares its top 44 bits and is large enough to force a split.
+        // Insert a thousand groups of hashes. Each group shares its top 44 bits and is large enough to split a bucket.
         for (int group = 0; group < 1_000; group++)
         {
             ulong prefix = random.Next() << 20;
@@ -145,7 +145,8 @@ public sealed class KeyDirectoryMemoryTests
     }
 
     /// <summary>
-    /// Reports every record as not in memory. Directories of this size never need to read a full hash from a record.
+    /// A hash source whose lookups always fail, as if every record were only on disk. This suffices for small
+    /// directories, which can split their buckets with the partial hashes in their own entries.
     /// </summary>
     private sealed class NoHashes : IHashSource
     {

@@ -92,8 +92,9 @@ public sealed class EditedRowsTests : IDisposable
     }
 
     /// <summary>
-    /// Compaction takes several steps, and a large row in the segment may be edited between any two of them. Ordinary
-    /// rows get edits only while they are in the newest segments.
+    /// Compaction takes several steps, and a row in its segment may be edited between any two of them. The test
+    /// converts the row to an in-memory object (<c>Enlarge</c>), because only such rows can get edits while their full
+    /// record is in an old segment.
     /// </summary>
     [Fact]
     public void A_segment_is_kept_if_one_of_its_rows_is_edited_during_compaction()

@@ -5,8 +5,8 @@ using Torc.Storage.Segments;
 namespace Torc.Tests.Storage.Large;
 
 /// <summary>
-/// Large rows are kept outside the log, so requests never read their log records, and the store releases the memory of
-/// those records. A released range within a segment is called a void.
+/// Large rows are kept in memory as separate objects, so requests never read their log records, and the store releases
+/// the memory of those records. A released range within a segment is called a hole.
 /// </summary>
 public sealed class UnreadMemoryTests
 {

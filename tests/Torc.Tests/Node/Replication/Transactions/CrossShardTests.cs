@@ -8,8 +8,9 @@ namespace Torc.Tests.Node.Replication.Transactions;
 
 /// <summary>
 /// Tests transactions whose keys are on several shards of a node, as those of a job queue are. A dry run of a script
-/// discovers its undeclared keys. A shard keeps a mirror (a cached copy) of another shard's large row, so that
-/// transactions need not fall back to holds (locks at each key's coordinator).
+/// discovers its undeclared keys. A shard keeps a mirror (a cached copy) of another shard's large row, and updates it
+/// by fetching diffs. Without a mirror, a transaction must fall back to holds (locks at each key's coordinator), which
+/// these tests detect by counting Paxos Promise messages.
 /// </summary>
 public sealed class CrossShardTests
 {
@@ -69,7 +70,8 @@ public sealed class CrossShardTests
     public void Repeated_moves_between_large_lists_of_two_shards_need_no_holds_and_copy_no_rows()
     {
         (string from, string to) = FillLists();
-        _cluster[0].Node.ShardLocks = null; // so that the updates of the mirror travel in messages
+        // Disable direct reads between shards, so that mirror updates travel in messages that the test can measure.
+        _cluster[0].Node.ShardLocks = null;
         for (int move = 0; move < 5; move++)
             Run(0, $"RPOPLPUSH {from} {to}");
         _sent.Count(PeerMessageKind.Promise).ShouldBePositive("the first moves use holds");
@@ -78,7 +80,8 @@ public sealed class CrossShardTests
         for (int move = 5; move < 25; move++)
         {
             Run(1, $"LPUSH {from} new").ShouldBe($":{Elements - 4}");
-            int promises = _sent.Count(PeerMessageKind.Promise); // LPUSH may need a quorum read
+            // Counted after LPUSH, whose own quorum read may send Promise messages.
+            int promises = _sent.Count(PeerMessageKind.Promise);
             Run(0, $"RPOPLPUSH {from} {to}").ShouldBe($"$9 item-{move:D4}");
             _sent.Count(PeerMessageKind.Promise).ShouldBe(promises, "a move needs no holds");
         }
@@ -105,7 +108,7 @@ public sealed class CrossShardTests
                     model[from] = Items();
                     Run(node, $"DEL {from}", Push(from));
                     break;
-                case 1: // more changes than are kept for updating a mirror
+                case 1: // Overflow the list's log of recent diffs, from which mirrors are updated.
                     Run(node, [.. Enumerable.Repeat($"LSET {from} {index} {new string('x', 700)}", 400)]);
                     Run(node, $"LSET {from} {index} {model[from][index]}").ShouldBe("+OK");
                     break;

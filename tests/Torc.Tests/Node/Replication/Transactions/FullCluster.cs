@@ -59,7 +59,7 @@ internal static class FullCluster
         cluster.Elapse(1_000);
     }
 
-    /// <summary>Sends commands that are separated by bars, and lets time pass until all are answered.</summary>
+    /// <summary>Sends commands that are separated by '|', and advances the clock until all are answered.</summary>
     public static string Pipeline(this LoopCluster cluster, int node, string commands)
     {
         cluster[node].SendAll(commands.Split('|'));

@@ -41,7 +41,9 @@ public sealed class GroupCommitTests
         (cluster.BytesSent - sent).ShouldBeLessThan(5_000);
     }
 
-    /// <summary>The reference sends one command at a time, so it forms no groups.</summary>
+    /// <summary>
+    /// The expected replies come from a single node that gets one command at a time, and so never groups commands.
+    /// </summary>
     [Theory]
     [InlineData(1, 1)]
     [InlineData(1, 3)]
@@ -107,7 +109,7 @@ public sealed class GroupCommitTests
     public void Commit_records_are_reused()
     {
         var cluster = new LoopCluster(3, shards: 1);
-        // A transaction needs two keys to get a commit record.
+        // Only a transaction with several keys writes a commit record, the internal row that stores its outcome.
         for (int count = 1; count <= 200; count++)
             Run(cluster, 0, [$"MSET a {count} b {count}"]).ShouldBe("+OK");
 
@@ -183,7 +185,10 @@ public sealed class GroupCommitTests
         cluster[0].TakeOutput().ShouldBe("+OK");
     }
 
-    /// <summary>A second client acts after each frame of a transaction between the shards of a single node.</summary>
+    /// <summary>
+    /// Pauses RPOPLPUSH after each possible number of frames (messages) between the shards of a single node, and then
+    /// lets a second client use the same keys.
+    /// </summary>
     [Theory]
     [InlineData("RPOP from", "LLEN to", "$3 job :0|$-1 :1")]
     [InlineData("SET from 2|GET from", "STRLEN from", "+OK $1 2 :1")]
@@ -229,7 +234,8 @@ public sealed class GroupCommitTests
             1 => $"RPOPLPUSH {list} {other}",
             2 => $"MSET {counter} 7 n3 8",
             3 => $"EVAL \"{push} return redis.call('INCR', '{counter}')\" 1 {list}", // an undeclared key
-            4 => $"EVAL \"{push} return #redis.call('KEYS', '*')\" 1 {list}", // stops its group halfway
+            // KEYS cannot run in a group commit, so this script interrupts its group after it has pushed.
+            4 => $"EVAL \"{push} return #redis.call('KEYS', '*')\" 1 {list}",
             5 => $"EVAL \"{push} return redis.call('INCR', KEYS[1])\" 1 {list}", // fails after a write
             6 => $"EVALSHA {new string('0', 40)} 1 {list}",
             7 => "EVAL \"return 5\" 0",

@@ -7,7 +7,9 @@ using Torc.Tests.Node.Replication.HotKeys;
 
 namespace Torc.Tests.Node.Replication.Transactions;
 
-/// <summary>A transaction over several partitions is refused before its first key changes, or not at all.</summary>
+/// <summary>
+/// A transaction over several partitions that lacks memory or disk space must be refused before it changes any key.
+/// </summary>
 public sealed class RefusedTransactionTests
 {
     private const string Snapshot =
@@ -75,10 +77,12 @@ public sealed class RefusedTransactionTests
         }
     }
 
-    /// <summary>The replicas have refused nothing yet, so the coordinator has not heard that they are full.</summary>
+    /// <summary>
+    /// The coordinator does not know in advance that the replicas are full, because they have not refused a write yet.
+    /// </summary>
     [Theory]
     [InlineData(60_000)]
-    [InlineData(300_000)] // stored in chunks
+    [InlineData(300_000)] // large enough to be split into chunks
     public void Full_replicas_refuse_the_transaction_although_the_coordinator_has_room(int bytes)
     {
         var storage = new StorageOptions
@@ -101,7 +105,7 @@ public sealed class RefusedTransactionTests
         cluster.Ask(replicas[0], "EXISTS", "{dst}new").ShouldBe(":0");
     }
 
-    /// <summary>The memory limit drops at each step of a transaction in turn.</summary>
+    /// <summary>Each iteration lowers the memory limit one message delivery step later in the transaction.</summary>
     [Fact]
     public void Memory_that_fills_during_a_transaction_does_not_split_it()
     {
@@ -127,7 +131,10 @@ public sealed class RefusedTransactionTests
         outcomes.ShouldBe(["+OK", "-OOM"], ignoreOrder: true);
     }
 
-    /// <summary>A log record has a size limit, so the batch is prepared in several parts.</summary>
+    /// <summary>
+    /// The transaction's writes exceed the size limit of a log record, so the replicas must log them in several
+    /// records.
+    /// </summary>
     [Fact]
     public void A_write_batch_that_is_larger_than_a_record_is_applied_entirely()
     {

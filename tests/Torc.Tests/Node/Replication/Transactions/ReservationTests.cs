@@ -20,7 +20,9 @@ public sealed class ReservationTests
             cluster[node].Node.Shards.Sum(static shard => shard.Store.ReservedSpace.Bytes).ShouldBe(0);
     }
 
-    /// <summary>A reservation stays for several seconds when the node of its client dies.</summary>
+    /// <summary>
+    /// Simulates a transaction whose client's node has died, which leaves its log space reserved for several seconds.
+    /// </summary>
     [Fact]
     public void A_large_reservation_does_not_stall_other_writes_while_the_disk_has_space()
     {

@@ -5,9 +5,9 @@ using Torc.Node.Replication.Transactions.Commits;
 namespace Torc.Tests.Node.Replication.Transactions;
 
 /// <summary>
-/// A SET arrives at node 1 while an older transaction on node 0 keeps renewing its claim on the key. A claim makes
-/// younger work wait. It comes either from a group of optimistic transactions that is retrying, or from a script that
-/// holds the key.
+/// A SET arrives at node 1 while an older transaction on node 0 keeps renewing its claim on the key. A claim is a
+/// short-lived reservation that makes newer writes wait, so that the transaction does not starve. The claimant is
+/// either a group of optimistic transactions that is retrying after a conflict, or a script that holds (locks) the key.
 /// </summary>
 public sealed class WaitingWriteTests
 {

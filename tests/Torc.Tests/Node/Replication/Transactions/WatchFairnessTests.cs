@@ -6,8 +6,9 @@ using Torc.Node.Replication.Transactions.Commits;
 namespace Torc.Tests.Node.Replication.Transactions;
 
 /// <summary>
-/// Tests WATCH loops on busy keys, in virtual time, with one millisecond between nodes. After two aborts, a client's
-/// WATCH claims its keys, which makes younger writes wait for a short lease.
+/// Tests WATCH/MULTI/EXEC retry loops on contended keys, in virtual time, with one millisecond between nodes. After two
+/// aborts, a client's next WATCH claims (reserves) its keys: newer writes wait until the watch ends or a short lease
+/// expires.
 /// </summary>
 public sealed class WatchFairnessTests(ITestOutputHelper output)
 {
@@ -144,7 +145,9 @@ public sealed class WatchFairnessTests(ITestOutputHelper output)
         _cluster[sleeper.ReplicasOf("k0")[0]].Call("SET", "k0", "3").ShouldBe("+OK");
     }
 
-    /// <summary>Aborts a client's EXEC twice, and returns its node once its third WATCH is answered.</summary>
+    /// <summary>
+    /// Aborts a client's EXEC twice, so that its third WATCH claims k0. Leaves that client idle, and returns its node.
+    /// </summary>
     private LoopNode ClaimAndFallAsleep(byte level = ClusterLevel.Newest)
     {
         _cluster = new LoopCluster(5, partitions: 16, shards: 1, levelMax: level);

@@ -17,7 +17,8 @@ public sealed class WorkspaceTests
 {
     private const string Key = "k";
 
-    // The scripts have no spaces, which separate the arguments. Each uses two keys, so it commits in a batch.
+    // The scripts have no spaces, which would separate arguments. Each uses two keys to force the multi-key commit
+    // protocol, which sends a batch of writes in Prepare messages.
     private const string Copy = "EVAL return(redis.call('SET',KEYS[2],redis.call('GET',KEYS[1]))) 2";
     private const string SetUndeclared = $"EVAL return(redis.call('MSET',KEYS[1],1,'{Key}',ARGV[1])) 1";
 
@@ -47,7 +48,8 @@ public sealed class WorkspaceTests
         LoopNode node = cluster[0];
         var sent = new SentWrites();
         node.Interceptor = sent;
-        node.HoldsOwnFrames = true; // so that the key's shard does not receive the batches
+        // Delay messages between this node's shards, so that the key's own shard does not see the other shards' writes.
+        node.HoldsOwnFrames = true;
         var ahead = new Version((ulong)(cluster.WallMs + 1) << Version.CounterBits, 0);
         int owner = node.ShardOf(Key);
 

@@ -14,7 +14,8 @@ namespace Torc.Tests.Node.Replication.Transactions.Homes;
 /// <summary>
 /// Tests envelopes while no node fails. An envelope carries transactions to their home, the shard that runs all
 /// transactions on their keys, and routes map keys to homes. The home either commits the transactions or returns them
-/// for the sender to run. The outsider is a node that is not a replica of the keys.
+/// for the sender to run. The outsider is a node that is not a replica of the keys. <c>LosesResults</c> discards the
+/// results in the home's replies, so that the sender must read them from the replicas.
 /// </summary>
 public sealed class EnvelopeTests
 {
@@ -249,7 +250,7 @@ public sealed class EnvelopeTests
         cluster.Nodes.ShouldAllBe(static node => node.Node.Routes.IsEmpty);
     }
 
-    /// <summary>The outsider's client is logged in as "worker".</summary>
+    /// <summary>Creates a cluster with the ACL user "worker", and logs the outsider's client in as that user.</summary>
     private static HomeCluster WithUser(string rules, NodeOptions? options = null)
     {
         var cluster = new HomeCluster(options: options);

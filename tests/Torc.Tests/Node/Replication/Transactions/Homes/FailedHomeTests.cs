@@ -22,7 +22,7 @@ public sealed class FailedHomeTests
         Frozen,
         CutFromOrigin,
         Isolated,
-        Mute,
+        Mute, // The home receives messages, but the messages that it sends are not delivered.
     }
 
     public static IEnumerable<TheoryDataRow<Fault, int, int, string>> Cases =>
@@ -64,7 +64,10 @@ public sealed class FailedHomeTests
         }
     }
 
-    /// <summary>The home allows so much clock skew that the envelope seems recent: only the record stops it.</summary>
+    /// <summary>
+    /// Delivers a canceled envelope to the restarted home again. The test raises the allowed clock skew so that the
+    /// home does not reject the envelope as too old, and only the request record can prevent a second increment.
+    /// </summary>
     [Theory]
     [InlineData(1_000, false)]
     [InlineData(1_000, true)]
@@ -76,7 +79,7 @@ public sealed class FailedHomeTests
         cluster.Loop.Hop();
         (int from, int to, _, ushort partition, byte[] envelope) =
             cluster.Messages.Last(static message => message.Kind == PeerMessageKind.Envelope);
-        cluster.Loop.Kill(to); // its prepares are lost
+        cluster.Loop.Kill(to); // The home dies before its Prepare messages reach the replicas, so nothing is committed.
         cluster.Run(cluster.Outsider).ShouldBe(":1");
         cluster.Loop.RestartEmpty(to, wiped: false, starts: 2);
         cluster.Loop.Elapse(delayMs);

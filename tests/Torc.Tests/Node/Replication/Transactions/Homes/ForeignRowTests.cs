@@ -8,8 +8,9 @@ using static Torc.Tests.Node.Replication.Transactions.Homes.HomeCluster;
 namespace Torc.Tests.Node.Replication.Transactions.Homes;
 
 /// <summary>
-/// Tests how a transaction gets the rows of other shards and nodes. The home is the node that runs the transactions on
-/// a set of busy keys.
+/// Tests how a transaction gets the rows of other shards and nodes: by reading another shard's memory under its mutex,
+/// by a Fetch message, or from a mirror (a cached copy). None of these may fall back to holds (key locks), which send
+/// Paxos Promise messages. The home is the node that runs the transactions on a set of contended keys.
 /// </summary>
 public sealed class ForeignRowTests
 {

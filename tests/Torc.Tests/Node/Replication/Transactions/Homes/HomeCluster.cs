@@ -97,7 +97,10 @@ internal sealed class HomeCluster
     private void Observe(LoopNode node) => node.Interceptor = new Recorder(this, node.Index);
 
     /// <summary>
-    /// Waits until the catch-ups at startup are old enough that peers may commit along with their votes.
+    /// Advances the clock until early commits are possible. In an early commit, a replica accepts a transaction's
+    /// commit along with its own vote, which saves a round trip. A replica refuses to do so for a coordinator that
+    /// recently caught up from it, as nodes do at startup, because that coordinator may have lost its vote along with
+    /// its log.
     /// </summary>
     public void AllowEarlyCommits() => Loop.Elapse(int.CreateChecked(Loop.Options.UpdateLifetimeMs));
 

@@ -9,9 +9,9 @@ using static Torc.Tests.Node.Replication.Transactions.Homes.HomeCluster;
 namespace Torc.Tests.Node.Replication.Transactions.Homes;
 
 /// <summary>
-/// Tests that request records keep their version permanently, and are invisible to users. A request record is an
-/// internal row with the results of an envelope, a batch of transactions that a node has sent to the shard that serves
-/// their keys (the home).
+/// Tests request records. A request record is an internal row with the results of an envelope, a batch of transactions
+/// that a node has sent to the shard that serves their keys (the home). Users must never see the row. Its version is
+/// the envelope's ID, and must never be lost, because it prevents a delayed envelope from committing.
 /// </summary>
 public sealed class RequestRecordTests
 {

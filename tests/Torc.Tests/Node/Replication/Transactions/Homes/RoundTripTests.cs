@@ -4,13 +4,16 @@ using static Torc.Tests.Node.Replication.Transactions.Homes.HomeCluster;
 namespace Torc.Tests.Node.Replication.Transactions.Homes;
 
 /// <summary>
-/// Counts the round trips of transactions on nodes with four shards and <c>durability always</c>. The home is the
-/// coordinator of the hash tag. In an early commit, peers accept the commit together with their votes.
+/// Counts the round trips of transactions on nodes with four shards and <c>durability always</c>. A hop is one one-way
+/// message delay, and the home is the node that coordinates the keys of the hash tag. In an early commit, replicas
+/// accept a transaction's commit along with their prepare votes, so no separate Paxos round (Ballot messages) is
+/// needed.
 /// </summary>
 public sealed class RoundTripTests
 {
     /// <summary>
-    /// A script that commits as a write batch. With a single key, it would commit as a compare-and-set.
+    /// A script that also reads a second key, to force the multi-key commit protocol. With a single key, it would
+    /// commit as a plain compare-and-set.
     /// </summary>
     private static readonly string InBatch = Eval("redis.call('GET', '{q}2') return redis.call('INCR', KEYS[1])", Tag);
 

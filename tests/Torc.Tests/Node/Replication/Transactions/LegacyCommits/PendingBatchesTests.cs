@@ -17,9 +17,9 @@ public sealed class PendingBatchesTests
     private readonly LoopCluster _cluster = new(nodes: 2, replicas: 2);
 
     /// <summary>
-    /// The two replicas have different pending batches that share a key. The older batch had ended, but its replica
-    /// crashed before logging that. The newer batch needs both replicas, so if each batch waited for the other, the key
-    /// would stay locked forever.
+    /// The two replicas have different pending batches that lock the same key. The older batch had already finished,
+    /// but node 1 crashed before it logged the end of that batch. The newer batch needs both replicas, so if each batch
+    /// waited for the other, the key would stay locked forever.
     /// </summary>
     [Fact]
     public void An_older_pending_batch_on_one_replica_does_not_block_a_newer_one()
