@@ -113,12 +113,12 @@ internal static class ScriptCommands
 
     private static CommandSpec MakeStoreCommand(string name, int arity, Func<CommandPlan> plan, string syntax, string summary) =>
         MakeLocalCommand(name, arity, null, syntax, summary) with
-    {
-        Kind = CommandKind.Plan,
-        MakePlan = plan,
-        MinClusterLevel = ClusterLevel.Collections,
-        Check = name == "flush" ? static (request, reply) => CheckFlush(request, reply, "SCRIPT") : null,
-    };
+        {
+            Kind = CommandKind.Plan,
+            MakePlan = plan,
+            MinClusterLevel = ClusterLevel.Collections,
+            Check = name == "flush" ? static (request, reply) => CheckFlush(request, reply, "SCRIPT") : null,
+        };
 
     private static CommandSpec MakeLocalCommand(string name, int arity, SessionHandler? handler, string syntax, string summary) => new()
     {

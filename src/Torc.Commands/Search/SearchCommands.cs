@@ -130,7 +130,8 @@ internal static class SearchCommands
 
     private static CommandSpec MakeQuery(string name, int arity, string syntax, string summary, IndexQueryParser parse, bool filtersDocuments) =>
         Make(name, arity, syntax, summary, () => new QueryPlan(parse))
-            with { MakeJob = () => new IndexJob(parse, filtersDocuments), Complexity = "O(N) for N documents examined" };
+            with
+        { MakeJob = () => new IndexJob(parse, filtersDocuments), Complexity = "O(N) for N documents examined" };
 
     /// <summary>Creates the spec of a command that is answered from the index definition alone.</summary>
     private static CommandSpec MakeLocal(

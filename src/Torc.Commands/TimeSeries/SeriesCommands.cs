@@ -93,21 +93,22 @@ internal static class SeriesCommands
     private static CommandSpec Rule(string name, int arity, string syntax, bool creates, string summary) =>
         Family.Plan(name, arity, Since, syntax, () => new RulePlan(creates), KeyPositions.Two,
             ["RW access update", "RW update"], summary, isWrite: true, usesMemory: creates)
-            with { IsTransaction = static _ => true };
+            with
+        { IsTransaction = static _ => true };
 
     private static CommandSpec Read(string name, int arity, string syntax, string summary) =>
         Family.Read(name, arity, Since, syntax, SampleReads.OnRead, summary, isFast: name == "ts.get") with
-    {
-        KindFor = static arguments => RangeRequest.AsksForLatest(arguments) ? CommandKind.Plan : CommandKind.Read,
-        MakePlan = static () => new SeriesReadPlan(SeriesAnswer.Samples),
-    };
+        {
+            KindFor = static arguments => RangeRequest.AsksForLatest(arguments) ? CommandKind.Plan : CommandKind.Read,
+            MakePlan = static () => new SeriesReadPlan(SeriesAnswer.Samples),
+        };
 
     private static CommandSpec MultiSeriesRead(string name, int arity, string syntax, SeriesAnswer answer, string summary) =>
         Family.Plan(name, arity, Since, syntax, () => new SeriesReadPlan(answer), KeyPositions.None, [], summary) with
-    {
-        Flags = CommandFlags.ReadOnly | CommandFlags.NoScript,
-        MakeJob = static () => new SeriesListJob(matchesPrefix: false),
-    };
+        {
+            Flags = CommandFlags.ReadOnly | CommandFlags.NoScript,
+            MakeJob = static () => new SeriesListJob(matchesPrefix: false),
+        };
 
     private static void OnCreate(ref WriteContext context)
     {

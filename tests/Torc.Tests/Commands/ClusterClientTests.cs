@@ -83,8 +83,7 @@ public class ClusterClientTests
             size += Ask(node, "DBSIZE").Integer;
             string keyspace = Ask(node, "INFO", "keyspace").Text;
             counted += long.Parse(
-                keyspace[(keyspace.IndexOf('=', StringComparison.Ordinal) + 1)
-                ..keyspace.IndexOf(',', StringComparison.Ordinal)],
+                keyspace[(keyspace.IndexOf('=', StringComparison.Ordinal) + 1)..keyspace.IndexOf(',', StringComparison.Ordinal)],
                 CultureInfo.InvariantCulture);
         }
         (size, counted).ShouldBe((200, 200));

@@ -121,25 +121,25 @@ internal sealed class IndexUpkeep(Shard shard, ShardIndexes indexes) : PendingIo
         var walk = new RowWalk(shard, indexes.Keyspace, partition, key => IsCovered(building, key),
             (ReadOnlySpan<byte> key, in RowView row) =>
                 indexes.IndexRow(key, partition, row, defers: row.Large is not null || row.Length > InlineRowBytesMax || IsPathBudgetSpent, isBuildScan: true));
-            ColdRead? finished = null;
-            while (building.Any(index => index.StateOf(partition) == BuildState.Building && indexes.All.Contains(index)))
+        ColdRead? finished = null;
+        while (building.Any(index => index.StateOf(partition) == BuildState.Building && indexes.All.Contains(index)))
+        {
+            long before = shard.Store.ScannedTotal;
+            if (walk.Step(finished) is { } disk)
             {
-                long before = shard.Store.ScannedTotal;
-                if (walk.Step(finished) is { } disk)
-                {
-                    yield return disk;
-                    finished = CompletedRead;
-                    continue;
-                }
-                finished = null;
-                long rows = shard.Store.ScannedTotal - before;
-                _rowsLeft -= rows;
-                foreach (ShardIndex index in walk.IsFinished ? building.Where(index => index.StateOf(partition) == BuildState.Building) : [])
-                    index.SetState(partition, BuildState.Built);
-                indexes.KeepWithinMemory();
-                if (_rowsLeft <= 0 || ShouldYield(rows + 1))
-                    yield return _rowsLeft <= 0 ? Sleep : PendingIoWait.Yield;
+                yield return disk;
+                finished = CompletedRead;
+                continue;
             }
+            finished = null;
+            long rows = shard.Store.ScannedTotal - before;
+            _rowsLeft -= rows;
+            foreach (ShardIndex index in walk.IsFinished ? building.Where(index => index.StateOf(partition) == BuildState.Building) : [])
+                index.SetState(partition, BuildState.Built);
+            indexes.KeepWithinMemory();
+            if (_rowsLeft <= 0 || ShouldYield(rows + 1))
+                yield return _rowsLeft <= 0 ? Sleep : PendingIoWait.Yield;
+        }
     }
 
     private static bool IsCovered(ShardIndex[] building, ReadOnlySpan<byte> key)

@@ -121,15 +121,15 @@ internal sealed class LinkTargets(FormationSettings settings, Func<ushort, strin
     private IEnumerable<LinkTarget> Choose(
         MembershipState membership, NodeInfo self, ClusterMap? map, IReadOnlyCollection<ushort> linked,
         bool isAlone) => membership switch
-    {
-        // A former member (Removed or any later state) dials no node.
-        >= MembershipState.Removed => [],
-        MembershipState.Joining => Seeds(self, null).Concat(Members(self, map)),
-        MembershipState.Forming => Enumerable.Range(0, settings.FirstNodes.Count)
-            .Where(node => DialsFirstNode(self.Id, node, isAlone))
-            .Select(node => new LinkTarget((ushort)node, settings.FirstNodes[node])),
-        _ => OthersOf(self, map!, isAlone).Concat(_hasAddresses ? isAlone ? Seeds(self, map) : [] : UnlinkedSeeds(self, map!, linked, isAlone)),
-    };
+        {
+            // A former member (Removed or any later state) dials no node.
+            >= MembershipState.Removed => [],
+            MembershipState.Joining => Seeds(self, null).Concat(Members(self, map)),
+            MembershipState.Forming => Enumerable.Range(0, settings.FirstNodes.Count)
+                .Where(node => DialsFirstNode(self.Id, node, isAlone))
+                .Select(node => new LinkTarget((ushort)node, settings.FirstNodes[node])),
+            _ => OthersOf(self, map!, isAlone).Concat(_hasAddresses ? isAlone ? Seeds(self, map) : [] : UnlinkedSeeds(self, map!, linked, isAlone)),
+        };
 
     /// <summary>
     /// Returns the nodes that a failover has fenced. It omits the addresses at which a new node now runs, because

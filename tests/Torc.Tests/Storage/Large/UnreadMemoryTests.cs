@@ -74,7 +74,8 @@ public sealed class UnreadMemoryTests
     {
         var harness = new StoreHarness(
             new CrashableDisk(), StoreHarness.Small(SegmentBytes)
-            with { LargeRows = new LargeText.Maker(), ResidentBytesMax = 20 * SegmentBytes });
+            with
+            { LargeRows = new LargeText.Maker(), ResidentBytesMax = 20 * SegmentBytes });
         harness.Put(Large, new Row(RecordFlags.None, 1, new string('r', RowBytes)));
         harness.Enlarge(Large);
         return harness;

@@ -147,7 +147,8 @@ internal sealed class KeySketch
             if (generation % 2 == 0 && generation == Volatile.Read(ref _entries[index].Generation))
                 keys.Add(new HotKey(
                     databases.DatabaseOf(entry.Keyspace), name, entry.KeyBytes > NameBytesMax,
-                    entry.Reads * factor, entry.Writes * factor, entry.IsCoalesced) { Id = id });
+                    entry.Reads * factor, entry.Writes * factor, entry.IsCoalesced)
+                { Id = id });
         }
         return keys;
     }
