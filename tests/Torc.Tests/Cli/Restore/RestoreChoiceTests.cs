@@ -30,7 +30,7 @@ public sealed class RestoreChoiceTests
     [InlineData("99999999999999999")]
     [InlineData("yesterday")]
     public void An_ambiguous_or_malformed_point_in_time_is_refused(string text) => Should.Throw<SettingException>(() =>
-        BackupChoice.Of(null, null, text)).Message.ShouldContain("Use a time such as");
+        BackupChoice.Of(null, null, text)).Message.ShouldContain("Use 2026-12-26T06:00:00.250Z or");
 
     [Theory]
     [InlineData(RowKind.Json, 1_000, null)]

@@ -308,8 +308,8 @@ public sealed class ScalingControllerTests
             + "010003000000613A31" + "01000200" + "0100010064000000" + "010002010000000000000100000078");
         ScalingSteps.NextMapWith(map, ScalingState.Of(map)).Scaling.ToArray().ShouldBe(map.Scaling.ToArray());
         Enum.GetValues<ScalingTask>().Select(static task => $"{(int)task} {task}").ShouldBe(
-            ["0 None", "1 Ordering", "2 Awaiting", "3 Joining", "4 MovingWeight", "5 Draining",
-            "6 Releasing", "7 Withdrawing", "8 Rebalancing"]);
+            ["0 None", "1 Ordering", "2 AwaitingNodes", "3 Joining", "4 MovingWeight", "5 Draining",
+            "6 Releasing", "7 ReleasingUnjoined", "8 Rebalancing"]);
     }
 
     /// <summary>
