@@ -41,7 +41,7 @@ public sealed class SentinelTests
         Events(2).ShouldBe($"pmessage * {switched}");
 
         _cluster.Elapse(1_000);
-        _cluster.RestartEmpty(0, wiped: false, starts: 2);
+        _cluster.RestartEmpty(0, losesIdentity: false, startCount: 2);
         _cluster.Elapse(1_000);
 
         Events(1).ShouldBeEmpty();

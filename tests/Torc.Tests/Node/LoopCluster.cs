@@ -209,12 +209,13 @@ internal sealed class LoopCluster
     }
 
     /// <summary>
-    /// Restarts a node with an empty store. A wiped node also loses its cluster map, and gets a new birth.
+    /// Restarts a node with an empty store. If it loses its identity too, it has no cluster map and a new directory ID.
     /// </summary>
-    public void RestartEmpty(int node, bool wiped, ushort starts = 1)
+    public void RestartEmpty(int node, bool losesIdentity, ushort startCount = 1)
     {
-        ClusterMap? map = wiped ? null : _nodes[node].Node.View.Map;
-        _nodes[node] = new LoopNode(this, node, birth: wiped ? 999UL : (ulong)(100 + node), map, starts: starts);
+        ClusterMap? map = losesIdentity ? null : _nodes[node].Node.View.Map;
+        _nodes[node] = new LoopNode(
+            this, node, birth: losesIdentity ? 999UL : (ulong)(100 + node), map, starts: startCount);
         RestartLinks(node);
     }
 

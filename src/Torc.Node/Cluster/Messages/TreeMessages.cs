@@ -77,8 +77,10 @@ public readonly ref struct TreeRootsReply
     }
 
     /// <summary>
-    /// Splits the remainder into the sender's GC watermark, the timestamp up to which its rows are proven not to be
-    /// deleted (see <c>ReplicaWatermark</c>), and the roots. Both timestamps are 0 unless they were requested.
+    /// Splits the remainder into two timestamps, which are 0 unless they were requested, and the roots. The sender may
+    /// have collected the tombstones up to the first, its GC watermark. It has merged the deletes of all replicas up to
+    /// the second, so copying an older row from it cannot resurrect a key. Merging precedes collection, so the second
+    /// is never lower.
     /// </summary>
     public bool TryReadRest(bool hasWatermarks, out ulong watermark, out ulong proven, out ReadOnlySpan<byte> roots)
     {

@@ -47,7 +47,7 @@ public sealed class FeedLossTests
             cluster.Link(1, 0);
             cluster.Elapse(3_000);
         }
-        cluster.RestartEmpty(2, wiped: true);
+        cluster.RestartEmpty(2, losesIdentity: true);
         cluster.Elapse(10_000);
 
         cluster.InfoField("state").ShouldBe(state);

@@ -125,7 +125,7 @@ public sealed class GatherTests
         cluster.Loop.Kill(1);
         cluster.Ask(0, "FT.CREATE j SCHEMA t TAG").ShouldBe("+OK");
         cluster.Loop.ShardCount = 3;
-        cluster.Loop.RestartEmpty(1, wiped: false);
+        cluster.Loop.RestartEmpty(1, losesIdentity: false);
         cluster.Loop.Elapse(3_000);
         cluster.Loop.Kill(2);
         (cluster.Count(0), cluster.Count(1, index: "j")).ShouldBe(("40", "40"));

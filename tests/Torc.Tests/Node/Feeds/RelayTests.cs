@@ -106,7 +106,7 @@ public sealed class RelayTests
         LoopCluster cluster = new LoopCluster(1, replicas: 1).WithFeed();
         cluster.Await("SET k lost").ShouldBe("+OK");
         string position = cluster.InfoField("last-id");
-        cluster.RestartEmpty(0, wiped: false, starts: 2);
+        cluster.RestartEmpty(0, losesIdentity: false, startCount: 2);
         cluster.Elapse(2_000);
         cluster.Await("SET k v").ShouldBe("+OK");
 

@@ -38,7 +38,10 @@ internal readonly ref struct LockedValue(RowKind kind, ReadOnlySpan<byte> value,
     /// <summary>Whether <see cref="Value"/> is the manifest of a large value that is stored in chunks.</summary>
     public bool IsManifest { get; private init; }
 
-    /// <summary>The memcached attributes (CAS token and flags), if a memcached client wrote the string.</summary>
+    /// <summary>
+    /// The CAS token, the flags and the marks (whether the item is stale or being recached), if a memcached client wrote
+    /// the string.
+    /// </summary>
     public ItemAttributes Attributes { get; init; }
 
     public bool IsPatch => !Base.IsNone;

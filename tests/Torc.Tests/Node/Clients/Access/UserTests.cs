@@ -116,7 +116,7 @@ public sealed class UserTests
     {
         Change(0, "ACL SETUSER default >closed").ShouldBe("+OK");
         _cluster.Kill(2);
-        _cluster.RestartEmpty(2, wiped: true);
+        _cluster.RestartEmpty(2, losesIdentity: true);
         _cluster[2].Send("AUTH", "default", "anything").ShouldBe("+OK");
         _cluster.Elapse(3_000);
 

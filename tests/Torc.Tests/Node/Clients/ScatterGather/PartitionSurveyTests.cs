@@ -18,7 +18,7 @@ public sealed class PartitionSurveyTests
     {
         var cluster = new LoopCluster(2, Partitions, replicas: 1) { ShardCount = shards };
         cluster.Kill(1);
-        cluster.RestartEmpty(1, wiped: false, starts: 2);
+        cluster.RestartEmpty(1, losesIdentity: false, startCount: 2);
         cluster.Elapse(1_000);
         for (int key = 0; key < 30; key++)
             cluster[0].Call("SET", $"key{key}", "v").ShouldBe("+OK");

@@ -81,7 +81,7 @@ public sealed class HoldOrderTests
         {
             cluster.Kill(node);
             cluster.ShardCount = node + 2;
-            cluster.RestartEmpty(node, wiped: false, starts: 2);
+            cluster.RestartEmpty(node, losesIdentity: false, startCount: 2);
             cluster.Elapse(int.CreateChecked(cluster.Options.UpdateLifetimeMs));
         }
         for (int node = 0; node < Nodes; node++)

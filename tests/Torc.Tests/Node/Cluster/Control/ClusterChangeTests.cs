@@ -74,7 +74,7 @@ public class ClusterChangeTests
     public void A_wiped_voter_is_readmitted_and_can_vote_again()
     {
         _cluster.Kill(2);
-        _cluster.RestartEmpty(2, wiped: true);
+        _cluster.RestartEmpty(2, losesIdentity: true);
         _cluster.Elapse(10_000);
         for (int node = 0; node < 3; node++)
         {
@@ -149,7 +149,7 @@ public class ClusterChangeTests
     public void A_wiped_voter_cannot_vote_before_readmission_and_can_be_dropped()
     {
         _cluster.Kill(2);
-        _cluster.RestartEmpty(2, wiped: true);
+        _cluster.RestartEmpty(2, losesIdentity: true);
         _cluster.Kill(0);
         _cluster.Elapse(30_000);
         MapOf(1).Epoch.ShouldBe(1UL, "one voter of three decides nothing");

@@ -134,7 +134,7 @@ public class MembershipTests
         var cluster = new LoopCluster(nodes: 4, partitions: 8, shards: 1);
         cluster.Kill(3);
         Decide(cluster, 0, Without(MapOf(cluster, 0), 3));
-        cluster.RestartEmpty(3, wiped: true);
+        cluster.RestartEmpty(3, losesIdentity: true);
         cluster.Kill(3);
         cluster[3].Node.Control.Targets.ShouldBeEmpty("the node with the lower ID dials");
         cluster.Elapse(6_000);

@@ -97,7 +97,7 @@ public class MovedNodeTests
     {
         ClusterMap old = MapOf(2);
         _cluster.Kill(2);
-        _cluster.RestartEmpty(2, wiped: true);
+        _cluster.RestartEmpty(2, losesIdentity: true);
         _cluster.Elapse(10_000);
         MapOf(0).NodeOf(2)!.Birth.ShouldBe(999UL);
         _cluster[2].Node.View.LogRolledBack.ShouldBeFalse("a wiped node already knows that it must catch up");

@@ -20,7 +20,7 @@ public sealed class PartitionAdoptionTests
         cluster[0].Call("SET", "k", "v").ShouldBe("+OK");
 
         cluster.Kill(1);
-        cluster.RestartEmpty(1, wiped: true);
+        cluster.RestartEmpty(1, losesIdentity: true);
         cluster.Elapse(3_000);
 
         cluster[1].Node.PartitionCount.ShouldBe(expected);
@@ -34,7 +34,7 @@ public sealed class PartitionAdoptionTests
         var cluster = new LoopCluster(2, partitions: null) { PartitionsSetting = 256 };
 
         cluster.Kill(1);
-        cluster.RestartEmpty(1, wiped: true);
+        cluster.RestartEmpty(1, losesIdentity: true);
         cluster.Elapse(1_000);
 
         cluster[1].Node.View.IsFormed.ShouldBeFalse();

@@ -193,7 +193,7 @@ public sealed class ChunkedRowTests
         LoopCluster cluster = ChunkedCluster.Of(3);
         cluster.FillHash("h", 20);
         cluster.Kill(2);
-        cluster.RestartEmpty(2, wiped: false);
+        cluster.RestartEmpty(2, losesIdentity: false);
         for (int count = 1; count <= 100; count++)
         {
             cluster.Ask(0, "HINCRBY", "h", "count", "1").ShouldBe($":{count}");

@@ -172,7 +172,7 @@ public sealed class PagedRowTests
         LoopCluster cluster = ChunkedCluster.Of(3, paging: Paging);
         cluster.FillHash("h", 40);
         cluster.Kill(2);
-        cluster.RestartEmpty(2, wiped: false, starts: 2);
+        cluster.RestartEmpty(2, losesIdentity: false, startCount: 2);
         for (int write = 1; write <= 300; write++)
         {
             cluster.Ask(0, "HINCRBY", "h", "count", "1").ShouldBe($":{write}");
@@ -201,7 +201,7 @@ public sealed class PagedRowTests
         cluster.StoreOf(0).TryForgetWithoutBlocking(source.KeyOf(root), root.Length).ShouldBeTrue();
 
         cluster.Kill(1);
-        cluster.RestartEmpty(1, wiped: false, starts: 2);
+        cluster.RestartEmpty(1, losesIdentity: false, startCount: 2);
         cluster.Elapse(30_000);
 
         cluster.ShardOf(1).IsInSync(0).ShouldBeTrue();

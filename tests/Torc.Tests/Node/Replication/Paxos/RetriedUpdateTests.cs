@@ -183,7 +183,7 @@ public sealed class RetriedUpdateTests
         cluster[3].ClockErrorMs = aheadMs;
         cluster[3].Call("APPEND", key, "a").ShouldBe(":1");
         cluster.Kill(3);
-        cluster.RestartEmpty(3, wiped: false, starts: 2);
+        cluster.RestartEmpty(3, losesIdentity: false, startCount: 2);
         cluster.Elapse(aheadMs);
 
         cluster[3].Call("APPEND", key, "b").ShouldBe(":2");
@@ -275,7 +275,7 @@ public sealed class RetriedUpdateTests
         {
             _cluster.Kill(1);
             _cluster.Elapse(3_000);
-            _cluster.RestartEmpty(1, wiped: false);
+            _cluster.RestartEmpty(1, losesIdentity: false);
             _cluster.Elapse(500);
         }
         _cluster[1].CallAndWait("APPEND", _key, "2").ShouldBe(":3");

@@ -33,7 +33,7 @@ public sealed class ManyPartitionsTests(ITestOutputHelper output)
         SetAll(cluster, "EX", "1000");
         cluster.ShardCount = shardsOfOneNode;
         cluster.Kill(1);
-        cluster.RestartEmpty(1, wiped: false, starts: 2);
+        cluster.RestartEmpty(1, losesIdentity: false, startCount: 2);
 
         do
         {
@@ -119,7 +119,7 @@ public sealed class ManyPartitionsTests(ITestOutputHelper output)
             ["KEYS bytes"] = BytesOf(cluster, () => cluster[0].Call("KEYS", "*").ShouldStartWith($"*{Keys} ")),
         };
         cluster.Kill(1);
-        cluster.RestartEmpty(1, wiped: false, starts: 2);
+        cluster.RestartEmpty(1, losesIdentity: false, startCount: 2);
         costs["catch-up ms"] = MsUntil(cluster, () => IsInSync(cluster[1]));
 
         var leave = new ClusterRequest(1, new OperatorRequest.Change(new ChangeRequest.Leave([3])));

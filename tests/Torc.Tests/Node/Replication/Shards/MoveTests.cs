@@ -161,7 +161,7 @@ public class MoveTests
         cluster.Kill(other);
         Await(cluster, () => cluster[newcomer].Node.IsInSyncHere(0));
         cluster.Kill(newcomer);
-        cluster.RestartEmpty(newcomer, wiped: false);
+        cluster.RestartEmpty(newcomer, losesIdentity: false);
         cluster[newcomer].Node.IsInSyncHere(0).ShouldBeFalse();
         cluster[newcomer].LiveRecords().ShouldBe(0);
         Await(cluster, () => cluster[newcomer].Node.IsInSyncHere(0));

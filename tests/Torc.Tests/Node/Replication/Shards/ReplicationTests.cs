@@ -303,7 +303,7 @@ public class ReplicationTests
     {
         _cluster[0].Call("put", "k", "v").ShouldBe("+OK");
         _cluster.Kill(1);
-        _cluster.RestartEmpty(1, wiped: true);
+        _cluster.RestartEmpty(1, losesIdentity: true);
         _cluster.Kill(2);
         _cluster.Run();
         _cluster[0].Call("see", "k").ShouldStartWith("-UNAVAILABLE the read needs 2 of 3 replicas, but only 1 is up and in sync");

@@ -21,7 +21,7 @@ public class SingleNodeTests
     [Fact]
     public void A_single_node_that_lost_its_log_serves_again_without_catching_up()
     {
-        _cluster.RestartEmpty(0, wiped: false);
+        _cluster.RestartEmpty(0, losesIdentity: false);
         _cluster.Elapse(40);
         _cluster[0].Send("see", "k").ShouldBe("_");
         _cluster[0].Send("put", "k", "1").ShouldBe("+OK");

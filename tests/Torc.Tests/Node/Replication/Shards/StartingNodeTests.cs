@@ -15,7 +15,7 @@ public sealed class StartingNodeTests
         string key = Enumerable.Range(0, 1_000).Select(static i => $"key{i}").First(name => _cluster[0].ReplicasOf(name)[0] == Starting);
         _cluster[0].Call("INCR", key).ShouldBe(":1");
         _cluster.Kill(Starting);
-        _cluster.RestartEmpty(Starting, wiped: true);
+        _cluster.RestartEmpty(Starting, losesIdentity: true);
         _cluster.Lose(0, Starting); // so that the node does not get the map yet
         _cluster.Lose(2, Starting);
 

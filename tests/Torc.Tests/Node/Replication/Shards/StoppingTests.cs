@@ -82,7 +82,7 @@ public sealed class StoppingTests
     {
         Stop(1);
         _cluster.Run();
-        _cluster.RestartEmpty(1, wiped: false);
+        _cluster.RestartEmpty(1, losesIdentity: false);
         _cluster.Elapse(20_000);
         foreach (int node in new[] { 0, 1, 2 })
             Coordinator(node).ShouldBe(1);

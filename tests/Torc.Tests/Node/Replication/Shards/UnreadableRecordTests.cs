@@ -31,7 +31,7 @@ public sealed class UnreadableRecordTests
             _cluster.Elapse(20);
         }
         _cluster.Kill(Wiped);
-        _cluster.RestartEmpty(Wiped, wiped: true);
+        _cluster.RestartEmpty(Wiped, losesIdentity: true);
         _cluster.Elapse(10_000);
         AssertInSync();
         _cluster.Events.Clear();

@@ -120,7 +120,7 @@ internal sealed class StagedCluster
     {
         Cluster.Kill(_nodes[role]);
         _delayed.RemoveAll(pending => pending.To == role || (pending.From == role && !keepsSent));
-        Cluster.RestartEmpty(_nodes[role], wiped: false, starts: 2);
+        Cluster.RestartEmpty(_nodes[role], losesIdentity: false, startCount: 2);
         Intercept(role);
     }
 

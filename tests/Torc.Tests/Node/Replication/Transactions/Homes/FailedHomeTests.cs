@@ -81,7 +81,7 @@ public sealed class FailedHomeTests
             cluster.Messages.Last(static message => message.Kind == PeerMessageKind.Envelope);
         cluster.Loop.Kill(to); // The home dies before its Prepare messages reach the replicas, so nothing is committed.
         cluster.Run(cluster.Outsider).ShouldBe(":1");
-        cluster.Loop.RestartEmpty(to, wiped: false, starts: 2);
+        cluster.Loop.RestartEmpty(to, losesIdentity: false, startCount: 2);
         cluster.Loop.Elapse(delayMs);
         if (isRecordReused)
             cluster.Run(cluster.Outsider, Increment("{q}other")).ShouldBe(":1");
@@ -120,7 +120,7 @@ public sealed class FailedHomeTests
         cluster.Outsider.ClockErrorMs = 4_000;
         cluster.Run(cluster.Outsider, Increment(Key)).ShouldBe(":1");
         cluster.Loop.Kill(cluster.Outsider.Index);
-        cluster.Loop.RestartEmpty(cluster.Outsider.Index, wiped: false, starts: 2);
+        cluster.Loop.RestartEmpty(cluster.Outsider.Index, losesIdentity: false, startCount: 2);
         cluster.Loop.Elapse(1_000);
 
         cluster.Run(cluster.Outsider, Increment(Key)).ShouldBe(":2");
