@@ -13,9 +13,11 @@ public readonly record struct KeyLoad(double Requests, double Bytes, double Proc
     public static KeyLoad operator +(KeyLoad left, KeyLoad right) =>
         new(left.Requests + right.Requests, left.Bytes + right.Bytes, left.ProcessorMicros + right.ProcessorMicros);
 
-    public static KeyLoad operator *(KeyLoad load, double factor) => new(load.Requests * factor, load.Bytes * factor, load.ProcessorMicros * factor);
+    public static KeyLoad operator *(KeyLoad load, double factor) =>
+        new(load.Requests * factor, load.Bytes * factor, load.ProcessorMicros * factor);
 
-    public double By(HotKeyOrder order) => order switch { HotKeyOrder.Requests => Requests, HotKeyOrder.Bytes => Bytes, _ => ProcessorMicros };
+    public double By(HotKeyOrder order) =>
+        order switch { HotKeyOrder.Requests => Requests, HotKeyOrder.Bytes => Bytes, _ => ProcessorMicros };
 }
 
 public enum HotKeyOrder { Requests, Bytes, Processor }
@@ -39,7 +41,8 @@ public sealed record HotKey(int Database, byte[] Name, bool IsTruncated, KeyLoad
 
     /// <summary>Returns the keys with the highest load, in descending order.</summary>
     public static IReadOnlyList<HotKey> Top(IEnumerable<HotKey> keys, int count, HotKeyOrder order) =>
-        [.. keys.Where(key => key.Total.By(order) > 0).OrderByDescending(key => key.Total.By(order)).ThenBy(static key => key.Id).Take(count)];
+        [.. keys.Where(key => key.Total.By(order) > 0).OrderByDescending(key => key.Total.By(order))
+            .ThenBy(static key => key.Id).Take(count)];
 
     /// <summary>Adds up the loads that several nodes report for the same key.</summary>
     public static IEnumerable<HotKey> Sums(IEnumerable<HotKey> keys) => keys.GroupBy(static key => key.Id)

@@ -27,7 +27,8 @@ internal static class HotKeyListing
     public static IEnumerable<HotKey> Of(NodeHotKeys hot, int count)
     {
         HotKey[] all = [.. hot.All];
-        return Enum.GetValues<HotKeyOrder>().SelectMany(order => HotKey.Top(all, count + ExtraKeys, order)).DistinctBy(static key => key.Id);
+        return Enum.GetValues<HotKeyOrder>().SelectMany(order => HotKey.Top(all, count + ExtraKeys, order))
+            .DistinctBy(static key => key.Id);
     }
 
     public static void Write(ByteWriter reply, NodeHotKeys hot, int count)
@@ -55,8 +56,11 @@ internal static class HotKeyListing
         var keys = new List<HotKey>();
         while (from.Remaining > 0 && !from.Failed)
         {
-            (ulong id, byte database, bool isTruncated, bool isCoalesced) = (from.ReadUInt64(), from.ReadByte(), from.ReadByte() != 0, from.ReadByte() != 0);
-            keys.Add(new HotKey(database, from.ReadBlob().ToArray(), isTruncated, ReadLoad(ref from), ReadLoad(ref from), isCoalesced) { Id = id });
+            (ulong id, byte database, bool isTruncated, bool isCoalesced) =
+                (from.ReadUInt64(), from.ReadByte(), from.ReadByte() != 0, from.ReadByte() != 0);
+            keys.Add(new HotKey(
+                database, from.ReadBlob().ToArray(), isTruncated, ReadLoad(ref from), ReadLoad(ref from), isCoalesced)
+            { Id = id });
         }
         if (!from.Failed)
             into.AddRange(keys);

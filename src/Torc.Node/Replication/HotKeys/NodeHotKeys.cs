@@ -13,19 +13,22 @@ public sealed class NodeHotKeys(TorcNode node)
 {
     private HotKeyTracking? _tracking;
 
-    public CoalescingCounts Coalescing => Shards.Aggregate(default(CoalescingCounts), static (sum, shard) => sum + shard.Coalescing.Counts);
+    public CoalescingCounts Coalescing =>
+        Shards.Aggregate(default(CoalescingCounts), static (sum, shard) => sum + shard.Coalescing.Counts);
 
     /// <summary>The measurement begun by HOTKEYS START. Null before that command, and after HOTKEYS RESET.</summary>
     internal HotKeyTracking? Tracking => Volatile.Read(ref _tracking);
 
     /// <summary>The busiest keys of every shard, with their load per second.</summary>
-    internal IEnumerable<HotKey> All => Shards.SelectMany(shard => shard.Sampler.Sketch.Keys(Databases, 1 / shard.Sampler.Seconds));
+    internal IEnumerable<HotKey> All =>
+        Shards.SelectMany(shard => shard.Sampler.Sketch.Keys(Databases, 1 / shard.Sampler.Seconds));
 
     /// <summary>The approximate period over which the figures are averaged.</summary>
     internal double Seconds => Shards.Select(static shard => shard.Sampler.Seconds).DefaultIfEmpty(1).Max();
 
     /// <summary>The combined load of all keys, per second.</summary>
-    internal KeyLoad Total => Shards.Aggregate(default(KeyLoad), static (sum, shard) => sum + (shard.Sampler.Sketch.Total * (1 / shard.Sampler.Seconds)));
+    internal KeyLoad Total => Shards.Aggregate(
+        default(KeyLoad), static (sum, shard) => sum + (shard.Sampler.Sketch.Total * (1 / shard.Sampler.Seconds)));
 
     /// <summary>The highest sampling ratio among the shards. A ratio of N samples one in N inputs.</summary>
     internal int SampleRatio => Shards.Select(static shard => shard.Sampler.Ratio).DefaultIfEmpty(1).Max();
@@ -39,11 +42,12 @@ public sealed class NodeHotKeys(TorcNode node)
     public IReadOnlyList<HotKey> Top(int count, HotKeyOrder order) => HotKey.Top(All, count, order);
 
     /// <summary>
-    /// Returns whether the request's key has a lane, the queue in which a hot key's requests wait to be coalesced. See
-    /// <see cref="CoalescedKeys.HasLane"/>.
+    /// Returns whether the request's key has a lane, the queue in which a hot key's requests wait to be coalesced.
+    /// Lanes are indexed by a hash of the database and the key.
     /// </summary>
     internal bool HasLane(Request request) => node.Shards[node.ShardOf(request.Partition)].Coalescing.HasLane(request.GateKey);
 
     /// <summary>Replaces the current measurement. Returns false if another connection replaced it first.</summary>
-    internal bool TryReplace(HotKeyTracking? expected, HotKeyTracking? next) => Interlocked.CompareExchange(ref _tracking, next, expected) == expected;
+    internal bool TryReplace(HotKeyTracking? expected, HotKeyTracking? next) =>
+        Interlocked.CompareExchange(ref _tracking, next, expected) == expected;
 }

@@ -20,7 +20,8 @@ internal sealed class ShardForHotKeys(Shard shard) : ShardCore(shard)
     // Other components of the shard.
     public CommandTable Commands => Shard.Commands;
     public ShardCommits Commits => Shard.Commits; // the atomic commit protocol for transactions
-    public DivertedWrites DivertedWrites => Shard.DivertedWrites; // writes run as transactions for a change feed
+    // Runs writes to keys with a change feed as transactions, which also write the feed entry.
+    public DivertedWrites DivertedWrites => Shard.DivertedWrites;
     public ShardHomes Homes => Shard.Homes; // sends all transactions on a contended key to one shard, its home
     public KeyCounters KeyStats => Shard.KeyStats; // counts hits, misses, changes, expirations and evictions
     public KeyQueues Queues => Shard.Queues; // requests that cannot start yet because their key is in use
@@ -31,7 +32,8 @@ internal sealed class ShardForHotKeys(Shard shard) : ShardCore(shard)
     public ulong Turn => Shard.Turn; // the sequence number of the batch of inputs being handled
     public bool WaitsForSync => Shard.WaitsForSync; // replies wait for an fsync of the log
     public KeyEventKinds WantedEvents => Shard.WantedEvents; // the enabled keyspace notifications
-    public bool CanServe(Request request) => Shard.CanServe(request); // the local replica is in sync for it
+    // Whether the local replica is in sync for the request's consistency level.
+    public bool CanServe(Request request) => Shard.CanServe(request);
     public bool IsRemote(ClusterMap map, ushort node) => Shard.IsRemote(map, node); // in another data center
     public bool IsStorageFull() => Shard.IsStorageFull();
     // Publishes keyspace notifications.
@@ -47,6 +49,6 @@ internal sealed class ShardForHotKeys(Shard shard) : ShardCore(shard)
     public RouteTable Routes => Shard.Node.Routes; // maps contended keys to their homes
     public HotKeyTracking? Tracking => Shard.Node.HotKeys.Tracking; // the measurement begun by HOTKEYS START
 
-    // Only for passing to the protocols that this one calls.
+    // A view of the same shard, to pass as an argument to quorum reads and writes.
     public ShardForQuorum ForQuorum => Shard.For.Quorum;
 }

@@ -25,8 +25,8 @@ public enum KeyEventKinds
     New = 1 << 13,
 
     /// <summary>
-    /// An internal flag, not a Redis event class. While clients use CLIENT TRACKING, it reports every stored row to the
-    /// node's <c>Tracker</c>.
+    /// An internal flag, not a Redis event class. While clients use CLIENT TRACKING, it makes shards report every
+    /// stored row, so that client-side caches can be invalidated.
     /// </summary>
     Stored = 1 << 14,
     Overwritten = 1 << 15,
@@ -43,7 +43,8 @@ public static class KeyEventLetters
     [
         ('g', KeyEventKinds.Generic), ('$', KeyEventKinds.String), ('l', KeyEventKinds.List),
         ('s', KeyEventKinds.Set), ('h', KeyEventKinds.Hash), ('z', KeyEventKinds.SortedSet),
-        ('x', KeyEventKinds.Expired), ('e', KeyEventKinds.Evicted), ('t', KeyEventKinds.Stream), ('d', KeyEventKinds.Module), ('n', KeyEventKinds.New),
+        ('x', KeyEventKinds.Expired), ('e', KeyEventKinds.Evicted), ('t', KeyEventKinds.Stream),
+        ('d', KeyEventKinds.Module), ('n', KeyEventKinds.New),
         ('o', KeyEventKinds.Overwritten), ('c', KeyEventKinds.TypeChanged),
         ('K', KeyEventKinds.KeyspaceChannel), ('E', KeyEventKinds.KeyeventChannel), ('m', KeyEventKinds.Missed),
     ];
@@ -66,6 +67,7 @@ public static class KeyEventLetters
     {
         bool isAll = (kinds & KeyEventKinds.All) == KeyEventKinds.All;
         KeyEventKinds rest = isAll ? kinds & ~KeyEventKinds.All : kinds;
-        return (isAll ? "A" : "") + string.Concat(Letters.Where(letter => (rest & letter.Kinds) != 0).Select(static letter => letter.Letter));
+        return (isAll ? "A" : "")
+            + string.Concat(Letters.Where(letter => (rest & letter.Kinds) != 0).Select(static letter => letter.Letter));
     }
 }

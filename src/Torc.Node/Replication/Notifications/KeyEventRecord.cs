@@ -59,6 +59,8 @@ public readonly ref struct KeyEventRecord
     public static KeyEventRecord Read(ref ByteReader from)
     {
         var record = new KeyEventRecord { EventCode = from.ReadByte(), Keyspace = from.ReadByte(), Key = from.ReadBlob() };
-        return record.IsTrackingEvent ? record with { Client = (long)from.ReadUInt64(), ChangeNumber = (long)from.ReadUInt64() } : record;
+        return record.IsTrackingEvent
+            ? record with { Client = (long)from.ReadUInt64(), ChangeNumber = (long)from.ReadUInt64() }
+            : record;
     }
 }

@@ -3,8 +3,8 @@ using Torc.Node.Replication.Rows;
 namespace Torc.Node.Replication.Notifications;
 
 /// <summary>
-/// Reports each key that <see cref="LocalRows"/> stores to the broker, as a <see cref="KeyEventRecord"/>, so that the
-/// broker can invalidate client-side caches.
+/// Reports each key that this shard stores to the node's pub/sub broker, which invalidates client-side caches (CLIENT
+/// TRACKING). Each report has a sequence number, which orders the write relative to clients' reads.
 /// </summary>
 internal sealed class TrackingNotifier(ChangeNumbers numbers) : IKeyListener
 {

@@ -5,8 +5,8 @@ using Torc.Node.Replication.Chunks;
 namespace Torc.Node.Replication.Paging;
 
 /// <summary>
-/// Reads the branch nodes of a paged collection's tree during a traversal. It bypasses the cache, and yields regularly
-/// so that other work can run.
+/// Reads the branch nodes of a paged collection (one stored on disk as a tree) during a traversal. It bypasses the
+/// cache. It runs inside a background task, an iterator that yields to wait for the disk or to let other work run.
 /// </summary>
 internal sealed class BranchReader(PendingIo task, OwnedTrees trees)
 {

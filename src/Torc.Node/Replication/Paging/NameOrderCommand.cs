@@ -84,9 +84,9 @@ internal sealed class NameOrderCommand(ChunkOwner owner) : PendingIo(owner.Shard
     }
 
     /// <summary>
-    /// Chooses the consistency level. The sorted row overwrites any write that the command has not read, so background
-    /// work could lose a client's write. The command therefore reads all replicas. If one is down, a quorum is enough,
-    /// provided that the database's writes also reach a quorum.
+    /// Chooses the consistency level. The sorted row replaces the old one, so it would erase any client write that this
+    /// command has not read. The command therefore reads all replicas. If one is down, a quorum is enough, provided
+    /// that the database's writes also reach a quorum.
     /// </summary>
     private ConsistencyLevel ChooseLevel(ClusterMap map)
     {

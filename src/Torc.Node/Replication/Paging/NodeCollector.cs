@@ -5,11 +5,11 @@ using Torc.Node.Replication.Chunks;
 namespace Torc.Node.Replication.Paging;
 
 /// <summary>
-/// Garbage collects the tree nodes of paged collections. A replaced tree is kept until its lease ends, and its nodes
-/// are then deleted unless a live tree shares them. Marking the live nodes takes time proportional to the value's size,
-/// so a key is swept only when its garbage is a sizable fraction of that size, or after a minute. A lease is a grace
-/// period for the tree's readers. A scrub is a slower scan of all of a partition's nodes, which finds the garbage that
-/// a sweep has missed.
+/// Garbage collects the tree nodes of paged collections (those stored on disk as trees), by mark and sweep. A replaced
+/// tree is kept for its readers during a grace period (a lease), and its nodes are then deleted unless a live tree
+/// shares them. Marking takes time proportional to the value's size, so a key is swept only when its garbage is a
+/// sizable fraction of that size, or after a minute. Garbage that a sweep misses is left to the scrub, a slower scan of
+/// all of a partition's nodes.
 /// </summary>
 internal sealed class NodeCollector(ShardForChunks shard)
 {

@@ -109,7 +109,7 @@ internal sealed class NodeMarks : IDisposable
         object? holder = Shard.Locks.HolderOf(gateKey);
         return () => Array.Exists(tasks, static task => !task.IsOver)
             || (holder is not null && Shard.Locks.HolderOf(gateKey) == holder)
-            // an unfinished transaction of the older commit protocol
+            // Also wait while the key belongs to an unfinished transaction of the older commit protocol.
             || Shard.LegacyBatches.BlocksPromise(gateKey, RequestId.None);
     }
 

@@ -7,10 +7,10 @@ using Torc.Storage;
 namespace Torc.Node.Replication.Paging;
 
 /// <summary>
-/// Checks all stored tree nodes of a partition against its paged rows, after a start, a flush or an abandoned
-/// checkpoint. It deletes the orphaned nodes that <see cref="NodeCollector"/> cannot know of, and fetches those that a
-/// row lacks. It has to read every node, so it runs slowly while it finds no garbage. A paged row is a collection
-/// stored as trees whose nodes are read on demand.
+/// Checks a partition's stored tree nodes against its paged rows (collections stored as trees), after a restart, a
+/// FLUSHDB or an interrupted write of a tree. It deletes the orphaned nodes that the garbage collector
+/// (<see cref="NodeCollector"/>) cannot know of, and fetches missing nodes from other replicas. It has to read every
+/// node, so it runs slowly while it finds no garbage.
 /// </summary>
 /// <param name="shard">The shard.</param>
 /// <param name="isLogDamaged">
@@ -55,8 +55,8 @@ internal sealed class NodeScrub(ShardForChunks shard, bool isLogDamaged)
     }
 
     /// <summary>
-    /// Schedules another pass after one had no space to fetch a row's nodes. That row may have no nodes at all, so the
-    /// rows must be read again too.
+    /// Schedules another pass, because this one lacked the storage space to fetch a row's missing nodes. That row may
+    /// have no nodes at all, so the next pass must scan the rows as well as the nodes.
     /// </summary>
     private void Repeat(ushort partition)
     {
@@ -114,7 +114,8 @@ internal sealed class NodeScrub(ShardForChunks shard, bool isLogDamaged)
                 ChunkOwner owner = Shard.Chunks.OwnerOf(new RecordKey(keyspace, partition, name));
                 if (_keys.ContainsKey(owner))
                     continue;
-                using var marks = new NodeMarks(owner); // keeps the owner from being dropped as idle during the fetch
+                // Unused, but keeps the key's state from being discarded as idle during the fetch.
+                using var marks = new NodeMarks(owner);
                 foreach (PendingIoWait wait in FetchMissing(owner))
                     yield return wait;
             }

@@ -31,8 +31,8 @@ internal sealed class NodeSource(ShardForChunks shard, scoped in RecordKey key) 
         OwnedTrees trees = shard.Chunks.OwnerOf(key).Trees;
         if (trees.IsLost(id)) // a recent search has found it on no replica
             return PageFault.Damaged;
-        // Schedule a search of the other replicas. Starting it now could invalidate the span through which the running
-        // command reads its record.
+        // Schedule a fetch from the other replicas for later. The running command holds a span into the store's memory,
+        // which a fetch that started now could invalidate.
         trees.Load(id, holdsRecordView: true);
         return PageFault.Missing;
     }

@@ -7,10 +7,11 @@ using Torc.Protocols.Resp;
 namespace Torc.Node.Replication.Paging;
 
 /// <summary>
-/// The page faults that one request has had on a paged collection. The default value represents the first attempt. Each
+/// The page faults of one request on a collection that is only partly in memory. A fault aborts the request when it
+/// needs an uncached tree node, or more free memory (room) than there is, and the request later runs again. Each
 /// attempt repeats the work of the one before, so range reads prefetch more each time. A request that keeps faulting,
-/// or whose tree nodes are evicted before it can use them, finally reads the disk synchronously. A fault aborts an
-/// attempt that needs a tree node that is not in memory, or more free memory (room) than there is.
+/// or whose nodes are evicted before it can use them, finally reads the disk synchronously. The default value
+/// represents the first attempt.
 /// </summary>
 internal struct PageFaults
 {

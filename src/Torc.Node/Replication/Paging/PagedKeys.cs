@@ -7,7 +7,8 @@ using Torc.Storage;
 namespace Torc.Node.Replication.Paging;
 
 /// <summary>
-/// Finds a partition's paged rows (collections stored as trees of pages) by reading all of its records.
+/// Finds a partition's paged rows (collections stored as trees of pages) by reading all of its records, as a step of a
+/// background task. The record of such a row is a manifest that lists the roots of its trees.
 /// </summary>
 internal sealed class PagedKeys(PendingIo task, ushort partition) : IScanVisitor
 {

@@ -28,7 +28,7 @@ internal sealed class PagedRows
     private const int DiscardedBytesMax = 16 << 10;
 
     private readonly ShardForChunks _shard;
-    private readonly ByteWriter _discarded = ByteWriter.Small();
+    private readonly ByteWriter _discarded = ByteWriter.Small(); // takes the replies of reads that only prefetch
 
     public PagedRows(ShardForChunks shard, PagingOptions options, bool isLogDamaged)
     {
@@ -86,8 +86,9 @@ internal sealed class PagedRows
         && !row.HasFieldExpiries && MayPage(key, row.Kind, row.Length);
 
     /// <summary>
-    /// Returns whether a row must be paged even if memory is not short: it is too long, or a replica has already had
-    /// its elements sorted for paging.
+    /// Returns whether a row must be paged even if memory is not short: it is too long, or some replica has already
+    /// begun to page it. That begins with a replicated write that sorts a hash or set by the hashes of its element
+    /// names.
     /// </summary>
     public bool MustPage(in RecordKey key, LargeRow row) =>
         (row.IsOrderedByName || row.Unsorted is not null || (row.Journal is not null

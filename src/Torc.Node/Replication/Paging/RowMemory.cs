@@ -10,10 +10,10 @@ namespace Torc.Node.Replication.Paging;
 
 /// <summary>
 /// Keeps a shard's large rows and its cache of tree nodes within their common budget. The cache gets the memory that
-/// the rows leave. When the rows take too much, a CLOCK sweep visits them after each turn (batch of inputs): it pages
-/// those that are entirely in memory, checkpoints those with changed nodes, and unloads the rest. Writers wait while
-/// the budget is exceeded and such work is in progress, and while the garbage collector has fallen so far behind them
-/// that the process is above its limit. To page a row is to store it as trees whose nodes are read on demand.
+/// the rows leave. When the rows take too much, a CLOCK sweep visits them after each turn (batch of inputs). It pages
+/// those that are entirely in memory (stores them as trees that load on demand), checkpoints those with changed nodes
+/// (writes those nodes), and unloads the rest. Writers wait while the budget is exceeded and such work is in progress,
+/// and while garbage on the .NET heap keeps the process above its memory limit.
 /// </summary>
 internal sealed class RowMemory(ShardForChunks shard, PagedRows paging)
 {

@@ -98,7 +98,8 @@ internal sealed class TreeFetch(PendingIo task, ChunkOwner owner, bool sendsKeep
         if (Shard.Now.MonotonicMicros < _nextReminderMicros)
             yield break;
         _nextReminderMicros = Shard.Deadline(Shard.Options.OperationTimeoutMs / 2);
-        ChunkCall[] calls = [.. ChunkCall.OtherLiveReplicasOf(owner).Where(task.MayWaitFor).TakeWhile(_ => !Shard.Operations.IsFull)
+        ChunkCall[] calls = [.. ChunkCall.OtherLiveReplicasOf(owner).Where(task.MayWaitFor)
+            .TakeWhile(_ => !Shard.Operations.IsFull)
             .Select(peer => new ChunkCall(task, peer, owner.Trees, node))];
         while (Array.Exists(calls, static call => !call.IsOver))
             yield return PendingIoWait.ForPeers;
@@ -112,7 +113,7 @@ internal sealed class TreeFetch(PendingIo task, ChunkOwner owner, bool sendsKeep
             for (end = start; end < nodes.Count && end - start < BatchNodesMax && bytes < BatchBytesMax; end++)
                 bytes += nodes[end].Length;
             ChunkId[] asked = [.. nodes[start..end]];
-            Array.ForEach(asked, owner.Trees.Claim);
+            Array.ForEach(asked, owner.Trees.Claim); // protects the nodes from a running garbage collection
             while (true)
             {
                 foreach (PendingIoWait wait in sendsKeepAlives ? RemindPeers(asked[0]) : [])

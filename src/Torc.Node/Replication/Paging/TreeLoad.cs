@@ -27,7 +27,7 @@ internal sealed class TreeLoad(PendingIo task, ChunkOwner owner, LargeRow row)
             yield return wait;
         while (IsWanted)
         {
-            // The cache defers changes while memory is full.
+            // Pause while memory is full, because each replayed edit keeps more changed nodes in memory.
             foreach (PendingIoWait wait in Paging.Cache.DefersChanges ? [PendingIoWait.NextTickOrLogWrite] : Step())
                 yield return wait;
         }

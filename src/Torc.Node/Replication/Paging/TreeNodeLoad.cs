@@ -23,10 +23,10 @@ internal sealed class TreeNodeLoad(ChunkOwner owner, ChunkId node) : PendingIo(o
         }
         else
         {
-            // OnLost may take the row out of service, so let the code that is using the row finish first
+            // Reporting the loss may take the row out of service, so first let the running command finish with it.
             yield return PendingIoWait.Yield;
-            // No replica has the node. That is damage only if the row still has the same trees, which its manifest
-            // lists.
+            // No replica has the node. That is harmless if the row has switched to other trees (a new manifest) during
+            // the search.
             if (owner.Row is LargeRow { IsPaged: true } row && row.Manifest == manifest)
                 owner.Trees.OnLost(node, row);
         }

@@ -33,7 +33,9 @@ internal static class AppliedRequests
         ReadOnlySpan<byte> recorded = row.RequestIds;
         // Each entry takes at least a byte, so a shorter list cannot exceed the limit and need not be counted.
         int clientIds = recorded.Length > ClientIdsMax ? CountClientIds(recorded) : 0;
-        for (ReadOnlySpan<byte> entry = recorded; RowRequestIds.TryRead(ref recorded, out RowRequestEntry change); entry = recorded)
+        for (ReadOnlySpan<byte> entry = recorded;
+            RowRequestIds.TryRead(ref recorded, out RowRequestEntry change);
+            entry = recorded)
         {
             if (change.Id.Node == RequestId.ClientSuppliedNode && clientIds-- > ClientIdsMax)
                 continue;
@@ -85,9 +87,9 @@ internal static class AppliedRequests
     }
 
     /// <summary>
-    /// Adds an entry for the plain write (such as SET, which records no ID itself) that made the previous row, if it is
-    /// recent. That write's coordinator may see the newer row and retry. Without the entry, the retry would undo the
-    /// update that was built on the write.
+    /// Adds an entry for the previous row's write if that was a recent plain write, such as SET, which records no ID
+    /// itself. The SET's coordinator may see the newer row, conclude that the SET has lost, and retry it. The entry
+    /// shows that the SET was applied, so that no retry undoes the update that was built on it.
     /// </summary>
     public static void WritePlainWrite(ShardCore shard, in RowView row, ByteWriter to)
     {

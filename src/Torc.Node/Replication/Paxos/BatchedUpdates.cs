@@ -62,7 +62,8 @@ internal sealed class BatchedUpdates(ReadModifyWriteOperation first)
             if (_members.Count == CountMax || newRow.Length > RowBytesMax || newRow.IsChunked || HasExpirations(newRow)
                 || waiter is not ReadModifyWriteOperation next || !MayJoin(next) || MayBeApplied(newRow, next))
                 break;
-            if (!next.TryApplyOnTop(newRow, stamp, skippedRead, _unrecorded, out ByteWriter? changed) || changed?.Length > RowBytesMax)
+            if (!next.TryApplyOnTop(newRow, stamp, skippedRead, _unrecorded, out ByteWriter? changed)
+                || changed?.Length > RowBytesMax)
                 break;
             _members.Add((next, next.Id, changed is not null));
             if (changed is null)
@@ -81,7 +82,8 @@ internal sealed class BatchedUpdates(ReadModifyWriteOperation first)
     /// Returns whether a linearizable row has expired data. A command that observes the expiry must also remove the
     /// data, which a batched command would not do.
     /// </summary>
-    private bool HasExpirations(in RowView row) => first.Request.IsLinearizable && Expirations.HasExpiredData(row, first.Shard.Now.WallMs);
+    private bool HasExpirations(in RowView row) =>
+        first.Request.IsLinearizable && Expirations.HasExpiredData(row, first.Shard.Now.WallMs);
 
     private static void Decode(Version stamp, ByteWriter row, out RowView newRow)
     {
@@ -100,16 +102,18 @@ internal sealed class BatchedUpdates(ReadModifyWriteOperation first)
     /// <param name="previous">
     /// The base version and difference to send for the first edit. On return, those of the last edit.
     /// </param>
-    public void TakeAsEdits(WritePhase writing, bool skippedRead, ref Version stamp, ref ApplyResult applied, ref PreviousWrite previous)
+    public void TakeAsEdits(
+        WritePhase writing, bool skippedRead, ref Version stamp, ref ApplyResult applied, ref PreviousWrite previous)
     {
         foreach (KeyOperation waiter in first.Shard.KeyGate.WaitersOf(first.GateKey))
         {
             if (_members.Count == CountMax || !applied.IncludesWrite || waiter is not ReadModifyWriteOperation next
                 || !MayJoin(next) || !TryReadLarge(next, stamp, out RowView row) || MayBeApplied(row, next))
                 return;
-            // the immediate successor is reserved, because any node may derive and use it
+            // Skip one version, because any node may derive and use a version's immediate successor.
             Version following = stamp.SecondSuccessor;
-            if (!next.TryEditOnTop(row, following, skippedRead, _unrecorded, out PreviousWrite nextPrevious, out ApplyResult nextApplied))
+            if (!next.TryEditOnTop(
+                row, following, skippedRead, _unrecorded, out PreviousWrite nextPrevious, out ApplyResult nextApplied))
                 return;
             bool isChange = nextPrevious.Difference is not null;
             _members.Add((next, next.Id, isChange));
@@ -124,13 +128,15 @@ internal sealed class BatchedUpdates(ReadModifyWriteOperation first)
         first.Shard.Rows.Read(
             first.RecordKey, null, first.Shard.Outbox, out row, out _, out _,
             next.Request.Spec.Has(CommandFlags.UpdatesRange)) == FindOutcome.Found
-        && row.Large is LargeRow { IsLoaded: true } && row.MaxVersion == stamp && row.RequestIds.Length <= RowBytesMax && LastWriter.MaySkipRead(first, row);
+        && row.Large is LargeRow { IsLoaded: true } && row.MaxVersion == stamp && row.RequestIds.Length <= RowBytesMax
+        && LastWriter.MaySkipRead(first, row);
 
     private bool MayJoin(ReadModifyWriteOperation next)
     {
         Request request = next.Request, other = first.Request;
         bool isCompatible = next.IsRegistered && next.Phase != UpdatePhase.Batched && next.CanBatch
-            && request.WriteLevel == other.WriteLevel && request.Keyspace == other.Keyspace && request.Key.SequenceEqual(other.Key);
+            && request.WriteLevel == other.WriteLevel && request.Keyspace == other.Keyspace
+            && request.Key.SequenceEqual(other.Key);
         // An older request may have been completed by another node, so it has to run by itself to find out.
         return isCompatible && (request.RequestId.IsNone || next.IsTooRecentForRetry) && !first.Shard.IsStorageFull();
     }

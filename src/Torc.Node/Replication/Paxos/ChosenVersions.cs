@@ -54,7 +54,8 @@ internal sealed class ChosenVersions
         operation.Shard.Notify(operation.Request.Keyspace, operation.Request.Key, KeyEvents.Of(expired));
     }
 
-    public void OnChosen(ulong gateKey, Version version) => (_chosen ??= new (ulong, Version)[CacheSlots])[gateKey % CacheSlots] = (gateKey, version);
+    public void OnChosen(ulong gateKey, Version version) =>
+        (_chosen ??= new (ulong, Version)[CacheSlots])[gateKey % CacheSlots] = (gateKey, version);
 
     /// <summary>
     /// Returns whether the row is known to be chosen. The empty state of a key that was never written, was garbage
@@ -69,8 +70,9 @@ internal sealed class ChosenVersions
         (!operation.Request.IsLinearizable || IsChosen(operation, row)) && !MustRemoveExpiredData(operation, row);
 
     /// <summary>
-    /// Like <see cref="MayShow"/>, for a transaction, which checks by itself whether data expires while it runs. It
-    /// cannot check a large row, because commands on that row run at the coordinator.
+    /// Like <see cref="MayShow"/>, for a read by a transaction. A transaction normally gets a copy of the row, and
+    /// notices if data in it expires. It cannot do so for a large row, which stays at the key's coordinator. So this
+    /// returns false for a large linearizable row with a TTL.
     /// </summary>
     public bool MayShowToTransaction(KeyOperation operation, in RowView row) =>
         MayShow(operation, row)
@@ -92,12 +94,14 @@ internal sealed class ChosenVersions
                 return 0;
             farthest = Math.Max(farthest, shard.View.PeerOf(node)!.LatencyMicros);
         }
-        return Math.Min(2 * farthest + (shard.Options.SpeculativeReadMs * Instant.MicrosPerMs), shard.Options.OperationTimeoutMs * Instant.MicrosPerMs / 4);
+        return Math.Min(
+            2 * farthest + (shard.Options.SpeculativeReadMs * Instant.MicrosPerMs),
+            shard.Options.OperationTimeoutMs * Instant.MicrosPerMs / 4);
     }
 
     /// <summary>
     /// Returns whether the row must be rewritten without its expired data. Outside linearizable databases, only the
-    /// expiry sweep does this, for hash fields, so that watchers are notified.
+    /// background expiry scan does this, for hash fields, so that clients that watch the key are notified.
     /// </summary>
     public static bool MustRemoveExpiredData(KeyOperation operation, in RowView row) =>
         (operation.Request.IsLinearizable || (operation.Request.Owner is ExpirySweep && row.HasFieldExpiries))

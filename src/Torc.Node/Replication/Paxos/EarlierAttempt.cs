@@ -32,9 +32,10 @@ internal readonly record struct EarlierAttempt(RequestId RequestId, bool MayBeAp
     {
         if (row.HasRequestIds)
             return false;
-        // Other replicas have applied a FLUSHDB that has not reached this node yet. It is newer than the request, whose
-        // ID number is a timestamp, so it may have erased an attempt along with its ID.
-        if (row.IsDeleted && RequestId.HasTime && (MayBeApplied || !IsTooRecentForRetry) && row.MaxVersion.Stamp > RequestId.Number)
+        // The deletion may come from a FLUSHDB that has reached other replicas but not this node. If it is newer than
+        // the request (whose ID is a timestamp), it may have erased an attempt along with its ID.
+        if (row.IsDeleted && RequestId.HasTime && (MayBeApplied || !IsTooRecentForRetry)
+            && row.MaxVersion.Stamp > RequestId.Number)
             return true;
         // A plain write may have overwritten the attempt. A command that still changes the row is applied again. But if
         // the command is now a no-op (SET NX finds the key, or DEL finds it missing), the result of its first attempt

@@ -19,7 +19,9 @@ internal sealed class ExpiredPromises
     /// <summary>
     /// Returns the bound for all keys of a partition, from inherited promises and those before the restart.
     /// </summary>
-    public Version Of(ushort partition) => _partitionBounds.Count == 0 ? OfEarlierRuns : Version.Max(OfEarlierRuns, _partitionBounds.GetValueOrDefault(partition));
+    public Version Of(ushort partition) => _partitionBounds.Count == 0
+        ? OfEarlierRuns
+        : Version.Max(OfEarlierRuns, _partitionBounds.GetValueOrDefault(partition));
 
     /// <summary>Returns an upper bound on the key's promises that have expired since the restart.</summary>
     public Version OfKey(ulong keyHash) => _keyBounds is null ? Version.None : _keyBounds[keyHash % Buckets];
@@ -35,5 +37,6 @@ internal sealed class ExpiredPromises
         bound = Version.Max(bound, promised.Next);
     }
 
-    public void Inherit(ushort partition, Version promised) => _partitionBounds[partition] = Version.Max(_partitionBounds.GetValueOrDefault(partition), promised);
+    public void Inherit(ushort partition, Version promised) =>
+        _partitionBounds[partition] = Version.Max(_partitionBounds.GetValueOrDefault(partition), promised);
 }

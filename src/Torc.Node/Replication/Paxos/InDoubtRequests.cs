@@ -97,8 +97,8 @@ internal sealed class InDoubtRequests(ShardForPaxos shard)
         if (!request.RequestId.HasTime)
             return;
         RecordStartStamp();
-        // A hedge (a duplicate sent because a coordinator stalled) advances the clock further, to MinVersionOf. A shard
-        // whose clock is still below that version then knows that it has seen no hedge of the request.
+        // A hedge (a duplicate sent because a coordinator stalled) advances the clock further, to the lowest version
+        // that the hedge may write. A clock below that version therefore proves that no hedge has arrived here.
         var idVersion = new Version(request.RequestId.Number, 0);
         if (idVersion.WallMs < shard.Now.WallMs + shard.Options.ClockSkewMsMax) // do not adopt the time of a skewed clock
             shard.Clock.Observe(request.IsUnwrittenHedge ? HedgedWrites.MinVersionOf(request.RequestId) : idVersion);
@@ -171,7 +171,9 @@ internal sealed class InDoubtRequests(ShardForPaxos shard)
         if (request.Attempt.WasForwarded && request.MayBeApplied)
         {
             requests.Resent.Add(number);
-            _resent.Enqueue((request.GateKey, number, shard.Now.MonotonicMicros + shard.Options.UpdateLifetimeMs * Instant.MicrosPerMs));
+            _resent.Enqueue((
+                request.GateKey, number,
+                shard.Now.MonotonicMicros + shard.Options.UpdateLifetimeMs * Instant.MicrosPerMs));
         }
         FreeIfEmpty(request.GateKey, requests);
     }
@@ -184,7 +186,8 @@ internal sealed class InDoubtRequests(ShardForPaxos shard)
 
     private void ForgetResent()
     {
-        while (_resent.TryPeek(out (ulong Key, ulong Number, long UntilMicros) oldest) && oldest.UntilMicros < shard.Now.MonotonicMicros)
+        while (_resent.TryPeek(out (ulong Key, ulong Number, long UntilMicros) oldest)
+            && oldest.UntilMicros < shard.Now.MonotonicMicros)
         {
             _resent.Dequeue();
             KeyRequests requests = _byKey[oldest.Key];
@@ -221,7 +224,8 @@ internal sealed class InDoubtRequests(ShardForPaxos shard)
     {
         ForgetResent();
         _byKey.TryGetValue(request.GateKey, out KeyRequests? requests);
-        ulong first = requests is { InProgress.Count: > 0 } ? requests.InProgress[0] : request.RequestId.HasTime ? request.RequestId.Number : ulong.MaxValue;
+        ulong first = requests is { InProgress.Count: > 0 } ? requests.InProgress[0]
+            : request.RequestId.HasTime ? request.RequestId.Number : ulong.MaxValue;
         repeated = CollectionsMarshal.AsSpan(requests?.Resent);
         if (repeated.Length > ResentMax)
         {
@@ -232,7 +236,9 @@ internal sealed class InDoubtRequests(ShardForPaxos shard)
         // A transaction's commit is listed in _byKey under its first key only. On its other keys it appears only as the
         // holder (the front of the key's queue), so check that too.
         Request? holder = shard.KeyGate.HolderOf(request.GateKey)?.Request;
-        return holder is { Session: not null } && holder.RequestId.Node == shard.View.Self ? Math.Min(first, holder.RequestId.Number) : first;
+        return holder is { Session: not null } && holder.RequestId.Node == shard.View.Self
+            ? Math.Min(first, holder.RequestId.Number)
+            : first;
     }
 
     /// <summary>Returns the oldest unsettled ID on any key, for a write batch.</summary>
@@ -272,7 +278,8 @@ internal sealed class InDoubtRequests(ShardForPaxos shard)
             return;
         foreach (ref readonly NoOpReply earlier in _unwritten.AsSpan())
         {
-            if (earlier.Key != request.GateKey || earlier.Id.Node != request.OriginNode || earlier.Id.Number < request.Attempt.FirstUnsettled)
+            if (earlier.Key != request.GateKey || earlier.Id.Node != request.OriginNode
+                || earlier.Id.Number < request.Attempt.FirstUnsettled)
                 continue;
             if (!RowRequestIds.TryFind(requests.Written, earlier.Id, out _))
                 RowRequestIds.Write(requests, new RowRequestEntry(earlier.Id, 0, earlier.Answer));
@@ -295,7 +302,8 @@ internal sealed class InDoubtRequests(ShardForPaxos shard)
             return true;
         ushort origin = request.Session is null ? request.OriginNode : shard.View.Self;
         if (recorded.Id.Node == origin && request.Session is null)
-            return recorded.Id.Number >= request.Attempt.FirstUnsettled || request.Attempt.ResentRequests.Contains(recorded.Id.Number);
+            return recorded.Id.Number >= request.Attempt.FirstUnsettled
+                || request.Attempt.ResentRequests.Contains(recorded.Id.Number);
         if (recorded.Id.Node != shard.View.Self)
             return true;
         return recorded.Id.Number >= FirstOf(request, out ReadOnlySpan<ulong> repeated) || repeated.Contains(recorded.Id.Number);

@@ -18,8 +18,8 @@ namespace Torc.Node.Replication.Paxos;
 internal static class LastWriter
 {
     /// <summary>
-    /// The maximum number of consecutive updates without a quorum read. Each keeps the timestamp and increments the
-    /// version's actor value (its writer ID), within the range reserved for this run of the node.
+    /// The maximum number of consecutive updates without a quorum read. A version is a timestamp plus a writer ID (the
+    /// actor). These updates keep the timestamp and raise the writer ID, within a range that this process owns.
     /// </summary>
     private const ulong StepsMax = 200;
 
@@ -34,7 +34,8 @@ internal static class LastWriter
     public static bool MaySkipRead(ReadModifyWriteOperation operation, in RowView row)
     {
         ShardForPaxos shard = operation.Shard;
-        if (!row.IsSingleVersion || LocalRows.MayBeExpiredOrEvicted(row) || operation.Map.DataCenterCount > 1 || operation.Map.IsMoving(operation.Request.Partition))
+        if (!row.IsSingleVersion || LocalRows.MayBeExpiredOrEvicted(row) || operation.Map.DataCenterCount > 1
+            || operation.Map.IsMoving(operation.Request.Partition))
             return false;
         if (operation.Request.Policy == KeyspacePolicy.ActiveActive)
             return false; // active-active conflict detection needs a distinct timestamp for each write
@@ -47,7 +48,8 @@ internal static class LastWriter
         ulong steps = row.MaxVersion.ActorValue - shard.Clock.Actor.Value;
         long ageMs = shard.Now.WallMs - row.MaxVersion.WallMs;
         long ageMsMax = shard.Options.TombstoneAgeMs > 0 ? Math.Min(shard.Options.TombstoneAgeMs / 2, RowAgeMsMax) : RowAgeMsMax;
-        return steps < StepsMax && ageMs < ageMsMax && row.MaxVersion.Stamp > shard.GcWatermarks.Of(operation.Request.Partition).ClosedUpTo
+        return steps < StepsMax && ageMs < ageMsMax
+            && row.MaxVersion.Stamp > shard.GcWatermarks.Of(operation.Request.Partition).ClosedUpTo
             && shard.Promises.MinUpdateVersion(operation.RecordKey) <= row.MaxVersion
             && !shard.Rows.Observers.Ignores(operation.RecordKey, row.MaxVersion.WallMs);
     }
@@ -72,7 +74,8 @@ internal static class LastWriter
             // If the quorum read was not skipped, it has obtained the replicas' Paxos promises.
             return new PreviousWrite(row.MaxVersion, difference, edit.Row.Checksum, IsLarge: true, IsPromised: last.IsNone);
         }
-        bool isShort = !last.IsNone && !row.IsChunked && !newRow.IsChunked && newRow.Encoded.Length >= shard.Options.EditedRowBytesMin
+        bool isShort = !last.IsNone && !row.IsChunked && !newRow.IsChunked
+            && newRow.Encoded.Length >= shard.Options.EditedRowBytesMin
             && Difference.TryWrite(row.Encoded, newRow.Encoded, newRow.Encoded.Length / 4, difference);
         return isShort ? new PreviousWrite(last, difference, Crc32C.Compute(row.Encoded)) : new PreviousWrite(last);
     }

@@ -27,13 +27,13 @@ internal enum CheckedOutcome
 /// that attempt and accepted another request instead. Replicas that have different attempts do not add up, because each
 /// attempt ran on another value. So the replicas are counted by their <see cref="RecordedReply"/>.
 /// <para>
-/// A replica that has been down since before the request cannot have formed a quorum with this node. It may have formed
-/// one with others, because only this node may be cut off from it.
+/// A replica that this node has seen as down since before the request cannot have formed a quorum with this node. It
+/// may still be running behind a network partition, and may have formed a quorum with other replicas.
 /// </para>
 /// <para>
-/// A plain write also counts as committed once a quorum has newer plain writes, because it can be ordered just before
-/// them. They must be newer than an attempt that followed a quorum read. Otherwise they may have been acknowledged
-/// before the request began, and the request would have to overwrite them.
+/// If the request is itself a SET, it also counts as committed once a quorum has newer SETs, as if they had overwritten
+/// it at once. That holds only if its version was chosen after a quorum read. Otherwise those SETs may have been
+/// acknowledged before the request began, and the request would have to overwrite them.
 /// </para>
 /// </remarks>
 internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
@@ -103,7 +103,8 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
                 _notApplied = _notApplied.With(replica); // replicas in other data centers do not count toward a local write
             else if (operation.Shard.View.IsUp(node))
                 PromiseMessage.Write(
-                    operation.Shard.Outbox.Immediate(node), operation.Request.Partition, operation.Id, operation.Request.Keyspace, wantsData: true,
+                    operation.Shard.Outbox.Immediate(node), operation.Request.Partition, operation.Id,
+                    operation.Request.Keyspace, wantsData: true,
                     operation.Request.Key, stamp, requestId, checksFlush);
             else if (requestId.HasTime && operation.Shard.Hints.IsDownSince(node, BeganMicros(requestId)))
                 _unreachable = _unreachable.With(replica);
@@ -122,7 +123,9 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
         (Instant now, NodeOptions options) = (operation.Shard.Now, operation.Shard.Options);
         if (operation.Request is { Session: not null, MayBeApplied: false })
             return operation.DeadlineMicros - (options.OperationTimeoutMs * Instant.MicrosPerMs);
-        return now.MonotonicMicros - ((now.WallMs - (long)(requestId.Number >> Version.CounterBits) + options.ClockSkewMsMax) * Instant.MicrosPerMs);
+        return now.MonotonicMicros
+            - ((now.WallMs - (long)(requestId.Number >> Version.CounterBits) + options.ClockSkewMsMax)
+            * Instant.MicrosPerMs);
     }
 
     public CheckedOutcome OnReply(ushort from, in ReadReply reply)
@@ -232,5 +235,7 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
     }
 
     private bool MayBeQuorum(ReplicaSet holders) =>
-        holders.Without(operation.LocalIndex).IsEmpty ? _rule.IsMetBy(holders) || _rule.IsMetBy(_unreachable) : _rule.IsMetBy(holders.Or(_unreachable));
+        holders.Without(operation.LocalIndex).IsEmpty
+            ? _rule.IsMetBy(holders) || _rule.IsMetBy(_unreachable)
+            : _rule.IsMetBy(holders.Or(_unreachable));
 }

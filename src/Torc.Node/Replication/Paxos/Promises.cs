@@ -132,7 +132,8 @@ internal sealed class Promises : IResumable
     /// Whether the value must not be evicted, because a command may be about to build on it. Older promises belong to
     /// commands that wrote nothing.
     /// </summary>
-    public bool ProtectsValueOf(in RecordKey key) => !IsEmpty && ProtectsValuesFrom is { } from && (_pinned.ContainsKey(GateKeyOf(key)) || Of(key).Stamp >= from);
+    public bool ProtectsValueOf(in RecordKey key) =>
+        !IsEmpty && ProtectsValuesFrom is { } from && (_pinned.ContainsKey(GateKeyOf(key)) || Of(key).Stamp >= from);
 
     /// <summary>
     /// Gives a promise that does not expire, for a key of an unfinished transaction. The caller must have logged that

@@ -277,7 +277,8 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
             return;
         }
         Request.MayBeApplied |= WasSent && !IsRead;
-        Shard.DivertedWrites.RunAfterExpiry(Request); // a rewrite would remove the expired data without a feed entry
+        // A change feed covers the key, and a rewrite here would remove the expired data without a feed entry.
+        Shard.DivertedWrites.RunAfterExpiry(Request);
         End();
     }
 
@@ -438,8 +439,8 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     }
 
     /// <summary>
-    /// Called when an operation that has locked the key for a transaction continues with that transaction's commit
-    /// request, which will write on top of the row that was read under the lock.
+    /// Resets the per-request state when a subclass, having locked and read the key for a transaction, switches from
+    /// the lock request to the transaction's commit request.
     /// </summary>
     protected void OnRequestReplaced()
     {
@@ -485,7 +486,8 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
             OnAlreadyApplied(answer);
             return;
         }
-        if (Replicas.Length > 1 && _maySkipRead && IsTooRecentForRetry && !IsRead && !MayBeApplied && LastWriter.MaySkipRead(this, row))
+        if (Replicas.Length > 1 && _maySkipRead && IsTooRecentForRetry && !IsRead && !MayBeApplied
+            && LastWriter.MaySkipRead(this, row))
         {
             RunAndWrite(row, row.MaxVersion.SecondSuccessor, row.MaxVersion); // a version just above the last
             return;
@@ -577,14 +579,16 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
             RunAgainWithPage(_fault, maySkipRead: !last.IsNone);
             return;
         }
-        var earlier = new EarlierAttempt(Request.RequestId, MayBeApplied, IsTooRecentForRetry, WasSent ? Stamp.Stamp : Request.RequestId.Number);
+        var earlier = new EarlierAttempt(
+            Request.RequestId, MayBeApplied, IsTooRecentForRetry, WasSent ? Stamp.Stamp : Request.RequestId.Number);
         if (!IsRead && (earlier.MayBeMergedInto(row) || (isApplied ? answer.IsEmpty : earlier.IsUndecidableFrom(row, changes))))
         {
             AnswerResultLost();
             return;
         }
         // Record even a command that changes nothing, if another attempt could otherwise find something to do.
-        bool mustRecord = changes || (!isApplied && !IsRead && (Request.MayBeApplied || Request.RequestId.Node == RequestId.ClientSuppliedNode));
+        bool mustRecord = changes || (!isApplied && !IsRead
+            && (Request.MayBeApplied || Request.RequestId.Node == RequestId.ClientSuppliedNode));
         // If the reply to a forwarded command is lost, its retry must not run on top of a later command of its client.
         bool mayBeRetried = !isApplied && !IsRead && Request.Session is null;
         // Counters with per-node totals always differ among replicas, and a rewrite would lose concurrent increments.
@@ -748,7 +752,9 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     /// Like <see cref="TryApplyOnTop"/>, for a large row that this node has just written. The command is applied locally as
     /// an edit of its own, which <paramref name="previous"/> describes for the other replicas.
     /// </summary>
-    internal bool TryEditOnTop(in RowView row, Version stamp, bool skippedRead, ByteWriter unrecorded, out PreviousWrite previous, out ApplyResult applied)
+    internal bool TryEditOnTop(
+        in RowView row, Version stamp, bool skippedRead, ByteWriter unrecorded, out PreviousWrite previous,
+        out ApplyResult applied)
     {
         (previous, applied) = (default, default);
         if (!TryRunBatched(row, stamp, skippedRead, unrecorded, out bool changes))

@@ -35,7 +35,8 @@ internal sealed class ShardForPaxos(Shard shard) : ShardCore(shard)
     public ChunkedRows Chunks => Shard.Chunks; // large values that are stored in chunks
     public ShardCommits Commits => Shard.Commits; // the commit protocol for transactions
     public ConflictDetector Conflicts => Shard.Conflicts; // finds conflicting writes of different data centers
-    public DivertedWrites DivertedWrites => Shard.DivertedWrites; // writes run as transactions for a change feed
+    // Runs writes to keys with a change feed as transactions, which also write the feed entry.
+    public DivertedWrites DivertedWrites => Shard.DivertedWrites;
     public Fallbacks Fallbacks => Shard.Fallbacks; // chooses the node that stores a hint for a down replica
     public KeyGate KeyGate => Shard.KeyGate; // queues the started operations of each key
     public GcWatermarks GcWatermarks => Shard.GcWatermarks; // timestamps up to which tombstones may be collected
@@ -77,7 +78,7 @@ internal sealed class ShardForPaxos(Shard shard) : ShardCore(shard)
     public void TraceStamped(Request request, Version stamp, Version written) =>
         Shard.TraceStamped(request, stamp, written);
 
-    // Only for passing to the protocols that this one calls.
+    // Views of the same shard for other subsystems, to pass as arguments when calling them.
     public ShardForHandlers ForHandlers => Shard.For.Handlers; // command handlers
     public ShardForQuorum ForQuorum => Shard.For.Quorum;
     public ShardForRows ForRows => Shard.For.Rows; // access to the local replicas

@@ -43,8 +43,8 @@ internal sealed class SupersededWriteOperation(ShardForPaxos shard, Version orde
     protected override void OnEnded() => joined?.OnLaterEnded(IsAcknowledged);
 
     /// <summary>
-    /// Returns whether a later write from this node is in the row, or reached a replica before another node's write
-    /// replaced it.
+    /// Returns whether a later write from this node has overwritten this one, which must then not be repeated. Either
+    /// the first attempt lost to such a write, or the row is newer and has this node as its writer (actor).
     /// </summary>
     protected override bool IsReplacedBy(in RowView row) => Request.Attempt.IsSupersededLocally
         ? !RowRequestIds.TryFind(row.RequestIds, Request.RequestId, out _)

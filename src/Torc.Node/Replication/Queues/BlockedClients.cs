@@ -112,7 +112,8 @@ internal sealed class BlockedClients(AwaitedKeys awaited, KeyGate gate)
     {
         while (awaited.TryTake(out ulong key, out RowKind kind))
         {
-            if (!_byKey.TryGetValue(key, out List<HoldOperation>? waiting) || waiting.Find(operation => operation.AwaitedKind == kind) is not { } first)
+            if (!_byKey.TryGetValue(key, out List<HoldOperation>? waiting)
+                || waiting.Find(operation => operation.AwaitedKind == kind) is not { } first)
                 continue;
             // A client that was already woken wakes the next one when it is done, and must not be overtaken.
             if (gate.WaitersOf(key).First?.Value is HoldOperation { WasWoken: true })

@@ -40,7 +40,9 @@ internal static class KeyspaceFence
     {
         CommandKind.Read or CommandKind.Write => true,
         CommandKind.Lock => request.Spec.Name == HoldCommands.Hold, // acquires a new lock
+        // A transaction's commit continues earlier work, unless it is a retry.
         CommandKind.ReadModifyWrite when CommitBatchCommand.Is(request.Spec) => request.MayBeApplied,
+        // So does the write of a transaction that has already locked the key.
         CommandKind.ReadModifyWrite => !HoldOperation.IsLockedFor(shard.ForHolds, request),
         _ => false,
     };

@@ -10,7 +10,7 @@ namespace Torc.Node.Replication.Queues;
 /// <summary>What a shard provides for requests that wait for their key, besides <see cref="ShardCore"/>.</summary>
 internal sealed class ShardForQueues(Shard shard) : ShardCore(shard)
 {
-    // This protocol's own state.
+    // The queues.
     public KeyGate KeyGate => Shard.KeyGate; // queues the started operations of each key
     public KeyQueues Queues => Shard.Queues; // requests that cannot start yet because of their key
 
@@ -26,6 +26,6 @@ internal sealed class ShardForQueues(Shard shard) : ShardCore(shard)
     // Runs the request here, or forwards it to its coordinator.
     public void Route(Request request, int coordinator = Router.None) => Shard.Route(request, coordinator);
 
-    // Only for passing to the protocols that this one calls.
+    // A view of the same shard, to pass as an argument to the code that manages holds.
     public ShardForHolds ForHolds => Shard.For.Holds; // a hold is a transaction's lock at a key's coordinator
 }

@@ -120,7 +120,8 @@ internal abstract class KeyOperation(ShardForQuorum shard) : Operation(shard), I
 
     /// <summary>Whether a replica's data counts toward a quorum; see <see cref="JointRules"/>.</summary>
     public bool CountsTowardQuorum(int replica, bool isInSync, bool isLocallyInSync = false) =>
-        JointRules.CountsTowardQuorum(Map, Request.Partition, Replicas[replica], isInSync || (isLocallyInSync && HasLocalQuorums));
+        JointRules.CountsTowardQuorum(
+            Map, Request.Partition, Replicas[replica], isInSync || (isLocallyInSync && HasLocalQuorums));
 
     /// <summary>Every quorum of this operation lies within this data center.</summary>
     protected virtual bool HasLocalQuorums => Request.HasLocalLevel;
@@ -197,7 +198,7 @@ internal abstract class KeyOperation(ShardForQuorum shard) : Operation(shard), I
         switch (isNext ? Shard.KeyGate.EnterFirst(this) : Shard.KeyGate.Enter(this))
         {
             case KeyGate.Entry.Entered when Shard.IsLocallyInSync(request.Partition):
-                Start(); // unlike OnStart, this checks that being in sync within the data center is enough
+                Start(); // This replica is in sync only within its data center, so Start checks that this is enough.
                 break;
             case KeyGate.Entry.Entered:
                 OnStart();

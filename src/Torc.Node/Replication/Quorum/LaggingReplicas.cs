@@ -14,5 +14,6 @@ internal sealed class LaggingReplicas
 
     public void MarkLagging(ushort node, Instant now) => _until[node] = now.MonotonicMicros + RememberedMicros;
 
-    public bool Has(ushort node, Instant now) => _until.Count > 0 && _until.TryGetValue(node, out long until) && now.MonotonicMicros < until;
+    public bool Has(ushort node, Instant now) =>
+        _until.Count > 0 && _until.TryGetValue(node, out long until) && now.MonotonicMicros < until;
 }

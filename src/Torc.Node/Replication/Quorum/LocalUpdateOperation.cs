@@ -32,7 +32,9 @@ internal sealed class LocalUpdateOperation(ShardForQuorum shard) : ReadThenWrite
     /// concurrent increments add up. It is just above the cutoff of tombstone garbage collection, or 0 if such counters
     /// are not used.
     /// </summary>
-    protected override ulong CounterStampMin => Map.Level >= ClusterLevel.CounterTotals && Replicas.Length > 1 ? Shard.GcWatermarks.Of(Request.Partition).ClosedUpTo + 1 : 0;
+    protected override ulong CounterStampMin => Map.Level >= ClusterLevel.CounterTotals && Replicas.Length > 1
+        ? Shard.GcWatermarks.Of(Request.Partition).ClosedUpTo + 1
+        : 0;
 
     protected override void OnStart()
     {

@@ -476,6 +476,7 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
             if (Replicas[replica] != Shard.View.Self && Shard.View.PeerOf(Replicas[replica]) is { HasFullDisk: true })
                 writable = writable.Without(replica);
         }
-        return RuleOf(Request.WriteLevel).IsMetBy(HintsCountTowardQuorum ? writable.Or(Shard.Fallbacks.Hintable(Map, Request.Partition)) : writable);
+        return RuleOf(Request.WriteLevel).IsMetBy(
+            HintsCountTowardQuorum ? writable.Or(Shard.Fallbacks.Hintable(Map, Request.Partition)) : writable);
     }
 }

@@ -94,7 +94,9 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
         if (KeyAccessTracker.IsAccess(request))
             shard.Store.RecordAccess(record.Location, shard.Accesses.NowSeconds);
         else
-            (context.UnusedSeconds, context.AccessFrequency) = (shard.Accesses.SecondsSince(shard.Store.LastAccessTime(record.Location)), KeyAccessTracker.FrequencyOf(shard, request));
+            (context.UnusedSeconds, context.AccessFrequency) = (
+                shard.Accesses.SecondsSince(shard.Store.LastAccessTime(record.Location)),
+                KeyAccessTracker.FrequencyOf(shard, request));
         // Runs the command's handler. A non-null result means that part of the value must first be read from disk.
         if (ChunkedGetPlan.Read(shard, context, default) is not null)
             return false;
@@ -153,7 +155,8 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
     public void OnRow(in RowView row) => Reply(row, isConfirmed: true);
 
     /// <summary>
-    /// Sends the reply. If it is unconfirmed, the forwarding node checks the row against a quorum itself.
+    /// Sends the reply. If no quorum has confirmed the row, the reply carries the row's digest, so that the node that
+    /// forwarded the read can compare it with other replicas.
     /// </summary>
     private void Reply(in RowView row, bool isConfirmed)
     {
@@ -196,8 +199,11 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
         var context = new ReadContext(Shard.ForHandlers, Request, reply);
         context.MutableRow = row;
         context.EvaluateLiveness();
-        if (Request.Spec.Has(CommandFlags.NoTouch) && Shard.Store.Find(RecordKey, CompletedRead, out RecordView record, out _) == FindOutcome.Found)
-            (context.UnusedSeconds, context.AccessFrequency) = (Shard.Accesses.SecondsSince(Shard.Store.LastAccessTime(record.Location)), KeyAccessTracker.FrequencyOf(Shard, Request));
+        if (Request.Spec.Has(CommandFlags.NoTouch)
+            && Shard.Store.Find(RecordKey, CompletedRead, out RecordView record, out _) == FindOutcome.Found)
+            (context.UnusedSeconds, context.AccessFrequency) = (
+                Shard.Accesses.SecondsSince(Shard.Store.LastAccessTime(record.Location)),
+                KeyAccessTracker.FrequencyOf(Shard, Request));
         isLive = context.IsLive;
         return ChunkedGetPlan.Read(Shard, context, faults);
     }
@@ -338,7 +344,9 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
         if (Shard.ReadsThisTurn.TryGetValue(GateKey, out ReadOperation? first) && first.TryAdd(this))
             return;
         Shard.ReadsThisTurn[GateKey] = this;
-        long waitMicros = Request.IsLinearizable && !Shard.ChosenVersions.IsChosen(this, row) ? ChosenVersions.WaitForAllMicros(this) : 0;
+        long waitMicros = Request.IsLinearizable && !Shard.ChosenVersions.IsChosen(this, row)
+            ? ChosenVersions.WaitForAllMicros(this)
+            : 0;
         _asksAllUntilMicros = waitMicros == 0 ? 0 : Shard.Now.MonotonicMicros + waitMicros;
         _read.Begin(row, waitMicros == 0 ? rule : RuleOf(ConsistencyLevel.All));
     }

@@ -117,7 +117,9 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
     /// Whether a replica must report an unknown outcome if a FLUSHDB since the request began may have erased an earlier
     /// attempt.
     /// </param>
-    public void Begin(in RowView local, in QuorumRule rule, Version promise = default, RequestId requestId = default, bool checksFlush = false)
+    public void Begin(
+        in RowView local, in QuorumRule rule, Version promise = default, RequestId requestId = default,
+        bool checksFlush = false)
     {
         _promise = promise;
         _requestId = requestId;
@@ -481,7 +483,8 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
                     IsAgreed = true;
                     End(View(_localVersion, _local));
                     return;
-                case ReadDecision.FetchData or ReadDecision.Merge when _isHeaderOnly && owner is ReadOperation reader && reader.TryReread(_localVersion):
+                case ReadDecision.FetchData or ReadDecision.Merge
+                    when _isHeaderOnly && owner is ReadOperation reader && reader.TryReread(_localVersion):
                     return;
                 case ReadDecision.FetchData:
                     foreach (int replica in _quorum.TakeDataNeeded())

@@ -42,8 +42,9 @@ internal abstract class ReadThenWriteOperation : MutationOperation, IReadPhaseOw
         && !MayHaveSeenHedge;
 
     /// <summary>
-    /// Whether this shard may have received a hedge of the request (a duplicate that was sent to another coordinator),
-    /// or a write that overwrote the hedge. Either would have advanced its clock to the hedge's minimum timestamp.
+    /// Whether this shard may have seen a hedge of the request (a duplicate that was sent to another coordinator), or a
+    /// write that overwrote the hedge. A hedge has a minimum timestamp that follows from the request ID, and the hybrid
+    /// clock advances past every timestamp that it sees. So a clock below that minimum rules out both.
     /// </summary>
     private bool MayHaveSeenHedge => Request.Session is null && Map.Level >= ClusterLevel.StallDetection
         && Shard.Clock.Latest >= HedgedWrites.MinVersionOf(Request.RequestId).Stamp;
@@ -52,7 +53,8 @@ internal abstract class ReadThenWriteOperation : MutationOperation, IReadPhaseOw
     /// Whether a FLUSHDB has run since the request began. The flush would have erased all evidence of an earlier
     /// attempt.
     /// </summary>
-    internal bool WasFlushed => ChecksFlush && Shard.FlushWatermarks.WasFlushedSince(Request.Keyspace, Request.Partition, Request.RequestId);
+    internal bool WasFlushed =>
+        ChecksFlush && Shard.FlushWatermarks.WasFlushedSince(Request.Keyspace, Request.Partition, Request.RequestId);
 
     /// <summary>
     /// Whether to check for such a flush. The other replicas check too, because this replica may have missed it.

@@ -44,7 +44,8 @@ internal sealed class Relays(ShardCore shard)
     /// Returns whether to relay writes. The cluster must have several data centers, and all of its nodes must support
     /// relaying.
     /// </summary>
-    public bool IsUsed(ClusterMap map) => map.DataCenterCount > 1 && map.Level >= ClusterLevel.RelayedWrites && shard.Options.RelaysWrites && _bytes < BytesMax;
+    public bool IsUsed(ClusterMap map) => map.DataCenterCount > 1 && map.Level >= ClusterLevel.RelayedWrites
+        && shard.Options.RelaysWrites && _bytes < BytesMax;
 
     /// <summary>
     /// Sends a write to replicas in other data centers, once per data center. All of these replicas must be up.
@@ -63,7 +64,8 @@ internal sealed class Relays(ShardCore shard)
         Span<ushort> others = stackalloc ushort[ReplicaSet.ReplicasMax];
         while (!remote.IsEmpty)
         {
-            ReplicaSet sameDataCenter = LevelRules.InDataCenter(operation.Map, replicas, remote, operation.Map.DataCenterOf(replicas[remote.First]));
+            ReplicaSet sameDataCenter = LevelRules.InDataCenter(
+                operation.Map, replicas, remote, operation.Map.DataCenterOf(replicas[remote.First]));
             remote = remote.Except(sameDataCenter);
             int relay = sameDataCenter.Count == 1 ? -1 : ChooseRelay(replicas, sameDataCenter);
             if (relay < 0)
@@ -164,7 +166,8 @@ internal sealed class Relays(ShardCore shard)
         return -1;
     }
 
-    private bool IsBackingOff(ushort node) => _backoffUntil.Count > 0 && _backoffUntil.TryGetValue(node, out long until) && shard.Now.MonotonicMicros < until;
+    private bool IsBackingOff(ushort node) =>
+        _backoffUntil.Count > 0 && _backoffUntil.TryGetValue(node, out long until) && shard.Now.MonotonicMicros < until;
 
     /// <summary>
     /// Backs off from the relays of overdue replicas. A replica with a slow disk is ignored, because it would be late
@@ -252,7 +255,8 @@ internal sealed class Relays(ShardCore shard)
 
         public void Begin(KeyOperation operation, ReadOnlySpan<byte> body, long dueMicros)
         {
-            (Operation, OperationNumber, Partition, DueMicros, Count) = (operation.Id, operation.Number, operation.Request.Partition, dueMicros, 0);
+            (Operation, OperationNumber, Partition, DueMicros, Count) =
+                (operation.Id, operation.Number, operation.Request.Partition, dueMicros, 0);
             _body.Write(body);
         }
 

@@ -32,7 +32,8 @@ public sealed class RemoteWrites
 
     public bool IsEmpty => _nodes.Count == 0;
 
-    public void Sent(ulong operation, ushort node, ushort partition, long nowMicros) => LagOf(node).Add(new Write(operation, partition, nowMicros));
+    public void Sent(ulong operation, ushort node, ushort partition, long nowMicros) =>
+        LagOf(node).Add(new Write(operation, partition, nowMicros));
 
     /// <summary>
     /// Records a write that a replica missed because it is down. Hinted handoff or anti-entropy delivers it later.

@@ -326,5 +326,6 @@ internal sealed class ScanOperation : Operation, IResumable
     }
 
     private bool IsWanted(in ScanEntry entry) =>
-        entry.Row.BaseVersion > _flushWatermark && entry.Row.IsLive(Shard.Now.WallMs) && (_kind is not { } kind || (int)entry.Row.Kind == kind);
+        entry.Row.BaseVersion > _flushWatermark && entry.Row.IsLive(Shard.Now.WallMs)
+        && (_kind is not { } kind || (int)entry.Row.Kind == kind);
 }

@@ -38,7 +38,8 @@ internal sealed class WriteOperation(ShardForQuorum shard) : MutationOperation(s
 
     protected override bool TryJoinLater()
     {
-        if (!IsRegistered || Request.Kind != CommandKind.Write || SiblingRules.IsPut(Request) || Shard.Operations.FindLatestOverwriteOf(this) is not { } later)
+        if (!IsRegistered || Request.Kind != CommandKind.Write || SiblingRules.IsPut(Request)
+            || Shard.Operations.FindLatestOverwriteOf(this) is not { } later)
             return false;
         (later._merged ??= new MergedWrites(Shard.Operations, Shard.Pool)).Add(this);
         return true;
@@ -115,7 +116,8 @@ internal sealed class WriteOperation(ShardForQuorum shard) : MutationOperation(s
             return;
         if (SiblingRules.IsPut(Request))
             VersionLowerBound = Version.Max(VersionLowerBound, SiblingRules.NewestSeenBy(Request, Shard.Now.WallMs));
-        FindOutcome outcome = Shard.Rows.Read(RecordKey, finished, Shard.Outbox, out RowView row, out RecordView record, out ColdRead? cold);
+        FindOutcome outcome = Shard.Rows.Read(
+            RecordKey, finished, Shard.Outbox, out RowView row, out RecordView record, out ColdRead? cold);
         switch (outcome)
         {
             case FindOutcome.Cold:
@@ -140,9 +142,10 @@ internal sealed class WriteOperation(ShardForQuorum shard) : MutationOperation(s
     }
 
     /// <summary>
-    /// Returns whether the row has a later write from this node. That write finished first, because a different set of
-    /// replicas acknowledged it.
+    /// Returns whether the row has a later write whose writer (actor) is this node. Such a write can finish before this
+    /// one if different replicas acknowledge it.
     /// </summary>
     private bool IsReplacedBy(in RowView row) =>
-        Request.Kind == CommandKind.Write && row.Kind == RowKind.String && row.BaseVersion > Stamp && row.BaseVersion.Actor == Shard.Clock.Actor;
+        Request.Kind == CommandKind.Write && row.Kind == RowKind.String && row.BaseVersion > Stamp
+        && row.BaseVersion.Actor == Shard.Clock.Actor;
 }

@@ -22,7 +22,10 @@ internal interface IWritePhaseOwner
 /// The previous write that a new write builds on (see <see cref="Paxos.LastWriter"/>). The default
 /// value means that the new write is unconditional.
 /// </summary>
-/// <param name="Version">A replica must have nothing newer than this (<see cref="FollowMessage"/>).</param>
+/// <param name="Version">
+/// The previous write's version. A replica accepts the new write only if it has nothing newer. A
+/// <see cref="FollowMessage"/> is a write with this condition.
+/// </param>
 /// <param name="Difference">
 /// The difference from the previous row (<see cref="EditMessage"/>), or null to send the entire row.
 /// </param>
@@ -33,7 +36,8 @@ internal interface IWritePhaseOwner
 /// <param name="IsPromised">
 /// Replicas have given a Paxos promise for the new version, during a quorum read that preceded this write.
 /// </param>
-internal readonly record struct PreviousWrite(Version Version, ByteWriter? Difference = null, uint Checksum = 0, bool IsLarge = false, bool IsPromised = false);
+internal readonly record struct PreviousWrite(
+    Version Version, ByteWriter? Difference = null, uint Checksum = 0, bool IsLarge = false, bool IsPromised = false);
 
 /// <summary>
 /// The quorum write of a <see cref="MutationOperation"/>. It sends the delta to all replicas at once (to
@@ -48,7 +52,9 @@ internal readonly record struct PreviousWrite(Version Version, ByteWriter? Diffe
 /// </remarks>
 internal sealed class WritePhase(KeyOperation operation, IWritePhaseOwner owner)
 {
-    /// <summary>The prefetched size of this object and of its quorum, which is allocated right after it.</summary>
+    /// <summary>
+    /// The bytes to prefetch into the CPU cache: this object and its QuorumWrite, which is allocated right after it.
+    /// </summary>
     public const int PrefetchBytes = 192;
 
     private readonly QuorumWrite _quorum = new();
@@ -115,7 +121,8 @@ internal sealed class WritePhase(KeyOperation operation, IWritePhaseOwner owner)
     {
         Shard.Relays.Send(operation, remote, _version, _delta.Written);
         foreach (int replica in remote)
-            Shard.RemoteWrites.Sent(operation.Id, operation.Replicas[replica], operation.Request.Partition, Shard.Now.MonotonicMicros);
+            Shard.RemoteWrites.Sent(
+                operation.Id, operation.Replicas[replica], operation.Request.Partition, Shard.Now.MonotonicMicros);
     }
 
     private void Send(ushort node, bool sendFullRow = false)
@@ -129,7 +136,9 @@ internal sealed class WritePhase(KeyOperation operation, IWritePhaseOwner owner)
         else if (_last.IsPromised)
             WriteMessage.Write(to, request.Partition, operation.Id, request.Keyspace, request.Key, _version, _delta.Written);
         else
-            FollowMessage.WriteTo(to, request.Partition, operation.Id, request.Keyspace, request.Key, _version, _delta.Written, _last.Version);
+            FollowMessage.WriteTo(
+                to, request.Partition, operation.Id, request.Keyspace, request.Key, _version, _delta.Written,
+                _last.Version);
         if (Shard.IsRemote(operation.Map, node))
             Shard.RemoteWrites.Sent(operation.Id, node, operation.Request.Partition, Shard.Now.MonotonicMicros);
     }

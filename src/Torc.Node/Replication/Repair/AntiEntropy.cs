@@ -100,7 +100,8 @@ internal sealed class AntiEntropy(ShardForRepair shard, CatchUp catchUp)
         // Wait for the partition's other exchange to end.
         if (catchUp.IsInProgress(partition))
             return PairOutcome.Waits;
-        bool canCompare = shard.View.IsUp(peer) && shard.IsInSync(partition) && (_request is not null || shard.Trees.IsReady(partition));
+        bool canCompare = shard.View.IsUp(peer) && shard.IsInSync(partition)
+            && (_request is not null || shard.Trees.IsReady(partition));
         if (!canCompare)
         {
             _replica++;

@@ -154,7 +154,9 @@ internal sealed class CatchUp(ShardForRepair shard)
             bool isWanted = shard.OwnsPartition(partition) && (!shard.IsInSync(partition) || shard.IsBehind(partition));
             isWanted = isWanted && !(_local.IsEnabled && _local.IsDue(partition));
             if (isWanted && !_inProgress.ContainsKey(partition) && !_awaitingLog.ContainsKey(partition) && IsReady(partition))
-                Start(partition, SourcesOf(partition), shard.IsInSync(partition) ? ExchangePurpose.CatchUp : ExchangePurpose.RestoreSync);
+                Start(
+                    partition, SourcesOf(partition),
+                    shard.IsInSync(partition) ? ExchangePurpose.CatchUp : ExchangePurpose.RestoreSync);
         }
         // An active-active database reads only within one data center, so clients do not see missed writes of other
         // data centers until a refresh. Run more refreshes at once.

@@ -152,7 +152,8 @@ internal sealed class ExchangeOperation(
             if (_finished.Contains(i) || !Shard.View.IsUp(sources[i]))
                 continue;
             _exchange = new PartitionExchange(
-                partition, sources[i], KeyspaceOrder, this, onlyTrees: purpose is ExchangePurpose.CompareTrees or ExchangePurpose.Watermark);
+                partition, sources[i], KeyspaceOrder, this,
+                onlyTrees: purpose is ExchangePurpose.CompareTrees or ExchangePurpose.Watermark);
             _proposedWatermark = Shard.Tombstones.Participant.ProposedWatermarkOf(partition);
             break;
         }
@@ -168,7 +169,8 @@ internal sealed class ExchangeOperation(
     /// Whether to keep pulling after the rule is met. A new replica tries all current replicas that are up, because a
     /// write acknowledged at ONE may exist only on a replica that is dropped after the move.
     /// </summary>
-    private bool PullsFromRest => _restFailures < RestFailuresMax && Shard.View.Map!.IsIncomingReplica(partition, Shard.View.Self);
+    private bool PullsFromRest =>
+        _restFailures < RestFailuresMax && Shard.View.Map!.IsIncomingReplica(partition, Shard.View.Self);
 
     private bool IsComplete()
     {
@@ -177,7 +179,8 @@ internal sealed class ExchangeOperation(
         int complete = _finished.And(_inSyncAtStart).Count;
         return purpose == ExchangePurpose.CatchUp
             ? CompletionRule.HasCaughtUp(replicas, complete) && IsMetInDataCenter(CompletionRule.HasCaughtUp)
-            : CompletionRule.IsInSync(replicas, sources.Length, _finished, _inSyncAtStart) && IsMetInDataCenter(CompletionRule.MeetsLocalQuorums);
+            : CompletionRule.IsInSync(replicas, sources.Length, _finished, _inSyncAtStart)
+                && IsMetInDataCenter(CompletionRule.MeetsLocalQuorums);
     }
 
     /// <summary>
@@ -353,12 +356,15 @@ internal sealed class ExchangeOperation(
             {
                 case ExchangeStep.AskRoots:
                     _wantsWatermarks = Shard.View.Map!.Level >= ClusterLevel.GcWatermarks;
-                    _wantsPromises = Shard.View.Map!.Level >= ClusterLevel.ConflictPolicies && (RunsUntilCaughtUp || RestoresSync);
-                    new TreeRootsMessage(Id, _wantsWatermarks, _wantsPromises).Write(Shard.Outbox.Immediate(exchange.Peer), partition);
+                    _wantsPromises =
+                        Shard.View.Map!.Level >= ClusterLevel.ConflictPolicies && (RunsUntilCaughtUp || RestoresSync);
+                    new TreeRootsMessage(Id, _wantsWatermarks, _wantsPromises)
+                        .Write(Shard.Outbox.Immediate(exchange.Peer), partition);
                     break;
                 case ExchangeStep.AskNodes:
                     TreeNodesMessage.Write(
-                        Shard.Outbox.Immediate(exchange.Peer), partition, Id, exchange.Keyspace, exchange.Level, exchange.NodesToExpand);
+                        Shard.Outbox.Immediate(exchange.Peer), partition, Id, exchange.Keyspace, exchange.Level,
+                        exchange.NodesToExpand);
                     break;
                 case ExchangeStep.AskPeer:
                     new ListMessage(Id, exchange.Keyspace, exchange.From, exchange.To, Shard.Options.ExchangeRowsPerRange)
@@ -457,7 +463,8 @@ internal sealed class ExchangeOperation(
     {
         PartitionExchange exchange = _exchange!;
         ScanOutcome outcome = _scan.Run(
-            exchange.Keyspace, partition, exchange.From, exchange.To, Shard.Options.ExchangeRowsPerRange, finished, out ColdRead? cold);
+            exchange.Keyspace, partition, exchange.From, exchange.To, Shard.Options.ExchangeRowsPerRange, finished,
+            out ColdRead? cold);
         if (outcome == ScanOutcome.Cold)
         {
             Shard.Park(this, cold);
@@ -523,5 +530,6 @@ internal sealed class ExchangeOperation(
         Shard.OnRepairExchangeEnded(this);
     }
 
-    private void ExtendDeadline() => DeadlineMicros = Shard.Now.MonotonicMicros + Shard.Options.ExchangeTimeoutMs * Instant.MicrosPerMs;
+    private void ExtendDeadline() =>
+        DeadlineMicros = Shard.Now.MonotonicMicros + Shard.Options.ExchangeTimeoutMs * Instant.MicrosPerMs;
 }

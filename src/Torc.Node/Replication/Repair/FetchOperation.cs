@@ -8,8 +8,8 @@ using Torc.Storage;
 namespace Torc.Node.Replication.Repair;
 
 /// <summary>
-/// Fetches one row that an <see cref="ExchangeOperation"/> has found to differ, and merges it into the local replica
-/// through <see cref="PromisedRows"/>. That class deals with keys for which a Paxos promise forbids older writes.
+/// Fetches one row that a repair (<see cref="ExchangeOperation"/>) has found to differ on a peer, and merges it into
+/// the local replica.
 /// </summary>
 internal sealed class FetchOperation(ExchangeOperation owner, PartitionExchange exchange, ReadOnlySpan<byte> key)
     : Operation(owner.Shard), IResumable

@@ -4,9 +4,10 @@ using Torc.Node.Replication.Rows;
 namespace Torc.Node.Replication.Repair;
 
 /// <summary>
-/// Runs a shard's background repair on every tick: <see cref="CatchUp"/>, <see cref="AntiEntropy"/>, and the
-/// <see cref="TreeBuilder"/> that both depend on. Read repair is in <see cref="Quorum.ReadPhase"/>, and hinted
-/// handoff is in <see cref="Hints.HintReplay"/>.
+/// Runs a shard's background repair on every tick: <see cref="CatchUp"/> for replicas that have missed writes,
+/// <see cref="AntiEntropy"/>, and the builder of the Merkle trees that both compare. Both work through exchanges, each
+/// of which pulls one partition's differing rows from peers. Read repair is in <see cref="Quorum.ReadPhase"/>, and
+/// hinted handoff is in <see cref="Hints.HintReplay"/>.
 /// </summary>
 internal sealed class ShardRepair
 {
@@ -78,7 +79,8 @@ internal sealed class ShardRepair
     {
         _hasExchangeEnded = false;
         CatchUp.Run();
-        _shard.Tombstones.Participant.Run(CatchUp); // the exchanges that tombstone collection needs
+        // Start the exchanges that spread tombstones to all replicas before they are garbage collected.
+        _shard.Tombstones.Participant.Run(CatchUp);
         _antiEntropy.Run();
     }
 
@@ -89,7 +91,8 @@ internal sealed class ShardRepair
     {
         for (ushort partition = 0; partition < _shard.ClusterPartitionCount; partition++)
         {
-            if (_shard.IsMemberOf(partition) && (!_shard.IsInSync(partition) || _shard.View.Map!.MembersOf(partition).Length == 1))
+            if (_shard.IsMemberOf(partition)
+                && (!_shard.IsInSync(partition) || _shard.View.Map!.MembersOf(partition).Length == 1))
                 return false;
         }
         return true;

@@ -7,8 +7,9 @@ using Torc.Storage;
 namespace Torc.Node.Replication.Repair;
 
 /// <summary>
-/// Builds the Merkle trees (<see cref="RowTrees"/>) that are too shallow, or missing after a start, a flush or
-/// corruption. It scans a bounded number of rows per tick, and starts with the partitions that are waiting to catch up.
+/// Builds the Merkle trees (<see cref="RowTrees"/>) that are too shallow for their number of rows, or missing after a
+/// restart, a FLUSHDB or corruption. It scans a bounded number of rows per tick, and starts with the partitions that
+/// are waiting to catch up.
 /// </summary>
 /// <remarks>
 /// When there is nothing to build, it slowly rebuilds the existing trees. That rereads every record, so flipped bits
@@ -111,7 +112,9 @@ internal sealed class TreeBuilder(ShardForRepair shard) : IScanVisitor, IResumab
         for (int examined = 0; examined < examinedMax; examined++)
         {
             _buildCursor = (_buildCursor + 1) % pairs;
-            if (TryBegin((ushort)(_buildCursor / RowTrees.KeyspaceCount), RowTrees.KeyspaceAt(_buildCursor % RowTrees.KeyspaceCount)))
+            if (TryBegin(
+                (ushort)(_buildCursor / RowTrees.KeyspaceCount),
+                RowTrees.KeyspaceAt(_buildCursor % RowTrees.KeyspaceCount)))
                 return true;
         }
         return false;
@@ -159,7 +162,8 @@ internal sealed class TreeBuilder(ShardForRepair shard) : IScanVisitor, IResumab
         _flushWatermarks.Clear();
         _foundNewDamage = false;
         ScanOutcome outcome = shard.Store.Scan(
-            _keyspace, _partition, _tree!.ScanPosition, _isRebuild ? RebuildRowsPerTick : RowsPerStepMax, finished, this, out ulong end, out ColdRead? cold);
+            _keyspace, _partition, _tree!.ScanPosition, _isRebuild ? RebuildRowsPerTick : RowsPerStepMax, finished,
+            this, out ulong end, out ColdRead? cold);
         if (outcome == ScanOutcome.Cold)
         {
             _isParked = true;

@@ -31,7 +31,8 @@ internal sealed class LocalState(int partitionCount, int oldShards)
     private readonly bool[] _wasInSync = new bool[partitionCount];
     // The progress of tombstone collection.
     private readonly ReplicaWatermark[] _watermarks = new ReplicaWatermark[partitionCount];
-    private readonly List<LogRuns> _runs = []; // for each old log, how far it got in recent runs of the process
+    // For each old log, the offset that it reached in each recent run of the process.
+    private readonly List<LogRuns> _runs = [];
     private readonly List<PrepareMessage> _prepared = []; // prepared transactions
     private readonly List<LegacyBatch> _legacyBatches = []; // unfinished transactions of the older commit protocol
     // The writes of each log's last transaction that are in its redo record, but were not applied before a crash.
@@ -45,7 +46,7 @@ internal sealed class LocalState(int partitionCount, int oldShards)
         var watermarks = GcWatermarks.Open(store, disk, new HybridClock(default), sync);
         for (int partition = shard; partition < partitionCount; partition += oldShards)
         {
-            // was in sync, but a crash may have lost its last writes
+            // True if the replica was in sync, apart from any last writes that a crash may have lost.
             _wasInSync[partition] = sync.LacksOnlyLogTail(partition);
             _watermarks[partition] = watermarks.Of(partition);
         }
@@ -95,8 +96,9 @@ internal sealed class LocalState(int partitionCount, int oldShards)
             TurnLog.Write(log, unwritten);
         PendingBatches.Write(log, _legacyBatches.FindAll(batch => isHere(batch.Partition)));
 
-        // A part is the share of a prepared transaction that was sent to one shard. An earlier resharding may have
-        // split it over several logs. A log holds one record per part, so pieces that meet again are joined.
+        // A part is the share of a prepared transaction (batch) that was sent to one shard. An earlier resharding may
+        // have split it over several logs. A log holds one record per part, so pieces that go to the same new log are
+        // merged.
         PreparedLog.Write(log,
         [
             .. _prepared.GroupBy(static part => (part.Batch, part.Part))

@@ -73,7 +73,10 @@ public sealed class Resharder(StorageOptions options, int partitionCount, Instan
     /// need repair.
     /// </summary>
     internal static CopyRefusedException Damaged(int shard) =>
-        new($"the log of shard {shard} is damaged; wait until it is repaired, or replace the node") { IsCausedByCorruption = true };
+        new($"the log of shard {shard} is damaged; wait until it is repaired, or replace the node")
+        {
+            IsCausedByCorruption = true
+        };
 
     private void Copy(IReadOnlyList<IDisk> sources, int shard, LogBuilder[] logs)
     {

@@ -18,7 +18,9 @@ namespace Torc.Node.Replication.Routing;
 /// <summary>The row from which the coordinator of a <see cref="DirectRead"/> has answered.</summary>
 public readonly record struct UnconfirmedRow(ulong Digest, bool IsLive);
 
-/// <summary>Part of a <see cref="ForwardOperation"/>, and reused with it.</summary>
+/// <summary>
+/// The state of one such read. A <see cref="ForwardOperation"/> owns it, and they are pooled together.
+/// </summary>
 internal sealed class DirectRead(ShardForRouting shard)
 {
     private const int RetainedBytesMax = 4 * 1024;
@@ -131,9 +133,9 @@ internal sealed class DirectRead(ShardForRouting shard)
                 ushort node = replicas[replica];
                 if (!IsSuitable(node, request.Partition))
                     continue;
+                // Among equally near peers, prefer those that this node talks to most. The counter shard.Turn seeds the
+                // tie-break.
                 (int Distance, ulong Rank) cost =
-                    // The rank prefers peers that this node talks to most. Turn (a batch counter) only varies the
-                    // tie-break.
                     (shard.View.PeerOf(node)!.Distance, shard.Affinities.RankOf(shard.View, node, shard.Turn));
                 if (cost.CompareTo(bestCost) >= 0)
                     continue;

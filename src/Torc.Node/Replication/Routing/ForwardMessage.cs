@@ -110,7 +110,8 @@ public static class ForwardMessage
         CommandKind.Write or CommandKind.ReadModifyWrite => request.Spec.OnWrite is not null,
         CommandKind.Chunk => ChunkCommand.IsWellFormed(request),
         _ => (request.IsPartitionRequest || request.Kind == CommandKind.Lock) && request.Spec.Kind == request.Kind,
-    } && request.Protocol is RespProtocol.Resp2 or RespProtocol.Resp3 && Levels.IsKnown((byte)request.ReadLevel) && Levels.IsKnown((byte)request.WriteLevel);
+    } && request.Protocol is RespProtocol.Resp2 or RespProtocol.Resp3
+        && Levels.IsKnown((byte)request.ReadLevel) && Levels.IsKnown((byte)request.WriteLevel);
 }
 
 /// <summary>

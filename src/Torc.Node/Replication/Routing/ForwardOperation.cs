@@ -129,7 +129,8 @@ internal sealed class ForwardOperation(ShardForRouting shard) : Operation(shard)
     }
 
     /// <summary>
-    /// Marks the write as rerouted, which makes later writes of its sequence wait (<see cref="RefusedForwards"/>).
+    /// Records whether the write is going to a node other than the coordinator that its connection expected. If so,
+    /// later writes of its sequence wait, so that they cannot overtake it (<see cref="RefusedForwards"/>).
     /// </summary>
     public void SetRerouted(bool isRerouted)
     {

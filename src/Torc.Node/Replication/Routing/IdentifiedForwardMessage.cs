@@ -75,6 +75,7 @@ public static class IdentifiedForwardMessage
         for (int index = 0; index < count; index++)
             into.Attempt.ResentRequests.Add(reader.ReadUInt64());
         return !reader.Failed && !into.RequestId.IsNone
-            && ForwardMessage.TryRead(new PeerMessage(message.Kind, message.Partition, message.Epoch, reader.TakeRest()), table, map, into);
+            && ForwardMessage.TryRead(
+                new PeerMessage(message.Kind, message.Partition, message.Epoch, reader.TakeRest()), table, map, into);
     }
 }

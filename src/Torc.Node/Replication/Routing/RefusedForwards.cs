@@ -132,7 +132,8 @@ internal sealed class RefusedForwards(OperationTable operations)
         return false;
     }
 
-    private static bool IsBefore(ForwardOperation waiting, ForwardOperation answered) => waiting.Sequence == answered.Sequence && waiting.Number < answered.Number;
+    private static bool IsBefore(ForwardOperation waiting, ForwardOperation answered) =>
+        waiting.Sequence == answered.Sequence && waiting.Number < answered.Number;
 
     private void Add(ForwardOperation answered, ReadOnlySpan<byte> refusal)
     {

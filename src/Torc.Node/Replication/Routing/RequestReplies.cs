@@ -52,7 +52,8 @@ internal sealed class RequestReplies(ShardForRouting shard, RequestRouting routi
             }
             if (_start > _bytesMax)
                 Drop(request, outbox.ReplyBytes, _start);
-            (isReady ? outbox.ReadyReplies : outbox.Replies).Add(new SessionReply(request, _start, outbox.ReplyBytes.Length - _start));
+            (isReady ? outbox.ReadyReplies : outbox.Replies)
+                .Add(new SessionReply(request, _start, outbox.ReplyBytes.Length - _start));
             return;
         }
         if (request.Owner is { } owner)
@@ -101,7 +102,8 @@ internal sealed class RequestReplies(ShardForRouting shard, RequestRouting routi
         // A refusal invites a retry. If the write may have been applied, that is safe only with the same request ID. A
         // local client does not know the ID, and neither does a forwarding node if this node assigned the ID when it
         // upgraded the write from a local to a global quorum. Both get TIMEOUT instead.
-        if (refused && request is { MayBeApplied: true } and ({ Session: not null } or { Attempt.IsUpgradedToGlobalQuorum: true }))
+        if (refused && request is { MayBeApplied: true }
+            and ({ Session: not null } or { Attempt.IsUpgradedToGlobalQuorum: true }))
             (error, refused) = ($"TIMEOUT the outcome is not known: {error}", false);
         Begin(request).Error(error);
         End(request, refused);

@@ -76,9 +76,10 @@ internal sealed class RequestRouting(ShardForRouting shard, Action<Request> runT
             && (map.MembersOf(request.Partition).Length > 1 || !request.RequestId.IsNone || request.IsLinearizable);
 
     /// <summary>
-    /// Whether Paxos is available for this request, whatever its kind. It is not for siblings (concurrent values of a
-    /// key), because rewriting the row would keep only one of them. Of the shard's own requests, only NameOrderCommand,
-    /// which re-sorts a hash or set, uses it. The delete of an expired key cannot, because it takes no new timestamp.
+    /// Whether Paxos is available for this request, whatever its kind. It is not in a database that keeps siblings
+    /// (concurrent values of a key), because rewriting the row would keep only one of them. A request with an owner is
+    /// background work, and uses Paxos only to re-sort a hash or set (NameOrderCommand). The delete of an expired key
+    /// cannot use it, because that delete takes no new timestamp.
     /// </summary>
     public static bool SupportsAtomicUpdate(ClusterMap map, Request request) =>
         map.Level >= ClusterLevel.AtomicUpdates && !StaysInDataCenter(map, request)
@@ -87,9 +88,9 @@ internal sealed class RequestRouting(ShardForRouting shard, Action<Request> runT
 
     /// <summary>
     /// Whether the request runs without Paxos because of a level such as LOCAL_QUORUM. There are two exceptions. An
-    /// active-active database runs Paxos within each data center. And if one-round commands are enabled, several
-    /// replicas can commit updates of a key, so only Paxos can order them. That feature requires a single data center,
-    /// where a local quorum is a majority.
+    /// active-active database runs Paxos within each data center. And if any replica may commit an update in one round
+    /// trip (OneRoundCommands), a key has no single coordinator, so only Paxos can order its updates. That mode
+    /// requires a single data center, where a local quorum is a majority.
     /// </summary>
     private static bool StaysInDataCenter(ClusterMap map, Request request) =>
         request.HasLocalLevel && !ActiveActiveRules.UsesLocalPromises(request)
@@ -216,7 +217,9 @@ internal sealed class RequestRouting(ShardForRouting shard, Action<Request> runT
     /// <summary>Refuses a request because this node has no map yet. The sender can try another replica.</summary>
     private void RefuseForward(ushort from, in PeerMessage message)
     {
-        var reader = new ByteReader(message.Kind == PeerMessageKind.IdentifiedForward ? IdentifiedForwardMessage.ForwardBodyOf(message.Body) : message.Body);
+        var reader = new ByteReader(message.Kind == PeerMessageKind.IdentifiedForward
+            ? IdentifiedForwardMessage.ForwardBodyOf(message.Body)
+            : message.Body);
         ulong operation = reader.ReadUInt64();
         if (!reader.Failed)
             ForwardReply.Write(
@@ -272,5 +275,6 @@ internal sealed class RequestRouting(ShardForRouting shard, Action<Request> runT
     /// The sender may judge node health differently, so any in-sync replica runs the requests that it is sent.
     /// </summary>
     private bool CanRunForwarded(Request request) =>
-        shard.View.Map!.IsReplica(request.Partition, shard.View.Self) && shard.CanServe(request) && (shard.View.ClockIsTrusted || !request.Spec.IsWrite);
+        shard.View.Map!.IsReplica(request.Partition, shard.View.Self) && shard.CanServe(request)
+        && (shard.View.ClockIsTrusted || !request.Spec.IsWrite);
 }

@@ -85,7 +85,8 @@ public static class Router
             if (excluded.Contains(node) || (isLocal && !isNear))
                 continue;
             bool qualifies = node == view.Self
-                ? isSelfInSync && (view.ClockIsTrusted || kind is CommandKind.Read or CommandKind.PartitionCount or CommandKind.PartitionScan)
+                ? isSelfInSync && (view.ClockIsTrusted
+                    || kind is CommandKind.Read or CommandKind.PartitionCount or CommandKind.PartitionScan)
                 : view.IsUp(node) && view.CanPeerServe(node, partition, isLocal);
             if (!qualifies)
                 continue;
@@ -123,7 +124,8 @@ public static class Router
         foreach (ushort node in replicas)
         {
             bool qualifies = node != view.Self && view.IsUp(node) && view.CanPeerServe(node, partition, isLocal);
-            if (qualifies && map.DataCenterOf(node) == map.DataCenterOf((ushort)nearest) && view.RoutingPenaltyOf(node) == view.RoutingPenaltyOf((ushort)nearest))
+            if (qualifies && map.DataCenterOf(node) == map.DataCenterOf((ushort)nearest)
+                && view.RoutingPenaltyOf(node) == view.RoutingPenaltyOf((ushort)nearest))
                 candidates[count++] = node;
         }
         return count == 0 ? nearest : candidates[(int)(choice % (uint)count)];

@@ -12,7 +12,9 @@ internal enum ApplyOutcome
     /// <summary>The old row has to be read from disk first.</summary>
     Cold,
 
-    /// <summary>The log cannot accept writes right now. Try again after maintenance.</summary>
+    /// <summary>
+    /// The write must be retried later, because it waits for log space, memory, a lock or a large value's chunks.
+    /// </summary>
     Stalled,
     DiskFull,
 
@@ -55,4 +57,5 @@ internal static class ApplyOutcomes
 /// </param>
 /// <param name="WasDamaged">The old record was unreadable.</param>
 /// <param name="Cold">The disk read to wait for, if the outcome is Cold.</param>
-internal readonly record struct ApplyResult(ApplyOutcome Outcome, bool IncludesWrite, Version Winner, bool WasDamaged, ColdRead? Cold);
+internal readonly record struct ApplyResult(
+    ApplyOutcome Outcome, bool IncludesWrite, Version Winner, bool WasDamaged, ColdRead? Cold);

@@ -8,9 +8,8 @@ namespace Torc.Node.Replication.Rows;
 /// that compares a partition with other replicas, and fetches the rows that differ.
 /// </summary>
 /// <remarks>
-/// For a key, the replica catches up with an exchange that starts after the discovery. If that brings nothing, no other
-/// replica has the key, and it is absent from then on, as on a replica that was wiped and has caught up. A later write
-/// makes it an ordinary key again.
+/// When a key is reported, the replica runs a new exchange. If that does not restore the key, no other replica has it,
+/// so the key reads as absent until it is written again.
 /// <para>
 /// For an offset, each new discovery takes the replica out of sync until an exchange that started afterward has
 /// finished. If the record is still unreadable then, no peer had a row to replace it with, so finding the same offset

@@ -144,9 +144,10 @@ internal sealed class ExpirySweep(ShardForRows shard) : IScanVisitor, IRequestOw
         == Router.Coordinator(shard.View, CommandKind.ReadModifyWrite, partition, shard.IsInSync(partition), isLocal: false);
 
     /// <summary>
-    /// Starts to remove a key's expired data. A CRDT counter is deleted at EACH_QUORUM, because another data center may
-    /// have extended its TTL. For other keys, the write that extends a TTL includes the value, and so restores it after
-    /// a premature delete. It cannot include a counter's totals, which other coordinators may still be incrementing.
+    /// Starts to remove a key's expired data. Another data center may have extended the TTL, which would make this
+    /// delete premature. That is harmless for most keys, because the write that extends a TTL carries the value, and so
+    /// restores it. It cannot carry the totals of a CRDT counter, which other coordinators may still be incrementing.
+    /// So a counter is deleted at EACH_QUORUM, which reads every data center first.
     /// </summary>
     private void Delete(byte keyspace, byte[] key, bool hasTotals, ExpiredParts parts)
     {

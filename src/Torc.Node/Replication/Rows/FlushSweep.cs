@@ -27,7 +27,7 @@ internal sealed class FlushSweep(ShardForRows shard) : IScanVisitor, IResumable
     public void Run()
     {
         long scannedMax = shard.Store.ScannedTotal + RecordsPerTickMax;
-        // The multiplier is above 1 if nodes have many partitions, which are then smaller.
+        // A node with many partitions takes several steps per tick, because each step covers only one partition.
         for (int step = 0; step < shard.View.Map!.PartitionLimitMultiplier && shard.Store.ScannedTotal < scannedMax; step++)
             Step();
     }
@@ -39,7 +39,8 @@ internal sealed class FlushSweep(ShardForRows shard) : IScanVisitor, IResumable
         _watermark = shard.FlushWatermarks.Of(keyspace, partition).Version;
         _covered.Clear();
         _coveredInPart.Clear();
-        ScanOutcome outcome = shard.Store.Scan(keyspace, partition, _from, RecordsPerTickMax, _finished, this, out ulong end, out ColdRead? cold);
+        ScanOutcome outcome = shard.Store.Scan(
+            keyspace, partition, _from, RecordsPerTickMax, _finished, this, out ulong end, out ColdRead? cold);
         if (outcome == ScanOutcome.Cold)
         {
             _isParked = true;
@@ -76,7 +77,8 @@ internal sealed class FlushSweep(ShardForRows shard) : IScanVisitor, IResumable
     {
         if (Version.FromNumber(record.Version) <= _watermark)
             _covered.Add(record.Key.ToArray());
-        else if (RowView.TryDecode(Version.FromNumber(record.Version), record.Row, out RowView row) && row.BaseVersion < _watermark)
+        else if (RowView.TryDecode(Version.FromNumber(record.Version), record.Row, out RowView row)
+            && row.BaseVersion < _watermark)
             _coveredInPart.Add(record.Key.ToArray());
     }
 }

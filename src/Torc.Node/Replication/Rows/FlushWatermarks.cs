@@ -26,10 +26,13 @@ internal sealed class FlushWatermarks(ShardStore store, KeyCounters keys)
     private readonly FlushWatermark[]?[] _watermarks = new FlushWatermark[KeyspaceSettings.UserKeyspacesMax][];
     private readonly List<int> _toSweep = [];
 
-    /// <summary>Returns the database that a watermark's row is for. Its key is that one byte.</summary>
+    /// <summary>
+    /// Returns the database that a marker row belongs to. The row's key is the database's one-byte ID.
+    /// </summary>
     public static byte KeyspaceOf(ReadOnlySpan<byte> systemKey) => systemKey[0];
 
-    public static bool IsWatermarkKey(byte keyspace, ReadOnlySpan<byte> key) => keyspace == KeyspaceSettings.SystemId && key.Length == 1;
+    public static bool IsWatermarkKey(byte keyspace, ReadOnlySpan<byte> key) =>
+        keyspace == KeyspaceSettings.SystemId && key.Length == 1;
 
     public FlushWatermark Of(byte keyspace, ushort partition)
     {
@@ -37,8 +40,11 @@ internal sealed class FlushWatermarks(ShardStore store, KeyCounters keys)
         return watermarks != null && partition < watermarks.Length ? watermarks[partition] : default;
     }
 
-    /// <summary>Returns whether the partition was flushed after the request ID was issued.</summary>
-    public bool WasFlushedSince(byte keyspace, ushort partition, RequestId requestId) => Of(keyspace, partition).Version.Stamp > requestId.Number;
+    /// <summary>
+    /// Returns whether the partition was flushed after the request ID, which is a timestamp, was issued.
+    /// </summary>
+    public bool WasFlushedSince(byte keyspace, ushort partition, RequestId requestId) =>
+        Of(keyspace, partition).Version.Stamp > requestId.Number;
 
     /// <summary>
     /// Raises a watermark after its row was read or written. The partition's records are dropped immediately if all of

@@ -55,9 +55,10 @@ internal sealed class LargeCollection(LargeRow row) : ILargeRow
             row.CopyTo(to);
     }
 
-    public void TrimBuffers() => row.ReleaseFlattened();
+    public void TrimBuffers() => row.ReleaseFlattened(); // frees the cached contiguous copy of the row
 
-    public bool CanApply(Unsigned128 version, ReadOnlySpan<byte> difference) => row.CanApply(Version.FromNumber(version), difference);
+    public bool CanApply(Unsigned128 version, ReadOnlySpan<byte> difference) =>
+        row.CanApply(Version.FromNumber(version), difference);
 
     public void Apply(ReadOnlySpan<byte> difference) => row.Apply(difference);
 }

@@ -283,7 +283,8 @@ internal sealed class LocalRows(
     }
 
     /// <summary>Applies a delta that other replicas already have to a row that was just read.</summary>
-    public ApplyResult ApplyReplicated(in RecordKey key, in RowView delta, in RowView current, in RecordLocation place, Outbox outbox)
+    public ApplyResult ApplyReplicated(
+        in RecordKey key, in RowView delta, in RowView current, in RecordLocation place, Outbox outbox)
     {
         _isReplicated = true;
         ApplyResult applied = Apply(key, delta, current, place, outbox);
@@ -338,7 +339,9 @@ internal sealed class LocalRows(
             ApplyFlushWatermark(key.Keyspace, key.Partition, ref collected, outbox);
             return Merge(key, delta, collected, RowView.Absent, place, outbox);
         }
-        return current.IsAbsent ? MergeWithFlushWatermark(key, delta, place, outbox) : Merge(key, delta, current, current, place, outbox);
+        return current.IsAbsent
+            ? MergeWithFlushWatermark(key, delta, place, outbox)
+            : Merge(key, delta, current, current, place, outbox);
     }
 
     /// <summary>
@@ -373,9 +376,9 @@ internal sealed class LocalRows(
     }
 
     /// <summary>
-    /// Merges a row that an exchange has fetched. The peer may have missed deletes at or below
-    /// <paramref name="untrustedBelow"/>, so such an old row is accepted only if this replica has the key; 0 accepts rows
-    /// of any age. A tombstone that would only be collected again is ignored.
+    /// Merges a row that a repair has fetched from a peer. The peer may have missed deletes at or below
+    /// <paramref name="untrustedBelow"/>, so such an old row is accepted only if this replica has the key; 0 accepts
+    /// rows of any age. A tombstone that would only be collected again is ignored.
     /// </summary>
     public ApplyResult Restore(in RecordKey key, in RowView fetched, ulong untrustedBelow, ColdRead? finished, Outbox outbox)
     {
@@ -412,7 +415,8 @@ internal sealed class LocalRows(
         changed = true;
         return row.MaxVersion.Stamp <= below
             ? TryForget(key, row.MaxVersion, row.Digest, finished, outbox)
-            : Apply(key, RowView.Tombstone(GcWatermarks.VersionOf(below)), row, record.Location, outbox).Outcome == ApplyOutcome.Applied;
+            : Apply(key, RowView.Tombstone(GcWatermarks.VersionOf(below)), row, record.Location, outbox).Outcome
+                == ApplyOutcome.Applied;
     }
 
     /// <summary>
@@ -441,7 +445,8 @@ internal sealed class LocalRows(
     public bool TryFindValue(scoped in RecordKey key, Outbox outbox, out RowView row, out RecordLocation place)
     {
         row = default;
-        bool isFound = store.Find(key, null, out RecordView record, out _) == FindOutcome.Found && TryDecode(record, out row) && !IsDamaged(key, ref row);
+        bool isFound = store.Find(key, null, out RecordView record, out _) == FindOutcome.Found
+            && TryDecode(record, out row) && !IsDamaged(key, ref row);
         place = record.Location;
         if (isFound)
             ApplyFlushWatermark(key, ref row, outbox);
@@ -453,7 +458,8 @@ internal sealed class LocalRows(
     /// survives the eviction. A single-node cluster stores no tombstone. Returns false if the key cannot be evicted
     /// now.
     /// </summary>
-    public bool TryEvict(in RecordKey key, in RowView row, in RecordLocation place, in RowView delete, bool isAlone, Outbox outbox)
+    public bool TryEvict(
+        in RecordKey key, in RowView row, in RecordLocation place, in RowView delete, bool isAlone, Outbox outbox)
     {
         _isOnlyReplica = isAlone;
         bool isDone = !promises.ProtectsValueOf(key) && Store(key, place, row, delete, outbox) == ApplyOutcome.Applied;
@@ -493,7 +499,8 @@ internal sealed class LocalRows(
     /// Whether the row is what a key without a record reads as: absent, or the flush watermark's tombstone.
     /// </summary>
     private bool HasNoRecord(in RecordKey key, in RowView current) =>
-        current.IsAbsent || (IsTombstone(current) && current.MaxVersion == flushWatermarks.Of(key.Keyspace, key.Partition).Version);
+        current.IsAbsent
+        || (IsTombstone(current) && current.MaxVersion == flushWatermarks.Of(key.Keyspace, key.Partition).Version);
 
     /// <summary>
     /// Whether the delta must be treated as deleted up to the GC watermark, because the key's tombstone may have been
@@ -515,15 +522,21 @@ internal sealed class LocalRows(
     /// </param>
     /// <param name="place">The position of the current record in the store.</param>
     /// <param name="outbox">The outbox, whose barrier is raised to cover the new record.</param>
-    private ApplyResult Merge(in RecordKey key, in RowView delta, in RowView current, in RowView counted, in RecordLocation place, Outbox outbox)
+    private ApplyResult Merge(
+        in RecordKey key, in RowView delta, in RowView current, in RowView counted, in RecordLocation place,
+        Outbox outbox)
     {
         _merged.Clear();
-        Version newest = FlushWatermarks.IsWatermarkKey(key.Keyspace, key.Key) ? NewestIn(FlushWatermarks.KeyspaceOf(key.Key), key.Partition) : Version.None;
+        Version newest = FlushWatermarks.IsWatermarkKey(key.Keyspace, key.Key)
+            ? NewestIn(FlushWatermarks.KeyspaceOf(key.Key), key.Partition)
+            : Version.None;
         MergeOutcome merge = RowMerge.Merge(current, delta, _merged, out Version max);
         if (merge == MergeOutcome.KeptLeft)
         {
             NotifyWatchers(key, delta.MaxVersion); // WATCH must see the write even if a newer flush hides it
-            return new ApplyResult(ApplyOutcome.Applied, RowMerge.ContainsWrite(current, delta), Version.Max(newest, current.MaxVersion), false, null);
+            return new ApplyResult(
+                ApplyOutcome.Applied, RowMerge.ContainsWrite(current, delta), Version.Max(newest, current.MaxVersion),
+                false, null);
         }
 
         if (merge == MergeOutcome.TookRight)
@@ -534,7 +547,8 @@ internal sealed class LocalRows(
     }
 
     private ApplyResult StoreMerged(
-        in RecordKey key, in RecordLocation place, in RowView counted, in RowView merged, bool isReflected, Version newest, Outbox outbox)
+        in RecordKey key, in RecordLocation place, in RowView counted, in RowView merged, bool isReflected,
+        Version newest, Outbox outbox)
     {
         ApplyOutcome outcome = Store(key, place, counted, merged, outbox);
         if (outcome == ApplyOutcome.Applied && FlushWatermarks.IsWatermarkKey(key.Keyspace, key.Key))
@@ -575,7 +589,9 @@ internal sealed class LocalRows(
             throw new InvariantException("a row merged with its flush watermark does not decode");
     }
 
-    /// <summary>Called when the partition has caught up, and no corruption was found during the exchange.</summary>
+    /// <summary>
+    /// Called when the partition has caught up with its peers, and found no new corruption while doing so.
+    /// </summary>
     public void OnCaughtUp(ushort partition)
     {
         _damaged.OnCaughtUp(partition);
@@ -586,7 +602,8 @@ internal sealed class LocalRows(
     /// <summary>Decodes a record for a scan. If this returns false, call <see cref="OnUnreadable"/>.</summary>
     public bool TryDecodeScanned(byte keyspace, ushort partition, in RecordView record, out RowView row)
     {
-        if (!TryDecode(record, out row) || (!row.IsLoaded && IsDamaged(new RecordKey(keyspace, partition, record.Hash, record.Key), ref row)))
+        if (!TryDecode(record, out row)
+            || (!row.IsLoaded && IsDamaged(new RecordKey(keyspace, partition, record.Hash, record.Key), ref row)))
             return false;
         if (!_damaged.IsEmpty)
             OnRead(new RecordKey(keyspace, partition, record.Hash, record.Key), record);
@@ -599,7 +616,9 @@ internal sealed class LocalRows(
     /// </summary>
     public bool OnUnreadable(long offset) => _damaged.Add(offset);
 
-    /// <summary>Discards the tree if this record was unreadable before, because the tree may lack it.</summary>
+    /// <summary>
+    /// Discards the partition's Merkle tree if this record was unreadable before, because the tree may lack its hash.
+    /// </summary>
     private void OnRead(in RecordKey key, in RecordView record)
     {
         if (!_damaged.OnRead(key, record.Offset))
@@ -645,7 +664,9 @@ internal sealed class LocalRows(
         LostWrites lost = Conflicts.IsActiveActive(key.Keyspace) ? Conflicts.FindLostWrites(current, row) : default;
         if (forgets || current.HasRequestIds)
             RememberRequests(key, current, row, forgets);
-        ApplyOutcome outcome = forgets ? ApplyOutcomes.Of(store.Forget(key)) : row.Large is null ? Put(key, place, row) : StoreLarge(key, place, current, row);
+        ApplyOutcome outcome = forgets ? ApplyOutcomes.Of(store.Forget(key))
+            : row.Large is null ? Put(key, place, row)
+            : StoreLarge(key, place, current, row);
         outbox.RequireDurable(store.AppendedOffset);
         if (outcome == ApplyOutcome.Applied)
         {
@@ -707,7 +728,10 @@ internal sealed class LocalRows(
     private ApplyOutcome StoreLarge(in RecordKey key, in RecordLocation place, in RowView current, in RowView row)
     {
         if (row.Large is not LargeEdit edit || !IsEditOf(key, place, edit))
-            return row.Large!.Manifest is { } manifest && chunks.EnsureChunks(key, manifest, current) is var failure and not ApplyOutcome.Applied ? failure : Put(key, place, row);
+            return row.Large!.Manifest is { } manifest
+                && chunks.EnsureChunks(key, manifest, current) is var failure and not ApplyOutcome.Applied
+                ? failure
+                : Put(key, place, row);
         if (!chunks.MayGrow(key.Key, edit))
             return ApplyOutcome.TooLarge;
         if (!_isReplicated && chunks.MustWaitForMemory(edit))
@@ -719,7 +743,8 @@ internal sealed class LocalRows(
 
     /// <summary>Whether the edit applies to the stored row, and the result is still a large row.</summary>
     private bool IsEditOf(in RecordKey key, in RecordLocation place, LargeEdit edit) =>
-        (edit.Length >= store.LargeBytesMin / 2 || edit.Manifest is not null) && store.LargeAt(key, place) is LargeCollection large && large.Row == edit.Row;
+        (edit.Length >= store.LargeBytesMin / 2 || edit.Manifest is not null)
+        && store.LargeAt(key, place) is LargeCollection large && large.Row == edit.Row;
 
     [MethodImpl(MethodImplOptions.NoInlining)]
     private RecordFlags FlagsOf(in RowView row)

@@ -40,7 +40,7 @@ internal sealed class MovedPartitionCleanup(ShardForRows shard)
         }
         if (map.IsChanging && (shard.Now.MonotonicMicros < _dropPostponedMicros || !shard.HasFullDisk))
             return;
-        // The multiplier is 1, or more if nodes have many partitions.
+        // Drop one partition per tick, or several if nodes have many partitions.
         for (int left = map.PartitionLimitMultiplier; _next < map.PartitionCount; _next++)
         {
             if (!shard.OwnsPartition(_next) || !IsUnused(map, _next) || !shard.Rows.HasRowsIn(_next))

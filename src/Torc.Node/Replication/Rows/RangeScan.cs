@@ -58,7 +58,8 @@ internal sealed class RangeScan(ShardForRows shard) : IScanVisitor
     }
 
     /// <param name="to">The exclusive upper bound of the hash range, or 0 for no bound.</param>
-    public ScanOutcome Run(byte keyspace, ushort partition, ulong from, ulong to, int budget, ColdRead? finished, out ColdRead? cold)
+    public ScanOutcome Run(
+        byte keyspace, ushort partition, ulong from, ulong to, int budget, ColdRead? finished, out ColdRead? cold)
     {
         _to = to;
         budget = Math.Min(budget, RowsExpected(keyspace, partition, from, to));

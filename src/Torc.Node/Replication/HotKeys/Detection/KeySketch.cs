@@ -90,7 +90,8 @@ internal sealed class KeySketch
             return;
         ref KeyLoad sum = ref isWrite ? ref _entries[index].Writes : ref _entries[index].Reads;
         sum += load;
-        _ranks[index] += _weight * (Share(load.Requests, Total.Requests) + Share(load.Bytes, Total.Bytes) + Share(load.ProcessorMicros, Total.ProcessorMicros));
+        _ranks[index] += _weight * (Share(load.Requests, Total.Requests) + Share(load.Bytes, Total.Bytes)
+            + Share(load.ProcessorMicros, Total.ProcessorMicros));
     }
 
     /// <summary>
@@ -127,7 +128,8 @@ internal sealed class KeySketch
             _ranks[index] *= factor;
             (entry.Reads, entry.Writes) = (entry.Reads * factor, entry.Writes * factor);
             bool isHot = entry.RecentReads + entry.RecentWrites >= hotThreshold;
-            entry.Heat = (isHot && entry.RecentReads > 0 ? Heat.Reads : Heat.None) | (isHot && entry.RecentWrites > 0 ? Heat.Writes : Heat.None);
+            entry.Heat = (isHot && entry.RecentReads > 0 ? Heat.Reads : Heat.None)
+                | (isHot && entry.RecentWrites > 0 ? Heat.Writes : Heat.None);
             entry.RecentReads = entry.RecentWrites = 0;
         }
     }

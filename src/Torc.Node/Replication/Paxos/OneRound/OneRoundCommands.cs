@@ -31,7 +31,10 @@ internal sealed class OneRoundCommands(ShardForPaxos shard)
     /// <summary>With three replicas, the coordinator and any one peer are a majority.</summary>
     private const int ReplicaCount = 3;
 
-    /// <summary>No client sees this error, because the sender turns to the key's usual coordinator.</summary>
+    /// <summary>
+    /// The reply to a node that offered a command which this replica cannot propose. No client sees it, because that
+    /// node then sends the command to the key's usual coordinator.
+    /// </summary>
     public const string OfferDeclined = "UNAVAILABLE this replica cannot commit the write in one round; try again";
 
     /// <summary>After a refusal, commands on the key go to its usual coordinator for this long.</summary>

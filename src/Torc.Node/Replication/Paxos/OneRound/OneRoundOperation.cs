@@ -129,8 +129,8 @@ internal sealed class OneRoundOperation(ShardForPaxos shard) : KeyOperation(shar
     }
 
     /// <summary>
-    /// Reports a peer's write that arrived while <see cref="HoldsPromise"/> was true. If it is newer, this replica
-    /// is in the same state as if it had stored the proposed row just before, so it counts as having done so.
+    /// Reports a peer's write that arrived while <see cref="HoldsPromise"/> was true. If that write is newer, it would
+    /// have overwritten the proposed row anyway, so this replica counts as having stored the proposed row.
     /// </summary>
     public void OnPeerWrite(in RowView written, in ApplyResult applied)
     {

@@ -138,7 +138,8 @@ internal static class ProposalAcceptor
 
     /// <summary>
     /// Whether the replica has something that the base lacks. A key without a record counts as deleted at the GC
-    /// watermark. Expiry and eviction keep a row's version, so a delete is newer than a value of the same version.
+    /// watermark, the timestamp up to which tombstones may have been collected. Expiry and eviction keep a row's
+    /// version, so a delete is newer than a value of the same version.
     /// </summary>
     internal static bool IsNewer(in RowView row, ulong collectedUpTo, in ProposalBase basis)
     {

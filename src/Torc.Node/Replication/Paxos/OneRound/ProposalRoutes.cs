@@ -74,8 +74,8 @@ internal sealed class ProposalRoutes(int partitions)
     }
 
     /// <summary>
-    /// A stalled (unresponsive) peer is not asked. If the other peers refused the proposal, its silence would leave
-    /// open whether the command was accepted.
+    /// Computes a route without the stalled (unresponsive) peers. If such a peer were asked and the others refused,
+    /// this node could not tell whether the proposal had been accepted.
     /// </summary>
     private static ProposalRoute Compute(ClusterView view, ushort partition)
     {

@@ -7,9 +7,9 @@ using Torc.Storage;
 namespace Torc.Node.Replication.Paxos.OneRound;
 
 /// <summary>
-/// The change that a <see cref="OneRoundOperation"/> proposes for a large row. It is a copy, because the row reuses its
-/// <see cref="LargeEdit"/> for the next command. The coordinator later applies it in the same way as its peers. The
-/// base (<c>basis</c>) is the version of the row that the change was computed from.
+/// The diff of a large row that a <see cref="OneRoundOperation"/> (a Paxos update in one round trip) proposes. It is a
+/// copy, because the row reuses its <see cref="LargeEdit"/> for the next command. The coordinator later applies it in
+/// the same way as its peers. The base (<c>basis</c>) is the version that the diff was computed from.
 /// </summary>
 internal sealed class ProposedEdit(LargeEdit edit, Version basis, Version version)
 {
