@@ -83,7 +83,8 @@ internal sealed class ReplicaRequests(ShardForRows shard)
             _ => false,
         };
         if (!valid)
-            shard.Emit(new NodeEvent(NodeEventKind.PeerRefused, message.Partition, Node: from, Detail: $"malformed {message.Kind}"));
+            shard.Emit(new NodeEvent(
+                NodeEventKind.PeerRefused, message.Partition, Node: from, Detail: $"malformed {message.Kind}"));
     }
 
     /// <summary>
@@ -93,9 +94,12 @@ internal sealed class ReplicaRequests(ShardForRows shard)
     public void HandleRelayed(ushort from, in PeerMessage message)
     {
         bool isValid = PassedWriteMessage.TryRead(message.Body, out PassedWriteMessage passed);
-        bool isFromMember = isValid && passed.Coordinator != shard.View.Self && shard.View.Map?.NodeOf(passed.Coordinator) is not null;
+        bool isFromMember = isValid && passed.Coordinator != shard.View.Self
+            && shard.View.Map?.NodeOf(passed.Coordinator) is not null;
         if (isFromMember)
-            Handle(passed.Coordinator, new PeerMessage(PeerMessageKind.Write, message.Partition, message.Epoch, passed.WriteBody), null);
+            Handle(
+                passed.Coordinator,
+                new PeerMessage(PeerMessageKind.Write, message.Partition, message.Epoch, passed.WriteBody), null);
         else
             shard.Emit(new NodeEvent(
                 NodeEventKind.PeerRefused, message.Partition, Node: from,
@@ -119,6 +123,7 @@ internal sealed class ReplicaRequests(ShardForRows shard)
         return true;
     }
 
+    /// <summary>Returns the prepared transaction whose lock the message must wait for, or null.</summary>
     private PreparedPart? LockHolderOf(in PeerMessage message)
     {
         if (message.Kind == PeerMessageKind.Promise && PromiseMessage.TryRead(message.Body, out PromiseMessage promise))
@@ -188,7 +193,9 @@ internal sealed class ReplicaRequests(ShardForRows shard)
         if (isPreempted || GcFence.Rejects(key, write.Delta, finished))
         {
             Version promised = Version.Max(minVersion, GcFence.Of(key.Partition));
-            AnswerWrite(from, message, write.Operation, new ApplyResult(ApplyOutcome.RejectedByPromise, false, promised, false, null));
+            AnswerWrite(
+                from, message, write.Operation,
+                new ApplyResult(ApplyOutcome.RejectedByPromise, false, promised, false, null));
             return true;
         }
         // A local Paxos proposal for the same key must learn of this write.
@@ -208,10 +215,11 @@ internal sealed class ReplicaRequests(ShardForRows shard)
     }
 
     /// <summary>
-    /// The lowest version that a write may have, apart from the check against current promises. Linearizable keys also
-    /// honor expired promises, so that their safety does not depend on timing. For other keys that would block read
-    /// repairs, which arrive as ordinary writes. They only honor the restart bound, a version above all promises that a
-    /// recent restart has erased. Databases that keep concurrent values as siblings have no promises.
+    /// The lowest version that a write may have. Current promises are checked separately, when the write is applied.
+    /// Linearizable keys also honor expired promises, so that their safety does not depend on timing.
+    /// For other keys, that would block read repairs, which arrive as ordinary writes. Their limit is the restart
+    /// bound, a version above all promises that a recent restart has erased.
+    /// Databases that keep concurrent values as siblings have no promises.
     /// </summary>
     private Version MinWriteVersion(in RecordKey key) => shard.View.Map!.PolicyAt(key.Keyspace) switch
     {
@@ -231,16 +239,23 @@ internal sealed class ReplicaRequests(ShardForRows shard)
         RowView delta = follow.Write.Delta;
         shard.Clock.Observe(delta.MaxVersion);
         var key = new RecordKey(follow.Write.Keyspace, message.Partition, follow.Write.Key);
-        FindOutcome found = shard.Rows.Read(key, finished, shard.Outbox, out RowView row, out RecordView record, out ColdRead? cold);
+        FindOutcome found = shard.Rows.Read(
+            key, finished, shard.Outbox, out RowView row, out RecordView record, out ColdRead? cold);
         Version newest = NewestFor(key, row);
         if (found == FindOutcome.Cold)
-            AnswerApplied(from, message, follow.Write.Operation, new ApplyResult(ApplyOutcome.Cold, false, Version.None, false, cold));
+            AnswerApplied(
+                from, message, follow.Write.Operation,
+                new ApplyResult(ApplyOutcome.Cold, false, Version.None, false, cold));
         else if (found == FindOutcome.Damaged)
             AnswerApplied(from, message, follow.Write.Operation, shard.ApplyReplicated(key, delta, finished));
         else if (newest > follow.BaseVersion && row.MaxVersion != delta.MaxVersion)
-            AnswerWrite(from, message, follow.Write.Operation, new ApplyResult(ApplyOutcome.RejectedByPromise, false, newest, false, null));
+            AnswerWrite(
+                from, message, follow.Write.Operation,
+                new ApplyResult(ApplyOutcome.RejectedByPromise, false, newest, false, null));
         else
-            AnswerApplied(from, message, follow.Write.Operation, shard.Rows.ApplyReplicated(key, delta, row, record.Location, shard.Outbox));
+            AnswerApplied(
+                from, message, follow.Write.Operation,
+                shard.Rows.ApplyReplicated(key, delta, row, record.Location, shard.Outbox));
         return true;
     }
 
@@ -262,17 +277,23 @@ internal sealed class ReplicaRequests(ShardForRows shard)
             return false;
         shard.Clock.Observe(edit.Version);
         var key = new RecordKey(edit.Keyspace, message.Partition, edit.Key);
-        FindOutcome found = shard.Rows.Read(key, finished, shard.Outbox, out RowView row, out RecordView record, out ColdRead? cold, forRangeUpdate: edit.IsLarge);
+        FindOutcome found = shard.Rows.Read(
+            key, finished, shard.Outbox, out RowView row, out RecordView record, out ColdRead? cold,
+            forRangeUpdate: edit.IsLarge);
         Version newest = edit.IsPromised ? Version.Max(MinWriteVersion(key), GcFence.Of(key.Partition)) : NewestFor(key, row);
         if (found == FindOutcome.Cold)
             AnswerApplied(from, message, edit.Operation, new ApplyResult(ApplyOutcome.Cold, false, Version.None, false, cold));
         else if (newest > (edit.IsPromised ? edit.Version : edit.BaseVersion) && row.MaxVersion != edit.Version)
-            AnswerWrite(from, message, edit.Operation, new ApplyResult(ApplyOutcome.RejectedByPromise, false, newest, false, null));
+            AnswerWrite(
+                from, message, edit.Operation,
+                new ApplyResult(ApplyOutcome.RejectedByPromise, false, newest, false, null));
         else if (row.Large is not null && row.MaxVersion == edit.Version)
             // A repair has already delivered this version.
             AnswerWrite(from, message, edit.Operation, new ApplyResult(ApplyOutcome.Applied, true, row.MaxVersion, false, null));
         else if (edit.TryApplyTo(row, _edited, out RowView delta))
-            AnswerApplied(from, message, edit.Operation, shard.Rows.ApplyReplicated(key, delta, row, record.Location, shard.Outbox));
+            AnswerApplied(
+                from, message, edit.Operation,
+                shard.Rows.ApplyReplicated(key, delta, row, record.Location, shard.Outbox));
         else if (!TryWaitForChunks(from, message, key))
             AskForFullRow(from, message, edit, row.MaxVersion);
         return true;
@@ -389,8 +410,8 @@ internal sealed class ReplicaRequests(ShardForRows shard)
         ReadMessage.TryRead(message.Body, out ReadMessage read) && TryRead(from, message, read, default, finished);
 
     /// <summary>
-    /// Gives a promise and answers the read. A replica that is catching up promises too, because it may count while its
-    /// partition moves here.
+    /// Gives a promise and answers the read. A replica that is catching up promises too, because it may count toward a
+    /// quorum while its partition is moving to this node.
     /// </summary>
     private bool TryPromise(ushort from, in PeerMessage message, ColdRead? finished)
     {
@@ -399,7 +420,8 @@ internal sealed class ReplicaRequests(ShardForRows shard)
         ReadMessage read = promise.Read;
         shard.Clock.Observe(promise.Stamp);
         var key = new RecordKey(read.Keyspace, message.Partition, read.Key);
-        if (!LegacyBatches.IsEmpty && LegacyBatches.BlocksPromise(Promises.GateKeyOf(key), promise.RequestId) && TryDefer(from, message, key))
+        if (!LegacyBatches.IsEmpty && LegacyBatches.BlocksPromise(Promises.GateKeyOf(key), promise.RequestId)
+            && TryDefer(from, message, key))
             return true;
         if (shard.OneRound.ProposerOf(key)?.TryDeferPromise(from, message) == true)
             return true;
@@ -416,7 +438,9 @@ internal sealed class ReplicaRequests(ShardForRows shard)
                 return true;
             default:
                 if (!TryPark(from, message, cold))
-                    ReadReply.WriteFailure(shard.Outbox.WhenDurable(from), message.Partition, read.Operation, ReadStatus.Refused, isInSync: false);
+                    ReadReply.WriteFailure(
+                        shard.Outbox.WhenDurable(from), message.Partition, read.Operation, ReadStatus.Refused,
+                        isInSync: false);
                 return true;
         }
     }
@@ -436,24 +460,30 @@ internal sealed class ReplicaRequests(ShardForRows shard)
             return false;
         var key = new RecordKey(read.Keyspace, message.Partition, read.Key);
         // A request for the data is never deferred: its sender has already seen the digest, or is repairing a replica.
-        if (promise.Stamp.IsNone && !read.WantsData && !LegacyBatches.IsEmpty && LegacyBatches.BlocksRead(Promises.GateKeyOf(key)) && TryDefer(from, message, key))
+        if (promise.Stamp.IsNone && !read.WantsData && !LegacyBatches.IsEmpty
+            && LegacyBatches.BlocksRead(Promises.GateKeyOf(key)) && TryDefer(from, message, key))
             return true;
         FindOutcome outcome = shard.Rows.Read(key, finished, shard.Outbox, out RowView row, out ColdRead? cold);
         if (outcome == FindOutcome.Cold)
         {
             if (!TryPark(from, message, cold))
-                ReadReply.WriteFailure(shard.Outbox.WhenDurable(from), message.Partition, read.Operation, ReadStatus.Refused, isInSync: false);
+                ReadReply.WriteFailure(
+                    shard.Outbox.WhenDurable(from), message.Partition, read.Operation, ReadStatus.Refused,
+                    isInSync: false);
             return true;
         }
         if (outcome == FindOutcome.Damaged)
         {
             shard.OnDamagedRecord(message.Partition);
-            ReadReply.WriteFailure(shard.Outbox.WhenDurable(from), message.Partition, read.Operation, ReadStatus.Damaged, isInSync: false);
+            ReadReply.WriteFailure(
+                shard.Outbox.WhenDurable(from), message.Partition, read.Operation, ReadStatus.Damaged, isInSync: false);
             return true;
         }
-        if (read.Watermarks is { } requester && !GcFence.MayAnswer(from, message.Partition, requester, hasRecord: outcome == FindOutcome.Found))
+        if (read.Watermarks is { } requester
+            && !GcFence.MayAnswer(from, message.Partition, requester, hasRecord: outcome == FindOutcome.Found))
         {
-            ReadReply.WriteFailure(shard.Outbox.WhenDurable(from), message.Partition, read.Operation, ReadStatus.Refused, isInSync: false);
+            ReadReply.WriteFailure(
+                shard.Outbox.WhenDurable(from), message.Partition, read.Operation, ReadStatus.Refused, isInSync: false);
             return true;
         }
         if (!read.WantsData && promise.Stamp.IsNone && row.HasValue)
@@ -461,12 +491,15 @@ internal sealed class ReplicaRequests(ShardForRows shard)
         bool mayHaveForgotten = read.ChecksFlush
             && shard.FlushWatermarks.WasFlushedSince(read.Keyspace, message.Partition, promise.RequestId)
             && !RowRequestIds.TryFind(row.RequestIds, promise.RequestId, out _);
-        // Check whether an earlier attempt was applied and then overwritten. This comes after the read, which saves the
-        // request IDs of a flushed row. An empty answer means that the outcome is unknown.
+        // If this is a retry whose earlier attempt was applied and then overwritten, send the saved reply. An empty
+        // reply means that the outcome is unknown. This check must follow the read, because reading a row that FLUSHDB
+        // has deleted saves its request IDs in ReplacedRequests.
         if (shard.ReplacedRequests.TryFind(key, row, promise.RequestId, out byte[] answer) || mayHaveForgotten)
             ReadReply.WriteAlreadyApplied(shard.Outbox.WhenDurable(from), message.Partition, read.Operation, answer);
         else if (!promise.Stamp.IsNone && row.MaxVersion >= promise.Stamp)
-            ReadReply.WriteFailure(shard.Outbox.WhenDurable(from), message.Partition, read.Operation, ReadStatus.Preempted, isInSync: true, row.MaxVersion);
+            ReadReply.WriteFailure(
+                shard.Outbox.WhenDurable(from), message.Partition, read.Operation, ReadStatus.Preempted, isInSync: true,
+                row.MaxVersion);
         else
             ReadReply.Write(
                 shard.Outbox.WhenDurable(from), message.Partition, read.Operation, shard.IsInSync(message.Partition),
@@ -482,7 +515,8 @@ internal sealed class ReplicaRequests(ShardForRows shard)
         if (taken.Waits && TryPark(from, message, taken.Cold))
             return true;
         if (hint.Operation != HintMessage.NoReplyWanted)
-            new HintReply(hint.Operation, hint.Target, taken.Status, taken.Winner).Write(shard.Outbox.WhenDurable(from), message.Partition);
+            new HintReply(hint.Operation, hint.Target, taken.Status, taken.Winner)
+                .Write(shard.Outbox.WhenDurable(from), message.Partition);
         return true;
     }
 
@@ -494,11 +528,14 @@ internal sealed class ReplicaRequests(ShardForRows shard)
         if (outcome == ScanOutcome.Cold)
         {
             if (!TryPark(from, message, cold))
-                ScanReply.Write(shard.Outbox.WhenDurable(from), message.Partition, scan.Operation, ReadStatus.Refused, isInSync: false, 0, Version.None, 0, default);
+                ScanReply.Write(
+                    shard.Outbox.WhenDurable(from), message.Partition, scan.Operation, ReadStatus.Refused,
+                    isInSync: false, 0, Version.None, 0, default);
             return true;
         }
         ScanReply.Write(
-            shard.Outbox.WhenDurable(from), message.Partition, scan.Operation, ReadStatus.Answered, shard.IsInSync(message.Partition),
+            shard.Outbox.WhenDurable(from), message.Partition, scan.Operation, ReadStatus.Answered,
+            shard.IsInSync(message.Partition),
             _scan.End, shard.FlushWatermarks.Of(scan.Keyspace, message.Partition).Version, _scan.Count, _scan.Entries,
             shard.IsLocallyInSync(message.Partition));
         return true;
@@ -508,7 +545,8 @@ internal sealed class ReplicaRequests(ShardForRows shard)
     {
         if (!ListMessage.TryRead(message.Body, out ListMessage list) || !IsReplicated(list.Keyspace))
             return false;
-        ScanOutcome outcome = _scan.Run(list.Keyspace, message.Partition, list.From, list.To, list.Budget, finished, out ColdRead? cold);
+        ScanOutcome outcome = _scan.Run(
+            list.Keyspace, message.Partition, list.From, list.To, list.Budget, finished, out ColdRead? cold);
         if (outcome == ScanOutcome.Cold)
         {
             // The sender's repair exchange retries if it gets no answer.
@@ -554,7 +592,9 @@ internal sealed class ReplicaRequests(ShardForRows shard)
         _hashes.Clear();
         bool answered = shard.Trees.TryGetTree(nodes.Keyspace, message.Partition, out MerkleTree? tree)
             && TreeDescent.TryAnswer(tree, nodes.Level, nodes.Nodes, _hashes);
-        TreeNodesReply.Write(shard.Outbox.Immediate(from), message.Partition, nodes.Operation, answered, answered ? _hashes.Written : default);
+        TreeNodesReply.Write(
+            shard.Outbox.Immediate(from), message.Partition, nodes.Operation, answered,
+            answered ? _hashes.Written : default);
         return true;
     }
 

@@ -11,7 +11,9 @@ namespace Torc.Node.Replication.Rows;
 /// </summary>
 internal sealed class RowObservers(IRowObserver[] all)
 {
-    /// <summary>The observer that a <see cref="CommandFamily"/> created for this shard.</summary>
+    /// <summary>
+    /// Returns the observer of the given type. Each group of commands, such as search, may create one per shard.
+    /// </summary>
     public T Get<T>()
         where T : class, IRowObserver
     {

@@ -83,11 +83,14 @@ internal sealed class SyncState : IResumable
     /// Determines from the previous run's log which replicas are still in sync. The caller must save and flush the
     /// result before it serves.
     /// </summary>
-    public static SyncState Open(ShardStore store, IDisk disk, Durability durability, int partitionCount, RecoveryReport report, ulong incarnation)
+    public static SyncState Open(
+        ShardStore store, IDisk disk, Durability durability, int partitionCount, RecoveryReport report,
+        ulong incarnation)
     {
         var state = new SyncState(store, durability, partitionCount, new LogRun(incarnation, report.EndOffset));
         bool known = state.TryLoad(disk, out Durability previous, out bool[]? inSync);
-        bool proved = report.Damages.Count == 0 && report.LogProvedComplete && (report.CleanStop || previous == Durability.Always);
+        bool proved = report.Damages.Count == 0 && report.LogProvedComplete
+            && (report.CleanStop || previous == Durability.Always);
         if (known && proved)
             inSync!.CopyTo(state.Flags, 0);
         state.IsLogProvedComplete = known && proved;
@@ -187,7 +190,9 @@ internal sealed class SyncState : IResumable
         for (int i = 0; i < inSync.Length; i++)
             inSync[i] = (bits[i / 8] & 1 << i % 8) != 0;
         if (runs.Length > 0)
-            ProcessRuns = wasAdvertised ? new LogRuns(runs).Append(ProcessRuns.Newest) : new LogRuns(runs).ReplaceNewest(ProcessRuns.Newest.Incarnation);
+            ProcessRuns = wasAdvertised
+                ? new LogRuns(runs).Append(ProcessRuns.Newest)
+                : new LogRuns(runs).ReplaceNewest(ProcessRuns.Newest.Incarnation);
         return true;
     }
 

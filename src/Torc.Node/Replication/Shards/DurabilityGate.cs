@@ -36,7 +36,9 @@ public enum GateDecision
     Hold,
 }
 
-/// <summary>A turn that waits for the log, with whatever its host needs to deliver it later.</summary>
+/// <summary>
+/// A turn that waits for the log. State is any data that the host (server or simulator) needs to deliver it.
+/// </summary>
 public readonly record struct HeldTurn(Outbox Outbox, object? State);
 
 /// <summary>

@@ -5,12 +5,14 @@ namespace Torc.Node.Replication.Shards;
 
 /// <summary>
 /// Applies a new cluster map to a shard. It marks the replicas that are no longer in sync, and restarts the operations
-/// whose partition has changed. They must restart because an operation has to count its quorum by the same map whose
-/// epoch its messages carry (<see cref="Rows.PlacementGate"/> checks that epoch on the other side).
+/// whose partition has changed. An operation's messages carry the epoch (version) of one map, which the receivers
+/// check, so its quorum must be counted with that same map.
 /// </summary>
 internal sealed class MapChange(Shard shard)
 {
-    /// <summary>The time allowed for a new map to reach the nodes that blocked clients are connected to.</summary>
+    /// <summary>
+    /// After SWAPDB, blocked clients retry within this time, which lets the new map reach their nodes first.
+    /// </summary>
     private const int MapPropagationMs = 100;
 
     private ulong _epoch;

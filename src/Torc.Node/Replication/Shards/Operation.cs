@@ -107,7 +107,7 @@ internal abstract class Operation(ShardCore shard)
 
     public abstract void OnTimeout();
 
-    /// <summary>The operation's deadline has passed.</summary>
+    /// <summary>Called when the deadline has passed. By default, the operation times out.</summary>
     public virtual void OnDeadline() => OnTimeout();
 
     public virtual void OnTick()

@@ -39,7 +39,7 @@ internal sealed class PeerInputs(Shard shard, RequestRouting routing)
             case PeerMessageKind.SiteVote: // a vote that is passed on within a data center
             case >= PeerMessageKind.Prepare and <= PeerMessageKind.Wake: // a range of message kinds
                 if (message.Kind is PeerMessageKind.Vote or PeerMessageKind.FetchReply)
-                    shard.Stalls.OnAnswered(from, shard.Now);
+                    shard.Stalls.OnAnswered(from, shard.Now); // the peer is responsive
                 shard.Commits.Handle(from, message);
                 break;
             // An envelope carries a transaction to its home, the one shard that runs all transactions on its keys. This

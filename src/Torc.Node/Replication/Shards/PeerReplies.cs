@@ -58,7 +58,9 @@ internal sealed class PeerReplies(Shard shard)
                 shard.Pool.ReturnAnswered(forwarding);
                 break;
             default:
-                shard.Emit(new NodeEvent(NodeEventKind.PeerRefused, message.Partition, Node: from, Detail: $"malformed message of kind {(byte)message.Kind}"));
+                shard.Emit(new NodeEvent(
+                    NodeEventKind.PeerRefused, message.Partition, Node: from,
+                    Detail: $"malformed message of kind {(byte)message.Kind}"));
                 break;
         }
     }
@@ -78,7 +80,7 @@ internal sealed class PeerReplies(Shard shard)
     private void OnHintReply(ushort from, in HintReply reply)
     {
         if (reply.Status == WriteStatus.Refused)
-            shard.Fallbacks.OnRefused(from, reply.Target); // that node cannot store hints
+            shard.Fallbacks.OnRefused(from, reply.Target); // the sender could not store a hint for the target
         Operation? writing = shard.Operations.Find(reply.Operation);
         writing?.OnHintReply(from, reply);
         shard.Pool.Return(writing);

@@ -169,8 +169,8 @@ public sealed class Prefetcher
         int count = 0;
         foreach (ulong id in answered)
         {
-            // This kind of update writes its local row only once a peer has accepted it, so the answer will cause a
-            // write.
+            // A one-round Paxos update stores its row locally only once a peer has accepted it, so the answer will
+            // cause a write.
             if (_shard.Operations.Find(id) is OneRoundOperation proposer && proposer.PrefetchForStore())
                 Begin(proposer.RecordKey, RecordUse.Write, ref _prefetches[count++]);
         }

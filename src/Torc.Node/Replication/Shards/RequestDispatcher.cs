@@ -39,7 +39,8 @@ internal sealed class RequestDispatcher(Shard shard)
         }
         bool isForHeldKey = IsForHeldKey(request);
         // Wait for transactions that are using the key, in the older commit protocol or the current one.
-        if (!shard.LegacyBatches.IsEmpty && !request.IsPartitionRequest && !isForHeldKey && request.Kind != CommandKind.Chunk && shard.LegacyBatches.TryDefer(request))
+        if (!shard.LegacyBatches.IsEmpty && !request.IsPartitionRequest && !isForHeldKey
+            && request.Kind != CommandKind.Chunk && shard.LegacyBatches.TryDefer(request))
             return;
         if (!shard.Commits.IsIdle && !isForHeldKey && shard.Commits.TryDefer(request))
             return;
@@ -106,8 +107,8 @@ internal sealed class RequestDispatcher(Shard shard)
     public void RunReadModifyWrite(Request request) => Begin(shard.Pool.TakeReadModifyWrite(), request);
 
     /// <summary>
-    /// Queues the request behind earlier commands on its key that wait for a transaction. If it waited at the fence
-    /// instead, those commands would arrive there after it, and run out of order.
+    /// Queues the request behind earlier commands on its key that are waiting for a transaction, if there are any.
+    /// Otherwise it would enter the fence's queue before them, and overtake them when the fence is lifted.
     /// </summary>
     private bool TryJoinWaitingWrites(Request request) =>
         request.Kind is CommandKind.Read or CommandKind.Write or CommandKind.ReadModifyWrite

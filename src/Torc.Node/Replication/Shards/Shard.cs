@@ -104,7 +104,7 @@ public sealed class Shard
     private readonly SyncState _syncState;
     private readonly bool[] _behind; // by partition; see IsBehind
     private readonly RequestRouting _routing;
-    // Keeps a pipeline in order while one of its commands waits for a key that a transaction has reserved (holds).
+    // Keeps a pipeline in order while one of its commands waits for a hold (a transaction's reservation of a key).
     private readonly PipelinesBehindHolds _behindHolds;
     private readonly RequestDispatcher _dispatcher;
     private readonly PeerInputs _peerInputs;
@@ -135,7 +135,9 @@ public sealed class Shard
         Tombstones = new Tombstones(For.TombstoneGc);
         Promises = new Promises(store, disk, node.Options, Locks);
         Clock.Observe(Promises.RestartBound);
-        ReplacedRequests = new ReplacedRequests(node.Options.UpdateLifetimeMs * Instant.MicrosPerMs, InDoubtRequests.ClientIdLifetimeMs * Instant.MicrosPerMs);
+        ReplacedRequests = new ReplacedRequests(
+            node.Options.UpdateLifetimeMs * Instant.MicrosPerMs,
+            InDoubtRequests.ClientIdLifetimeMs * Instant.MicrosPerMs);
         IEnumerable<IRowObserver> observers =
             node.Commands.Families.Select(family => family.CreateObserver?.Invoke(this)).OfType<IRowObserver>();
         Conflicts = new ConflictDetector(For.ActiveActive);
@@ -264,7 +266,9 @@ public sealed class Shard
     /// The log offset up to which records survive the crashes that the durability setting covers. Any thread may read
     /// it.
     /// </summary>
-    public long SafeOffset => _storage.Mode == StorageMode.Memory || _storage.Durability == Durability.Always ? Store.DurableOffset : Store.WrittenOffset;
+    public long SafeOffset => _storage.Mode == StorageMode.Memory || _storage.Durability == Durability.Always
+        ? Store.DurableOffset
+        : Store.WrittenOffset;
 
     /// <summary>
     /// <see cref="SafeOffset"/> as reported to peers. It is 0 until the log has safely recorded this start of the
@@ -287,7 +291,8 @@ public sealed class Shard
     /// Collects the replication lag of nodes in other data centers, in microseconds by node ID. Call it under the
     /// shard's lock.
     /// </summary>
-    public void CollectRemoteLags(IDictionary<ushort, long> behindMicros) => RemoteWrites.CollectLags(behindMicros, Now.MonotonicMicros);
+    public void CollectRemoteLags(IDictionary<ushort, long> behindMicros) =>
+        RemoteWrites.CollectLags(behindMicros, Now.MonotonicMicros);
 
     /// <inheritdoc cref="PagingFigures.Of"/>
     public PagingFigures ReadPagingFigures() => PagingFigures.Of(For.Chunks);
@@ -299,7 +304,7 @@ public sealed class Shard
     /// <summary>Statistics for the requests that this shard has coordinated. Any thread may read them.</summary>
     public KeyCounters KeyStats { get; } = new();
 
-    /// <summary>The routes that this shard's writes have taken. Any thread may read them.</summary>
+    /// <summary>Counts this shard's writes by the protocol that they used. Any thread may read the counts.</summary>
     internal WriteCounters WriteCounts { get; } = new();
 
     internal ClusterView View { get; private set; }
@@ -438,7 +443,7 @@ public sealed class Shard
 
     public FeedMonitor FeedMonitor { get; }
 
-    /// <summary>Moves pending change feed entries from their outboxes to the feeds' streams.</summary>
+    /// <summary>Moves change feed entries from the rows that stage them (Outboxes) to the feeds' streams.</summary>
     internal ShardRelays FeedRelays { get; }
 
     internal int ShardCount => Node.Shards.Count;
@@ -560,7 +565,8 @@ public sealed class Shard
     }
 
     /// <summary>Sends a request to the given coordinator, or by default to the one that the router chooses.</summary>
-    internal void Route(Request request, int coordinator = Router.None) => _routing.Route(request, mayForwardAgain: false, coordinator);
+    internal void Route(Request request, int coordinator = Router.None) =>
+        _routing.Route(request, mayForwardAgain: false, coordinator);
 
     /// <summary>Forwards an update to a replica that either commits it in one round trip or declines it.</summary>
     internal void OfferToProposer(Request request, ushort proposer) => _routing.OfferToProposer(request, proposer);
@@ -905,7 +911,9 @@ public sealed class Shard
     /// <summary>Emits an event for an unreadable record.</summary>
     private void ReportDamage(ushort partition)
     {
-        string where = Store.LastDamage is { } damage ? $"damage in {damage.File} at {damage.Offset}: {damage.Description}" : "damage";
+        string where = Store.LastDamage is { } damage
+            ? $"damage in {damage.File} at {damage.Offset}: {damage.Description}"
+            : "damage";
         Emit(new NodeEvent(NodeEventKind.DamagedRead, partition, Detail: where));
     }
 

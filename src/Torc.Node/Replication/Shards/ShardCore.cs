@@ -43,9 +43,9 @@ internal class ShardCore(Shard shard)
     public ShardStore Store => Shard.Store;
 
     // Effects, and work that waits.
-    public Outbox Outbox => Shard.Outbox; // the messages, replies and I/O for the host to carry out
+    public Outbox Outbox => Shard.Outbox; // the messages, replies and I/O for the server to carry out
     public OperationTable Operations => Shard.Operations; // the operations that wait for peers or storage
     public void Emit(in NodeEvent nodeEvent) => Shard.Emit(nodeEvent);
-    // Suspends work until the disk read ("cold") finishes or, without one, until storage progresses or the next tick.
+    // Suspends work until the given disk read finishes. If that is null, it waits for log space or the next tick.
     public void Park(IResumable resumable, ColdRead? cold) => Shard.Park(resumable, cold);
 }

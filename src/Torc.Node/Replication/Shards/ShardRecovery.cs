@@ -45,7 +45,8 @@ internal static class ShardRecovery
                 syncState.SetInSync(partition, false);
                 shard.GcWatermarks.Invalidate(partition);
             }
-            if (outcome == FindOutcome.Found && RowView.TryDecode(Version.FromNumber(record.Version), record.Row, out RowView row))
+            if (outcome == FindOutcome.Found
+                && RowView.TryDecode(Version.FromNumber(record.Version), record.Row, out RowView row))
                 shard.FlushWatermarks.Raise(keyspace, partition, row.BaseVersion, record.EndOffset);
         }
     }
@@ -54,7 +55,8 @@ internal static class ShardRecovery
     /// Finds a record, reading the disk synchronously if necessary. <paramref name="finished"/> is that disk read, or
     /// null.
     /// </summary>
-    internal static FindOutcome Find(ShardStore store, IDisk disk, in RecordKey key, out RecordView record, out ColdRead? finished)
+    internal static FindOutcome Find(
+        ShardStore store, IDisk disk, in RecordKey key, out RecordView record, out ColdRead? finished)
     {
         finished = null;
         FindOutcome outcome = store.Find(key, null, out record, out ColdRead? cold);

@@ -8,7 +8,8 @@ namespace Torc.Node.Replication.Shards;
 /// </summary>
 internal sealed class TickOperation(Shard shard, Request request) : Operation(shard.For.Core)
 {
-    private readonly long _dueMicros = request.Arguments.Count > 1 ? shard.Deadline((int)NumberArgument.At(request.Arguments, 1)) : 0;
+    private readonly long _dueMicros =
+        request.Arguments.Count > 1 ? shard.Deadline((int)NumberArgument.At(request.Arguments, 1)) : 0;
 
     public override void OnTick()
     {

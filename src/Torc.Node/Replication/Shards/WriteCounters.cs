@@ -34,7 +34,9 @@ public sealed class WriteCounters
         .Where(static outcome => outcome != BatchOutcome.Committed)
         .Select(outcome => (LabelOf(outcome), _aborts[(int)outcome]));
 
-    /// <summary>The committed groups by size. The counts are not cumulative, and the last bucket has no limit.</summary>
+    /// <summary>
+    /// A histogram of transactions per group commit. It is not cumulative, and the last bucket has no limit.
+    /// </summary>
     public IEnumerable<(long? SizeMax, long Count)> GroupSizes => _groupSizes.Select(
         static (count, bucket) => (bucket < GroupSizeBuckets - 1 ? 1L << bucket : (long?)null, count));
 

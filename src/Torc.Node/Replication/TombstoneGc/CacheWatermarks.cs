@@ -62,12 +62,15 @@ internal sealed class CacheWatermarks(ShardForTombstoneGc shard)
         {
             _next = (_next + 1) % map.PartitionCount;
             var partition = (ushort)_next;
-            if ((isMemoryShort || HasLeftovers(partition)) && attempts.MayBegin(map, partition) && TryLeaveOut(map, partition) && IsDue(map, partition))
+            if ((isMemoryShort || HasLeftovers(partition)) && attempts.MayBegin(map, partition)
+                && TryLeaveOut(map, partition) && IsDue(map, partition))
                 attempts.Begin(partition, _ageMs, [.. _leftOut], WatermarkAttemptKind.Cache);
         }
     }
 
-    private bool TombstonesExceed(int divisor) => shard.Tombstones.YoungTombstones.Bytes > shard.Store.Cache.BytesMax / divisor;
+    // YoungTombstones lists the tombstones that have arrived recently and await collection.
+    private bool TombstonesExceed(int divisor) =>
+        shard.Tombstones.YoungTombstones.Bytes > shard.Store.Cache.BytesMax / divisor;
 
     /// <summary>
     /// Returns whether a quiet partition received tombstones after the time of its current watermark, and so needs one
@@ -76,7 +79,8 @@ internal sealed class CacheWatermarks(ShardForTombstoneGc shard)
     /// </summary>
     private bool HasLeftovers(ushort partition)
     {
-        long watermarkMs = (long)(shard.GcWatermarks.Of(partition).GcWatermark >> Version.CounterBits), arrivalMs = shard.Tombstones.YoungTombstones.LastArrivalMs(partition);
+        long watermarkMs = (long)(shard.GcWatermarks.Of(partition).GcWatermark >> Version.CounterBits),
+            arrivalMs = shard.Tombstones.YoungTombstones.LastArrivalMs(partition);
         return watermarkMs > 0 && watermarkMs <= arrivalMs && shard.Now.WallMs - arrivalMs >= QuietMs;
     }
 
@@ -87,7 +91,8 @@ internal sealed class CacheWatermarks(ShardForTombstoneGc shard)
             rank += _leftOut.Contains(node) ? 0 : 1;
         // The timestamp that the latest attempt proposed, whether or not it succeeded.
         long closedMs = (long)(shard.GcWatermarks.Of(partition).ClosedUpTo >> Version.CounterBits);
-        return shard.Now.WallMs - _ageMs - closedMs >= StepMs + (rank * StaggerMs) && shard.Tombstones.YoungTombstones.CountTombstones(partition) > 0;
+        return shard.Now.WallMs - _ageMs - closedMs >= StepMs + (rank * StaggerMs)
+            && shard.Tombstones.YoungTombstones.CountTombstones(partition) > 0;
     }
 
     /// <summary>Finds the nodes that cannot take part. Returns false if the attempt has to wait for them.</summary>
@@ -99,7 +104,9 @@ internal sealed class CacheWatermarks(ShardForTombstoneGc shard)
             if (node.Id == shard.View.Self || WatermarkScheduler.IsReady(shard, map, partition, node.Id))
                 continue;
             PeerState? peer = shard.View.PeerOf(node.Id);
-            if (peer is { IsUp: true } ? peer.MapEpoch != map.Epoch || !TombstonesExceed(CatchingUpDivisor) : !TombstonesExceed(DownDivisor))
+            if (peer is { IsUp: true }
+                ? peer.MapEpoch != map.Epoch || !TombstonesExceed(CatchingUpDivisor)
+                : !TombstonesExceed(DownDivisor))
                 return false;
             _leftOut.Add(node.Id);
         }
@@ -107,6 +114,8 @@ internal sealed class CacheWatermarks(ShardForTombstoneGc shard)
         // Writes that only the left-out nodes have may be lost. That is acceptable if any key may be evicted anyway,
         // and no database is linearizable.
         bool mayLoseKeys = !shard.Options.Eviction.OnlyKeysWithTtl && map.LinearizableMask == 0;
-        return leftOut.IsEmpty || (LeftOutRule.LeavesMajority(map, partition, leftOut) && (mayLoseKeys || LeftOutRule.KeepsAllWrites(map, partition, leftOut)));
+        return leftOut.IsEmpty
+            || (LeftOutRule.LeavesMajority(map, partition, leftOut)
+            && (mayLoseKeys || LeftOutRule.KeepsAllWrites(map, partition, leftOut)));
     }
 }

@@ -59,14 +59,17 @@ internal sealed class GcFence(ShardForTombstoneGc shard)
         return shard.Rows.Read(key, finished, shard.Outbox, out RowView row, out _) switch
         {
             FindOutcome.Found => delta.MaxVersion > row.MaxVersion,
-            FindOutcome.NotFound => delta.MaxVersion > row.MaxVersion && delta.MaxVersion.Stamp > shard.GcWatermarks.InEffect(key.Partition),
+            FindOutcome.NotFound => delta.MaxVersion > row.MaxVersion
+                && delta.MaxVersion.Stamp > shard.GcWatermarks.InEffect(key.Partition),
             _ => false,
         };
     }
 
     /// <summary>Returns this replica's current watermarks, which a read sends to the other replicas.</summary>
     public RequesterWatermarks? WatermarksToSend(ClusterMap map, ushort partition) =>
-        map.Level >= ClusterLevel.MajorityWatermarks && shard.GcWatermarks.Of(partition) is var own ? new RequesterWatermarks(own.GcWatermark, own.ProvenLiveUpTo) : null;
+        map.Level >= ClusterLevel.MajorityWatermarks && shard.GcWatermarks.Of(partition) is var own
+            ? new RequesterWatermarks(own.GcWatermark, own.ProvenLiveUpTo)
+            : null;
 
     /// <summary>
     /// Returns whether this replica's row may be merged with the requester's. If either replica was left out of a
@@ -90,7 +93,8 @@ internal sealed class GcFence(ShardForTombstoneGc shard)
         if (own.GcWatermark <= requester.Proven)
             return true;
         shard.Outbox.RequireDurable(shard.GcWatermarks.EndOffset);
-        new WatermarkMessage(HintMessage.NoReplyWanted, WatermarkStep.Raise, own.GcWatermark).Write(shard.Outbox.WhenDurable(from), partition);
+        new WatermarkMessage(HintMessage.NoReplyWanted, WatermarkStep.Raise, own.GcWatermark)
+            .Write(shard.Outbox.WhenDurable(from), partition);
         // Without a record, this replica may have collected the key's tombstone. Answering "not found" would then let
         // the requester's stale row win the merge.
         return hasRecord;

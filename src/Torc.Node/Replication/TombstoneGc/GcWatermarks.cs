@@ -64,7 +64,8 @@ internal sealed class GcWatermarks
     /// with theirs. Otherwise a delayed write to a range that was already compared could resurrect a key whose
     /// tombstone the peers have collected. This is not logged, because after a restart the comparison starts over.
     /// </summary>
-    public void ObservePeer(int partition, ulong watermark) => _inEffect[partition] = Math.Max(_watermarks[partition].GcWatermark, watermark);
+    public void ObservePeer(int partition, ulong watermark) =>
+        _inEffect[partition] = Math.Max(_watermarks[partition].GcWatermark, watermark);
 
     /// <summary>
     /// Returns the version of the implicit delete that replaces all tombstones collected under a watermark.

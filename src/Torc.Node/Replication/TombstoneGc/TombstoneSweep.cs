@@ -8,10 +8,10 @@ using Torc.Storage;
 namespace Torc.Node.Replication.TombstoneGc;
 
 /// <summary>
-/// Collects tombstones after a partition's GC watermark has risen (<see cref="GcWatermarks"/>). It takes those at or
-/// below the watermark that were in the log before this replica closed that timestamp (the first step of agreeing on a
-/// watermark), because every other replica has them too or has collected them. They leave the key directory, Merkle
-/// tree and log in one step, and compaction frees the space.
+/// Collects tombstones after a rise of a partition's GC watermark, the timestamp up to which the nodes have agreed to
+/// collect them. The agreement starts when each replica "closes" that timestamp, and writes nothing older. Only
+/// tombstones that were in the log by then are collected, because the other replicas are sure to have received those.
+/// They leave the key index, Merkle tree and log in one step, and compaction frees the space.
 /// </summary>
 /// <remarks>
 /// A tombstone can arrive later with an old version, because an expired or evicted row becomes a delete of its own
@@ -100,8 +100,8 @@ internal sealed class TombstoneSweep(ShardForTombstoneGc shard) : IScanVisitor, 
         _isParked = false;
         _finished = finished;
         if (finished is not null && shard.Store.Cache.Evicts && shard.View.NotMemberError is null)
-            // Continue now, because by the next tick a cache may have pushed other records of the range out of memory,
-            // which would take another disk read.
+            // Continue now, because by the next tick a store that evicts keys may have pushed other records of the
+            // range out of memory, which would take another disk read.
             Step();
     }
 
@@ -160,7 +160,8 @@ internal sealed class TombstoneSweep(ShardForTombstoneGc shard) : IScanVisitor, 
     {
         _found.Clear();
         shard.Tombstones.YoungTombstones.CopyHashes(_partition, _young);
-        ScanOutcome outcome = shard.Store.Scan(_keyspace, _partition, _from, RecordsPerTickMax, _finished, this, out ulong end, out ColdRead? cold);
+        ScanOutcome outcome = shard.Store.Scan(
+            _keyspace, _partition, _from, RecordsPerTickMax, _finished, this, out ulong end, out ColdRead? cold);
         ColdRead? finished = _finished;
         _finished = null;
         if (outcome == ScanOutcome.Cold)

@@ -13,9 +13,9 @@ internal enum WatermarkAttemptKind
     Cache,
 
     /// <summary>
-    /// Precedes an attempt that leaves out permanently failed nodes, and ends after the first step, when no node has
-    /// old hints (writes kept for an unreachable replica) left. The real attempt makes replicas reject old writes,
-    /// including such a hint, which may be the last copy of a failed node's write.
+    /// A preliminary attempt, which only waits until all old hints (writes kept for an unreachable replica) are
+    /// delivered. It precedes an attempt that leaves out permanently failed nodes. That attempt makes replicas reject
+    /// old writes, so a hint that is the last copy of a write would otherwise be lost.
     /// </summary>
     DrainHints,
 }
@@ -117,7 +117,8 @@ internal sealed class WatermarkOperation : Operation
         foreach (ushort node in _agreement.Participants)
         {
             if (node != Shard.View.Self && (asksAll || _agreement.Awaits(node)))
-                new WatermarkMessage(Id, _agreement.Step, _agreement.Stamp, AnnouncedLeftOut).Write(Shard.Outbox.WhenDurable(node), _partition);
+                new WatermarkMessage(Id, _agreement.Step, _agreement.Stamp, AnnouncedLeftOut)
+                    .Write(Shard.Outbox.WhenDurable(node), _partition);
         }
     }
 

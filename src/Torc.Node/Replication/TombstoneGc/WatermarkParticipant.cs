@@ -128,7 +128,8 @@ internal sealed class WatermarkParticipant(ShardForTombstoneGc shard)
         // A timestamp in the future comes from a wrong clock, and adopting it would skew this node's clock too.
         if ((long)(stamp >> Version.CounterBits) > shard.Now.WallMs)
             return WatermarkAnswer.Refused;
-        if (HasHints(partition, leftOut) || shard.LegacyBatches.HasWritesUpTo(partition, stamp) || (!isReplica && MayStillSend(partition, stamp)))
+        if (HasHints(partition, leftOut) || shard.LegacyBatches.HasWritesUpTo(partition, stamp)
+            || (!isReplica && MayStillSend(partition, stamp)))
             return WatermarkAnswer.NotYet;
         // A prepared transaction may still write at or below the timestamp.
         if (shard.Commits.Parts.HasLock(key =>
@@ -141,7 +142,8 @@ internal sealed class WatermarkParticipant(ShardForTombstoneGc shard)
             shard.ReplicaRequests.GcFence.Raise(partition, stamp); // rejects old writes from those nodes
         YoungTombstones young = shard.Tombstones.YoungTombstones;
         if (isReplica && !(_closed.GetValueOrDefault(partition)?.Stamp >= stamp))
-            _closed[partition] = new Closing(stamp, young.MarkOf(partition), young.ListsAll ? long.MaxValue : shard.Store.AppendedOffset, leftOut);
+            _closed[partition] = new Closing(
+                stamp, young.MarkOf(partition), young.ListsAll ? long.MaxValue : shard.Store.AppendedOffset, leftOut);
         return WatermarkAnswer.Done;
     }
 
@@ -151,7 +153,8 @@ internal sealed class WatermarkParticipant(ShardForTombstoneGc shard)
     /// too, and that node will adopt the watermark.
     /// </summary>
     private bool HasHints(ushort partition, ushort[] leftOut) =>
-        shard.Store.Counts(KeyspaceSettings.HintsId, partition).Records > 0 && (leftOut.Length == 0 || shard.Hints.WaitingBytes.Keys.Except(leftOut).Any());
+        shard.Store.Counts(KeyspaceSettings.HintsId, partition).Records > 0
+            && (leftOut.Length == 0 || shard.Hints.WaitingBytes.Keys.Except(leftOut).Any());
 
     private WatermarkAnswer RunHold(ushort partition, ulong stamp)
     {
@@ -188,7 +191,8 @@ internal sealed class WatermarkParticipant(ShardForTombstoneGc shard)
         }
         // Wait for operations that began before the Hold step, because they may still send writes with old timestamps,
         // or repairs based on old reads.
-        if (HasOperationsUpTo(hold.LastOperation) || !shard.GcWatermarks.TrySave(shard, partition, shard.GcWatermarks.Of(partition).Hold(hold.Stamp)))
+        if (HasOperationsUpTo(hold.LastOperation)
+            || !shard.GcWatermarks.TrySave(shard, partition, shard.GcWatermarks.Of(partition).Hold(hold.Stamp)))
             return false;
         hold.IsHeld = true;
         _pulling.Remove(partition);
@@ -207,7 +211,8 @@ internal sealed class WatermarkParticipant(ShardForTombstoneGc shard)
         return HasOperationsUpTo(asked.LastOperation);
     }
 
-    private bool HasOperationsUpTo(ulong lastOperation) => shard.Operations.HasKeyOperationUpTo(lastOperation) || shard.Relays.HasWriteOf(lastOperation);
+    private bool HasOperationsUpTo(ulong lastOperation) =>
+        shard.Operations.HasKeyOperationUpTo(lastOperation) || shard.Relays.HasWriteOf(lastOperation);
 
     private WatermarkAnswer Raise(ushort partition, ulong stamp)
     {
@@ -233,8 +238,8 @@ internal sealed class WatermarkParticipant(ShardForTombstoneGc shard)
     }
 
     /// <summary>
-    /// The state at the Close step. Tombstones after the mark (a position in <see cref="YoungTombstones"/>) or after
-    /// the log offset arrived too late for this agreement.
+    /// The state at the Close step. Mark is the end of the list of recent tombstones, and Offset is the end of the log
+    /// (unlimited if the list has all tombstones). Later tombstones must wait for the next watermark.
     /// </summary>
     private sealed record Closing(ulong Stamp, long Mark, long Offset, ushort[] LeftOut);
 

@@ -76,7 +76,8 @@ internal sealed class WatermarkScheduler(ShardForTombstoneGc shard)
     /// not part of the agreement.
     /// </remarks>
     public static bool IsReady(ShardCore shard, ClusterMap map, ushort partition, ushort node) =>
-        shard.View.PeerOf(node) is { IsUp: true } peer && peer.MapEpoch == map.Epoch && (!map.IsReplica(partition, node) || peer.IsInSync(partition));
+        shard.View.PeerOf(node) is { IsUp: true } peer && peer.MapEpoch == map.Epoch
+            && (!map.IsReplica(partition, node) || peer.IsInSync(partition));
 
     public bool MayBegin(ClusterMap map, ushort partition) =>
         shard.Now.MonotonicMicros >= _notBeforeMicros[partition] && shard.IsReplicaOf(partition)
@@ -90,9 +91,9 @@ internal sealed class WatermarkScheduler(ShardForTombstoneGc shard)
     {
         long wallMs = shard.Now.WallMs - ageMs;
         // Leaving out gone nodes takes two attempts. The first only waits until all hints (writes kept for unreachable
-        // replicas) are delivered. The second, started by OnHintsDrained, proposes a "marked" timestamp, whose counter
-        // has one of the highest values to record that nodes were left out. The first uses the timestamp just below
-        // those.
+        // replicas) are delivered, and OnHintsDrained then starts the second. A timestamp consists of milliseconds and
+        // a counter, whose highest values are reserved to mark a watermark that leaves out gone nodes. The first
+        // attempt uses the last unmarked value, and the second a marked one.
         ulong stamp = kind == WatermarkAttemptKind.DrainHints
             ? LeftOutRule.LastUnmarked(wallMs)
             : (ulong)wallMs << Version.CounterBits | (uint)OwnIndex(partition);
@@ -171,7 +172,8 @@ internal sealed class WatermarkScheduler(ShardForTombstoneGc shard)
     private void Wait(ushort partition, long milliseconds)
     {
         if (partition < _notBeforeMicros.Length)
-            _notBeforeMicros[partition] = Math.Max(_notBeforeMicros[partition], shard.Now.MonotonicMicros + milliseconds * Instant.MicrosPerMs);
+            _notBeforeMicros[partition] = Math.Max(
+                _notBeforeMicros[partition], shard.Now.MonotonicMicros + milliseconds * Instant.MicrosPerMs);
     }
 
     /// <summary>
@@ -238,7 +240,9 @@ internal sealed class WatermarkScheduler(ShardForTombstoneGc shard)
         {
             PartitionCounts counts = shard.Store.Counts((byte)keyspace, partition);
             long tombstones = counts.Records - counts.Live;
-            if (tombstones > 0 && (isOverdue || counts.Records <= RecordsAlwaysMax || counts.Records / tombstones <= RecordsPerTombstoneMax))
+            if (tombstones > 0
+                && (isOverdue || counts.Records <= RecordsAlwaysMax
+                || counts.Records / tombstones <= RecordsPerTombstoneMax))
                 return true;
         }
         return false;

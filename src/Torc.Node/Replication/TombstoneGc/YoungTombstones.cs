@@ -6,9 +6,9 @@ using Torc.Storage;
 namespace Torc.Node.Replication.TombstoneGc;
 
 /// <summary>
-/// Lists each partition's tombstones in order of arrival, so that collection knows which arrived before the replica
-/// closed a timestamp. Closing is the first step of agreeing on a GC watermark, and only earlier arrivals are certain
-/// to be on all replicas.
+/// Lists each partition's tombstones in order of arrival. To agree on collecting tombstones up to a timestamp, each
+/// replica first "closes" it, and writes nothing older. Only tombstones that arrived before that step are certain to be
+/// on all replicas, so only those may be collected.
 /// </summary>
 /// <remarks>
 /// A shard that evicts keys lists all its tombstones. Each has the version of the evicted value, and neither that
@@ -74,13 +74,15 @@ internal sealed class YoungTombstones(ShardForTombstoneGc shard)
     public void OnRemovalFailed(ushort partition) => ArrivalsOf(partition).LastArrivalMs = shard.Now.WallMs;
 
     /// <summary>Returns a mark: the position in the partition's list after all arrivals so far.</summary>
-    public long MarkOf(ushort partition) => _byPartition.TryGetValue(partition, out Arrivals? arrivals) ? arrivals.Taken + arrivals.Entries.Count : 0;
+    public long MarkOf(ushort partition) =>
+        _byPartition.TryGetValue(partition, out Arrivals? arrivals) ? arrivals.Taken + arrivals.Entries.Count : 0;
 
     /// <summary>
     /// Returns the wall-clock time of the latest arrival. Unlisted tombstones count as having arrived when listing
     /// began.
     /// </summary>
-    public long LastArrivalMs(ushort partition) => Math.Max(_listsAllSinceMs, _byPartition.GetValueOrDefault(partition)?.LastArrivalMs ?? 0);
+    public long LastArrivalMs(ushort partition) =>
+        Math.Max(_listsAllSinceMs, _byPartition.GetValueOrDefault(partition)?.LastArrivalMs ?? 0);
 
     /// <summary>Copies the key hashes of the listed tombstones, which other replicas may not have yet.</summary>
     public void CopyHashes(ushort partition, HashSet<ulong> to)
@@ -163,7 +165,8 @@ internal sealed class YoungTombstones(ShardForTombstoneGc shard)
         if (!shard.Store.Cache.TryKeyOf(entry.Keyspace, partition, entry.Hash, out ReadOnlySpan<byte> name))
             return;
         var key = new RecordKey(entry.Keyspace, partition, entry.Hash, name);
-        if (shard.Store.Find(key, null, out RecordView record, out _) != FindOutcome.Found || (record.Flags & RecordFlags.Tombstone) == 0)
+        if (shard.Store.Find(key, null, out RecordView record, out _) != FindOutcome.Found
+            || (record.Flags & RecordFlags.Tombstone) == 0)
             return;
         if (!LocalRows.TryDecode(record, out RowView row) || !LocalRows.IsTombstone(row)
             || (row.MaxVersion.Stamp, (uint)row.MaxVersion.ActorValue) != (entry.Stamp, entry.Actor))
@@ -175,6 +178,7 @@ internal sealed class YoungTombstones(ShardForTombstoneGc shard)
             Volatile.Write(ref _collected, _collected + 1);
     }
 
+    /// <summary>A tombstone, identified by its key's hash and its version (timestamp and writer ID).</summary>
     private readonly record struct Entry(ulong Hash, ulong Stamp, uint Actor, byte Keyspace);
 
     private sealed class Arrivals

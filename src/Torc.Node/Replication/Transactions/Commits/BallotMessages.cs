@@ -9,7 +9,7 @@ namespace Torc.Node.Replication.Transactions.Commits;
 /// <param name="Batch">The batch whose outcome is being decided.</param>
 /// <param name="Shard">The shard that gets the <see cref="BallotReply"/>.</param>
 /// <param name="IsAccept">True in the second phase, and false when the sender asks for a promise.</param>
-/// <param name="Epoch">The epoch of the record's partition in the sender's map.</param>
+/// <param name="Epoch">The placement version of the record's partition in the sender's cluster map.</param>
 /// <param name="Proposal">The ballot, with the proposed outcome in its lowest bit (<see cref="Proposals"/>).</param>
 internal readonly record struct BallotMessage(BatchId Batch, ushort Shard, bool IsAccept, ulong Epoch, ulong Proposal)
 {
@@ -32,8 +32,8 @@ internal readonly record struct BallotMessage(BatchId Batch, ushort Shard, bool 
 /// <param name="Request">The request that is answered.</param>
 /// <param name="IsGranted">The acceptor has logged the promise or the acceptance.</param>
 /// <param name="IsInSync">Whether its replica of the record's partition is in sync.</param>
-/// <param name="Promised">The sequence number and ballot of its highest promise before the request.</param>
-/// <param name="Accepted">The sequence number and proposal that it had accepted before the request.</param>
+/// <param name="Promised">Its highest promise before the request, as a batch's sequence number and a ballot.</param>
+/// <param name="Accepted">Its last acceptance before the request, as a batch's sequence number and a proposal.</param>
 /// <param name="CatchUps">
 /// The nodes that recently began to catch up from the acceptor, which means that they may have lost their logs, and
 /// with them their own promises and acceptances.

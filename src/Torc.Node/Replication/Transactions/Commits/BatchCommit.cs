@@ -355,9 +355,9 @@ internal sealed class BatchCommit
     }
 
     /// <summary>
-    /// Whether to wait for the other peer's acceptance, at most until the next tick. This shard's own acceptance would
-    /// complete the majority too, but it would be the third sync in a row, after those for its own vote and for the
-    /// first peer's.
+    /// Whether to wait, at most until the next tick, for a second peer to accept the commit. This shard could complete
+    /// the majority by accepting it too, but that would take another log sync, while the second peer's sync is probably
+    /// already under way.
     /// </summary>
     private bool IsSecondPeerDue(ushort first) =>
         _shard.WaitsForSync && _votes.Parts.Find(static part => part.IsAwaited) is { } second

@@ -40,7 +40,8 @@ internal sealed record BatchEntry(byte Keyspace, byte[] Key, Version Stamp, byte
     public RecordKey KeyIn(ushort partition) => new(Keyspace, partition, KeyHash, Key);
 
     [MethodImpl(MethodImplOptions.NoInlining)]
-    public LockedValue ValueAt(long wallMs) => IsPatch ? LockedValue.OfPatch(View(), Base, wallMs) : LockedValue.Of(View(), wallMs);
+    public LockedValue ValueAt(long wallMs) =>
+        IsPatch ? LockedValue.OfPatch(View(), Base, wallMs) : LockedValue.Of(View(), wallMs);
 
     /// <summary>Whether this entry is a patch against the given row.</summary>
     public bool IsPatchFor(in RowView row) => IsPatch && ValueAt(0).IsPatchFor(row);
@@ -77,7 +78,9 @@ internal sealed record BatchEntry(byte Keyspace, byte[] Key, Version Stamp, byte
 
     /// <summary>Like <see cref="WithFullRow"/>, using the row that the shard stores.</summary>
     public BatchEntry WithFullRowFrom(ShardCore shard, ushort partition) =>
-        IsPatch && shard.Rows.Read(KeyIn(partition), null, shard.Outbox, out RowView row, out _) == FindOutcome.Found ? WithFullRow(row) : this;
+        IsPatch && shard.Rows.Read(KeyIn(partition), null, shard.Outbox, out RowView row, out _) == FindOutcome.Found
+            ? WithFullRow(row)
+            : this;
 
     /// <summary>Returns the result of applying the patch to its base row.</summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
@@ -149,11 +152,14 @@ internal sealed record BatchEntry(byte Keyspace, byte[] Key, Version Stamp, byte
         RowView result = View();
         if (IsPatch)
         {
-            FindOutcome found = shard.Rows.Read(key, finished, shard.Outbox, out RowView row, out _, out ColdRead? cold, forRangeUpdate: true);
+            FindOutcome found = shard.Rows.Read(
+                key, finished, shard.Outbox, out RowView row, out _, out ColdRead? cold, forRangeUpdate: true);
             if (found == FindOutcome.Damaged)
                 shard.OnDamagedRecord(partition);
             if (!IsPatchFor(row))
-                return new ApplyResult(found == FindOutcome.Cold ? ApplyOutcome.Cold : ApplyOutcome.Applied, false, row.MaxVersion, false, cold);
+                return new ApplyResult(
+                    found == FindOutcome.Cold ? ApplyOutcome.Cold : ApplyOutcome.Applied,
+                    false, row.MaxVersion, false, cold);
             result = ResultOn(row);
         }
         return isReplicated ? shard.ApplyReplicated(key, result, finished) : shard.Apply(key, result, finished);

@@ -28,7 +28,7 @@ internal readonly record struct BatchKey(ushort Partition, ulong Epoch, Version 
 
     public bool IsWrite => Entry.Row.Length > 0;
 
-    /// <summary>When the key was read, a quorum promised to reject writes older than the entry's version.</summary>
+    /// <summary>When the key was read, a quorum gave a Paxos promise to reject writes older than the new row.</summary>
     public bool IsPromised { get; init; }
 
     /// <summary>A command such as GET has read the key, which resets its idle time and counts for eviction.</summary>

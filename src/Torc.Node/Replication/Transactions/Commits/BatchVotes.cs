@@ -5,7 +5,9 @@ using Torc.Node.Replication.ActiveActive;
 
 namespace Torc.Node.Replication.Transactions.Commits;
 
-/// <summary>The keys of a batch that go to one shard of one node in one message, and that shard's answers.</summary>
+/// <summary>
+/// The keys of a transaction's write batch that go to one shard of one node in one message, and that shard's answers.
+/// </summary>
 internal sealed class BatchPart(ushort node, ushort partition, ushort number)
 {
     public ushort Node => node;

@@ -34,7 +34,7 @@ internal sealed class CommitDecision(ShardForCommits shard, BatchId batch)
 
     /// <summary>Proposes the commit at ballot 0. A quorum must have prepared every key.</summary>
     /// <param name="map">The map by which the batch was prepared.</param>
-    /// <param name="acceptors">The peers that have accepted the commit early, along with their votes.</param>
+    /// <param name="acceptors">The peers that already accepted the commit when they prepared their keys.</param>
     public void Commit(ClusterMap map, ReadOnlySpan<ushort> acceptors)
     {
         _mayCommit = true;
@@ -94,7 +94,8 @@ internal sealed class CommitDecision(ShardForCommits shard, BatchId batch)
 
     public void OnReply(ushort from, in BallotReply reply)
     {
-        // These versions encode a batch's sequence number in Stamp, and a proposal in ActorValue.
+        // A Version is only used as a pair here: Stamp is a batch's sequence number, and ActorValue is a proposal (a
+        // ballot and an outcome).
         Version highest = Version.Max(reply.Promised, reply.Accepted);
         ulong accepted = reply.Accepted.Stamp == batch.Sequence ? reply.Accepted.ActorValue : 0;
         // Stop if the outcome was announced as final, or if a later batch has reused the record. Reuse means that this

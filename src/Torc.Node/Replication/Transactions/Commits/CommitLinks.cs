@@ -46,7 +46,7 @@ internal sealed class CommitLinks(ShardForCommits shard)
     {
         if (IsLocal(node, partition))
             return Begin(null, kind, partition);
-        // starts the timer that detects a stalled peer; gated requests do not start it automatically
+        // Start the timer that detects an unresponsive peer, because gated requests do not start it automatically.
         shard.Stalls.OnAsked(node, shard.Now);
         return Begin(shard.WaitsForSync ? shard.Outbox.Immediate(node) : Gated(node), kind, partition);
     }
@@ -67,8 +67,7 @@ internal sealed class CommitLinks(ShardForCommits shard)
     }
 
     /// <summary>
-    /// Asks the host for another turn (one run of the shard on a batch of inputs), after the inputs that are already
-    /// waiting.
+    /// Schedules another turn (one run of the shard on a batch of inputs), after the inputs that are already waiting.
     /// </summary>
     public void RequestTurn()
     {
@@ -76,7 +75,9 @@ internal sealed class CommitLinks(ShardForCommits shard)
         End();
     }
 
-    /// <summary>Starts a message that this shard handles only after the host has sent this turn's messages.</summary>
+    /// <summary>
+    /// Starts a message to this shard itself, which is handled after this turn's messages have been sent.
+    /// </summary>
     public ByteWriter BeginDeferred(PeerMessageKind kind, ushort partition)
     {
         RequestTurn();

@@ -5,6 +5,8 @@
 //   name     | 0 | 'p' (promised) or 'a' (accepted) | actor u64 | record u32 |
 //   version  | the batch's sequence number | the proposal |
 //
+// "actor" identifies the coordinator's process, and "record" is the number of one of its reusable commit records.
+//
 // Rows merge by their greatest version, so repair, moves and backups carry commit records like any other data. Repair
 // may copy an accepted proposal to a replica that has promised a higher ballot. That is safe, because a proposer never
 // counts such a copy as an acceptance, and every proposal above a chosen one has the chosen outcome.

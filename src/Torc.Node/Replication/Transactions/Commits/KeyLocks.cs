@@ -42,8 +42,8 @@ internal sealed class KeyLocks
     public bool HasParkedWaiters { get; set; }
 
     /// <summary>
-    /// Returns the oldest holder of the key's lock. Check again after waiting for it, because there may be other
-    /// holders.
+    /// Returns the oldest holder of the key's lock, as that batch's part (its keys on this shard). Check again after
+    /// waiting for it, because there may be other holders.
     /// </summary>
     public PreparedPart? HolderOf(ulong gateKey, bool onlyWrites = false) =>
         !IsEmpty && _locks.TryGetValue(gateKey, out KeyLock held) && (held.IsWrite || !onlyWrites) ? held.Holder : null;
@@ -64,9 +64,7 @@ internal sealed class KeyLocks
         return held.Holder;
     }
 
-    /// <summary>
-    /// Returns another batch's part (its keys on this shard) whose lock keeps this batch from using the key.
-    /// </summary>
+    /// <summary>Returns another batch's part whose lock keeps this batch from using the key.</summary>
     public PreparedPart? FindConflict(PrepareMessage prepare, in BatchKey key)
     {
         if (IsEmpty || !_locks.TryGetValue(key.GateKey, out KeyLock held))

@@ -81,7 +81,7 @@ internal sealed class KeyValidation(ShardForCommits shard)
     /// <summary>Compares the local row with the one that the transactions read.</summary>
     public KeyVote CheckRow(PrepareMessage prepare, in BatchKey key, in RowView row)
     {
-        if (key.IsRequestRecord) // the row with the results of forwarded transactions, validated only by version
+        if (key.IsRequestRecord) // an internal row that stores transactions' replies, validated only by version
             return row.MaxVersion < key.ValidBelow ? KeyVote.Prepared : KeyVote.Newer;
         // A missing row may be a collected tombstone, of any version up to the watermark.
         Version version = row.IsDeleted ? Version.Max(row.MaxVersion, WatermarkOf(key.Partition)) : row.MaxVersion;

@@ -20,8 +20,8 @@ internal enum PrepareMode : byte
     LockAndCommit = 3,
 
     /// <summary>
-    /// Like <see cref="Lock"/>, and report the vote within the replica's site, or data center
-    /// (<see cref="SiteCommit"/>).
+    /// Like <see cref="Lock"/>, and also send the vote to peers in the same site (data center), so that they can accept
+    /// the commit without another round trip to the coordinator (<see cref="SiteCommit"/>).
     /// </summary>
     LockAndReport = 4,
 }
@@ -42,7 +42,8 @@ internal enum PrepareMode : byte
 /// The epoch, in the coordinator's map, of the partition that stores the batch's outcome (its commit record).
 /// </param>
 /// <param name="Priority">
-/// The batch's age. It yields to older work that has claimed its keys (<see cref="KeyClaims"/>), unless this is none.
+/// A timestamp that gives the batch's age. If it is set, the batch yields to older work that is queued for its keys
+/// (<see cref="KeyClaims"/>).
 /// </param>
 /// <param name="Keys">The keys of this part, at least one.</param>
 internal sealed record PrepareMessage(

@@ -101,7 +101,10 @@ internal sealed class PreparedPart(ShardForCommits shard, PrepareMessage prepare
         Advance();
     }
 
-    /// <summary>Leaves the refused keys to anti-entropy, because another batch keeps one of them locked.</summary>
+    /// <summary>
+    /// Stops waiting to apply the refused keys, one of which another batch keeps locked. Background repair will copy
+    /// them later.
+    /// </summary>
     public void GiveUp() => _phase = Phase.Ended;
 
     public void ExpireWaiters(long beforeMicros)

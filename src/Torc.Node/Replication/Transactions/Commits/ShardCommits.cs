@@ -90,7 +90,8 @@ internal sealed class ShardCommits(ShardForCommits shard)
         {
             case CommandKind.Write or CommandKind.ReadModifyWrite:
                 return WriteClaims.TryDefer(request);
-            // On a single node, a connection's reads and writes of a key overlap, so they must wait in one queue.
+            // In a one-node cluster, a pipelined read may be issued while an earlier write of its key is still waiting,
+            // so both use one queue to stay in order.
             case CommandKind.Read when !shard.MayHaveOtherReplicas:
                 return (WriteClaims.HasWaiting(request.GateKey)
                     || shard.Locks.HolderOf(request.GateKey, onlyWrites: true) is not null) && WriteClaims.TryDefer(request);

@@ -13,7 +13,8 @@ internal sealed class WaitingScan(ShardForCommits shard, Request request) : IBat
 {
     public void Resume(ColdRead? finished)
     {
-        // The partition may have moved, or this replica may have fallen out of sync, during the wait.
+        // The partition may have moved, or this replica may have fallen out of sync, during the wait. Router.None then
+        // lets the router choose another coordinator.
         bool isStillHere = shard.IsReplicaOf(request.Partition) && shard.CanServe(request);
         shard.Route(request, isStillHere ? shard.View.Self : Router.None);
     }

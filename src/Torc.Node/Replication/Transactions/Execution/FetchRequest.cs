@@ -72,8 +72,8 @@ internal sealed class FetchRequest(
         : FetchState.TooLarge;
 
     /// <summary>
-    /// Whether the row is small enough to copy. The row with a change feed's pending entries (its outbox) has a higher
-    /// limit, because the relay that moves those entries to the feed needs the entire row, and needs it only once.
+    /// Whether the row is small enough to copy. A row of undelivered change feed entries (an outbox) has a higher
+    /// limit, because delivering them takes only one copy, of the entire row.
     /// </summary>
     private static bool MayCopy(in RecordKey key, in RowView row) => key.Keyspace == FeedKeys.OutboxKeyspace
         ? !row.IsChunked && row.Length <= 2 * FeedEntry.OutboxBytesMax

@@ -4,15 +4,16 @@ using Torc.Node.Replication.Transactions.Homes;
 namespace Torc.Node.Replication.Transactions.Execution;
 
 /// <summary>
-/// Decides how to run a transaction that needs large rows of other shards. The transaction moves to one of those
-/// shards, its home, which keeps cached copies (mirrors) of the other rows (<see cref="RowMirrors"/>). If the keys are
-/// busy (contended), the mirrors are created immediately. Otherwise transactions use holds (pessimistic locks on their
-/// keys), and a row is mirrored only once repeated holds have cost more than copying it would. A route says where the
-/// home of some keys is. A pinned route keeps the home at the shard of a row that cannot be mirrored. A gate key is a
+/// Decides how to run a transaction that needs large rows of other shards.
+/// If its keys are busy (contended), the transaction moves to one of those shards, its home, which keeps cached copies
+/// (mirrors) of the other rows (<see cref="RowMirrors"/>). Otherwise it takes holds (pessimistic locks on its keys),
+/// and a row is mirrored only once repeated holds have cost more than copying it would.
+/// A route names the home of some keys. It is pinned if the home has a row that cannot be mirrored. A gate key is a
 /// hash of the database and the key.
 /// </summary>
 internal sealed class LargeRowAccess(ShardForExecution shard, Workspace workspace, FetchedRows fetched)
 {
+    // The last series handled here: when it arrived, when it was handled, and which keys it needed.
     private (Version Priority, Version At, List<ClaimedKey> Keys) _previous = (default, default, []);
 
     /// <summary>

@@ -23,7 +23,8 @@ namespace Torc.Node.Replication.Transactions.Execution;
 /// <param name="Digest">The digest of the row.</param>
 /// <param name="RequestIds">
 /// The IDs of the row's recent commands that may still be retried. The new row must keep them, or a retry would run
-/// twice. They include the marker of a rewrite that left the value unchanged, if any (<see cref="RewriteMarks"/>).
+/// twice. The list may also have a mark, which lets WATCH ignore a new version that left the value unchanged
+/// (<see cref="RewriteMarks"/>).
 /// </param>
 internal readonly record struct RowBase(
     Version WriteBelow, Version ReadBelow, Version ReadVersion, ulong Digest, byte[] RequestIds)
@@ -58,8 +59,9 @@ internal readonly record struct RowBase(
     public static byte[] Encode(ShardForExecution shard, in RecordKey key, in RowView row, Version promised)
     {
         using var bytes = new ByteWriter();
-        // The promise can expire before the batch arrives, so a replica may yet store a row below the promised version
-        // that the quorum has not seen. The bound is therefore at most just above the newest version seen or collected.
+        // The promised version alone is not a safe bound: the promise may expire before the commit, and let in a lower
+        // write that this read has missed. To make that a conflict, cap the bound just above the row that was read and
+        // any tombstones that may have been collected.
         Version collected = GcWatermarks.VersionOf(shard.GcWatermarks.Of(key.Partition).ClosedUpTo);
         Version unseen = Version.Max(row.MaxVersion, collected).Next;
         bytes.WriteVersion(unseen < promised ? unseen : promised);

@@ -30,7 +30,10 @@ internal sealed class RowMirrors(ShardCore shard)
 
     private readonly Dictionary<ulong, Mirror> _byKey = []; // by gate key, a hash of the database and the key
 
-    /// <summary>Whether the shard that stores a row can keep a mirror of it up to date.</summary>
+    /// <summary>
+    /// Whether the shard that stores a row can keep a mirror of it up to date. The row must be in memory, and not be
+    /// stored in chunks (only such rows have a Journal).
+    /// </summary>
     public static bool CanMirror(in RowView row) =>
         row.Large is LargeRow { IsLoaded: true, Journal: null, Length: <= RowBytesMax };
 

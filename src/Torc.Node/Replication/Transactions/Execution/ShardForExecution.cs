@@ -54,7 +54,7 @@ internal sealed class ShardForExecution(Shard shard) : ShardCore(shard)
     public ByteWriter ScratchRow => Shard.ScratchRow; // a reusable buffer for encoding a row
     public ulong Turn => Shard.Turn; // the sequence number of the batch of inputs being handled
     public bool WaitsForSync => Shard.WaitsForSync; // replies wait for the log's fsync
-    // Returns the versions by which WATCH detects writes to a key that is now missing.
+    // For a missing key, returns the versions by which WATCH detects that it was created and deleted again.
     public Absence AbsenceOf(byte keyspace, ushort partition, in RowView row) =>
         Shard.AbsenceOf(keyspace, partition, row);
     // Merges a write into the local row. "finished" is the completed disk read of an earlier attempt, if any.

@@ -46,7 +46,8 @@ internal sealed class SingleKeyCommit(ShardForExecution shard, TransactionSeries
     /// compare-and-set that the replicas refuse falls back to a coordinator that may be far away.
     /// </summary>
     public static bool MayCommit(ShardCore shard, TransactionSeries series, TransactionRow row) =>
-        // Route is set if the key's transactions all run on one shard, and FeedCapture if a change feed covers the key.
+        // Route is set if the series was sent to a shard that handles its contended keys. FeedCapture is set if the
+        // write must also add a change feed entry.
         series is { Client: not null, Route: null, Priority.IsNone: true } && row is { IsChanged: true, IsSmall: true }
         && !(row.Version.IsNone && row.ValueAt(shard.Now.WallMs).Kind == RowKind.None)
         && shard.IsReplicaOf(row.Partition) && shard.View.Map!.Level >= ClusterLevel.SingleKeyCommits

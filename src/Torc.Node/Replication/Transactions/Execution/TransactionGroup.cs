@@ -1,8 +1,8 @@
 namespace Torc.Node.Replication.Transactions.Execution;
 
 /// <summary>
-/// Builds one group of transactions that commit together. It runs them on a <see cref="Workspace"/>, and remembers
-/// whose writes the workspace's rows contain.
+/// Builds one group of transactions that commit together. It runs them on a <see cref="Workspace"/> (private copies of
+/// their rows), and remembers which transactions have run there.
 /// </summary>
 /// <remarks>
 /// There is no undo log, because a transaction rarely stops halfway. When one does, after changing a row that others

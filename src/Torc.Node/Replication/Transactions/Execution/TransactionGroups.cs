@@ -178,9 +178,9 @@ internal sealed class TransactionGroups
     }
 
     /// <summary>
-    /// Whether a series may join the group that is being formed. A write may not join a read that was aborted before:
-    /// the read may use a key that WATCH has claimed. Only read-only work may ignore such a claim, so with the write
-    /// the batch would be aborted again.
+    /// Whether a series may join the group that is being formed. A writing series may not join a group that starts with
+    /// a previously aborted read-only series. The cause of that abort may be a claim by WATCH, which only an entirely
+    /// read-only batch can ignore.
     /// </summary>
     private bool MayJoin(WaitingSeries waiter) =>
         !(_returningClients.AreAwaited && waiter.Series.ClientsOnBusyKeys > 0)

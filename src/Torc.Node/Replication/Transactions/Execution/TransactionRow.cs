@@ -72,8 +72,8 @@ internal sealed class TransactionRow : ITurnRow
     public ReadOnlySpan<byte> Key => _key.Written;
 
     /// <summary>
-    /// The state that the write batch validates. Null below cluster level (feature version) 7, and on a key's only
-    /// replica.
+    /// The version and digest of the row as it was read, which the replicas check at commit. Null below cluster level
+    /// (feature version) 7, and on a key's only replica.
     /// </summary>
     public RowBase? Base { get; set; }
 
@@ -319,7 +319,9 @@ internal sealed class TransactionRow : ITurnRow
         _bytes.Clear();
         _draft?.End();
         _draft = _fetched is null ? null : new LargeDraft(_fetched);
-        _version = Version.IsNone || _draft is not null ? Version : RowWriter.Value(_bytes, Version, _kind, _value, _deadlineMs, _attributes);
+        _version = Version.IsNone || _draft is not null
+            ? Version
+            : RowWriter.Value(_bytes, Version, _kind, _value, _deadlineMs, _attributes);
     }
 
     /// <summary>Empties the row, because the transaction has flushed its database.</summary>
@@ -356,7 +358,8 @@ internal sealed class TransactionRow : ITurnRow
     /// not write only some of its keys.
     /// </summary>
     public bool IsTooLongFor(ShardForExecution shard) =>
-        NeedsChunks(shard) && (_isPatch || Head.HasFieldExpiries || Head.Kind == RowKind.Json || (Head.IsChunked && ExceedsRecordSize(shard))
+        NeedsChunks(shard) && (_isPatch || Head.HasFieldExpiries || Head.Kind == RowKind.Json
+            || (Head.IsChunked && ExceedsRecordSize(shard))
             || (Manifest?.Trees is null
                 && Head.Length + Key.Length + ChunkedRows.RecordOverheadBytes > shard.Chunks.BytesMaxOf(Key)));
 
@@ -379,7 +382,8 @@ internal sealed class TransactionRow : ITurnRow
     /// <summary>For a missing key, the versions by which WATCH detects that it was created and deleted again.</summary>
     public Absence Absence { get; private set; }
 
-    public bool HasKey(byte storageKeyspace, ReadOnlySpan<byte> key) => StorageKeyspace == storageKeyspace && Key.SequenceEqual(key);
+    public bool HasKey(byte storageKeyspace, ReadOnlySpan<byte> key) =>
+        StorageKeyspace == storageKeyspace && Key.SequenceEqual(key);
 
     /// <summary>Returns true once, after the first command that replaces an expired value.</summary>
     public bool ShouldReportExpiryOnce()
@@ -436,7 +440,8 @@ internal sealed class TransactionRow : ITurnRow
         return marked.Written.ToArray();
     }
 
-    public LockedValue ValueAt(long wallMs) => _isPatch ? LockedValue.OfPatch(Head, Version, wallMs) : LockedValue.Of(Head, wallMs);
+    public LockedValue ValueAt(long wallMs) =>
+        _isPatch ? LockedValue.OfPatch(Head, Version, wallMs) : LockedValue.Of(Head, wallMs);
 
     /// <summary>Whether committing the row removes an expired value whose expiry no command has reported.</summary>
     public bool RemovesExpiredAt(long wallMs) =>
@@ -632,7 +637,8 @@ internal sealed class TransactionRow : ITurnRow
     /// Returns the start of the value, including at least its header, or an empty span if the key is not of the given
     /// type.
     /// </summary>
-    public ReadOnlySpan<byte> HeaderOf(RowKind kind) => Head.Kind != kind ? default : _isPatch ? new ValuePatch(Head.Value).Header : Head.Value;
+    public ReadOnlySpan<byte> HeaderOf(RowKind kind) =>
+        Head.Kind != kind ? default : _isPatch ? new ValuePatch(Head.Value).Header : Head.Value;
 
     /// <summary>
     /// A view of the current row. For a large value, it has only the metadata or the patch, and not the elements.
@@ -642,7 +648,8 @@ internal sealed class TransactionRow : ITurnRow
         get
         {
             RowView row = RowView.Absent;
-            bool isRow = _version.IsNone || RowView.TryDecode(_version, _draft is null ? _bytes.Written : _draft.Summary, out row);
+            bool isRow = _version.IsNone
+                || RowView.TryDecode(_version, _draft is null ? _bytes.Written : _draft.Summary, out row);
             Check.That(isRow);
             return row;
         }

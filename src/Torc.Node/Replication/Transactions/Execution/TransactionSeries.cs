@@ -21,8 +21,8 @@ internal abstract class TransactionSeries
     public int CommittedCount { get; set; }
 
     /// <summary>
-    /// The timestamp with which the connection's WATCH has claimed (reserved) its keys, where older work goes first, or
-    /// None to use the time of arrival.
+    /// The series' place in the queue for contended keys, as a timestamp; older goes first. It is set if the
+    /// connection's WATCH has already claimed (reserved) the keys. None means the time of arrival.
     /// </summary>
     public Version Priority { get; protected init; }
 
@@ -66,7 +66,9 @@ internal abstract class TransactionSeries
     /// </summary>
     public virtual bool TryReroute(HomeRoute route) => false;
 
-    /// <summary>Writes a transaction as a <see cref="PortableCall"/>. Returns false if only this node can run it.</summary>
+    /// <summary>
+    /// Serializes a transaction (a call) for an envelope. Returns false if only this node can run it.
+    /// </summary>
     /// <param name="index">The transaction.</param>
     /// <param name="traits">The flags that depend on the transaction's position in the envelope.</param>
     /// <param name="withScripts">Whether to send the source text of scripts instead of their hashes.</param>

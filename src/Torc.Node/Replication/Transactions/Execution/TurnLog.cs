@@ -72,7 +72,7 @@ internal sealed class TurnLog(ShardForExecution shard) : IResumable
             Finish([.. keys]);
     }
 
-    /// <summary>Whether the current record contains a key, or another key with the same hash.</summary>
+    /// <summary>Whether the current record contains a key, given the hash of its database and name.</summary>
     public bool Contains(ulong gateKey)
     {
         if (!_isSorted)

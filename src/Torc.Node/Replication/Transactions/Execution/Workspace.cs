@@ -108,7 +108,7 @@ internal sealed class Workspace(ShardForExecution shard, FetchedRows fetched)
     public bool IgnoresReadLocks { get; set; }
 
     /// <summary>
-    /// Whether only plain read commands have used the rows (<see cref="BatchProposal.ValidatesOnce"/>).
+    /// Whether only plain read commands have used the rows, so that the commit validates them once instead of twice.
     /// </summary>
     public bool HasOnlyReads { get; private set; } = true;
 
@@ -380,7 +380,7 @@ internal sealed class Workspace(ShardForExecution shard, FetchedRows fetched)
         if (copy is not null)
             return Draft(key, copy.View(), copy.Bounds);
         FindOutcome outcome = shard.Rows.Read(key, null, shard.Outbox, out RowView found, out _);
-        // the row is on disk; load it through a fetch request to this shard
+        // The row is on disk. Load it through a fetch request to this shard.
         if (outcome == FindOutcome.Cold && !IsOnlyReplica)
         {
             FetchedRow? cold = LocateCopy(key, Promises.GateKeyOf(key), AllowsDryRun);

@@ -25,8 +25,11 @@ internal readonly record struct AwaitedRow(RowKind Kind, Version Seen, long Sinc
     public static AwaitedRow Of(CommandBuffer arguments) => arguments.Count < FirstIndex + ArgumentCount
         ? default
         : new AwaitedRow(
-            (RowKind)NumberArgument.At(arguments, FirstIndex), new Version(NumberArgument.At(arguments, FirstIndex + 1), NumberArgument.At(arguments, FirstIndex + 2)),
-            (long)NumberArgument.At(arguments, FirstIndex + 3), (int)NumberArgument.At(arguments, FirstIndex + 4), NumberArgument.At(arguments, FirstIndex + 5) != 0);
+            (RowKind)NumberArgument.At(arguments, FirstIndex),
+            new Version(NumberArgument.At(arguments, FirstIndex + 1), NumberArgument.At(arguments, FirstIndex + 2)),
+            (long)NumberArgument.At(arguments, FirstIndex + 3),
+            (int)NumberArgument.At(arguments, FirstIndex + 4),
+            NumberArgument.At(arguments, FirstIndex + 5) != 0);
 
     public void AddTo(CommandBuffer arguments)
     {
@@ -38,5 +41,6 @@ internal readonly record struct AwaitedRow(RowKind Kind, Version Seen, long Sinc
         NumberArgument.Add(arguments, EndsOnKeyDeletion ? 1UL : 0);
     }
 
-    public bool IsMetBy(in RowView row, bool isLive) => Kind == RowKind.None || (isLive && row.Kind == Kind ? row.MaxVersion != Seen : EndsOnKeyDeletion);
+    public bool IsMetBy(in RowView row, bool isLive) =>
+        Kind == RowKind.None || (isLive && row.Kind == Kind ? row.MaxVersion != Seen : EndsOnKeyDeletion);
 }

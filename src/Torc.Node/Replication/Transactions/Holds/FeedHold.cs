@@ -55,9 +55,9 @@ internal struct FeedHold
             hold.Shard.ReplacedRequests.TryFind(hold.RecordKey, row, Sought, out byte[] own) ? own : SoughtReply;
         if (recorded is null)
             return [];
-        // Transactions record a bare reply. A reply with a version tag in front comes from a single-key write made
-        // before the key had a change feed. That write may never have reached a quorum, so its reply is omitted.
-        // ReplyOf strips the tag, so an unchanged length means that there is none.
+        // Pass the reply on only if its write is known to be committed. That is true of a transaction, but a single-key
+        // write from before the feed existed may never have reached a quorum. Only the latter prefixes its recorded
+        // reply with a version, which ReplyOf strips, so equal lengths identify a transaction.
         bool isCommitted = hold.Replicas.Length == 1 || RecordedReply.ReplyOf(recorded).Length == recorded.Length;
         return AppliedRequests.Encode(Sought, hold.Shard.Now.WallMs, isCommitted ? recorded : []);
     }

@@ -15,7 +15,8 @@ internal sealed class HoldClaim(ShardForHolds shard)
     /// Flags in the low bits of a hold ID. In order, they mean that the transaction was aborted before, that it holds
     /// other keys, and that it has asked for another key just before this one.
     /// </summary>
-    public const ulong IsRetry = 1, HoldsOtherKeys = 2, RequestsOtherKeys = 4, Flags = IsRetry | HoldsOtherKeys | RequestsOtherKeys;
+    public const ulong IsRetry = 1, HoldsOtherKeys = 2, RequestsOtherKeys = 4,
+        Flags = IsRetry | HoldsOtherKeys | RequestsOtherKeys;
 
     /// <summary>Bounds the wait for older claims, because their owners may be waiting for this transaction.</summary>
     private const int YieldMsMax = 60;

@@ -19,11 +19,11 @@ internal static class HoldCommands
 {
     /// <summary>
     /// <c>torc.hold key hold-id [[now] [novalue] | awaited]</c>: waits for the key and holds it. The reply has the
-    /// row's length, its <see cref="LockedValue"/>, its version, the version that the transaction's write will get, and
-    /// whether a quorum is known to have the row. For a large row, the value is an empty patch. With an
-    /// <see cref="AwaitedRow"/>, the key is held once a matching row exists, and the reply is <see cref="WaitTimedOutReply"/> on
-    /// a timeout. With <see cref="NoWait"/>, the request is refused if another transaction holds the key or waits for
-    /// it.
+    /// row's length, its value, its version, the version that the transaction's write will get, and whether a quorum is
+    /// known to have the row. A large value is not sent, and an empty patch (diff) takes its place.
+    /// A blocking command such as BLPOP passes an <see cref="AwaitedRow"/>. The key is then held once a matching row
+    /// exists, and the reply is <see cref="WaitTimedOutReply"/> on a timeout. With <see cref="NoWait"/>, the request is
+    /// refused if another transaction holds the key or waits for it.
     /// </summary>
     public const string Hold = "torc.hold";
 
@@ -74,17 +74,20 @@ internal static class HoldCommands
     [
         new()
         {
-            Name = Hold, Arity = -3, Kind = CommandKind.Lock, Flags = CommandFlags.Internal | CommandFlags.ReadOnly, Keys = KeyPositions.One,
+            Name = Hold, Arity = -3, Kind = CommandKind.Lock, Flags = CommandFlags.Internal | CommandFlags.ReadOnly,
+            Keys = KeyPositions.One,
             Summary = "Holds a key for a transaction.",
         },
         new()
         {
-            Name = Release, Arity = 3, Kind = CommandKind.Lock, Flags = CommandFlags.Internal | CommandFlags.ReadOnly, Keys = KeyPositions.One,
+            Name = Release, Arity = 3, Kind = CommandKind.Lock, Flags = CommandFlags.Internal | CommandFlags.ReadOnly,
+            Keys = KeyPositions.One,
             Summary = "Releases a held key.",
         },
         new()
         {
-            Name = Extend, Arity = 3, Kind = CommandKind.Lock, Flags = CommandFlags.Internal | CommandFlags.ReadOnly, Keys = KeyPositions.One,
+            Name = Extend, Arity = 3, Kind = CommandKind.Lock, Flags = CommandFlags.Internal | CommandFlags.ReadOnly,
+            Keys = KeyPositions.One,
             Summary = "Checks that a held key is unchanged, and extends the hold.",
         },
         new()
@@ -94,7 +97,9 @@ internal static class HoldCommands
         },
         new()
         {
-            Name = WaitUntilLogged, Arity = 1, Kind = CommandKind.Lock, Flags = CommandFlags.Internal | CommandFlags.ReadOnly, Summary = "Waits for the log.",
+            Name = WaitUntilLogged, Arity = 1, Kind = CommandKind.Lock,
+            Flags = CommandFlags.Internal | CommandFlags.ReadOnly,
+            Summary = "Waits for the log.",
         },
         RemoteRunCommand.Spec,
         new()
@@ -127,9 +132,9 @@ internal static class HoldCommands
     public static bool IsNoValue(Request request) => HasOption(request, NoValue);
 
     /// <summary>
-    /// Asks the coordinator to look for a client's request ID, to detect a retry. The <see cref="RowBase"/> in the
-    /// reply must include the ID if any replica of the quorum remembers it. The option consists of the ID's eight
-    /// bytes, takes the place of <see cref="NoValue"/>, and needs cluster level 9.
+    /// Asks the coordinator to look for a client's request ID, to detect a retry. The reply must include the ID if any
+    /// replica of the quorum remembers it. The option consists of the ID's eight bytes, takes the place of
+    /// <see cref="NoValue"/>, and needs cluster level 9.
     /// </summary>
     public static void AddRequestIdToCheck(Request hold, RequestId id)
     {
@@ -159,8 +164,9 @@ internal static class HoldCommands
     }
 
     /// <summary>
-    /// Writes the reply to a hold request. From cluster level 7 it ends with the encoded <see cref="RowBase"/>. If a
-    /// change feed covers the key and the key has expired, a <see cref="Feeds.CapturedChange"/> follows.
+    /// Writes the reply to a hold request. From cluster level 7 it ends with the encoded <see cref="RowBase"/>, by
+    /// which the commit checks that the row is unchanged. If a change feed covers the key and the key has expired, a
+    /// description of that expiry for the feed follows.
     /// </summary>
     public static void WriteReply(
         ByteWriter reply, in RowView row, in LockedValue value, Version newVersion, bool isOnQuorum, byte[]? rowBase,

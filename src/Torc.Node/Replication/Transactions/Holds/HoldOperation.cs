@@ -90,8 +90,8 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
 
     /// <summary>
     /// The request ID to send with the quorum read. If the transaction must detect a retry, it is the client's ID,
-    /// which the replicas look up. Otherwise it is the hold request's own ID, by which the recovery of an unfinished
-    /// write batch avoids waiting for that same batch.
+    /// which the replicas look up. Otherwise it is the hold request's own ID. Replicas delay reads of keys in an
+    /// unfinished write batch, unless that ID shows that the hold is recovering the batch.
     /// </summary>
     protected override RequestId PromiseRequestId => _feed.IsSeeking ? _feed.Sought : Request.RequestId;
 
@@ -320,13 +320,20 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
         Shard.WriteCounts.CountHold();
         Register();
         DeadlineMicros = Shard.Deadline(Shard.Options.OperationTimeoutMs);
-        Request = new Request { Spec = holdRequest.Spec, Kind = holdRequest.Kind, Keyspace = holdRequest.Keyspace, WriteLevel = holdRequest.WriteLevel };
+        Request = new Request
+        {
+            Spec = holdRequest.Spec,
+            Kind = holdRequest.Kind,
+            Keyspace = holdRequest.Keyspace,
+            WriteLevel = holdRequest.WriteLevel
+        };
         Request.Arguments.Add(holdRequest.Arguments[0]);
         Request.Arguments.Add(holdRequest.Key);
         Request.RouteByKey(1, Map);
         Request.ApplyPolicy(Map);
         // Whether the row is safe to reveal without first writing it back to a quorum.
-        bool isAgreed = (Replicas.Length == 1 || ReadPhase.IsAgreed || row.HasCounterTotals) && Shard.ChosenVersions.MayShowToTransaction(this, row);
+        bool isAgreed = (Replicas.Length == 1 || ReadPhase.IsAgreed || row.HasCounterTotals)
+            && Shard.ChosenVersions.MayShowToTransaction(this, row);
         // If the replicas disagree, the row may have to be written back, which requires its value.
         bool omitsValue = HoldCommands.IsNoValue(holdRequest) && isAgreed && Request.Policy == KeyspacePolicy.Lww
             && LockedValue.HasUsableHeader(row, Shard.Now.WallMs);
@@ -380,7 +387,9 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
 
     public override void OnPeerDown(ushort node)
     {
-        bool isFromNode = _state is State.Acquiring or State.Waiting ? Request.Session is null && Request.OriginNode == node : _isFromPeer && _origin == node;
+        bool isFromNode = _state is State.Acquiring or State.Waiting
+            ? Request.Session is null && Request.OriginNode == node
+            : _isFromPeer && _origin == node;
         if (isFromNode && _state is not (State.Committing or State.InBatch))
             GiveUp();
         else if (_state is State.Acquiring or State.Committing || _confirming is not null)
@@ -481,7 +490,8 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
         bool isPromised = Replicas.Length == 1
             ? Shard.Locks.HolderOf(GateKey) is null
             : Shard.Promises.Give(RecordKey, _stamp, CompletedRead, Shard.Outbox, out _) == PromiseOutcome.Given;
-        bool isValidLocally = Shard.Rows.Read(RecordKey, CompletedRead, Shard.Outbox, out RowView row, out _) is FindOutcome.Found or FindOutcome.NotFound
+        bool isValidLocally = Shard.Rows.Read(RecordKey, CompletedRead, Shard.Outbox, out RowView row, out _)
+            is FindOutcome.Found or FindOutcome.NotFound
             && row.MaxVersion <= _version && isPromised && !Shard.LegacyBatches.BlocksPromise(GateKey, RequestId.None);
         if (!isValidLocally || Replicas.Length == 1)
         {
@@ -563,7 +573,9 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
     private bool TryReadLocked(out RowView row)
     {
         row = Row;
-        return !_isLarge || (Shard.Rows.Read(RecordKey, CompletedRead, Shard.Outbox, out row, out _) == FindOutcome.Found && row.Digest == Row.Digest);
+        return !_isLarge
+            || (Shard.Rows.Read(RecordKey, CompletedRead, Shard.Outbox, out row, out _) == FindOutcome.Found
+            && row.Digest == Row.Digest);
     }
 
     private sealed class RemoteRunRetry(ShardForHolds shard, Request request, PageFaults faults) : IResumable

@@ -89,7 +89,9 @@ internal readonly ref struct LockedValue(RowKind kind, ReadOnlySpan<byte> value,
         return new LockedValue((RowKind)reader.ReadByte(), value, reader.ReadInt64(), reader.ReadVersion())
         {
             IsManifest = reader.ReadByte() != 0,
-            Attributes = reader.Remaining == 0 ? default : new ItemAttributes(reader.ReadUInt64(), reader.ReadUInt32(), (ItemMarks)reader.ReadByte()),
+            Attributes = reader.Remaining == 0
+                ? default
+                : new ItemAttributes(reader.ReadUInt64(), reader.ReadUInt32(), (ItemMarks)reader.ReadByte()),
         };
     }
 

@@ -85,8 +85,8 @@ internal sealed class RemoteCommands(int rowBytes, RowCapture? capture = null)
     public bool TryAnswer(Request request, ByteWriter reply, out KeyEventList events)
     {
         using var command = new ByteWriter();
-        // The operation number seeds random choices, so using the command's position makes repeated commands such as
-        // SPOP choose different elements.
+        // The coordinator seeds random choices with the message's "operation" field. Setting it to the command's
+        // position makes repeated commands such as SPOP choose different elements.
         ForwardMessage.WriteBody(command, operation: (ulong)_next, request);
         if (_next == _commands.Count || !command.Written.SequenceEqual(_commands[_next]))
         {

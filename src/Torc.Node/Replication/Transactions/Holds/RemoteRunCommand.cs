@@ -94,7 +94,9 @@ internal static class RemoteRunCommand
         {
             answer.Clear();
             KeyEventList events = default;
-            if (ForwardMessage.TryRead(new PeerMessage(PeerMessageKind.Forward, request.Partition, 0, arguments[at]), shard.Commands, shard.View.Map!, command))
+            if (ForwardMessage.TryRead(
+                new PeerMessage(PeerMessageKind.Forward, request.Partition, 0, arguments[at]),
+                shard.Commands, shard.View.Map!, command))
                 events = row.Run(command, now, shard.ForExecution, answer, faults.AfterReplies(reply.Length));
             else
                 answer.Error("ERR the key's coordinator does not support this command; upgrade that node"u8);

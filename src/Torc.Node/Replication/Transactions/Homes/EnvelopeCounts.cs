@@ -13,7 +13,9 @@ public readonly record struct EnvelopeCounts(long Sent, long Recovered, long Can
     public EnvelopeCounts Plus(EnvelopeCounts other) =>
         new(Sent + other.Sent, Recovered + other.Recovered, Cancelled + other.Cancelled, Unknown + other.Unknown);
 
-    /// <summary>Counts a settlement by its results (see <see cref="Settlement"/>).</summary>
+    /// <summary>
+    /// Counts a settlement. Its results are null if it failed, and empty if it canceled the envelope.
+    /// </summary>
     internal EnvelopeCounts WithSettlement(byte[]? results) => results switch
     {
         null => this with { Unknown = Unknown + 1 },

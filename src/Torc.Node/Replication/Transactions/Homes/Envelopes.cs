@@ -143,7 +143,8 @@ internal sealed class Envelopes(ShardForHomes shard)
         for (; count < countMax && series.CommittedCount + count < series.Count && _calls.Length < BytesMax; count++)
         {
             int start = _calls.Length;
-            CallTraits traits = (count > 0 ? CallTraits.SameConnection : 0) | (series.ClientsOnBusyKeys > 0 ? CallTraits.BusyKeys : 0);
+            CallTraits traits = (count > 0 ? CallTraits.SameConnection : 0)
+                | (series.ClientsOnBusyKeys > 0 ? CallTraits.BusyKeys : 0);
             if (series.TryWriteCall(series.CommittedCount + count, traits, entry.SendsScripts, _calls)
                 && _calls.Length - start <= BytesMax)
                 continue;

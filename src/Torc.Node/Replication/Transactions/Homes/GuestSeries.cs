@@ -36,7 +36,8 @@ internal sealed class GuestSeries : TransactionSeries
         _calls = calls;
         _runs = new Run[calls.Count];
         Count = calls.Count;
-        ClientsOnBusyKeys = calls.Count(static guest => guest.Call.Has(CallTraits.BusyKeys) && !guest.Call.Has(CallTraits.SameConnection));
+        ClientsOnBusyKeys = calls.Count(static guest =>
+            guest.Call.Has(CallTraits.BusyKeys) && !guest.Call.Has(CallTraits.SameConnection));
         IsReadOnly = calls.TrueForAll(static guest =>
             guest.Call.Commands.TrueForAll(static command => command.Spec.Has(CommandFlags.ReadOnly)));
     }

@@ -17,7 +17,7 @@ internal enum CallTraits : byte
     /// <summary>The commands were queued between MULTI and EXEC. Otherwise there is exactly one.</summary>
     MultiExec = 2,
 
-    /// <summary>The client is connected to the port for cluster clients.</summary>
+    /// <summary>The client is connected to the port that speaks the Redis Cluster protocol.</summary>
     ClusterClient = 4,
 
     /// <summary>

@@ -159,8 +159,8 @@ internal sealed class ShardHomes(ShardForHomes shard)
     }
 
     /// <summary>
-    /// Sends an envelope's outcome to its origin. Commits.Links delays the message until this shard's log record of the
-    /// commit is durable, so that no client sees a result that a crash could undo.
+    /// Sends an envelope's outcome to its origin. It goes through the commit protocol's sender (Links), which never
+    /// reveals a commit before it is in the log, so that no client sees a result that a crash could undo.
     /// </summary>
     private void Reply(ushort origin, EnvelopeHeader header, EnvelopeOutcome outcome, ReadOnlySpan<byte> results)
     {

@@ -11,7 +11,7 @@ internal sealed class BatchHandoff(ShardForLegacyCommits shard, LegacyBatch batc
     public void Begin()
     {
         Request request = BatchRecovery.NewRequest(shard, CommitBatchCommand.Name, this);
-        // Send full rows where possible, because the other node may lack the rows that the batch's patches apply to.
+        // The batch may contain diffs. Send full rows where possible, because the other node may lack their base rows.
         BatchRecovery.BuildCommitRequest(request, batch.WithFullRowsFrom(shard), shard);
         shard.Route(request);
     }

@@ -73,7 +73,7 @@ internal abstract class BatchOperation(ShardForLegacyCommits shard, LegacyBatch 
     private void Acknowledge(int replica, ushort node, bool isInSync)
     {
         bool counts = JointRules.CountsTowardQuorum(Map, batch.Partition, node, isInSync);
-        // "Reflected" tells the quorum that the replica accepted this write, as opposed to keeping a newer version.
+        // "reflected" means that the replica accepted this write, instead of keeping a newer version.
         _quorum.Acknowledge(replica, reflected: true, Version.None, counts);
     }
 

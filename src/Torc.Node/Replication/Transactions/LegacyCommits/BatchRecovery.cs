@@ -58,7 +58,9 @@ internal sealed class BatchRecovery(ShardForLegacyCommits shard, LegacyBatch bat
         for (int index = 0; index < entries.Length; index++)
         {
             ReadOnlySpan<byte> key = CommitBatchCommand.KeyOf(request, index, out byte keyspace);
-            entries[index] = BatchEntry.Of(keyspace, key, CommitBatchCommand.VersionOf(request, index), CommitBatchCommand.ValueOf(request, index));
+            entries[index] = BatchEntry.Of(
+                keyspace, key, CommitBatchCommand.VersionOf(request, index),
+                CommitBatchCommand.ValueOf(request, index));
         }
         return new LegacyBatch(request.RequestId, request.Partition, entries);
     }
@@ -67,7 +69,8 @@ internal sealed class BatchRecovery(ShardForLegacyCommits shard, LegacyBatch bat
     public static void BuildCommitRequest(Request request, LegacyBatch batch, ShardCore shard)
     {
         foreach (BatchEntry entry in batch.Entries)
-            CommitBatchCommand.Add(request.Arguments, entry.Keyspace, entry.Key, hold: 0, entry.ValueAt(shard.Now.WallMs), entry.Stamp);
+            CommitBatchCommand.Add(
+                request.Arguments, entry.Keyspace, entry.Key, hold: 0, entry.ValueAt(shard.Now.WallMs), entry.Stamp);
         (request.RequestId, request.MayBeApplied) = (batch.Id, true);
         request.RouteByKey(1, shard.View.Map!);
     }
@@ -110,7 +113,8 @@ internal sealed class BatchRecovery(ShardForLegacyCommits shard, LegacyBatch bat
             held[index] is { } key && entry.LacksBaseIn(key.Row)
             ? entry.WithFullRowFrom(shard, batch.Partition)
             : entry)];
-        RowState[] found = [.. entries.Select((entry, index) => held[index] is { } key ? Classify(entry, key.Row) : RowState.Superseded)];
+        RowState[] found = [.. entries.Select((entry, index) =>
+            held[index] is { } key ? Classify(entry, key.Row) : RowState.Superseded)];
         bool isObsolete = IsObsolete(found);
         bool isMissingRows = Array.IndexOf(held, null) >= 0 || (!isObsolete && Array.IndexOf(found, RowState.LacksBase) >= 0);
         Request commit = NewRequest(CommitBatchCommand.Name);
@@ -147,7 +151,8 @@ internal sealed class BatchRecovery(ShardForLegacyCommits shard, LegacyBatch bat
     /// <summary>
     /// Returns true if the batch finished earlier or never committed, so that none of it may be written.
     /// </summary>
-    public static bool IsObsolete(RowState[] found) => Array.IndexOf(found, RowState.Applied) < 0 && Array.IndexOf(found, RowState.Superseded) >= 0;
+    public static bool IsObsolete(RowState[] found) =>
+        Array.IndexOf(found, RowState.Applied) < 0 && Array.IndexOf(found, RowState.Superseded) >= 0;
 
     /// <summary>
     /// Classifies a row. Without a client, recovery is running on a replica that stores the batch. Such a replica keeps
@@ -212,7 +217,14 @@ internal sealed class BatchRecovery(ShardForLegacyCommits shard, LegacyBatch bat
     public static Request NewRequest(ShardForLegacyCommits shard, string command, IRequestOwner owner)
     {
         CommandSpec spec = shard.Commands.Find(command)!;
-        var request = new Request { Spec = spec, Kind = spec.Kind, Protocol = RespProtocol.Resp2, Owner = owner, OriginNode = shard.View.Self };
+        var request = new Request
+        {
+            Spec = spec,
+            Kind = spec.Kind,
+            Protocol = RespProtocol.Resp2,
+            Owner = owner,
+            OriginNode = shard.View.Self
+        };
         request.Arguments.Add(spec.NameBytes);
         return request;
     }

@@ -6,8 +6,8 @@ using Torc.Storage;
 namespace Torc.Node.Replication.Transactions.LegacyCommits;
 
 /// <summary>
-/// The replica's side of a write batch: handles each <see cref="LegacyBatchMessage"/> that <see cref="ReplicaRequests"/>
-/// receives, using <see cref="PendingBatches"/>.
+/// The replica's side of the older commit protocol. It stores, applies or discards a write batch (a transaction's
+/// writes to one partition), as each <see cref="LegacyBatchMessage"/> requests.
 /// </summary>
 internal sealed class BatchRequests(ShardForLegacyCommits shard)
 {
@@ -63,5 +63,6 @@ internal sealed class BatchRequests(ShardForLegacyCommits shard)
     }
 
     private void Answer(ushort from, in PeerMessage message, ulong operation, WriteStatus status, Version winner) =>
-        new WriteReply(operation, status, shard.IsInSync(message.Partition), winner).Write(shard.Outbox.WhenDurable(from), message.Partition);
+        new WriteReply(operation, status, shard.IsInSync(message.Partition), winner)
+            .Write(shard.Outbox.WhenDurable(from), message.Partition);
 }

@@ -6,9 +6,9 @@ namespace Torc.Node.Replication.Transactions.LegacyCommits;
 
 /// <summary>
 /// The internal command <c>torc.keepset (key keyspace hold value stamp actor)+</c>, which
-/// <see cref="CommitBatchOperation"/> runs. It atomically writes a new <see cref="LockedValue"/> to several keys of one
-/// partition, and releases their holds (locks at the coordinator). The stamp and actor are the new row's version, which
-/// was assigned when the hold was taken. The reply is null if a hold has been lost.
+/// <see cref="CommitBatchOperation"/> runs. It atomically writes new values to several keys of one partition, and
+/// releases their holds (locks at the coordinator). The stamp (timestamp) and actor (writer ID) form the new row's
+/// version, which was assigned when the hold was taken. The reply is null if a hold has been lost.
 /// </summary>
 internal static class CommitBatchCommand
 {
@@ -31,7 +31,8 @@ internal static class CommitBatchCommand
 
     public static int EntryCountOf(Request request) => (request.Arguments.Count - FirstEntryIndex) / ArgumentsPerEntry;
 
-    public static void Add(CommandBuffer to, byte keyspace, ReadOnlySpan<byte> key, ulong hold, in LockedValue value, Version version)
+    public static void Add(
+        CommandBuffer to, byte keyspace, ReadOnlySpan<byte> key, ulong hold, in LockedValue value, Version version)
     {
         to.Add(key);
         NumberArgument.Add(to, keyspace);

@@ -44,7 +44,8 @@ internal sealed class CommitBatchOperation : BatchOperation, IResumable
         var keys = new HoldOperation?[CommitBatchCommand.EntryCountOf(request)];
         for (int index = 0; index < keys.Length; index++)
         {
-            ulong keyHash = StableHash.Hash64(CommitBatchCommand.KeyOf(request, index, out byte keyspace)), gateKey = Request.GateKeyOf(keyspace, keyHash);
+            ulong keyHash = StableHash.Hash64(CommitBatchCommand.KeyOf(request, index, out byte keyspace)),
+                gateKey = Request.GateKeyOf(keyspace, keyHash);
             keys[index] = HoldOperation.Find(shard.ForHolds, gateKey, CommitBatchCommand.HoldIdOf(request, index));
         }
         return keys;

@@ -46,7 +46,9 @@ internal static class CommitKeyCommand
         CommandBuffer arguments = context.Arguments;
         var expected = new Version(NumberArgument.At(arguments, StampAt), NumberArgument.At(arguments, StampAt + 1));
         var value = LockedValue.Read(arguments[ValueAt], arguments[ValueAt + 1]);
-        if (expected.IsNone ? context.IsLive : context.Row.MaxVersion != expected || (value.IsPatch && !value.IsPatchFor(context.Row)))
+        if (expected.IsNone
+            ? context.IsLive
+            : context.Row.MaxVersion != expected || (value.IsPatch && !value.IsPatchFor(context.Row)))
         {
             var newVersion = new Version(NumberArgument.At(arguments, StampAt + 2), NumberArgument.At(arguments, StampAt + 3));
             // Only read-modify-writes store request IDs in a row, so a row without them comes from a plain write.
