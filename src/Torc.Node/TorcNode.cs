@@ -70,7 +70,8 @@ public sealed class TorcNode
     private long _capturedTransactions; // the last ID from NextFeedTransactionId
 
     public TorcNode(
-        NodeIdentity identity, FormationSettings settings, NodeOptions options, RespLimits limits, INodeHost host, CommandTable commands)
+        NodeIdentity identity, FormationSettings settings, NodeOptions options, RespLimits limits,
+            INodeHost host, CommandTable commands)
     {
         Identity = identity;
         Options = options;
@@ -106,8 +107,8 @@ public sealed class TorcNode
     public PipelineBudget Pipelines { get; } = new(); // admission control for pipelined commands
 
     /// <summary>
-    /// Takes the bytes that a shard has just allocated, and returns whether the process is above its memory limit. The
-    /// host sets it, and must make it return false again soon. Any thread may call it.
+    /// A callback from the host. It takes the number of bytes that a shard has just allocated, and returns whether the
+    /// process is above its memory limit. It must not return true for long. Any thread may call it.
     /// </summary>
     public Func<long, bool> MemoryBrake { get; set; } = static _ => false;
 
@@ -145,8 +146,8 @@ public sealed class TorcNode
     public Actor Actor { get; private set; }
 
     /// <summary>
-    /// Until the node has its first map, this may be only an upper bound. The shards are open by then, so a table that
-    /// they have sized with it can be longer than the final count.
+    /// The number of partitions. Until the node has its first map, this may be only an upper bound. The shards open
+    /// before that, so their per-partition tables can be longer than the final count.
     /// </summary>
     public int PartitionCount { get; private set; }
 
@@ -268,7 +269,8 @@ public sealed class TorcNode
 
     /// <summary>Returns the node that would coordinate the request now.</summary>
     internal int CoordinatorOf(Request request) => Router.Coordinator(
-        View, request.RoutedKind, request.Partition, CanServeHere(request.Partition, request.HasLocalLevel), request.HasLocalLevel);
+        View, request.RoutedKind, request.Partition,
+            CanServeHere(request.Partition, request.HasLocalLevel), request.HasLocalLevel);
 
     /// <summary>
     /// Whether a coordinator may have to wait for other replicas. The coordinator may have a newer map with more
@@ -279,7 +281,9 @@ public sealed class TorcNode
     /// <inheritdoc cref="Shard.WaitsForSync"/>
     internal bool WaitsForSync => Shards[0].WaitsForSync;
 
-    /// <summary>Whether this node remains in a partition's shrinking replica set and has not caught up yet.</summary>
+    /// <summary>
+    /// Whether a partition is losing replicas, and this node's replica, which will remain, has not caught up yet.
+    /// </summary>
     public bool IsBehindHere(int partition) => _shards[ShardOf(partition)] is { } shard && shard.IsBehind(partition);
 
     /// <summary>
@@ -471,5 +475,6 @@ public sealed class TorcNode
     /// <param name="address">The client's address.</param>
     /// <param name="localAddress">The address to which the client connected.</param>
     /// <param name="isClusterClient">Whether the client connected to the port for cluster clients.</param>
-    public Session OpenSession(long id, string address, string localAddress, bool isClusterClient = false) => new(this, id, address, localAddress, isClusterClient);
+    public Session OpenSession(long id, string address, string localAddress, bool isClusterClient = false) =>
+        new(this, id, address, localAddress, isClusterClient);
 }

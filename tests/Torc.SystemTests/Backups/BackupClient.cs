@@ -14,7 +14,8 @@ internal static class BackupClient
     /// Options for fast tests: small segments, which compaction removes during a test, and frequent polling of the
     /// backup destination.
     /// </summary>
-    internal static string[] FastOptions { get; } = ["--backup-archive-interval-ms=100", "--segment-bytes=1mb", "--shards=2", "--partitions=16"];
+    internal static string[] FastOptions { get; } =
+        ["--backup-archive-interval-ms=100", "--segment-bytes=1mb", "--shards=2", "--partitions=16"];
 
     internal static RespValue Backup(this TorcNode node, params string[] words)
     {
@@ -35,7 +36,8 @@ internal static class BackupClient
         return node.BackupInfo(id);
     }
 
-    internal static void Until(this TorcNode node, string what, Func<bool> condition) => Wait.Until(what, condition, WaitTimeout, () => node.Process.Errors);
+    internal static void Until(this TorcNode node, string what, Func<bool> condition) =>
+        Wait.Until(what, condition, WaitTimeout, () => node.Process.Errors);
 
     internal static void Set(this TorcNode node, string setting, string value)
     {

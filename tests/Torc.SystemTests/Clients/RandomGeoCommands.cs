@@ -14,7 +14,8 @@ internal sealed class RandomGeoCommands(int seed)
     /// </summary>
     private const string Distances = "d";
 
-    private static readonly string[] Names = [.. Enumerable.Range(0, 60).Select(static name => name.ToString(CultureInfo.InvariantCulture))];
+    private static readonly string[] Names =
+        [.. Enumerable.Range(0, 60).Select(static name => name.ToString(CultureInfo.InvariantCulture))];
 
     private readonly Random _random = new(seed);
 
@@ -25,7 +26,8 @@ internal sealed class RandomGeoCommands(int seed)
         3 => [Pick("GEOPOS", "GEOHASH"), Key(), Name(), Name()],
         4 => ["GEODIST", Key(), Name(), Name(), .. Maybe(Unit())],
         5 => ["GEORADIUS", Key(), .. Point(), Size(), Unit(), .. Limits(), .. WithOptions()],
-        6 => ["GEORADIUS", Key(), .. Point(), Size(), Unit(), .. Limits(), .. _random.Next(2) == 0 ? ["STORE", Key()] : (string[])["STOREDIST", Distances]],
+        6 => ["GEORADIUS", Key(), .. Point(), Size(), Unit(), .. Limits(),
+            .. _random.Next(2) == 0 ? ["STORE", Key()] : (string[])["STOREDIST", Distances]],
         7 => ["GEORADIUSBYMEMBER_RO", Key(), Name(), Size(), Unit(), .. Limits(), .. WithOptions()],
         8 => _random.Next(3) > 0
             ? ["GEOSEARCHSTORE", Key(), Key(), .. Area(), .. Limits()]

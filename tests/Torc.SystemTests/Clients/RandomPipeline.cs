@@ -40,5 +40,6 @@ internal sealed class RandomPipeline(int seed)
     private string Key() => string.Create(CultureInfo.InvariantCulture, $"twin:{_generation}:{_random.Next(Keys)}");
 
     /// <summary>Returns a random value, which is usually a number so that INCR can succeed.</summary>
-    private string Value() => string.Create(CultureInfo.InvariantCulture, $"{(_random.Next(4) == 0 ? "v" : "")}{_random.Next(100)}");
+    private string Value() =>
+        string.Create(CultureInfo.InvariantCulture, $"{(_random.Next(4) == 0 ? "v" : "")}{_random.Next(100)}");
 }

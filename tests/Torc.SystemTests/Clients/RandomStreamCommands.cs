@@ -37,7 +37,8 @@ internal sealed class RandomStreamCommands(int seed)
     {
         _ms += _random.Next(3) == 0 ? 1 : 0;
         string id = _random.Next(3) switch { 0 => $"{_ms}-*", 1 => $"{_ms}-{_random.Next(40)}", _ => Id() };
-        return ["XADD", key, .. Maybe("NOMKSTREAM"), .. (_random.Next(5) == 0 ? Trim() : []), id, .. Many(() => [Pick(Fields), Number(100)])];
+        return ["XADD", key, .. Maybe("NOMKSTREAM"), .. (_random.Next(5) == 0 ? Trim() : []), id,
+            .. Many(() => [Pick(Fields), Number(100)])];
     }
 
     private string[] Removal(string key) => _random.Next(3) switch
@@ -83,26 +84,32 @@ internal sealed class RandomStreamCommands(int seed)
             default:
                 foreach (string name in Consumers)
                     _following.Enqueue(["XGROUP", "CREATECONSUMER", key, group, name]);
-                return ["XGROUP", "CREATE", key, group, Pick("$", "0", Id()), .. Maybe("MKSTREAM"), .. Maybe("ENTRIESREAD", Number(9))];
+                return ["XGROUP", "CREATE", key, group, Pick("$", "0", Id()),
+                    .. Maybe("MKSTREAM"), .. Maybe("ENTRIESREAD", Number(9))];
         }
     }
 
     private string[] ReadGroup()
     {
-        string[] before = ["XREADGROUP", "GROUP", GroupName(), Pick(Consumers), .. Maybe("COUNT", Number(5)), .. Maybe("NOACK"), "STREAMS"];
-        return _random.Next(4) == 0 ? [.. before, Key(), Key(), ">", Pick(">", "0", Id())] : [.. before, Key(), Pick(">", ">", "0", Id())];
+        string[] before =
+            ["XREADGROUP", "GROUP", GroupName(), Pick(Consumers), .. Maybe("COUNT", Number(5)), .. Maybe("NOACK"), "STREAMS"];
+        return _random.Next(4) == 0
+            ? [.. before, Key(), Key(), ">", Pick(">", "0", Id())]
+            : [.. before, Key(), Pick(">", ">", "0", Id())];
     }
 
     private string[] Pending(string key) => _random.Next(8) switch
     {
         < 2 => ["XACK", key, GroupName(), .. Many(() => [Id()])],
         2 => ["XPENDING", key, GroupName()],
-        3 => ["XPENDING", key, GroupName(), .. Maybe("IDLE", LongMs), RangeBound("-"), RangeBound("+"), Number(9), .. Maybe(Pick(Consumers))],
+        3 => ["XPENDING", key, GroupName(), .. Maybe("IDLE", LongMs),
+            RangeBound("-"), RangeBound("+"), Number(9), .. Maybe(Pick(Consumers))],
         4 => ["XCLAIM", key, GroupName(), Pick(Consumers), Pick("0", LongMs), .. Many(() => [Id()]),
             .. Maybe("FORCE"), .. Maybe("JUSTID"), .. Maybe("RETRYCOUNT", Number(9)),
             .. Maybe("IDLE", LongMs + "0")],
         5 => ["XCLAIM", key, GroupName(), Pick(Consumers), "0", Id(), "LASTID", Id()],
-        _ => ["XAUTOCLAIM", key, GroupName(), Pick(Consumers), Pick("0", LongMs), Pick("-", Id()), .. Maybe("COUNT", Number(4)), .. Maybe("JUSTID")],
+        _ => ["XAUTOCLAIM", key, GroupName(), Pick(Consumers), Pick("0", LongMs), Pick("-", Id()),
+            .. Maybe("COUNT", Number(4)), .. Maybe("JUSTID")],
     };
 
     private string[] Any(string key) => _random.Next(8) switch

@@ -73,8 +73,10 @@ internal sealed class RandomTypeCommands(int seed)
     private string[] Range(string key) => _random.Next(14) switch
     {
         0 => ["ZRANGE", key, Index(), Index(), .. Maybe("REV"), .. Maybe("WITHSCORES")],
-        1 => ["ZRANGE", key, Bound(), Bound(), "BYSCORE", .. Maybe("REV"), .. Maybe("LIMIT", Index(), Index()), .. Maybe("WITHSCORES")],
-        2 => [Pick("ZRANGEBYSCORE", "ZREVRANGEBYSCORE"), key, Bound(), Bound(), .. Maybe("WITHSCORES"), .. Maybe("LIMIT", Index(), Index())],
+        1 => ["ZRANGE", key, Bound(), Bound(), "BYSCORE", .. Maybe("REV"),
+            .. Maybe("LIMIT", Index(), Index()), .. Maybe("WITHSCORES")],
+        2 => [Pick("ZRANGEBYSCORE", "ZREVRANGEBYSCORE"), key, Bound(), Bound(),
+            .. Maybe("WITHSCORES"), .. Maybe("LIMIT", Index(), Index())],
         3 => ["ZREVRANGE", key, Index(), Index(), .. Maybe("WITHSCORES")],
         4 => ["ZCOUNT", key, Bound(), Bound()],
         5 => ["ZREMRANGEBYRANK", key, Index(), Index()],

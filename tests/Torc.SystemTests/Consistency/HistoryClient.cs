@@ -19,7 +19,8 @@ internal sealed class HistoryClient(TorcNode node, SharedHistory history, int se
     {
         if (connection != _connection)
             (_connection, _connectionId) = (connection, history.NextObserver());
-        Operation[] operations = [.. Enumerable.Range(0, 1 + _random.Next(PipelineMax)).Select(_ => history.Begin(_connectionId, _random))];
+        Operation[] operations = [.. Enumerable.Range(0, 1 + _random.Next(PipelineMax))
+            .Select(_ => history.Begin(_connectionId, _random))];
         foreach (Operation operation in operations)
             connection.Append(CommandOf(operation));
         connection.Flush();

@@ -19,11 +19,13 @@ internal sealed class SharedHistory(bool withPlainWrites)
     /// </summary>
     private static readonly OperationKind[] Kinds =
     [
-        OperationKind.Read, OperationKind.Read, OperationKind.Read, OperationKind.Increment, OperationKind.Increment, OperationKind.Increment,
+        OperationKind.Read, OperationKind.Read, OperationKind.Read,
+        OperationKind.Increment, OperationKind.Increment, OperationKind.Increment,
         OperationKind.Append, OperationKind.WriteIfAbsent, OperationKind.WriteIfAbsent, OperationKind.ReadAndDelete,
     ];
 
-    private readonly OperationKind[] _kinds = withPlainWrites ? [.. Kinds, OperationKind.Write, OperationKind.Write, OperationKind.Delete] : Kinds;
+    private readonly OperationKind[] _kinds =
+        withPlainWrites ? [.. Kinds, OperationKind.Write, OperationKind.Write, OperationKind.Delete] : Kinds;
     private readonly Lock _gate = new();
     private readonly long _start = Stopwatch.GetTimestamp();
     private readonly List<Operation> _operations = [];
@@ -50,7 +52,8 @@ internal sealed class SharedHistory(bool withPlainWrites)
                 Observer = observer,
                 // The linearizability checker infers a key's type from its first letter (h, l, s or z for a
                 // collection), so these string keys must begin with another letter.
-                Key = string.Create(CultureInfo.InvariantCulture, $"order:{id / (KeysAtOnce * OperationsPerKey)}:{random.Next(KeysAtOnce)}"),
+                Key = string.Create(CultureInfo.InvariantCulture,
+                    $"order:{id / (KeysAtOnce * OperationsPerKey)}:{random.Next(KeysAtOnce)}"),
                 Kind = kind,
                 InvokedMicros = NowMicros,
                 Value = kind is OperationKind.Append or OperationKind.WriteIfAbsent or OperationKind.Write

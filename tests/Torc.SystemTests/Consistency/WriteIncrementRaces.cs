@@ -81,7 +81,8 @@ internal sealed class WriteIncrementRaces : IDisposable
     private void Check(int key, long written, string answer, RespValue reply)
     {
         string? value = RespClient.TextOf(reply);
-        if (answer.StartsWith("TIMEOUT the command was retried", StringComparison.Ordinal) && (value == Text(written) || value == Text(written + 1)))
+        if (answer.StartsWith("TIMEOUT the command was retried", StringComparison.Ordinal)
+            && (value == Text(written) || value == Text(written + 1)))
         {
             UnknownOutcomes++;
             _values[key] = long.Parse(value, CultureInfo.InvariantCulture);
@@ -89,7 +90,8 @@ internal sealed class WriteIncrementRaces : IDisposable
         }
         bool isWriteFirst = answer == Text(written + 1);
         if (isWriteFirst ? value != answer : answer != Text(_values[key] + 1) || value != Text(written))
-            throw new ShouldAssertException($"{_keys[key]} was {_values[key]}. SET {written} was answered OK and INCR {answer}, and the value is {value}");
+            throw new ShouldAssertException(
+                $"{_keys[key]} was {_values[key]}. SET {written} was answered OK and INCR {answer}, and the value is {value}");
         _values[key] = isWriteFirst ? written + 1 : written;
         WritesFirst += isWriteFirst ? 1 : 0;
         IncrementsFirst += isWriteFirst ? 0 : 1;

@@ -11,7 +11,8 @@ internal sealed record Manifests(JsonElement[] Objects)
     /// <param name="folder">A Kustomize directory, relative to the repository root.</param>
     internal static Manifests Render(string folder)
     {
-        ToolResult rendered = Tool.Run("env", "KUBECONFIG=/dev/null", Tool.Find("kubectl"), "kustomize", Checkout.Sub(folder)).ShouldSucceed();
+        ToolResult rendered =
+            Tool.Run("env", "KUBECONFIG=/dev/null", Tool.Find("kubectl"), "kustomize", Checkout.Sub(folder)).ShouldSucceed();
         rendered.Errors.ShouldBeEmpty();
         return Parse(rendered.Output);
     }

@@ -61,7 +61,8 @@ internal sealed class AlternatingClient : IDisposable
             foreach ((string key, bool isAcknowledged) in _written)
             {
                 string? value = client.Text("GET", key);
-                (value == key || (!isAcknowledged && value is null)).ShouldBeTrue($"{key} is {value ?? "nil"} through node {node.Id}");
+                (value == key || (!isAcknowledged && value is null))
+                    .ShouldBeTrue($"{key} is {value ?? "nil"} through node {node.Id}");
             }
         }
     }
@@ -98,7 +99,8 @@ internal sealed class AlternatingClient : IDisposable
         if (TryCall(client, out RespValue? counted, _commands.Add))
         {
             counted!.Kind.ShouldBe(RespKind.Integer, $"{_commands.Add[0]} through node {node}: {RespClient.TextOf(counted)}");
-            counted.Integer.ShouldBeInRange(_count + 1, _acknowledged + Unanswered + 1, $"{_commands.Add[0]} through node {node}");
+            counted.Integer.ShouldBeInRange(
+                _count + 1, _acknowledged + Unanswered + 1, $"{_commands.Add[0]} through node {node}");
             _count = counted.Integer;
             _acknowledged++;
             string key = string.Create(CultureInfo.InvariantCulture, $"written:{_written.Count}");

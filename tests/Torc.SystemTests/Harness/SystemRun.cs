@@ -31,7 +31,8 @@ internal static class SystemRun
     internal const string Variable = "TORC_SYSTEM_TESTS";
 
     private const string NotEnabled =
-        "SKIPPED, NOT TESTED: real processes and real clients. Run .ci/setup once, then TORC_SYSTEM_TESTS=1 dotnet test -c Release tests/Torc.SystemTests";
+        "SKIPPED, NOT TESTED: real processes and real clients. Run .ci/setup once, then "
+        + "TORC_SYSTEM_TESTS=1 dotnet test -c Release tests/Torc.SystemTests";
 
     private const string NoMount = "SKIPPED, NOT TESTED: needs the right to mount a tmpfs (root with CAP_SYS_ADMIN)";
 
@@ -73,7 +74,10 @@ internal static class SystemRun
 [AttributeUsage(AttributeTargets.Method)]
 public sealed class SystemFactAttribute : FactAttribute
 {
-    public SystemFactAttribute(Need need = Need.Nothing, [CallerFilePath] string? sourceFilePath = null, [CallerLineNumber] int sourceLineNumber = -1)
+    public SystemFactAttribute(
+        Need need = Need.Nothing,
+        [CallerFilePath] string? sourceFilePath = null,
+        [CallerLineNumber] int sourceLineNumber = -1)
         : base(sourceFilePath, sourceLineNumber) => Skip = SystemRun.ReasonToSkip(need);
 }
 
@@ -81,6 +85,9 @@ public sealed class SystemFactAttribute : FactAttribute
 [AttributeUsage(AttributeTargets.Method)]
 public sealed class SystemTheoryAttribute : TheoryAttribute
 {
-    public SystemTheoryAttribute(Need need = Need.Nothing, [CallerFilePath] string? sourceFilePath = null, [CallerLineNumber] int sourceLineNumber = -1)
+    public SystemTheoryAttribute(
+        Need need = Need.Nothing,
+        [CallerFilePath] string? sourceFilePath = null,
+        [CallerLineNumber] int sourceLineNumber = -1)
         : base(sourceFilePath, sourceLineNumber) => Skip = SystemRun.ReasonToSkip(need);
 }

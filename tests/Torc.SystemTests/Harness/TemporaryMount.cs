@@ -7,7 +7,8 @@ internal sealed class TemporaryMount : IDisposable
 {
     private readonly TemporaryDirectory _directory = new();
 
-    internal TemporaryMount(string size) => Tool.Run("mount", "-t", "tmpfs", "-o", $"size={size}", "tmpfs", _directory.Path).ShouldSucceed();
+    internal TemporaryMount(string size) =>
+        Tool.Run("mount", "-t", "tmpfs", "-o", $"size={size}", "tmpfs", _directory.Path).ShouldSucceed();
 
     /// <summary>Returns the full path of an entry in the file system.</summary>
     internal string Sub(string name) => _directory.Sub(name);

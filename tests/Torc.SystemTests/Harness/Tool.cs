@@ -28,7 +28,8 @@ internal static class Tool
     /// <summary>
     /// PATH, prefixed with the directory of the tools that <c>.ci/setup</c> installs from outside Debian.
     /// </summary>
-    internal static string SearchPath { get; } = $"{Checkout.Sub("tests/tools/bin")}:{Environment.GetEnvironmentVariable("PATH")}";
+    internal static string SearchPath { get; } =
+        $"{Checkout.Sub("tests/tools/bin")}:{Environment.GetEnvironmentVariable("PATH")}";
 
     /// <summary>Returns the tool's full path, or throws if the tool is not installed.</summary>
     internal static string Find(string name)
@@ -42,7 +43,8 @@ internal static class Tool
 
     internal static ToolResult Run(string name, params string[] arguments) => RunWithInput("", name, arguments);
 
-    internal static ToolResult RunWithInput(string input, string name, params string[] arguments) => RunWithin(TimeLimit, input, name, arguments);
+    internal static ToolResult RunWithInput(string input, string name, params string[] arguments) =>
+        RunWithin(TimeLimit, input, name, arguments);
 
     /// <summary>
     /// Runs a dotnet command with a long time limit, because compiling the server takes minutes on a small machine.

@@ -19,7 +19,9 @@ internal static class Wait
         while (!condition())
         {
             if (elapsed.Elapsed > limit)
-                throw new TimeoutException($"after {limit.TotalSeconds} s still waiting for: {description}{Environment.NewLine}{details?.Invoke()}");
+                throw new TimeoutException(
+                    $"after {limit.TotalSeconds} s still waiting for: {description}"
+                    + $"{Environment.NewLine}{details?.Invoke()}");
             Thread.Sleep(PollMs);
         }
     }

@@ -133,7 +133,8 @@ internal sealed class ChangingCluster : IDisposable
         _killed = null;
     }
 
-    internal string Describe() => string.Join(' ', Client.Call("TORC.CLUSTER", "STATUS").Items.Select(static item => item.ToString()))
+    internal string Describe() =>
+        string.Join(' ', Client.Call("TORC.CLUSTER", "STATUS").Items.Select(static item => item.ToString()))
         + Environment.NewLine + string.Join(Environment.NewLine, Running.Select(static node => node.Process.Errors));
 
     /// <summary>Waits until every partition has three replicas with the same Merkle root.</summary>
@@ -192,7 +193,8 @@ internal sealed class ChangingCluster : IDisposable
 
     private TorcNode StartCandidate()
     {
-        TorcNode node = Add(FreePorts.Take(TorcCluster.PortsPerNode), $"--seeds=127.0.0.1:{_all[0].PeerPort},127.0.0.1:{_all[1].PeerPort}");
+        TorcNode node = Add(FreePorts.Take(TorcCluster.PortsPerNode),
+            $"--seeds=127.0.0.1:{_all[0].PeerPort},127.0.0.1:{_all[1].PeerPort}");
         node.Start();
         Wait.Until($"127.0.0.1:{node.PeerPort} to ask to join",
             () => Status("candidates").Items.Any(candidate => PortOf(candidate.Text) == node.PeerPort),
@@ -204,15 +206,17 @@ internal sealed class ChangingCluster : IDisposable
     {
         string directory = _root.Sub(string.Create(CultureInfo.InvariantCulture, $"node-{_all.Count}"));
         string partitions = string.Create(CultureInfo.InvariantCulture, $"--partitions={_partitions}");
-        // The load checks that reads are fresh, which only strict quorums guarantee.
+        // The test's clients check that reads are never stale, which only strict quorums guarantee.
         var node = new TorcNode(
-            _all.Count, port, directory, [bootstrapOption, "--segment-bytes=4mb", "--sloppy-quorum=off", partitions, .. _options]);
+            _all.Count, port, directory,
+            [bootstrapOption, "--segment-bytes=4mb", "--sloppy-quorum=off", partitions, .. _options]);
         _all.Add(node);
         return node;
     }
 
     private List<(long Id, TorcNode Node)> Members() =>
-        [.. Status("nodes").Items.Select(member => (member.Items[0].Integer, _all.Single(node => node.PeerPort == PortOf(member.Items[1].Text))))];
+        [.. Status("nodes").Items.Select(member =>
+            (member.Items[0].Integer, _all.Single(node => node.PeerPort == PortOf(member.Items[1].Text))))];
 
     private void AwaitSeen(long id, string state) => Wait.Until(
         $"node {id} to be seen {state}",
@@ -227,7 +231,9 @@ internal sealed class ChangingCluster : IDisposable
             using RespClient client = node.Connect();
             Wait.Until(
                 $"all members to be seen up by node {node.Id}",
-                () => client.Call("TORC.CLUSTER", "STATUS")["nodes"]!.Items.All(static listed => listed.Items[3].Text == "up"), MembershipTimeout);
+                () => client.Call("TORC.CLUSTER", "STATUS")["nodes"]!.Items
+                    .All(static listed => listed.Items[3].Text == "up"),
+                MembershipTimeout);
         }
     }
 
@@ -249,5 +255,6 @@ internal sealed class ChangingCluster : IDisposable
         state.ShouldBe("decided", text);
     }
 
-    private static int PortOf(string address) => int.Parse(address[(address.LastIndexOf(':') + 1)..], CultureInfo.InvariantCulture);
+    private static int PortOf(string address) =>
+        int.Parse(address[(address.LastIndexOf(':') + 1)..], CultureInfo.InvariantCulture);
 }

@@ -57,9 +57,11 @@ internal struct KeyRecord
         bool isAcknowledged = _acknowledged > 0 ? value == Value(key, _acknowledged) : value is null;
         if (isAcknowledged || (IsPending && value == Value(key, _pending)))
             return null;
-        return string.Create(CultureInfo.InvariantCulture, $"{key} is {value ?? "nil"}; acknowledged write {_acknowledged}, open write {_pending}, sent {_sent}");
+        return string.Create(CultureInfo.InvariantCulture,
+            $"{key} is {value ?? "nil"}; acknowledged write {_acknowledged}, open write {_pending}, sent {_sent}");
     }
 
     /// <summary>A value that no other write has.</summary>
-    internal static string Value(string key, int write) => string.Create(CultureInfo.InvariantCulture, $"{key}/{write}/of-this-key-and-write-only");
+    internal static string Value(string key, int write) =>
+        string.Create(CultureInfo.InvariantCulture, $"{key}/{write}/of-this-key-and-write-only");
 }

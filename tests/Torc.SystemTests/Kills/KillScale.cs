@@ -2,6 +2,8 @@ namespace Torc.SystemTests.Kills;
 
 /// <summary>
 /// The workload sizes of the tests that kill nodes: small by default, and large with <c>TORC_KILL_TEST=full</c>.
+/// SingleKills and ClusterKills count kills of one node and of all nodes. The counter tests run increments and
+/// transfers, and the watcher test runs an application that watches its configuration keys.
 /// </summary>
 internal sealed record KillScale(
     int Writes, int SingleKills, int ClusterKills, int CounterTestKills, int WatcherTestKills,

@@ -116,7 +116,8 @@ internal sealed class LoadWorker
         foreach (int index in reads)
             client.Append("GET", Key(index));
         _batch.Clear();
-        foreach (int index in Pick(oldKeys, OldKeysPerBatch, static record => record is { IsAcknowledged: true, MayBeWritten: true }))
+        foreach (int index in Pick(
+            oldKeys, OldKeysPerBatch, static record => record is { IsAcknowledged: true, MayBeWritten: true }))
             AppendWrite(client, index);
         for (int count = 0; count < NewKeysPerBatch && Keys < NewKeysMax; count++)
             AppendWrite(client, NewKey());

@@ -18,7 +18,8 @@ internal static class ReadBack
     /// <param name="level">
     /// The read consistency level, or null for the cluster's default. <c>ONE</c> reads the node's own replica.
     /// </param>
-    internal static (long Wrong, IReadOnlyList<string> Problems) Through(TorcNode node, IReadOnlyList<LoadWorker> workers, string? level = null)
+    internal static (long Wrong, IReadOnlyList<string> Problems) Through(
+        TorcNode node, IReadOnlyList<LoadWorker> workers, string? level = null)
     {
         long wrong = 0;
         var problems = new List<string>();

@@ -16,7 +16,12 @@ internal sealed class MemcachedClient(Stream stream) : IDisposable
         NetworkStream? stream = null;
         Wait.Until($"port {port} to take connections", () =>
         {
-            var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true, SendTimeout = TimeLimitMs, ReceiveTimeout = TimeLimitMs };
+            var socket = new Socket(SocketType.Stream, ProtocolType.Tcp)
+            {
+                NoDelay = true,
+                SendTimeout = TimeLimitMs,
+                ReceiveTimeout = TimeLimitMs
+            };
             try
             {
                 socket.Connect("127.0.0.1", port);
@@ -42,7 +47,8 @@ internal sealed class MemcachedClient(Stream stream) : IDisposable
     internal string ReadUntilNoOperation()
     {
         var lines = new List<string>();
-        while ((ReadLine() ?? throw new EndOfStreamException($"closed after: {string.Join('|', lines)}")) is var line && line != "MN")
+        while ((ReadLine() ?? throw new EndOfStreamException($"closed after: {string.Join('|', lines)}")) is var line
+            && line != "MN")
             lines.Add(line);
         return string.Join('|', lines);
     }

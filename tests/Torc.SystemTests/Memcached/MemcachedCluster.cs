@@ -9,7 +9,8 @@ public sealed class MemcachedCluster : IDisposable
     private readonly int _firstPort = FreePorts.Take(Count);
     private TorcCluster? _cluster;
 
-    internal TorcCluster Cluster => _cluster ??= TorcCluster.Start(Count, node => [$"--memcached-port={_firstPort + node}"], "--durability=os");
+    internal TorcCluster Cluster =>
+        _cluster ??= TorcCluster.Start(Count, node => [$"--memcached-port={_firstPort + node}"], "--durability=os");
 
     internal int PortOf(int node) => _firstPort + Cluster[node].Id;
 

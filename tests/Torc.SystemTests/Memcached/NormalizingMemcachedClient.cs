@@ -10,7 +10,8 @@ namespace Torc.SystemTests.Memcached;
 /// </summary>
 internal sealed class NormalizingMemcachedClient(MemcachedClient client) : IDisposable
 {
-    private static readonly Regex Cas = new(@"(?<=VALUE (?<key>\S+) \d+ \d+ )\d+|(?<=(?:^|\|)(?:VA|HD)[^|]* c)\d+", RegexOptions.CultureInvariant);
+    private static readonly Regex Cas =
+        new(@"(?<=VALUE (?<key>\S+) \d+ \d+ )\d+|(?<=(?:^|\|)(?:VA|HD)[^|]* c)\d+", RegexOptions.CultureInvariant);
     private static readonly Regex Ttl = new(@"(?<= t)\d+", RegexOptions.CultureInvariant);
 
     private readonly Dictionary<string, int> _casOrdinals = [];
@@ -18,7 +19,8 @@ internal sealed class NormalizingMemcachedClient(MemcachedClient client) : IDisp
 
     internal string Call(string key, string lines)
     {
-        string reply = client.Call(lines.Replace(RandomMemcachedRequests.CasPlaceholder, _lastCasByKey.GetValueOrDefault(key, "987654321")));
+        string reply = client.Call(lines.Replace(
+            RandomMemcachedRequests.CasPlaceholder, _lastCasByKey.GetValueOrDefault(key, "987654321")));
         reply = Cas.Replace(reply, cas =>
         {
             _lastCasByKey[cas.Groups["key"] is { Success: true } named ? named.Value : key] = cas.Value;

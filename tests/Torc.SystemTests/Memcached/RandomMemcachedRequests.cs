@@ -3,8 +3,8 @@ using System.Text;
 namespace Torc.SystemTests.Memcached;
 
 /// <summary>
-/// Generates random text and meta protocol requests on a few keys, some of them malformed. It avoids the known
-/// differences listed in docs/operations/memcached.md. <see cref="CasPlaceholder"/> is a placeholder for the CAS value that
+/// Generates random memcached requests (text and meta protocol) on a few keys, some of them malformed. It avoids the
+/// known differences listed in docs/operations/memcached.md. <see cref="CasPlaceholder"/> stands for the CAS value that
 /// the server last returned for the key.
 /// </summary>
 internal sealed class RandomMemcachedRequests(int seed)
@@ -21,14 +21,17 @@ internal sealed class RandomMemcachedRequests(int seed)
         "mg", "mg K v v", "mg K !", "mg K Tx", "mg K T", "mg ! b", "mg K O" + new string('o', 32), "ms K", "ms K x",
         "ms K 1 MX\r\nx", "ms K 1 MSS\r\nx", "ms K 1 Fx\r\nx", "ms K 1 !\r\nx",
         "ms K 1\r\nxy", "md", "md K !", "md K Cx", "ma", "ma K MX", "ma K Dx", "ma K q q", "me", "me none", "mx K",
-        "get " + new string('k', 251), "incr " + new string('k', 251) + " 1", "mg " + new string('k', 251), "get " + new string('k', 250),
+        "get " + new string('k', 251), "incr " + new string('k', 251) + " 1", "mg " + new string('k', 251),
+        "get " + new string('k', 250),
     ];
 
     private readonly Random _random = new(seed);
 
     internal (string Key, string Lines) Next()
     {
-        string key = $"key{_random.Next(6)}", value = Pick("", "5", "100", "18446744073709551615", "text", "7 days", "+3", "-3", "ÿ\0", new string('v', 5_000));
+        string key = $"key{_random.Next(6)}",
+            value = Pick(
+            "", "5", "100", "18446744073709551615", "text", "7 days", "+3", "-3", "ÿ\0", new string('v', 5_000));
         string quiet = _random.Next(8) == 0 ? " noreply" : "";
         string storeArguments = $"{key} {Pick("0", "1", "4294967295")} {Expiry()} {value.Length}";
         return (key, _random.Next(200) == 0 ? Pick("flush_all", "flush_all 0", "flush_all noreply") : _random.Next(16) switch
@@ -40,11 +43,14 @@ internal sealed class RandomMemcachedRequests(int seed)
             5 => $"touch {key} {Expiry()}{quiet}",
             6 => $"{Pick("incr", "decr")} {key} {Pick("0", "1", "96", "18446744073709551615")}{quiet}{AfterArithmetic(key)}",
             7 => $"delete {key}{Pick("", " 0")}{quiet}",
-            8 or 9 => $"mg {MetaKey(key)}{MaybeFlag("R5000")}{MaybeFlag($"T{Ttl()}")}{Shuffled("v", "c", "f", "s", "t", "k", "q", "u", "Oab")}",
+            8 or 9 => $"mg {MetaKey(key)}{MaybeFlag("R5000")}{MaybeFlag($"T{Ttl()}")}"
+                + $"{Shuffled("v", "c", "f", "s", "t", "k", "q", "u", "Oab")}",
             10 or 11 => $"ms {MetaKey(key, $" {value.Length}")}{Shuffled(
                 $"T{Expiry()}", "F77", $"C{Cas()}", $"M{Pick("S", "E", "R", "A", "P")}", "c", "k", "q", "O1")}\r\n{value}",
             12 => $"md {MetaKey(key)}{Shuffled($"C{Cas()}", Pick("I", $"I T{Ttl()}"), "k", "q", "O2")}",
-            13 => $"ma {key}{MaybeFlag("N1000")}{Shuffled("J40", "D12", $"M{Pick("I", "+", "D", "-")}", $"C{Cas()}", "v", "c", "t", "k", "O3")}{AfterArithmetic(key)}",
+            13 => $"ma {key}{MaybeFlag("N1000")}"
+                + $"{Shuffled("J40", "D12", $"M{Pick("I", "+", "D", "-")}", $"C{Cas()}", "v", "c", "t", "k", "O3")}"
+                + $"{AfterArithmetic(key)}",
             14 => Pick($"gets {key}", $"mg {key} N1000{Shuffled("v", "c", "t", "k", "q")}"),
             _ => Pick(Malformed).Replace(" K", $" {key}"),
         });

@@ -65,7 +65,9 @@ internal sealed class FakeOtlpCollector : IAsyncDisposable
         if (path == (_isGrpc ? "/opentelemetry.proto.collector.metrics.v1.MetricsService/Export" : "/v1/metrics"))
             Points = [.. items.SelectMany(PointsOf)];
         else if (path == (_isGrpc ? "/opentelemetry.proto.collector.trace.v1.TraceService/Export" : "/v1/traces"))
-            items.Select(static span => new CollectedSpan(span.Text(5), span.Number(8) - span.Number(7), Attributes(span, 9))).ToList().ForEach(Spans.Enqueue);
+            items.Select(static span =>
+                new CollectedSpan(span.Text(5), span.Number(8) - span.Number(7), Attributes(span, 9)))
+                .ToList().ForEach(Spans.Enqueue);
         else
             context.Response.StatusCode = StatusCodes.Status404NotFound;
         context.Response.ContentType = context.Request.ContentType;
@@ -79,7 +81,8 @@ internal sealed class FakeOtlpCollector : IAsyncDisposable
     {
         ProtobufMessage data = metric.All(5).Concat(metric.All(7)).Single();
         string type = metric.Has(5) ? "gauge" : data.Number(3) == 1 ? "counter" : "sum";
-        return data.All(1).Select(point => new CollectedPoint(metric.Text(1), type, Attributes(point, 7), BitConverter.UInt64BitsToDouble(point.Number(4))));
+        return data.All(1).Select(point => new CollectedPoint(
+            metric.Text(1), type, Attributes(point, 7), BitConverter.UInt64BitsToDouble(point.Number(4))));
     }
 
     /// <summary>Reads a list of attributes. Boolean and integer values are returned as decimal strings.</summary>

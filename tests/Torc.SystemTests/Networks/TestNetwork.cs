@@ -116,7 +116,8 @@ internal sealed class TestNetwork : IDisposable
             .Where(static parts => parts.Length == 3).Select(static parts => parts[1]);
         IEnumerable<string> ofLinks = Links().Select(static name => name[2..].Split('-')[0]);
         int[] ownerPids = [.. ofNamespaces.Concat(ofLinks)
-            .Select(static text => int.TryParse(text, CultureInfo.InvariantCulture, out int ownerPid) ? ownerPid : 0).Where(static ownerPid => ownerPid > 0).Distinct()];
+            .Select(static text => int.TryParse(text, CultureInfo.InvariantCulture, out int ownerPid) ? ownerPid : 0)
+            .Where(static ownerPid => ownerPid > 0).Distinct()];
         foreach (int ownerPid in ownerPids)
         {
             if (ownerPid == Pid || !Directory.Exists($"/proc/{ownerPid}"))

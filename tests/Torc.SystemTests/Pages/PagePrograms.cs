@@ -17,7 +17,8 @@ internal static class PagePrograms
 
     internal static void WriteTo(string folder)
     {
-        var root = (Command)typeof(TorcCommands).GetMethod("Make", BindingFlags.NonPublic | BindingFlags.Static)!.Invoke(null, null)!;
+        var root = (Command)typeof(TorcCommands)
+            .GetMethod("Make", BindingFlags.NonPublic | BindingFlags.Static)!.Invoke(null, null)!;
         Write(folder, "torc", $"""
             case " $* " in
                 " cli "*) shift; {AddNoRaw}; set -- cli --node "127.0.0.1:$PAGE_PORT" "$@" ;;
@@ -41,7 +42,8 @@ internal static class PagePrograms
     {
         Option? own = command.Options.FirstOrDefault(static option => option.Name == "--node");
         string? option = own?.Name ?? inherited;
-        return command.Subcommands.SelectMany(sub => Cases(sub, $"{words}{sub.Name} ", own is { Recursive: true } ? option : inherited))
+        return command.Subcommands
+            .SelectMany(sub => Cases(sub, $"{words}{sub.Name} ", own is { Recursive: true } ? option : inherited))
             .Append(option is null ? $"\"{words}\"*) ;;" : $"\"{words}\"*) set -- \"$@\" \"{option}=127.0.0.1:$PAGE_PORT\" ;;");
     }
 

@@ -46,7 +46,8 @@ internal sealed class PageTerminal : IDisposable
     /// <param name="number">The node's number in the page, or null to use its ID.</param>
     internal void Add(TorcNode node, int? number = null)
     {
-        foreach ((int shown, int real) in new[] { (6379, node.Port), (7379, node.PeerPort), (8379, node.HttpPort), (16379, node.ClusterPort) })
+        foreach ((int shown, int real) in
+            new[] { (6379, node.Port), (7379, node.PeerPort), (8379, node.HttpPort), (16379, node.ClusterPort) })
             Alias($"{shown + (number ?? node.Id)}", $"{real}");
         Alias($"{Home}/torc-data/node-{number ?? node.Id}", node.Directory);
     }
@@ -63,7 +64,10 @@ internal sealed class PageTerminal : IDisposable
     /// </summary>
     internal int ExportDevPorts(int nodes)
     {
-        foreach ((string name, int shown) in new[] { ("PORT", 6379), ("PEER_PORT", 7379), ("HTTP_PORT", 8379), ("CLUSTER_PORT", 16379), ("SQL_PORT", 5433) })
+        foreach ((string name, int shown) in new[]
+        {
+            ("PORT", 6379), ("PEER_PORT", 7379), ("HTTP_PORT", 8379), ("CLUSTER_PORT", 16379), ("SQL_PORT", 5433)
+        })
         {
             int first = FreePorts.Take(nodes);
             Variables["TORC_" + name] = $"{first}";
@@ -110,7 +114,8 @@ internal sealed class PageTerminal : IDisposable
     {
         TorcProcess process = Shell("exec " + new OperatorPage(Checkout.Root, location).Find(location, command).Command);
         _started.Add(process);
-        Wait.Until($"'{until}' from {command}", () => process.HasExited || Regex.IsMatch(process.Output, until), TimeSpan.FromMinutes(2), () => process.Output);
+        Wait.Until($"'{until}' from {command}", () => process.HasExited || Regex.IsMatch(process.Output, until),
+            TimeSpan.FromMinutes(2), () => process.Output);
         process.Output.ShouldMatch(until);
         CompareWithPage(location, command, Regex.Match(process.Output, $@"\A(?s:.*?)(?:{until}).*").Value, varies);
         return process;
@@ -159,7 +164,8 @@ internal sealed class PageTerminal : IDisposable
         Dictionary<string, string> reverseAliases = _aliases.Reverse().DistinctBy(static pair => pair.Value)
             .ToDictionary(static pair => pair.Value, static pair => pair.Key);
         reverseAliases[$"dotnet {TorcProcess.Executable}"] = "torc";
-        string[] lines = [.. Regex.Matches(Translate(output, reverseAliases, keepsColumns: true), @"(?m)^.*\S").Select(static line => line.Value)];
+        string[] lines = [.. Regex.Matches(Translate(output, reverseAliases, keepsColumns: true), @"(?m)^.*\S")
+            .Select(static line => line.Value)];
         lines = [.. lines.Where(line => ProgressLines is null || !Regex.IsMatch(line, ProgressLines))];
         if (Environment.GetEnvironmentVariable("TORC_REWRITE_GOLDEN") == "1")
             page.Rewrite(shown, lines);
@@ -174,6 +180,7 @@ internal sealed class PageTerminal : IDisposable
     /// </summary>
     private static string Translate(string text, Dictionary<string, string> words, bool keepsColumns) => Regex.Replace(
         text,
-        $@"(?<![\w.])(?:{string.Join('|', words.Keys.OrderByDescending(static word => word.Length).Select(Regex.Escape))})(?!\w)(?=(  )?)",
+        $@"(?<![\w.])(?:{string.Join(
+            '|', words.Keys.OrderByDescending(static word => word.Length).Select(Regex.Escape))})(?!\w)(?=(  )?)",
         found => keepsColumns && found.Groups[1].Success ? words[found.Value].PadRight(found.Length) : words[found.Value]);
 }

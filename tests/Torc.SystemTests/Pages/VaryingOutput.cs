@@ -19,7 +19,8 @@ internal static class VaryingOutput
     /// </summary>
     internal static string Mask(IEnumerable<string> lines, string? extraPattern) => string.Join('\n', lines.Select(line =>
     {
-        string masked = Regex.Replace(line, $"{Timestamps}|{SizesAndTimes}|{Ids}{(extraPattern is null ? "" : "|" + extraPattern)}", "#");
+        string masked = Regex.Replace(
+            line, $"{Timestamps}|{SizesAndTimes}|{Ids}{(extraPattern is null ? "" : "|" + extraPattern)}", "#");
         return Regex.Replace(masked, "([ ─])\\1+", "$1").Trim();
     }));
 }

@@ -9,7 +9,8 @@ namespace Torc.SystemTests.Processes;
 /// </summary>
 internal static class FreePorts
 {
-    private static readonly int[] Range = [.. (Environment.GetEnvironmentVariable("TORC_TEST_PORTS") ?? "20000-31000").Split('-').Select(int.Parse)];
+    private static readonly int[] Range =
+        [.. (Environment.GetEnvironmentVariable("TORC_TEST_PORTS") ?? "20000-31000").Split('-').Select(int.Parse)];
     private static readonly int First = Range[0];
     private static readonly int Last = Range[1];
     private static readonly Lock Gate = new();

@@ -23,14 +23,16 @@ internal sealed class PostgresServer : IDisposable
             Tool.Run("chown", "65534:65534", _directory.Path).ShouldSucceed();
         Tool.Run("setpriv", [.. asUser, Tool.Find($"{folder}/initdb"), "-D", _directory.Path, "-U", User,
             "-A", "trust", "-E", "UTF8", "--no-locale", "--no-sync"]).ShouldSucceed();
-        string[] settings = ["--listen_addresses=127.0.0.1", "--unix_socket_directories=", "--fsync=off", "--timezone=UTC", "--jit=off"];
+        string[] settings =
+            ["--listen_addresses=127.0.0.1", "--unix_socket_directories=", "--fsync=off", "--timezone=UTC", "--jit=off"];
         _process = Process.Start(new ProcessStartInfo(
             Tool.Find("setpriv"), [.. asUser, $"{folder}/postgres", "-D", _directory.Path, "-p", $"{Port}", .. settings])
         {
             RedirectStandardError = true
         })!;
         _ = _process.StandardError.ReadToEndAsync();
-        Wait.Until("PostgreSQL to take connections", () => Tool.Run($"{folder}/pg_isready", "-h", "127.0.0.1", "-p", $"{Port}").ExitCode == 0);
+        Wait.Until("PostgreSQL to take connections",
+            () => Tool.Run($"{folder}/pg_isready", "-h", "127.0.0.1", "-p", $"{Port}").ExitCode == 0);
     }
 
     internal int Port { get; } = FreePorts.Take();

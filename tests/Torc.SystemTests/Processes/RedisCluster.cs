@@ -49,7 +49,8 @@ internal sealed class RedisCluster : IDisposable
         string member = AddressOf(_nodes[0].Port);
         RedisServer joiner = StartNode();
         Manage("add-node", AddressOf(joiner.Port), member);
-        WaitUntilAllKnow("the new master", client => client.Text("CLUSTER", "NODES")!.Contains(AddressOf(joiner.Port), StringComparison.Ordinal));
+        WaitUntilAllKnow("the new master",
+            client => client.Text("CLUSTER", "NODES")!.Contains(AddressOf(joiner.Port), StringComparison.Ordinal));
         Manage("rebalance", member, "--cluster-use-empty-masters");
         return joiner;
     }
@@ -65,7 +66,8 @@ internal sealed class RedisCluster : IDisposable
 
     private static string AddressOf(int port) => string.Create(CultureInfo.InvariantCulture, $"127.0.0.1:{port}");
 
-    private static void Manage(string command, params string[] arguments) => Tool.Run("redis-cli", ["--cluster", command, .. arguments]).ShouldSucceed();
+    private static void Manage(string command, params string[] arguments) =>
+        Tool.Run("redis-cli", ["--cluster", command, .. arguments]).ShouldSucceed();
 
     private RedisServer StartNode()
     {

@@ -25,7 +25,11 @@ internal sealed class RedisServer : IDisposable
             RedisBuild.Valkey9 => $"{cache}/torc-valkey/bin/valkey-server",
             _ => "redis-server",
         });
-        string[] arguments = ["--port", $"{Port}", "--bind", "127.0.0.1", "--save", "", "--appendonly", "no", "--dir", _directory.Path, .. options];
+        string[] arguments =
+        [
+            "--port", $"{Port}", "--bind", "127.0.0.1", "--save", "", "--appendonly", "no", "--dir", _directory.Path,
+            .. options
+        ];
         _process = Process.Start(new ProcessStartInfo(program, arguments) { RedirectStandardOutput = true })!;
         _ = _process.StandardOutput.ReadToEndAsync();
     }

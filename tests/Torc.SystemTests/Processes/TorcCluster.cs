@@ -21,7 +21,9 @@ internal sealed class TorcCluster : IDisposable
         Func<int, string> hostOf = inNetwork ? TestNetwork.AddressOf : static _ => "127.0.0.1";
         int[] ports = [.. Enumerable.Range(0, count).Select(static _ => FreePorts.Take(PortsPerNode)).Order()];
         string firstNodes = string.Join(',', ports.Select((port, id) => $"{hostOf(id)}:{port + 1}"));
-        string[] defaults = options.Any(static option => option.StartsWith("--segment-bytes", StringComparison.Ordinal)) ? [] : [SegmentBytes];
+        string[] defaults = options.Any(static option => option.StartsWith("--segment-bytes", StringComparison.Ordinal))
+            ? []
+            : [SegmentBytes];
         Nodes = [.. ports.Select((port, id) => new TorcNode(
             id, port, _root.Sub(string.Create(CultureInfo.InvariantCulture, $"node-{id}")),
             [$"--first-nodes={firstNodes}", $"--bind={hostOf(id)}", .. defaults, .. options, .. optionsOfNode(id)])
@@ -64,7 +66,8 @@ internal sealed class TorcCluster : IDisposable
     internal static TorcCluster StartInNetwork(int count, int dataCenters, params string[] options) =>
         StartDataCenters(dataCenters, count, inNetwork: true, options);
 
-    private static TorcCluster StartDataCenters(int dataCenters, int count, bool inNetwork, string[] options) => StartPrepared(new TorcCluster(
+    private static TorcCluster StartDataCenters(
+        int dataCenters, int count, bool inNetwork, string[] options) => StartPrepared(new TorcCluster(
         count,
         id => [string.Create(CultureInfo.InvariantCulture, $"--dc=dc{id % dataCenters + 1}")],
         [string.Create(CultureInfo.InvariantCulture, $"--replication-factor={3 * dataCenters}"), .. options],

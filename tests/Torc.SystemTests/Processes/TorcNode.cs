@@ -9,7 +9,8 @@ namespace Torc.SystemTests.Processes;
 internal sealed class TorcNode : IDisposable
 {
     private static readonly TimeSpan ReadyTimeout = TimeSpan.FromMinutes(2);
-    private static readonly HttpClient Http = new(new SocketsHttpHandler { UseProxy = false }) { Timeout = TimeSpan.FromSeconds(5) };
+    private static readonly HttpClient Http =
+        new(new SocketsHttpHandler { UseProxy = false }) { Timeout = TimeSpan.FromSeconds(5) };
     private IReadOnlyList<string> _arguments;
     private TorcProcess? _process;
 
@@ -56,11 +57,19 @@ internal sealed class TorcNode : IDisposable
 
     /// <summary>The command-line arguments after <c>serve</c>.</summary>
     internal IEnumerable<string> Arguments =>
-        [$"--port={Port}", $"--peer-port={PeerPort}", $"--http-port={HttpPort}", .. ClusterPortOption, $"--data={Directory}", .. _arguments];
+    [
+        $"--port={Port}", $"--peer-port={PeerPort}", $"--http-port={HttpPort}", .. ClusterPortOption,
+        $"--data={Directory}", .. _arguments
+    ];
 
     /// <summary>The node's ports as environment variables, for a process that this class does not start.</summary>
-    internal Dictionary<string, string> PortVariables =>
-        new() { ["TORC_PORT"] = $"{Port}", ["TORC_PEER_PORT"] = $"{PeerPort}", ["TORC_HTTP_PORT"] = $"{HttpPort}", ["TORC_CLUSTER_PORT"] = $"{ClusterPort}" };
+    internal Dictionary<string, string> PortVariables => new()
+    {
+        ["TORC_PORT"] = $"{Port}",
+        ["TORC_PEER_PORT"] = $"{PeerPort}",
+        ["TORC_HTTP_PORT"] = $"{HttpPort}",
+        ["TORC_CLUSTER_PORT"] = $"{ClusterPort}"
+    };
 
     /// <summary>The cluster level (feature version) that the node reports.</summary>
     internal int Level
@@ -109,7 +118,8 @@ internal sealed class TorcNode : IDisposable
 
     internal void Kill() => Process.Kill();
 
-    internal void StopCleanly() => Process.Stop().ShouldBe(0, $"node {Id} did not stop cleanly:{Environment.NewLine}{Process.Errors}");
+    internal void StopCleanly() =>
+        Process.Stop().ShouldBe(0, $"node {Id} did not stop cleanly:{Environment.NewLine}{Process.Errors}");
 
     /// <summary>
     /// Waits for <c>/readyz</c>. The timeout is long, because a killed node must catch up first, possibly under load
@@ -117,7 +127,8 @@ internal sealed class TorcNode : IDisposable
     /// </summary>
     internal void WaitUntilReady()
     {
-        Wait.Until($"node {Id} to be ready", () => Process.HasExited || TryGet("/readyz") is (HttpStatusCode.OK, _), ReadyTimeout, () => Process.Errors);
+        Wait.Until($"node {Id} to be ready", () => Process.HasExited || TryGet("/readyz") is (HttpStatusCode.OK, _),
+            ReadyTimeout, () => Process.Errors);
         Process.HasExited.ShouldBeFalse($"node {Id} ended:{Environment.NewLine}{Process.Errors}");
     }
 
@@ -135,7 +146,8 @@ internal sealed class TorcNode : IDisposable
     {
         try
         {
-            using HttpResponseMessage response = Http.Send(new HttpRequestMessage(HttpMethod.Get, $"http://{Host}:{HttpPort}{path}"));
+            using HttpResponseMessage response =
+                Http.Send(new HttpRequestMessage(HttpMethod.Get, $"http://{Host}:{HttpPort}{path}"));
             using var reader = new StreamReader(response.Content.ReadAsStream());
             return (response.StatusCode, reader.ReadToEnd());
         }

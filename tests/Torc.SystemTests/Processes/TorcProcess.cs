@@ -46,7 +46,8 @@ internal sealed class TorcProcess : IDisposable
     internal static TorcProcess Start(params IEnumerable<string> arguments) => StartWrapped([], Executable, arguments);
 
     /// <summary>Starts any program in the given working directory.</summary>
-    internal static TorcProcess StartProgram(string program, string directory, params IEnumerable<string> arguments) => Start([program, .. arguments], directory);
+    internal static TorcProcess StartProgram(string program, string directory, params IEnumerable<string> arguments) =>
+        Start([program, .. arguments], directory);
 
     /// <summary>Starts torc through wrapper commands, such as <c>env</c> or <c>prlimit</c>, that exec it.</summary>
     private static TorcProcess StartWrapped(IEnumerable<string> wrappers, string executable, IEnumerable<string> arguments) =>
@@ -61,9 +62,10 @@ internal sealed class TorcProcess : IDisposable
             RedirectStandardOutput = true,
             RedirectStandardError = true,
         };
-        foreach (string variable in start.Environment.Keys.Where(static name => name.StartsWith(VariablePrefix, StringComparison.Ordinal)).ToArray())
+        foreach (string variable in start.Environment.Keys
+            .Where(static name => name.StartsWith(VariablePrefix, StringComparison.Ordinal)).ToArray())
             start.Environment.Remove(variable);
-        if (PortableMode.IsOn)
+        if (PortableMode.IsOn) // Portable mode uses .NET APIs in place of Linux system calls.
             start.Environment[PortableMode.Variable] = "1";
         start.Environment["PWD"] = directory; // A shell would set this too.
         return new TorcProcess(Process.Start(start)!);
@@ -80,7 +82,9 @@ internal sealed class TorcProcess : IDisposable
         string[]? variables = null) => StartWrapped(
         [
             .. networkNamespace is null ? (string[])[] : ["ip", "netns", "exec", networkNamespace],
-            .. openFilesMax == 0 ? (string[])[] : ["prlimit", string.Create(CultureInfo.InvariantCulture, $"--nofile={openFilesMax}")],
+            .. openFilesMax == 0
+                ? (string[])[]
+                : ["prlimit", string.Create(CultureInfo.InvariantCulture, $"--nofile={openFilesMax}")],
             .. variables is null or [] ? (string[])[] : ["env", .. variables],
         ],
         executable ?? Executable,
@@ -100,7 +104,8 @@ internal sealed class TorcProcess : IDisposable
     {
         TimeSpan limit = timeout ?? Wait.Timeout;
         if (!_process.WaitForExit(limit))
-            throw new TimeoutException($"torc (process {Id}) did not end in {limit.TotalSeconds} s:{Environment.NewLine}{Output}{Errors}");
+            throw new TimeoutException(
+                $"torc (process {Id}) did not end in {limit.TotalSeconds} s:{Environment.NewLine}{Output}{Errors}");
         _process.WaitForExit(); // Only the overload without a timeout waits for the remaining output.
         return _process.ExitCode;
     }

@@ -27,7 +27,8 @@ public sealed class BackedUpCluster : IDisposable
         "PFADD visitors a b c", "HSET fields a 1 b 2", $"HPEXPIREAT fields {FutureExpiryMs} FIELDS 1 a",
         "XADD stream 1-1 a 1", "XADD stream 2-1 a 2", "XADD stream 3-1 b 3", "XGROUP CREATE stream group 0",
         "XREADGROUP GROUP group reader COUNT 2 STREAMS stream >", "XDEL stream 2-1",
-        "JSON.SET json $ {\"a\":[1,2.5,\"x\"]}", "FT.SUGADD words Torc 1 PAYLOAD p", "HSET book:1 title ocean year 1999", "HSET book:2 title river year 2005",
+        "JSON.SET json $ {\"a\":[1,2.5,\"x\"]}", "FT.SUGADD words Torc 1 PAYLOAD p",
+        "HSET book:1 title ocean year 1999", "HSET book:2 title river year 2005",
         "FT.CREATE books PREFIX 1 book: SCHEMA title TEXT year NUMERIC", "FT.SYNUPDATE books water ocean sea",
         "FT.ALIASADD library books", "ACL SETUSER shop on >secret ~shop:* +@read (~cart:* +set)",
         "TORC.CLUSTER KEYSPACE 3 READ ONE", "SELECT 3", "SET flushed 1", "FLUSHDB", "SET other 3", "SELECT 0",
@@ -59,7 +60,8 @@ public sealed class BackedUpCluster : IDisposable
     /// <summary>
     /// The node to restore into. It has half as many partitions as the source, and one replica of each.
     /// </summary>
-    internal TorcNode Target => (_target ??= TorcCluster.Start(1, "--partitions=8", "--durability=os", $"--memcached-port={_memcachedPort + Nodes}"))[0];
+    internal TorcNode Target => (_target ??= TorcCluster.Start(
+        1, "--partitions=8", "--durability=os", $"--memcached-port={_memcachedPort + Nodes}"))[0];
 
     /// <summary>The source's result of <see cref="ReadAll"/> at the time of the backup.</summary>
     internal string[] Expected { get => Source is null ? [] : field; private set; } = [];
@@ -91,7 +93,8 @@ public sealed class BackedUpCluster : IDisposable
     internal static string[] ReadAll(TorcNode node)
     {
         using RespClient client = node.Connect();
-        IEnumerable<string[]> commands = Reads.Select(static read => read.Split(' ')).Append(["TORC.SQL", "SELECT id, shop FROM sales ORDER BY id"]);
+        IEnumerable<string[]> commands = Reads.Select(static read => read.Split(' '))
+            .Append(["TORC.SQL", "SELECT id, shop FROM sales ORDER BY id"]);
         return [.. commands.Select(command =>
             $"{command[0]}: {(CallWithRetry(client, command).ToString() is var reply && reply.Length > 10_000
                 ? Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(reply)))
@@ -152,7 +155,8 @@ public sealed class BackedUpCluster : IDisposable
         new KnownKeys("user", Users, 100).Write(node);
         Call(client, "SET", "long", RandomNumberGenerator.GetHexString(2_500_000));
         foreach (int[] fields in Enumerable.Range(0, LargeElements).Chunk(1_000))
-            Call(client, ["HSET", "large", .. fields.SelectMany(static field => (string[])[$"field{field}", $"{field}".PadRight(250, 'x')])]);
+            Call(client, ["HSET", "large",
+                .. fields.SelectMany(static field => (string[])[$"field{field}", $"{field}".PadRight(250, 'x')])]);
         Call(client, "HDEL", "large", "field7");
         Call(client, "PEXPIREAT", "large", FutureExpiryMs);
         Call(client, "FUNCTION", "LOAD", "#!lua name=answers\nredis.register_function('answer', function() return 42 end)");

@@ -10,7 +10,9 @@ namespace Torc.SystemTests.Restores;
 /// </summary>
 internal sealed class RestoreProgram(string destination, params string[] commonOptions)
 {
-    /// <summary>Runs a restore, checks its exit code, and returns its output, except for tables.</summary>
+    /// <summary>
+    /// Runs a restore, checks its exit code, and returns its console output. Formatted tables are not captured.
+    /// </summary>
     internal string Run(TorcNode target, int exitCode, params string[] options)
     {
         (TextWriter output, TextWriter errors, var captured) = (Console.Out, Console.Error, new StringWriter());

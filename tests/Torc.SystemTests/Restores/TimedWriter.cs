@@ -62,13 +62,15 @@ internal sealed class TimedWriter
 
     private static TimedWriteSequence Make(int kind, string key) => kind switch
     {
-        0 => new(step => [step % 3 == 0 ? $"DEL {key}" : $"SET {key} {step}"], ($"GET {key}", static steps => Quoted(steps % 3 == 0 ? 0 : steps))),
+        0 => new(step => [step % 3 == 0 ? $"DEL {key}" : $"SET {key} {step}"],
+            ($"GET {key}", static steps => Quoted(steps % 3 == 0 ? 0 : steps))),
         1 => new(_ => [$"INCR {key}"], ($"GET {key}", Quoted)),
         2 => Hash(key, fields: 20, valueBytes: 60),
         3 => Hash(key, fields: 40, valueBytes: 1_000),
         4 => new(step => ["MULTI", $"INCR {{{key}}}a", $"SET {{{key}}}b {step}", "EXEC"],
             ($"MGET {{{key}}}a {{{key}}}b", static steps => $"[{Quoted(steps)}, {Quoted(steps)}]")),
-        _ => new(step => ["MULTI", $"INCR {key}a", $"SET {key}b {step}", "EXEC"], ($"GET {key}a", Quoted), ($"GET {key}b", Quoted)),
+        _ => new(step => ["MULTI", $"INCR {key}a", $"SET {key}b {step}", "EXEC"],
+            ($"GET {key}a", Quoted), ($"GET {key}b", Quoted)),
     };
 
     /// <summary>

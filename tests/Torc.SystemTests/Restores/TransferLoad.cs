@@ -9,7 +9,9 @@ internal sealed class TransferLoad : IDisposable
 {
     private const int PauseMs = 5;
 
-    /// <summary>Fills segments, so that compaction runs during the test.</summary>
+    /// <summary>
+    /// Padding that each transfer writes to fill log segments, so that compaction runs during the test.
+    /// </summary>
     private static readonly string Memo = new('m', 3_000);
 
     private readonly Thread[] _threads;

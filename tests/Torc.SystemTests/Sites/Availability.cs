@@ -6,7 +6,7 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Sites;
 
-/// <summary>The kinds of command that the guide to data centers distinguishes.</summary>
+/// <summary>Groups of commands that differ in whether they remain available when a data center is lost.</summary>
 [Flags]
 internal enum CommandKinds
 {
@@ -18,7 +18,7 @@ internal enum CommandKinds
     All = LocalStrings | Strings | Collections | QueuesAndTransactions,
 }
 
-/// <summary>Checks which commands the nodes of a site serve.</summary>
+/// <summary>Checks which commands the nodes of a site (data center) serve.</summary>
 internal static class Availability
 {
     private const string Local = "TORC.CONSISTENCY READ LOCAL_QUORUM WRITE LOCAL_QUORUM";

@@ -18,10 +18,12 @@ internal sealed class Shop(string connectionString) : DbContext
 {
     public static readonly DateTime OpeningDate = new(2026, 1, 30, 9, 30, 0, DateTimeKind.Utc);
 
-    private static readonly string[] Names = ["Ann", "Anton", "Bea", "an_n", "Zoë", "100% Bo"], Items = ["tea", "cup", "teapot", "spoon"];
+    private static readonly string[] Names = ["Ann", "Anton", "Bea", "an_n", "Zoë", "100% Bo"],
+        Items = ["tea", "cup", "teapot", "spoon"];
     private static readonly string?[] Cities = ["Oslo", "Rome", null, "Oslo"];
 
-    public static IReadOnlyList<Customer> SeedCustomers { get; } = [.. Names.Select(static (name, index) => Make(index + 1, name))];
+    public static IReadOnlyList<Customer> SeedCustomers { get; } =
+        [.. Names.Select(static (name, index) => Make(index + 1, name))];
 
     public static string Script => $"""
         CREATE TABLE customers (id integer PRIMARY KEY, name varchar(40) NOT NULL, city text, active boolean DEFAULT true, joined timestamptz NOINDEX);

@@ -41,7 +41,8 @@ public sealed class SqlCluster : IDisposable
     }
 
     /// <summary>Runs a script with psql, asserts that it succeeds, and returns its output.</summary>
-    internal string Psql(int node, string script, params string[] options) => TryPsql(node, script, options).ShouldSucceed().Output;
+    internal string Psql(int node, string script, params string[] options) =>
+        TryPsql(node, script, options).ShouldSucceed().Output;
 
     internal ToolResult TryPsql(int node, string script, params string[] options) =>
         Tool.RunWithInput(script + "\n", "psql", ["-X", "-v", "ON_ERROR_STOP=1", .. options,

@@ -33,7 +33,8 @@ internal sealed partial class RandomSql(int seed, Dictionary<string, string[]> r
     [
         .. Tables.Select(table => $"INSERT INTO {table.Name} VALUES " +
             $"{string.Join(", ", Enumerable.Range(1, table.Rows).Select(id => Generate($"({id}, {{row}})")))}"),
-        .. Enumerable.Range(0, rounds).SelectMany(static _ => SqlGrammar.Queries.Concat(SqlGrammar.Writes)).Concat(SqlGrammar.InvalidStatements).Select(Generate),
+        .. Enumerable.Range(0, rounds).SelectMany(static _ => SqlGrammar.Queries.Concat(SqlGrammar.Writes))
+        .Concat(SqlGrammar.InvalidStatements).Select(Generate),
         .. Tables.Select(static table => $"SELECT * FROM {table.Name}"),
     ];
 
@@ -42,7 +43,8 @@ internal sealed partial class RandomSql(int seed, Dictionary<string, string[]> r
     private string Expand(string template, string aliases, int depth)
     {
         while (InnermostChoice().Match(template) is { Success: true } choice)
-            template = new StringBuilder(template).Remove(choice.Index, choice.Length).Insert(choice.Index, Pick(choice.Groups[1].Value.Split(';'))).ToString();
+            template = new StringBuilder(template).Remove(choice.Index, choice.Length)
+                .Insert(choice.Index, Pick(choice.Groups[1].Value.Split(';'))).ToString();
         return Placeholder().Replace(template, match => match.Value == "§" ? $"{aliases[_random.Next(aliases.Length)]}"
             : match.Groups["null"].Success && _random.Next(7) == 0 ? "NULL"
             : Rule(match.Groups["rule"].Value, match.Groups["aliases"].Success ? match.Groups["aliases"].Value : aliases, depth));
@@ -50,6 +52,7 @@ internal sealed partial class RandomSql(int seed, Dictionary<string, string[]> r
 
     private string Rule(string name, string aliases, int depth)
     {
+        // The rules "name." (columns) and "name=" (constants) are the leaves that end an expression's recursion.
         bool isExpression = rules.ContainsKey($"{name}.");
         if (isExpression && (depth >= DepthMax || _random.Next(10) < 1 + (4 * depth)))
             name += depth > 0 && _random.Next(5) == 0 ? "=" : ".";

@@ -25,7 +25,8 @@ internal sealed record SqlAnswer(string Head, List<object?[]> Rows, string? Erro
         {
             using NpgsqlDataReader reader = command.ExecuteReader();
             int[] columns = [.. Enumerable.Range(0, reader.FieldCount)];
-            string head = string.Join(", ", columns.Select(column => $"{reader.GetName(column)} {reader.GetDataTypeOID(column)}"));
+            string head = string.Join(", ",
+                columns.Select(column => $"{reader.GetName(column)} {reader.GetDataTypeOID(column)}"));
             List<object?[]> rows = [];
             while (reader.Read())
                 rows.Add([.. columns.Select(column =>
@@ -58,12 +59,15 @@ internal sealed record SqlAnswer(string Head, List<object?[]> Rows, string? Erro
             else
                 surplus.RemoveAt(index);
         }
-        return surplus.Count + missing.Count == 0 ? null : $"{surplus.Count} rows such as {First(surplus)}, expected {missing.Count} such as {First(missing)}";
+        return surplus.Count + missing.Count == 0
+            ? null
+            : $"{surplus.Count} rows such as {First(surplus)}, expected {missing.Count} such as {First(missing)}";
     }
 
-    private static object Value(NpgsqlDataReader reader, int column) => reader.GetDataTypeOID(column) is Numeric or Float4 or Float8
-        ? Convert.ToDouble(reader.GetValue(column), CultureInfo.InvariantCulture)
-        : reader.GetValue(column) switch { DateTime time => time.ToString("O"), var value => value };
+    private static object Value(NpgsqlDataReader reader, int column) =>
+        reader.GetDataTypeOID(column) is Numeric or Float4 or Float8
+            ? Convert.ToDouble(reader.GetValue(column), CultureInfo.InvariantCulture)
+            : reader.GetValue(column) switch { DateTime time => time.ToString("O"), var value => value };
 
     private static bool AreEqual(object? actual, object? other) => Equals(actual, other)
         || (actual is double one && other is double two && Math.Abs(one - two) <= Tolerance * Math.Abs(two));

@@ -125,15 +125,18 @@ internal static class SqlGrammar
         ["compare"] = "«=;<>;<;<=;>;>=»",
         ["order"] = "«;DESC;NULLS FIRST;DESC NULLS LAST»",
         ["join"] = "«;;LEFT;LEFT;RIGHT;FULL» JOIN",
-        ["link"] = "«a.grp = b.id;a.grp = b.id;a.id = b.grp;a.id = b.id;a.name = b.name;a.day = b.day AND a.ok = b.ok;a.qty = b.price;a.id + 1 = b.id»",
+        ["link"] = "«a.grp = b.id;a.grp = b.id;a.id = b.grp;a.id = b.id;a.name = b.name;"
+            + "a.day = b.day AND a.ok = b.ok;a.qty = b.price;a.id + 1 = b.id»",
         ["set"] = "«UNION;UNION ALL;INTERSECT;EXCEPT;INTERSECT ALL;EXCEPT ALL»",
         ["frame"] = "«;;ROWS BETWEEN 2 PRECEDING AND 1 FOLLOWING;ROWS UNBOUNDED PRECEDING;"
             + "ROWS BETWEEN CURRENT ROW AND UNBOUNDED FOLLOWING;ROWS BETWEEN 3 PRECEDING AND 1 PRECEDING»",
         ["column"] = "§.«grp;qty;price;ratio;name;tag;note;ok;day;at»",
         ["group"] = "§.«grp;tag;ok;note;day;price»",
         ["any"] = "{int}\n{number}\n{real}\n{text}\n{bool}\n{date}\n{time}",
-        ["plain"] = "count({column})\n«sum;avg;min;max»(§.«grp;qty;price;ratio»)\n«sum;avg»(§.«qty;price»)\n«min;max»(§.«name;tag;day;at»)",
-        ["window"] = "row_number()\nntile({k})\n«lag;lead»({column}«;, 2»)\nlag(§.qty, 1, 0)\n«first_value;last_value»({column})\nnth_value({column}, 2)\n{plain}\n{plain}",
+        ["plain"] = "count({column})\n«sum;avg;min;max»(§.«grp;qty;price;ratio»)\n«sum;avg»(§.«qty;price»)\n"
+            + "«min;max»(§.«name;tag;day;at»)",
+        ["window"] = "row_number()\nntile({k})\n«lag;lead»({column}«;, 2»)\nlag(§.qty, 1, 0)\n"
+            + "«first_value;last_value»({column})\nnth_value({column}, 2)\n{plain}\n{plain}",
         ["aggregate"] = """
             count(«;DISTINCT» {any})
             «sum;avg;min;max»(«;;DISTINCT» «{int};{number};{real}»)
@@ -239,14 +242,17 @@ internal static class SqlGrammar
             """,
         ["date="] = "DATE '«2024-02-29;2024-01-31;2023-12-31;2025-01-01;1999-06-15;1969-12-31»'",
         ["date."] = "§.day",
-        ["date"] = "({date} «+;-» ({int})::integer % 400)\n{time}::date\nmake_date(2020 + {k}, {k}, 28)\ncoalesce({date}, {date})",
+        ["date"] = "({date} «+;-» ({int})::integer % 400)\n{time}::date\nmake_date(2020 + {k}, {k}, 28)\n"
+            + "coalesce({date}, {date})",
         ["time="] = "TIMESTAMP '«2024-02-29;2024-03-31;2023-12-31;1965-01-01» «00:00:00;23:59:59.5;12:34:56.789012;08:00»'",
         ["time."] = "§.at",
-        ["time"] = "(«{time};{date}» «+;-» INTERVAL '«1 day;90 minutes;1 month;2 years;1 week»')\ndate_trunc('«year;quarter;month;week;day;hour»', {time})\n{date}::timestamp\ngreatest({time}, {time})",
+        ["time"] = "(«{time};{date}» «+;-» INTERVAL '«1 day;90 minutes;1 month;2 years;1 week»')\n"
+            + "date_trunc('«year;quarter;month;week;day;hour»', {time})\n{date}::timestamp\ngreatest({time}, {time})",
         ["span"] = "({time} - {time})\n(§.grp * INTERVAL '«1 hour;20 minutes;1 day»')",
         ["json="] = """'{"n": «1;1;-4;30», «"s": "x", ;"s": null, ;"s": "é\n", ;»"list": [«;1, 2;"a", true, 2.5;[1], null»]«;, "inner": {"x": 1.5}»}'::jsonb""",
         ["json."] = "§.doc",
-        ["json"] = "({json} -> «'list';'inner';'s';0;-1»)\nto_jsonb(§.«qty;name;ok;day;at;ratio»)\njsonb_build_object('k', {int}, 'a', {text})\njsonb_build_array({bool}, {json})",
+        ["json"] = "({json} -> «'list';'inner';'s';0;-1»)\nto_jsonb(§.«qty;name;ok;day;at;ratio»)\n"
+            + "jsonb_build_object('k', {int}, 'a', {text})\njsonb_build_array({bool}, {json})",
     };
 
     /// <summary>

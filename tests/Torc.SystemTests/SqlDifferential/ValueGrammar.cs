@@ -1,7 +1,9 @@
 namespace Torc.SystemTests.SqlDifferential;
 
 /// <summary>
-/// Templates for edge cases of money, times, casts and mixed types, in the notation of <see cref="SqlGrammar"/>.
+/// Templates for random SQL with edge cases of money, times, casts and mixed types. As in <see cref="SqlGrammar"/>,
+/// <c>{name}</c> expands a rule, <c>{name?}</c> may become NULL, <c>«x;y»</c> becomes x or y, and <c>§</c> becomes a
+/// table alias. A rule whose name ends with "=" produces constants, and with "." columns.
 /// Operands that SQL may skip, such as CASE branches, never fail, because PostgreSQL evaluates constants early and
 /// would report an error that Torc never reaches.
 /// </summary>

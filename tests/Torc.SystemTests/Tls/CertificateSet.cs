@@ -30,10 +30,12 @@ internal sealed class CertificateSet : IDisposable
 
     internal string KeyOf(int node) => _directory.Sub($"node-db{node}.key");
 
-    internal string[] NodeOptions(int node) => [$"--tls-cert-file={CertificateOf(node)}", $"--tls-key-file={KeyOf(node)}", $"--tls-ca-cert-file={Authority}"];
+    internal string[] NodeOptions(int node) =>
+        [$"--tls-cert-file={CertificateOf(node)}", $"--tls-key-file={KeyOf(node)}", $"--tls-ca-cert-file={Authority}"];
 
     /// <summary>Runs a torc command and waits for it to exit.</summary>
-    internal static ToolResult RunTorc(params string[] arguments) => Tool.Run("dotnet", [Processes.TorcProcess.Executable, .. arguments]);
+    internal static ToolResult RunTorc(params string[] arguments) =>
+        Tool.Run("dotnet", [Processes.TorcProcess.Executable, .. arguments]);
 
     public void Dispose() => _directory.Dispose();
 }

@@ -47,7 +47,9 @@ internal sealed class RandomUserCommands(int seed, string[] users, (string Name,
     {
         < 8 => ["ACL", "SETUSER", Pick(users), .. Enumerable.Range(0, _random.Next(8)).SelectMany(_ => Rule())],
         < 20 => ["AUTH", Pick(users), Password()],
-        < 35 => ["ACL", "DRYRUN", Pick(users), Pick("publish", "spublish", "subscribe", "psubscribe", "ssubscribe", "select"), Name(), .. Maybe(Name())],
+        < 35 => ["ACL", "DRYRUN", Pick(users),
+            Pick("publish", "spublish", "subscribe", "psubscribe", "ssubscribe", "select"),
+            Name(), .. Maybe(Name())],
         _ => ["ACL", "DRYRUN", Pick(users), .. Call()],
     };
 
@@ -56,8 +58,12 @@ internal sealed class RandomUserCommands(int seed, string[] users, (string Name,
         (string name, int arity) = Pick(commands);
         string[] words = name.Split('|');
         if (Templates.FirstOrDefault(template => template.Key.Split(' ').Contains(name)).Value?.Split(' ') is not { } template)
-            return [.. words, .. Enumerable.Range(0, Math.Max(Math.Abs(arity) - words.Length, 0) + (arity < 0 ? 2 * _random.Next(2) : 0)).Select(_ => Name())];
-        int length = _random.Next(2) > 0 ? template.Length : name switch { "set" => 2, "bitfield" => 4, "sort" => 4, _ => template.Length };
+            return [.. words,
+                .. Enumerable.Range(0, Math.Max(Math.Abs(arity) - words.Length, 0) + (arity < 0 ? 2 * _random.Next(2) : 0))
+                .Select(_ => Name())];
+        int length = _random.Next(2) > 0
+            ? template.Length
+            : name switch { "set" => 2, "bitfield" => 4, "sort" => 4, _ => template.Length };
         return [name, .. template.Take(length).Select(word => word == "K" ? Name() : word)];
     }
 

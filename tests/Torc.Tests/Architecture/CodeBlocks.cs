@@ -8,7 +8,8 @@ internal sealed record CodeMember(string Header, int FirstLine, int Lines);
 /// <summary>Finds the members of types by their braces.</summary>
 internal static class CodeBlocks
 {
-    private static readonly Regex TypeHeader = new(@"\b(class|struct|record|interface|enum|namespace|extension)\b", RegexOptions.CultureInvariant);
+    private static readonly Regex TypeHeader =
+        new(@"\b(class|struct|record|interface|enum|namespace|extension)\b", RegexOptions.CultureInvariant);
 
     public static List<CodeMember> MembersOf(string source)
     {
@@ -25,7 +26,8 @@ internal static class CodeBlocks
                     break;
                 case '{':
                     string header = code[headerStart..at].Trim();
-                    int headerLine = line - header.Count(character => character == '\n') - (code[headerStart..at].TrimEnd(' ').EndsWith('\n') ? 1 : 0);
+                    int headerLine = line - header.Count(character => character == '\n')
+                        - (code[headerStart..at].TrimEnd(' ').EndsWith('\n') ? 1 : 0);
                     bool isInType = open.Count == 0 || open.Peek().IsType;
                     open.Push((isInType && TypeHeader.IsMatch(header), header, headerLine));
                     headerStart = at + 1;

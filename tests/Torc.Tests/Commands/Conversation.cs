@@ -23,7 +23,8 @@ internal static class Conversation
     public static string Run(string text, int nodes)
     {
         string[] lines = text.Split('\n');
-        string? password = lines.FirstOrDefault(line => line.StartsWith(PasswordDirective, StringComparison.Ordinal))?[PasswordDirective.Length..];
+        string? password = lines.FirstOrDefault(
+            line => line.StartsWith(PasswordDirective, StringComparison.Ordinal))?[PasswordDirective.Length..];
         NodeOptions? options = lines.Contains("@compatibility valkey") ? new() { Dialect = Dialect.Valkey } : null;
         var cluster = new LoopCluster(nodes, nodeHost: new ScriptedHost(password), options: options);
         LoopNode node = cluster[nodes - 1];

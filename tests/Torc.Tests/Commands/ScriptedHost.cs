@@ -22,7 +22,8 @@ internal sealed class ScriptedHost(string? password) : INodeHost
         EditedBytes = 200,
     };
 
-    public ProcessDescription Process { get; } = new("1.2.3", 4711, 6379, 90_061, 64 << 20, 16 << 20, 4, 1.5, 0.25, "Test", "/etc/torc.conf", "/usr/bin/torc");
+    public ProcessDescription Process { get; } =
+        new("1.2.3", 4711, 6379, 90_061, 64 << 20, 16 << 20, 4, 1.5, 0.25, "Test", "/etc/torc.conf", "/usr/bin/torc");
 
     public TrafficDescription Traffic { get; } = new(3, 1, 2, 100, 42, 1000, 2000, [new CommandStatistics("get", 4, 10, 1, 2)]);
 

@@ -33,8 +33,8 @@ internal sealed class HostedShard : IDisposable, IFatalErrorHandler
     private static readonly TimeSpan FormationTimeout = TimeSpan.FromSeconds(10);
     private readonly TemporaryDirectory _directory = new();
     private readonly LocalDisk _disk;
-    private readonly ColdReaders _coldReaders;
-    private readonly MemoryBrake _brake = new(static () => 0);
+    private readonly ColdReaders _coldReaders; // threads that read records from disk
+    private readonly MemoryBrake _brake = new(static () => 0); // backpressure on memory use, which is reported as 0
     private readonly TorcNode _node;
     private readonly EventLoop? _loop;
     private readonly BrokerHost _broker;
@@ -49,7 +49,9 @@ internal sealed class HostedShard : IDisposable, IFatalErrorHandler
     /// If true, an event loop runs the shard. Otherwise, the thread that submits work runs it.
     /// </param>
     /// <param name="residentBytesMax">The most memory that log records may occupy.</param>
-    public HostedShard(Durability durability = Durability.Always, bool starts = true, bool onLoop = false, long residentBytesMax = 1L << 30)
+    public HostedShard(
+        Durability durability = Durability.Always, bool starts = true, bool onLoop = false,
+        long residentBytesMax = 1L << 30)
     {
         _disk = LocalDisk.OpenDirectory(_directory.Path);
         Disk = new FailingDisk(_disk);
@@ -57,15 +59,25 @@ internal sealed class HostedShard : IDisposable, IFatalErrorHandler
         Budget = new ClientBudget(_brake);
         var self = new NodeInfo(0, "n:1", "n", 1, 1, "dc", "rack", 1, 5);
         var settings = new FormationSettings(
-            ["n:1"], 16, 1, [.. Enumerable.Range(0, 16).Select(static id => new KeyspaceSettings((byte)id, ConsistencyLevel.Quorum, ConsistencyLevel.Quorum))]);
+            ["n:1"], 16, 1,
+            [.. Enumerable.Range(0, 16).Select(static id =>
+                new KeyspaceSettings((byte)id, ConsistencyLevel.Quorum, ConsistencyLevel.Quorum))]);
         _node = new TorcNode(
             new NodeIdentity(self, 1, null, 1), settings, new NodeOptions(), RespLimits.Default, new TestHost(),
             CommandFamilies.CreateTable());
-        var storage = new StorageOptions { SegmentBytes = SegmentBytes, Durability = durability, ResidentBytesMax = residentBytesMax };
+        var storage = new StorageOptions
+        {
+            SegmentBytes = SegmentBytes,
+            Durability = durability,
+            ResidentBytesMax = residentBytesMax
+        };
         if (!starts)
             storage = storage with { ReservedSegments = 0 };
-        ShardStore.Open(Disk, storage, HostClock.Now, out ShardStore? store, out RecoveryReport report).ShouldBe(OpenOutcome.Opened);
-        var parts = new HostParts(_node, Clients, new PeerLinks(static _ => { }, static _ => { }), new EventSink(NullLogger.Instance), new OutboxPool(), this);
+        ShardStore.Open(Disk, storage, HostClock.Now, out ShardStore? store, out RecoveryReport report)
+            .ShouldBe(OpenOutcome.Opened);
+        var parts = new HostParts(
+            _node, Clients, new PeerLinks(static _ => { }, static _ => { }), new EventSink(NullLogger.Instance),
+            new OutboxPool(), this);
         _loop = onLoop ? new EventLoop(0, () => HostClock.Now, RingQueue.InputBuffers, Fail) : null;
         _loop?.Start();
         _broker = new BrokerHost(parts, _loop);
@@ -101,10 +113,11 @@ internal sealed class HostedShard : IDisposable, IFatalErrorHandler
     /// </summary>
     /// <param name="outputBytesMax">The limit on the client's unread replies.</param>
     /// <param name="cancelsFirstRead">
-    /// Cancels the connection's first read. In production, this happens when the node finishes loading, and cancels the
-    /// read of the handler that answered LOADING after that handler has already returned.
+    /// Cancels the connection's first read, to simulate a race at startup. While a node loads its data, a temporary
+    /// handler answers LOADING, and the cancellation that should stop that handler can arrive after it has returned.
     /// </param>
-    public (IDuplexPipe End, Task Served, ClientConnection Connection) Connect(long outputBytesMax = 1 << 20, bool cancelsFirstRead = false)
+    public (IDuplexPipe End, Task Served, ClientConnection Connection) Connect(
+        long outputBytesMax = 1 << 20, bool cancelsFirstRead = false)
     {
         (IDuplexPipe end, ClientConnection client) = Accept(outputBytesMax, cancelsFirstRead);
         return (end, Task.Run(client.Run), client);

@@ -43,7 +43,9 @@ internal sealed class LoopCluster
     /// <param name="storage">The storage options of each shard, which has its own simulated disk.</param>
     /// <param name="host">The host name that all nodes advertise to clients.</param>
     /// <param name="replicas">The number of replicas of each key in each data center.</param>
-    /// <param name="order">The pipeline order of all databases.</param>
+    /// <param name="order">
+    /// Which of a connection's pipelined commands other clients see in order, for all databases.
+    /// </param>
     /// <param name="factor">Overrides <paramref name="replicas"/>.</param>
     public LoopCluster(
         int nodes, int? partitions = 8, int shards = 2, CommandTable? commands = null, INodeHost? nodeHost = null,
@@ -135,7 +137,9 @@ internal sealed class LoopCluster
     public FormationSettings SettingsOfJoiner(int partitions) =>
         new([], partitions == 0 ? PartitionsSetting : partitions, Replicas, []) { Seeds = [_addresses[0]] };
 
-    public string AddressOf(int node) => _moved.GetValueOrDefault(node) ?? (node < _addresses.Count ? _addresses[node] : $"127.0.0.1:{7001 + node}");
+    public string AddressOf(int node) =>
+        _moved.GetValueOrDefault(node)
+        ?? (node < _addresses.Count ? _addresses[node] : $"127.0.0.1:{7001 + node}");
 
     /// <summary>Starts another node, which has no ID or cluster map yet, and returns its index.</summary>
     public int AddJoiner(ulong birth, int partitions = 0)
@@ -277,7 +281,8 @@ internal sealed class LoopCluster
     /// <summary>Delivers the first frame of one link. Returns false if the link is empty or blocked.</summary>
     public bool Deliver(int from, int to)
     {
-        if (to == Paused || _cut.Contains((from, to)) || !_links.TryGetValue((from, to), out Queue<byte[]>? link) || !link.TryDequeue(out byte[]? frames))
+        if (to == Paused || _cut.Contains((from, to))
+            || !_links.TryGetValue((from, to), out Queue<byte[]>? link) || !link.TryDequeue(out byte[]? frames))
             return false;
         _nodes[to].Receive(LinkNumberOf(to, from), frames);
         return true;

@@ -40,7 +40,9 @@ internal sealed class LoopNode
     private Session? _other;
     private ReadOnlySequence<byte> _input = ReadOnlySequence<byte>.Empty;
 
-    public LoopNode(LoopCluster cluster, int index, ulong birth, ClusterMap? map, int? joinerPartitions = null, CrashableDisk[]? disks = null, ushort starts = 1)
+    public LoopNode(
+        LoopCluster cluster, int index, ulong birth, ClusterMap? map, int? joinerPartitions = null,
+        CrashableDisk[]? disks = null, ushort starts = 1)
     {
         _cluster = cluster;
         Index = index;
@@ -63,7 +65,8 @@ internal sealed class LoopNode
         {
             StorageOptions options = cluster.Storage with { ShardIndex = shard };
             IDisk disk = options.Mode == StorageMode.Memory ? NoDisk.Instance : Disks[shard];
-            ShardStore.Open(disk, options, cluster.Now, out ShardStore? store, out RecoveryReport report).ShouldBe(OpenOutcome.Opened);
+            ShardStore.Open(disk, options, cluster.Now, out ShardStore? store, out RecoveryReport report)
+                .ShouldBe(OpenOutcome.Opened);
             _stores.Add(store!);
             Node.OpenShard(shard, store!, report, disk, options);
         }
@@ -76,7 +79,8 @@ internal sealed class LoopNode
     public int Index { get; }
 
     /// <summary>
-    /// How often the node has started. It is part of the process's ID, so that each restart gets a different one.
+    /// How often the node has started. Together with its birth (the ID of its data directory), this identifies one run
+    /// of the node.
     /// </summary>
     public ushort Starts { get; }
 
@@ -498,7 +502,7 @@ internal sealed class LoopNode
         ColdRead[] reads = [.. _outbox.ColdReads];
         foreach (ushort node in _outbox.ImmediateNodes)
             Send(node, _outbox.ImmediateFrames(node));
-        foreach (ushort node in _outbox.GatedNodes)
+        foreach (ushort node in _outbox.GatedNodes) // Gated frames must wait until the log is synced.
         {
             if (_framesAwaitingSync is null)
                 Send(node, _outbox.GatedFrames(node));
@@ -585,7 +589,8 @@ internal sealed class LoopNode
 
         public IDiskFile Open(string name) => throw new NotSupportedException("memory mode opens no file");
 
-        public DiskOutcome Create(string name, long length, out IDiskFile? file) => throw new NotSupportedException("memory mode makes no file");
+        public DiskOutcome Create(string name, long length, out IDiskFile? file) =>
+            throw new NotSupportedException("memory mode makes no file");
 
         public void Rename(string from, string to) => throw new NotSupportedException("memory mode renames no file");
 

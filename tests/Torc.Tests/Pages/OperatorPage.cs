@@ -55,7 +55,8 @@ internal sealed class OperatorPage
     /// </summary>
     internal OutputSample Find(string location, string prefix)
     {
-        OutputSample[] here = [.. _samples.Where(sample => location.Split('#') is not [_, string section] || sample.Section == section)];
+        OutputSample[] here = [.. _samples.Where(sample =>
+            location.Split('#') is not [_, string section] || sample.Section == section)];
         OutputSample[] found = [.. here.Where(sample => sample.Command == prefix)];
         if (found.Length == 0 && prefix.Length > 0)
             found = [.. here.Where(sample => sample.Command.StartsWith(prefix, StringComparison.Ordinal))];
@@ -66,7 +67,8 @@ internal sealed class OperatorPage
                 + "but a test needs exactly one; use page.md#section to choose between duplicates");
     }
 
-    internal void Rewrite(OutputSample sample, IEnumerable<string> output) => File.WriteAllLines(_path, [.. Lines[..sample.Start], .. output, .. Lines[sample.End..]]);
+    internal void Rewrite(OutputSample sample, IEnumerable<string> output) =>
+        File.WriteAllLines(_path, [.. Lines[..sample.Start], .. output, .. Lines[sample.End..]]);
 
     /// <summary>Parses a code block, and returns the index of its closing fence.</summary>
     private int ReadBlock(string section, int opening)
@@ -74,7 +76,8 @@ internal sealed class OperatorPage
         int closing = Array.IndexOf(Lines, Fence, opening + 1);
         if (closing < 0)
             throw new InvalidOperationException($"{_path}: the block of line {opening + 1} has no end");
-        int[] prompts = [.. Enumerable.Range(opening, closing - opening).Where(line => Lines[line].StartsWith(Prompt, StringComparison.Ordinal))];
+        int[] prompts = [.. Enumerable.Range(opening, closing - opening)
+            .Where(line => Lines[line].StartsWith(Prompt, StringComparison.Ordinal))];
         string kind = Lines[opening][Fence.Length..];
         if (kind == "log")
             _samples.Add(new OutputSample(section, "", opening + 1, closing));

@@ -93,7 +93,13 @@ internal sealed class ScriptCase
                 continue;
             }
             char kind = text[++at];
-            bytes.Add(kind switch { 'r' => (byte)'\r', 'n' => (byte)'\n', 'x' => Convert.ToByte(text.Substring(at + 1, 2), 16), _ => (byte)kind });
+            bytes.Add(kind switch
+            {
+                'r' => (byte)'\r',
+                'n' => (byte)'\n',
+                'x' => Convert.ToByte(text.Substring(at + 1, 2), 16),
+                _ => (byte)kind
+            });
             at += kind == 'x' ? 2 : 0;
         }
         return [.. bytes];

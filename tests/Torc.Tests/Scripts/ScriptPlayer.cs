@@ -37,7 +37,8 @@ internal sealed class ScriptPlayer(CommandHost host, ScriptLimits? limits = null
         }
     }
 
-    public string Play(string source, string arguments = "0") => Play(new ScriptCase { Kind = "", Source = source, Arguments = arguments });
+    public string Play(string source, string arguments = "0") =>
+        Play(new ScriptCase { Kind = "", Source = source, Arguments = arguments });
 
     private static ScriptArguments Arguments(ScriptCase scriptCase)
     {
@@ -45,7 +46,8 @@ internal sealed class ScriptPlayer(CommandHost host, ScriptLimits? limits = null
         var command = new CommandBuffer();
         foreach (string word in (string[])["EVAL", scriptCase.Source, .. words])
             command.Add(Encoding.Latin1.GetBytes(word));
-        return new ScriptArguments(command, 3, int.Parse(words[0], null), scriptCase.Kind == "3" ? RespProtocol.Resp3 : RespProtocol.Resp2);
+        return new ScriptArguments(
+            command, 3, int.Parse(words[0], null), scriptCase.Kind == "3" ? RespProtocol.Resp3 : RespProtocol.Resp2);
     }
 
     private string Finish(ScriptStep step)

@@ -29,7 +29,10 @@ internal sealed class Items(ulong seed, bool isJson)
     ];
 
     private static readonly string[] Words = [.. Families.SelectMany(family => family)];
-    private static readonly string[] Tags = ["red", "Red", "dark red", "green", "a-b", "über", "x", .. Enumerable.Range(0, 40).Select(number => $"u{number}")];
+    private static readonly string[] Tags =
+    [
+        "red", "Red", "dark red", "green", "a-b", "über", "x", .. Enumerable.Range(0, 40).Select(number => $"u{number}")
+    ];
 
     private int _written;
 
@@ -50,7 +53,8 @@ internal sealed class Items(ulong seed, bool isJson)
         Item item = All[key] = new Item(
             key, ++_written, Random.Chance(0.1) ? Index.NowMs + Random.Below(300) : 0,
             RandomArray(3, () => Pick(Tags)), RandomArray(maxCount, () => (Random.Below(80) - 20) / 2.0),
-            RandomArray(4, () => Pick(Words)), RandomArray(9, () => Pick(Words)), RandomArray(maxCount, () => (Random.Below(100) / 10.0, 45 + Random.Below(100) / 10.0)));
+            RandomArray(4, () => Pick(Words)), RandomArray(9, () => Pick(Words)),
+            RandomArray(maxCount, () => (Random.Below(100) / 10.0, 45 + Random.Below(100) / 10.0)));
         string title = Prose(item.Title), body = Prose(item.Body);
         string[] places = [.. item.Places.Select(place => FormattableString.Invariant($"{place.Longitude},{place.Latitude}"))];
         (string Name, object? Value)[] pairs =
@@ -61,7 +65,8 @@ internal sealed class Items(ulong seed, bool isJson)
         Document document = isJson
             ? Document.OfJson(JsonSerializer.SerializeToUtf8Bytes(
                 new { body, tags = item.Tags, offer = new { title = "no", prices = item.Prices }, title, places }))
-            : SplitIndex.Pairs([.. pairs.Where(pair => pair.Value is not null).SelectMany(pair => new[] { pair.Name, pair.Value! })]);
+            : SplitIndex.Pairs([.. pairs.Where(pair => pair.Value is not null)
+                .SelectMany(pair => new[] { pair.Name, pair.Value! })]);
         Index.Put(key, document, item.ExpiresAtMs).ShouldBeTrue();
     }
 
@@ -85,7 +90,8 @@ internal sealed class Items(ulong seed, bool isJson)
         {
             0 => new($"({first.Text} {second.Text})", item => first.Matches(item) && second.Matches(item)),
             1 or 2 => new($"({first.Text}|{second.Text})", item => first.Matches(item) || second.Matches(item)),
-            3 => new($"({first.Text} {second.Text} | {third.Text})", item => (first.Matches(item) && second.Matches(item)) || third.Matches(item)),
+            3 => new($"({first.Text} {second.Text} | {third.Text})",
+                item => (first.Matches(item) && second.Matches(item)) || third.Matches(item)),
             4 => new($"({first.Text} ~{second.Text})", first.Matches),
             _ => new($"-{first.Text}", item => !first.Matches(item)),
         };
@@ -93,7 +99,9 @@ internal sealed class Items(ulong seed, bool isJson)
 
     private static int EditDistance(string x, string y) => x.Length == 0 || y.Length == 0
         ? x.Length + y.Length
-        : x[0] == y[0] ? EditDistance(x[1..], y[1..]) : 1 + Math.Min(EditDistance(x[1..], y[1..]), Math.Min(EditDistance(x[1..], y), EditDistance(x, y[1..])));
+        : x[0] == y[0]
+            ? EditDistance(x[1..], y[1..])
+            : 1 + Math.Min(EditDistance(x[1..], y[1..]), Math.Min(EditDistance(x[1..], y), EditDistance(x, y[1..])));
 
     private static double Kilometers((double Longitude, double Latitude) from, (double Longitude, double Latitude) to)
     {
@@ -104,13 +112,15 @@ internal sealed class Items(ulong seed, bool isJson)
         return 6372.797560856 * Math.Acos(Math.Min(1, Math.Sin(a) * Math.Sin(b) + Math.Cos(a) * Math.Cos(b) * Math.Cos(between)));
     }
 
-    private static bool HaveSameStem(string x, string y) => Array.Exists(Families, family => family.Contains(x) && family.Contains(y));
+    private static bool HaveSameStem(string x, string y) =>
+        Array.Exists(Families, family => family.Contains(x) && family.Contains(y));
 
     private static string Number(double value) => value.ToString(CultureInfo.InvariantCulture);
 
     private T Pick<T>(T[] values) => values[Random.Below(values.Length)];
 
-    private T[] RandomArray<T>(int maxCount, Func<T> make) => [.. Enumerable.Range(0, Random.Below(maxCount + 1)).Select(_ => make())];
+    private T[] RandomArray<T>(int maxCount, Func<T> make) =>
+        [.. Enumerable.Range(0, Random.Below(maxCount + 1)).Select(_ => make())];
 
     private string Prose(string[] words)
     {
@@ -139,8 +149,11 @@ internal sealed class Items(ulong seed, bool isJson)
             5 => Random.Chance(0.5)
                 ? new($"@price!={Number(low)}", item => item.Prices.Any(price => price != low))
                 : new($"@price<={Number(low)}", item => item.Prices.Any(price => price <= low)),
-            6 => new($"@place:[{center.Item1} {center.Item2} 333 km]", item => item.Places.Any(place => Kilometers(place, center) <= 333)),
-            7 => Random.Chance(0.5) ? new("ismissing(@tags)", item => item.Tags.Length == 0) : new("ismissing(@price)", item => item.Prices.Length == 0),
+            6 => new($"@place:[{center.Item1} {center.Item2} 333 km]",
+                item => item.Places.Any(place => Kilometers(place, center) <= 333)),
+            7 => Random.Chance(0.5)
+                ? new("ismissing(@tags)", item => item.Tags.Length == 0)
+                : new("ismissing(@price)", item => item.Prices.Length == 0),
             _ => TextCondition(),
         };
     }
@@ -170,7 +183,8 @@ internal sealed class Items(ulong seed, bool isJson)
             2 => Any($"*{word[1]}*", found => found.Contains(word[1])),
             3 => Any($"w'?{word[1]}*{word[^1]}'", found => Regex.IsMatch(found, $"^.{word[1]}.*{word[^1]}$")),
             4 when word.Length < 6 => Any($"%{word}%", found => found.Length < 7 && EditDistance(word, found) <= 1),
-            5 => Pair($"\"{word} the {next}\"", false, (found, first, second) => second == first + 1 && found[first] == word && found[second] == next),
+            5 => Pair($"\"{word} the {next}\"", false,
+                (found, first, second) => second == first + 1 && found[first] == word && found[second] == next),
             6 when !HaveSameStem(word, next) => Pair(
                 $"({word} {next})=>{{$slop: {slop}; $inorder: {isInOrder}}}",
                 true,

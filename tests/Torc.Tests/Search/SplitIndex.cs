@@ -22,7 +22,9 @@ internal sealed class SplitIndex : IDocumentSource
     private ulong _version;
 
     public SplitIndex(string create)
-        : this(IndexDefinition.TryParse(Line(create), out IndexDefinition? definition, out string? error) ? definition : throw new ArgumentException(error))
+        : this(IndexDefinition.TryParse(Line(create), out IndexDefinition? definition, out string? error)
+            ? definition
+            : throw new ArgumentException(error))
     {
     }
 
@@ -194,7 +196,8 @@ internal sealed class SplitIndex : IDocumentSource
         return DocumentRead.Found;
     }
 
-    private static byte[] BytesOf(object word) => word as byte[] ?? Encoding.UTF8.GetBytes(Convert.ToString(word, CultureInfo.InvariantCulture)!);
+    private static byte[] BytesOf(object word) =>
+        word as byte[] ?? Encoding.UTF8.GetBytes(Convert.ToString(word, CultureInfo.InvariantCulture)!);
 
     private bool Index(string key)
     {

@@ -66,7 +66,8 @@ internal sealed class LoopSql : ISqlHost, IDisposable
                     prepared.Parameters, static (value, type) => value is null ? null : TextForm.Parse(value, type))]);
                 List<string> rows = [];
                 while (result.Read() is { } row)
-                    rows.Add(string.Join('|', row.Zip(result.Columns!, static (value, column) => value is null ? "∅" : TextForm.Format(value, column.Type))));
+                    rows.Add(string.Join('|', row.Zip(result.Columns!,
+                        static (value, column) => value is null ? "∅" : TextForm.Format(value, column.Type))));
                 shown = result.Columns is null ? result.Tag : string.Join(';', rows);
             }
             return shown;

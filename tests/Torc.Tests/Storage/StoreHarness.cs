@@ -11,7 +11,9 @@ internal sealed record Row(RecordFlags Flags, UInt128 Version, string Bytes);
 internal readonly record struct Name(byte Keyspace, ushort Partition, string Key) : IComparable<Name>
 {
     public int CompareTo(Name other) =>
-        (Keyspace, Partition).CompareTo((other.Keyspace, other.Partition)) is not 0 and var order ? order : string.CompareOrdinal(Key, other.Key);
+        (Keyspace, Partition).CompareTo((other.Keyspace, other.Partition)) is not 0 and var order
+            ? order
+            : string.CompareOrdinal(Key, other.Key);
 }
 
 /// <summary>
@@ -51,7 +53,8 @@ internal sealed class StoreHarness : IDisposable
 
     public void Open()
     {
-        ShardStore.Open(Disk, Options, Now, out ShardStore? store, out RecoveryReport report).ShouldBe(OpenOutcome.Opened, report.Refusal);
+        ShardStore.Open(Disk, Options, Now, out ShardStore? store, out RecoveryReport report)
+            .ShouldBe(OpenOutcome.Opened, report.Refusal);
         Store = store!;
         Report = report;
     }
@@ -132,7 +135,8 @@ internal sealed class StoreHarness : IDisposable
         ColdRead? cold = null;
         for (int attempt = 0; attempt < RetriesMax; attempt++)
         {
-            FindOutcome outcome = Store.Find(new RecordKey(name.Keyspace, name.Partition, key), cold, out RecordView view, out ColdRead? next);
+            FindOutcome outcome = Store.Find(
+                new RecordKey(name.Keyspace, name.Partition, key), cold, out RecordView view, out ColdRead? next);
             place = view.Location;
             if (outcome == FindOutcome.Found)
             {
@@ -230,7 +234,8 @@ internal sealed class StoreHarness : IDisposable
         var all = new SortedDictionary<Name, Row>();
         for (int index = 0; index < keyspaces * partitions; index++)
         {
-            SortedDictionary<Name, Row> rows = Scan((byte)(index / partitions), (ushort)(index % partitions), budget, out bool sawDamage);
+            SortedDictionary<Name, Row> rows =
+                Scan((byte)(index / partitions), (ushort)(index % partitions), budget, out bool sawDamage);
             sawDamage.ShouldBeFalse();
             foreach ((Name name, Row row) in rows)
                 all.Add(name, row);
@@ -279,7 +284,8 @@ internal sealed class StoreHarness : IDisposable
         {
             record.Hash.ShouldBe(StableHash.Hash64(record.Key));
             Hashes.Add(record.Hash);
-            Rows.Add(new Name(keyspace, partition, Text(record.Key)), new Row(record.Flags, (UInt128)record.Version, TextOf(record)));
+            Rows.Add(new Name(keyspace, partition, Text(record.Key)),
+                new Row(record.Flags, (UInt128)record.Version, TextOf(record)));
         }
     }
 }

@@ -11,7 +11,13 @@ internal static class Connections
 
     internal static ConfigurationOptions Options(TorcCluster cluster)
     {
-        var options = new ConfigurationOptions { AbortOnConnectFail = false, ConnectTimeout = TimeoutMs, SyncTimeout = TimeoutMs, AsyncTimeout = TimeoutMs };
+        var options = new ConfigurationOptions
+        {
+            AbortOnConnectFail = false,
+            ConnectTimeout = TimeoutMs,
+            SyncTimeout = TimeoutMs,
+            AsyncTimeout = TimeoutMs
+        };
         foreach (TorcNode node in cluster.Nodes)
             options.EndPoints.Add(IPAddress.Loopback, node.Port);
         return options;

@@ -3,7 +3,10 @@ namespace Torc.SystemTests.Clients.Matrix;
 /// <summary>The servers against which the client compatibility matrix runs.</summary>
 internal interface IMatrixServers : IDisposable
 {
-    /// <summary>Returns the seed ports for a client in the given mode.</summary>
+    /// <summary>
+    /// Returns the ports to which a client first connects. The mode "plain" means a standalone client, and the other
+    /// modes mean a cluster client.
+    /// </summary>
     IEnumerable<int> PortsFor(string mode);
 
     /// <summary>Adds a node, and waits until it has its share of the keys.</summary>

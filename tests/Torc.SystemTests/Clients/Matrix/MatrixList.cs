@@ -15,7 +15,8 @@ internal sealed record Situation(string Name, bool Again, string[] Checks);
 /// Describes when the library is known to crash with any server. If set, a crashed client is restarted, as it would be
 /// in production.
 /// </param>
-internal sealed record ClientLibrary(string Name, string[]? Command, string[] Modes, Dictionary<string, string>? Otherwise, string? Crashes);
+internal sealed record ClientLibrary(
+    string Name, string[]? Command, string[] Modes, Dictionary<string, string>? Otherwise, string? Crashes);
 
 /// <summary>A client's answer to a check, and the time that the check took.</summary>
 internal sealed record MatrixAnswer(string Check, string Text, TimeSpan Time);
@@ -25,7 +26,8 @@ internal sealed record MatrixAnswer(string Check, string Text, TimeSpan Time);
 /// </summary>
 internal sealed record MatrixList(Dictionary<string, string> Answers, Situation[] Situations, ClientLibrary[] Clients)
 {
-    private static readonly JsonSerializerOptions Options = new(JsonSerializerDefaults.Web) { ReadCommentHandling = JsonCommentHandling.Skip };
+    private static readonly JsonSerializerOptions Options =
+        new(JsonSerializerDefaults.Web) { ReadCommentHandling = JsonCommentHandling.Skip };
 
     internal static MatrixList Read()
     {
@@ -35,5 +37,6 @@ internal sealed record MatrixList(Dictionary<string, string> Answers, Situation[
 
     internal bool IsRight(ClientLibrary library, string mode, MatrixAnswer answer) =>
         Regex.IsMatch(answer.Text, $"^({Answers[answer.Check]})$")
-        || (library.Otherwise?.GetValueOrDefault($"{mode} {answer.Check}") is { } otherwise && Regex.IsMatch(answer.Text, $"^({otherwise})$"));
+        || (library.Otherwise?.GetValueOrDefault($"{mode} {answer.Check}") is { } otherwise
+            && Regex.IsMatch(answer.Text, $"^({otherwise})$"));
 }

@@ -15,7 +15,7 @@ internal sealed class MatrixMember(ClientLibrary library, string mode, MatrixLis
 
     internal string Name { get; } = $"{library.Name} {mode}";
 
-    internal bool IsPlain => mode == "plain";
+    internal bool IsPlain => mode == "plain"; // a standalone client, as opposed to a cluster client
 
     /// <summary>Whether the client timed out or exited, so that its remaining checks are skipped.</summary>
     internal bool HasFailed { get; private set; }

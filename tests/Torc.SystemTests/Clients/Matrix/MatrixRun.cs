@@ -4,12 +4,12 @@ using System.Globalization;
 namespace Torc.SystemTests.Clients.Matrix;
 
 /// <summary>
-/// Runs all clients of the list against the same servers. A wrong answer is recorded and the other clients continue, so
-/// that one run reports every problem.
+/// Runs all client libraries of the compatibility matrix against the same servers. A wrong answer is recorded and the
+/// other clients continue, so that one run reports every problem.
 /// </summary>
 internal sealed class MatrixRun : IDisposable
 {
-    private const string Load = "load";
+    private const string Load = "load"; // the check that a cluster client sends commands to a newly added node
 
     // On two cores, more clients would spend their time limit waiting for each other's CPU time.
     private const int ClientsAtOnce = 5;
@@ -26,8 +26,8 @@ internal sealed class MatrixRun : IDisposable
     private readonly List<(TimeSpan Time, string Line)> _answers = [];
 
     /// <summary>
-    /// Starts all clients, and verifies that each rejects an unknown check, so that a check that a script lacks is
-    /// never silently skipped.
+    /// Starts all clients, and verifies that each rejects an unknown check name. This ensures that a client cannot
+    /// silently skip a check that it does not implement.
     /// </summary>
     internal MatrixRun(IMatrixServers servers)
     {
@@ -38,7 +38,8 @@ internal sealed class MatrixRun : IDisposable
                 _members.Add(new MatrixMember(library, mode, _list,
                     ClientFactory(library, mode, string.Create(CultureInfo.InvariantCulture, $"own{_members.Count}"))));
         }
-        string[] answers = Task.WhenAll(_members.Select(static member => member.HelloAsync())).WaitAsync(StartLimit).GetAwaiter().GetResult();
+        string[] answers = Task.WhenAll(_members.Select(static member => member.HelloAsync()))
+            .WaitAsync(StartLimit).GetAwaiter().GetResult();
         answers.ShouldAllBe(static answer => answer == "no such check");
     }
 
@@ -46,7 +47,8 @@ internal sealed class MatrixRun : IDisposable
     internal IReadOnlyList<string> Problems => _problems;
 
     /// <summary>The five slowest answers, for the test output.</summary>
-    internal IEnumerable<string> Slowest => _answers.OrderByDescending(static answer => answer.Time).Take(5).Select(static answer => answer.Line);
+    internal IEnumerable<string> Slowest =>
+        _answers.OrderByDescending(static answer => answer.Time).Take(5).Select(static answer => answer.Line);
 
     /// <summary>The clients that had known crashes, for the test output.</summary>
     internal IEnumerable<string> Crashed => _members.Where(static member => member.Crashes > 0)
@@ -78,7 +80,8 @@ internal sealed class MatrixRun : IDisposable
         int[] ports = [.. _servers.PortsFor(mode)];
         return () => library.Command is null
             ? new StackExchangeClient(mode, prefix, ports)
-            : new ScriptClient(library.Command, [mode, prefix, .. ports.Select(static port => port.ToString(CultureInfo.InvariantCulture))]);
+            : new ScriptClient(library.Command,
+                [mode, prefix, .. ports.Select(static port => port.ToString(CultureInfo.InvariantCulture))]);
     }
 
     private static MatrixAnswer[] AskTogether(MatrixMember[] members, string check, bool retry)

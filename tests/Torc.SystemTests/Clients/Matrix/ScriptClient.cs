@@ -35,7 +35,8 @@ internal sealed class ScriptClient : IMatrixClient
         {
             // The process has exited. Its error output is reported below.
         }
-        return await _process.StandardOutput.ReadLineAsync() ?? throw new EndOfStreamException($"the client ended: {await _errors}");
+        return await _process.StandardOutput.ReadLineAsync()
+            ?? throw new EndOfStreamException($"the client ended: {await _errors}");
     }
 
     internal string Ask(string line, TimeSpan timeout) => AskAsync(line).WaitAsync(timeout).GetAwaiter().GetResult();

@@ -20,7 +20,8 @@ internal sealed class StackExchangeClient(string mode, string name, IEnumerable<
 
     private IDatabase Database => _connection!.GetDatabase();
 
-    private IEnumerable<IServer> Masters => _connection!.GetServers().Where(static server => server is { IsConnected: true, IsReplica: false });
+    private IEnumerable<IServer> Masters =>
+        _connection!.GetServers().Where(static server => server is { IsConnected: true, IsReplica: false });
 
     public async Task<string> AskAsync(string check)
     {
@@ -39,11 +40,13 @@ internal sealed class StackExchangeClient(string mode, string name, IEnumerable<
     private async Task<object> AnswerAsync(string check) => check switch
     {
         "connect" => await ConnectAsync(),
-        "write" => (await Task.WhenAll(AllKeys.Select(key => Database.StringSetAsync(key, ValueOf(key))))).Count(static done => done),
+        "write" => (await Task.WhenAll(AllKeys.Select(key => Database.StringSetAsync(key, ValueOf(key)))))
+            .Count(static done => done),
         "read" => CountCorrect(AllKeys, await Task.WhenAll(AllKeys.Select(key => Database.StringGetAsync(key, ReadFlags)))),
         "dbsize" => await SizeAsync(),
         "scan" => await ScanAsync(),
-        "keys" => (await Task.WhenAll(Masters.Select(static server => server.ExecuteAsync("KEYS", "matrix:*")))).Sum(static found => found.Length),
+        "keys" => (await Task.WhenAll(Masters.Select(static server => server.ExecuteAsync("KEYS", "matrix:*"))))
+            .Sum(static found => found.Length),
         "mget" => await ReadAtOnceAsync(AllKeys[..MultiGetKeys]),
         "mget-slot" => await ReadAtOnceAsync([AllKeys[0], AllKeys[Slots], AllKeys[2 * Slots]]),
         "pipeline" => await CountAsync($"{name}:pipeline"),
@@ -66,7 +69,8 @@ internal sealed class StackExchangeClient(string mode, string name, IEnumerable<
         return "connected";
     }
 
-    private async Task<long> SizeAsync() => (await Task.WhenAll(Masters.Select(static server => server.DatabaseSizeAsync()))).Sum();
+    private async Task<long> SizeAsync() =>
+        (await Task.WhenAll(Masters.Select(static server => server.DatabaseSizeAsync()))).Sum();
 
     private async Task<string> ScanAsync()
     {
@@ -79,7 +83,8 @@ internal sealed class StackExchangeClient(string mode, string name, IEnumerable<
         return $"{found.Count} {found.Distinct().Count()}";
     }
 
-    private async Task<int> ReadAtOnceAsync(RedisKey[] keys) => CountCorrect(keys, await Database.StringGetAsync(keys, ReadFlags));
+    private async Task<int> ReadAtOnceAsync(RedisKey[] keys) =>
+        CountCorrect(keys, await Database.StringGetAsync(keys, ReadFlags));
 
     /// <summary>
     /// Increments counters in a pipeline, by awaiting all calls together. Returns the number of correct replies.
@@ -121,5 +126,6 @@ internal sealed class StackExchangeClient(string mode, string name, IEnumerable<
 
     private static string ValueOf(RedisKey key) => $"value of {key}";
 
-    private static int CountCorrect(RedisKey[] keys, RedisValue[] values) => keys.Where((key, index) => values[index] == ValueOf(key)).Count();
+    private static int CountCorrect(RedisKey[] keys, RedisValue[] values) =>
+        keys.Where((key, index) => values[index] == ValueOf(key)).Count();
 }

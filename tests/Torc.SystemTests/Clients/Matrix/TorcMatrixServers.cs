@@ -18,10 +18,12 @@ internal sealed class TorcMatrixServers : IMatrixServers
     public TorcMatrixServers() => Wait.Until("every node to list three masters", () => _cluster.Nodes.All(static node =>
     {
         using var client = new RespClient(node.ClusterPort);
-        return client.Call("CLUSTER", "SLOTS").Items.Select(static slots => slots.Items[2].Items[1].Integer).Distinct().Count() == 3;
+        return client.Call("CLUSTER", "SLOTS").Items
+            .Select(static slots => slots.Items[2].Items[1].Integer).Distinct().Count() == 3;
     }));
 
-    public IEnumerable<int> PortsFor(string mode) => _cluster.Nodes.Select(node => mode == "plain" ? node.Port : node.ClusterPort);
+    public IEnumerable<int> PortsFor(string mode) =>
+        _cluster.Nodes.Select(node => mode == "plain" ? node.Port : node.ClusterPort);
 
     public void Join()
     {

@@ -24,10 +24,10 @@ internal sealed class QueueRing(string name, int jobsPerList, int jobBytes)
     internal string[][] Reads =>
         [.. Enumerable.Range(0, Lists).Select(list => new[] { "LRANGE", Key(list), "0", "-1" })];
 
-    /// <summary>Short enough that BLMOVE sometimes finds its list empty.</summary>
+    /// <summary>Creates a ring whose lists are so short that BLMOVE sometimes finds its list empty.</summary>
     internal static QueueRing Small(string name) => new($"{name}:small", jobsPerList: 6, jobBytes: 8);
 
-    /// <summary>Each list starts at 32 KB, twice the size at which a row is split into pages.</summary>
+    /// <summary>Creates a ring of 32 KB lists, twice the size at which Torc splits a stored value into pages.</summary>
     internal static QueueRing Large(string name) => new($"{name}:large", jobsPerList: 128, jobBytes: 256);
 
     internal string Key(int list) => $"{name}:{list % Lists}";
@@ -95,7 +95,10 @@ internal sealed class QueueRing(string name, int jobsPerList, int jobBytes)
 
     private int FirstJobOf(int list) => (Lists - 1 - list) * jobsPerList;
 
-    /// <summary>Whether this many moves lead to the next job, and include every job that a client received.</summary>
+    /// <summary>
+    /// Whether the given number of moves out of a list would leave <paramref name="nextJob"/> as its next job, and
+    /// would account for every acknowledged move.
+    /// </summary>
     private bool Explains(int list, int moves, int nextJob)
     {
         int[] unexplained = [.. _acknowledged[list]];

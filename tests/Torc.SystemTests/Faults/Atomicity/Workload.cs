@@ -13,7 +13,7 @@ namespace Torc.SystemTests.Faults.Atomicity;
 internal sealed class Workload
 {
     private const int ViolationsPerCheckMax = 5;
-    private const int BanksAtVictim = 10;
+    private const int BanksAtVictim = 10; // The victim is the node into which the test injects a fault.
     private readonly TorcCluster _cluster;
     private readonly List<Bank> _banks;
     private readonly List<QueueRing> _rings;

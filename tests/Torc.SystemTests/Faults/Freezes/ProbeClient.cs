@@ -6,7 +6,10 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Faults.Freezes;
 
-/// <summary>Repeats one probe at one node, and records its longest wait in each phase.</summary>
+/// <summary>
+/// Repeats one probe (a short sequence of requests) at one node, and records the highest latency in each phase of a
+/// test that freezes a node with SIGSTOP.
+/// </summary>
 internal sealed class ProbeClient(TorcNode node, Probe probe, bool isAtFrozenNode) : NodeClient(node)
 {
     private const int Keys = 1_000;

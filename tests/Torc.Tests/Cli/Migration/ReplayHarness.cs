@@ -117,6 +117,7 @@ internal sealed class ReplayHarness : IDisposable
     }
 
     private static string[] Describe(LoopChannel cluster) => [.. ValuesOf(cluster)
+        // An import postpones expiry times, so the original times are restored for the comparison.
         .Select(static entry => (entry.Database, Value: PostponedExpiry.Undo(entry.Value)))
         .Select(static entry => $"{KeyText.Of(entry.Value.Key, entry.Database)} {entry.Value.Head} "
             + ValueFingerprint.Of(entry.Value, nowMs: 0)).Order(StringComparer.Ordinal)];

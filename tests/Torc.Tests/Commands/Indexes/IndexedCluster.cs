@@ -68,7 +68,9 @@ internal sealed class IndexedCluster
     public void Fill(int count, int node = 0)
     {
         foreach (int[] batch in Enumerable.Range(0, count).Chunk(500))
-            Await(node, this[node].CallPipelined([.. batch.Select(static n => $"HSET d:{n} n {n} t {(n % 2 == 0 ? "even" : "odd")}")])).ShouldNotContain("-");
+            Await(node, this[node].CallPipelined(
+                [.. batch.Select(static n => $"HSET d:{n} n {n} t {(n % 2 == 0 ? "even" : "odd")}")]))
+                .ShouldNotContain("-");
     }
 
     /// <summary>Returns the number of documents that match a query, or the error reply.</summary>
@@ -83,7 +85,8 @@ internal sealed class IndexedCluster
         @"d:\w+|^-.*"));
 
     /// <summary>Returns the value that follows a field name in a reply.</summary>
-    public static string Field(string reply, string name) => Regex.Match(reply, $@"\b{name} (?:\$\d+ |[:,+])(\S+)").Groups[1].Value;
+    public static string Field(string reply, string name) =>
+        Regex.Match(reply, $@"\b{name} (?:\$\d+ |[:,+])(\S+)").Groups[1].Value;
 
     public void Configure(int node, Func<IndexOptions, IndexOptions> change) =>
         this[node].Node.Configure(

@@ -10,7 +10,7 @@ namespace Torc.Tests.Commands.MapReduce;
 
 /// <summary>
 /// A test cluster that runs one piece of background work per node in each round, so that a test can act in the middle
-/// of a long job.
+/// of a long job. A node schedules such work like a disk read (ColdRead), so it queues up in HeldReads.
 /// </summary>
 internal sealed class SteppedCluster
 {

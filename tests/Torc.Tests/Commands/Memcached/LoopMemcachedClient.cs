@@ -7,7 +7,7 @@ using Torc.Tests.Node;
 namespace Torc.Tests.Commands.Memcached;
 
 /// <summary>
-/// A memcached client on the connection of a <see cref="LoopNode"/>. In requests and replies, | stands for CRLF.
+/// A memcached client of an in-process test node (<see cref="LoopNode"/>). In requests and replies, | stands for CRLF.
 /// </summary>
 internal sealed class LoopMemcachedClient(LoopCluster cluster, int node)
 {
@@ -20,7 +20,8 @@ internal sealed class LoopMemcachedClient(LoopCluster cluster, int node)
     /// <summary>Sends requests without delivering any messages between nodes.</summary>
     public void Send(string requests)
     {
-        _input = new ReadOnlySequence<byte>([.. _input.ToArray(), .. Encoding.Latin1.GetBytes((requests + "|").Replace("|", "\r\n"))]);
+        _input = new ReadOnlySequence<byte>(
+            [.. _input.ToArray(), .. Encoding.Latin1.GetBytes((requests + "|").Replace("|", "\r\n"))]);
         Pump();
     }
 

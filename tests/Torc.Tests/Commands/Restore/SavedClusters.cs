@@ -23,7 +23,8 @@ internal static class SavedClusters
     /// <summary>
     /// Creates a cluster with one partition. Compaction is disabled, so a log can be read up to any earlier offset.
     /// </summary>
-    public static LoopCluster Cluster(int nodes, NodeOptions? options = null, int segmentBytes = 2 * ChunkedCluster.RecordBytes) => new(
+    public static LoopCluster Cluster(
+        int nodes, NodeOptions? options = null, int segmentBytes = 2 * ChunkedCluster.RecordBytes) => new(
         nodes, partitions: 1, shards: 1, options: (options ?? new NodeOptions()) with { ChunkBytes = 4 << 10 },
         storage: new StorageOptions
         {
@@ -61,7 +62,8 @@ internal static class SavedClusters
     public static string Strings(this SavedCluster saved, byte keyspace = 0) =>
         string.Join(' ', Enumerable.Range(0, saved.Map.PartitionCount)
             .SelectMany(partition => saved.Values(keyspace, partition))
-            .Select(static value => $"{Encoding.Latin1.GetString(value.Key)}={Encoding.Latin1.GetString(value.Bytes)}").Order(StringComparer.Ordinal));
+            .Select(static value => $"{Encoding.Latin1.GetString(value.Key)}={Encoding.Latin1.GetString(value.Bytes)}")
+            .Order(StringComparer.Ordinal));
 
     /// <summary>Returns the backup's key count and content checksum, in the format of <see cref="RootOf"/>.</summary>
     public static string Root(this SavedCluster saved)
@@ -75,8 +77,10 @@ internal static class SavedClusters
     /// <paramref name="horizonMs"/> are left out.
     /// </summary>
     public static string RootOf(this LoopCluster cluster, int node, long horizonMs = 1) =>
-        string.Join(' ', cluster.Ask(0, "TORC.RESTORE", "ROOTS", "0", $"{horizonMs}", "0").Split($"*2 :{node} *2 ")[1].Split(' ')[..3]);
+        string.Join(' ', cluster.Ask(0, "TORC.RESTORE", "ROOTS", "0", $"{horizonMs}", "0")
+            .Split($"*2 :{node} *2 ")[1].Split(' ')[..3]);
 
+    /// <summary>Restores one value. With <paramref name="isLong"/>, it is sent as several arguments.</summary>
     public static string Load(this LoopCluster cluster, SavedValue value, bool isLong = false)
     {
         string[] name = isLong ? ["TORC.RESTORE", "LONG"] : ["TORC.LOAD"];

@@ -6,7 +6,8 @@ namespace Torc.Tests.Commands.TimeSeries;
 /// </summary>
 internal sealed class PlainSeries
 {
-    public static readonly string[] Aggregators = ["avg", "sum", "min", "max", "range", "count", "first", "last", "std.p", "std.s", "var.p", "var.s", "twa"];
+    public static readonly string[] Aggregators =
+        ["avg", "sum", "min", "max", "range", "count", "first", "last", "std.p", "std.s", "var.p", "var.s", "twa"];
 
     public SortedList<long, double> Samples { get; } = [];
 
@@ -18,11 +19,15 @@ internal sealed class PlainSeries
         [.. Samples.Where(sample => sample.Key >= from && sample.Key <= to)
         .Select(static sample => (sample.Key, sample.Value))];
 
-    public List<(long Time, double Value)> Aggregate(long from, long to, string aggregator, long bucket, long align, bool includeEmpty = false)
+    public List<(long Time, double Value)> Aggregate(
+        long from, long to, string aggregator, long bucket, long align, bool includeEmpty = false)
     {
-        ILookup<long, (long Time, double Value)> buckets = Range(from, to).ToLookup(sample => StartOf(sample.Time, bucket, align));
+        ILookup<long, (long Time, double Value)> buckets =
+            Range(from, to).ToLookup(sample => StartOf(sample.Time, bucket, align));
         List<long> starts = includeEmpty ? [] : [.. buckets.Select(static samples => samples.Key)];
-        for (long start = StartOf(from, bucket, align); includeEmpty && from <= to && start <= Math.Min(to, Newest); start += bucket)
+        for (long start = StartOf(from, bucket, align);
+            includeEmpty && from <= to && start <= Math.Min(to, Newest);
+            start += bucket)
         {
             if (Math.Min(start + bucket - 1, to) >= Samples.Keys[0] && Math.Max(start, from) <= Newest)
                 starts.Add(start);
@@ -66,8 +71,12 @@ internal sealed class PlainSeries
     private double TimeWeightedAverage(long from, long to)
     {
         (from, to) = (Math.Max(from, Samples.Keys[0]), Math.Min(to, Newest));
-        long[] points = [from, .. Enumerable.Range(LowerBound(from), LowerBound(to) - LowerBound(from)).Select(index => Samples.Keys[index]), to];
-        return from == to ? Interpolate(from) : points.Zip(points.Skip(1), (one, next) => (Interpolate(one) + Interpolate(next)) / 2 * (next - one)).Sum() / (to - from);
+        long[] points = [from, .. Enumerable.Range(LowerBound(from), LowerBound(to) - LowerBound(from))
+            .Select(index => Samples.Keys[index]), to];
+        return from == to
+            ? Interpolate(from)
+            : points.Zip(points.Skip(1), (one, next) => (Interpolate(one) + Interpolate(next)) / 2 * (next - one))
+                .Sum() / (to - from);
     }
 
     private double Interpolate(long time)

@@ -12,7 +12,8 @@ internal static class SeriesCalls
         RespValue reply = node.Ask(command.Split(' '));
         if (reply.IsError)
             Assert.Fail($"{command}: {reply}");
-        return [.. reply.Items.Select(static sample => (sample.Items[0].Integer, double.Parse(sample.Items[1].Text, CultureInfo.InvariantCulture)))];
+        return [.. reply.Items.Select(static sample =>
+            (sample.Items[0].Integer, double.Parse(sample.Items[1].Text, CultureInfo.InvariantCulture)))];
     }
 
     public static long SeriesInfo(this LoopNode node, string key, string name) =>
@@ -21,7 +22,8 @@ internal static class SeriesCalls
     /// <summary>
     /// Compares samples with a small tolerance, because summing in a different order changes the rounding.
     /// </summary>
-    public static void ShouldBeNear(this List<(long Time, double Value)> found, IEnumerable<(long Time, double Value)> expected, string context)
+    public static void ShouldBeNear(
+        this List<(long Time, double Value)> found, IEnumerable<(long Time, double Value)> expected, string context)
     {
         List<(long Time, double Value)> wanted = [.. expected];
         int firstMismatch = found.Zip(wanted).TakeWhile(static both => both.First.Time == both.Second.Time
@@ -30,6 +32,7 @@ internal static class SeriesCalls
         if (firstMismatch < Math.Max(found.Count, wanted.Count))
             Assert.Fail(
                 $"{context}: got {found.Count} samples, expected {wanted.Count}; "
-                + $"at index {firstMismatch} got {found.ElementAtOrDefault(firstMismatch)}, expected {wanted.ElementAtOrDefault(firstMismatch)}");
+                + $"at index {firstMismatch} got {found.ElementAtOrDefault(firstMismatch)}, "
+                + $"expected {wanted.ElementAtOrDefault(firstMismatch)}");
     }
 }

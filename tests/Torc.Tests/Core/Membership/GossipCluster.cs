@@ -60,7 +60,8 @@ internal sealed class GossipCluster
     {
         _runs[node]++;
         _dead.Remove(node);
-        _nodes[node] = new Gossip((ushort)node, (ulong)(node + 1) << 16 | (uint)_runs[node], _tunables, _random.Fork($"node {node} run {_runs[node]}"));
+        _nodes[node] = new Gossip((ushort)node, (ulong)(node + 1) << 16 | (uint)_runs[node], _tunables,
+            _random.Fork($"node {node} run {_runs[node]}"));
         _nodes[node].UseMap(Map, Now with { WallMs = Now.WallMs + clockErrorMs });
     }
 
@@ -75,7 +76,8 @@ internal sealed class GossipCluster
     public void UseMap(int node, ClusterMap map) => _nodes[node].UseMap(map, Now);
 
     public bool EverybodySees(int node, bool live) =>
-        !Enumerable.Range(0, _nodes.Length).Any(other => other != node && !_dead.Contains(other) && _nodes[other].IsLive((ushort)node) != live);
+        !Enumerable.Range(0, _nodes.Length)
+            .Any(other => other != node && !_dead.Contains(other) && _nodes[other].IsLive((ushort)node) != live);
 
     /// <summary>Counts the pairs of live nodes in which one wrongly considers the other down.</summary>
     public int FalsePositives()
@@ -84,7 +86,8 @@ internal sealed class GossipCluster
         for (int observer = 0; observer < _nodes.Length; observer++)
         {
             for (int subject = 0; subject < _nodes.Length; subject++)
-                wrong += !_dead.Contains(observer) && !_dead.Contains(subject) && !_nodes[observer].IsLive((ushort)subject) ? 1 : 0;
+                wrong += !_dead.Contains(observer) && !_dead.Contains(subject)
+                    && !_nodes[observer].IsLive((ushort)subject) ? 1 : 0;
         }
         return wrong;
     }
@@ -140,7 +143,9 @@ internal sealed class GossipCluster
     {
         if (_dead.Contains(delivery.To) || _cut.Contains((delivery.From, delivery.To)))
             return;
-        _nodes[delivery.To].TryReceive((ushort)delivery.From, delivery.Kind, delivery.Body, Now, _outgoing[delivery.To], out ClusterMap? newer).ShouldBeTrue();
+        _nodes[delivery.To].TryReceive(
+            (ushort)delivery.From, delivery.Kind, delivery.Body, Now, _outgoing[delivery.To], out ClusterMap? newer)
+            .ShouldBeTrue();
         int to = delivery.To;
         if (newer is not null && newer.Epoch > _nodes[to].Map!.Epoch && !_persisted.Any(map => map.Node == to))
             _persisted.Add((to, newer));

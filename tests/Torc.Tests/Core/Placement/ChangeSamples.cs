@@ -16,9 +16,11 @@ internal static class ChangeSamples
     {
         int nodes = random.Chance(0.5) ? 2 + random.Below(8) : 2 + random.Below(59);
         int partitions = 64 << random.Below(4), replicaCount = 1 + random.Below(5);
-        int centers = random.Chance(0.5) ? 1 : 1 + random.Below(3), racks = centers == 1 && random.Chance(0.6) ? 1 : 1 + random.Below(4);
+        int centers = random.Chance(0.5) ? 1 : 1 + random.Below(3),
+            racks = centers == 1 && random.Chance(0.6) ? 1 : 1 + random.Below(4);
         int weights = random.Chance(0.5) ? 1 : 4;
-        context = $"{nodes} nodes, {partitions} partitions, {replicaCount} copies, {centers} centres, {racks} racks, weights to {weights}";
+        context = $"{nodes} nodes, {partitions} partitions, {replicaCount} copies, {centers} centres, "
+            + $"{racks} racks, weights to {weights}";
         NodeInfo[] members = [.. Enumerable.Range(0, nodes).Select(id =>
             SampleCluster.Node(id * 2, 1 + random.Below(weights), $"dc{random.Below(centers)}", $"r{random.Below(racks)}"))];
         return Planner.Create(members, partitions, replicaCount, SampleCluster.Keyspaces, out _);
@@ -28,12 +30,18 @@ internal static class ChangeSamples
     public static NodeInfo Newcomer(SeededRandom random, ClusterMap map, int number)
     {
         NodeInfo template = map.Nodes[random.Below(map.Nodes.Count)];
-        return SampleCluster.Node(0, template.Weight, template.DataCenter, template.Rack) with { PeerAddress = $"new{number}:1", Birth = (ulong)number + 50_000 };
+        return SampleCluster.Node(0, template.Weight, template.DataCenter, template.Rack) with
+        {
+            PeerAddress = $"new{number}:1",
+            Birth = (ulong)number + 50_000 // the unique ID of the node's data directory
+        };
     }
 
-    public static bool HasFailureDomains(IEnumerable<NodeInfo> nodes) => nodes.Select(node => (node.DataCenter, node.Rack)).Distinct().Count() > 1;
+    public static bool HasFailureDomains(IEnumerable<NodeInfo> nodes) =>
+        nodes.Select(node => (node.DataCenter, node.Rack)).Distinct().Count() > 1;
 
-    public static int ReplicasOn(ClusterMap map, ushort node) => Enumerable.Range(0, map.PartitionCount).Count(partition => map.IsReplica(partition, node));
+    public static int ReplicasOn(ClusterMap map, ushort node) =>
+        Enumerable.Range(0, map.PartitionCount).Count(partition => map.IsReplica(partition, node));
 
     /// <summary>
     /// Runs a plan to completion in batches of moves. Every intermediate map is built, which also validates it.
@@ -69,12 +77,14 @@ internal static class ChangeSamples
         {
             NodeInfo[] replicas = [.. map.ReplicasOf(partition).ToArray().Select(id => map.NodeOf(id)!)];
             if (replicaCount <= centers)
-                replicas.Select(node => node.DataCenter).Distinct().Count().ShouldBe(replicaCount, $"{context}: data centres of partition {partition}");
+                replicas.Select(node => node.DataCenter).Distinct().Count()
+                    .ShouldBe(replicaCount, $"{context}: data centres of partition {partition}");
             foreach (IGrouping<string, NodeInfo> center in replicas.GroupBy(node => node.DataCenter))
             {
                 int racks = map.Nodes.Where(node => node.DataCenter == center.Key).Select(node => node.Rack).Distinct().Count();
                 if (center.Count() <= racks)
-                    center.Select(node => node.Rack).Distinct().Count().ShouldBe(center.Count(), $"{context}: racks of partition {partition} in {center.Key}");
+                    center.Select(node => node.Rack).Distinct().Count()
+                        .ShouldBe(center.Count(), $"{context}: racks of partition {partition} in {center.Key}");
             }
         }
     }
@@ -92,10 +102,12 @@ internal static class ChangeSamples
         }
         int replicaCount = map.ReplicasOf(0).Length;
         long[] caps = [.. map.Nodes.Select(_ => (long)map.PartitionCount)];
-        int[] shares = Apportionment.Divide(map.PartitionCount * replicaCount, [.. map.Nodes.Select(node => (long)node.Weight)], caps);
+        int[] shares = Apportionment.Divide(
+            map.PartitionCount * replicaCount, [.. map.Nodes.Select(node => (long)node.Weight)], caps);
         if (HasFailureDomains(map.Nodes))
             return;
         for (int index = 0; index < shares.Length; index++)
-            Math.Abs(ReplicasOn(map, map.Nodes[index].Id) - shares[index]).ShouldBeLessThanOrEqualTo(tolerance, $"{context}: node {map.Nodes[index].Id}");
+            Math.Abs(ReplicasOn(map, map.Nodes[index].Id) - shares[index])
+                .ShouldBeLessThanOrEqualTo(tolerance, $"{context}: node {map.Nodes[index].Id}");
     }
 }

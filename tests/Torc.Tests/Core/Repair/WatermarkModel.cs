@@ -24,7 +24,7 @@ internal sealed class WatermarkModel
     private readonly (ulong Version, bool IsDelete)[] _acknowledged = new (ulong, bool)[Keys];
     private readonly bool _skipsHolding;
     private readonly double _lossRate;
-    private readonly HashSet<ulong> _stampsWithoutGone = [];
+    private readonly HashSet<ulong> _stampsWithoutGone = []; // watermarks proposed without the last replica
     private bool _isLastGone;
     private bool _isLastCutOff;
     private int _pullPercent;
@@ -79,7 +79,8 @@ internal sealed class WatermarkModel
         if (choice < 75 - _pullPercent)
             Deliver();
         else if (choice < 75)
-            Pull(replica, _replicas.FirstOrDefault(peer => peer != replica && replica.Hold is { } hold && !hold.Pulled.Contains(peer.Id)) ?? other);
+            Pull(replica, _replicas.FirstOrDefault(
+                peer => peer != replica && replica.Hold is { } hold && !hold.Pulled.Contains(peer.Id)) ?? other);
         else if (choice < 82 && withFaults)
             Write(replica, _random.Below(Keys));
         else if (choice < 92)
@@ -108,7 +109,9 @@ internal sealed class WatermarkModel
             // delete.
             (ulong version, bool isDelete) = _acknowledged[key];
             Row? row = _replicas.Select(replica => replica.Rows.GetValueOrDefault(key)).MaxBy(held => held?.Version ?? 0);
-            bool isLost = row is null ? !isDelete && version > _collected[key] : row.Version < version && !(isDelete && row.IsDelete);
+            bool isLost = row is null
+                ? !isDelete && version > _collected[key]
+                : row.Version < version && !(isDelete && row.IsDelete);
             if (isLost)
                 Violation ??= $"key {key}: {(isDelete ? "delete" : "value")} {version} was acknowledged; "
                     + $"{string.Join("; ", _replicas.Select(replica => replica.ToString()))}";
@@ -146,7 +149,8 @@ internal sealed class WatermarkModel
             foreach ((int key, Row row) in replica.Rows)
             {
                 if (!row.IsDelete && row.Version <= _collected[key])
-                    Violation ??= $"key {key} is back on {replica.Id} at {row.Version}, its delete {_collected[key]} was collected";
+                    Violation ??=
+                        $"key {key} is back on {replica.Id} at {row.Version}, its delete {_collected[key]} was collected";
             }
         }
     }
@@ -207,7 +211,8 @@ internal sealed class WatermarkModel
         int currentHolders = _replicas.Count(replica =>
             holders.Contains(replica.Id) && replica.IsInSync
             && replica.Rows.TryGetValue(key, out Row? row) && row.Version >= version);
-        if (node.Rows[key].Version == version && holders.Add(node.Id) && currentHolders >= 1 && version > _acknowledged[key].Version)
+        if (node.Rows[key].Version == version && holders.Add(node.Id) && currentHolders >= 1
+            && version > _acknowledged[key].Version)
             _acknowledged[key] = (version, isDelete);
     }
 
@@ -227,7 +232,8 @@ internal sealed class WatermarkModel
         if (!Reaches(node, from))
             return;
         int incarnation = node.Incarnation, peerIncarnation = from.Incarnation;
-        ulong holding = node.Hold?.Stamp ?? 0, watermark = from.IsInSync ? from.Watermark.GcWatermark : 0, proven = from.IsInSync ? from.Watermark.ProvenLiveUpTo : 0;
+        ulong holding = node.Hold?.Stamp ?? 0, watermark = from.IsInSync ? from.Watermark.GcWatermark : 0,
+            proven = from.IsInSync ? from.Watermark.ProvenLiveUpTo : 0;
         bool wasInSync = from.IsInSync;
         OnPeerWatermark(node, watermark);
         bool prunes = !node.IsInSync;
@@ -236,7 +242,8 @@ internal sealed class WatermarkModel
             // Discard a catch-up or hold-step pull if the peer's watermark has changed, because the peer may have
             // collected more tombstones since the pull began.
             bool hasRisen = from.IsInSync && from.Watermark.GcWatermark != watermark && (prunes || holding != 0);
-            if (node.Incarnation == incarnation && from.Incarnation == peerIncarnation && from.IsInSync == wasInSync && node.IsInSync != prunes && !hasRisen)
+            if (node.Incarnation == incarnation && from.Incarnation == peerIncarnation && from.IsInSync == wasInSync
+                && node.IsInSync != prunes && !hasRisen)
                 FinishPull(node, from, wasInSync, watermark, proven, holding);
         });
     }
@@ -263,7 +270,9 @@ internal sealed class WatermarkModel
             if (!skips)
                 Merge(node, key, row.Version, row.IsDelete);
         }
-        foreach (int key in node.Rows.Where(row => !from.Rows.ContainsKey(row.Key) && row.Value.Version <= watermarks.PruneBelow).Select(row => row.Key).ToArray())
+        foreach (int key in node.Rows
+            .Where(row => !from.Rows.ContainsKey(row.Key) && row.Value.Version <= watermarks.PruneBelow)
+            .Select(row => row.Key).ToArray())
         {
             node.Rows.Remove(key);
             Pruned++;
@@ -287,8 +296,8 @@ internal sealed class WatermarkModel
     }
 
     /// <summary>
-    /// Recomputes the replica's Fence, which a restart loses, from those of its stored timestamps that belong to
-    /// agreements without the last replica.
+    /// Recomputes the replica's Fence, which a restart loses. It is the highest of the replica's stored watermark
+    /// timestamps that was proposed without the last replica.
     /// </summary>
     private void RestoreFence(Replica node)
     {
@@ -387,7 +396,8 @@ internal sealed class WatermarkModel
     private void Sweep(Replica node)
     {
         (ulong watermark, long appended) = node.SweepLimit;
-        foreach ((int key, Row row) in node.Rows.Where(row => row.Value.IsDelete && row.Value.Version <= watermark && row.Value.Appended <= appended).ToArray())
+        foreach ((int key, Row row) in node.Rows.Where(row =>
+            row.Value.IsDelete && row.Value.Version <= watermark && row.Value.Appended <= appended).ToArray())
         {
             node.Rows.Remove(key);
             _collected[key] = Math.Max(_collected[key], row.Version);
@@ -450,7 +460,7 @@ internal sealed class WatermarkModel
 
         public ulong Clock { get; set; }
 
-        public long Appended { get; set; }
+        public long Appended { get; set; } // the number of rows written, which stands for the log offset
 
         public int Incarnation { get; private set; }
 
@@ -510,6 +520,7 @@ internal sealed class WatermarkModel
         }
 
         public override string ToString() =>
-            $"{id} complete {IsInSync} {Watermark} [{string.Join(' ', Rows.Select(row => $"{row.Key}:{row.Value.Version}{(row.Value.IsDelete ? "x" : "")}"))}]";
+            $"{id} complete {IsInSync} {Watermark} "
+            + $"[{string.Join(' ', Rows.Select(row => $"{row.Key}:{row.Value.Version}{(row.Value.IsDelete ? "x" : "")}"))}]";
     }
 }

@@ -25,19 +25,23 @@ internal sealed record RowModel(
     private bool HasItem => Greatest.Kind == RowKind.Counter;
 
     private (Version Version, RowKind Kind) Greatest => Bases.Count == 0 ? default
-        : Bases.MaxBy(item => (item.Version.ToNumber(), item.Kind switch { RowKind.None => 100, RowKind.Counter => 1.5, _ => (int)item.Kind }));
+        : Bases.MaxBy(item => (item.Version.ToNumber(),
+            item.Kind switch { RowKind.None => 100, RowKind.Counter => 1.5, _ => (int)item.Kind }));
 
     public (Version Version, long DeadlineMs) Expiry =>
-        Expiries.Where(item => Survives(item.Version)).OrderBy(item => (item.Version.ToNumber(), item.DeadlineMs)).LastOrDefault();
+        Expiries.Where(item => Survives(item.Version)).OrderBy(item => (item.Version.ToNumber(), item.DeadlineMs))
+            .LastOrDefault();
 
     public List<CellModel> Surviving =>
         [.. Cells.Where(cell => Survives(cell.Version))
             .GroupBy(cell => (cell.Kind, cell.SubKey))
-            .Select(versions => versions.OrderBy(cell => (cell.Version.ToNumber(), cell.Value is null)).ThenBy(cell => cell.Value, StringComparer.Ordinal).Last())
+            .Select(versions => versions.OrderBy(cell => (cell.Version.ToNumber(), cell.Value is null))
+            .ThenBy(cell => cell.Value, StringComparer.Ordinal).Last())
             .OrderBy(cell => cell.Kind).ThenBy(cell => cell.SubKey, StringComparer.Ordinal)];
 
     public List<Version> Versions =>
-        [.. new[] { Base.Version, Expiry.Version }.Concat(Surviving.Select(cell => cell.Version)).Where(version => !version.IsNone)];
+        [.. new[] { Base.Version, Expiry.Version }.Concat(Surviving.Select(cell => cell.Version))
+            .Where(version => !version.IsNone)];
 
     public EncodedRow Encode()
     {
@@ -49,7 +53,9 @@ internal sealed record RowModel(
         int baseTag = version.IsNone ? 0 : version == max ? 1 : 2;
         int expiryTag = Expiry.Version.IsNone ? 0 : Expiry.Version == max ? 1 : Expiry.Version == version ? 2 : 3;
         List<CellModel> cells = Surviving;
-        CellModel? requestIds = cells.FirstOrDefault(cell => cell.Kind == RowKind.None && cell.Version == max && version == max);
+        // A cell without a data type holds the IDs of requests that were applied to the row.
+        CellModel? requestIds =
+            cells.FirstOrDefault(cell => cell.Kind == RowKind.None && cell.Version == max && version == max);
         List<CellModel> others = [.. cells.Where(cell => cell != requestIds)];
         bool fits = IsShort(kind, others, max);
         if (requestIds is not null && fits)
@@ -91,7 +97,9 @@ internal sealed record RowModel(
 
     /// <summary>Whether the row can use the short encoding, which has no cell count or cell headers.</summary>
     private static bool IsShort(RowKind kind, List<CellModel> cells, Version max) =>
-        kind == RowKind.None ? cells.Count == 0 : cells is [{ SubKey: "", Value: not null } sole] && sole.Kind == kind && sole.Version == max;
+        kind == RowKind.None
+            ? cells.Count == 0
+            : cells is [{ SubKey: "", Value: not null } sole] && sole.Kind == kind && sole.Version == max;
 
     private bool Survives(Version version) => Base.Kind == RowKind.None ? version > Base.Version : version >= Base.Version;
 

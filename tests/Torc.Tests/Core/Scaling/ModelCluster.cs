@@ -48,7 +48,7 @@ internal sealed class ModelCluster : IProvisioner
 
     public HashSet<ushort> Down { get; } = [];
 
-    public List<NodeInfo> Candidates { get; } = [];
+    public List<NodeInfo> Candidates { get; } = []; // nodes that have started and wait to join
 
     public List<ProvisionerCall> Calls { get; } = [];
 
@@ -70,7 +70,8 @@ internal sealed class ModelCluster : IProvisioner
     /// <summary>The history of the cluster's node count.</summary>
     public List<int> Sizes { get; } = [];
 
-    public void SetPolicy(Func<ScalingPolicy, ScalingPolicy> change) => Map = ScalingSteps.SetPolicy(Map, change(State.Policy), new ScalingNote(0, "said"));
+    public void SetPolicy(Func<ScalingPolicy, ScalingPolicy> change) =>
+        Map = ScalingSteps.SetPolicy(Map, change(State.Policy), new ScalingNote(0, "said"));
 
     public void ApplyOperatorChange(ChangeRequest request) => Map = ScalingSteps.PlanOperatorChange(Map, request).FirstMap!;
 
@@ -123,7 +124,8 @@ internal sealed class ModelCluster : IProvisioner
     {
         call.AddressesToRemove.Intersect(Map.Nodes.Select(static node => node.PeerAddress)).ShouldBeEmpty();
         if (call.NodesToAdd > 0 && _orders.TryAdd(call.OrderId, []))
-            Candidates.AddRange(_orders[call.OrderId] = [.. Enumerable.Range(0, call.NodesToAdd).Select(_ => SampleCluster.Node(_nextNodeId++, weight: 100, "dc0"))]);
+            Candidates.AddRange(_orders[call.OrderId] = [.. Enumerable.Range(0, call.NodesToAdd)
+                .Select(_ => SampleCluster.Node(_nextNodeId++, weight: 100, "dc0"))]);
         call.Succeed(call.NodesToAdd > 0 ? [.. _orders[call.OrderId].Select(static node => node.PeerAddress)] : []);
     }
 
@@ -134,11 +136,13 @@ internal sealed class ModelCluster : IProvisioner
         double replicas = up.Sum(node => Map.CountReplicasOn(node.Id));
         MemberSnapshot[] members = [.. Map.Nodes.Select(node => Down.Contains(node.Id)
             ? new MemberSnapshot(node.Id, null, IsAlive: false, IsInSync: true, HasProvisioner: false)
-            : new MemberSnapshot(node.Id, LoadOf(node.Id, Map.CountReplicasOn(node.Id) / replicas), IsAlive: true, IsInSync: true, HasProvisioner(node.Id)))];
+            : new MemberSnapshot(node.Id, LoadOf(node.Id, Map.CountReplicasOn(node.Id) / replicas),
+                IsAlive: true, IsInSync: true, HasProvisioner(node.Id)))];
         var snapshot = new ClusterSnapshot(Map, members, Candidates, new Instant(_micros, _micros / 1_000));
         ClusterMap?[] proposed = [.. up.Select(node => ControllerOf(node.Id).Step(snapshot))];
         if (!HasNoVoters)
             Map = proposed.FirstOrDefault(static map => map is not null) ?? (Map.IsChanging && !IsStalled ? Finished(Map) : Map);
+        // Birth is the unique ID of a node's data directory.
         Candidates.RemoveAll(candidate => Map.Nodes.Any(node => node.Birth == candidate.Birth));
         if (Sizes.LastOrDefault() != Nodes)
             Sizes.Add(Nodes);

@@ -5,7 +5,9 @@ using Torc.Node.Cluster.Control;
 
 namespace Torc.Tests.Node.Feeds;
 
-/// <summary>Changes the feeds in the map of a <see cref="LoopCluster"/> directly, without TORC.FEED.</summary>
+/// <summary>
+/// Edits the change feed definitions in a test cluster's map directly, without the TORC.FEED command.
+/// </summary>
 internal static class TestFeeds
 {
     /// <summary>Adds an active feed in database 0, with empty streams.</summary>
@@ -41,7 +43,9 @@ internal static class TestFeeds
         return feed;
     }
 
-    /// <summary>Asks the voters to decide the next cluster map, and gives all nodes time to adopt it.</summary>
+    /// <summary>
+    /// Proposes a new cluster map through node 0, and gives all nodes time to agree on it and adopt it.
+    /// </summary>
     public static void ChangeFeeds(this LoopCluster cluster, Func<ClusterMap, ClusterMap?> next)
     {
         var request = new ClusterRequest(long.MaxValue, new OperatorRequest.ChangeFeeds(next));

@@ -11,7 +11,8 @@ internal static class TestKeys
     /// <summary>Stands for the line <c>none</c> in a key file, which turns encryption off.</summary>
     public const int None = 0;
 
-    public static string Text(int key) => key == None ? KeyRing.NoKey : string.Concat(Enumerable.Repeat($"{key:x2}", EncryptionKey.Bytes));
+    public static string Text(int key) =>
+        key == None ? KeyRing.NoKey : string.Concat(Enumerable.Repeat($"{key:x2}", EncryptionKey.Bytes));
 
     public static KeyRing Ring(params int[] keys) => KeyRing.Parse(string.Join('\n', keys.Select(Text)), "the test");
 

@@ -24,7 +24,8 @@ internal sealed class EchoingPort : IAsyncDisposable
     {
         TlsPolicy policy = TlsPolicy.Load(files.Settings(settings));
         Listener = new TlsListener(port, () => policy, files.Log);
-        Transport = new LoopTransport(1, static () => new Instant(1, 1), RingQueue.InputBuffers, error => _failed.TrySetResult(error));
+        Transport = new LoopTransport(
+            1, static () => new Instant(1, 1), RingQueue.InputBuffers, error => _failed.TrySetResult(error));
         _listener = Transport.BindAsync(new LoopEndPoint(IPAddress.Loopback, 0)).AsTask().GetAwaiter().GetResult();
         _ = Task.Run(Accept);
     }

@@ -49,7 +49,12 @@ internal sealed class TestCertificates : IDisposable
     /// <param name="more">Additional settings, each in the form name=value.</param>
     internal SettingValues Settings(params string[] more)
     {
-        var options = new Dictionary<string, string> { ["tls-cert-file"] = CertificateFile, ["tls-key-file"] = KeyFile, ["tls-ca-cert-file"] = AuthorityFile };
+        var options = new Dictionary<string, string>
+        {
+            ["tls-cert-file"] = CertificateFile,
+            ["tls-key-file"] = KeyFile,
+            ["tls-ca-cert-file"] = AuthorityFile
+        };
         foreach (string[] setting in more.Select(static text => text.Split('=')))
             options[setting[0]] = setting[1];
         return SettingSources.Read(options, new Dictionary<string, string>(), null);

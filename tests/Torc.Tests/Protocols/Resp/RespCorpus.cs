@@ -105,7 +105,8 @@ internal static class RespCorpus
         ("#t\r\n#f\r\n", "(true);(false)"),
         (",1.5\r\n,-0\r\n,10\r\n,1e-7\r\n,inf\r\n,-inf\r\n,nan\r\n",
             "(double) 1.5;(double) -0;(double) 10;(double) 1e-7;(double) inf;(double) -inf;(double) nan"),
-        ("(3492890328409238509324850943850943825024385\r\n(-7\r\n", "(big number) 3492890328409238509324850943850943825024385;(big number) -7"),
+        ("(3492890328409238509324850943850943825024385\r\n(-7\r\n",
+            "(big number) 3492890328409238509324850943850943825024385;(big number) -7"),
         ("!21\r\nSYNTAX invalid syntax\r\n", "(error) SYNTAX invalid syntax"),
         ("=15\r\ntxt:Some string\r\n", "\"Some string\""),
         ("%2\r\n$1\r\na\r\n:1\r\n+b\r\n*2\r\n_\r\n#t\r\n", "{\"a\", (integer) 1, \"b\", [(nil), (true)]}"),
@@ -118,8 +119,9 @@ internal static class RespCorpus
 
     internal static readonly string[] ReplyErrors =
     [
-        "x\r\n", "\r\n", ":\r\n", ":1x\r\n", ":1.0\r\n", ":+1\r\n", "$x\r\n", "$-2\r\n", "$?\r\n", "*?\r\n", "*-2\r\n", "%-1\r\n", "~-1\r\n",
-        "#x\r\n", "#\r\n", "_x\r\n", ",\r\n", ",abc\r\n", ", 1\r\n", "(\r\n", "(1.5\r\n", "(-\r\n", "=2\r\nab\r\n", "=3\r\nabc\r\n", "=5\r\nabcde\r\n",
+        "x\r\n", "\r\n", ":\r\n", ":1x\r\n", ":1.0\r\n", ":+1\r\n", "$x\r\n", "$-2\r\n", "$?\r\n", "*?\r\n", "*-2\r\n",
+        "%-1\r\n", "~-1\r\n", "#x\r\n", "#\r\n", "_x\r\n", ",\r\n", ",abc\r\n", ", 1\r\n", "(\r\n", "(1.5\r\n",
+        "(-\r\n", "=2\r\nab\r\n", "=3\r\nabc\r\n", "=5\r\nabcde\r\n",
         "$3\r\nabcd\r\n", "$3\r\nabc\rx", "+a\rb\r\n", ":1\rx", "|0\r\n|1\r\n+a\r\n+b\r\n|0\r\n:1\r\n",
     ];
 

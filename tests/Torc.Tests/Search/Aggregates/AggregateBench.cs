@@ -24,7 +24,9 @@ internal sealed class AggregateBench : IDocumentSource
 
     public AggregateBench(string schema, int parts = 3)
     {
-        IndexDefinition.TryParse(Command(["FT.CREATE", "i", .. schema.Split(' ')]), out IndexDefinition? definition, out string? error).ShouldBeTrue(error);
+        IndexDefinition.TryParse(
+            Command(["FT.CREATE", "i", .. schema.Split(' ')]), out IndexDefinition? definition, out string? error)
+            .ShouldBeTrue(error);
         _definition = definition!;
         Parts = [.. Enumerable.Range(0, parts).Select(part => new IndexPart(_definition, (ulong)part))];
     }
@@ -41,7 +43,8 @@ internal sealed class AggregateBench : IDocumentSource
     public int MergeSteps { get; private set; }
 
     /// <summary>Splits a line into arguments at spaces. A tilde stands for a space within an argument.</summary>
-    public static string[] Words(string line) => [.. line.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(word => word.Replace('~', ' '))];
+    public static string[] Words(string line) =>
+        [.. line.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(word => word.Replace('~', ' '))];
 
     public static RespValue Parse(ReadOnlySpan<byte> bytes)
     {
@@ -107,7 +110,8 @@ internal sealed class AggregateBench : IDocumentSource
 
     public AggregateResult? Run(string[] words, out string? error)
     {
-        if (!AggregateQuery.TryParse(_definition, Command(["FT.AGGREGATE", "i", .. words]), Limits, out IndexQuery? query, out error))
+        if (!AggregateQuery.TryParse(
+            _definition, Command(["FT.AGGREGATE", "i", .. words]), Limits, out IndexQuery? query, out error))
             return null;
         var merged = (AggregatePartial)query.NewPartial();
         foreach (IndexPart part in Parts.OrderBy(_ => _random.Next()))
@@ -134,5 +138,6 @@ internal sealed class AggregateBench : IDocumentSource
         return command;
     }
 
-    private Document View(byte[] bytes) => _definition.KeyType == DocumentKind.Hash ? Document.OfPairs(bytes) : Document.OfJson(bytes);
+    private Document View(byte[] bytes) =>
+        _definition.KeyType == DocumentKind.Hash ? Document.OfPairs(bytes) : Document.OfJson(bytes);
 }

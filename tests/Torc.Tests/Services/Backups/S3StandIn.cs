@@ -174,7 +174,9 @@ internal sealed class S3StandIn : IDisposable
     private XElement List(string prefix, string after, int pageEntries)
     {
         (string Name, int Bytes)[] entries = [.. Objects.Where(file => file.Key.StartsWith(prefix, StringComparison.Ordinal))
-            .Select(file => (Name: file.Key.IndexOf('/', prefix.Length) is >= 0 and int slash ? file.Key[..(slash + 1)] : file.Key, file.Value.Length))
+            .Select(file => (
+                Name: file.Key.IndexOf('/', prefix.Length) is >= 0 and int slash ? file.Key[..(slash + 1)] : file.Key,
+                file.Value.Length))
             .DistinctBy(static entry => entry.Name)
             .Where(entry => string.CompareOrdinal(entry.Name, after) > 0)
             .OrderBy(static entry => entry.Name, StringComparer.Ordinal)];
@@ -183,6 +185,7 @@ internal sealed class S3StandIn : IDisposable
             entries.Length > pageEntries ? new XElement(Names + "NextContinuationToken", entries[pageEntries - 1].Name) : null,
             entries.Take(pageEntries).Select(static entry => entry.Name.EndsWith('/')
                 ? new XElement(Names + "CommonPrefixes", new XElement(Names + "Prefix", entry.Name))
-                : new XElement(Names + "Contents", new XElement(Names + "Key", entry.Name), new XElement(Names + "Size", entry.Bytes))));
+                : new XElement(Names + "Contents",
+                    new XElement(Names + "Key", entry.Name), new XElement(Names + "Size", entry.Bytes))));
     }
 }

@@ -20,10 +20,13 @@ internal static class Samples
             BackupFolder.NameOf(7), TestContext.Current.CancellationToken);
 
     /// <summary>Creates a cluster map in which every node is a replica of every partition.</summary>
-    internal static ClusterMap Map(int nodes, ConsistencyLevel write = ConsistencyLevel.Quorum, int dataCenters = 1) => Planner.Create(
-        [.. Enumerable.Range(0, nodes).Select(id => new NodeInfo((ushort)id, $"host:{id + 1}", "host", 1, 2, $"dc{id % dataCenters}", "", 1, (ulong)id + 100))],
+    internal static ClusterMap Map(
+        int nodes, ConsistencyLevel write = ConsistencyLevel.Quorum, int dataCenters = 1) => Planner.Create(
+        [.. Enumerable.Range(0, nodes).Select(id => new NodeInfo(
+            (ushort)id, $"host:{id + 1}", "host", 1, 2, $"dc{id % dataCenters}", "", 1, (ulong)id + 100))],
         Partitions, nodes, [new KeyspaceSettings(0, ConsistencyLevel.Quorum, write)], out _);
 
     internal static NodeSnapshot Snapshot(ClusterMap map, int node, int[]? inSync = null) =>
-        new(BackupFolder.NameOf(map.Nodes[node]), (ushort)node, 1, 4096, NodeLogs.Encode(map), [new ShardSnapshot(0, 0, inSync ?? AllPartitions, [])]);
+        new(BackupFolder.NameOf(map.Nodes[node]), (ushort)node, 1, 4096, NodeLogs.Encode(map),
+            [new ShardSnapshot(0, 0, inSync ?? AllPartitions, [])]);
 }

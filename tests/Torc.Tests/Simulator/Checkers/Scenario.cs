@@ -55,6 +55,7 @@ internal sealed class Scenario
         return read;
     }
 
+    /// <summary>Records that a node lost data at the given time.</summary>
     public void Lost(int node, long at) => History.Losses.Lost(node, at * Micros);
 
     public void Recovered(int node, long at) => History.Losses.Recovered(node, at * Micros);
@@ -76,7 +77,7 @@ internal sealed class Scenario
             ExpiryMs = expiry,
         };
         if (operation.WritesValue)
-            operation.Value = Tokens.Make(operation.Id, 3);
+            operation.Value = Tokens.Make(operation.Id, 3); // a unique value that identifies this write
         return History.Invoke(operation);
     }
 }

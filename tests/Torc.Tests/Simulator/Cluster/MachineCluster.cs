@@ -24,13 +24,15 @@ internal sealed class MachineCluster : INodeObserver
     private readonly List<SimulatedMachine> _machines = [];
     private readonly SimulatedNetwork _network;
 
+    /// <param name="isUpgraded">Whether the founding nodes act as an old release until their first restart.</param>
     public MachineCluster(ulong seed, bool isUpgraded = false, int machines = FirstNodes + 1)
     {
         var random = new SeededRandom(seed);
         var settings = new RunSettings { Nodes = FirstNodes, HasClusterSecret = seed % 2 == 0, IsUpgraded = isUpgraded };
         _network = new SimulatedNetwork(_queue, random.Fork("network"), settings.Network);
         var formation = new FormationSettings(
-            [.. Enumerable.Range(0, FirstNodes).Select(SimulatedMachine.AddressOf)], settings.Partitions, settings.ReplicationFactor,
+            [.. Enumerable.Range(0, FirstNodes).Select(SimulatedMachine.AddressOf)],
+            settings.Partitions, settings.ReplicationFactor,
             [.. Enumerable.Range(0, KeyspaceSettings.UserKeyspacesMax)
                 .Select(id => new KeyspaceSettings((byte)id, ConsistencyLevel.Quorum, ConsistencyLevel.Quorum))]);
         var context = new ClusterContext(settings, formation, _queue, _network, CommandFamilies.CreateTable(), this, Defect.None);
@@ -58,7 +60,8 @@ internal sealed class MachineCluster : INodeObserver
     public void SetIsolated(int machine, bool isIsolated)
     {
         int address = ClusterContext.PeerAddress(machine);
-        foreach (int other in Enumerable.Range(0, _machines.Count).Where(other => other != machine).Select(ClusterContext.PeerAddress))
+        foreach (int other in Enumerable.Range(0, _machines.Count).Where(other => other != machine)
+            .Select(ClusterContext.PeerAddress))
         {
             if (isIsolated)
             {

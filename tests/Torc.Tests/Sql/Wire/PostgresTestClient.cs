@@ -43,7 +43,8 @@ internal sealed class PostgresTestClient : ISqlHost, IPostgresClient, IDisposabl
 
     public bool IsCancelled => false;
 
-    public static byte[] Message(char kind, params object[] fields) => [(byte)kind, .. Fields([Fields(fields).Length + 4]), .. Fields(fields)];
+    public static byte[] Message(char kind, params object[] fields) =>
+        [(byte)kind, .. Fields([Fields(fields).Length + 4]), .. Fields(fields)];
 
     /// <summary>Delivers each byte array as a separate read, and returns the rendered replies.</summary>
     public string Exchange(params byte[][] pieces)
@@ -108,7 +109,8 @@ internal sealed class PostgresTestClient : ISqlHost, IPostgresClient, IDisposabl
         string[] texts = Encoding.UTF8.GetString(body).Split('\0');
         return kind switch
         {
-            'E' or 'N' => $"({string.Join(',', texts.Where(static field => field is ['C' or 'P', ..]).Select(static field => field[1..]))})",
+            'E' or 'N' => $"({string.Join(
+                ',', texts.Where(static field => field is ['C' or 'P', ..]).Select(static field => field[1..]))})",
             'C' or 'Z' or 'd' => $"({texts[0]})",
             'S' => $"({texts[0]}={texts[1]})",
             'D' or 't' => $"({string.Join(',', Values(kind, new MessageReader(body)))})",

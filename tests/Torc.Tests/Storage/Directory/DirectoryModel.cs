@@ -62,8 +62,8 @@ internal sealed class DirectoryModel : IHashSource
     }
 
     /// <summary>
-    /// Asserts that the counts match, that every entry is found by both exact and candidate lookups, and that a full
-    /// scan visits each entry once.
+    /// Asserts that the counts match, that every entry is found both by hash and address and among the candidates for
+    /// its hash alone, and that a full scan visits each entry once.
     /// </summary>
     public void ShouldEqual(KeyDirectory directory, string context)
     {

@@ -17,10 +17,10 @@
 //   3. Finished: a quorum has applied it, and it is forgotten.
 //
 // Until then, requests and promises for its keys wait. So a reader sees all of a batch or none of it, whichever quorum
-// answers. If the coordinator dies between the steps, a replica that has the batch finishes it (BatchRecovery). A gate
-// key is a hash of the database and the key.
+// answers. If the coordinator dies between the steps, a replica that has the batch finishes it (BatchRecovery). A
+// GateKey is a hash of the database and the key. A ColdRead is a disk read, after which the caller tries again.
 //
-// In the log, a batch is a record of the local keyspace, named "set" followed by a number:
+// In the log, a batch is a record in the node's private keyspace, with the key "set" followed by its slot number:
 //
 //   record  | format u8 | partition u16 | LegacyBatch |
 
@@ -112,7 +112,8 @@ internal sealed class PendingBatches(ShardForLegacyCommits shard)
     /// rows.
     /// </summary>
     public bool HasWritesUpTo(ushort partition, ulong stamp) =>
-        !IsEmpty && _batches.Values.Any(pending => pending.Batch.Partition == partition && Array.Exists(pending.Batch.Entries, entry => entry.Stamp.Stamp <= stamp));
+        !IsEmpty && _batches.Values.Any(pending => pending.Batch.Partition == partition
+            && Array.Exists(pending.Batch.Entries, entry => entry.Stamp.Stamp <= stamp));
 
     /// <summary>Whether an unfinished write batch has a key in the database.</summary>
     public bool HasAnyIn(byte keyspace) =>
@@ -127,7 +128,8 @@ internal sealed class PendingBatches(ShardForLegacyCommits shard)
     /// </summary>
     public bool TryDefer(Request request)
     {
-        if (!_byKey.TryGetValue(request.GateKey, out PendingBatch? pending) || pending.IsLocal || request.RequestId == LegacyBatch.RecoveryIdOf(pending.Batch.Id))
+        if (!_byKey.TryGetValue(request.GateKey, out PendingBatch? pending) || pending.IsLocal
+            || request.RequestId == LegacyBatch.RecoveryIdOf(pending.Batch.Id))
             return false;
         shard.Queues.Add(request, WaitReason.LegacyBatch);
         return true;
@@ -158,7 +160,8 @@ internal sealed class PendingBatches(ShardForLegacyCommits shard)
         {
             RecordKey key = entry.KeyIn(batch.Partition);
             // The GC fence rejects writes that could undo a delete whose tombstone has been collected.
-            Version promised = Version.Max(shard.Promises.MinUpdateVersion(key), shard.ReplicaRequests.GcFence.Of(batch.Partition));
+            Version promised = Version.Max(
+                shard.Promises.MinUpdateVersion(key), shard.ReplicaRequests.GcFence.Of(batch.Partition));
             if (_byKey.TryGetValue(entry.GateKey, out PendingBatch? other) && other.Batch.Id != batch.Id)
                 promised = Version.Max(promised, StampOf(other, entry.GateKey));
             if (promised <= entry.Stamp)
@@ -187,7 +190,9 @@ internal sealed class PendingBatches(ShardForLegacyCommits shard)
             return ResultOf(room);
         foreach (BatchEntry entry in batch.Entries)
         {
-            if (!isLocal && shard.Promises.Give(entry.KeyIn(batch.Partition), entry.Stamp, finished, shard.Outbox, out ColdRead? cold) == PromiseOutcome.Waits)
+            if (!isLocal
+                && shard.Promises.Give(entry.KeyIn(batch.Partition), entry.Stamp, finished, shard.Outbox, out ColdRead? cold)
+                == PromiseOutcome.Waits)
                 return WaitResult(cold);
         }
         return new ApplyResult(ApplyOutcome.Applied, true, Version.None, false, null);
@@ -287,7 +292,8 @@ internal sealed class PendingBatches(ShardForLegacyCommits shard)
     {
         int afterMs = shard.View.IsUp(pending.From) ? FinishAfterMs : FinishAfterDownMs;
         afterMs += StaggerMs * Math.Max(shard.View.Map!.ReplicasOf(pending.Batch.Partition).IndexOf(shard.View.Self), 0);
-        return shard.Now.MonotonicMicros - pending.SinceMicros >= ((long)afterMs << Math.Min(pending.Attempts, AttemptsShiftMax)) * Instant.MicrosPerMs;
+        return shard.Now.MonotonicMicros - pending.SinceMicros
+            >= ((long)afterMs << Math.Min(pending.Attempts, AttemptsShiftMax)) * Instant.MicrosPerMs;
     }
 
     private ApplyResult Store(LegacyBatch batch, ushort from, bool isLocal, ColdRead? finished)
@@ -349,7 +355,8 @@ internal sealed class PendingBatches(ShardForLegacyCommits shard)
     {
         foreach (BatchEntry entry in batch.Entries)
         {
-            if (_byKey.TryGetValue(entry.GateKey, out PendingBatch? other) && other.Batch.Id != batch.Id && StampOf(other, entry.GateKey) <= entry.Stamp)
+            if (_byKey.TryGetValue(entry.GateKey, out PendingBatch? other) && other.Batch.Id != batch.Id
+                && StampOf(other, entry.GateKey) <= entry.Stamp)
                 Forget(other.Batch.Id);
         }
     }
@@ -383,11 +390,13 @@ internal sealed class PendingBatches(ShardForLegacyCommits shard)
         }
     }
 
-    private static Version StampOf(PendingBatch pending, ulong gateKey) => pending.Batch.Entries.First(entry => entry.GateKey == gateKey).Stamp;
+    private static Version StampOf(PendingBatch pending, ulong gateKey) =>
+        pending.Batch.Entries.First(entry => entry.GateKey == gateKey).Stamp;
 
     private static ApplyResult ResultOf(ApplyOutcome outcome) => new(outcome, false, Version.None, false, null);
 
-    private static ApplyResult WaitResult(ColdRead? cold) => new(cold is null ? ApplyOutcome.Stalled : ApplyOutcome.Cold, false, Version.None, false, cold);
+    private static ApplyResult WaitResult(ColdRead? cold) =>
+        new(cold is null ? ApplyOutcome.Stalled : ApplyOutcome.Cold, false, Version.None, false, cold);
 
     private static void Encode(LegacyBatch batch, ByteWriter record)
     {

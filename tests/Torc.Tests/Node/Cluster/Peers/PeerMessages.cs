@@ -28,6 +28,7 @@ internal static class PeerMessages
         WriteMessage.Write(buffer, Partition, 1, 0, "key"u8, version, row.Written);
         using var body = new ByteWriter();
         WriteMessage.WriteBody(body, 14, 0, "key"u8, version, row.Written);
+        // A relay asks one node to pass a write on to other replicas, which receive it as a passed write.
         RelayMessage.Write(buffer, Partition, [4, 5], body.Written);
         PassedWriteMessage.Write(buffer, Partition, 3, body.Written);
         ProposalMessage.WriteTo(buffer, Partition, 17, 0, "key"u8, view, new ProposalBase(new Version(5, 1), true, 3));
@@ -49,7 +50,9 @@ internal static class PeerMessages
         listing.Encode(ListReply.Begin(buffer, Partition, 10, ReadStatus.Answered, isInSync: true, 0));
         buffer.End();
         new TreeRootsMessage(14, WantsWatermarks: true).Write(buffer, Partition);
-        TreeRootsReply.Begin(buffer, Partition, new TreeRootsMessage(14, WantsWatermarks: true), isInSync: true, new ReplicaWatermark(1, 2, 3));
+        TreeRootsReply.Begin(
+            buffer, Partition, new TreeRootsMessage(14, WantsWatermarks: true), isInSync: true,
+            new ReplicaWatermark(1, 2, 3));
         buffer.End();
         new WatermarkMessage(15, WatermarkStep.Hold, 99).Write(buffer, Partition);
         new WatermarkReply(15, WatermarkStep.Hold, WatermarkAnswer.NotYet).Write(buffer, Partition);
@@ -68,8 +71,10 @@ internal static class PeerMessages
             CatchingUpBits = [1, 2, 3],
             BehindBits = [4],
         }.Write(buffer, PeerMessageKind.Heartbeat);
-        new JoinRequest(9, new NodeInfo(NodeInfo.NoId, "10.0.0.9:7379", "host", 6379, 8379, "dc1", "rack1", 100, 77)).Write(buffer);
+        new JoinRequest(9, new NodeInfo(NodeInfo.NoId, "10.0.0.9:7379", "host", 6379, 8379, "dc1", "rack1", 100, 77))
+            .Write(buffer);
         new JoinAnswer(JoinStatus.Refused, NodeInfo.NoId, "why").Write(buffer);
+        // An interest message lists the pub/sub topics for which a node has subscribers.
         InterestMessage.Add(InterestMessage.Begin(buffer, 16, isReset: true), TopicKind.Pattern, "n*"u8, 3);
         buffer.End();
         new InterestAck(16).Write(buffer);
@@ -97,7 +102,8 @@ internal static class PeerMessages
         PeerMessageKind.List => ListMessage.TryRead(message.Body, out _),
         PeerMessageKind.ListReply => ListReply.TryRead(message.Body, out ListReply list) && ListingDecodes(list),
         PeerMessageKind.TreeRoots => TreeRootsMessage.TryRead(message.Body, out _),
-        PeerMessageKind.TreeRootsReply => TreeRootsReply.TryRead(message.Body, out TreeRootsReply roots) && roots.TryReadRest(true, out _, out _, out _),
+        PeerMessageKind.TreeRootsReply => TreeRootsReply.TryRead(message.Body, out TreeRootsReply roots)
+            && roots.TryReadRest(true, out _, out _, out _),
         PeerMessageKind.Floor => WatermarkMessage.TryRead(message.Body, out _),
         PeerMessageKind.FloorReply => WatermarkReply.TryRead(message.Body, out _),
         PeerMessageKind.ForwardReply => ForwardReply.TryRead(message.Body, out _),

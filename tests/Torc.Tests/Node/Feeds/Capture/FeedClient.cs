@@ -6,7 +6,7 @@ using Torc.Tests.Commands.Indexes;
 
 namespace Torc.Tests.Node.Feeds.Capture;
 
-/// <summary>An entry of a feed. Bytes are Latin-1 characters.</summary>
+/// <summary>An entry of a change feed, which describes one write. Bytes are Latin-1 characters.</summary>
 internal sealed record ReadEntry(List<(string Name, string Value)> Fields)
 {
     public string? this[string name] => Fields.Find(other => other.Name == name).Value;
@@ -26,7 +26,7 @@ internal sealed record ReadEntry(List<(string Name, string Value)> Fields)
             : $"{other.Name}={other.Value}"));
 }
 
-/// <summary>Sends binary commands to a <see cref="LoopCluster"/>, and follows its feeds.</summary>
+/// <summary>Sends commands to an in-process test cluster, and reads its change feeds.</summary>
 internal sealed class FeedClient(IndexedCluster cluster)
 {
     private readonly Dictionary<string, string> _positions = [];
@@ -86,8 +86,8 @@ internal sealed class FeedClient(IndexedCluster cluster)
     }
 
     /// <summary>
-    /// Waits until all entries have been relayed from their keys' outboxes to the stream. Returns the entries since the
-    /// last call, ordered by key.
+    /// Returns the feed's entries since the last call, ordered by key. An entry is first stored in a per-key queue
+    /// (outbox), so this waits until all entries have moved to the feed's stream.
     /// </summary>
     public List<ReadEntry> Read(string feed = "f")
     {

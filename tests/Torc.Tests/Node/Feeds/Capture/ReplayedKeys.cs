@@ -5,8 +5,8 @@ using Elements = System.Collections.Generic.List<(string Name, string Value)>;
 namespace Torc.Tests.Node.Feeds.Capture;
 
 /// <summary>
-/// A consumer of a feed with old and new values, written from docs/reference/feed-entries.md. It rebuilds the keys
-/// from the new values, and checks each old value against what it has.
+/// A consumer of a change feed whose entries have old and new values (see docs/reference/feed-entries.md). It rebuilds
+/// the keys from the new values, and checks each old value against its own copy of the key.
 /// </summary>
 internal sealed class ReplayedKeys
 {

@@ -1,9 +1,9 @@
 namespace Torc.Tests.Node.Feeds.Capture;
 
 /// <summary>
-/// An example of every write command, preceded by setup commands that ensure that it changes a key. The examples use
-/// the same keys as the random command generators, so they run on values of every size. <c>#</c> stands for an
-/// increasing number.
+/// An example of every write command for the change feed tests, preceded by setup commands that ensure that it changes
+/// a key. Those tests also send random commands to the same keys, so the examples run on values of every size. <c>#</c>
+/// stands for an increasing number.
 /// </summary>
 internal static class WriteExamples
 {

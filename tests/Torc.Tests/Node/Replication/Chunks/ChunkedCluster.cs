@@ -24,11 +24,18 @@ internal static class ChunkedCluster
         PagingOptions? paging = null) => new(
         nodes, partitions: 1, shards: 1, dataCenters: dataCenters,
         options: new NodeOptions { ChunkBytes = 4 << 10, Paging = paging ?? new() { RowBytesMin = int.MaxValue } },
-        storage: new StorageOptions { SegmentBytes = 2 * RecordBytes, Mode = mode, ResidentBytesMax = residentBytes, LargeRows = new LargeCollections() });
+        storage: new StorageOptions
+        {
+            SegmentBytes = 2 * RecordBytes,
+            Mode = mode,
+            ResidentBytesMax = residentBytes,
+            LargeRows = new LargeCollections()
+        });
 
     public static ShardStore StoreOf(this LoopCluster cluster, int node) => cluster[node].Node.Shards[0].Store;
 
-    public static long ChunksOf(this LoopCluster cluster, int node) => cluster.StoreOf(node).Counts(KeyspaceSettings.ChunksId, 0).Records;
+    public static long ChunksOf(this LoopCluster cluster, int node) =>
+        cluster.StoreOf(node).Counts(KeyspaceSettings.ChunksId, 0).Records;
 
     /// <summary>Sends a command, and lets time pass until it is answered.</summary>
     public static string Ask(this LoopCluster cluster, int node, params string[] command)
@@ -43,7 +50,9 @@ internal static class ChunkedCluster
     public static void FillHash(this LoopCluster cluster, string key, int thousands, string prefix = "value")
     {
         foreach (int[] fields in Enumerable.Range(0, thousands * 1_000).Chunk(500))
-            cluster.Ask(0, ["HSET", key, .. fields.SelectMany(field => (string[])[$"field{field}", $"{prefix}{field}"])]).ShouldBe(":500");
+            cluster.Ask(0, ["HSET", key,
+                .. fields.SelectMany(field => (string[])[$"field{field}", $"{prefix}{field}"])])
+                .ShouldBe(":500");
     }
 
     /// <summary>Simulates a power loss of the only node, and restarts it.</summary>

@@ -17,11 +17,18 @@ internal static class HotCluster
 
     public static LoopCluster Make(HotKeyOptions? options = null) => new(
         5, order: PipelineOrder.Key, options: new NodeOptions { HotKeys = options ?? Eager },
-        storage: new StorageOptions { SegmentBytes = 1 << 20, Mode = StorageMode.Memory, LargeRows = new LargeCollections(rowBytesMin: 20_000) });
+        storage: new StorageOptions
+        {
+            SegmentBytes = 1 << 20,
+            Mode = StorageMode.Memory,
+            LargeRows = new LargeCollections(rowBytesMin: 20_000)
+        });
 
     /// <summary>Returns a replica of the key that is not its coordinator, or a node that is not a replica.</summary>
     public static LoopNode NodeOf(this LoopCluster cluster, bool isReplica) =>
-        cluster[isReplica ? cluster[0].ReplicasOf(Key)[1] : Enumerable.Range(0, 5).First(node => !cluster[0].ReplicasOf(Key).Contains((ushort)node))];
+        cluster[isReplica
+            ? cluster[0].ReplicasOf(Key)[1]
+            : Enumerable.Range(0, 5).First(node => !cluster[0].ReplicasOf(Key).Contains((ushort)node))];
 
     public static LoopNode FirstReplica(this LoopCluster cluster) => cluster[cluster[0].ReplicasOf(Key)[0]];
 

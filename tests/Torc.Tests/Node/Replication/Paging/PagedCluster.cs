@@ -50,7 +50,10 @@ internal static class PagedCluster
         cluster.Elapse(15_000);
     }
 
-    /// <summary>Returns the row that a node stores for a key in database 0, or null if it is not a large row.</summary>
+    /// <summary>
+    /// Returns the object that a node keeps for a large collection in database 0, or null if the key is missing or is
+    /// stored as plain bytes.
+    /// </summary>
     public static LargeRow? RowOf(this LoopCluster cluster, int node, string key)
     {
         Shard shard = cluster.ShardOf(node);

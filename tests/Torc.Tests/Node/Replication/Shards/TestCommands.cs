@@ -8,15 +8,34 @@ namespace Torc.Tests.Node.Replication.Shards;
 
 /// <summary>
 /// A minimal command table that exercises each kind of operation, so that replication tests do not depend on the real
-/// command families. Each entry's summary names the command that it imitates.
+/// commands. Each entry's summary names the command that it imitates. A plan is a command that issues several requests
+/// and combines their replies.
 /// </summary>
 internal static class TestCommands
 {
     public static CommandTable Table { get; } = new([new CommandFamily(
     [
         .. InternalCommands.Specs,
-        new() { Name = "put", Arity = -3, Kind = CommandKind.Write, Flags = CommandFlags.Write, Keys = KeyPositions.One, Summary = "SET", OnWrite = Put },
-        new() { Name = "see", Arity = 2, Kind = CommandKind.Read, Flags = CommandFlags.ReadOnly, Keys = KeyPositions.One, Summary = "GET", OnRead = Get },
+        new()
+        {
+            Name = "put",
+            Arity = -3,
+            Kind = CommandKind.Write,
+            Flags = CommandFlags.Write,
+            Keys = KeyPositions.One,
+            Summary = "SET",
+            OnWrite = Put
+        },
+        new()
+        {
+            Name = "see",
+            Arity = 2,
+            Kind = CommandKind.Read,
+            Flags = CommandFlags.ReadOnly,
+            Keys = KeyPositions.One,
+            Summary = "GET",
+            OnRead = Get
+        },
         new()
         {
             Name = "add",
@@ -48,13 +67,31 @@ internal static class TestCommands
             OnWrite = Drop
         },
         new() { Name = "level", Arity = 3, Kind = CommandKind.Session, Summary = "TORC.CONSISTENCY", OnSession = Level },
-        new() { Name = "wipe", Arity = 1, Kind = CommandKind.Plan, Flags = CommandFlags.Write, Summary = "FLUSHDB", MakePlan = () => new WipePlan() },
-        new() { Name = "all", Arity = 1, Kind = CommandKind.Plan, Flags = CommandFlags.ReadOnly, Summary = "KEYS *", MakePlan = () => new ListKeysPlan() },
+        new()
+        {
+            Name = "wipe",
+            Arity = 1,
+            Kind = CommandKind.Plan,
+            Flags = CommandFlags.Write,
+            Summary = "FLUSHDB",
+            MakePlan = () => new WipePlan()
+        },
+        new()
+        {
+            Name = "all",
+            Arity = 1,
+            Kind = CommandKind.Plan,
+            Flags = CommandFlags.ReadOnly,
+            Summary = "KEYS *",
+            MakePlan = () => new ListKeysPlan()
+        },
     ])]);
 
     private static void Put(ref WriteContext context)
     {
-        long expiryMs = context.Arguments.Count > 3 ? long.Parse(Encoding.ASCII.GetString(context.Arguments[3]), CultureInfo.InvariantCulture) : 0;
+        long expiryMs = context.Arguments.Count > 3
+            ? long.Parse(Encoding.ASCII.GetString(context.Arguments[3]), CultureInfo.InvariantCulture)
+            : 0;
         context.SetString(context.Arguments[2], expiryMs);
         context.Reply.SimpleString("OK"u8);
     }

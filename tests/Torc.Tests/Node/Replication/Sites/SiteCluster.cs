@@ -37,7 +37,7 @@ internal sealed class SiteCluster
             Distances = _distances,
         };
         Nodes = [.. Enumerable.Range(0, nodes).Select(index => Loop[index])];
-        // The fast commit path is disabled for a while after a replica catches up, as all do at startup. Wait that out.
+        // Commits can take an extra round trip for UpdateLifetimeMs after startup, so skip that period.
         Loop.Elapse(int.CreateChecked(Loop.Options.UpdateLifetimeMs));
     }
 

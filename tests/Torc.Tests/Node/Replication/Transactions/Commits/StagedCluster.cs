@@ -32,7 +32,7 @@ internal sealed class StagedCluster
         Cluster = new LoopCluster(
             nodes.Length, partitions: 4, shards: 1, storage: storage, dataCenters: sites,
             factor: nodes.Length == 5 ? 5 : 3);
-        // The fast commit path is disabled for a while after a replica catches up, as all do at startup. Wait that out.
+        // Commits can take an extra round trip for UpdateLifetimeMs after startup, so skip that period.
         Cluster.Elapse(int.CreateChecked(Cluster.Options.UpdateLifetimeMs));
         foreach (string key in (string[])["a", "b", "c"])
             Call(0, $"SET {key} 0").ShouldBe("+OK");

@@ -97,10 +97,9 @@ internal sealed class HomeCluster
     private void Observe(LoopNode node) => node.Interceptor = new Recorder(this, node.Index);
 
     /// <summary>
-    /// Advances the clock until early commits are possible. In an early commit, a replica accepts a transaction's
-    /// commit along with its own vote, which saves a round trip. A replica refuses to do so for a coordinator that
-    /// recently caught up from it, as nodes do at startup, because that coordinator may have lost its vote along with
-    /// its log.
+    /// Advances the clock until early commits are possible. An early commit saves a round trip by combining a
+    /// transaction's prepare and commit steps. Replicas refuse it for a while after startup, because a coordinator that
+    /// has just caught up may have lost part of its log.
     /// </summary>
     public void AllowEarlyCommits() => Loop.Elapse(int.CreateChecked(Loop.Options.UpdateLifetimeMs));
 
