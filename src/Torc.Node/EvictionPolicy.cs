@@ -26,5 +26,6 @@ public sealed record EvictionPolicy(string Name, EvictionOrder Order, bool OnlyK
         new("volatile-ttl", EvictionOrder.Expiry, OnlyKeysWithTtl: true),
     ];
 
+    // The policy in the storage engine's form. It covers only the clients' databases, not the internal keyspaces.
     internal EvictionRule Rule => new(Order, OnlyKeysWithTtl, KeyspaceSettings.UserKeyspacesMax);
 }

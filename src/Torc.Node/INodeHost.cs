@@ -132,7 +132,8 @@ public sealed record TrafficDescription(
 }
 
 /// <summary>Commands and bytes per second.</summary>
-public sealed record TrafficRates(double Commands, double InputBytes, double OutputBytes, double PeerInputBytes, double PeerOutputBytes);
+public sealed record TrafficRates(
+    double Commands, double InputBytes, double OutputBytes, double PeerInputBytes, double PeerOutputBytes);
 
 /// <summary>One command's counts; microseconds are from dispatch to reply.</summary>
 public sealed record CommandStatistics(string Name, long Calls, long Microseconds, long Rejected, long Failed);
@@ -209,8 +210,8 @@ public interface INodeHost
     bool Unblock(long clientId, bool withError);
 
     /// <summary>
-    /// Submits the cluster change that an operator wishes to make to this node's control plane. Returns the number
-    /// under which <c>ControlPlane.Requests</c> reports the outcome.
+    /// Submits an operator's request for a cluster change, such as removing a node. Returns the number under which
+    /// <c>ControlPlane.Requests</c> reports the outcome.
     /// </summary>
     long RequestChange(OperatorRequest wish);
 

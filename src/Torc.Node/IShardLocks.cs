@@ -1,8 +1,8 @@
 namespace Torc.Node;
 
 /// <summary>
-/// Lets a shard, while it holds its own lock, read the rows of another shard of the node. A transaction that spans
-/// shards then does not have to stop and fetch each key that it has not declared.
+/// Lets a shard, while it holds its own lock, lock another shard of the node and read its rows directly. A transaction
+/// that turns out to need a key of that shard then does not have to stop and request the row by message.
 /// </summary>
 public interface IShardLocks
 {

@@ -21,7 +21,7 @@ public enum NodeEventKind
     /// </summary>
     LevelMet,
 
-    /// <summary>A superseded write was assigned a new timestamp.</summary>
+    /// <summary>A write lost to a newer version of its key, and was given a new timestamp for a retry.</summary>
     Restamped,
 
     /// <summary>A quorum read found that replicas differed, and repaired them. Count: rows sent.</summary>
@@ -52,7 +52,8 @@ public enum NodeEventKind
     MapAdvanced,
 
     /// <summary>
-    /// An operator has forced this node to continue without a majority of the voters. Detail names them.
+    /// An operator has forced this node to continue without a majority of the voters (the nodes that decide the cluster
+    /// map). Detail names them.
     /// </summary>
     VotersRecovered,
 

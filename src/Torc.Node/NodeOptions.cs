@@ -43,13 +43,15 @@ public sealed record NodeOptions
     public int FeedBacklogKeysMax { get; init; } = 8_192;
 
     /// <summary>
-    /// The row size from which an update that follows this node's last write of a key replicates only the difference.
+    /// The row size from which an update replicates only the difference, provided that this node was the key's last
+    /// writer.
     /// </summary>
     public int EditedRowBytesMin { get; init; } = 512;
 
     /// <summary>
-    /// The maximum size of key and row for an update that runs in a single round trip; 0 turns that protocol off.
-    /// Longer rows are cheaper at their usual coordinator, which sends only the difference.
+    /// The maximum size of key and row for a read-modify-write that commits in a single round trip; 0 turns that
+    /// protocol off. For a longer row, it is cheaper to forward the command to the key's usual coordinator, which
+    /// replicates only the difference.
     /// </summary>
     public int OneRoundBytesMax { get; init; } = 2_048;
 
@@ -64,8 +66,8 @@ public sealed record NodeOptions
     public Replication.Paging.PagingOptions Paging { get; init; } = new(); // for large collections stored as page trees
 
     /// <summary>
-    /// How often a superseded write is retried with a new timestamp. A hot key that is written by nodes with skewed
-    /// clocks needs several retries.
+    /// How often a write that loses to a newer version is retried with a new timestamp. A hot key that is written by
+    /// nodes with skewed clocks needs several retries.
     /// </summary>
     public int RestampsMax { get; init; } = 8;
 
@@ -147,7 +149,9 @@ public sealed record NodeOptions
 
     public HotKeyOptions HotKeys { get; init; } = new();
 
-    /// <summary>The command dialect of this node's clients, on whichever node their commands run.</summary>
+    /// <summary>
+    /// Whether this node's clients get the behavior of Redis or of Valkey, on whichever node their commands run.
+    /// </summary>
     public Dialect Dialect { get; init; } = Dialect.Redis;
 
     /// <summary>The availability zone that HELLO and INFO report; empty for none.</summary>
@@ -179,7 +183,10 @@ public sealed record NodeOptions
     /// <summary>Expired rows being deleted at once by one shard.</summary>
     public int ExpiriesOutstandingMax { get; init; } = 64;
 
-    /// <summary>Bytes of hints that this node keeps for one replica that is down, divided evenly among its shards; beyond it hints are refused.</summary>
+    /// <summary>
+    /// The bytes of hints (writes to deliver later) that this node keeps for one replica that is down, divided evenly
+    /// among its shards. Further hints are refused.
+    /// </summary>
     public long HintBytesPerTargetMax { get; init; } = 1L << 30;
 
     /// <summary>
@@ -266,8 +273,8 @@ public sealed record NodeOptions
     public int MovesPerNodeMax { get; init; } = 4;
 
     /// <summary>
-    /// With more peers than this, heartbeats are sent in rotation over on-demand links, or over all links of a full
-    /// mesh.
+    /// With more peers than this, each round of heartbeats goes to only some of them, in rotation. If links open on
+    /// demand, only the temporary links rotate.
     /// </summary>
     public int HeartbeatPeersMax { get; init; } = 16;
 

@@ -13,7 +13,8 @@ namespace Torc.Node;
 /// <summary>A reply for a session, stored as a range of <see cref="Outbox.ReplyBytes"/>.</summary>
 public readonly record struct SessionReply(Request Request, int Start, int Length)
 {
-    public static SessionReply Of(Request request, Range range) => new(request, range.Start.Value, range.End.Value - range.Start.Value);
+    public static SessionReply Of(Request request, Range range) =>
+        new(request, range.Start.Value, range.End.Value - range.Start.Value);
 
     /// <summary>Counts the leading replies that belong to the same session.</summary>
     public static int CountSameSession(ReadOnlySpan<SessionReply> replies)
@@ -30,7 +31,8 @@ public readonly record struct SessionReply(Request Request, int Start, int Lengt
 /// of <see cref="Outbox.ReplyBytes"/>, so that a published payload is stored once however many patterns match it. A
 /// tracking message (<see cref="IsInvalidation"/>) may be addressed to a session instead of a subscriber.
 /// </summary>
-public readonly record struct Delivery(Session Session, Request? ReplyTo, Subscriber? To, Range Head, Range Rest, bool IsInvalidation = false);
+public readonly record struct Delivery(
+    Session Session, Request? ReplyTo, Subscriber? To, Range Head, Range Rest, bool IsInvalidation = false);
 
 /// <summary>
 /// This node's Paxos state as a voter on the cluster map, and the number that the host reports back when the state is

@@ -5,7 +5,9 @@ namespace Torc.Node.Cluster.Control;
 /// <param name="BehindMicros">
 /// The age of the oldest write that a replica in the data center has not acknowledged, or 0 if there is none.
 /// </param>
-/// <param name="HintBytes">The size of the hints that this node stores for replicas in the data center.</param>
+/// <param name="HintBytes">
+/// The size of the hints (writes kept for later delivery) that this node stores for replicas in the data center.
+/// </param>
 public sealed record DataCenterLag(string DataCenter, long BehindMicros, long HintBytes)
 {
     /// <summary>Returns the lag of every data center except this node's own, sorted by name.</summary>
@@ -22,6 +24,7 @@ public sealed record DataCenterLag(string DataCenter, long BehindMicros, long Hi
             .GroupBy(node => node.DataCenter)
             .OrderBy(center => center.Key, StringComparer.Ordinal)
             .Select(center => new DataCenterLag(
-                center.Key, center.Max(node => behindMicros.GetValueOrDefault(node.Id)), center.Sum(node => hintBytes.GetValueOrDefault(node.Id))))];
+                center.Key, center.Max(node => behindMicros.GetValueOrDefault(node.Id)),
+                    center.Sum(node => hintBytes.GetValueOrDefault(node.Id))))];
     }
 }

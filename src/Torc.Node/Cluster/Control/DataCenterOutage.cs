@@ -19,8 +19,8 @@ public static class DataCenterOutage
         select members.Key;
 
     /// <summary>
-    /// Whether some partition has no majority without the data center. An active-active database needs a majority in
-    /// every data center that has replicas.
+    /// Whether some partition has no majority without the data center. An active-active database (one that each data
+    /// center writes independently) needs a majority in every data center that has replicas.
     /// </summary>
     public static bool IsNeededForMajority(ClusterMap map, string dataCenter) =>
         Enumerable.Range(0, map.PartitionCount).Select(partition => map.ReplicasOf(partition).ToArray())
@@ -62,5 +62,6 @@ public static class DataCenterOutage
             + $"back (if it is lost, run {remedy})";
     }
 
+    // Up means that this node can send it requests, and alive that it is believed to be running.
     private static bool IsReachable(ClusterView view, ushort node) => view.IsUp(node) || view.IsAlive(node);
 }

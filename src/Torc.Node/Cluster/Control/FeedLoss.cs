@@ -4,9 +4,10 @@ using Torc.Core.Maps;
 namespace Torc.Node.Cluster.Control;
 
 /// <summary>
-/// Marks the change feeds as broken when removed nodes or lost disks may have taken committed writes with them. This
-/// check precedes the other steps of <see cref="ChangeDriver"/>, because readmitting a node or finishing a partition
-/// move erases the evidence. A lost disk shows as a new birth (the random ID of a data directory).
+/// Marks the change feeds as broken when removed nodes or lost disks may have taken committed writes with them.
+/// <see cref="ChangeDriver"/>, which advances cluster changes, runs this check first, because readmitting a node or
+/// finishing a partition move erases the evidence. A lost disk shows as a new birth (the random ID of a data
+/// directory).
 /// </summary>
 internal static class FeedLoss
 {

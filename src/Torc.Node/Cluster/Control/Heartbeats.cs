@@ -61,8 +61,9 @@ internal sealed class Heartbeats(TorcNode node, byte levelMax, PeerReports repor
     }
 
     /// <summary>
-    /// Starts a round of heartbeats if one is due. One is due at once after this process was paused, and after a new
-    /// map in a large cluster, whose nodes learn of new maps from heartbeats (<see cref="MapTransfers"/>).
+    /// Starts a round of heartbeats if one is due. One is due at once after this process was paused. In a large
+    /// cluster, one is also due when this node's shards adopt a new map, because peers learn of new maps from
+    /// heartbeats.
     /// </summary>
     public bool TryBeginRound(Instant now, bool wasPaused)
     {
@@ -150,7 +151,7 @@ internal sealed class Heartbeats(TorcNode node, byte levelMax, PeerReports repor
             Level = levelMax, // the highest cluster feature version that this node agrees to
             Log = Positions.Own,
             CatchingUpBits = reports.OwnCatchingUpBits(),
-            // The replicas that must catch up before their replica set may shrink.
+            // The replicas that must catch up before their partition may drop any of its other replicas.
             BehindBits = reports.OwnBehindBits(),
             LocallyInSyncBits = reports.OwnLocallyInSyncBits(), // replicas in sync only within their data center
         };

@@ -23,6 +23,6 @@ internal interface IAutoscaler
     /// <summary>Returns a snapshot of the members and their loads. The cluster must have formed.</summary>
     ClusterSnapshot Observe(ClusterView view, Instant now);
 
-    /// <summary>Returns the map that should follow the one in use, or null.</summary>
+    /// <summary>Returns the next cluster map to propose, or null if no change is needed.</summary>
     ClusterMap? Step(ClusterMap map, Instant now);
 }

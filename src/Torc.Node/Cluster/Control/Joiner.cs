@@ -5,8 +5,8 @@ using Torc.Node.Cluster.Messages;
 namespace Torc.Node.Cluster.Control;
 
 /// <summary>
-/// Runs on a node that is not a member yet. It asks members to admit the node (<see cref="Admissions"/> is their side),
-/// and examines their cluster maps until one lists the node.
+/// Runs on a node that is not a member yet. It asks members to admit the node, and examines their cluster maps until
+/// one lists the node. <see cref="Admissions"/> handles the requests on the members.
 /// </summary>
 internal sealed class Joiner(FormationSettings settings)
 {

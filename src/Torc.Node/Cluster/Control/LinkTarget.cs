@@ -28,14 +28,15 @@ public sealed record LinkTarget(ushort? Node, string Address);
 /// <item>The voters (the nodes that decide the map) dial the nodes that a data center failover has fenced (expelled),
 /// so that those learn of it and stop serving as soon as possible.</item>
 /// </list>
-/// In a large cluster, <see cref="OnDemandLinks"/> chooses the members instead, and only node 0 dials during formation.
+/// In a large cluster, <see cref="OnDemandLinks"/> chooses the members instead. While such a cluster forms, only its
+/// coordinator, node 0, dials.
 /// </remarks>
 /// <param name="settings">The seeds and first nodes that this node was started with.</param>
 /// <param name="addressOf">Returns the address that a linked node has advertised, or null.</param>
 internal sealed class LinkTargets(FormationSettings settings, Func<ushort, string?> addressOf)
 {
     private const long UnlinkedGraceMs = 5_000;
-    private const int MembersAskedMax = 64; // besides the seeds
+    private const int MembersAskedMax = 64; // the most members that a joining node dials besides its seeds
 
     /// <summary>
     /// If cluster formation through node 0 takes longer than this, a node may be running an older version that needs a
@@ -50,6 +51,7 @@ internal sealed class LinkTargets(FormationSettings settings, Func<ushort, strin
     private long? _allKnownSinceMicros;
     private bool _isPartial; // this node does not need links to all others
     private ImmutableArray<ushort> _missing = [];
+    // The nodes that are asking to join.
     private ImmutableArray<JoinCandidate> _candidates = [];
     private bool _hasAddresses; // the map has the current address of every member
 
@@ -128,7 +130,8 @@ internal sealed class LinkTargets(FormationSettings settings, Func<ushort, strin
             MembershipState.Forming => Enumerable.Range(0, settings.FirstNodes.Count)
                 .Where(node => DialsFirstNode(self.Id, node, isAlone))
                 .Select(node => new LinkTarget((ushort)node, settings.FirstNodes[node])),
-            _ => OthersOf(self, map!, isAlone).Concat(_hasAddresses ? isAlone ? Seeds(self, map) : [] : UnlinkedSeeds(self, map!, linked, isAlone)),
+            _ => OthersOf(self, map!, isAlone)
+                .Concat(_hasAddresses ? isAlone ? Seeds(self, map) : [] : UnlinkedSeeds(self, map!, linked, isAlone)),
         };
 
     /// <summary>

@@ -1,12 +1,12 @@
 // Detects a node whose log was rolled back, because its data directory was replaced by an earlier copy of itself.
 //
-// The node cannot see in its files that it has lost acknowledged writes, because an earlier state of a log is as intact
-// as a later one. Only its peers can notice. Each node reports its log position in its heartbeats, and the peers
-// remember it for as long as they run. When a link opens, each side reports which runs (starts of the process) its log
-// has had, how much of the log each run found, and what it remembers of the other side (PeerGreeting). A peer refuses
-// the link if it remembers a run that the log does not contain, or more of the log than the node found (LinkHandshake).
-// The node then marks its replicas as catching up, as it does after a power failure. Its greetings say so, and its
-// links open.
+// The node cannot tell from its own files that it has lost acknowledged writes, because an old copy of a log looks
+// intact. So each node reports its log position in heartbeats, and its peers keep that position in memory.
+//
+// When a link opens, each side lists its runs (process starts), the log length that each run recovered, and the last
+// position that it heard from the other side. The link is refused if that position belongs to an unlisted run, or lies
+// beyond what was recovered. The rolled-back node then marks its replicas as catching up, as it does after a power
+// failure. It says so in later handshakes, and its peers accept it again.
 //
 // A rollback goes unnoticed if no running peer has heard of the later state. That is intended, because it lets you roll
 // back a whole cluster to one point in time.
@@ -19,7 +19,8 @@ namespace Torc.Node.Cluster.Control;
 internal sealed class LogPositions(TorcNode node)
 {
     /// <summary>The last position that each peer reported, as an immutable snapshot.</summary>
-    public ImmutableDictionary<ushort, LogPosition> Reported { get; private set; } = ImmutableDictionary<ushort, LogPosition>.Empty;
+    public ImmutableDictionary<ushort, LogPosition> Reported { get; private set; } =
+        ImmutableDictionary<ushort, LogPosition>.Empty;
 
     /// <summary>The runs of each peer that this node has heard from, as an immutable snapshot.</summary>
     public ImmutableDictionary<ushort, KnownRuns> Runs { get; private set; } = ImmutableDictionary<ushort, KnownRuns>.Empty;

@@ -61,6 +61,7 @@ public sealed class MapRegister
     /// <summary>Adopts a map that is durable on this node. Further votes and proposals concern its successor.</summary>
     public void OnNewMap(ClusterMap map)
     {
+        // The voters that decide this map's successor.
         Electorate electorate = Electorate.Of(map);
         if (_acceptor is null)
             _acceptor = new Acceptor(_self, electorate, _savedVote);
@@ -74,7 +75,8 @@ public sealed class MapRegister
     }
 
     /// <summary>Whether no proposal is running and no successor of the current map is known to be decided.</summary>
-    public bool CanPropose => Proposal != ProposalState.Running && _proposer?.Outcome is ProposalOutcome.Idle or ProposalOutcome.GaveUp;
+    public bool CanPropose =>
+        Proposal != ProposalState.Running && _proposer?.Outcome is ProposalOutcome.Idle or ProposalOutcome.GaveUp;
 
     /// <summary>Proposes the successor of the current map.</summary>
     public void Propose(ClusterMap next, Instant now)

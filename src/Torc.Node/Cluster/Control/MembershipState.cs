@@ -1,8 +1,6 @@
 namespace Torc.Node.Cluster.Control;
 
-/// <summary>
-/// This node's relationship to its cluster. <c>CommandGate</c> admits data commands only on a member.
-/// </summary>
+/// <summary>This node's relationship to its cluster. Only a member accepts data commands.</summary>
 public enum MembershipState : byte
 {
     /// <summary>The node is one of the initial nodes of a cluster, and has not yet seen the cluster form.</summary>

@@ -165,9 +165,13 @@ internal sealed class OnDemandLinks(NodeOptions options, ClosingLinks closing)
             nodes.Add(peer.Node);
     }
 
-    /// <summary>Call this before each heartbeat to a peer that would still count as up without its link.</summary>
+    /// <summary>
+    /// Offers to close the link if it is idle. Call this before each heartbeat to a peer whose status the voters
+    /// report, because such a peer still counts as up without a link.
+    /// </summary>
     public void OfferToClose(ushort node, Instant now, Outbox outbox)
     {
+        // TryMark warns the pub/sub broker that the link may close, and fails if local subscribers need the link.
         if (Find(node) is not { } peer || node > _self || !IsIdle(peer, now) || !closing.TryMark(node))
             return;
         peer.OfferedMicros = now.MonotonicMicros;

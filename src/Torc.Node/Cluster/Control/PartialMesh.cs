@@ -22,7 +22,7 @@ internal sealed class PartialMesh(
     Func<ushort, Instant, bool> isReachable)
 {
     private readonly RelayedStatuses _statuses = new(node, isReachable);
-    // Tracks the members that only nodes other than the voters can still reach.
+    // Keeps members alive that the voters cannot reach, but that some other node (a witness) still hears from.
     private readonly Witnesses _witnesses = new(node.Options);
     private readonly List<ushort> _active = [];
     private readonly ConcurrentDictionary<ushort, long> _excusedMicros = new();

@@ -5,11 +5,11 @@
 // majority of the voters (the nodes that decide the map) has answered a heartbeat that was sent after the pause, and
 // this node uses the newest map that any answer named. Older messages do not count, because they waited in sockets too.
 //
-// The node's data center may also have been declared lost, which only the other data centers know. So one answer must
-// come from there, and a member of such a cluster waits in the same way after it starts.
+// With several data centers, a failover may also have expelled this node's data center, which only the others know. So
+// at least one answer must come from another data center. For the same reason, such a node also waits at startup.
 //
-// Clients may be read before the first tick notices the pause. The permission to serve them is therefore a lease that
-// each tick renews, not a flag that a tick clears.
+// Client input may be read before the first timer tick notices the pause. The permission to serve clients is therefore
+// a lease that each tick renews, not a flag that a tick clears.
 
 using Torc.Core.Maps;
 
@@ -23,7 +23,9 @@ public sealed class PauseRecovery
     /// <summary>A node that is cut off stops waiting after this long and continues with the map that it has.</summary>
     internal const int WaitMsMax = 3_000;
 
-    /// <summary>A longer gap between two ticks is a pause, unless peers consider a node down even sooner.</summary>
+    /// <summary>
+    /// A longer gap between two ticks is a pause. The peer silence timeout applies instead if it is shorter.
+    /// </summary>
     private const int PauseMs = 1_000;
 
     private readonly HashSet<ushort> _answered = [];

@@ -80,7 +80,8 @@ internal sealed class PeerReports(TorcNode node, byte levelMax, Func<ushort, boo
     public ReadOnlySpan<byte> OwnCatchingUpBits() => BitsOf(static (node, partition) => !node.IsInSyncHere(partition));
 
     /// <summary>
-    /// Returns a bitmap of the partitions whose local replica must catch up before their replica set may shrink.
+    /// Returns a bitmap of the partitions that are about to drop a replica, but must first wait for this node's replica
+    /// to catch up.
     /// </summary>
     public ReadOnlySpan<byte> OwnBehindBits() => BitsOf(static (node, partition) => node.IsBehindHere(partition));
 
@@ -206,9 +207,9 @@ internal sealed class PeerReports(TorcNode node, byte levelMax, Func<ushort, boo
     }
 
     /// <summary>
-    /// A member of a large cluster reports only on the partitions that it stores, so that its flags are normally empty.
-    /// It therefore appears in sync for a partition that it does not yet know it was given. That does not mislead
-    /// <see cref="ChangeDriver"/>, which ignores reports that are older than a partition's replica set.
+    /// Returns the partitions to report on. In a large cluster, these are only the partitions that this node stores, so
+    /// the bitmaps are normally empty. A partition that a newer map assigns to this node then looks in sync. That is
+    /// safe, because cluster changes ignore a report whose map epoch predates the assignment.
     /// </summary>
     private ReadOnlySpan<ushort> ReportedPartitions() =>
         node.View is { UsesLinksOnDemand: true, Map: { } map } ? map.PartitionsOf(Self.Id) : _allPartitions;

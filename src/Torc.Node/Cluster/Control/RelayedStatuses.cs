@@ -95,6 +95,7 @@ internal sealed class RelayedStatuses(TorcNode node, Func<ushort, Instant, bool>
         }
     }
 
+    // Records the ports on which the member serves Redis Cluster and Redis Sentinel clients.
     private void UpdatePorts(ushort member, RelayedStatus status)
     {
         if (node.ClusterPorts.Of(member) != status.ClusterPort)

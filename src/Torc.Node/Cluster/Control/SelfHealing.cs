@@ -4,8 +4,8 @@ using Torc.Core.Maps;
 namespace Torc.Node.Cluster.Control;
 
 /// <summary>
-/// Runs <see cref="SelfHealer"/>, which handles members that stay down, and <see cref="RackCorrection"/> on behalf of
-/// the control plane.
+/// Proposes cluster maps that repair the cluster without an operator. <see cref="SelfHealer"/> handles members that
+/// stay down, and <see cref="RackCorrection"/> handles a node that was restarted in a different rack.
 /// </summary>
 public sealed class SelfHealing
 {
@@ -28,7 +28,7 @@ public sealed class SelfHealing
     /// <summary>The status after the latest step. Thread-safe.</summary>
     public HealingStatus Status => _status;
 
-    /// <summary>Returns the map that should follow the one in use, or null.</summary>
+    /// <summary>Returns the next cluster map to propose, or null if no change is needed.</summary>
     internal ClusterMap? Step(ClusterMap map, ChangeDriver.IReports reports, Instant now)
     {
         ClusterView view = _node.View;
@@ -38,7 +38,7 @@ public sealed class SelfHealing
         _nextMicros = now.MonotonicMicros + StepMicros;
         _healer.Observe(map, view.IsAlive, now);
         long delayMicros = _node.Options.SelfHealAfterMs * Instant.MicrosPerMs;
-        // Only the driver acts on an outage. It is the first live one of the nodes that vote on the cluster map.
+        // Only one node, the driver, acts on an outage: the first live node among those that vote on the map.
         bool acts = _healer.HasOutage && delayMicros > 0 && ChangeDriver.IsDriver(map, view.Self, reports);
         ClusterMap? next = null;
         if (acts && MachineCheck is { } check && _node.Scaling is { } scaling)

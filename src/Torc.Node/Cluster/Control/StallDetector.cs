@@ -62,10 +62,15 @@ internal sealed class StallDetector(NodeOptions options)
         peer.AnsweredMicros = now.MonotonicMicros;
     }
 
-    /// <summary>Call this on every tick while waiting for a peer that may have answered other requests since.</summary>
+    /// <summary>
+    /// Requests a ping if the peer falls silent. Call this on every tick while a request waits, because an answer to
+    /// any other request stops the timer that OnAsked started.
+    /// </summary>
     public void Watch(ushort node) => Find(node)?.IsWatched = true;
 
-    /// <summary>Whether an answer is a few milliseconds overdue, which is enough to prefer an equal peer.</summary>
+    /// <summary>
+    /// Whether an answer is a few milliseconds overdue, which is enough to prefer another equally suitable peer.
+    /// </summary>
     public bool IsLate(ushort node, Instant now) => Find(node) is { AskedMicros: > 0 and long asked } peer
         && now.MonotonicMicros - asked > LateMicros + (2 * peer.RoundTripMicros);
 
@@ -93,7 +98,10 @@ internal sealed class StallDetector(NodeOptions options)
         peer.AskedMicros = 0;
     }
 
-    /// <summary>The estimate falls at once but rises slowly, so that a pause does not look like distance.</summary>
+    /// <summary>
+    /// Updates the round-trip estimate. It falls at once but rises slowly, so that a peer's brief pause is not mistaken
+    /// for network latency.
+    /// </summary>
     public void OnRoundTrip(ushort node, long micros, Instant now)
     {
         if (Find(node) is not { } peer)

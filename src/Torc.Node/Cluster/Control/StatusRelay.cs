@@ -30,9 +30,9 @@ internal sealed class StatusRelay(TorcNode node, Func<ushort, Instant, bool> isH
             _readyMicros = null;
             return;
         }
-        // A new voter that is still opening its links would make members look down, so it delays its first report. It
-        // waits for only half the link timeout, because members that have no reports after the whole timeout dial
-        // everyone.
+        // A new voter delays its first report until its links are open, or it would report live members as down. It
+        // waits for at most half the link timeout, because a member that goes without reports for the whole timeout
+        // falls back to opening links to all other members.
         _readyMicros ??= now.MonotonicMicros + node.Options.LinkTimeoutMicros / 2;
         if (now.MonotonicMicros < _readyMicros && view.Peers.Any(peer => !IsKnown(peer.Node.Id, view, now)))
             return;

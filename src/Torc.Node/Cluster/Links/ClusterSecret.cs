@@ -8,10 +8,10 @@ namespace Torc.Node.Cluster.Links;
 /// peer proves that it has the same secret with a keyed hash (HMAC-SHA256, RFC 2104).
 /// </summary>
 /// <remarks>
-/// The hash covers both greetings exactly as they were sent, including the nonces, node IDs, protocol version, cluster
-/// levels and settings digest, so a proof is valid for one connection only. It also covers the prover's side, so a
-/// proof that is reflected to its sender is invalid. The proof only authenticates the peer. Encrypting the later frames
-/// and protecting their integrity requires TLS.
+/// The hash covers both greetings (the first message in each direction) exactly as they were sent, including their
+/// nonces, so a proof is valid for one connection only. It also covers the prover's side, so a proof that is reflected
+/// to its sender is invalid. The proof only authenticates the peer. Encrypting the later frames and protecting their
+/// integrity requires TLS.
 /// </remarks>
 public sealed class ClusterSecret(string text)
 {

@@ -36,7 +36,8 @@ public sealed record KnownRuns(ulong Birth, ulong Current, ImmutableArray<ulong>
     /// Whether the given run is a second process that must yield to the current run. An unknown run never has to yield,
     /// whatever its start counter, because it may come from a restored data directory.
     /// </summary>
-    public bool HasReplaced(ulong birth, ulong run) => Birth == birth && Current != run && Earlier.Contains(run) && Order(run) < Order(Current);
+    public bool HasReplaced(ulong birth, ulong run) =>
+        Birth == birth && Current != run && Earlier.Contains(run) && Order(run) < Order(Current);
 
     /// <summary>
     /// Orders runs by their start counter, the low bits of an incarnation. A clone that starts while the original is

@@ -44,7 +44,8 @@ public enum LinkHandshakeOutcome
 /// <param name="expected">The node that was dialed, or null if its ID is unknown or the peer dialed.</param>
 /// <param name="policy">Decides which peers are acceptable.</param>
 /// <param name="dialsAnyone">Whether this side dialed an address and accepts any node ID there.</param>
-public sealed class LinkHandshake(PeerGreeting own, ClusterSecret? secret, ushort? expected, LinkPolicy policy, bool dialsAnyone = false)
+public sealed class LinkHandshake(
+    PeerGreeting own, ClusterSecret? secret, ushort? expected, LinkPolicy policy, bool dialsAnyone = false)
 {
     /// <summary>The most bytes that a peer may send before it is authenticated.</summary>
     public const int BytesMax = PeerGreeting.BytesMax + ClusterSecret.ProofBytes;
@@ -118,7 +119,8 @@ public sealed class LinkHandshake(PeerGreeting own, ClusterSecret? secret, ushor
         Check.That(Problem.Length == 0);
         if (Peer is null)
         {
-            bool complete = Fill(ref input, PeerGreeting.LengthOf(default)) && Fill(ref input, PeerGreeting.LengthOf(_pending.AsSpan(0, _pendingBytes)));
+            bool complete = Fill(ref input, PeerGreeting.LengthOf(default))
+                && Fill(ref input, PeerGreeting.LengthOf(_pending.AsSpan(0, _pendingBytes)));
             PeerGreeting? greeting = PeerGreeting.TryDecode(_pending.AsSpan(0, _pendingBytes), out string problem);
             if (greeting is null && !complete && problem.Length == 0)
                 return LinkHandshakeOutcome.NeedMore;
@@ -173,8 +175,9 @@ public sealed class LinkHandshake(PeerGreeting own, ClusterSecret? secret, ushor
             return RefuseLog(
                 $"two processes run with copies of the data directory of node {Peer.Node}; "
                 + $"stop process {Peer.ProcessId}, which is at the other end of this link");
-        // LogOfPeer is the last position that the peer heard from this node, and its incarnation identifies the run
-        // (process start) that reported it. With LogMayLackWrites, a node is already catching up.
+        // LogOfPeer is the last log position that the peer heard from this node, and its incarnation identifies the run
+        // (process start) that reported it. A node that sets LogMayLackWrites is already catching up, so it is not
+        // refused again.
         OwnLogRolledBack = !_own.LogMayLackWrites && Peer.LogOfPeer.IsBeyondLogOf(_own);
         if (OwnLogRolledBack)
             return RefuseLog(

@@ -30,7 +30,8 @@ public sealed record LinkPolicy(NodeInfo Self, MembershipState Membership, Clust
     public ImmutableDictionary<ushort, KnownRuns> Runs { get; init; } = ImmutableDictionary<ushort, KnownRuns>.Empty;
 
     /// <summary>Whether another process with a copy of the peer's data directory has replaced the peer.</summary>
-    public bool IsReplaced(PeerGreeting peer) => Runs.GetValueOrDefault(peer.Node)?.HasReplaced(peer.Birth, peer.Incarnation) == true;
+    public bool IsReplaced(PeerGreeting peer) =>
+        Runs.GetValueOrDefault(peer.Node)?.HasReplaced(peer.Birth, peer.Incarnation) == true;
 
     /// <summary>Builds this node's greeting for a new connection.</summary>
     public PeerGreeting Greet(int processId, ulong settingsDigest, ulong incarnation, UInt128 nonce) =>
@@ -71,7 +72,8 @@ public sealed record LinkPolicy(NodeInfo Self, MembershipState Membership, Clust
                 : null;
         if (peer.Node == NodeInfo.NoId)
             return Map is null ? "the peer wants to join this cluster, which has not formed yet" : null;
-        bool isPlausible = peer.Node != own.Node && (peer.ClusterId != 0 || peer.Node < FirstNodes || Map?.IndexOf(peer.Node) >= 0);
+        bool isPlausible = peer.Node != own.Node
+            && (peer.ClusterId != 0 || peer.Node < FirstNodes || Map?.IndexOf(peer.Node) >= 0);
         return isPlausible
             ? null
             : $"the peer claims to be node {peer.Node}, which is this node or an unknown ID; "

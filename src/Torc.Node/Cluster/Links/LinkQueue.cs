@@ -15,8 +15,8 @@ public enum LinkQueueAction
 }
 
 /// <summary>
-/// Holds the shards' frames for a peer until an on-demand link to it is open. Frames of the control plane and of the
-/// broker bypass the queue, because they are valid only on the link for which they were written.
+/// Holds the shards' frames for a peer until an on-demand link to it is open. Membership and pub/sub frames bypass the
+/// queue, because they are valid only on the connection for which they were written.
 /// </summary>
 /// <remarks>A host with several threads locks the queue around each call.</remarks>
 public sealed class LinkQueue(ushort node)

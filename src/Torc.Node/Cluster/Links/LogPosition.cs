@@ -13,18 +13,21 @@ namespace Torc.Node.Cluster.Links;
 public readonly record struct LogPosition(ulong Birth, ulong Incarnation, long Offset)
 {
     /// <summary>
-    /// Whether the greeting's sender has lost the end of its log: it reported this position before a restart, but found
-    /// a shorter log afterward.
+    /// Whether the sender of a handshake greeting has lost the end of its log: it reported this position before a
+    /// restart, but recovered a shorter log afterward.
     /// </summary>
-    public bool IsBeyondLogOf(PeerGreeting greeting) => Birth == greeting.Birth && Incarnation != greeting.Incarnation && Offset > greeting.Runs.OffsetRecoveredAfter(Incarnation);
+    public bool IsBeyondLogOf(PeerGreeting greeting) => Birth == greeting.Birth && Incarnation != greeting.Incarnation
+        && Offset > greeting.Runs.OffsetRecoveredAfter(Incarnation);
 
     /// <summary>
-    /// Returns the special position that notifies a node that another run has replaced it (<see cref="KnownRuns"/>). No
-    /// log reaches this offset, so an older version that does not recognize it assumes that its log was rolled back.
+    /// Returns the special position that tells a node that another process with a copy of its data directory has
+    /// replaced it. No log reaches this offset, so an older release that does not recognize it assumes that its log was
+    /// rolled back.
     /// </summary>
     public static LogPosition ReplacedBy(KnownRuns other) => new(other.Birth, other.Current, long.MaxValue);
 
-    public bool IndicatesReplacement(PeerGreeting greeting) => Birth == greeting.Birth && Incarnation != greeting.Incarnation && Offset == long.MaxValue;
+    public bool IndicatesReplacement(PeerGreeting greeting) =>
+        Birth == greeting.Birth && Incarnation != greeting.Incarnation && Offset == long.MaxValue;
 
     public void Encode(ByteWriter to)
     {

@@ -44,9 +44,12 @@ public sealed class LogRuns : IEquatable<LogRuns>
 
     /// <summary>
     /// Returns these runs followed by a new run. If the list is full, the two oldest runs merge into one entry with ID
-    /// 0 and the older offset. A peer that still remembers either run then assumes that its writes were lost.
+    /// 0 and the older offset. A peer that last heard from either run then errs on the safe side, and assumes a
+    /// rollback.
     /// </summary>
-    public LogRuns Append(LogRun run) => _runs.Length < CountMax ? new([.. _runs, run]) : new([_runs[0] with { Incarnation = 0 }, .. _runs[2..], run]);
+    public LogRuns Append(LogRun run) => _runs.Length < CountMax
+        ? new([.. _runs, run])
+        : new([_runs[0] with { Incarnation = 0 }, .. _runs[2..], run]);
 
     /// <summary>
     /// Replaces the newest run, which never reported a position, with its successor. No peer will ask about the

@@ -81,10 +81,14 @@ public sealed record PeerGreeting(
     /// </summary>
     public LogPosition LogOfPeer { get; init; }
 
-    /// <summary>The advertised port for cluster clients, or 0 if there is none or an old release omits it.</summary>
+    /// <summary>
+    /// The advertised port for Redis Cluster clients, or 0 if there is none or an old release omits it.
+    /// </summary>
     public int ClusterPort { get; init; }
 
-    /// <summary>Null if the node has no Sentinel port.</summary>
+    /// <summary>
+    /// The sender's port for Redis Sentinel clients and its start time, or null if it has no such port.
+    /// </summary>
     public SentinelInfo? Sentinel { get; init; }
 
     /// <summary>

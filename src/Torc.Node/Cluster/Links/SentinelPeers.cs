@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 
 namespace Torc.Node.Cluster.Links;
 
-/// <summary>The part of a <see cref="PeerGreeting"/> that describes the node's Sentinel port.</summary>
+/// <summary>The part of the link handshake that describes the port on which a node emulates Redis Sentinel.</summary>
 /// <param name="Port">The advertised port.</param>
 /// <param name="StartedMs">When the node started, by its own wall clock.</param>
 public sealed record SentinelInfo(int Port, long StartedMs)

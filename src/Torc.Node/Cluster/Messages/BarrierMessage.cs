@@ -16,8 +16,9 @@ public enum BarrierStep : byte
 }
 
 /// <summary>
-/// Asks a shard to complete a step, or confirms that it has: <c>epoch u64 | step u8 | shard u16 | shards u16</c>. Only
-/// a reply has the shard's index and the number of shards of its node.
+/// Asks a shard to complete a step, or confirms that it has: <c>epoch u64 | step u8 | shard u16 | shards u16</c>. The
+/// epoch, a cluster map version, identifies the barrier. Only a reply has the shard's index and the number of shards of
+/// its node.
 /// </summary>
 public readonly record struct BarrierMessage(ulong Epoch, BarrierStep Step, ushort Shard = 0, ushort Shards = 0)
 {

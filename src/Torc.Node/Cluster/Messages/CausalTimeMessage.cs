@@ -3,9 +3,9 @@ using System.Buffers.Binary;
 namespace Torc.Node.Cluster.Messages;
 
 /// <summary>
-/// The sender's causal time, <c>Unix milliseconds i64</c>: a clock that advances with received messages, so that
-/// backups can cut all logs consistently. It applies to everything that follows on the link. The host sends it in a
-/// frame of its own whenever the time has changed, so other frames need no field for it.
+/// The sender's causal time, <c>Unix milliseconds i64</c>. Like a Lamport clock, it advances with received messages, so
+/// a backup that ends every node's log at the same causal time is consistent. The time applies to everything that
+/// follows on the link. It is sent in a frame of its own whenever it changes, so other frames need no field for it.
 /// </summary>
 public static class CausalTimeMessage
 {

@@ -9,10 +9,8 @@ namespace Torc.Node.Cluster.Messages;
 /// replica that has a different base row answers <see cref="WriteStatus.NeedsFullRow"/>.
 /// </summary>
 /// <remarks>
-/// Flag 1 means that the checksum is a <see cref="LargeRow.Checksum"/>. Flag 2 means that the
-/// replicas have promised this write, so it builds on the row that a quorum has, whichever node wrote that row.
-/// A <see cref="PeerMessageKind.EditProposal"/> has the same body, and is answered like a
-/// <see cref="ProposalMessage"/>.
+/// Flag 1 is IsLarge, and flag 2 is IsPromised. A <see cref="PeerMessageKind.EditProposal"/>, which combines both Paxos
+/// phases, has the same body, and is answered like a <see cref="ProposalMessage"/>.
 /// </remarks>
 public readonly ref struct EditMessage
 {
@@ -22,7 +20,8 @@ public readonly ref struct EditMessage
     private byte Flags { get; init; }
 
     /// <summary>
-    /// Whether the checksum is a <see cref="LargeRow.Checksum"/> instead of a CRC of the encoded row.
+    /// Whether the base is a large row, which is edited in place. Its checksum is then a
+    /// <see cref="LargeRow.Checksum"/> of its elements instead of a CRC of the encoded row.
     /// </summary>
     public bool IsLarge => (Flags & Large) != 0;
 
@@ -52,7 +51,8 @@ public readonly ref struct EditMessage
         new() { Flags = Large, Version = version, Difference = difference, BaseVersion = last, BaseChecksum = checksum };
 
     /// <summary>Returns the embedded write message.</summary>
-    public static ReadOnlySpan<byte> WriteBodyOf(ReadOnlySpan<byte> body) => body.Length < HeadBytes ? default : body[HeadBytes..];
+    public static ReadOnlySpan<byte> WriteBodyOf(ReadOnlySpan<byte> body) =>
+        body.Length < HeadBytes ? default : body[HeadBytes..];
 
     public static void WriteTo(
         PeerBuffer to, ushort partition, ulong operation, byte keyspace, ReadOnlySpan<byte> key,
@@ -74,6 +74,7 @@ public readonly ref struct EditMessage
         if (row.MaxVersion != BaseVersion)
             return false;
         uint checksum = IsLarge ? LargeRow.ChecksumOf(row) : Crc32C.Compute(row.Encoded);
+        // A large row that is not loaded into memory has no checksum.
         bool isUnchecked = IsLarge && row.HasValue
             && (checksum == LargeRow.NoChecksum || BaseChecksum == LargeRow.NoChecksum);
         if (checksum != BaseChecksum && !isUnchecked)
@@ -83,10 +84,10 @@ public readonly ref struct EditMessage
         if (row.IsChunked || !Base.Difference.TryApply(row.Encoded, Difference, scratch)
             || !RowView.TryDecode(Version, scratch.Written, out edited))
             return false;
-        // A large Redis hash can be converted to store its fields in an order derived from their names. That edit only
-        // sets a flag and moves no fields, so it is valid only in a large row's journal of edits, and cannot be applied
-        // as a plain byte difference.
-        return !IsLarge || !NameOrder.IsOrderedByName(edited.Kind, edited.Value) || NameOrder.IsOrderedByName(row.Kind, row.Value);
+        // Reject the edit that re-sorts a large collection by element name. Its byte difference only sets the "sorted"
+        // flag, so applying it here would mark the row as sorted without moving any element.
+        return !IsLarge || !NameOrder.IsOrderedByName(edited.Kind, edited.Value)
+            || NameOrder.IsOrderedByName(row.Kind, row.Value);
     }
 
     public static bool TryRead(ReadOnlySpan<byte> body, out EditMessage message)

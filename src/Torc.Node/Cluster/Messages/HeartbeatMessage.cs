@@ -37,7 +37,7 @@ public readonly ref struct HeartbeatMessage
     /// <summary>The sender has no space left for writes, on its disk or, without one, in its memory.</summary>
     public bool HasFullDisk { get; init; }
 
-    /// <summary>The sender stores hints for nodes that were down.</summary>
+    /// <summary>The sender stores hints, which are writes to be delivered later to nodes that were down.</summary>
     public bool HasHints { get; init; }
 
     /// <summary>
@@ -66,11 +66,15 @@ public readonly ref struct HeartbeatMessage
     /// </summary>
     public ReadOnlySpan<byte> CatchingUpBits { get; init; }
 
-    /// <summary>A similar bitmap of the replicas that must catch up before their replica set may shrink.</summary>
+    /// <summary>
+    /// A similar bitmap of the partitions that are about to drop a replica, but must first wait for the sender's
+    /// replica to catch up.
+    /// </summary>
     public ReadOnlySpan<byte> BehindBits { get; init; }
 
     /// <summary>
-    /// A similar bitmap of the replicas that are catching up, but already count toward the local consistency levels.
+    /// A similar bitmap of the replicas that are in sync only within their data center, and so count only toward
+    /// LOCAL_ONE and LOCAL_QUORUM.
     /// </summary>
     public ReadOnlySpan<byte> LocallyInSyncBits { get; init; }
 

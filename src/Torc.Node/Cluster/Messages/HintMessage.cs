@@ -23,7 +23,8 @@ public readonly ref struct HintMessage
     public RowView Delta { get; private init; } // the write, as a partial row to merge into the stored one
 
     public static void Write(
-        PeerBuffer to, ushort partition, ulong operation, ushort target, byte keyspace, ReadOnlySpan<byte> key, Version version, ReadOnlySpan<byte> row)
+        PeerBuffer to, ushort partition, ulong operation, ushort target, byte keyspace, ReadOnlySpan<byte> key,
+        Version version, ReadOnlySpan<byte> row)
     {
         ByteWriter body = to.Begin(PeerMessageKind.Hint, partition);
         body.WriteUInt64(operation);
@@ -52,7 +53,9 @@ public readonly ref struct HintMessage
     }
 }
 
-/// <summary>A fallback's answer to a hint, once it is durable there: <c>operation u64 | target u16 | status u8 | winner 16</c>.</summary>
+/// <summary>
+/// A fallback's answer to a hint, once it is durable there: <c>operation u64 | target u16 | status u8 | winner 16</c>.
+/// </summary>
 /// <param name="Operation">The ID of the coordinator's operation.</param>
 /// <param name="Target">The replica for which the hint is stored.</param>
 /// <param name="Status">

@@ -1,9 +1,9 @@
 namespace Torc.Node.Cluster.Messages;
 
 /// <summary>
-/// Announces how many subscribers a node has for some topics: <c>number u64 | is reset u8 | { kind u8 | subscribers u32
-/// | name blob } ...</c>. The receiver acknowledges a nonzero number with <see cref="InterestAck"/>. A reset replaces
-/// all of the sender's earlier announcements. See <c>Announcements</c>.
+/// Announces how many pub/sub subscribers a node has for some topics (channels or patterns): <c>sequence number u64 |
+/// is reset u8 | { kind u8 | subscribers u32 | name blob } ...</c>. The receiver acknowledges a nonzero number with
+/// <see cref="InterestAck"/>. A reset replaces all of the sender's earlier announcements.
 /// </summary>
 public ref struct InterestMessage
 {

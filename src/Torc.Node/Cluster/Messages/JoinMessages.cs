@@ -1,5 +1,4 @@
-// The control messages with which a node asks to join the cluster, over a guest (nonmember) link. Joiner sends the
-// request, and Admissions answers it.
+// The messages with which a node asks a member to admit it to the cluster.
 //
 //   JoinRequest | epoch u64 of the newest map seen, 0 for none | the node, as in a cluster map; its id is ignored |
 //   JoinAnswer  | status u8 | id u16 | reason blob, UTF-8 |

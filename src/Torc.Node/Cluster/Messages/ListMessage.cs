@@ -21,8 +21,10 @@ public readonly record struct ListMessage(ulong Operation, byte Keyspace, ulong 
     public static bool TryRead(ReadOnlySpan<byte> body, out ListMessage message)
     {
         var reader = new ByteReader(body);
-        message = new ListMessage(reader.ReadUInt64(), reader.ReadByte(), reader.ReadUInt64(), reader.ReadUInt64(), (int)reader.ReadUInt32());
-        return reader.IsFullyRead && Torc.Core.Repair.HashRange.IsNonEmpty(message.From, message.To) && message.Budget is > 0 and <= ScanMessage.BudgetMax;
+        message = new ListMessage(
+            reader.ReadUInt64(), reader.ReadByte(), reader.ReadUInt64(), reader.ReadUInt64(), (int)reader.ReadUInt32());
+        return reader.IsFullyRead && Torc.Core.Repair.HashRange.IsNonEmpty(message.From, message.To)
+            && message.Budget is > 0 and <= ScanMessage.BudgetMax;
     }
 }
 

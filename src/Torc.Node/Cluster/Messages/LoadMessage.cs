@@ -12,7 +12,9 @@ namespace Torc.Node.Cluster.Messages;
 /// <c>CPU, memory fill, disk fill, u32 each (millionths) | requests per second u32 | p99 u32 (microseconds) | memory,
 /// its limit, disk, its limit, i64 each (bytes) | provisioner blob | reason blob</c>
 /// </remarks>
-/// <param name="Provisioner">The name of the sender's machine provisioner, or empty if it has none.</param>
+/// <param name="Provisioner">
+/// The name of the backend with which the sender starts and stops machines, or empty if it has none.
+/// </param>
 /// <param name="Reason">
 /// The autoscaler's explanation of its current decision, or empty if the sender is not the autoscaling controller.
 /// </param>
@@ -50,7 +52,9 @@ public sealed record LoadMessage(NodeLoad Load, string Provisioner, string Reaso
             DiskBytesMax = from.ReadInt64(),
         };
         ReadOnlySpan<byte> provisioner = from.ReadBlob(), reason = from.ReadBlob();
-        message = from.IsFullyRead ? new LoadMessage(load, Encoding.UTF8.GetString(provisioner), Encoding.UTF8.GetString(reason)) : null;
+        message = from.IsFullyRead
+            ? new LoadMessage(load, Encoding.UTF8.GetString(provisioner), Encoding.UTF8.GetString(reason))
+            : null;
         return message is not null;
     }
 }

@@ -12,6 +12,7 @@ public static class MapMessages
     public static void WriteMap(PeerBuffer to, ClusterMap map)
     {
         map.Encode(to.Begin(PeerMessageKind.Map, PeerFrame.ControlPartition));
+        // A map can be large, so release the buffer's extra capacity once it has been sent.
         to.ShrinkAfterUse();
         to.End();
     }

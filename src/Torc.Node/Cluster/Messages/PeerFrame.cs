@@ -4,11 +4,11 @@
 //   message | kind u8 | partition u16 | epoch u64 | length u32 | body |
 //
 // The kind is a PeerMessageKind. The partition selects the shard that receives the message, except that 0xFFFF selects
-// the control plane and 0xFFFE the broker.
+// the control plane (cluster membership) and 0xFFFE the pub/sub broker.
 //
-// The epoch is the one at which the partition last changed in the sender's map (0 for the control plane, for the
-// broker, or without a map). It is in the header so that no request can omit it: a replica acts only on requests that
-// carry its own epoch (PlacementGate).
+// The epoch is the version of the cluster map in which the partition last changed, as the sender knows it (0 for the
+// control plane, for the broker, or without a map). It is in the header so that no request can omit it, because a
+// replica acts on a request only if both nodes agree on that epoch.
 //
 // A link starts with a PeerGreeting in each direction, followed by frames. The checksum covers the messages. A frame
 // that is too long, fails its checksum or cannot be parsed closes the link. TCP delivered the frame, so the fault is in
@@ -31,7 +31,7 @@ public static class PeerFrame
     /// <summary>The partition number of pub/sub messages, which go to the node's broker.</summary>
     public const ushort BrokerPartition = ushort.MaxValue - 1;
 
-    /// <summary>Larger than the largest record (half of a 64 MiB segment) with its key and headers.</summary>
+    /// <summary>Larger than the largest log record (half of a 64 MiB log segment) with its key and headers.</summary>
     public const int LengthMax = 72 * 1024 * 1024;
 
     /// <summary>
@@ -91,7 +91,9 @@ public ref struct PeerMessageReader(ReadOnlySpan<byte> messages)
         message = default;
         if (rest.IsEmpty)
             return false;
-        uint length = rest.Length < PeerFrame.MessageHeaderBytes ? 0 : BinaryPrimitives.ReadUInt32LittleEndian(rest[PeerFrame.LengthOffset..]);
+        uint length = rest.Length < PeerFrame.MessageHeaderBytes
+            ? 0
+            : BinaryPrimitives.ReadUInt32LittleEndian(rest[PeerFrame.LengthOffset..]);
         if (rest.Length < PeerFrame.MessageHeaderBytes || length > (uint)(rest.Length - PeerFrame.MessageHeaderBytes))
         {
             Failed = true;
@@ -100,7 +102,8 @@ public ref struct PeerMessageReader(ReadOnlySpan<byte> messages)
         }
         message = new PeerMessage(
             (PeerMessageKind)rest[0], BinaryPrimitives.ReadUInt16LittleEndian(rest[PeerFrame.PartitionOffset..]),
-            BinaryPrimitives.ReadUInt64LittleEndian(rest[PeerFrame.EpochOffset..]), rest.Slice(PeerFrame.MessageHeaderBytes, (int)length));
+            BinaryPrimitives.ReadUInt64LittleEndian(rest[PeerFrame.EpochOffset..]),
+            rest.Slice(PeerFrame.MessageHeaderBytes, (int)length));
         _rest = rest[(PeerFrame.MessageHeaderBytes + (int)length)..];
         return true;
     }

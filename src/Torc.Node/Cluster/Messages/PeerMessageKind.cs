@@ -81,11 +81,11 @@ public enum PeerMessageKind : byte
     /// <summary>An empty message that a shard sends to itself in order to be run again.</summary>
     Wake = 60,
 
-    Envelope = 61, // forwards transactions to their home, the one shard that runs all those on some contended keys
+    Envelope = 61, // sends transactions on contended keys to the one shard that runs them all, the keys' home
     EnvelopeReply = 62,
     Routes = 63, // announces the homes of contended keys
     UntaggedKeys = 64, // reports keys that transactions use together without a common hash tag
-    RecordQuery = 65, // asks for the stored results of an envelope
+    RecordQuery = 65, // asks for the stored results of the transactions in an Envelope
     RecordReply = 66,
 
     SiteVote = 79, // a vote on a write batch, passed on within a data center
@@ -95,10 +95,10 @@ public enum PeerMessageKind : byte
     LinkIdle = 82,
     LinkClosing = 83,
 
-    Barrier = 90, // a step before a change feed starts
+    Barrier = 90, // makes a shard settle its earlier writes before a change feed starts
     BarrierReply = 91,
 
-    // The sender's logical clock, with which backups cut all logs at a consistent point.
+    // The sender's logical clock, which lets a backup end all nodes' logs at a consistent point.
     CausalTime = 96,
 
     /// <summary>Notifies a shard that one of its background requests has a reply. It never leaves the node.</summary>

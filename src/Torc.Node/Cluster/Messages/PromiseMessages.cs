@@ -41,7 +41,12 @@ public readonly ref struct PromiseMessage
         if (body.Length < HeadBytes || !ReadMessage.TryRead(body[HeadBytes..], out ReadMessage read))
             return false;
         var reader = new ByteReader(body);
-        message = new PromiseMessage { Stamp = reader.ReadVersion(), RequestId = new RequestId(reader.ReadUInt16(), reader.ReadUInt64()), Read = read };
+        message = new PromiseMessage
+        {
+            Stamp = reader.ReadVersion(),
+            RequestId = new RequestId(reader.ReadUInt16(), reader.ReadUInt64()),
+            Read = read
+        };
         return message.Stamp.IsValid;
     }
 }
@@ -61,10 +66,12 @@ public readonly ref struct FollowMessage
     public WriteMessage Write { get; private init; }
 
     /// <summary>Returns the embedded write message.</summary>
-    public static ReadOnlySpan<byte> WriteBodyOf(ReadOnlySpan<byte> body) => body.Length < BaseVersionBytes ? default : body[BaseVersionBytes..];
+    public static ReadOnlySpan<byte> WriteBodyOf(ReadOnlySpan<byte> body) =>
+        body.Length < BaseVersionBytes ? default : body[BaseVersionBytes..];
 
     public static void WriteTo(
-        PeerBuffer to, ushort partition, ulong operation, byte keyspace, ReadOnlySpan<byte> key, Version version, ReadOnlySpan<byte> row, Version last)
+        PeerBuffer to, ushort partition, ulong operation, byte keyspace, ReadOnlySpan<byte> key, Version version,
+        ReadOnlySpan<byte> row, Version last)
     {
         ByteWriter body = to.Begin(PeerMessageKind.Follow, partition);
         body.WriteVersion(last);

@@ -62,10 +62,11 @@ public ref struct ProposalMessage
 }
 
 /// <summary>
-/// A replica has not accepted a <see cref="ProposalMessage"/>, and never will:
-/// <c>operation u64 | keyspace u8 | proposed version 16 | key blob</c>. It names the key because the command may have
-/// committed on the other replicas and ended, in which case the coordinator still owes this replica the row. The
-/// refusal of a <see cref="ProposalChain"/> may end with <c>acceptor u16</c>.
+/// A replica has not accepted a <see cref="ProposalMessage"/>, and never will: <c>operation u64 | keyspace u8 |
+/// proposed version 16 | key blob</c>. It names the key because the command may have committed on the other replicas
+/// and ended, in which case the coordinator must still send this replica the row. If the proposal was being passed from
+/// replica to replica (<see cref="ProposalChain"/>), the refusal may end with <c>acceptor u16</c>, the last replica of
+/// that chain.
 /// </summary>
 public readonly ref struct ProposalRefusal
 {

@@ -5,8 +5,8 @@ namespace Torc.Node.Cluster.Messages;
 /// answer.
 /// </summary>
 /// <remarks>
-/// With <see cref="TopicKind.KeyEvents"/> it is an invalidation for the <c>Tracker</c>: the channel is a key that was
-/// stored, and a nonempty payload means that any key may have changed.
+/// With <see cref="TopicKind.KeyEvents"/> it is a cache invalidation for CLIENT TRACKING: the channel is a key that was
+/// written, and a nonempty payload means that any key may have changed.
 /// </remarks>
 public readonly ref struct PublicationMessage
 {
@@ -28,7 +28,12 @@ public readonly ref struct PublicationMessage
     public static bool TryRead(ReadOnlySpan<byte> body, out PublicationMessage message)
     {
         var reader = new ByteReader(body);
-        message = new PublicationMessage { Kind = (TopicKind)reader.ReadByte(), Channel = reader.ReadBlob(), Payload = reader.ReadBlob() };
+        message = new PublicationMessage
+        {
+            Kind = (TopicKind)reader.ReadByte(),
+            Channel = reader.ReadBlob(),
+            Payload = reader.ReadBlob()
+        };
         return reader.IsFullyRead && message.Kind is TopicKind.Channel or TopicKind.ShardChannel or TopicKind.KeyEvents;
     }
 }

@@ -165,7 +165,8 @@ public readonly ref struct ReadReply
         to.End();
     }
 
-    public static void WriteFailure(PeerBuffer to, ushort partition, ulong operation, ReadStatus status, bool isInSync, Version newer = default)
+    public static void WriteFailure(
+        PeerBuffer to, ushort partition, ulong operation, ReadStatus status, bool isInSync, Version newer = default)
     {
         ByteWriter body = Header(to, partition, operation, status, isInSync, withData: false);
         body.WriteUInt64(0);

@@ -40,7 +40,8 @@ public readonly ref struct RelayMessage
         int count = reader.ReadByte();
         ReadOnlySpan<byte> nodes = reader.Take(count * sizeof(ushort));
         message = new RelayMessage(nodes, reader.TakeRest());
-        return !reader.Failed && count is > 0 and < Torc.Core.Replication.ReplicaSet.ReplicasMax && WriteMessage.TryRead(message.WriteBody, out _);
+        return !reader.Failed && count is > 0 and < Torc.Core.Replication.ReplicaSet.ReplicasMax
+            && WriteMessage.TryRead(message.WriteBody, out _);
     }
 }
 

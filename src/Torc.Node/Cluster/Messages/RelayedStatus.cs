@@ -24,13 +24,13 @@ internal sealed record RelayedStatus(ulong MapEpoch, ImmutableArray<bool> Catchi
 
     public bool HasSlowDisk { get; init; }
 
-    public bool HasHints { get; init; }
+    public bool HasHints { get; init; } // the member stores writes for nodes that were down
 
     public bool IsStopping { get; init; }
 
     public bool HasFullDisk { get; init; }
 
-    public int ClusterPort { get; init; }
+    public int ClusterPort { get; init; } // for Redis Cluster clients
 
     public SentinelInfo? Sentinel { get; init; }
 

@@ -78,9 +78,9 @@ public readonly ref struct TreeRootsReply
 
     /// <summary>
     /// Splits the remainder into two timestamps, which are 0 unless they were requested, and the roots. The sender may
-    /// have collected the tombstones up to the first, its GC watermark. It has merged the deletes of all replicas up to
-    /// the second, so copying an older row from it cannot resurrect a key. Merging precedes collection, so the second
-    /// is never lower.
+    /// have collected its tombstones up to <c>watermark</c>. It has merged the deletes of all replicas up to
+    /// <c>proven</c>, so copying an older row from it cannot resurrect a key. Merging precedes collection, so
+    /// <c>proven</c> is never the lower of the two.
     /// </summary>
     public bool TryReadRest(bool hasWatermarks, out ulong watermark, out ulong proven, out ReadOnlySpan<byte> roots)
     {
@@ -92,7 +92,10 @@ public readonly ref struct TreeRootsReply
     }
 }
 
-/// <summary>Asks for the children of some nodes of one level: <c>operation u64 | keyspace u8 | level u8 | node u32 ...</c>.</summary>
+/// <summary>
+/// Asks for the children of some Merkle tree nodes of one level: <c>operation u64 | keyspace u8 | level u8 | node u32
+/// ...</c>.
+/// </summary>
 public readonly ref struct TreeNodesMessage
 {
     public ulong Operation { get; private init; }
@@ -154,7 +157,12 @@ public readonly ref struct TreeNodesReply
     public static bool TryRead(ReadOnlySpan<byte> body, out TreeNodesReply message)
     {
         var reader = new ByteReader(body);
-        message = new TreeNodesReply { Operation = reader.ReadUInt64(), Answered = reader.ReadByte() != 0, Hashes = reader.TakeRest() };
+        message = new TreeNodesReply
+        {
+            Operation = reader.ReadUInt64(),
+            Answered = reader.ReadByte() != 0,
+            Hashes = reader.TakeRest()
+        };
         return !reader.Failed;
     }
 }

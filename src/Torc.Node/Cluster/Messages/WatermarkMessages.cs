@@ -39,7 +39,8 @@ public readonly record struct WatermarkMessage(ulong Operation, WatermarkStep St
             message = message with { ExcludedNodes = new ushort[(body.Length - HeadBytes) / sizeof(ushort)] };
         foreach (ref ushort node in message.ExcludedNodes.AsSpan())
             node = reader.ReadUInt16();
-        return reader.IsFullyRead && message.Step is >= WatermarkStep.Close and <= WatermarkStep.Raise && message.Stamp is > 0 and <= Version.StampMax;
+        return reader.IsFullyRead && message.Step is >= WatermarkStep.Close and <= WatermarkStep.Raise
+            && message.Stamp is > 0 and <= Version.StampMax;
     }
 }
 

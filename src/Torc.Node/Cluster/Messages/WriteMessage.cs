@@ -27,8 +27,9 @@ public enum WriteStatus : byte
     NeedsFullRow = 4,
 
     /// <summary>
-    /// Like <see cref="Superseded"/>, but the newer write is a read-modify-write that did not see this plain write, so
-    /// this write cannot count as applied and then overwritten. From cluster level 7 on.
+    /// Like <see cref="Superseded"/>, but the newer write is a read-modify-write that did not see this write. The
+    /// coordinator cannot treat this write as applied and then overwritten, because that read would have returned it.
+    /// From cluster level 7 on.
     /// </summary>
     MissedByLaterUpdate = 5,
 }
@@ -58,14 +59,17 @@ public readonly ref struct WriteMessage
     public RowView Delta { get; private init; }
 
     public static void Write(
-        PeerBuffer to, ushort partition, ulong operation, byte keyspace, ReadOnlySpan<byte> key, Version version, ReadOnlySpan<byte> row)
+        PeerBuffer to, ushort partition, ulong operation, byte keyspace, ReadOnlySpan<byte> key, Version version,
+        ReadOnlySpan<byte> row)
     {
         WriteBody(to.Begin(PeerMessageKind.Write, partition), operation, keyspace, key, version, row);
         to.End();
     }
 
     /// <summary>Writes only the body, for sending to several replicas or embedding in another message.</summary>
-    public static void WriteBody(ByteWriter body, ulong operation, byte keyspace, ReadOnlySpan<byte> key, Version version, ReadOnlySpan<byte> row)
+    public static void WriteBody(
+        ByteWriter body, ulong operation, byte keyspace, ReadOnlySpan<byte> key, Version version,
+        ReadOnlySpan<byte> row)
     {
         int rowOffset = KeyOffset + LengthBytes + key.Length;
         int length = checked(rowOffset + LengthBytes + row.Length);
@@ -104,10 +108,18 @@ public readonly ref struct WriteMessage
         ReadOnlySpan<byte> rest = body[(KeyOffset + LengthBytes + key.Length)..];
         if (rest.Length < LengthBytes || BinaryPrimitives.ReadUInt32LittleEndian(rest) != (uint)(rest.Length - LengthBytes))
             return false;
-        var version = new Version(BinaryPrimitives.ReadUInt64LittleEndian(body[StampOffset..]), BinaryPrimitives.ReadUInt64LittleEndian(body[ActorOffset..]));
+        var version = new Version(
+            BinaryPrimitives.ReadUInt64LittleEndian(body[StampOffset..]),
+            BinaryPrimitives.ReadUInt64LittleEndian(body[ActorOffset..]));
         if (!RowView.TryDecode(version, rest[LengthBytes..], out RowView delta) || delta.IsAbsent)
             return false;
-        message = new WriteMessage { Operation = BinaryPrimitives.ReadUInt64LittleEndian(body), Keyspace = keyspace, Key = key, Delta = delta };
+        message = new WriteMessage
+        {
+            Operation = BinaryPrimitives.ReadUInt64LittleEndian(body),
+            Keyspace = keyspace,
+            Key = key,
+            Delta = delta
+        };
         return true;
     }
 }
@@ -141,7 +153,9 @@ public readonly record struct WriteReply(ulong Operation, WriteStatus Status, bo
         message = default;
         if (body.Length != Bytes || body[StatusOffset] > (byte)WriteStatus.MissedByLaterUpdate)
             return false;
-        var winner = new Version(BinaryPrimitives.ReadUInt64LittleEndian(body[StampOffset..]), BinaryPrimitives.ReadUInt64LittleEndian(body[ActorOffset..]));
+        var winner = new Version(
+            BinaryPrimitives.ReadUInt64LittleEndian(body[StampOffset..]),
+            BinaryPrimitives.ReadUInt64LittleEndian(body[ActorOffset..]));
         ulong operation = BinaryPrimitives.ReadUInt64LittleEndian(body);
         byte sync = body[SyncOffset];
         message = new WriteReply(operation, (WriteStatus)body[StatusOffset], sync == SyncByte.InSync, winner)

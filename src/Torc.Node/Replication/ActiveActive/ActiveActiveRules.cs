@@ -28,8 +28,8 @@ internal static class ActiveActiveRules
         level == ConsistencyLevel.Quorum && AppliesTo(map, keyspace) ? ConsistencyLevel.EachQuorum : level;
 
     /// <summary>
-    /// Whether a command may write at a local consistency level. This includes reads, because some of them update
-    /// downsampled time series.
+    /// Whether a command may write at a local consistency level. Read-only commands qualify too, because some time
+    /// series reads write downsampled data as a side effect.
     /// </summary>
     public static bool MayWriteLocally(CommandSpec spec) =>
         spec is { IsTransaction: null, OnTransaction: null, Blocking: null, IsScript: false, NeedsGlobalOrder: false }

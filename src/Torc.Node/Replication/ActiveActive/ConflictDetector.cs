@@ -43,9 +43,10 @@ internal sealed class ConflictDetector(ShardForActiveActive shard)
         : IsActiveActive(request.Keyspace) && WriterOf(row) != Lineage.AllSites;
 
     /// <summary>
-    /// Appends the lineage of the row that a read-modify-write builds on the given one. A lineage is stored among the
-    /// row's request IDs, the metadata with which retries are detected. Its writer is this site if only the local
-    /// replicas order the write, and AllSites for a cluster-wide write.
+    /// Appends the lineage of the row that a read-modify-write builds on the given one. The lineage shares a metadata
+    /// field of the row with the request IDs that detect retries. The recorded writer is this site for a write at a
+    /// local consistency level, and AllSites for a cluster-wide write. <c>isChange</c> is false if the same value is
+    /// merely rewritten.
     /// </summary>
     public void WriteLineage(Request request, in RowView basis, Version stamp, bool isChange, ByteWriter requestIds)
     {

@@ -14,6 +14,7 @@ namespace Torc.Node.Replication.ActiveActive;
 /// </remarks>
 internal sealed record ConflictListing(bool HasOverflowed, List<Conflict> Conflicts)
 {
+    // Merges the shards' logs, and keeps the conflicts with the newest timestamps.
     public static ConflictListing Of(IReadOnlyList<ConflictLog> logs, int count) => new(
         logs.Any(static log => log.HasOverflowed),
         [

@@ -23,7 +23,7 @@ internal sealed class ChunkCall : Operation
         (_task, _node) = (task, node);
         var request = new Request { Kind = CommandKind.Chunk };
         request.Arguments.Add(ChunkCommand.NameBytes);
-        // A large collection's B-tree nodes are transferred like chunks. The store's owner identifies the value's key.
+        // A large collection's B-tree nodes are transferred like chunks. store.Owner.Key is the value's key.
         flags |= store.HoldsTreeNodes ? ChunkFlags.TreeNode : ChunkFlags.None;
         ChunkCommand.Add(request.Arguments, store.Owner.Key.Keyspace, store.Owner.Key.Key, chunk, flags, bytes);
         request.RouteByKey(1, Shard.View.Map!);

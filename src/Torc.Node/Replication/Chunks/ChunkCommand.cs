@@ -21,9 +21,9 @@ internal enum ChunkFlags : byte
     TreeNode = 2,
 
     /// <summary>
-    /// With <see cref="TreeNode"/>: the bytes are the roots of trees whose missing nodes the replicas must fetch ahead of a
-    /// write (<see cref="Paging.TreeStaging"/>). The reply is <see cref="ChunkCommand.StillStaging"/> until they have
-    /// finished, and then an empty string.
+    /// With <see cref="TreeNode"/>: the bytes list the roots of trees that a coming write will refer to. The replicas
+    /// stage these trees, which means that they fetch the missing nodes in advance. The reply is
+    /// <see cref="ChunkCommand.StillStaging"/> until they have finished, and then an empty string.
     /// </summary>
     Roots = 4,
 }
@@ -73,6 +73,7 @@ internal static class ChunkCommand
         return waits ? InFlightMax : NearInFlightMax;
     }
 
+    // Sends the command as one step of a multi-step client command (a plan), and returns the step's number.
     public static int Issue(
         PlanContext context, byte keyspace, ReadOnlySpan<byte> key, ChunkId chunk, ReadOnlySpan<byte> bytes = default,
         ChunkFlags flags = ChunkFlags.None)
@@ -82,14 +83,17 @@ internal static class ChunkCommand
         return context.Issue(request);
     }
 
-    public static void Add(CommandBuffer arguments, byte keyspace, ReadOnlySpan<byte> key, ChunkId chunk, ChunkFlags flags, ReadOnlySpan<byte> bytes)
+    public static void Add(
+        CommandBuffer arguments, byte keyspace, ReadOnlySpan<byte> key, ChunkId chunk, ChunkFlags flags,
+        ReadOnlySpan<byte> bytes)
     {
         arguments.Add(key);
         arguments.Add([.. chunk.ToArray(), keyspace, (byte)flags]);
         arguments.Add(bytes);
     }
 
-    public static bool IsWellFormed(Request request) => request.Arguments.Count == BytesAt + 1 && request.Arguments[HeadAt].Length == ChunkId.Bytes + 2;
+    public static bool IsWellFormed(Request request) =>
+        request.Arguments.Count == BytesAt + 1 && request.Arguments[HeadAt].Length == ChunkId.Bytes + 2;
 
     public static ChunkId ChunkIdOf(Request request) => ChunkId.Read(request.Arguments[HeadAt]);
 

@@ -10,11 +10,12 @@ namespace Torc.Node.Replication.Chunks;
 /// <see cref="ChunkedRows"/> starts it, and the row's write waits until it ends.
 /// </summary>
 /// <remarks>
-/// A key normally has one fetch at a time, and peers' other messages about the key wait for it too. In an active-active
-/// database, local writes must not depend on another data center. They therefore do not wait for a fetch from there,
-/// and if they need chunks, they start a second fetch that asks only local replicas.
+/// A key normally has one fetch at a time, and peers' other messages about the key wait for it too. The exception is an
+/// active-active database, which each data center (site) must be able to write on its own. Local writes there do not
+/// wait for a fetch from another data center. If they need chunks, they start a second fetch that asks only local
+/// replicas.
 /// </remarks>
-/// <param name="owner">The row's key.</param>
+/// <param name="owner">Tracks the chunks that this node stores for the row's key.</param>
 /// <param name="chunks">The row's chunks.</param>
 /// <param name="trees">The page trees of a paged collection, if they have to be checked for missing nodes.</param>
 /// <param name="current">The trees of the row that is being replaced, if they are complete.</param>
@@ -86,6 +87,7 @@ internal sealed class ChunkFetch(ChunkOwner owner, ChunkId[] chunks, TreeRoots? 
             Refuse(missing.First(chunk => !owner.Chunks.ContainsKey(chunk)), null);
             yield break;
         }
+        // Keep-alives stop the peers from deleting these trees during the transfer.
         var fetch = new TreeFetch(this, owner, sendsKeepAlives: true);
         // Skip the subtrees that the current row has, or that were staged (fetched ahead of the write).
         foreach (PendingIoWait wait in trees is null ? [] : fetch.Run(trees, current, owner.Trees.Staged))

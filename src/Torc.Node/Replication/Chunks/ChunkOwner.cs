@@ -119,8 +119,8 @@ internal sealed class ChunkOwner(ShardForChunks shard, byte keyspace, ushort par
 
     /// <summary>
     /// Called when a page has been read, or a checkpoint has advanced, to keep waiting requests from timing out. It
-    /// does nothing unless a request has waited for more than a tick, because extending IoDelayUntilMicros keeps this
-    /// object in memory.
+    /// does nothing unless a request has waited for more than a timer tick, because this object cannot be dropped
+    /// before IoDelayUntilMicros (see IsIdle).
     /// </summary>
     public void OnProgress()
     {
@@ -162,8 +162,8 @@ internal sealed class ChunkOwner(ShardForChunks shard, byte keyspace, ushort par
         bool isNewDamage = !IsDamaged;
         IsDamaged = true;
         NextSweepMicros = 0;
-        // Other versions of the row's trees that are being kept from deletion (leased) may share the unreadable node.
-        // Mark them as incomplete, so that an incoming row that uses them is first checked for missing nodes.
+        // A lease protects another version of the row's trees from deletion. Such a version may share the unreadable
+        // node, so an incoming row that uses it must first be checked for missing nodes.
         _trees?.DistrustLeases();
         if (isNewDamage && shard.IsMemberOf(partition))
             shard.OnDamagedRecord(partition);
@@ -226,7 +226,8 @@ internal sealed class ChunkOwner(ShardForChunks shard, byte keyspace, ushort par
     public bool TryDeleteChunk(PendingIo task, ChunkId chunk, out PendingIoWait wait)
     {
         RecordKey key = KeyOf(chunk);
-        bool isGone = shard.Store.Find(key, task.CompletedRead, out _, out ColdRead? cold) != FindOutcome.Cold && shard.Store.Forget(key) == PutOutcome.Done;
+        bool isGone = shard.Store.Find(key, task.CompletedRead, out _, out ColdRead? cold) != FindOutcome.Cold
+            && shard.Store.Forget(key) == PutOutcome.Done;
         wait = new PendingIoWait(cold);
         if (isGone)
             Chunks.Remove(chunk);

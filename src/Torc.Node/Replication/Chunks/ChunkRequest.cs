@@ -22,7 +22,8 @@ internal sealed class ChunkRequest(ChunkOwner owner, Request request) : PendingI
 
     public static void Begin(ShardForChunks shard, Request request)
     {
-        ChunkOwner owner = shard.Chunks.OwnerOf(new RecordKey(ChunkCommand.KeyspaceOf(request), request.Partition, request.KeyHash, request.Key));
+        ChunkOwner owner = shard.Chunks.OwnerOf(
+            new RecordKey(ChunkCommand.KeyspaceOf(request), request.Partition, request.KeyHash, request.Key));
         owner.RunNow(new ChunkRequest(owner, request));
     }
 
@@ -31,6 +32,8 @@ internal sealed class ChunkRequest(ChunkOwner owner, Request request) : PendingI
         bool isGet = ChunkCommand.BytesOf(request).IsEmpty;
         if (_store.HoldsTreeNodes)
         {
+            // Delay the garbage collection of the key's tree nodes: briefly for a reader, and longer for a new node
+            // whose row has yet to arrive.
             long until = Shard.Deadline(isGet ? ChunkSweep.ReleasedGraceMs(Shard) : ChunkSweep.UnusedGraceMs(Shard));
             owner.Trees.InUseUntilMicros = Math.Max(owner.Trees.InUseUntilMicros, until);
         }
@@ -94,7 +97,7 @@ internal sealed class ChunkRequest(ChunkOwner owner, Request request) : PendingI
             yield return wait;
         }
         if (_store.HoldsTreeNodes)
-            // Schedule a scan for orphaned nodes, because this node is garbage if no row comes to refer to it.
+            // Schedule a scan for orphaned tree nodes, in case the row that refers to this one never arrives.
             Shard.Paging.Scrub.Request(owner.Key.Partition);
         ChunkCall[] calls = CallOthers(ChunkFlags.None);
         while (Array.Exists(calls, static call => !call.IsOver))

@@ -4,7 +4,8 @@ namespace Torc.Node.Replication.Chunks;
 
 /// <summary>
 /// Looks for the pieces of a large value (chunks or tree nodes) locally, and then on one other replica after another. A
-/// chunk from a peer is accepted only if its content matches its ID.
+/// chunk from a peer is accepted only if its hash matches its ID. The search runs inside <c>task</c>, a coroutine that
+/// yields whenever it must wait.
 /// </summary>
 internal sealed class ChunkSearch(PendingIo task, IChunkStore store, ChunkId[] ids)
 {

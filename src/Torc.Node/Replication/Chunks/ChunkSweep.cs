@@ -89,10 +89,10 @@ internal sealed class ChunkSweep(ShardForChunks shard, bool discovers) : Pending
     private bool TryMark(ChunkOwner owner, out ColdRead? cold)
     {
         FindOutcome found = Shard.Store.Find(owner.Key, CompletedRead, out RecordView record, out cold);
-        // Skip the key while a write batch of the legacy commit protocol is pending on it, or new chunks are being
-        // stored, because its next row may need chunks that the current row does not. A gate key is a hash of the
-        // database and the key.
-        if (found is FindOutcome.Cold or FindOutcome.Damaged || owner.IsStoringNewChunks || Shard.LegacyBatches.BlocksPromise(Promises.GateKeyOf(owner.Key), RequestId.None))
+        // Skip the key while new chunks are being stored, or a transaction of the legacy commit protocol is pending on
+        // it (BlocksPromise), because its next row may need chunks that the current row does not.
+        if (found is FindOutcome.Cold or FindOutcome.Damaged || owner.IsStoringNewChunks
+            || Shard.LegacyBatches.BlocksPromise(Promises.GateKeyOf(owner.Key), RequestId.None))
             return false;
         if (Shard.Locks.HolderOf(Promises.GateKeyOf(owner.Key)) is not null)
             return false; // a transaction may be about to write a row with these chunks
@@ -108,11 +108,15 @@ internal sealed class ChunkSweep(ShardForChunks shard, bool discovers) : Pending
             owner.Chunks[chunk] = used.Contains(chunk) ? ChunkOwner.InUse
                 : until == ChunkOwner.InUse || isOutOfSpace ? Math.Min(until, Shard.Deadline(graceMs)) : until;
         bool hasAllChunks = used.All(owner.Chunks.ContainsKey), isUnchanged = view.MaxVersion == owner.SeenVersion;
+        // Whether FLUSHDB or FLUSHALL has deleted the row.
         bool isFlushed = !view.IsAbsent && view.MaxVersion <= Shard.FlushWatermarkOf(owner.Key.Keyspace, owner.Key.Partition);
         if (row is null)
             owner.ClearDamage();
         (owner.SeenVersion, owner.MarkedMicros) = (view.MaxVersion, Shard.Now.MonotonicMicros);
-        owner.NextSweepMicros = hasAllChunks && isUnchanged && !isFlushed && used.Count == owner.Chunks.Count ? Shard.Deadline(UnusedGraceMs(Shard)) : 0;
+        owner.NextSweepMicros = hasAllChunks && isUnchanged && !isFlushed && used.Count == owner.Chunks.Count
+            ? Shard.Deadline(UnusedGraceMs(Shard))
+            : 0;
+        // A checkpoint writes the value as chunks again, which restores missing chunks and frees outdated ones.
         if (row is not null && (!hasAllChunks || owner.IsDamaged || (isUnchanged && Shard.Chunks.NeedsIdleCheckpoint(row))))
             Shard.Chunks.Checkpoint(owner, row);
         return true;

@@ -62,6 +62,7 @@ internal sealed class ChunkedGetPlan : CommandPlan
         return null;
     }
 
+    // Other commands of the connection may run at the same time.
     public override bool IsExclusive(CommandBuffer arguments) => false;
 
     /// <summary>The bytes of the value that went directly to the connection's output.</summary>
@@ -106,6 +107,7 @@ internal sealed class ChunkedGetPlan : CommandPlan
     /// </summary>
     private void Advance(PlanContext context)
     {
+        // A muted client has turned replies off with CLIENT REPLY, so there is no need to fetch the value.
         if (context.Call.IsMuted)
             End(context, "+OK\r\n"u8);
         else if (context.Session.IsNextToReply(context.Call))
@@ -143,7 +145,7 @@ internal sealed class ChunkedGetPlan : CommandPlan
         context.Session.Login.Throttle?.ChargeBytes(slice, context.Session.Now);
         _sent += slice;
         _nextSliceMicros += slice / BytesPerMicroMax;
-        // Until the last slice, pub/sub messages go behind the reply's end, so that they cannot split the string.
+        // Until the last slice, queue pub/sub messages after the final CRLF, so that they cannot split the string.
         context.Session.Broker.DeferredPushBuffer = _sent < _text.Length ? context.Reply : null;
         if (_sent < _text.Length)
             return;

@@ -60,12 +60,14 @@ internal sealed class ChunkedRows(ShardForChunks shard)
     /// The size from which a large row is chunked. It stays chunked until it shrinks to half this size. Without a disk,
     /// chunks double a row's memory, so rows are chunked as late as possible.
     /// </summary>
-    public int BytesMin => Math.Min(shard.IsPersistent ? shard.Options.ChunkedRowBytesMin : int.MaxValue, shard.RecordBytesMax / 2);
+    public int BytesMin =>
+        Math.Min(shard.IsPersistent ? shard.Options.ChunkedRowBytesMin : int.MaxValue, shard.RecordBytesMax / 2);
 
     /// <summary>
     /// The reason why the log is out of space, or null if it will accept writes, possibly after a wait.
     /// </summary>
-    public ApplyOutcome? SpaceError => shard.Store.IsDiskFull ? ApplyOutcome.DiskFull : shard.Store.IsMemoryFull ? ApplyOutcome.MemoryFull : null;
+    public ApplyOutcome? SpaceError =>
+        shard.Store.IsDiskFull ? ApplyOutcome.DiskFull : shard.Store.IsMemoryFull ? ApplyOutcome.MemoryFull : null;
 
     private int ChunkBytes => Math.Min(shard.Options.ChunkBytes, shard.RecordBytesMax / IdSpaceDivisor);
 
@@ -121,7 +123,8 @@ internal sealed class ChunkedRows(ShardForChunks shard)
         && !request.Spec.Has(CommandTraits.MetadataOnly) && !ChunkedGetPlan.AppliesTo(shard, request, row);
 
     /// <summary>Whether the key's chunks are being loaded or fetched, so that its requests must wait.</summary>
-    public bool IsLoading(in RecordKey key) => Find(key) is { IsDamaged: false } owner && (owner.IsRunning<RowLoad>() || owner.IsRunning<ChunkFetch>());
+    public bool IsLoading(in RecordKey key) => Find(key) is { IsDamaged: false } owner
+        && (owner.IsRunning<RowLoad>() || owner.IsRunning<ChunkFetch>());
 
     /// <summary>Whether a request with this deadline may have spent its time waiting for the key's chunks.</summary>
     public bool HasDelayed(in RecordKey key, long deadlineMicros) =>
@@ -149,6 +152,7 @@ internal sealed class ChunkedRows(ShardForChunks shard)
 
     public void NoteUse(in RecordKey key, LargeCollection large)
     {
+        // A paged row has no Replay, which applies its journal to its trees, until it is opened.
         if (large.Row is { Replay: null, IsPaged: true })
             shard.Paging.Open(key, large.Row);
         large.NoteAccess(shard);
@@ -200,7 +204,9 @@ internal sealed class ChunkedRows(ShardForChunks shard)
 
     public bool MayPage(in RecordKey key, in RowView row) => shard.Paging.MayPage(key, row);
 
-    /// <summary>Called when a row that exceeds the large-row threshold has been written as a single record.</summary>
+    /// <summary>
+    /// Called when a large row has been written as a single record, which makes it a candidate for paging.
+    /// </summary>
     public void OnWrittenAsOneRecord(in RecordKey key, in RowView row)
     {
         if (MayPage(key, row))
@@ -225,6 +231,7 @@ internal sealed class ChunkedRows(ShardForChunks shard)
             shard.Paging.Page(OwnerOf(key), row);
         if (IsCheckpointDue(key, row))
             Checkpoint(OwnerOf(key), row);
+        // Unsorted is set while a collection's elements are being sorted by name in preparation for paging.
         if (row is { IsLoaded: false, Kind: not RowKind.String }
             && (row.IsPaged || row.Unsorted is not null || !shard.Paging.Memory.IsReleasingRows))
             Load(key); // this replica may become the key's coordinator at any time, and then needs the value

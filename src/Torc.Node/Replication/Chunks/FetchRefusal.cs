@@ -8,8 +8,9 @@ namespace Torc.Node.Replication.Chunks;
 /// </summary>
 /// <param name="UntilMicros">The end of the refusal.</param>
 /// <param name="CoversAll">
-/// Whether every chunked row of the key is refused. False in an active-active database, where a chunk that is missing
-/// from another data center's write must not make local writes fail.
+/// Whether every chunked row of the key is refused, rather than only those that need the missing data. False if data
+/// centers write the database independently (active-active), because a chunk that is missing from a remote write must
+/// not make local writes fail.
 /// </param>
 /// <param name="Chunk">The chunk that no replica had, if any.</param>
 /// <param name="Trees">The page trees of a large collection whose nodes could not all be fetched, if any.</param>

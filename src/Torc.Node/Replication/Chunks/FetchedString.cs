@@ -3,7 +3,10 @@ using Torc.Core.Rows.Large;
 
 namespace Torc.Node.Replication.Chunks;
 
-/// <summary>Assembles a chunked string for <see cref="ChunkedGetPlan"/>.</summary>
+/// <summary>
+/// Assembles a long string from its chunks, for GET. The row's manifest lists the chunks of a snapshot (the
+/// checkpoint), followed by those of any later edits.
+/// </summary>
 /// <remarks>
 /// A string without a journal (a list of edits since its last snapshot) goes into one array, which the garbage
 /// collector never copies. Loading it as a row would create a small block for every 4 KB, and promoting those blocks

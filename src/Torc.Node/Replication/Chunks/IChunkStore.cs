@@ -3,8 +3,9 @@ using Torc.Core.Rows.Chunks;
 namespace Torc.Node.Replication.Chunks;
 
 /// <summary>
-/// Stores the pieces of one key's large value: its chunks or, if the value is paged, its tree nodes. A method returns
-/// false if the task must wait and ask again.
+/// Stores the pieces of one key's large value: its chunks or, if the value is a tree that loads on demand, its tree
+/// nodes. A method returns false if the calling task must wait for the event in <c>wait</c>, such as a disk read, and
+/// then retry.
 /// </summary>
 internal interface IChunkStore
 {

@@ -48,7 +48,7 @@ internal sealed class JournalSeal(ChunkOwner owner, LargeRow row) : PendingIo(ow
             return false;
         manifest.Seal(chunk);
         owner.Chunks[chunk] = ChunkOwner.InUse;
-        owner.OnProgress();
+        owner.OnProgress(); // keeps the requests that wait for this row from timing out
         return true;
     }
 }

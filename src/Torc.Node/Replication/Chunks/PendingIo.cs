@@ -17,7 +17,9 @@ internal readonly record struct PendingIoWait(ColdRead? DiskRead, bool IsForPeer
     /// <summary>Lets the shard's other work run first.</summary>
     public static PendingIoWait Yield => InBackground(static () => { });
 
-    /// <summary>Waits for work that runs outside the shard's lock. See <see cref="ColdRead.Offload"/>.</summary>
+    /// <summary>
+    /// Waits for work that runs outside the shard's lock. The work is scheduled as if it were a disk read.
+    /// </summary>
     public static PendingIoWait InBackground(Action work, bool buildsValue = false) => new(ColdRead.Offload(work, buildsValue));
 }
 

@@ -39,6 +39,7 @@ internal sealed class RowCheckpoint(ChunkOwner owner, LargeRow row) : PendingIo(
         if (row is not { IsLoaded: true, Manifest: { } manifest })
             return false;
         long growth = Math.Max(row.Length - manifest.CheckpointBytes, 0);
+        // The skipped bytes are the start of the journal, which the last checkpoint already includes.
         return manifest.JournalBytes - manifest.SkippedJournalBytes - growth > row.Length / IdleDivisor;
     }
 
@@ -49,7 +50,7 @@ internal sealed class RowCheckpoint(ChunkOwner owner, LargeRow row) : PendingIo(
         if (owner.Row != row || !row.IsLoaded
             || (row.Length < Shard.Chunks.BytesMin / 2 && row.TrySwitchManifest(null, owner.TryRewrite)))
         {
-            owner.NextSweepMicros = 0;
+            owner.NextSweepMicros = 0; // look for unreferenced chunks soon
             yield break;
         }
         using ContentSnapshot snapshot = row.Freeze();

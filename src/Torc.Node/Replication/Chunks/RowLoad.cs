@@ -26,8 +26,8 @@ internal sealed class RowLoad(ChunkOwner owner) : PendingIo(owner.Shard)
             yield return PendingIoWait.NextTickOrLogWrite; // the checkpoint is about to replace the manifest
         if (owner.Row is not { IsLoaded: false } row || (row.IsPaged && row.Replay is null))
             yield break;
-        // A row whose elements are being sorted for paging keeps its unsorted content. Drop that copy, because the load
-        // rebuilds the content from the chunks.
+        // Unsorted is the content from before an edit that re-sorted the row's elements. It is no longer needed,
+        // because the load rebuilds the content from the chunks.
         row.Unsorted = null;
         var replay = new TreeLoad(this, owner, row);
         foreach (PendingIoWait wait in row.IsPaged ? replay.Run() : LoadWithinBudget(row))
@@ -41,7 +41,7 @@ internal sealed class RowLoad(ChunkOwner owner) : PendingIo(owner.Shard)
         }
         owner.ClearDamage();
         owner.OnChunksLoaded();
-        owner.NextSweepMicros = 0;
+        owner.NextSweepMicros = 0; // look for unreferenced chunks soon
         owner.UpdateMemoryUsage();
         Shard.Chunks.Maintain(owner.Key, row);
         Shard.Paging.Memory.WakeWaiters();
@@ -67,6 +67,7 @@ internal sealed class RowLoad(ChunkOwner owner) : PendingIo(owner.Shard)
             long position = loader.ConsumedBytes - manifest.CheckpointBytes;
             (ChunkId Id, int Offset)? chunk = position < 0 ? (manifest.Checkpoint[next], 0) : manifest.Locate(position);
             int tailBytes = (int)Math.Min(manifest.JournalBytes - position, manifest.Tail.Length);
+            // Apply a short tail directly under the lock, unless it has an edit that sorts the row, which is slow.
             if (chunk is null && (tailBytes == 0 || (tailBytes <= Shard.Chunks.Splitter.BytesMax && !loader.HasToSort)))
             {
                 _hasFailed = !loader.TryEnd();

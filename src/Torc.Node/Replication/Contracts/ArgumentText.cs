@@ -56,7 +56,8 @@ internal static class ArgumentText
     /// and values out of range are rejected.
     /// </summary>
     public static bool TryDouble(ReadOnlySpan<byte> text, out double value) =>
-        RespDouble.TryParse(text, out value) && !double.IsNaN(value) && !text.ContainsAnyInRange((byte)0, (byte)' ') && !IsOutOfRange(text, value);
+        RespDouble.TryParse(text, out value) && !double.IsNaN(value)
+            && !text.ContainsAnyInRange((byte)0, (byte)' ') && !IsOutOfRange(text, value);
 
     /// <summary>Like <see cref="TryDouble"/>, but also accepts hexadecimal notation.</summary>
     public static bool TryAnyDouble(ReadOnlySpan<byte> text, out double value) =>
@@ -78,7 +79,8 @@ internal static class ArgumentText
     }
 
     /// <summary>Whether an argument is this option, in any letter case.</summary>
-    public static bool Is(this ReadOnlySpan<byte> argument, ReadOnlySpan<byte> option) => Ascii.EqualsIgnoreCase(argument, option);
+    public static bool Is(this ReadOnlySpan<byte> argument, ReadOnlySpan<byte> option) =>
+        Ascii.EqualsIgnoreCase(argument, option);
 
     /// <summary>
     /// Client bytes as text for names and error messages; bytes that are not UTF-8 become replacement characters.

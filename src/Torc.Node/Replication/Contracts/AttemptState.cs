@@ -42,9 +42,9 @@ internal sealed class AttemptState
     public bool WasForwarded { get; set; }
 
     /// <summary>
-    /// For a forwarded request, the ID number of the sending (origin) node's oldest update of the key that is still in
-    /// progress. All older updates have finished, except those in <see cref="ResentRequests"/>, so the row no longer
-    /// needs their IDs to detect retries.
+    /// For a forwarded request, the lowest request ID that the sending (origin) node still has in progress on this key.
+    /// A row stores the IDs of its updates in order to detect retries. It may drop the origin's lower IDs, except those
+    /// in <see cref="ResentRequests"/>.
     /// </summary>
     public ulong FirstUnsettled { get; set; }
 
@@ -72,7 +72,9 @@ internal sealed class AttemptState
     /// <summary>The origin node's older updates that were retried, so an attempt may still be running.</summary>
     public List<ulong> ResentRequests { get; } = [];
 
-    /// <summary>Work for a shard of this node, in place of a command.</summary>
+    /// <summary>
+    /// If set, the local shard runs this object, such as a transaction, instead of the request's command.
+    /// </summary>
     public IShardWork? Work { get; set; }
 
     public void Reset()

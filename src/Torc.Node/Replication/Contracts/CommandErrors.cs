@@ -34,7 +34,8 @@ internal static class CommandErrors
 
     /// <summary>The error for an unknown subcommand, or for options that a subcommand does not accept.</summary>
     public static string WrongSubcommand(CommandBuffer arguments) =>
-        $"ERR unknown subcommand or wrong number of arguments for '{arguments[1].Text()}'. Try {arguments[0].Text().ToUpperInvariant()} HELP.";
+        $"ERR unknown subcommand or wrong number of arguments for '{arguments[1].Text()}'. "
+        + $"Try {arguments[0].Text().ToUpperInvariant()} HELP.";
 
     public static string WrongArgumentCount(CommandSpec spec) => $"ERR wrong number of arguments for '{spec.Name}' command";
 }

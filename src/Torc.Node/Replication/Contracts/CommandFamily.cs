@@ -13,7 +13,10 @@ public sealed record CommandFamily(IEnumerable<CommandSpec> Specs)
     /// <summary>Creates the family's state on a node; see <see cref="TorcNode.StateOf{T}"/>.</summary>
     internal Func<TorcNode, object>? CreateState { get; init; }
 
-    /// <summary>Creates the family's derived data in a shard; see <see cref="RowObservers.Get{T}"/>.</summary>
+    /// <summary>
+    /// Creates an observer of a shard's writes, which maintains derived data such as a search index; see
+    /// <see cref="RowObservers.Get{T}"/>.
+    /// </summary>
     internal Func<Shard, IRowObserver>? CreateObserver { get; init; }
 
     /// <summary>Encodes values for change feed entries. Only one family sets this property.</summary>

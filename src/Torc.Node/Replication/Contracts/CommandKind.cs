@@ -37,7 +37,8 @@ public enum CommandKind
     PartitionScan = 6,
 
     /// <summary>
-    /// Internal: raises the flush watermark of a database in one partition, which deletes all older rows.
+    /// Internal: FLUSHDB for one partition. It records a version up to which all of the database's rows count as
+    /// deleted.
     /// </summary>
     PartitionFlush = 7,
 

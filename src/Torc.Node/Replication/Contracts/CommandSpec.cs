@@ -117,11 +117,15 @@ public sealed record CommandSpec
 
     internal CommandTraits Traits { get; init; }
 
-    /// <summary>The command needs a cluster-wide quorum, even in an active-active database: LPOP.</summary>
+    /// <summary>
+    /// The command needs a cluster-wide quorum, as LPOP does, even in an active-active database (one that each data
+    /// center otherwise writes independently).
+    /// </summary>
     internal bool NeedsGlobalOrder { get; init; }
 
     /// <summary>
-    /// Changes a stream's consumer groups but not its entries, so it may run on a change feed's stream: XACK.
+    /// The command changes a stream's consumer groups but not its entries, as XACK does. It is therefore allowed on a
+    /// change feed's stream, which clients cannot otherwise write.
     /// </summary>
     internal bool ChangesOnlyGroups { get; init; }
 
@@ -256,7 +260,8 @@ public sealed record CommandSpec
     internal IScriptCommand? Script { get; init; }
 
     /// <summary>
-    /// For a database-wide command inside a transaction: combines the store's reply with the uncommitted rows.
+    /// Adjusts the reply of a database-wide command inside a transaction, so that it reflects the transaction's
+    /// uncommitted writes.
     /// </summary>
     internal Func<Transaction, Request, ReadOnlySpan<byte>, ReadOnlySpan<byte>>? MergeUncommitted { get; init; }
 
@@ -267,9 +272,9 @@ public sealed record CommandSpec
 
     /// <summary>
     /// Creates the plan for a command that a client sends outside a transaction. At consistency levels local to one
-    /// data center, a multi-key command normally runs key by key. It still becomes a transaction in an active-active
-    /// database, where it then uses a cluster-wide quorum, and in a database that keeps concurrent values side by side
-    /// (Siblings), which then refuses it.
+    /// data center, a multi-key command normally runs key by key. Two database policies make it a transaction anyway:
+    /// ActiveActive, where the transaction uses a cluster-wide quorum, and Siblings (concurrent values are kept side by
+    /// side), where the transaction is refused.
     /// </summary>
     internal CommandPlan NewPlan(Request call, ClusterMap map) =>
         Blocking is not null && (!Blocking.BlocksOnlyWithOption || Blocking.TimeoutMs(call.Arguments) >= 0)

@@ -32,7 +32,11 @@ public sealed class CommandTable
                 command.KeyNeeds = KeyNeeds.Of(command); // the ACL permissions that it needs on its keys
             }
         }
-        Public = [.. All.Where(static spec => !spec.Has(CommandFlags.Internal)).SelectMany(static spec => spec.Subcommands.Prepend(spec))];
+        Public =
+        [
+            .. All.Where(static spec => !spec.Has(CommandFlags.Internal))
+                .SelectMany(static spec => spec.Subcommands.Prepend(spec))
+        ];
         _byName = All.ToFrozenDictionary(spec => spec.Name, StringComparer.Ordinal);
         _lookup = _byName.GetAlternateLookup<ReadOnlySpan<char>>();
     }

@@ -57,8 +57,8 @@ internal enum CommandTraits
     SetsReplyMode = 1 << 14,
 
     /// <summary>
-    /// Cannot commit atomically with other commands, so it splits MULTI … EXEC as FLUSHDB does, although it has no
-    /// write flag: SCRIPT FLUSH.
+    /// Is not flagged as a write, but cannot commit atomically with other commands. Inside MULTI … EXEC, the commands
+    /// before and after it therefore commit separately: SCRIPT FLUSH.
     /// </summary>
     SplitsTransaction = 1 << 15,
 
@@ -84,8 +84,8 @@ internal enum CommandTraits
     ChangesOnlyExpiry = 1 << 22,
 
     /// <summary>
-    /// An internal command that a nearby replica may coordinate instead of the key's usual coordinator in another data
-    /// center, which is otherwise allowed only for clients' commands: the write that TS.ADD issues.
+    /// Lets a nearby replica coordinate this internal command if the key's usual coordinator is in another data center.
+    /// Without this trait, only clients' commands take that shortcut. The write that TS.ADD issues has it.
     /// </summary>
     AllowsAnyCoordinator = 1 << 23,
 

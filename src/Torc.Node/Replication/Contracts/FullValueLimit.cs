@@ -20,6 +20,7 @@ internal static class FullValueLimit
     /// <summary>Checks a row against the limit. Writes an error reply and returns false if it is too large.</summary>
     public static bool Fits(in RowView row, ByteWriter reply)
     {
+        // FlattenedBytesMax is the limit in effect for this row.
         if (row.Large is not LargeRow large || large.Length <= large.FlattenedBytesMax)
             return true;
         reply.Error($"ERR this command needs the entire value, which has {BytesOf(row)} bytes, and the limit is "

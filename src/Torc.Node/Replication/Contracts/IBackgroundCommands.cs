@@ -22,8 +22,8 @@ internal interface IBackgroundCommands
     void Run(byte database, string command, IEnumerable<byte[]> arguments, BackgroundReply onReply);
 
     /// <summary>
-    /// Runs a copy of a write that has already reached a shard as a transaction, with the same consistency level, RESP
-    /// version and request ID.
+    /// Wraps a copy of a write request in a transaction and runs it, with the same consistency level, RESP version and
+    /// request ID. Change feeds need this, because they record only the writes of transactions.
     /// </summary>
     void RunAsTransaction(Request write, BackgroundReply onReply);
 

@@ -1,9 +1,8 @@
 namespace Torc.Node.Replication.Contracts;
 
 /// <summary>
-/// A component of the shard that issues requests of its own, such as <see cref="Rows.ExpirySweep"/>.
-/// <see cref="Routing.RequestReplies"/> gives the reply directly to the owner, because no client or peer waits for
-/// it.
+/// A component of the shard that issues requests of its own, such as the background deletion of expired keys. It
+/// receives their replies directly, because no client or peer waits for them.
 /// </summary>
 internal interface IRequestOwner
 {

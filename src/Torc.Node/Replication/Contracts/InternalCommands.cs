@@ -101,7 +101,7 @@ public static class InternalCommands
             Summary = "Replies after other work has run.",
         },
         ChunkCommand.Spec,
-        NameOrderCommand.Spec,
+        NameOrderCommand.Spec, // sorts a large collection so that it can be stored as a tree
         SingleKeyCommit.Spec,
         new()
         {
@@ -126,12 +126,14 @@ public static class InternalCommands
         },
         new()
         {
-            Name = ReadRow, Arity = -2, Kind = CommandKind.Read, Flags = CommandFlags.Internal | CommandFlags.ReadOnly | CommandFlags.NoTouch,
+            Name = ReadRow, Arity = -2, Kind = CommandKind.Read,
+            Flags = CommandFlags.Internal | CommandFlags.ReadOnly | CommandFlags.NoTouch,
             Keys = KeyPositions.One, Summary = "A live row with its expiry time and version.", OnRead = OnRow,
         },
         new()
         {
-            Name = ReadMetadata, Arity = -2, Kind = CommandKind.Read, Flags = CommandFlags.Internal | CommandFlags.ReadOnly | CommandFlags.NoTouch,
+            Name = ReadMetadata, Arity = -2, Kind = CommandKind.Read,
+            Flags = CommandFlags.Internal | CommandFlags.ReadOnly | CommandFlags.NoTouch,
             Traits = CommandTraits.MetadataOnly,
             Keys = KeyPositions.One, Summary = "The version of a row.", OnRead = OnHead,
         },
@@ -142,7 +144,8 @@ public static class InternalCommands
         },
         new()
         {
-            Name = Put, Arity = -5, Kind = CommandKind.ReadModifyWrite, Flags = CommandFlags.Internal | CommandFlags.Write | CommandFlags.DenyOutOfMemory,
+            Name = Put, Arity = -5, Kind = CommandKind.ReadModifyWrite,
+            Flags = CommandFlags.Internal | CommandFlags.Write | CommandFlags.DenyOutOfMemory,
             Event = "new",
             Keys = KeyPositions.One, Summary = "Replaces a key's value with a collection.", OnWrite = OnPut,
         },
@@ -151,7 +154,8 @@ public static class InternalCommands
     /// <summary>
     /// Whether a request overwrites its key unconditionally: torc.store without NX, or a plain torc.set.
     /// </summary>
-    internal static bool OverwritesKey(Request request) => request is { Spec.Name: Put, Arguments.Count: 5 } or { Spec.Name: Set, Kind: CommandKind.Write };
+    internal static bool OverwritesKey(Request request) =>
+        request is { Spec.Name: Put, Arguments.Count: 5 } or { Spec.Name: Set, Kind: CommandKind.Write };
 
     private static void OnPut(ref WriteContext context)
     {

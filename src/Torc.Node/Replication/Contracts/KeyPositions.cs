@@ -67,7 +67,8 @@ public readonly record struct KeyPositions(
             if (keys.FindRange is not null)
                 (_next, _last) = keys.FindRange(arguments, from);
             _found = keys.FindKeyInOptions?.Invoke(arguments, from) ?? 0;
-            if (keys.NumKeysAt == 0 || keys.NumKeysAt >= count || !ArgumentText.TryInteger(arguments[from + keys.NumKeysAt], out long counted))
+            if (keys.NumKeysAt == 0 || keys.NumKeysAt >= count
+                || !ArgumentText.TryInteger(arguments[from + keys.NumKeysAt], out long counted))
                 return;
             _nextCounted = from + keys.NumKeysAt + 1;
             if (counted > 0 && counted <= (count - keys.NumKeysAt - 1) / _step)
@@ -98,7 +99,8 @@ public readonly record struct KeyPositions(
         {
             int at = from + 1;
             while (at < arguments.Count && !Ascii.EqualsIgnoreCase(arguments[at], keys.Keyword))
-                at += arguments[at].Is("GROUP"u8) ? 3 : 1; // skip names, which may equal the keyword
+                // Skip the group and consumer names of XREADGROUP, which may equal the keyword.
+                at += arguments[at].Is("GROUP"u8) ? 3 : 1;
             int first = at + 1;
             return (first, first + ((arguments.Count - first) / 2) - 1, 1);
         }

@@ -22,7 +22,10 @@ public ref struct ReadContext(Request request, Instant now, ByteWriter reply)
 {
     private RowView _row;
 
-    /// <summary>An object initializer would build this large struct in a temporary, and copying that is slow.</summary>
+    /// <summary>
+    /// Also sets the shard. Doing that in an object initializer would build this large struct in a temporary and then
+    /// copy it, which is slow.
+    /// </summary>
     internal ReadContext(ShardForHandlers shard, Request request, ByteWriter reply)
         : this(request, shard.Now, reply) => Shard = shard;
 
@@ -95,7 +98,8 @@ public ref struct ReadContext(Request request, Instant now, ByteWriter reply)
     }
 
     /// <summary>
-    /// Opens the key's collection for lookups by name or rank. In a large row, only the requested elements are visible.
+    /// Opens the key's collection for lookups by name or rank. For a large collection, the table holds only the
+    /// elements that have been looked up.
     /// </summary>
     public readonly bool TryOpenElements(RowKind kind, out ElementTable elements)
     {

@@ -3,8 +3,8 @@ using System.Buffers.Text;
 namespace Torc.Node.Replication.Contracts;
 
 /// <summary>
-/// Parses, in place, the replies to a command plan's own requests. They come from Torc's handlers, so anything
-/// unexpected is a bug. Use <see cref="Protocols.Resp.RespReplyReader"/> for replies from other servers.
+/// Parses, in place, the RESP replies to requests that Torc has issued internally. They come from Torc's handlers, so
+/// anything unexpected is a bug. Use <see cref="Protocols.Resp.RespReplyReader"/> for replies from other servers.
 /// </summary>
 internal ref struct ReplyReader(ReadOnlySpan<byte> reply)
 {

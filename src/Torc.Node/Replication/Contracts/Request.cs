@@ -22,7 +22,10 @@ namespace Torc.Node.Replication.Contracts;
 /// </remarks>
 public sealed class Request
 {
-    /// <summary>About the size of a request and its <see cref="Arguments"/>, which are adjacent in memory.</summary>
+    /// <summary>
+    /// How much to prefetch into the CPU cache: about the size of a request and its <see cref="Arguments"/>, which are
+    /// adjacent in memory.
+    /// </summary>
     internal const int PrefetchBytes = 384;
 
     private AttemptState? _attempt;
@@ -77,7 +80,10 @@ public sealed class Request
 
     internal bool IsLinearizable => Policy == KeyspacePolicy.Linearizable;
 
-    /// <summary>The request is ordered only within its data center, because its database is active-active.</summary>
+    /// <summary>
+    /// The request is ordered only within its data center, because it has a local consistency level in an active-active
+    /// database (one that each data center writes independently).
+    /// </summary>
     internal bool IsOrderedPerDataCenter =>
         Policy == KeyspacePolicy.ActiveActive && Levels.IsLocal(Kind == CommandKind.Read ? ReadLevel : WriteLevel);
 
@@ -92,8 +98,8 @@ public sealed class Request
     public ulong KeyHash { get; private set; }
 
     /// <summary>
-    /// Identifies the key's queue in the <see cref="KeyGate"/>. Keys whose hashes collide share a queue, which is
-    /// harmless.
+    /// A hash of the database and the key, which selects the key's queue of operations in the <see cref="KeyGate"/>.
+    /// Keys whose hashes collide share a queue, which is harmless.
     /// </summary>
     public ulong GateKey => GateKeyOf(Keyspace, KeyHash);
 
@@ -181,7 +187,9 @@ public sealed class Request
         set => Attempt.MayBeApplied = value;
     }
 
-    /// <summary>Work for a shard of this node, in place of a command.</summary>
+    /// <summary>
+    /// If set, the local shard runs this object, such as a transaction, instead of the request's command.
+    /// </summary>
     internal IShardWork? Work => _hasAttempt ? _attempt!.Work : null;
 
     /// <summary>
@@ -241,7 +249,8 @@ public sealed class Request
     /// <summary>The consistency level counts only replicas in the data center of the client's node.</summary>
     public bool HasLocalLevel => Levels.IsLocal(Spec.IsWrite ? WriteLevel : ReadLevel);
 
-    public bool IsPartitionRequest => Kind is CommandKind.PartitionCount or CommandKind.PartitionScan or CommandKind.PartitionFlush or CommandKind.ShardTask;
+    public bool IsPartitionRequest => Kind is CommandKind.PartitionCount or CommandKind.PartitionScan
+        or CommandKind.PartitionFlush or CommandKind.ShardTask;
 
     /// <summary>
     /// Whether the request is ordered with its connection's other requests for the key. A transaction's lock requests

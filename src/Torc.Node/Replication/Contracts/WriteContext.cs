@@ -118,9 +118,9 @@ public ref struct WriteContext
     public readonly bool AllowsEdits => _mode != WriteMode.Delta;
 
     /// <summary>
-    /// Nonzero if other coordinators may increment the key concurrently. A counter then adds the increment to this
-    /// node's own total instead of storing the sum (<see cref="Totals"/>). The value is the lowest timestamp that a new
-    /// counter may have, which is just above those of all tombstones that may have been garbage-collected.
+    /// Nonzero if other nodes may increment the key concurrently. The counter then keeps a separate total per node
+    /// (<see cref="Totals"/>), as a CRDT does. The value is the lowest timestamp that a new counter may have. An older
+    /// row could be mistaken for one whose tombstone has been garbage-collected.
     /// </summary>
     public ulong CounterStampMin { get; init; }
 
@@ -259,9 +259,9 @@ public ref struct WriteContext
         Check.That(!Changed);
         if (Row.HasCounterTotals)
         {
-            // The new value already includes the counter's per-node totals. Write a full row with an empty list of
-            // request IDs, which marks it as computed from the old row, so that a merge does not add those totals
-            // again.
+            // The new value already includes the counter's per-node totals, so a merge must not add them again. A merge
+            // skips them if the row has a request ID list, which marks the result of a read-modify-write. So write a
+            // full row with an empty list.
             using var encoded = new ByteWriter();
             RowWriter.String(encoded, _stamp, value, Row.ExpiryMs);
             bool isRow = RowView.TryDecode(_stamp, encoded.Written, out RowView fullRow);
@@ -289,14 +289,16 @@ public ref struct WriteContext
     /// </summary>
     public void UpdateRange(int offset, scoped ReadOnlySpan<byte> range)
     {
-        if (offset - (IsLive ? Row.ValueLength : 0) > ValueBytesMax / GapDivisor && Chunks?.BytesMaxOf(Request.Key) > ValueBytesMax)
+        if (offset - (IsLive ? Row.ValueLength : 0) > ValueBytesMax / GapDivisor
+            && Chunks?.BytesMaxOf(Request.Key) > ValueBytesMax)
         {
             ChunkManifest.WriteExtended(_delta, IsLive ? Row : RowView.Absent, _stamp, offset, range);
             (DeltaVersion, Changed, DependsOnOldValue) = (_stamp, true, true);
             return;
         }
         // A large range may not fit in the row's journal of edits, so rewrite the string if it fits in a record.
-        bool isRewritten = range.Length > ValueBytesMax / GapDivisor && Math.Max(Row.ValueLength, offset + range.Length) < ValueBytesMax - ChunkedRows.RecordOverheadBytes;
+        bool isRewritten = range.Length > ValueBytesMax / GapDivisor
+            && Math.Max(Row.ValueLength, offset + range.Length) < ValueBytesMax - ChunkedRows.RecordOverheadBytes;
         if (!isRewritten && TryGetLargeRow(RowKind.String, out LargeRow? large))
         {
             SetEdit(large.Overwrite(_stamp, Row.ExpiryMs, offset, range));
@@ -360,7 +362,8 @@ public ref struct WriteContext
     }
 
     /// <summary>
-    /// Opens the key's collection for access by name or rank. In a large row, only the requested elements are visible.
+    /// Opens the key's collection for access by name or rank. For a large collection, the table holds only the elements
+    /// that have been looked up.
     /// </summary>
     public readonly bool TryOpenElements(RowKind kind, out ElementTable elements)
     {

@@ -34,7 +34,10 @@ internal ref struct WriteResult
 {
     public bool IsChanged;
 
-    /// <summary>The handler has written no reply, and has to run again when a page has been read.</summary>
+    /// <summary>
+    /// Set if the handler needs a page of a large value that is only on disk. It has written no reply, and must run
+    /// again once the page has been read.
+    /// </summary>
     public PageFaultException? Fault;
 
     /// <summary>The change. It is valid until the delta's buffer or the edited row is used again.</summary>

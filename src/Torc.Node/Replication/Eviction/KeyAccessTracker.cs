@@ -5,11 +5,9 @@ using Torc.Storage.Eviction;
 namespace Torc.Node.Replication.Eviction;
 
 /// <summary>
-/// Decides which requests count as an access to a key, and supplies the access time in seconds, which the store saves
-/// in the record (<see cref="Torc.Storage.ShardStore.RecordAccess"/>). The time comes from this node's monotonic clock,
-/// so a wrong wall clock cannot make a key look idle. Only the node that answers the client records it. The other
-/// replicas in a quorum read, which return just a hash of the row, still count the key as used when they choose keys to
-/// evict.
+/// Decides which requests count as an access to a key, and supplies the access time for OBJECT IDLETIME. The time comes
+/// from this node's monotonic clock, so a wrong wall clock cannot make a key look idle. Only the node that answers a
+/// read stores the time in the record. The other replicas in the quorum just mark the key as used, for eviction.
 /// </summary>
 internal sealed class KeyAccessTracker
 {

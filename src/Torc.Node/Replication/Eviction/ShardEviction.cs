@@ -63,8 +63,8 @@ public sealed class ShardEviction : IKeyOwner
     long IKeyOwner.MsToLive(Unsigned128 version, ReadOnlySpan<byte> row)
     {
         // Under a volatile-* policy, never evict a counter that keeps a total per node. Another data center may have
-        // just removed or extended its TTL. That write does not contain the totals, so the key would survive without
-        // its count.
+        // just removed or extended its TTL. That newer write would win over the eviction, but does not contain the
+        // totals, so the key would survive without its count.
         if (!RowView.TryDecode(Version.FromNumber(version), row, out RowView view) || !view.HasExpiry
             || (_needsExpiry && ExpirySweep.MayHaveCounterTotals(_shard, view)))
             return long.MaxValue;
@@ -81,24 +81,29 @@ public sealed class ShardEviction : IKeyOwner
     bool IKeyOwner.TryEvict(in RecordKey key)
     {
         // Do not evict a key that a running operation holds. A gate key is a hash of the database and the key.
-        if (_shard.View is not { NotMemberError: null, Map: { } map } || !_shard.IsMemberOf(key.Partition) || _shard.KeyGate.HolderOf(Promises.GateKeyOf(key)) is not null)
+        if (_shard.View is not { NotMemberError: null, Map: { } map } || !_shard.IsMemberOf(key.Partition)
+            || _shard.KeyGate.HolderOf(Promises.GateKeyOf(key)) is not null)
             return false;
-        if (map.PolicyAt(key.Keyspace) == KeyspacePolicy.Linearizable || !_shard.Rows.TryFindValue(key, _shard.Outbox, out RowView row, out RecordLocation place))
+        if (map.PolicyAt(key.Keyspace) == KeyspacePolicy.Linearizable
+            || !_shard.Rows.TryFindValue(key, _shard.Outbox, out RowView row, out RecordLocation place))
             return false;
         bool isExpired = row.IsExpired(_shard.Now.WallMs);
         _delete.Clear();
         Version version = RowWriter.ExpiredTombstone(_delete, row);
         if (!RowView.TryDecode(version, _delete.Written, out RowView delete))
             throw new InvariantException("the delete of an evicted row does not decode");
-        // A key of the last logged transaction needs a tombstone, or replaying that transaction after a restart would
-        // bring the key back.
-        bool skipsTombstone = map is { ReplicasPerPartition: 1, Nodes.Count: 1 } && !_shard.TurnLog.Contains(Promises.GateKeyOf(key));
+        // TurnLog is the redo record of the last transaction. Its keys need a tombstone, or replaying it after a
+        // restart would bring them back.
+        bool skipsTombstone = map is { ReplicasPerPartition: 1, Nodes.Count: 1 }
+            && !_shard.TurnLog.Contains(Promises.GateKeyOf(key));
         if (!_shard.Rows.TryEvict(key, row, place, delete, isAlone: skipsTombstone, _shard.Outbox))
             return false;
         foreach (ushort node in map.MembersOf(key.Partition))
         {
             if (node != _shard.View.Self && _shard.View.IsUp(node))
-                WriteMessage.Write(_shard.Outbox.Immediate(node), key.Partition, HintMessage.NoReplyWanted, key.Keyspace, key.Key, version, _delete.Written);
+                WriteMessage.Write(
+                    _shard.Outbox.Immediate(node), key.Partition, HintMessage.NoReplyWanted, key.Keyspace, key.Key,
+                    version, _delete.Written);
         }
         if (isExpired)
             _shard.KeyStats.CountExpiry();
@@ -113,7 +118,8 @@ public sealed class ShardEviction : IKeyOwner
         EvictionPolicy policy = _shard.Options.Eviction;
         (_needsExpiry, _isConfigured) = (policy.OnlyKeysWithTtl, true);
         _shard.Store.Cache.LimitHeap(LargeBytesMax);
-        _shard.Store.Cache.Configure(BytesMax, policy.Rule with { ExemptKeyspaces = _shard.View.Map?.LinearizableMask ?? 0 }, _shard.Now);
+        _shard.Store.Cache.Configure(
+            BytesMax, policy.Rule with { ExemptKeyspaces = _shard.View.Map?.LinearizableMask ?? 0 }, _shard.Now);
         // A running Paxos update may be about to build on its key's value, so do not evict keys whose Paxos promise is
         // younger than the operation timeout.
         ulong inFlightFrom = (ulong)Math.Max(0, _shard.Now.WallMs - _shard.Options.OperationTimeoutMs) << Version.CounterBits;
@@ -128,7 +134,7 @@ public sealed class ShardEviction : IKeyOwner
         StoreCache cache = _shard.Store.Cache;
         if (!_isConfigured)
             OnTick(); // apply the memory limit before the store's background work first loads log segments
-        _shard.Tombstones.YoungTombstones.OnTurnEnded(); // the list of recent tombstones that await collection
+        _shard.Tombstones.YoungTombstones.OnTurnEnded(); // maintains the list of recent tombstones to collect
         if (!cache.IsSweepDisabled && cache.MakeRoom(this) && _shard.IsWaitingForLogSpace)
             _shard.OnStorageProgress();
         Volatile.Write(ref _usedBytes, cache.UsedBytes);

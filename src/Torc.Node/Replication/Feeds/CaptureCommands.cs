@@ -5,8 +5,8 @@ using Torc.Protocols.Resp;
 namespace Torc.Node.Replication.Feeds;
 
 /// <summary>
-/// Internal commands that add the change feed entries for expirations and snapshots. Like any write of a key that a
-/// feed covers, they run as transactions, whether a background session or a multi-step command issues them.
+/// Internal commands that add change feed entries for expired keys, and for a feed's initial snapshot of the existing
+/// keys. They always run as transactions, and the transaction records the entries, not the handler in this file.
 /// </summary>
 internal static class CaptureCommands
 {

@@ -12,7 +12,8 @@ namespace Torc.Node.Replication.Feeds;
 /// </code>
 /// </summary>
 /// <param name="Event">
-/// An event number from <see cref="KeyEvents"/>, or 0 if the enclosing command determines the event.
+/// The number of the keyspace notification (<see cref="KeyEvents"/>), or 0 if the change is one step of a larger
+/// command, which then determines the event.
 /// </param>
 /// <param name="Kind">The type of the key afterward.</param>
 /// <param name="ExpiryMs">Its expiry time afterward, or 0.</param>

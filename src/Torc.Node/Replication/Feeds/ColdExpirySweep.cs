@@ -39,7 +39,7 @@ internal sealed class ColdExpirySweep(ShardCore shard, ExpirySweep sweep) : ISca
             return;
         _partitions.Enqueue(target);
         _dueMs[target] = shard.Now.WallMs + PauseMsMax;
-        shard.Rows.ColdExpiries = this;
+        shard.Rows.ColdExpiries = this; // makes later writes call OnRow
     }
 
     /// <summary>

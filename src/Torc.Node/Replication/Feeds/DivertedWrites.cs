@@ -5,7 +5,7 @@
 // identified by their gate key, a hash of database and key.
 //
 // A write whose earlier attempt may already have been applied is not diverted, because a transaction could apply it
-// twice. Its normal retry finds out whether that attempt took effect. If not, WriteContext fails the write.
+// twice. Its normal retry finds out whether that attempt took effect, and fails with an error if it did not.
 
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Routing;
@@ -36,7 +36,8 @@ internal sealed class DivertedWrites(ShardForFeeds shard)
     /// Whether a request must be turned into a transaction. This excludes a request that is itself the commit of a
     /// transaction, which is refused if it would change a covered key without a feed entry.
     /// </summary>
-    public bool NeedsFeedTransaction(Request request) => IsCoveredByFeed(request) && request is { MayBeApplied: false, Owner: null }
+    public bool NeedsFeedTransaction(Request request) =>
+        IsCoveredByFeed(request) && request is { MayBeApplied: false, Owner: null }
         && !RequestRouting.IsCommit(request) && !SingleKeyCommit.Is(request.Spec);
 
     /// <summary>Whether a request has to be diverted, or has to wait behind a write that was.</summary>
@@ -48,7 +49,7 @@ internal sealed class DivertedWrites(ShardForFeeds shard)
         if (!MustDivertOrQueue(request))
             return false;
         if (request.Session is null)
-            // The sending node diverts the write once it has the new cluster map.
+            // A peer forwarded this write. It will divert the write itself once its cluster map shows the feed.
             shard.Replies.Error(request, RefusedError, refused: true);
         else
             Add(request);

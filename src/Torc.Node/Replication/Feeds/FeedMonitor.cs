@@ -7,8 +7,9 @@ using Torc.Protocols.Resp;
 namespace Torc.Node.Replication.Feeds;
 
 /// <summary>
-/// Reads the size and lag of feeds in the background, so that a scrape of the metrics never waits for other nodes. Only
-/// the replicas of a feed's first stream report on the feed, so the cost does not grow with the cluster.
+/// Reads the size and lag of change feeds in the background, so that a scrape of the metrics never waits for other
+/// nodes. A feed's entries are spread over Redis streams. Only the replicas of its first stream report on the feed, so
+/// the cost does not grow with the cluster.
 /// </summary>
 public sealed class FeedMonitor
 {

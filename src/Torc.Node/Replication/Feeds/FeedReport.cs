@@ -3,8 +3,8 @@ using Torc.Protocols.Resp;
 
 namespace Torc.Node.Replication.Feeds;
 
-/// <summary>The consumer groups of one name on all streams of a feed.</summary>
-/// <param name="Name">The groups' name.</param>
+/// <summary>The totals of one consumer group over all the Redis streams that make up a change feed.</summary>
+/// <param name="Name">The group's name.</param>
 /// <param name="Lag">The entries that have not been delivered.</param>
 /// <param name="LagMs">The age of the oldest such entry.</param>
 /// <param name="Pending">The entries that were delivered, but not acknowledged.</param>
@@ -14,7 +14,7 @@ public sealed record FeedGroupReport(string Name, long Lag, long LagMs, long Pen
 public sealed record FeedReport(
     string Name, long Entries, long Bytes, long MaxBytes, IReadOnlyList<FeedGroupReport> Groups)
 {
-    public bool IsBroken { get; init; } // the change feed is incomplete, as when its snapshot had to skip a key
+    public bool IsBroken { get; init; } // the feed lacks entries, for example because writes were lost
 
     public static FeedReport Of(RespValue info)
     {

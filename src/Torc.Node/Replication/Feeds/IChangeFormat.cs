@@ -37,7 +37,10 @@ internal readonly ref struct ValueChange(RowView before, long beforeMs, RowView 
     public bool IsReplacement { get; init; }
 }
 
-/// <summary>Encoded fields of a <see cref="FeedEntry"/>. A part that is too large is null.</summary>
+/// <summary>
+/// The encoded old value, deleted elements and new value of a <see cref="FeedEntry"/>. A part that is too large is
+/// null.
+/// </summary>
 internal readonly record struct ChangeValues(byte[]? Old, byte[]? Deleted, byte[]? New)
 {
     public static ChangeValues Truncated => default;

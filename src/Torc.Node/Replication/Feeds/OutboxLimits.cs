@@ -10,7 +10,7 @@ internal static class OutboxLimits
 {
     private const int TransactionBytesMax = 4 << 20;
 
-    /// <summary>See <see cref="FeedEntry.ValueBytesMax"/>.</summary>
+    /// <summary>The size limit of a value that is included in a feed entry.</summary>
     public static int ValueBytes(int recordBytesMax) => Math.Min(FeedEntry.ValueBytesMax, recordBytesMax / 16);
 
     /// <summary>

@@ -12,10 +12,13 @@ namespace Torc.Node.Replication.Feeds;
 /// Records the changes that a transaction's commands make to a row, for the change feeds that cover its key.
 /// </summary>
 /// <remarks>
-/// A commit removes whatever has expired from the rows that it writes. So the first change of a row also records that
-/// expiry, ahead of its own entry. All commands on the row see the same time, so no more can expire later.
+/// A commit also removes any expired value or hash fields from the rows that it writes. So the first change of a row is
+/// preceded by an entry for that expiry. Time stands still within the transaction, so nothing else expires later.
 /// </remarks>
-/// <param name="feeds">The feeds that cover the key. None at a coordinator that runs commands for another node.</param>
+/// <param name="feeds">
+/// The feeds that cover the key. Empty if this node runs the commands for another node's transaction, which then writes
+/// the entries.
+/// </param>
 /// <param name="values">The values (old, new or both) that any of the feeds includes in its entries.</param>
 internal sealed class RowCapture(FeedDefinition[] feeds, FeedValues values)
 {
@@ -77,6 +80,7 @@ internal sealed class RowCapture(FeedDefinition[] feeds, FeedValues values)
         {
             if (write.IsChanged && isFirstChange && (Expired is not null || Expirations.HasExpiredData(context.Row, wallMs)))
                 Pending.Add(Expired ?? DescribeExpiry(shard, context.Row, wallMs));
+            // A new feed's snapshot command changes nothing, but records the existing value for that one feed.
             if (CaptureCommands.SnapshotFeedOf(context.Request) is not 0 and ulong feed && context.IsLive)
             {
                 var fullValue = new ValueChange(RowView.Absent, wallMs, context.Row, wallMs);

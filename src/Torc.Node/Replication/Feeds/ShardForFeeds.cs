@@ -14,7 +14,7 @@ namespace Torc.Node.Replication.Feeds;
 /// <summary>What a shard provides for change feeds, besides <see cref="ShardCore"/>.</summary>
 internal sealed class ShardForFeeds(Shard shard) : ShardCore(shard)
 {
-    // This protocol's own state.
+    // The shard's change feed state.
     public ShardRelays FeedRelays => Shard.FeedRelays; // move undelivered entries into the feeds' streams
 
     // Other components of the shard.
@@ -43,6 +43,6 @@ internal sealed class ShardForFeeds(Shard shard) : ShardCore(shard)
     // Hands the feeds' finished lifecycle steps to the control plane, which records them in the cluster map.
     public void ReportProgress(FeedProgress[] progress) => Shard.Node.Control.FeedProgress = progress;
 
-    // Only for passing to the protocols that this one calls.
+    // The view of the shard that transactions need. Change feed code only passes it on.
     public ShardForExecution ForExecution => Shard.For.Execution;
 }

@@ -80,7 +80,8 @@ internal sealed class Fallbacks(ShardForHints shard)
     /// Returns whether a hint on the fallback counts toward a quorum. It must be in the target's data center, or
     /// EACH_QUORUM could be met with all copies in one data center.
     /// </summary>
-    public static bool CountsTowardQuorum(ClusterMap map, ushort fallback, ushort target) => map.DataCenterOf(fallback) == map.DataCenterOf(target);
+    public static bool CountsTowardQuorum(ClusterMap map, ushort fallback, ushort target) =>
+        map.DataCenterOf(fallback) == map.DataCenterOf(target);
 
     /// <summary>
     /// Records that a fallback has refused a hint, because its hint budget is used up, its disk is full, or the target

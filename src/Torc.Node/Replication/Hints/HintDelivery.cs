@@ -34,6 +34,7 @@ internal sealed class HintDelivery(
     public void Begin()
     {
         (_owners, _required) = HintOwners.Of(Shard.View.Map!, partition, target);
+        // A hint is stored under a name that encodes its target, database and key.
         HintStore.TryReadName(name, out _, out byte keyspace, out ReadOnlySpan<byte> key);
         foreach (ushort owner in _owners)
         {
@@ -85,6 +86,7 @@ internal sealed class HintDelivery(
             throw new InvariantException("a hint that decoded before does not decode");
         Shard.Clock.Observe(version);
         ApplyResult applied = Shard.ApplyReplicated(new RecordKey(keyspace, partition, key), delta, finished);
+        // Wait for a disk read or for log space, after which Resume tries again.
         if (applied.Outcome is ApplyOutcome.Cold or ApplyOutcome.Stalled)
             Shard.Park(this, applied.Cold);
         else if (applied.Outcome == ApplyOutcome.Applied)

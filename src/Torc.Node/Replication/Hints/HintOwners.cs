@@ -4,10 +4,10 @@ using Torc.Core.Replication;
 namespace Torc.Node.Replication.Hints;
 
 /// <summary>
-/// Decides, by the current cluster map, who must receive a hint before <see cref="HintDelivery"/> deletes it. That is
-/// its target, or a quorum of the replicas if the target is gone or no longer a replica. During a move, every future
-/// replica receives it too, because the data that they copy may have been read before the hint arrived. A hint is a
-/// write that is kept for a replica that was down, its target.
+/// Decides which nodes must receive a hint (a write kept for a replica that was down, its target) before it is deleted.
+/// That is the target, or a quorum of the replicas if the target is permanently lost (Gone) or no longer a replica.
+/// While the partition is moving, every future replica receives the hint too, because it may already have copied the
+/// key without this write.
 /// </summary>
 internal static class HintOwners
 {

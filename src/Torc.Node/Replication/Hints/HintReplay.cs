@@ -37,7 +37,7 @@ internal sealed class HintReplay(ShardForHints shard) : IScanVisitor, IResumable
     private bool _isWalking;
     private bool _stoppedEarly;
     private bool _isParked;
-    // the current partition may have a readable hint, so its hints must not be discarded as corrupt
+    // The current partition may have a readable hint, so its hints must not be discarded as corrupt.
     private bool _mayHaveIntact;
 
     private ClusterMap Map => shard.View.Map!;
@@ -69,7 +69,8 @@ internal sealed class HintReplay(ShardForHints shard) : IScanVisitor, IResumable
     public void Visit(in RecordView record)
     {
         _mayHaveIntact = true;
-        if (record.Hash < _from || _stoppedEarly || !HintStore.TryReadName(record.Key, out ushort target, out _, out _) || !IsDeliverable(target))
+        if (record.Hash < _from || _stoppedEarly || !HintStore.TryReadName(record.Key, out ushort target, out _, out _)
+            || !IsDeliverable(target))
             return;
         if (!HasRoom)
         {
@@ -81,7 +82,8 @@ internal sealed class HintReplay(ShardForHints shard) : IScanVisitor, IResumable
         if (!RowView.TryDecode(version, record.Row, out RowView row))
             return;
         _bytesLeft -= record.Row.Length;
-        _found.Add(new HintDelivery(shard, (ushort)_partition, target, record.Key.ToArray(), version, record.Row.ToArray(), row.Digest));
+        _found.Add(new HintDelivery(
+            shard, (ushort)_partition, target, record.Key.ToArray(), version, record.Row.ToArray(), row.Digest));
     }
 
     private bool HasRoom => _inFlight + _found.Count < shard.Options.HintReplaysMax && _bytesLeft > 0 && !shard.Operations.IsFull;
@@ -101,7 +103,7 @@ internal sealed class HintReplay(ShardForHints shard) : IScanVisitor, IResumable
     {
         foreach (ushort target in shard.Hints.WaitingBytes.Keys)
         {
-            // A new map may give other recipients to the hints for a node that is still down, or gone.
+            // A new cluster map may redirect the hints of a target that is still down to other replicas.
             if (shard.View.IsUp(target) || Map.Epoch != _walkedEpoch)
                 return true;
         }

@@ -1,5 +1,5 @@
-// The hints that this node stores as a fallback for replicas that are down. A coordinator's WritePhase sends a hint,
-// ReplicaRequests passes it here, and HintReplay delivers it later.
+// Stores hints, the writes that this node keeps on behalf of a replica that is down (the target). A write's coordinator
+// sends the hint here, and HintReplay delivers it later.
 //
 // A hint is a row in an unreplicated keyspace of this shard's log, in the partition of its key, with the name
 //
@@ -30,7 +30,8 @@ namespace Torc.Node.Replication.Hints;
 /// The result of offering a hint. If a newer write has superseded it, the winner is that write's version.
 /// </summary>
 /// <param name="Waits">
-/// Offer it again after <paramref name="Cold"/> has finished, or, if that is null, when the log has space.
+/// Whether the hint must be offered again, after the disk read <paramref name="Cold"/> has finished or, if that is
+/// null, when the log has space.
 /// </param>
 internal readonly record struct HintResult(WriteStatus Status, Version Winner, bool Waits = false, ColdRead? Cold = null)
 {
@@ -43,7 +44,10 @@ internal sealed class HintStore(ShardForHints shard) : IScanVisitor
     private const int RecordsPerScan = 256;
     private const int CacheShareDivisor = 16;
 
-    /// <summary>Peers dial a missing node at least once a second, and the handshake takes some more time.</summary>
+    /// <summary>
+    /// How long after startup running peers may still be connecting. They dial a missing node at least once a second,
+    /// and the handshake takes some more time.
+    /// </summary>
     private const int ConnectingMsMax = 1_500;
 
     /// <summary>Corruption may be transient, so this many scans must fail before hints are discarded.</summary>
@@ -141,7 +145,8 @@ internal sealed class HintStore(ShardForHints shard) : IScanVisitor
         if (!shard.View.IsFormed || hint.Target == shard.View.Self || isClosed || !AcceptsHintsFor(hint.Target))
             return Refuse(hint.Target, partition);
         RecordKey key = KeyOf(partition, hint.Target, hint.Keyspace, hint.Key);
-        FindOutcome found = shard.Rows.Read(key, finished, shard.Outbox, out RowView stored, out RecordView record, out ColdRead? cold);
+        FindOutcome found = shard.Rows.Read(
+            key, finished, shard.Outbox, out RowView stored, out RecordView record, out ColdRead? cold);
         if (found == FindOutcome.Cold)
             return new HintResult(WriteStatus.Refused, Version.None, Waits: true, cold);
         long before = found == FindOutcome.Found ? BytesOf(key.Key, stored.Encoded) : 0;

@@ -9,7 +9,7 @@ namespace Torc.Node.Replication.Hints;
 /// <summary>What a shard provides for hinted handoff, besides <see cref="ShardCore"/>.</summary>
 internal sealed class ShardForHints(Shard shard) : ShardCore(shard)
 {
-    // This protocol's own state.
+    // The shard's hinted handoff state.
     public HintReplay HintReplay => Shard.HintReplay; // delivers the hints when their target is up again
     public HintStore Hints => Shard.Hints; // writes stored for replicas that are down
 
@@ -17,7 +17,8 @@ internal sealed class ShardForHints(Shard shard) : ShardCore(shard)
     public GcWatermarks GcWatermarks => Shard.GcWatermarks; // the timestamps up to which tombstones may be removed
 
     // The shard's state and functions.
-    // Stores a write that other replicas already have. A retry passes the disk read that it has waited for.
+    // Stores a write that other replicas already have. If the call needs a disk read, the caller retries it with the
+    // completed read as "finished".
     public ApplyResult ApplyReplicated(in RecordKey key, in RowView delta, ColdRead? finished) =>
         Shard.ApplyReplicated(key, delta, finished);
 }

@@ -9,9 +9,10 @@ namespace Torc.Node.Replication.Feeds.Lifecycle;
 internal sealed class DropTask(ShardForFeeds shard, FeedDefinition feed)
     : KeyWalkTask(shard, feed, FeedKeys.OutboxKeyspace, PatternOfOutboxes(feed), PurgeCommand)
 {
+    // The first command deletes one stream, and the second one outbox.
     public const string CloseCommand = "torc.feed.close", PurgeCommand = "torc.feed.purge";
 
-    private long _lastEntryMs; // no entry ID in the deleted streams has a later millisecond part
+    private long _lastEntryMs; // the latest time in any entry ID of the deleted streams
 
     protected override void Begin() => RunOnStreams(CloseCommand, lastMs =>
     {
@@ -19,6 +20,7 @@ internal sealed class DropTask(ShardForFeeds shard, FeedDefinition feed)
         WalkFrom(partition: 0);
     });
 
+    // Called as the scan for outboxes finishes partitions. Setting Progress reports that the drop is complete.
     protected override void OnWalked(int partitions)
     {
         if (partitions == Shard.ClusterPartitionCount)

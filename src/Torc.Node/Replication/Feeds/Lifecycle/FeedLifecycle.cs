@@ -1,8 +1,8 @@
 // Moves change feeds through their states: it starts them, takes their snapshots, and cleans up after a drop.
 //
-// The first shard of the first control-plane voter that is up (the driver) does the work. Everything that a driver has
-// to know is in the cluster map, and every step can be repeated, so another node continues after a crash, and two
-// drivers do no harm. The control plane proposes the map that records a finished step.
+// One node, the driver, does the work on its first shard. It is the first live node among the voters (the nodes that
+// decide the cluster map). Finished steps are recorded in the map, and every step can be repeated, so another node can
+// continue after a crash, and two drivers do no harm.
 
 using Torc.Core.Feeds;
 using Torc.Core.Maps;

@@ -41,8 +41,8 @@ internal abstract class FeedTask(ShardForFeeds shard, FeedDefinition feed)
     }
 
     /// <summary>
-    /// Whether the task may start. By default, it waits until no transaction that uses the feed's previous state can
-    /// reach a quorum.
+    /// Whether the task may start. By default, it waits until so many replicas have the cluster map with the feed's
+    /// current state that no transaction can commit under an older map.
     /// </summary>
     protected virtual bool MayBegin() => FeedLifecycle.IsAdopted(shard.NodeView, shard.MapEpochInShards, _epoch);
 
@@ -85,7 +85,9 @@ internal abstract class FeedTask(ShardForFeeds shard, FeedDefinition feed)
         }
     }
 
-    /// <summary>Logs why the task is held up, unless it has just begun or has recently done so.</summary>
+    /// <summary>
+    /// Logs why the task is delayed, at most once per warning interval, and not during the first interval.
+    /// </summary>
     protected void Warn(string reason)
     {
         if (shard.Now.MonotonicMicros < _nextWarningMicros)

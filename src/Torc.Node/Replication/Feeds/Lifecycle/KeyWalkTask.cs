@@ -59,6 +59,7 @@ internal abstract class KeyWalkTask(
             for (int index = 0; index < count; index++)
             {
                 ReadOnlySpan<byte> key = reader.Bulk();
+                // Skip the streams in which change feeds store their entries.
                 if (FeedKeys.IsReserved(key))
                     continue;
                 _keys.Enqueue((key.ToArray(), page));

@@ -19,7 +19,10 @@ namespace Torc.Node.Replication.Feeds.Lifecycle;
 
 internal sealed class StartBarrier(ShardForFeeds shard, CatchUp catchUp)
 {
-    /// <summary>Most exchanges only compare two equal Merkle roots, so more can run at once than in a repair.</summary>
+    /// <summary>
+    /// The most concurrent exchanges (anti-entropy sessions). Most only compare two equal Merkle roots, so the limit is
+    /// higher than for ordinary repair.
+    /// </summary>
     private const int ExchangesMax = 32;
 
     private readonly Queue<ushort> _toPull = new();
@@ -71,6 +74,7 @@ internal sealed class StartBarrier(ShardForFeeds shard, CatchUp catchUp)
         {
             _pulling.Remove(ended);
             _pulledOffset = shard.Store.AppendedOffset;
+            // Retry unless the exchange has compared all rows with every other replica.
             if (!ended.ComparedEverything || ended.UnaskedSources.Any())
                 _toPull.Enqueue(ended.Partition);
         }

@@ -47,6 +47,7 @@ internal sealed class StartTask(ShardForFeeds shard, FeedDefinition feed) : Feed
         return false;
     }
 
+    // Creates the streams, and then reports the step as finished, so that the feed moves to its next state.
     protected override void Begin() => RunOnStreams(OpenCommand, _ => Progress = new(Feed.Id, Feed.State));
 
     private void BeginStep(ulong epoch, BarrierStep step)

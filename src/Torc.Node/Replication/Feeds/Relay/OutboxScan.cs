@@ -6,9 +6,9 @@ using Torc.Storage;
 namespace Torc.Node.Replication.Feeds.Relay;
 
 /// <summary>
-/// Finds the outboxes (rows with a key's undelivered change feed entries) that the <see cref="OutboxTracker"/> is
-/// missing, by scanning the partitions in which the store counts more than the tracker does. That happens after a
-/// restart, and when the tracker has been full.
+/// Finds stored outboxes (rows with a key's undelivered change feed entries) that are missing from the in-memory
+/// <see cref="OutboxTracker"/>, as happens after a restart or when the tracker was full. It scans the partitions in
+/// which the store counts more outboxes than the tracker does.
 /// </summary>
 internal sealed class OutboxScan(ShardForFeeds shard, OutboxTracker tracker) : IScanVisitor, IResumable
 {

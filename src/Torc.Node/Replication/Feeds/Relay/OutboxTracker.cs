@@ -165,7 +165,7 @@ internal sealed class OutboxTracker(ShardForFeeds shard)
         _byDueTime.AddLast(node);
         outbox.DueMicros = NextRepeat();
         Report(outbox, isRepeat: true);
-        // This replica may have missed the batch that emptied the outbox. A quorum read repairs that.
+        // This replica may have missed the write that emptied the outbox. A quorum read repairs that.
         bool isUnchanged = outbox.LastRepeatedVersion == outbox.Report.Version;
         outbox.LastRepeatedVersion = outbox.Report.Version;
         if (!isUnchanged || _repairs >= RepairsMax || !shard.IsInSync(outbox.Partition))

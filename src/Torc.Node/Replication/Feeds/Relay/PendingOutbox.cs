@@ -4,8 +4,8 @@ namespace Torc.Node.Replication.Feeds.Relay;
 
 /// <summary>
 /// An outbox (a key's undelivered change feed entries) that a <see cref="StreamRelay"/> has yet to move into the feed's
-/// stream. It is in the relay's queue, in its current write batch, or in the slower transaction that takes over when
-/// batches fail.
+/// stream. The relay moves many outboxes in one atomic batch, and falls back to a slower transaction for an outbox that
+/// fails repeatedly.
 /// </summary>
 internal sealed class PendingOutbox(ClaimedKey id, OutboxReport report)
 {

@@ -47,13 +47,13 @@ internal sealed class RelayBatch(ShardForFeeds shard, StreamRelay relay)
 
     private RelayDraft Draft => shard.FeedRelays.Draft; // the scratch space in which the batch's rows are built
 
-    private FetchedRows Fetched => shard.Transactions.Fetched;
+    private FetchedRows Fetched => shard.Transactions.Fetched; // the cached copies of other shards' rows
 
     private long PhaseMs => (shard.Now.MonotonicMicros - _sinceMicros) / Instant.MicrosPerMs;
 
     /// <summary>
-    /// Whether a transaction has locked the stream at its coordinator (a hold) without claiming it, so that the usual
-    /// check for older claims misses it. The batch waits for that transaction, because a commit would abort it.
+    /// Whether a pessimistic transaction has locked (holds) the stream without also claiming it. Draft.Check misses
+    /// such a lock. The batch waits for that transaction, because committing now would abort it.
     /// </summary>
     private bool IsStreamHeld => shard.KeyGate.HolderOf(relay.Id.GateKey) is HoldOperation
         && !shard.Commits.Claims.HasOlder(relay.Id.GateKey, LowestPriority, own: Claimants.Hold, others: Claimants.None);
@@ -96,6 +96,7 @@ internal sealed class RelayBatch(ShardForFeeds shard, StreamRelay relay)
     /// <summary>Whether an outbox is worth waiting for. If so, this requests its copy and renews its claim.</summary>
     private bool MustWait(PendingOutbox outbox, Obstacle obstacle)
     {
+        // Keep the rows that were just copied from this node's other shards, until DropCopies.
         Fetched.TakeLocalCopies(_copies);
         if (outbox.IsClaimed)
             Claim(outbox.Id);

@@ -87,8 +87,8 @@ internal sealed class RelayDraft(ShardForFeeds shard)
     private bool TryTake(PendingOutbox outbox, TransactionRow row)
     {
         Version version = row.Base!.Value.ReadVersion;
-        // The check below rejects a row as stale if it is older than the version in which a replica reported entries. A
-        // sole replica is never stale, but may have deleted the row without a tombstone, so let its missing row pass.
+        // A row that is older than the version in the outbox's report is stale, and is rejected below. A sole replica
+        // is never stale, but it deletes rows without a tombstone, which leaves no version. Treat that as current.
         if (shard.View.Map!.MembersOf(row.Partition).Length == 1 && row.Version.IsNone)
             version = outbox.Report.Version;
         int bytesMax = RelaySteps.BytesMaxOf(shard.RecordBytesMax);

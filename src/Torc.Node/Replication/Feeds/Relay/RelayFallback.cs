@@ -4,8 +4,9 @@ using Torc.Node.Replication.Contracts;
 namespace Torc.Node.Replication.Feeds.Relay;
 
 /// <summary>
-/// Moves the outboxes (a key's undelivered change feed entries) that a <see cref="RelayBatch"/> has failed to move into
-/// the stream. It uses an ordinary transaction, which may lock its keys pessimistically.
+/// Moves outboxes (each holds a key's undelivered change feed entries) into the feed's stream after the optimistic fast
+/// path, <see cref="RelayBatch"/>, has failed. It uses an ordinary transaction, which may lock its keys. <c>relay</c>
+/// owns the stream's queue of outboxes.
 /// </summary>
 /// <remarks>
 /// That transaction keeps the stream locked while it waits for an outbox, so each outbox is first read from a quorum.
@@ -34,7 +35,7 @@ internal sealed class RelayFallback(ShardForFeeds shard, StreamRelay relay)
     {
         _reads--;
         if (ReplyReader.IsError(reply))
-            // safe, because the outbox's replicas keep reporting it to the relay until it is empty
+            // Giving up is safe, because the outbox's replicas keep reporting it to the relay until it is empty.
             relay.Forget(outbox);
         else if (ReplyReader.IsNull(reply))
             relay.OnDone(outbox, emptied: reported);

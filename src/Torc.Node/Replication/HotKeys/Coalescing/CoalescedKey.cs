@@ -88,7 +88,8 @@ internal sealed class CoalescedKey
     /// <summary>Runs a read that does not have to wait for an earlier request, sharing it if possible.</summary>
     public void Read(Request read)
     {
-        bool shares = Shard.Now.MonotonicMicros < _readsHotUntilMicros && SharedReads.MayShare(read) && SharedReads.IsWorthIt(Shard, read) && IsKeyOf(read);
+        bool shares = Shard.Now.MonotonicMicros < _readsHotUntilMicros && SharedReads.MayShare(read)
+            && SharedReads.IsWorthIt(Shard, read) && IsKeyOf(read);
         if (!shares || !(_reads[(int)read.ReadLevel] ??= new SharedReads(this)).TryTake(read))
             Shard.Route(read);
     }
@@ -117,7 +118,8 @@ internal sealed class CoalescedKey
     /// </summary>
     public bool TryEnd()
     {
-        if (IsDue || !_lane.IsUnused || Shard.Now.MonotonicMicros < _readsHotUntilMicros || Array.Exists(_reads, static reads => reads is { IsIdle: false }))
+        if (IsDue || !_lane.IsUnused || Shard.Now.MonotonicMicros < _readsHotUntilMicros
+            || Array.Exists(_reads, static reads => reads is { IsIdle: false }))
             return false;
         _name.ClearAndTrim(KeptNameBytesMax);
         foreach (SharedReads? reads in _reads)

@@ -59,7 +59,8 @@ internal sealed class CoalescedKeys(ShardForHotKeys shard, HotKeySampler sampler
     /// <summary>Whether the shard is ready to keep the requests on a key in order. Any thread may ask.</summary>
     public bool HasLane(ulong id) => Volatile.Read(ref _lanes[id % LanesMax]) == id;
 
-    public void CountCoalesced(int reads, int writes = 0, int increments = 0) => _coalesced += new CoalescingCounts(0, reads, writes, increments);
+    public void CountCoalesced(int reads, int writes = 0, int increments = 0) =>
+        _coalesced += new CoalescingCounts(0, reads, writes, increments);
 
     /// <summary>
     /// Whether a read-modify-write should make its key hot without waiting for the sampler, because it is part of a
@@ -70,6 +71,8 @@ internal sealed class CoalescedKeys(ShardForHotKeys shard, HotKeySampler sampler
         bool continues = _burst.Turn == shard.Turn && _burst.GateKey == request.GateKey;
         _burst = (shard.Turn, request.GateKey, continues ? _burst.Count + 1 : 1);
         bool isBusy = _burst.Count == BurstRequestsMin || (!continues && IsUsedByTransactions(request.GateKey));
+        // SETs and increments (MayMerge) are left to the sampler. Other commands can be batched only if they may commit
+        // together as a series of transactions.
         return isBusy && HasRoomFor(request) && !CoalescedWrites.MayMerge(request)
             && CommandSeries.MayRun(shard, request);
     }
@@ -88,10 +91,15 @@ internal sealed class CoalescedKeys(ShardForHotKeys shard, HotKeySampler sampler
     public void OnHot(Request request, Heat heat)
     {
         HotKeyOptions options = shard.Options.HotKeys;
-        if (!options.Coalesces || request.Policy != KeyspacePolicy.Lww || shard.View is not { NotMemberError: null, Map.Level: >= ClusterLevel.HotKeys })
+        // Only last-writer-wins (Lww) databases are coalesced.
+        if (!options.Coalesces || request.Policy != KeyspacePolicy.Lww
+            || shard.View is not { NotMemberError: null, Map.Level: >= ClusterLevel.HotKeys })
             return;
-        heat &= (SharedReads.IsWorthIt(shard, request) ? Heat.Reads : Heat.None) | (CoalescedWrites.IsWorthIt(shard, request) ? Heat.Writes : Heat.None);
-        if (heat == Heat.None || (_byId.GetValueOrDefault(request.GateKey) ?? (_all.Count < options.KeysMax ? Add(request) : null)) is not { } key)
+        heat &= (SharedReads.IsWorthIt(shard, request) ? Heat.Reads : Heat.None)
+            | (CoalescedWrites.IsWorthIt(shard, request) ? Heat.Writes : Heat.None);
+        if (heat == Heat.None
+            || (_byId.GetValueOrDefault(request.GateKey)
+                ?? (_all.Count < options.KeysMax ? Add(request) : null)) is not { } key)
             return;
         key.OnHot(heat, shard.Deadline(options.CoolingMs));
         sampler.Sketch.SetCoalesced(key.Id, isCoalesced: true);

@@ -21,7 +21,9 @@ namespace Torc.Node.Replication.HotKeys.Coalescing;
 
 internal sealed class CoalescedWrites(CoalescedKey key, KeyLane lane)
 {
-    /// <summary>A larger write is not copied into the shared request, which keeps its buffer.</summary>
+    /// <summary>
+    /// A larger write is not copied into the reused shared request, whose buffer would then stay large.
+    /// </summary>
     private const int CopiedBytesMax = 64 << 10;
 
     private readonly CommandSpec _sumSpec = key.Shard.Commands.Find(SumCommand.Name)!;
@@ -71,7 +73,9 @@ internal sealed class CoalescedWrites(CoalescedKey key, KeyLane lane)
             && key.IsKeyOf(request);
         if (_last is null && !isRead)
             _isMerged = mayMerge && !HasSubscribers(Shard);
-        else if (isRead ? !(_isMerged && mayMerge) : request.Kind != _last!.Kind || request.WriteLevel != _last.WriteLevel || (_isMerged && !mayMerge))
+        else if (isRead
+            ? !(_isMerged && mayMerge)
+            : request.Kind != _last!.Kind || request.WriteLevel != _last.WriteLevel || (_isMerged && !mayMerge))
             return false;
         else if (_isMerged && request.Kind == CommandKind.Write && MayHideRefusal(request))
             return false;
@@ -123,8 +127,8 @@ internal sealed class CoalescedWrites(CoalescedKey key, KeyLane lane)
     }
 
     /// <summary>
-    /// Answers the members from the leader's reply. It must run before the shard releases that reply, while the leader
-    /// still has its arguments.
+    /// Answers the batch's requests from the leader's reply. Call it before that reply reaches the leader's connection,
+    /// which then recycles the request and its arguments.
     /// </summary>
     /// <param name="waiting">
     /// The lane's queue. Members that must be retried individually are inserted at its front.
@@ -137,7 +141,8 @@ internal sealed class CoalescedWrites(CoalescedKey key, KeyLane lane)
         else if (IsTimeoutReply(reply))
             AnswerUnknown(reply);
         else // nothing was applied, and the error may apply only to the leader
-            waiting.InsertRange(0, _members.Where(member => member.Request != _leader).Select(static member => member with { IsAlone = true }));
+            waiting.InsertRange(0, _members.Where(member => member.Request != _leader)
+                .Select(static member => member with { IsAlone = true }));
         (_leader, _shared.Session) = (null, null);
         _members.Clear();
         _reply.Clear();
@@ -260,7 +265,8 @@ internal sealed class CoalescedWrites(CoalescedKey key, KeyLane lane)
         }
         Shard.KeyStats.CountChanges(writes - 1);
         Shard.WriteCounts.Count(WriteRoute.Coalesced, writes - 1);
-        key.Registry.CountCoalesced(reads: _members.Count - writes, writes: isSum ? 0 : writes - 1, increments: isSum ? writes - 1 : 0);
+        key.Registry.CountCoalesced(
+            reads: _members.Count - writes, writes: isSum ? 0 : writes - 1, increments: isSum ? writes - 1 : 0);
     }
 
     private void Write(ByteWriter reply, bool isRead, bool isSum, long number, ReadOnlySpan<byte> value)

@@ -42,7 +42,8 @@ internal sealed class CommandSeries : TransactionSeries
         request is { Kind: CommandKind.ReadModifyWrite, WriteLevel: ConsistencyLevel.Quorum, RequestId.IsNone: true }
         && request.Keyspace < KeyspaceSettings.UserKeyspacesMax && !request.Spec.Has(CommandFlags.UpdatesRange)
         && !request.Spec.Has(CommandFlags.NoMulti) // memcached's commands derive CAS values from the final version
-        && !ReferenceEquals(request.Spec.Name, HoldCommands.Rewrite) // a rewrite must replicate the whole row
+        // This internal command brings a quorum up to date by writing the whole row again, which a patch cannot do.
+        && !ReferenceEquals(request.Spec.Name, HoldCommands.Rewrite)
         && shard.View.Map is { Level: >= ClusterLevel.AtomicCommits, ReplicasPerPartition: > 1 }
         && (shard.IsInSync(request.Partition) || shard.View.Map.Level >= ClusterLevel.TransactionHomes)
         && request.Session?.Broker.ReadTracker is null; // CLIENT TRACKING NOLOOP needs to know the client of each write.
@@ -71,6 +72,7 @@ internal sealed class CommandSeries : TransactionSeries
         Request request = _requests[index];
         byte database = _key.Shard.View.Map!.StorageIds.DatabaseOf(request.Keyspace);
         traits &= HasSameSessionAsPrevious(index) ? traits : ~CallTraits.SameConnection;
+        // A portable call is a transaction's wire format. This one carries no ACL user or rules.
         PortableCall.WriteHeader(to, traits, user: default, rules: 0, commands: 1);
         PortableCall.WriteCommand(to, database, request.Protocol, request.Arguments);
         return !request.Spec.Has(CommandFlags.Internal);
@@ -97,8 +99,8 @@ internal sealed class CommandSeries : TransactionSeries
                 shard.Notify(request, KeyEvents.OfEviction(true));
             shard.Notify(request, _results[index].Events);
             ReadOnlySpan<byte> reply = _replies.Written[StartOf(index).._results[index].End];
-            // A ready reply is sent without waiting for the local log. If the shard waits for disk syncs, the commit is
-            // already durable.
+            // isReady sends the reply without waiting for the local log. That is safe if commits wait for fsync
+            // (WaitsForSync), because this commit is then already durable.
             shard.Replies.Send(request, reply, refused: false, isReady: shard.WaitsForSync);
         }
         _replies.Dispose();

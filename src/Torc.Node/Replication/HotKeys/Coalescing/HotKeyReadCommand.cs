@@ -7,9 +7,9 @@ using Torc.Protocols.Resp;
 namespace Torc.Node.Replication.HotKeys.Coalescing;
 
 /// <summary>
-/// The internal command <c>torc.round key digest</c>, a read by a node that caches the row of a hot key
-/// (<see cref="ReadRound"/>). The digest is a u64. The reply is null if the row is too large, and otherwise one of
-/// these strings:
+/// The internal command <c>torc.round key digest</c>, a conditional read by a node that caches the row of a hot key.
+/// The digest is a u64 hash of the cached row. The reply is null if the row is too large, and otherwise one of these
+/// strings:
 /// </summary>
 /// <remarks>
 /// <code>
@@ -51,7 +51,8 @@ public static class HotKeyReadCommand
         wallMs = from.ReadInt64();
         hasChanged = from.Remaining > 0;
         newRow = default;
-        return !from.Failed && (!hasChanged || (RowView.TryDecode(from.ReadVersion(), from.TakeRest(), out newRow) && !from.Failed));
+        return !from.Failed
+            && (!hasChanged || (RowView.TryDecode(from.ReadVersion(), from.TakeRest(), out newRow) && !from.Failed));
     }
 
     private static void OnRead(in ReadContext context)

@@ -44,7 +44,7 @@ internal sealed class KeyLane : IReplyListener
     private readonly List<Waiter> _deferred = []; // in a scan, waiters of connections that are already in the batch
     private readonly List<Request> _readyReads = [];
     private readonly Dictionary<Session, LaneClient> _clients = [];
-    private long _scans;
+    private long _scans; // counts the calls of Scan, each of which is one pass over the waiters
     private long _progressMicros; // when a write last finished without a timeout
     private bool _needsScan; // a waiter may have become runnable since the last scan
     private int _writesInFlight;

@@ -59,7 +59,7 @@ internal sealed class ReadRound(CoalescedKey key) : IReplyListener
     {
         _reply.Write(reply);
         (HasReply, IsReady) = (true, isReady);
-        key.Wake();
+        key.Wake(); // schedules the waiting reads to be answered
     }
 
     /// <summary>

@@ -60,7 +60,8 @@ internal sealed class SharedReads(CoalescedKey key)
 
     /// <summary>Whether sharing reads is useful. It is not if the local replica can answer alone.</summary>
     public static bool IsWorthIt(ShardCore shard, Request request) => shard.View.Map is { Nodes.Count: > 1 } map
-        && (!map.IsReplica(request.Partition, shard.View.Self) || Levels.Required(request.ReadLevel, map.ReplicasPerPartition) > 1);
+        && (!map.IsReplica(request.Partition, shard.View.Self)
+            || Levels.Required(request.ReadLevel, map.ReplicasPerPartition) > 1);
 
     public bool TryTake(Request request)
     {
@@ -93,7 +94,9 @@ internal sealed class SharedReads(CoalescedKey key)
         if (_waiting.Count == 0)
             return;
         bool isAwaited = Answered < _coveredReads;
-        if ((isAwaited && Shard.Now.MonotonicMicros - _askedMicros <= Shard.Options.SpeculativeReadMs * Instant.MicrosPerMs) || FreeRound() is not { } next)
+        if ((isAwaited
+                && Shard.Now.MonotonicMicros - _askedMicros <= Shard.Options.SpeculativeReadMs * Instant.MicrosPerMs)
+            || FreeRound() is not { } next)
             return;
         _lateRounds += isAwaited ? 1u : 0;
         (_coveredReads, _askedMicros) = (_readCount, Shard.Now.MonotonicMicros);
@@ -117,7 +120,8 @@ internal sealed class SharedReads(CoalescedKey key)
             return false;
         if (!_waiting.TryPeek(out Request? first))
             return true;
-        bool isSame = request.Spec.Number == first.Spec.Number && request.Protocol == first.Protocol && request.Arguments.Count == first.Arguments.Count;
+        bool isSame = request.Spec.Number == first.Spec.Number && request.Protocol == first.Protocol
+            && request.Arguments.Count == first.Arguments.Count;
         for (int index = 1; isSame && index < first.Arguments.Count; index++)
             isSame = request.Arguments[index].SequenceEqual(first.Arguments[index]);
         return isSame;

@@ -18,7 +18,8 @@ internal static class SumCommand
 
     public readonly record struct Sums(long Total, long Lowest, long Highest)
     {
-        public Sums With(long increment) => new(Total + increment, Math.Min(Lowest, Total + increment), Math.Max(Highest, Total + increment));
+        public Sums With(long increment) =>
+            new(Total + increment, Math.Min(Lowest, Total + increment), Math.Max(Highest, Total + increment));
     }
 
     /// <summary>Whether a request is an increment that can be part of a sum.</summary>

@@ -4,9 +4,9 @@ namespace Torc.Node.Replication.HotKeys.Detection;
 /// Finds the keys whose requests often wait for an earlier request of their own pipeline, as a read waits for a write.
 /// </summary>
 /// <remarks>
-/// Replies leave in order, so each such wait stalls a whole pipeline for a round trip. That lowers the request rate,
-/// and <see cref="HotKeySampler"/> would find these keys late or never. A key that collides with a slot's owner
-/// decrements its count (a majority vote), so the key with the majority of the delays keeps the slot.
+/// Replies leave in order, so each such wait stalls a whole pipeline for a round trip. That lowers the request rate, so
+/// detecting hot keys by their rate would find these keys late or never. Keys that hash to the same slot compete by
+/// Boyer-Moore majority vote: a different key decrements the count, and takes over the slot once it is zero.
 /// </remarks>
 internal sealed class DelayCounts
 {

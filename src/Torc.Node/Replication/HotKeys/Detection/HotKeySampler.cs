@@ -38,11 +38,12 @@ internal sealed class HotKeySampler(ShardForHotKeys shard)
 
     private const double MicrosPerSecond = 1e6, NanosPerMicro = 1e3;
 
+    // The random seed combines the ID of this process run (its incarnation) and the shard.
     private Sampler _sampler = new(StableHash.Combine(shard.Identity.Incarnation, (ulong)shard.Index));
     private long _windowStartMicros;
     private double _seconds;
 
-    public KeySketch Sketch { get; } = new();
+    public KeySketch Sketch { get; } = new(); // a fixed-size table of the keys with the highest load
 
     /// <summary>
     /// The approximate period over which <see cref="Sketch"/> has summed its statistics. Thread-safe.
@@ -75,6 +76,7 @@ internal sealed class HotKeySampler(ShardForHotKeys shard)
         int index = AddKeyToSketches(sample, request.Keyspace, request.Key);
         Add(sample, new KeyLoad(IsCall(request) ? 1 : 0, BytesOf(request.Arguments), 0));
         request.SampleWeight = (ushort)sample.Weight;
+        // Only requests that could be coalesced with others count toward making the key hot.
         bool isBatched = CoalescedWrites.MayMerge(request) || CommandSeries.MayRun(shard, request);
         Heat kind = SharedReads.MayShare(request) ? Heat.Reads : isBatched ? Heat.Writes : Heat.None;
         heat = Sketch.CountRecent(index, kind, sample.Weight);
@@ -91,7 +93,9 @@ internal sealed class HotKeySampler(ShardForHotKeys shard)
             return Begin(key.Keyspace, key.Key, use == RecordUse.Write, weight);
         if (message.Kind is not (PeerMessageKind.Forward or PeerMessageKind.IdentifiedForward))
             return default;
-        ReadOnlySpan<byte> body = message.Kind == PeerMessageKind.Forward ? message.Body : IdentifiedForwardMessage.ForwardBodyOf(message.Body);
+        ReadOnlySpan<byte> body = message.Kind == PeerMessageKind.Forward
+            ? message.Body
+            : IdentifiedForwardMessage.ForwardBodyOf(message.Body);
         bool hasKey = ForwardMessage.TryReadKey(body, out byte keyspace, out ReadOnlySpan<byte> name)
             && ForwardMessage.KindOf(body)
             is CommandKind.Read or CommandKind.Write or CommandKind.ReadModifyWrite or CommandKind.Lock;
@@ -101,7 +105,8 @@ internal sealed class HotKeySampler(ShardForHotKeys shard)
     /// <summary>
     /// Starts a sample of the time spent on a hot key's queued requests, which are sent and answered in batches.
     /// </summary>
-    public Sample Begin(byte keyspace, ReadOnlySpan<byte> key, bool isWrite) => Begin(keyspace, key, isWrite, _sampler.Take(RatioMax));
+    public Sample Begin(byte keyspace, ReadOnlySpan<byte> key, bool isWrite) =>
+        Begin(keyspace, key, isWrite, _sampler.Take(RatioMax));
 
     /// <summary>
     /// Samples a client's command that has already run inside a transaction, without its CPU time. Call it only after
@@ -139,7 +144,9 @@ internal sealed class HotKeySampler(ShardForHotKeys shard)
         if (now - _windowStartMicros < options.WindowMs * Instant.MicrosPerMs)
             return;
         double seconds = (now - _windowStartMicros) / MicrosPerSecond, kept = DecaySeconds / (DecaySeconds + seconds);
-        Sketch.Decay(kept, hotThreshold: Math.Max(options.RequestsPerSecondMin * seconds, ratio == 1 ? 1 : HotSamplesMin * ratio));
+        Sketch.Decay(
+            kept,
+            hotThreshold: Math.Max(options.RequestsPerSecondMin * seconds, ratio == 1 ? 1 : HotSamplesMin * ratio));
         (_seconds, _windowStartMicros) = ((_seconds + seconds) * kept, now);
     }
 
@@ -154,7 +161,8 @@ internal sealed class HotKeySampler(ShardForHotKeys shard)
     /// Whether a request adds to its key's request count. A transaction sends several internal requests per key, of
     /// which only the first counts. Requests for the chunks of a large value never count.
     /// </summary>
-    private static bool IsCall(Request request) => request.Kind == CommandKind.Lock ? !HoldCommands.IsForHeldKey(request.Spec) : KeyLane.IsOrdered(request);
+    private static bool IsCall(Request request) =>
+        request.Kind == CommandKind.Lock ? !HoldCommands.IsForHeldKey(request.Spec) : KeyLane.IsOrdered(request);
 
     private Sample Begin(Request? request)
     {

@@ -51,7 +51,8 @@ internal sealed class HotKeyTracking(TrackingRequest request, int shards, Tracki
     public KeySketch[] Selected { get; } = [.. Enumerable.Range(0, shards).Select(static _ => new KeySketch())];
 
     /// <summary>One sketch per shard, for the keys in all other slots.</summary>
-    public KeySketch[] Others { get; } = [.. Enumerable.Range(0, request.Slots.Length == 0 ? 0 : shards).Select(static _ => new KeySketch())];
+    public KeySketch[] Others { get; } =
+        [.. Enumerable.Range(0, request.Slots.Length == 0 ? 0 : shards).Select(static _ => new KeySketch())];
 
     public KeySketch SketchOf(int shard, int slot) =>
         request.Slots.Length == 0 || request.Slots.AsSpan().BinarySearch((ushort)slot) >= 0 ? Selected[shard] : Others[shard];
