@@ -38,7 +38,7 @@ public sealed class AccessControl(TorcNode node)
 
     private UserTable _fileUsers = new([User.Default(node.Commands)]);
     private CachedUsers? _cached;
-    private bool _isRescued;
+    private bool _isRescued; // set by EnterRescueMode
 
     /// <summary>Whether clients may run commands without logging in.</summary>
     public bool IsOpen => Users.Table.AllowsAnonymous;
@@ -65,7 +65,8 @@ public sealed class AccessControl(TorcNode node)
     public LimitedUsers RateLimitedUsers { get; } = new(node);
 
     /// <summary>Whether the cluster map defines users that differ from this node's ACL file.</summary>
-    public bool IsFileOverridden => File is not null && !_isRescued && !RuleText.Write(Users.WithoutRequirePass).AsSpan().SequenceEqual(RuleText.Write(_fileUsers));
+    public bool IsFileOverridden => File is not null && !_isRescued
+        && !RuleText.Write(Users.WithoutRequirePass).AsSpan().SequenceEqual(RuleText.Write(_fileUsers));
 
     /// <summary>
     /// Whether <c>requirepass</c> is ignored, because the ACL rules of <c>default</c> do not say <c>nopass</c>.
@@ -106,7 +107,9 @@ public sealed class AccessControl(TorcNode node)
             return problem;
         _fileUsers = content.Users;
         Volatile.Write(ref _cached, null);
-        return content is { DefinesNoUser: true, IsBlank: false } && FileAllowsAnonymous ? RuleText.NoUsersError(file.Name) : null;
+        return content is { DefinesNoUser: true, IsBlank: false } && FileAllowsAnonymous
+            ? RuleText.NoUsersError(file.Name)
+            : null;
     }
 
     /// <summary>
@@ -152,13 +155,15 @@ public sealed class AccessControl(TorcNode node)
     }
 
     /// <summary>Whether anybody can log in as this user, with any password.</summary>
-    public bool NeedsNoPassword(string user) => Users.Table.Find(AclStrings.OfText(user)) is { IsOn: true, NeedsNoPassword: true };
+    public bool NeedsNoPassword(string user) =>
+        Users.Table.Find(AclStrings.OfText(user)) is { IsOn: true, NeedsNoPassword: true };
 
     /// <summary>
     /// Checks a password. It is hashed even if the user does not exist, so that timing does not reveal valid user
     /// names.
     /// </summary>
-    internal bool Accepts(User? user, ReadOnlySpan<byte> password) => (user ?? Users.Table.Default).Accepts(password) && user is not null;
+    internal bool Accepts(User? user, ReadOnlySpan<byte> password) =>
+        (user ?? Users.Table.Default).Accepts(password) && user is not null;
 
     /// <summary>The value of <see cref="Users"/> while this node uses the given map.</summary>
     internal EffectiveUsers EffectiveUnder(ClusterMap map) => Resolve(map, node.Host.Passwords, Users);
@@ -167,7 +172,8 @@ public sealed class AccessControl(TorcNode node)
     /// Returns the users that a map defines for this node. Unlike <see cref="EffectiveUnder"/>, this returns the
     /// cluster's users even in rescue mode.
     /// </summary>
-    internal EffectiveUsers UsersDefinedBy(ClusterMap map) => new(map.Users, _fileUsers, _isRescued ? [] : node.Host.Passwords, node.Commands);
+    internal EffectiveUsers UsersDefinedBy(ClusterMap map) =>
+        new(map.Users, _fileUsers, _isRescued ? [] : node.Host.Passwords, node.Commands);
 
     /// <summary>Returns the users that the ACL file defines, or null and the problem.</summary>
     internal UserFileContent? ReadFile(out string problem) => File!.Read(out problem) is { } bytes

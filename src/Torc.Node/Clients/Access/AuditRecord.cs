@@ -14,7 +14,8 @@ namespace Torc.Node.Clients.Access;
 /// <param name="Origin">The context in which the command was issued: toplevel, multi, lua or http.</param>
 /// <param name="Command">The command's name as used in ACL rules.</param>
 /// <param name="Outcome"><see cref="Allowed"/>, <see cref="Failed"/> or <see cref="Denied"/>.</param>
-public sealed record AuditRecord(long WallMs, string User, string Address, long Client, string Origin, string Command, string Outcome)
+public sealed record AuditRecord(
+    long WallMs, string User, string Address, long Client, string Origin, string Command, string Outcome)
 {
     /// <summary>Recorded before the command runs, so that a disconnect or a crash cannot hide the command.</summary>
     public const string Allowed = "allowed";

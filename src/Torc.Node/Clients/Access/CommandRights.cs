@@ -18,7 +18,8 @@ internal sealed class CommandRights
     private readonly List<(int Command, byte[] First)> _firstArguments; // from rules such as +select|0
     private readonly List<string> _rules;
 
-    public CommandRights(CommandTable table) => (_table, _allowed, _firstArguments, _rules) = (table, new bool[table.Count], [], [Nothing]);
+    public CommandRights(CommandTable table) =>
+        (_table, _allowed, _firstArguments, _rules) = (table, new bool[table.Count], [], [Nothing]);
 
     public CommandRights(CommandRights other) =>
         (_table, _allowed, _firstArguments, _rules) =
@@ -71,6 +72,7 @@ internal sealed class CommandRights
             return null;
         }
         string? problem = name.StartsWith('@') ? SetCategory(name[1..], allows) : SetNamed(name, allows);
+        // ForeignAclNames lists the Redis and Valkey names that a rule may use even if Torc does not implement them.
         if (problem is not null && !(problem == Unknown && (isStored || ForeignAclNames.Contains(name))))
             return problem;
         // Store the canonical name. An earlier version would ignore a stored rule that uses an alias, and so allow a

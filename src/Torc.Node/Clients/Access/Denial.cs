@@ -4,8 +4,8 @@ using Torc.Protocols.Resp;
 namespace Torc.Node.Clients.Access;
 
 /// <summary>
-/// Listed in the order in which a command is checked. If several selectors deny a command, the one that passed the most
-/// checks supplies the reason.
+/// The ACL checks, in the order in which they run. If several of a user's selectors (permission sets) deny a command,
+/// the one that passed the most checks supplies the reason.
 /// </summary>
 public enum DenialReason
 {
@@ -39,10 +39,12 @@ internal readonly record struct Denial(DenialReason Reason, int ArgumentIndex = 
     /// <summary>The name of the reason in ACL LOG and the audit log.</summary>
     public string ReasonName => Reason.ToString().ToLowerInvariant();
 
-    public bool PassedMoreChecksThan(Denial other) => Reason > other.Reason || (Reason == other.Reason && ArgumentIndex > other.ArgumentIndex);
+    public bool PassedMoreChecksThan(Denial other) =>
+        Reason > other.Reason || (Reason == other.Reason && ArgumentIndex > other.ArgumentIndex);
 
     /// <summary>Returns the command name, key or channel that was denied.</summary>
-    public ReadOnlySpan<byte> DeniedName(CommandSpec spec, CommandBuffer arguments) => Reason == DenialReason.Command ? spec.NameBytes : arguments[ArgumentIndex];
+    public ReadOnlySpan<byte> DeniedName(CommandSpec spec, CommandBuffer arguments) =>
+        Reason == DenialReason.Command ? spec.NameBytes : arguments[ArgumentIndex];
 
     /// <summary>The error that Redis 7.2 and later return.</summary>
     public string Error(User user, CommandSpec spec, CommandOrigin origin) =>

@@ -16,12 +16,15 @@ internal sealed class EffectiveUsers
     /// <param name="fileUsers">The users of the node's ACL file, or only <c>default</c> if it has no file.</param>
     /// <param name="passwords">The node's <c>requirepass</c> passwords.</param>
     /// <param name="commands">The node's command table.</param>
-    public EffectiveUsers(ReadOnlyMemory<byte>? stored, UserTable fileUsers, IReadOnlyList<byte[]> passwords, CommandTable commands)
+    public EffectiveUsers(
+        ReadOnlyMemory<byte>? stored, UserTable fileUsers, IReadOnlyList<byte[]> passwords, CommandTable commands)
     {
         (_stored, _passwords, IsProvisional) = (stored ?? default, passwords, stored is null);
         WithoutRequirePass = AreFromCluster ? UserTable.Decode(_stored.Span, commands) : fileUsers;
         Table = passwords.Count > 0 && WithoutRequirePass.Default.NeedsNoPassword
-            ? WithoutRequirePass.With(WithoutRequirePass.Default.With(passwords.Select(static password => "#" + User.HashOf(password)), allChannelsByDefault: false, out _)!)
+            ? WithoutRequirePass.With(WithoutRequirePass.Default.With(
+                passwords.Select(static password => "#" + User.HashOf(password)),
+                allChannelsByDefault: false, out _)!)
             : WithoutRequirePass;
     }
 
@@ -49,6 +52,7 @@ internal sealed class EffectiveUsers
     {
         if (wasProvisional && AreFromCluster)
             return user.Name == User.DefaultName && Table.AllowsAnonymous ? Table.Default : null;
+        // A user who was deleted and then recreated under the same name has a different CreatedEpoch.
         return Table.Find(user.Name) is { } current && current.CreatedEpoch == user.CreatedEpoch ? current : null;
     }
 }

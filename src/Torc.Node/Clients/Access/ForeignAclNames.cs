@@ -2,7 +2,7 @@ namespace Torc.Node.Clients.Access;
 
 /// <summary>
 /// Commands and categories of Redis 8 and Valkey 9 that an ACL rule may name even if Torc does not implement them, so
-/// that you can bring your users along. Any other unknown name is refused, because it is probably a typing mistake.
+/// that existing ACL files still load. Any other unknown name is refused, because it is probably a typing mistake.
 /// </summary>
 internal static class ForeignAclNames
 {

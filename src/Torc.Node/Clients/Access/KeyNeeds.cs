@@ -36,13 +36,16 @@ internal sealed class KeyNeeds
     /// Returns null for a command without keys. That includes sharded pub/sub commands, whose key specs describe
     /// channels.
     /// </summary>
-    public static KeyNeeds? Of(CommandSpec spec) => spec.Keys.IsNone || spec.KeySpecFlags is ["not_key"] ? null : new KeyNeeds(spec);
+    public static KeyNeeds? Of(CommandSpec spec) =>
+        spec.Keys.IsNone || spec.KeySpecFlags is ["not_key"] ? null : new KeyNeeds(spec);
 
     /// <param name="key">The zero-based index of the key among the command's keys.</param>
     /// <param name="arguments">The buffer that contains the command.</param>
     /// <param name="from">The index of the command's name in the buffer.</param>
     public KeyRights Of(int key, CommandBuffer arguments, int from) =>
-        _flagsFromArguments is null ? _rightsByKey[Math.Min(key, _rightsByKey.Length - 1)] : Of(_flagsFromArguments(arguments, from));
+        _flagsFromArguments is null
+            ? _rightsByKey[Math.Min(key, _rightsByKey.Length - 1)]
+            : Of(_flagsFromArguments(arguments, from));
 
     private static KeyRights Of(string flags) =>
         (Has(flags, "access") ? KeyRights.Read : KeyRights.None)

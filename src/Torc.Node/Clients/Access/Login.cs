@@ -71,8 +71,8 @@ public sealed class Login
     internal bool IsChangingUsers { get; set; }
 
     /// <summary>
-    /// This connection disabled its own user. Unlike the user's other connections it may still change the cluster map,
-    /// so that a setup script can continue after <c>ACL SETUSER default off</c>.
+    /// Whether this connection disabled its own user. Unlike the user's other connections, it may still change users
+    /// and other cluster configuration, so that a setup script can continue after <c>ACL SETUSER default off</c>.
     /// </summary>
     internal bool HasDisabledItself { get; set; }
 
@@ -86,7 +86,9 @@ public sealed class Login
             return;
         User? user = FindUserIn(users);
         _session.CloseAfterOutput |= user is null;
-        SetUser(users, user ?? new User(UserName, ulong.MaxValue, _session.Node.Commands, hasAllChannels: false), _state.IsLoggedIn);
+        SetUser(
+            users, user ?? new User(UserName, ulong.MaxValue, _session.Node.Commands, hasAllChannels: false),
+            _state.IsLoggedIn);
     }
 
     /// <summary>
@@ -198,7 +200,8 @@ public sealed class Login
         if (!IsAuthenticated && !request.Spec.Has(CommandFlags.NoAuth))
         {
             reply.Error("NOAUTH Authentication required."u8);
-            _access.Audit?.Invoke(CreateAuditRecord(request, origin, AuditRecord.Denied) with { Reason = "noauth", Arguments = [] });
+            _access.Audit?.Invoke(
+                CreateAuditRecord(request, origin, AuditRecord.Denied) with { Reason = "noauth", Arguments = [] });
             return false;
         }
         if (Authorize(request, origin) is { IsNone: false } denial)
@@ -246,10 +249,12 @@ public sealed class Login
     /// </summary>
     internal void OnFailed(Request request, ReadOnlySpan<byte> reply)
     {
-        if (_access.Audit is not { } audit || request.Spec is not { IsAudited: true } spec || reply.StartsWith("-NOPERM"u8) || !IsAuthenticated)
+        if (_access.Audit is not { } audit || request.Spec is not { IsAudited: true } spec
+            || reply.StartsWith("-NOPERM"u8) || !IsAuthenticated)
             return;
         string error = Truncate(ReplyReader.ErrorText(reply));
-        audit(CreateAuditRecord(request, Origin, AuditRecord.Failed) with { Reason = spec.IsSecret is null ? error : error.Split(' ')[0] });
+        audit(CreateAuditRecord(request, Origin, AuditRecord.Failed)
+            with { Reason = spec.IsSecret is null ? error : error.Split(' ')[0] });
     }
 
     private FeedTable Feeds => _session.View.Map?.Feeds ?? FeedTable.None;

@@ -1,4 +1,5 @@
-// Authorizes a change of the cluster map against the users in the map that the change would replace.
+// Authorizes a change of the cluster map (the shared configuration, which includes the ACL users) against the users in
+// the map that the change would replace.
 //
 // The node that admitted the command may have had an outdated map, for example after a pause or a network partition.
 // The voters (the nodes that run consensus on the map) accept a proposal only as the direct successor of the map that
@@ -15,7 +16,9 @@ namespace Torc.Node.Clients.Access;
 /// <summary>A right that a command needs on all keys of a prefix.</summary>
 internal readonly record struct PrefixRight(byte[] Prefix, KeyRights Needed);
 
-/// <summary>A snapshot of one command and its caller, so the control plane can use it after the client left.</summary>
+/// <summary>
+/// A snapshot of one command and its caller, which can still be checked after the client disconnects.
+/// </summary>
 internal sealed class MapAuthorization
 {
     private const string Deleted = "NOPERM the user of this connection has been deleted or has to log in again";

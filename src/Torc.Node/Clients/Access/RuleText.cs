@@ -53,7 +53,8 @@ internal static class RuleText
             && (bare is "" or ['+' or '-' or '~' or '%' or '&', ..] || Keywords.Contains(bare)
                 || RateLimits.IsRule(bare)));
 
-    public static byte[] Write(UserTable users) => AclStrings.Bytes(string.Concat(users.All.Select(static user => user.AclLine + "\n")));
+    public static byte[] Write(UserTable users) =>
+        AclStrings.Bytes(string.Concat(users.All.Select(static user => user.AclLine + "\n")));
 
     /// <summary>
     /// Parses an ACL file. Unlike Redis, it also accepts a byte order mark, tabs, and comment lines that begin with #.
@@ -101,7 +102,8 @@ internal static class RuleText
         $"{name} defines no user, which would give every client all permissions. "
         + "Add your users, or the line 'user default on nopass ~* &* +@all' if that is what you want.";
 
-    private static string? ReadLine(string[] words, Dictionary<string, User> found, CommandTable commands, bool allChannelsByDefault)
+    private static string? ReadLine(
+        string[] words, Dictionary<string, User> found, CommandTable commands, bool allChannelsByDefault)
     {
         if (words is not ["user", string name, ..])
             return "should start with user keyword followed by the username";
@@ -111,7 +113,8 @@ internal static class RuleText
             return $"Duplicate user '{name}' found";
         if (JoinSelectors(words.Skip(2), out _) is not { } rules)
             return "Unmatched parenthesis in selector definition";
-        if (new User(name, 0, commands, allChannelsByDefault).With(rules, allChannelsByDefault, out RuleProblem? problem) is not { } user)
+        if (new User(name, 0, commands, allChannelsByDefault)
+            .With(rules, allChannelsByDefault, out RuleProblem? problem) is not { } user)
             return IsSafeToLog(problem!.Rule)
                 ? $"Error in applying operation '{problem.Rule}': {problem.Why}"
                 : $"Error in rule {rules.IndexOf(problem.Rule) + 1}: {problem.Why}";

@@ -20,7 +20,8 @@ internal sealed class Selector
     /// <summary>
     /// Creates a selector that allows no commands or keys, and either all channels or none (<c>acl-pubsub-default</c>).
     /// </summary>
-    public Selector(CommandTable table, bool hasAllChannels) => (Commands, _hasAllChannels) = (new CommandRights(table), hasAllChannels);
+    public Selector(CommandTable table, bool hasAllChannels) =>
+        (Commands, _hasAllChannels) = (new CommandRights(table), hasAllChannels);
 
     public Selector(Selector other) =>
         (Commands, _keys, _channels, _hasAllKeys, _hasAllChannels) = (
@@ -31,7 +32,8 @@ internal sealed class Selector
 
     public bool AllowsAll => _hasAllKeys && _hasAllChannels && Commands.AllowsAll;
 
-    public bool ReadsAllKeys => _hasAllKeys || _keys.Exists(static key => key.Pattern is [(byte)'*'] && key.Rights.HasFlag(KeyRights.Read));
+    public bool ReadsAllKeys =>
+        _hasAllKeys || _keys.Exists(static key => key.Pattern is [(byte)'*'] && key.Rights.HasFlag(KeyRights.Read));
 
     public IEnumerable<string> KeyRules => _hasAllKeys ? ["~*"]
         : _keys.Select(static key => key.Rights switch
@@ -41,10 +43,12 @@ internal sealed class Selector
             _ => key.Pattern is [(byte)'*'] ? "%RW~" : "~"
         } + AclStrings.Of(key.Pattern));
 
-    public IEnumerable<string> ChannelRules => _hasAllChannels ? ["&*"] : _channels.Select(static channel => "&" + AclStrings.Of(channel.Pattern));
+    public IEnumerable<string> ChannelRules =>
+        _hasAllChannels ? ["&*"] : _channels.Select(static channel => "&" + AclStrings.Of(channel.Pattern));
 
     /// <summary>The rules that recreate this selector when applied to a new one.</summary>
-    public IEnumerable<string> Rules => [.. KeyRules, .. _hasAllChannels ? ChannelRules : ChannelRules.Prepend("resetchannels"), .. Commands.Rules];
+    public IEnumerable<string> Rules =>
+        [.. KeyRules, .. _hasAllChannels ? ChannelRules : ChannelRules.Prepend("resetchannels"), .. Commands.Rules];
 
     /// <summary>Applies a rule. Returns an error message, or null on success.</summary>
     /// <param name="rule">A rule in the syntax of ACL SETUSER.</param>
@@ -144,7 +148,8 @@ internal sealed class Selector
     }
 
     private static bool HasOpenBracket(ReadOnlySpan<byte> pattern) =>
-        pattern.LastIndexOf((byte)'[') is >= 0 and int last && (!pattern[last..].Contains((byte)']') || pattern.Contains((byte)'\\'));
+        pattern.LastIndexOf((byte)'[') is >= 0 and int last
+            && (!pattern[last..].Contains((byte)']') || pattern.Contains((byte)'\\'));
 
     public bool AllowsKey(ReadOnlySpan<byte> key, KeyRights needed)
     {

@@ -4,7 +4,8 @@
 //   transaction with more commands than the limit could never run.
 // - Commands such as SELECT and AUTH are never refused, because they decide what the commands after them mean. Neither
 //   are administrative commands, so an administrator can always undo a limit.
-// - The internal connection of MIGRATE or SYNC is only charged, because a refusal would stop that command halfway.
+// - MIGRATE and SYNC work through an internal connection. Its commands count toward the limits but are never refused,
+//   because a refusal would stop the transfer halfway.
 // - Refusing a command costs almost as much as running it. So commands over the limit have a rate of their own, beyond
 //   which the connection pauses and its input waits in the socket.
 

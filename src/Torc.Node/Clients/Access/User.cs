@@ -24,7 +24,7 @@ internal sealed class User
     private readonly List<string> _hashes = []; // SHA-256 of each password, in hex
     private readonly List<Selector> _selectors;
     private ulong _rulesDigest;
-    private string? _payloadFlag; // only stored and listed, because RESTORE always validates its payload
+    private string? _payloadFlag; // the sanitize-payload ACL flag; it has no effect, as RESTORE always validates
 
     /// <summary>Creates a disabled user without passwords or permissions.</summary>
     public User(string name, ulong createdEpoch, CommandTable table, bool hasAllChannels) =>
@@ -43,8 +43,8 @@ internal sealed class User
     public string Name { get; }
 
     /// <summary>
-    /// The epoch of the cluster map in which the user was created. It distinguishes a recreated user from a deleted
-    /// user with the same name.
+    /// The version of the cluster map (the shared configuration) that created the user. It distinguishes a recreated
+    /// user from a deleted user with the same name.
     /// </summary>
     public ulong CreatedEpoch { get; private init; }
 
@@ -65,7 +65,8 @@ internal sealed class User
     public ulong RulesDigest => _rulesDigest != 0 ? _rulesDigest : _rulesDigest = StableHash.Hash64(
         AclStrings.Bytes(string.Join('\n', _selectors.SelectMany(static selector => selector.Rules.Prepend(NextSelector)))));
 
-    public IEnumerable<string> Flags => new[] { IsOn ? "on" : "off", NeedsNoPassword ? "nopass" : null, _payloadFlag }.OfType<string>();
+    public IEnumerable<string> Flags =>
+        new[] { IsOn ? "on" : "off", NeedsNoPassword ? "nopass" : null, _payloadFlag }.OfType<string>();
 
     /// <summary>The user's line in ACL LIST and in an ACL file.</summary>
     public string AclLine => string.Join(' ',
@@ -76,7 +77,8 @@ internal sealed class User
     /// The rules as stored in the cluster map. Unlike in <see cref="AclLine"/>, a pattern that ends with a parenthesis
     /// cannot be mistaken for the end of a selector.
     /// </summary>
-    public IEnumerable<string> StoredRules => OwnRules.Concat(_selectors.Skip(1).SelectMany(static selector => selector.Rules.Prepend(NextSelector)));
+    public IEnumerable<string> StoredRules =>
+        OwnRules.Concat(_selectors.Skip(1).SelectMany(static selector => selector.Rules.Prepend(NextSelector)));
 
     private IEnumerable<string> OwnRules =>
         [.. Flags, .. _hashes.Select(static hash => "#" + hash), .. _selectors[0].Rules, .. Limits.Rules];
@@ -94,14 +96,17 @@ internal sealed class User
         {
             if (rule == NextSelector)
                 user._selectors.Add(new Selector(table, hasAllChannels: false));
-            else if (!user.TryApplyToLogin(rule, out string? problem) ? user._selectors[^1].Apply(rule, isStored: true) is not null : problem is not null)
+            else if (!user.TryApplyToLogin(rule, out string? problem)
+                ? user._selectors[^1].Apply(rule, isStored: true) is not null
+                : problem is not null)
                 return null;
         }
         return user;
     }
 
     /// <summary>Whether a rule changes the user's passwords.</summary>
-    public static bool IsAboutPasswords(string rule) => rule.ToLowerInvariant() is ['>' or '<' or '#' or '!', ..] or "nopass" or "resetpass" or "reset";
+    public static bool IsAboutPasswords(string rule) =>
+        rule.ToLowerInvariant() is ['>' or '<' or '#' or '!', ..] or "nopass" or "resetpass" or "reset";
 
     public static string HashOf(ReadOnlySpan<byte> password) => Convert.ToHexStringLower(SHA256.HashData(password));
 
@@ -232,7 +237,9 @@ internal sealed class User
                 _hashes.Clear();
                 return true;
             case ['>' or '<' or '#' or '!', ..]:
-                problem = ChangePassword(rule[0] is '>' or '<' ? HashOf(AclStrings.Bytes(rule[1..])) : rule[1..], adds: rule[0] is '>' or '#');
+                problem = ChangePassword(
+                    rule[0] is '>' or '<' ? HashOf(AclStrings.Bytes(rule[1..])) : rule[1..],
+                    adds: rule[0] is '>' or '#');
                 return true;
             case var _ when RateLimits.IsRule(word):
                 Limits = Limits.With(word, out problem);

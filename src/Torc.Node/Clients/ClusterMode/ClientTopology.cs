@@ -26,8 +26,8 @@ internal readonly record struct SlotRange(int First, int Last, ushort Master);
 /// are no replicas. All CLUSTER replies and MOVED errors (<see cref="Redirects"/>) are built from it.
 /// </summary>
 /// <remarks>
-/// It lists the nodes of this node's data center that are up. A partition's master is the replica that
-/// <see cref="Router"/> tries first.
+/// It lists the nodes of this node's data center that are up. The master of a partition (a range of slots) is the
+/// replica to which <see cref="Router"/> sends requests first.
 /// <para>
 /// Nodes may briefly disagree. However, each node names the first replica in the map's order that it sees as up and in
 /// sync, and that replica can only name itself or an earlier one. Nodes with the same map therefore never redirect a
@@ -40,7 +40,9 @@ internal sealed class ClientTopology
     private readonly long[] _sinceMicros; // by partition: when this master was first seen
     private readonly ushort _self;
 
-    private ClientTopology(ClusterMap map, IReadOnlyList<ListedNode> nodes, ushort[] masters, long[] sinceMicros, int partitionsServed, ushort self)
+    private ClientTopology(
+        ClusterMap map, IReadOnlyList<ListedNode> nodes, ushort[] masters, long[] sinceMicros,
+        int partitionsServed, ushort self)
     {
         Map = map;
         Nodes = nodes;
@@ -48,7 +50,9 @@ internal sealed class ClientTopology
         _sinceMicros = sinceMicros;
         _self = self;
         PartitionsServed = partitionsServed;
-        OwnPartitions = [.. Enumerable.Range(0, masters.Length).Where(partition => masters[partition] == self).Select(static partition => (ushort)partition)];
+        OwnPartitions = [.. Enumerable.Range(0, masters.Length)
+            .Where(partition => masters[partition] == self)
+            .Select(static partition => (ushort)partition)];
         Ranges = [.. FindRanges()];
     }
 
@@ -74,7 +78,8 @@ internal sealed class ClientTopology
     /// </summary>
     public IReadOnlyList<ushort> OwnOrRecentlyMoved(Instant now, long settledAfterMicros) =>
         [.. Enumerable.Range(0, _masters.Length).Select(static partition => (ushort)partition)
-            .Where(partition => _masters[partition] == _self || now.MonotonicMicros - _sinceMicros[partition] < settledAfterMicros)];
+            .Where(partition => _masters[partition] == _self
+                || now.MonotonicMicros - _sinceMicros[partition] < settledAfterMicros)];
 
     public long MasterSinceMicros(int partition) => _sinceMicros[partition];
 
@@ -109,7 +114,9 @@ internal sealed class ClientTopology
         ListedNode[] nodes = [.. view.Peers
             .Where(peer => view.IsUp(peer.Node.Id) && map.DataCenterOf(peer.Node.Id) == localDataCenter)
             .Select(peer => List(node, map, peer.Node))];
-        ushort[] localNodes = [.. map.Nodes.Where(member => map.DataCenterOf(member.Id) == localDataCenter).Select(static member => member.Id)];
+        ushort[] localNodes = [.. map.Nodes
+            .Where(member => map.DataCenterOf(member.Id) == localDataCenter)
+            .Select(static member => member.Id)];
         var masters = new ushort[map.PartitionCount];
         var sinceMicros = new long[map.PartitionCount];
         int served = 0;
@@ -130,17 +137,20 @@ internal sealed class ClientTopology
     /// Chooses as master the first replica in the data center that is up, in sync, and has the lowest routing penalty
     /// (for stopping, or for a full or slow disk). Returns true if a replica in any data center is up and in sync.
     /// </summary>
-    private static bool TryChoose(TorcNode node, ClusterView view, ClusterMap map, int partition, int dataCenter, out ushort master)
+    private static bool TryChoose(
+        TorcNode node, ClusterView view, ClusterMap map, int partition, int dataCenter, out ushort master)
     {
         master = NodeInfo.NoId;
         bool isServed = false;
         int least = int.MaxValue;
         foreach (ushort replica in map.ReplicasOf(partition))
         {
-            bool isInSync = replica == view.Self ? node.IsInSyncHere(partition) : view.IsUp(replica) && view.IsPeerInSync(replica, partition);
+            bool isInSync = replica == view.Self
+                ? node.IsInSyncHere(partition)
+                : view.IsUp(replica) && view.IsPeerInSync(replica, partition);
             isServed |= isInSync;
-            // Use the peer's own report and ignore stalls that this node has observed. Nodes may disagree about a
-            // stall, and would then redirect a client back and forth.
+            // Use the penalty that the peer reports for itself, even if this node finds the peer unresponsive. Nodes
+            // may disagree about that, and would then redirect a client back and forth.
             int penalty = view.PeerOf(replica)?.ReportedPenalty ?? 0;
             if (!isInSync || map.DataCenterOf(replica) != dataCenter || penalty >= least)
                 continue;

@@ -15,7 +15,7 @@ internal static class NodeNames
     public static string OfNode(ulong clusterId, ushort node) => Name(clusterId, 0x6E6F6465, node);
 
     /// <summary>
-    /// Returns the run ID. Like the node's actor (its writer ID), it changes each time the node starts.
+    /// Returns the <c>run_id</c> of INFO. It derives from Actor, an ID that is new each time the node starts.
     /// </summary>
     public static string RunId(TorcNode node) => Name(node.Actor.Value, 0x72756E, 0);
 

@@ -19,7 +19,8 @@ internal static class Redirects
     /// </summary>
     public static bool TryWrite(Session session, Request request, Instant now, ByteWriter reply)
     {
-        if (request.Kind == CommandKind.Session || SlotOf(request) is not (>= 0 and int slot) || RedirectTarget(session.Node, slot, now) is not { } target)
+        if (request.Kind == CommandKind.Session || SlotOf(request) is not (>= 0 and int slot)
+            || RedirectTarget(session.Node, slot, now) is not { } target)
             return false;
         reply.Error($"MOVED {slot} {target.Host}:{target.Port}");
         return true;
@@ -35,7 +36,9 @@ internal static class Redirects
         int partition = topology.Map.PartitionOf(slot);
         ushort master = topology.MasterOf(partition);
         // LinkSilenceMs is the failure detection timeout, which gives other nodes time to see the same master.
-        if (master == node.View.Self || now.MonotonicMicros - topology.MasterSinceMicros(partition) < node.Control.LinkSilenceMs * Instant.MicrosPerMs)
+        if (master == node.View.Self
+            || now.MonotonicMicros - topology.MasterSinceMicros(partition)
+                < node.Control.LinkSilenceMs * Instant.MicrosPerMs)
             return null;
         if (node.View.PeerOf(master)?.MapEpoch != topology.Map.Epoch
             || topology.Find(master) is not { Host.Length: > 0 } target || IsSelf(topology, node, target))

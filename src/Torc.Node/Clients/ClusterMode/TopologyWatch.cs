@@ -6,14 +6,14 @@ namespace Torc.Node.Clients.ClusterMode;
 internal sealed class TopologyWatch(TorcNode node)
 {
     /// <summary>
-    /// The cache's lifetime. It must expire because a local replica can fall out of sync or catch up without a new
-    /// <see cref="ClusterView"/>.
+    /// The cache must also expire by time, because a local replica can fall out of sync or catch up while the
+    /// <see cref="ClusterView"/> (this node's snapshot of the cluster's members) stays the same.
     /// </summary>
     private const long CacheLifetimeMicros = 100_000;
 
     private sealed record CachedTopology(ClientTopology Topology, ClusterView View, long AtMicros);
 
-    private volatile CachedTopology? _cached; // The entry is immutable. If two threads rebuild it at once, either result is valid.
+    private volatile CachedTopology? _cached; // immutable; if two threads rebuild it at once, either result is valid
 
     /// <summary>Returns the current topology, or null until the cluster is formed.</summary>
     public ClientTopology? GetCurrent(Instant now)

@@ -11,9 +11,9 @@ using Torc.Protocols.Resp;
 namespace Torc.Node.Clients.Feeds;
 
 /// <summary>
-/// Runs a write of a key that a change feed covers as a <see cref="Transaction"/>, which also appends the change to the
-/// key's outboxes (internal rows that buffer feed entries). Unlike a <see cref="PipelinedCommandPlan"/>, it falls back
-/// to holding (reserving) its keys at their coordinators, because the command must never run outside a transaction.
+/// Runs a write of a key that a change feed covers as a <see cref="Transaction"/>, so that the write and its feed
+/// entries commit together. The transaction first runs optimistically. If that fails, it holds (locks) its keys and
+/// runs again, because the command must never run outside a transaction.
 /// </summary>
 internal sealed class CapturedCommandPlan : CommandPlan, ITransactionBody
 {
@@ -68,9 +68,8 @@ internal sealed class CapturedCommandPlan : CommandPlan, ITransactionBody
     }
 
     /// <summary>
-    /// Prepares an optimistic run, which does not reserve its keys first. Returns null if the command must hold its
-    /// keys instead, because only that path can look up and record a request ID, or identify the writer for CLIENT
-    /// TRACKING NOLOOP.
+    /// Prepares an optimistic run. Returns null if the command must hold its keys instead, because only that path can
+    /// detect a retry by its request ID, or identify the writer for CLIENT TRACKING NOLOOP.
     /// </summary>
     internal override Transaction? Prepare(PlanContext context) =>
         !context.Call.RequestId.IsNone || context.Session.Broker.Subscriber?.Tracking is { NoLoop: true }

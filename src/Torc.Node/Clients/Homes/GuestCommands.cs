@@ -7,9 +7,8 @@ namespace Torc.Node.Clients.Homes;
 
 /// <summary>
 /// The body of a guest transaction: a command, or the commands between MULTI and EXEC, that another node has sent to
-/// this node for execution. They run synchronously within a turn (one processing pass) of the shard, so the methods
-/// that start or finish a plan (a multi-step command) are never called. The plan on the client's node handles those
-/// steps.
+/// this node for execution. They run synchronously within one turn (processing pass) of the shard, and the sending node
+/// replies to the client. The inherited callbacks for asynchronous execution are therefore never called, and throw.
 /// </summary>
 internal sealed class GuestCommands(PortableCall call) : CommandPlan, ITransactionBody
 {
@@ -62,8 +61,8 @@ internal sealed class GuestCommands(PortableCall call) : CommandPlan, ITransacti
             _context = context;
             return new Transaction(context, this) { UsesKeysOfCall = true };
         }
-        // The executor treats the command that started the transaction specially. For queued commands that is EXEC, so
-        // an empty request stands in for it.
+        // The context's request must be the command that started the transaction. That is EXEC, which was not sent to
+        // this node, so an empty request stands in for it.
         _context = new PlanContext(context.Session, new Request(), this);
         var transaction = new Transaction(_context, this);
         foreach (Request command in call.Commands)

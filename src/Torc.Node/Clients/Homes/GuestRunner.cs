@@ -8,8 +8,9 @@ using Torc.Node.Replication.Transactions.Homes;
 namespace Torc.Node.Clients.Homes;
 
 /// <summary>
-/// Prepares guest transactions, which other nodes send to this shard for execution. Scripts and command plans expect a
-/// session, so each user gets a session without a connection, which is used only under this shard's lock.
+/// Prepares guest transactions, which other nodes serialize as a PortableCall and send to this shard for execution.
+/// Scripts and plans (multi-step commands) expect a session, so each user gets a session without a connection, which is
+/// used only under this shard's lock.
 /// </summary>
 internal sealed class GuestRunner(TorcNode node, int shard) : IGuestRunner
 {

@@ -5,8 +5,8 @@ using Torc.Node.Replication.Transactions.Homes;
 namespace Torc.Node.Clients.Homes;
 
 /// <summary>
-/// Runs a guest transaction, which another node has sent here, on the rows in a shard's workspace. The sending node
-/// replies to the client, and publishes the transaction's pub/sub messages.
+/// Runs a guest transaction, which another node has sent here, in a workspace (a shard's working copies of the rows
+/// that transactions use). The sending node replies to the client, and publishes the transaction's pub/sub messages.
 /// </summary>
 internal sealed class GuestTransaction(Transaction transaction) : IGuestTransaction
 {

@@ -57,9 +57,9 @@ internal static class PortableTransactions
     }
 
     /// <summary>
-    /// A digest of the rights and limits that apply while the commands run, or 0 if none do. The other node runs them
-    /// only if it computes the same digest. Besides scripts, a plan (a multi-step command) can depend on its user: SORT
-    /// checks the right to read its patterns only when it runs.
+    /// A hash of the ACL rules and script limits that apply while the commands run, or 0 if none do. The other node
+    /// runs them only if it computes the same hash. Scripts check ACL rules as they run, and so may a plan (a
+    /// multi-step command): SORT does for its BY and GET patterns.
     /// </summary>
     public static ulong RulesDigestOf(TorcNode node, User user, IReadOnlyList<Request> commands)
     {

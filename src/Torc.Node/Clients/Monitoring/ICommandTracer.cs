@@ -9,7 +9,8 @@ namespace Torc.Node.Clients.Monitoring;
 /// </param>
 /// <param name="Keyspace">The database number that the client selected.</param>
 /// <param name="Address">The client's address.</param>
-public readonly record struct AnsweredCommand(CommandSpec Spec, long Micros, Instant Now, bool IsSlow, byte Keyspace, string Address);
+public readonly record struct AnsweredCommand(
+    CommandSpec Spec, long Micros, Instant Now, bool IsSlow, byte Keyspace, string Address);
 
 /// <summary>
 /// Receives every answered command, for tracing. It may be called from any thread, and must not block.

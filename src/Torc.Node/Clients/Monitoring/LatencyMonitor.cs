@@ -14,7 +14,7 @@ public enum LatencyEvent
     /// <summary>One scan for expired keys.</summary>
     ExpireCycle,
 
-    /// <summary>A write of the log into the page cache.</summary>
+    /// <summary>A write of the append-only data log into the OS page cache.</summary>
     LogWrite,
 
     /// <summary>A sync of the log that replies waited for.</summary>
@@ -42,7 +42,8 @@ public sealed class LatencyMonitor
     /// <summary>The maximum number of samples per event.</summary>
     public const int SamplesMax = 160;
 
-    private static readonly string[] Names = ["command", "fast-command", "expire-cycle", "aof-write", "aof-fsync-always", "aof-fsync-everysec"];
+    private static readonly string[] Names =
+        ["command", "fast-command", "expire-cycle", "aof-write", "aof-fsync-always", "aof-fsync-everysec"];
     private readonly LatencySeries[] _series = [.. Names.Select(static _ => LatencySeries.Empty)];
 
     /// <summary>The minimum latency that is recorded. 0 disables the monitor.</summary>
@@ -53,12 +54,14 @@ public sealed class LatencyMonitor
     public static string NameOf(LatencyEvent kind) => Names[(int)kind];
 
     /// <summary>Returns the event with the given name, or null.</summary>
-    public static LatencyEvent? Find(string name) => Array.IndexOf(Names, name.ToLowerInvariant()) is >= 0 and int index ? (LatencyEvent)index : null;
+    public static LatencyEvent? Find(string name) =>
+        Array.IndexOf(Names, name.ToLowerInvariant()) is >= 0 and int index ? (LatencyEvent)index : null;
 
     public LatencySeries this[LatencyEvent kind] => Volatile.Read(ref _series[(int)kind]);
 
     /// <summary>The events that have samples.</summary>
-    public IEnumerable<LatencyEvent> EventsWithSamples => Enum.GetValues<LatencyEvent>().Where(kind => this[kind].Samples.Length > 0);
+    public IEnumerable<LatencyEvent> EventsWithSamples =>
+        Enum.GetValues<LatencyEvent>().Where(kind => this[kind].Samples.Length > 0);
 
     /// <summary>Records an event's duration if it reaches the threshold.</summary>
     public void Observe(LatencyEvent kind, long micros, long wallMs)
@@ -82,7 +85,8 @@ public sealed class LatencyMonitor
     {
         ImmutableArray<LatencySample> samples = series.Samples;
         if (samples is [.., var last] && last.UnixSeconds == sample.UnixSeconds)
-            samples = samples.SetItem(samples.Length - 1, last with { Milliseconds = Math.Max(last.Milliseconds, sample.Milliseconds) });
+            samples = samples.SetItem(
+                samples.Length - 1, last with { Milliseconds = Math.Max(last.Milliseconds, sample.Milliseconds) });
         else
             samples = (samples.Length < SamplesMax ? samples : samples.RemoveAt(0)).Add(sample);
         return new LatencySeries(samples, Math.Max(series.MillisecondsMax, sample.Milliseconds));

@@ -40,7 +40,9 @@ public sealed class LoadCounts
                 Add(command.Subcommands[i], metrics);
         }
         // An error's code is its first word.
-        Failures = metrics.Errors.ByCode.Where(static errors => ServerErrorCodes.Contains(errors.Word)).Sum(static errors => errors.Count);
+        Failures = metrics.Errors.ByCode
+            .Where(static errors => ServerErrorCodes.Contains(errors.Word))
+            .Sum(static errors => errors.Count);
     }
 
     /// <summary>Returns the load between an earlier snapshot and this one.</summary>

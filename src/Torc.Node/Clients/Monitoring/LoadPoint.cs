@@ -3,7 +3,9 @@ namespace Torc.Node.Clients.Monitoring;
 /// <summary>
 /// A node's load over an interval of a few seconds that ends at the Unix time <paramref name="AtMs"/>.
 /// </summary>
-/// <param name="Requests">The number of commands per second that use keys or other nodes.</param>
+/// <param name="Requests">
+/// The number of commands per second, excluding administrative commands and connection commands such as PING.
+/// </param>
 /// <param name="Failures">The number of server-side errors per second (<see cref="LoadCounts.ServerErrorCodes"/>).</param>
 /// <param name="P50Micros">
 /// The median latency of the requests, excluding blocking commands, or 0 if there were none.

@@ -75,7 +75,8 @@ public sealed class NodeMetrics
         LargeRequests.Observe(session, request, request.Arguments.ArgumentBytes, now);
         long streamedBytes = request.Plan?.Plan is ChunkedGetPlan get ? get.SentBytes : 0;
         LargeReplies.Observe(session, request, streamedBytes + reply.Length, now);
-        _tracer?.Answered(new AnsweredCommand(spec, micros, now, isSlow && !spec.Has(CommandFlags.Blocking), session.Keyspace, session.Address), reply);
+        _tracer?.Answered(new AnsweredCommand(
+            spec, micros, now, isSlow && !spec.Has(CommandFlags.Blocking), session.Keyspace, session.Address), reply);
     }
 
     /// <summary>Counts successful calls of one command that all had the same latency.</summary>

@@ -11,8 +11,8 @@ namespace Torc.Node.Clients.Plans;
 
 /// <summary>
 /// Runs SET and its variants for a value that is too large for one log record. The client's node first sends the
-/// value's chunks to the replicas, a few at a time. An ordinary write of the <see cref="ChunkManifest"/> then makes it
-/// the key's value atomically.
+/// value's chunks to the replicas, a few at a time. An ordinary write of the <see cref="ChunkManifest"/>, which lists
+/// the chunks, then replaces the key's value atomically.
 /// </summary>
 internal sealed class ChunkedSetPlan : CommandPlan
 {
@@ -30,7 +30,8 @@ internal sealed class ChunkedSetPlan : CommandPlan
         Shard shard = session.Node.Shards[0];
         bool isPlainClientCommand = request is { CommandSequence: > 0, RequestId.IsNone: true, NeedsTransaction: false }
             && session.MultiQueue is null;
-        bool isLong = isPlainClientCommand && ValueAt(request) > 0 && shard.Chunks.BytesMaxOf(arguments[1]) > shard.RecordBytesMax;
+        bool isLong = isPlainClientCommand && ValueAt(request) > 0
+            && shard.Chunks.BytesMaxOf(arguments[1]) > shard.RecordBytesMax;
         for (int at = 1; at < arguments.Count; at++)
         {
             int bytesMax = isLong && at == ValueAt(request) ? shard.Chunks.BytesMaxOf(arguments[1]) : shard.RecordBytesMax;
@@ -68,7 +69,10 @@ internal sealed class ChunkedSetPlan : CommandPlan
         context.Finish();
     }
 
-    /// <summary>Returns the index of the value argument, or 0 if the command is not SET or a variant.</summary>
+    /// <summary>
+    /// Returns the index of the value argument, or 0 if the command is not SET or a variant. Only those commands have a
+    /// SetForm, which describes their arguments and reply.
+    /// </summary>
     private static int ValueAt(Request request) => request.Spec.SetForm?.ValueAt ?? 0;
 
     private void Advance(PlanContext context)
@@ -78,7 +82,9 @@ internal sealed class ChunkedSetPlan : CommandPlan
         {
             ReadOnlySpan<byte> chunk = context.Session.Node.Shards[0].Chunks.Splitter.FirstChunk(value[_sentBytes..]);
             _chunks.Add(ChunkId.Of(chunk));
-            ChunkCommand.Issue(context, context.Databases.StorageIdOf(context.Call.Keyspace), context.Arguments[1], _chunks[^1], chunk);
+            ChunkCommand.Issue(
+                context, context.Databases.StorageIdOf(context.Call.Keyspace), context.Arguments[1],
+                _chunks[^1], chunk);
         }
         _isWriting = context.Outstanding == 0;
         if (_isWriting)
@@ -90,7 +96,9 @@ internal sealed class ChunkedSetPlan : CommandPlan
         using ByteWriter summary = new(), manifest = new();
         // A manifest begins with a row header. Its version is a placeholder, because the write assigns the real one.
         RowWriter.BeginValue(summary, new Version(1, 0), RowKind.String, expiryMs: 0);
-        new ChunkManifest().WithCheckpoint([], _chunks, journalBytes: 0).WriteManifest(manifest, summary.Written, _sentBytes);
+        // The chunks form the checkpoint (a complete copy of the value), and there is no journal of later edits yet.
+        new ChunkManifest().WithCheckpoint([], _chunks, journalBytes: 0)
+            .WriteManifest(manifest, summary.Written, _sentBytes);
         Request request = context.NewRequest(InternalCommands.SetChunked);
         request.Arguments.Add(context.Arguments[1]);
         request.Arguments.Add(manifest.Written);

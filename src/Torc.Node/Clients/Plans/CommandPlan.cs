@@ -31,8 +31,8 @@ public abstract class CommandPlan
     public virtual bool CancelsOnDisconnect => false;
 
     /// <summary>
-    /// Whether the plan may wait with no request in flight, because the server layer does the work and delivers the
-    /// result, as for SQL.
+    /// Whether the plan may wait with no request in flight, because the host (the server code around the node) does the
+    /// work and delivers the result, as for SQL queries.
     /// </summary>
     public virtual bool IsAnsweredByHost => false;
 
@@ -46,7 +46,7 @@ public abstract class CommandPlan
     internal virtual Transaction? Prepare(PlanContext context) => null;
 
     /// <summary>
-    /// Handles the reply to a request. <paramref name="part"/> is the request's sequence number within the plan.
+    /// Handles the reply to a request. The plan's requests are called parts, and are numbered in the order issued.
     /// </summary>
     public abstract void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply);
 
@@ -96,7 +96,9 @@ public sealed class PlanContext(Session session, Request call, CommandPlan plan)
     /// </summary>
     internal bool IsOwnTransaction { get; init; }
 
-    /// <summary>The transaction that waits for this <see cref="DatabaseWideCommand"/>, if any.</summary>
+    /// <summary>
+    /// If this is a database-wide command, such as DBSIZE, inside a transaction: the transaction that waits for it.
+    /// </summary>
     internal Transaction? EnclosingTransaction { get; init; }
 
     public Session Session { get; } = session;
@@ -127,8 +129,8 @@ public sealed class PlanContext(Session session, Request call, CommandPlan plan)
     public bool Finished { get; private set; }
 
     /// <summary>
-    /// The number of the request that is answered once the plan's writes are in the log, or -1. The next command may
-    /// start earlier, but the client's reply must wait for it.
+    /// The part number of a request that only waits until the plan's writes are in the log, or -1. The connection's
+    /// next command may start before it completes, but the client's reply must wait for it.
     /// </summary>
     internal int LogWaitPart { get; set; } = -1;
 

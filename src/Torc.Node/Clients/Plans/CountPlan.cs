@@ -9,8 +9,9 @@ using Torc.Node.Replication.Rows;
 namespace Torc.Node.Clients.Plans;
 
 /// <summary>
-/// Counts keys with <see cref="PartitionCount"/>. If there are more partitions than can be asked at once, it sends one
-/// request for all partitions of a shard. The partitions of a group that is refused are then counted one by one.
+/// Counts the keys of many partitions, normally with one request (part) each. If that would exceed the limit on
+/// requests in flight, it groups the partitions by shard, and sends one request per group. If a shard refuses its
+/// group, those partitions are then counted one by one.
 /// </summary>
 /// <param name="isDetailed">Count all databases, and their keys with a TTL.</param>
 internal abstract class CountPlan(bool isDetailed) : PartsPlan
@@ -78,6 +79,7 @@ internal abstract class CountPlan(bool isDetailed) : PartsPlan
                 _ungrouped.Add(partition);
                 continue;
             }
+            // TaskLayouts remembers how many shards the other nodes have.
             int shard = replica != view.Self && node.TaskLayouts.ShardCountOf((ushort)replica) is { } shards
                 ? partition % shards
                 : node.ShardOf(partition);

@@ -7,8 +7,8 @@ using Torc.Node.Replication.Contracts;
 namespace Torc.Node.Clients.Plans;
 
 /// <summary>
-/// A key's value and expiry time on their way to another key. It parses the reply of <c>torc.row</c>, and builds the
-/// requests with which RENAME, COPY and similar commands write the value.
+/// A key's value and expiry time, which RENAME, COPY and similar commands read and then write to another key. This
+/// class builds the requests for both steps, and parses the reply of the internal read command, <c>torc.row</c>.
 /// </summary>
 internal sealed class FetchedValue
 {
@@ -50,9 +50,8 @@ internal sealed class FetchedValue
     public bool HasSameValue(FetchedValue other) => Kind == other.Kind && Value.SequenceEqual(other.Value);
 
     /// <summary>
-    /// Requests the row to move. It reads at least a quorum, so that it sees every acknowledged write. A large value is
-    /// returned as a chunk manifest if the transaction can copy its chunks separately
-    /// (<see cref="TransactionChunks"/>).
+    /// Reads the source key from at least a quorum, to see every acknowledged write. If the command is alone in its
+    /// transaction, a large value is returned as a manifest, and the transaction copies its chunks separately.
     /// </summary>
     public static void Fetch(PlanContext context, ReadOnlySpan<byte> key) =>
         Fetch(context, key, Levels.AtLeastQuorum(context.Call.ReadLevel), acceptsManifest: context.IsOwnTransaction);
@@ -84,9 +83,15 @@ internal sealed class FetchedValue
     /// </summary>
     public void Put(PlanContext context, ReadOnlySpan<byte> key, byte keyspace, bool onlyIfMissing)
     {
-        // The internal SET emits no keyspace notification, but needs a cluster feature level that has pub/sub.
+        // The internal SET emits no keyspace notification. Nodes of versions without pub/sub do not have it, so it is
+        // used only once the cluster's feature level rules them out.
         string set = context.Session.View.Map!.Level < ClusterLevel.PubSub ? "set" : InternalCommands.Set;
-        Request request = context.NewRequest(Kind switch { RowKind.None => "del", RowKind.String when !_isManifest => set, _ => InternalCommands.Put });
+        Request request = context.NewRequest(Kind switch
+        {
+            RowKind.None => "del",
+            RowKind.String when !_isManifest => set,
+            _ => InternalCommands.Put
+        });
         request.Keyspace = keyspace;
         request.Arguments.Add(key);
         if (Kind == RowKind.String && !_isManifest)

@@ -4,8 +4,8 @@ using Torc.Protocols.Resp;
 namespace Torc.Node.Clients.Plans;
 
 /// <summary>
-/// A plan that consists of similar parts, such as keys or partitions, with one request each. At most
-/// <see cref="PartsOutstandingMax"/> requests are in flight at a time.
+/// Runs a command that splits into similar parts, such as keys or partitions, with one request each. The parts run in
+/// one or more phases, with at most <see cref="PartsOutstandingMax"/> requests in flight at a time.
 /// </summary>
 /// <remarks>
 /// After the first error no more requests are issued. That error becomes the reply when the remaining requests have

@@ -12,7 +12,7 @@ internal static class ScanRequests
 {
     public const int BudgetMax = ScanMessage.BudgetMax;
 
-    /// <summary>Each request copies and prepares its pattern, so a longer pattern is left to the caller.</summary>
+    /// <summary>A longer glob pattern is not sent, because every request would have to copy and parse it.</summary>
     private const int PatternBytesMax = 4 << 10;
 
     /// <summary>
@@ -27,7 +27,9 @@ internal static class ScanRequests
     /// <param name="kind">The type of the keys to list, or null for all types.</param>
     /// <param name="pattern">A filter, or empty. The reply may have other keys too, so the caller must filter.</param>
     /// <returns>The request's sequence number within the plan.</returns>
-    public static int Issue(PlanContext context, int partition, ulong from, int budget, int? kind = null, ReadOnlySpan<byte> pattern = default)
+    public static int Issue(
+        PlanContext context, int partition, ulong from, int budget,
+        int? kind = null, ReadOnlySpan<byte> pattern = default)
     {
         if (pattern.Length > PatternBytesMax)
             pattern = default;

@@ -138,7 +138,7 @@ internal sealed class Announcements(Topics topics)
     }
 
     /// <summary>
-    /// Writes an announcement, split into several messages if it is large. Only the last message asks for an
+    /// Writes an announcement as one InterestMessage, or as several if it is large. Only the last message asks for an
     /// acknowledgment.
     /// </summary>
     private void Write(PeerBuffer to, Topic[] announced, bool replacesAll)
@@ -148,7 +148,8 @@ internal sealed class Announcements(Topics topics)
             int first = next, bytes = 0;
             while (next < announced.Length && bytes < MessageBytesMax)
                 bytes += announced[next++].Name.Length + InterestMessage.TopicBytes;
-            ByteWriter body = InterestMessage.Begin(to, next == announced.Length ? Number : InterestMessage.NoAckNeeded, replacesAll);
+            ByteWriter body = InterestMessage.Begin(
+                to, next == announced.Length ? Number : InterestMessage.NoAckNeeded, replacesAll);
             foreach (Topic topic in announced.AsSpan(first, next - first))
                 InterestMessage.Add(body, topic.Kind, topic.Name, topic.LocalCount);
             to.End();

@@ -1,6 +1,6 @@
-// Cluster-wide publish and subscribe. Like a shard, the broker is a state machine that runs in turns, each of which
-// handles a batch of inputs. Its input is requests from sessions (BrokerCalls) and messages from other brokers. Its
-// output, which it writes to an Outbox, is replies, messages for subscribers, and peer frames.
+// Cluster-wide publish and subscribe. The broker is a state machine that runs in turns, each of which handles a batch
+// of inputs: requests from client sessions, and messages from other nodes' brokers. It writes its replies and its
+// messages for subscribers and peers to an Outbox, which is sent after the turn.
 //
 //   PUBLISH at node 1 -> the subscribers at node 1
 //                     -> a Publication to each node that has announced subscribers (Announcements) -> its subscribers
@@ -69,7 +69,9 @@ public sealed class Broker
 
     internal Topics Topics => _topics;
 
-    /// <summary>Whether any member may have a publication for this node, and so needs a link. Thread-safe.</summary>
+    /// <summary>
+    /// Whether this node has announced any subscribers, so that other nodes need a link to it. Thread-safe.
+    /// </summary>
     internal bool HasAnnouncedTopics => _announcements.HasTopics;
 
     internal Monitors Monitors { get; }
@@ -106,10 +108,15 @@ public sealed class Broker
         ulong announced = _announcements.Number;
         _announcements.Send(_node.View, Outbox);
         if (_announcements.Number != announced)
-            _node.Control.Stalls.OnTurnEnded(Outbox, Now); // lets the stall detector time the acknowledgments
+            // starts timing the acknowledgments, to detect unresponsive peers
+            _node.Control.Stalls.OnTurnEnded(Outbox, Now);
         _tracker.EndTurn();
         foreach (Entry entry in _newEntries)
-            _entries.Enqueue(entry with { Number = _announcements.Number, DeadlineMicros = Now.MonotonicMicros + ConfirmWithinMs * Instant.MicrosPerMs });
+            _entries.Enqueue(entry with
+            {
+                Number = _announcements.Number,
+                DeadlineMicros = Now.MonotonicMicros + ConfirmWithinMs * Instant.MicrosPerMs
+            });
         _newEntries.Clear();
         while (_entries.TryPeek(out Entry first) && (Now.MonotonicMicros >= first.DeadlineMicros || _isEarlyBufferFull
             || _announcements.IsAcknowledged(first.Number, _node.View, _node.Control.ClosingLinks)))
@@ -184,7 +191,9 @@ public sealed class Broker
             _ => false,
         };
         if (!isValid)
-            Outbox.Events.Add(new NodeEvent(NodeEventKind.PeerRefused, Node: from, Detail: $"malformed message {(byte)message.Kind} for the broker"));
+            Outbox.Events.Add(new NodeEvent(
+                NodeEventKind.PeerRefused, Node: from,
+                Detail: $"malformed message {(byte)message.Kind} for the broker"));
     }
 
     /// <summary>To be called every <see cref="NodeOptions.TickIntervalMs"/>.</summary>
@@ -332,7 +341,8 @@ public sealed class Broker
     /// Queues a message that a subscriber receives between its replies. It is encoded as a RESP3 push, which the
     /// session converts for RESP2 clients.
     /// </summary>
-    internal void Push(Subscriber to, Range head, Range rest = default) => Outbox.Deliveries.Add(new Delivery(to.Session, null, to, head, rest));
+    internal void Push(Subscriber to, Range head, Range rest = default) =>
+        Outbox.Deliveries.Add(new Delivery(to.Session, null, to, head, rest));
 
     /// <summary>
     /// Returns the subscriber that sent a request, or null if its connection has closed and needs no reply.
@@ -452,7 +462,8 @@ public sealed class Broker
     /// </summary>
     private void BufferEarly(ushort from, Topic topic, byte[] channel, byte[] payload)
     {
-        foreach (Entry entry in _entries.Where(entry => entry.Number <= _announcements.AcknowledgedBy(from) && entry.Topics.Contains(topic)))
+        foreach (Entry entry in _entries.Where(entry =>
+            entry.Number <= _announcements.AcknowledgedBy(from) && entry.Topics.Contains(topic)))
         {
             entry.Early.Add(topic, channel, payload);
             _isEarlyBufferFull |= entry.Early.AreTooMany;

@@ -53,6 +53,11 @@ internal static class Confirmations
     private static void BeginUnsubscribed(ByteWriter to, TopicKind kind, RespProtocol protocol)
     {
         to.PushHeader(3, protocol);
-        to.Bulk(kind switch { TopicKind.Channel => "unsubscribe"u8, TopicKind.Pattern => "punsubscribe"u8, _ => "sunsubscribe"u8 });
+        to.Bulk(kind switch
+        {
+            TopicKind.Channel => "unsubscribe"u8,
+            TopicKind.Pattern => "punsubscribe"u8,
+            _ => "sunsubscribe"u8
+        });
     }
 }

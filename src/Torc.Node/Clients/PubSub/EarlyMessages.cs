@@ -1,9 +1,9 @@
 namespace Torc.Node.Clients.PubSub;
 
 /// <summary>
-/// Buffers the messages for an unconfirmed subscription that come from nodes that already know of it, and delivers them
-/// after the confirmation. They cannot be dropped, because <c>PUBLISH</c> and <c>PUBSUB NUMSUB</c> on those nodes
-/// already count the subscriber, and applications wait for as many responses as that count.
+/// Buffers the messages that arrive while a SUBSCRIBE waits for all nodes to acknowledge it, and delivers them after
+/// its reply. They cannot be dropped, because <c>PUBLISH</c> and <c>PUBSUB NUMSUB</c> on the sending node already count
+/// the subscriber, and a publisher may expect a response from every receiver that was counted.
 /// </summary>
 internal sealed class EarlyMessages
 {
@@ -28,7 +28,8 @@ internal sealed class EarlyMessages
     public void Push(Broker broker, Subscriber subscriber)
     {
         ByteWriter bytes = broker.Outbox.ReplyBytes;
-        foreach ((Topic topic, byte[] channel, byte[] payload) in _messages.Where(message => message.Topic.Subscribers.Contains(subscriber)))
+        foreach ((Topic topic, byte[] channel, byte[] payload)
+            in _messages.Where(message => message.Topic.Subscribers.Contains(subscriber)))
         {
             int start = bytes.Length;
             Confirmations.BeginMessage(bytes, topic);

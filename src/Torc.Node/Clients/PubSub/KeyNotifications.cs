@@ -6,9 +6,10 @@ using Torc.Node.Replication.Notifications;
 namespace Torc.Node.Clients.PubSub;
 
 /// <summary>
-/// Publishes keyspace notifications as Redis does. Any node may coordinate a key, and users should not need to know
-/// which, so setting <c>notify-keyspace-events</c> on one node enables the notifications on all. The node announces its
-/// setting to the others as a <see cref="Topic"/>.
+/// Publishes keyspace notifications as Redis does. A write may run on any node, so setting
+/// <c>notify-keyspace-events</c> on one node enables the notifications on all. To spread its setting, the node
+/// subscribes to an internal <see cref="Topic"/> (channel) named after the setting's value, because subscriptions are
+/// announced to all nodes.
 /// </summary>
 internal sealed class KeyNotifications(TorcNode node, Topics topics, Announcements announcements)
 {
@@ -34,7 +35,8 @@ internal sealed class KeyNotifications(TorcNode node, Topics topics, Announcemen
         _settingTopic = null;
         if (_announcedKinds == KeyEventKinds.None)
             return;
-        _settingTopic = topics.Of(TopicKind.KeyEvents).FindOrAdd(Encoding.ASCII.GetBytes(((int)_announcedKinds).ToString(CultureInfo.InvariantCulture)));
+        _settingTopic = topics.Of(TopicKind.KeyEvents)
+            .FindOrAdd(Encoding.ASCII.GetBytes(((int)_announcedKinds).ToString(CultureInfo.InvariantCulture)));
         // The setting counts as one pending subscriber, so that the topic is announced.
         _settingTopic.PendingCount++;
         announcements.MarkChanged(_settingTopic);
@@ -58,7 +60,8 @@ internal sealed class KeyNotifications(TorcNode node, Topics topics, Announcemen
     /// Builds the channel name and payload of an event's keyspace or keyevent notification. Returns false if that form
     /// of notification is disabled.
     /// </summary>
-    public bool TryFormat(in KeyEventRecord keyEvent, KeyEventKinds channel, out ReadOnlySpan<byte> name, out ReadOnlySpan<byte> payload)
+    public bool TryFormat(
+        in KeyEventRecord keyEvent, KeyEventKinds channel, out ReadOnlySpan<byte> name, out ReadOnlySpan<byte> payload)
     {
         bool isByKey = channel == KeyEventKinds.KeyspaceChannel;
         ReadOnlySpan<byte> eventName = KeyEvents.NameOf(keyEvent.EventCode);

@@ -23,7 +23,10 @@ internal static class MonitorLine
             Write(session.Broker.EventWriter(), session, request);
     }
 
-    /// <summary>Appends the command's line as a <see cref="KeyEventRecord"/> for the broker.</summary>
+    /// <summary>
+    /// Appends the command's line, wrapped in a <see cref="KeyEventRecord"/> because it reaches the pub/sub broker by
+    /// the same path as keyspace notifications.
+    /// </summary>
     public static void Write(ByteWriter to, Session session, Request request, bool isFromScript = false)
     {
         using var line = new ByteWriter();
@@ -55,5 +58,6 @@ internal static class MonitorLine
         }
     }
 
-    private static void Text(ByteWriter to, FormattableString text) => to.Write(Encoding.UTF8.GetBytes(text.ToString(CultureInfo.InvariantCulture)));
+    private static void Text(ByteWriter to, FormattableString text) =>
+        to.Write(Encoding.UTF8.GetBytes(text.ToString(CultureInfo.InvariantCulture)));
 }

@@ -23,11 +23,14 @@ internal sealed class Revocations(TorcNode node, Broker broker)
             return;
         foreach (Subscriber subscriber in broker.Topics.All.SelectMany(static topic => topic.Subscribers).Distinct().ToArray())
             CloseIfUnauthorized(subscriber);
+        // Stop if all logins are still valid. Users are provisional until the node has the cluster's configuration.
         if (before.Table.All.All(user => users.FindCurrent(user, before.IsProvisional) is not null))
             return;
         foreach (ClientDescription client in node.Host.Clients)
         {
-            if (node.Host.FindSession(client.Id) is { Login.IsChangingUsers: false } session && session.Login.FindUserIn(users) is null)
+            // A client that is running an ACL change must get its reply, even if it has deleted its own user.
+            if (node.Host.FindSession(client.Id) is { Login.IsChangingUsers: false } session
+                && session.Login.FindUserIn(users) is null)
                 node.Host.Kill(client.Id);
         }
     }

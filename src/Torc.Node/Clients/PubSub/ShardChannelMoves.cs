@@ -18,11 +18,13 @@ internal sealed class ShardChannelMoves(TorcNode node, Broker broker)
         if (broker.CountOf(TopicKind.ShardChannel) == 0 || broker.Now.MonotonicMicros < _nextMicros)
             return;
         _nextMicros = broker.Now.MonotonicMicros + CheckIntervalMicros;
-        foreach (Topic topic in broker.Topics.Of(TopicKind.ShardChannel).All.Where(static topic => topic.Subscribers.Count > 0).ToArray())
+        foreach (Topic topic in broker.Topics.Of(TopicKind.ShardChannel).All
+            .Where(static topic => topic.Subscribers.Count > 0).ToArray())
         {
             if (!Redirects.IsElsewhere(node, topic.Slot, broker.Now))
                 continue;
-            foreach (Subscriber subscriber in topic.Subscribers.Where(static subscriber => subscriber.Session.IsClusterClient).ToArray())
+            foreach (Subscriber subscriber in topic.Subscribers
+                .Where(static subscriber => subscriber.Session.IsClusterClient).ToArray())
                 End(subscriber, topic);
         }
     }
@@ -31,7 +33,8 @@ internal sealed class ShardChannelMoves(TorcNode node, Broker broker)
     {
         broker.RemoveSubscription(subscriber, topic);
         int start = broker.Outbox.ReplyBytes.Length;
-        Confirmations.Unsubscribed(broker.Outbox.ReplyBytes, topic.Kind, topic.Name, subscriber.ShardChannels, RespProtocol.Resp3);
+        Confirmations.Unsubscribed(
+            broker.Outbox.ReplyBytes, topic.Kind, topic.Name, subscriber.ShardChannels, RespProtocol.Resp3);
         broker.Push(subscriber, start..broker.Outbox.ReplyBytes.Length);
     }
 }

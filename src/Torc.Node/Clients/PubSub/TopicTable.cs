@@ -3,7 +3,8 @@ using Torc.Node.Cluster.Messages;
 namespace Torc.Node.Clients.PubSub;
 
 /// <summary>
-/// The topics of one kind, by name. A <see cref="Topic"/> is removed when it has no subscribers on any node.
+/// The topics (pub/sub channels or patterns) of one kind, by name. A <see cref="Topic"/> is removed when it has no
+/// subscribers on any node.
 /// </summary>
 internal sealed class TopicTable
 {

@@ -3,8 +3,8 @@ using Torc.Node.Cluster.Messages;
 namespace Torc.Node.Clients.PubSub;
 
 /// <summary>
-/// All topics that have subscribers on any node, in one <see cref="TopicTable"/> per kind. Finds the topics that match
-/// a publication.
+/// All topics (pub/sub channels and patterns) that have subscribers on any node, in one <see cref="TopicTable"/> per
+/// kind. Finds the topics that match a publication.
 /// </summary>
 /// <param name="seed">The hash seed, which differs each time the node starts.</param>
 internal sealed class Topics(ulong seed)

@@ -44,7 +44,8 @@ internal sealed class TrackedPrefixes(ulong seed)
         {
             if (!key.StartsWith(group.Prefix))
                 continue;
-            Dictionary<byte[], long>.AlternateLookup<ReadOnlySpan<byte>> changed = group.Changed.GetAlternateLookup<ReadOnlySpan<byte>>();
+            Dictionary<byte[], long>.AlternateLookup<ReadOnlySpan<byte>> changed =
+                group.Changed.GetAlternateLookup<ReadOnlySpan<byte>>();
             changed[key] = changed.TryGetValue(key, out long before) && before != author ? SeveralAuthors : author;
         }
     }

@@ -9,8 +9,9 @@
 // keeps a stale value forever. Reporting each write only once, when it is acknowledged, would miss the writes that
 // reach a replica later, such as one that timed out or whose coordinator died.
 //
-// A key may change between a read and its reply. Each read therefore carries the last change number from before its
-// command started (ChangeNumbers), and the client is notified at once if the key has changed since.
+// A key may change between a read and its reply. The node therefore numbers all changes (ChangeNumbers). Each read
+// carries the latest number from before its command started, and the client is notified at once if the key has changed
+// since.
 //
 // Clients must invalidate their whole cache after FLUSHDB, and whenever messages between nodes may have been lost: when
 // a link breaks, when a node learns late that it has to report, or when a node has fallen behind.
@@ -38,10 +39,11 @@ internal sealed class Tracker
     private const int FlushTicksMax = 10;
 
     /// <summary>
-    /// The internal topic through which a node subscribes to other nodes' writes, as it does for keyspace
-    /// notifications.
+    /// The name of an internal pub/sub channel. A node announces a subscription to it to make the other nodes report
+    /// their writes, and they acknowledge the announcement by its sequence number.
     /// </summary>
-    private static readonly byte[] TopicName = Encoding.ASCII.GetBytes(((int)KeyEventKinds.Stored).ToString(CultureInfo.InvariantCulture));
+    private static readonly byte[] TopicName =
+        Encoding.ASCII.GetBytes(((int)KeyEventKinds.Stored).ToString(CultureInfo.InvariantCulture));
 
     private readonly TorcNode _node;
     private readonly Broker _broker;
@@ -219,9 +221,11 @@ internal sealed class Tracker
             Volatile.Write(ref _counts, counts);
     }
 
-    private IReadOnlyList<(ushort Node, int Subscribers)> NodesToNotify => _broker.Topics.Of(TopicKind.KeyEvents).Find(TopicName)?.RemoteSubscribers ?? [];
+    private IReadOnlyList<(ushort Node, int Subscribers)> NodesToNotify =>
+        _broker.Topics.Of(TopicKind.KeyEvents).Find(TopicName)?.RemoteSubscribers ?? [];
 
-    private void WriteFlush(ushort node) => PublicationMessage.Write(_broker.Outbox.WhenDurable(node), TopicKind.KeyEvents, default, "*"u8);
+    private void WriteFlush(ushort node) =>
+        PublicationMessage.Write(_broker.Outbox.WhenDurable(node), TopicKind.KeyEvents, default, "*"u8);
 
     private void OnRead(in KeyEventRecord read)
     {

@@ -30,7 +30,7 @@ public sealed record Tracking
     public bool IsRedirectBroken { get; init; }
 
     /// <summary>
-    /// The change number (<see cref="ChangeNumbers"/>) at which tracking began. The client has cached nothing older.
+    /// The value of the node's counter of key changes when tracking began. The client has cached nothing older.
     /// </summary>
     internal long StartChangeNumber { get; init; }
 

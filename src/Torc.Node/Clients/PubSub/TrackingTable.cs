@@ -20,7 +20,8 @@ internal sealed class TrackingTable(ulong seed, Func<long, bool> isTracking)
 
     public void Add(ReadOnlySpan<byte> name, long client)
     {
-        Dictionary<byte[], TrackedKey>.AlternateLookup<ReadOnlySpan<byte>> lookup = _byName.GetAlternateLookup<ReadOnlySpan<byte>>();
+        Dictionary<byte[], TrackedKey>.AlternateLookup<ReadOnlySpan<byte>> lookup =
+            _byName.GetAlternateLookup<ReadOnlySpan<byte>>();
         if (!lookup.TryGetValue(name, out TrackedKey? key))
         {
             key = new TrackedKey(name.ToArray(), _all.Count);

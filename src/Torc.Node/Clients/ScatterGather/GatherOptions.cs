@@ -2,13 +2,16 @@ using Torc.Core.Replication;
 
 namespace Torc.Node.Clients.ScatterGather;
 
-/// <summary>The options of a <see cref="ScatterGatherQuery"/>.</summary>
+/// <summary>
+/// The options of a <see cref="ScatterGatherQuery"/>, which sends a task to each shard and collects the partial
+/// results.
+/// </summary>
 /// <param name="TimeoutMs">The time limit for the whole query.</param>
 internal sealed record GatherOptions(int TimeoutMs)
 {
     /// <summary>
-    /// A query-specific value that is sent with every shard task, for cases in which the command's arguments could mean
-    /// something else on another node. A search passes its index revision.
+    /// A query-specific value that is sent with every task. For example, a search passes the revision of its index,
+    /// because another node may have a different definition under the same index name.
     /// </summary>
     public ulong Argument { get; init; }
 
@@ -31,8 +34,8 @@ internal sealed record GatherOptions(int TimeoutMs)
     public bool BalancesAcrossReplicas { get; init; }
 
     /// <summary>
-    /// Whether to compare the replicas before computing the result instead of in parallel. This costs one more round
-    /// trip, but no result is computed twice.
+    /// Whether to check that the replicas have the same data before computing the result, instead of in parallel. This
+    /// costs one more round trip, but a mismatch never forces the result to be computed again.
     /// </summary>
     public bool ComparesReplicasFirst { get; init; }
 

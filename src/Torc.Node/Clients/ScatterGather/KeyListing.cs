@@ -33,7 +33,8 @@ internal sealed class KeyListing(ByteWriter to)
         HashSet<ulong> digests = [];
         for (var from = new ByteReader(lacking); TryRead(ref from, out _, out ulong digest, out _);)
             digests.Add(digest);
-        for (var from = new ByteReader(having); TryRead(ref from, out ushort partition, out ulong digest, out ReadOnlySpan<byte> key);)
+        for (var from = new ByteReader(having);
+            TryRead(ref from, out ushort partition, out ulong digest, out ReadOnlySpan<byte> key);)
         {
             if (!digests.Contains(digest) && partitions.Contains(partition) && written.Add(StableHash.Hash64(key)))
                 keys.WriteBlob(key);

@@ -9,8 +9,9 @@ using Torc.Storage;
 namespace Torc.Node.Clients.ScatterGather;
 
 /// <summary>
-/// Repairs the keys that a task names, by reading them at the query's consistency level with this node as the
-/// coordinator. A read can succeed without updating this replica, so each row is checked afterward.
+/// Brings this replica up to date for the keys on which a distributed query found that replicas differ. It reads them
+/// at the query's consistency level, which triggers read repair. A read can succeed without updating this replica, so
+/// each row is checked afterward.
 /// </summary>
 internal sealed class KeyRepair(ShardJob job, ConsistencyLevel level, IResumable run) : IRequestOwner
 {
@@ -49,7 +50,8 @@ internal sealed class KeyRepair(ShardJob job, ConsistencyLevel level, IResumable
             Refusal ??= ReplyReader.ErrorText(reply).Text();
         else
             _answered.Add((request, ReplyReader.IsNull(reply) ? Version.None : VersionIn(reply)));
-        // After the last reply, schedule the waiting task to resume.
+        // After the last reply, schedule Run to resume. Yield's "disk read" is an empty background job that ends at
+        // once.
         if (--_inFlight == 0 && _waits)
             Shard.Park(run, PendingIoWait.Yield.DiskRead);
     }

@@ -15,9 +15,9 @@ namespace Torc.Node.Clients.ScatterGather;
 internal readonly record struct PagedRead(PendingIoWait? Wait, string? Error);
 
 /// <summary>
-/// Lets shard tasks and indexes read the elements of a loaded row, which may be paged (stored as a tree whose nodes may
-/// be on disk). Any read of a paged row can throw a page fault, and outside of a command handler nothing else catches
-/// it. A reader remembers the faults of one row at a time.
+/// Lets queries and indexes read the elements of a row that may be paged (a collection stored as a tree whose nodes may
+/// be on disk). Reading a node that is not in memory throws a page fault, which this class catches in order to load the
+/// node. A reader remembers the faults of one row at a time.
 /// </summary>
 /// <remarks>
 /// A fault interrupts the visit callback at an arbitrary element, so the callback must be safe to repeat. Unless the

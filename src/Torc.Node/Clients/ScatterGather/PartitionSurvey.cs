@@ -10,8 +10,8 @@ namespace Torc.Node.Clients.ScatterGather;
 /// </summary>
 /// <remarks>
 /// A partition is skipped only if it is empty on all nodes, which satisfies every consistency level. If any shard
-/// refuses or is slow, nothing is skipped, so a survey never causes an error. The plan must have no other request in
-/// flight while it waits for a survey.
+/// refuses or is slow, nothing is skipped, so a survey never causes an error. The calling command must have no other
+/// request in flight while it waits for a survey.
 /// </remarks>
 internal sealed class PartitionSurvey
 {
@@ -39,7 +39,7 @@ internal sealed class PartitionSurvey
                 {
                     KnownEpoch = map.Epoch,
                     Argument = (ulong)shards,
-                    MsLeft = self.Options.SpeculativeReadMs,
+                    MsLeft = self.Options.SpeculativeReadMs, // the time after which a read considers a replica slow
                 };
                 _awaited.Add(TaskCommand.Issue(context, task), node.Id);
             }

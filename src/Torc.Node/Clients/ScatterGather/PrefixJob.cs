@@ -5,8 +5,8 @@ using Torc.Storage;
 namespace Torc.Node.Clients.ScatterGather;
 
 /// <summary>
-/// A <see cref="ShardJob"/> that processes the live rows with a key prefix, a few in each step. The subclass receives
-/// each row fully loaded.
+/// One shard's share of a distributed query that processes the live rows with a key prefix, a few in each step. The
+/// subclass receives each row fully loaded.
 /// </summary>
 internal abstract class PrefixJob : ShardJob
 {
@@ -25,8 +25,8 @@ internal abstract class PrefixJob : ShardJob
     protected abstract bool Wants(RowKind kind);
 
     /// <summary>
-    /// Processes one row. It must not call the store, and must have no effect if it is interrupted by a fault on a
-    /// collection page that is on disk.
+    /// Processes one row, and must not call the store. Reading a part of a collection that is on disk throws, and the
+    /// call is repeated later, so an interrupted call must have no effect.
     /// </summary>
     protected abstract void ProcessRow(ReadOnlySpan<byte> key, in RowView row);
 

@@ -16,7 +16,9 @@ internal delegate void RowVisit(ReadOnlySpan<byte> key, in RowView row);
 /// Iterates over this replica's rows of one partition in hash order, one range at a time. A row that exists for the
 /// whole walk is visited exactly once. Data from before the last FLUSHDB (the flush watermark) appears as deleted.
 /// </summary>
-internal sealed class RowWalk(Shard shard, byte keyspace, ushort partition, Func<ReadOnlySpan<byte>, bool> wants, RowVisit visit) : IScanVisitor
+internal sealed class RowWalk(
+    Shard shard, byte keyspace, ushort partition, Func<ReadOnlySpan<byte>, bool> wants, RowVisit visit)
+    : IScanVisitor
 {
     private const int RowsPerStep = 128;
 
@@ -36,7 +38,9 @@ internal sealed class RowWalk(Shard shard, byte keyspace, ushort partition, Func
     public PendingIoWait? Step(ColdRead? completedRead)
     {
         _foundNewDamage = false;
-        if (shard.Store.Scan(keyspace, partition, _from, RowsPerStep, completedRead, this, out ulong end, out ColdRead? diskRead) == ScanOutcome.Cold)
+        if (shard.Store.Scan(
+            keyspace, partition, _from, RowsPerStep, completedRead, this, out ulong end, out ColdRead? diskRead)
+            == ScanOutcome.Cold)
             return new PendingIoWait(diskRead);
         (_from, IsFinished) = (end, end == 0);
         if (_foundNewDamage)

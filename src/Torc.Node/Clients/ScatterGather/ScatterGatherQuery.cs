@@ -1,9 +1,9 @@
 // Runs a query over many partitions, on the node that received the command. It sends each partition to one in-sync
 // replica, and collects the partial results.
 //
-// TaskLayout assigns the partitions to shards. In each assignment one replica (the worker) computes the result, and a
-// TaskComparison checks that enough others (the witnesses) have the same data. Its TaskRequests reach a shard's
-// TaskDispatcher, where a TaskRun executes the command's ShardJob.
+// TaskLayout groups the partitions by shard into assignments. In each assignment one replica (the worker) computes the
+// result, and a TaskComparison checks that enough others (the witnesses) have the same data. A task is a single request
+// to a worker or witness.
 //
 // Invariant: each partition is in exactly one place, which is a running assignment, an assignment that waits for its
 // shard, the list to retry at the next tick, or a partial result that was accepted. If any replica refuses an
@@ -20,7 +20,7 @@ namespace Torc.Node.Clients.ScatterGather;
 /// <summary>Receives the partial result of some partitions. It may keep a reference to the bytes.</summary>
 internal delegate void PartialResultHandler(ReadOnlySpan<ushort> partitions, ReadOnlyMemory<byte> partial);
 
-/// <summary>A query in progress. The command's plan passes replies to it until <see cref="IsFinished"/> is true.</summary>
+/// <summary>A query in progress. Its owner passes replies to it until <see cref="IsFinished"/> is true.</summary>
 internal sealed class ScatterGatherQuery(PlanContext context, GatherOptions options, PartialResultHandler onPartialResult)
 {
     private readonly record struct PendingTask(TaskComparison Comparison, TaskLocation Location, ulong Id, int Part);
@@ -46,7 +46,10 @@ internal sealed class ScatterGatherQuery(PlanContext context, GatherOptions opti
     /// <summary>The complete error message for the client, or null.</summary>
     public string? Error { get; private set; }
 
-    /// <summary>See <see cref="GatherOptions.IsOutdated"/>.</summary>
+    /// <summary>
+    /// Whether the query was canceled because its owner's <see cref="GatherOptions.IsOutdated"/> callback returned
+    /// true.
+    /// </summary>
     public bool IsOutdated { get; private set; }
 
     private Session Session => context.Session;
@@ -137,7 +140,8 @@ internal sealed class ScatterGatherQuery(PlanContext context, GatherOptions opti
                 _refusals ??= new AvoidedReplicas();
                 _lastRefusal = MsLeft > 0 ? answer.Text : _lastRefusal;
                 foreach (ushort partition in answer.Refused ?? location.Partitions)
-                    (location.Node == comparison.Assignment.Worker.Node ? _refusals.Workers : _refusals.Witnesses).Add((location.Node, partition));
+                    (location.Node == comparison.Assignment.Worker.Node ? _refusals.Workers : _refusals.Witnesses)
+                        .Add((location.Node, partition));
                 break;
         }
         Abandon(comparison);
@@ -152,7 +156,8 @@ internal sealed class ScatterGatherQuery(PlanContext context, GatherOptions opti
             Fail(ReplyReader.ErrorText(reply).Text());
             return;
         }
-        // Witnesses get as long as an ordinary read waits before it asks another replica.
+        // Witnesses get as long as an ordinary read waits before it asks another replica, plus one round trip between
+        // sites (data centers).
         int waitMs = Session.View.AddSiteRoundTrips(Session.Node.Options.SpeculativeReadMs, 1);
         long lateMicros = Session.Now.MonotonicMicros - (waitMs * Instant.MicrosPerMs);
         foreach (TaskComparison comparison in _comparisons.FindAll(comparison => comparison.WorkerRepliedMicros <= lateMicros))
@@ -172,9 +177,12 @@ internal sealed class ScatterGatherQuery(PlanContext context, GatherOptions opti
     private void AvoidSlowNodes(TaskComparison comparison, Func<ushort, bool> isSlow)
     {
         _refusals ??= new AvoidedReplicas();
-        ushort[] slow = [.. _pending.Where(pending => pending.Comparison == comparison).Select(static pending => pending.Location.Node)];
+        ushort[] slow = [.. _pending
+            .Where(pending => pending.Comparison == comparison)
+            .Select(static pending => pending.Location.Node)];
         _refusals.Slow.UnionWith(slow.Where(isSlow));
-        var layout = new TaskLayout(Session.Node, Session.View, _level, comparison.Assignment.Worker.Partitions, options, _refusals);
+        var layout = new TaskLayout(
+            Session.Node, Session.View, _level, comparison.Assignment.Worker.Partitions, options, _refusals);
         if (IsFinished || layout.UnmetQuorumSize > 0 || layout.Unassigned.Count > 0
             || layout.Assignments.Exists(assignment => assignment.Witnesses.Append(assignment.Worker)
             .Any(location => _refusals.Slow.Contains(location.Node))))
@@ -233,7 +241,8 @@ internal sealed class ScatterGatherQuery(PlanContext context, GatherOptions opti
 
     private bool TryStart(TaskAssignment assignment)
     {
-        if (options.PartitionsMax < int.MaxValue && _comparisons.Exists(comparison => AreAtOneShard(comparison.Assignment.Worker, assignment.Worker)))
+        if (options.PartitionsMax < int.MaxValue
+            && _comparisons.Exists(comparison => AreAtOneShard(comparison.Assignment.Worker, assignment.Worker)))
             return false;
         _comparisons.Add(new TaskComparison(this, assignment));
         _comparisons[^1].Start(options.ComparesReplicasFirst);
@@ -241,13 +250,20 @@ internal sealed class ScatterGatherQuery(PlanContext context, GatherOptions opti
     }
 
     private bool AreAtOneShard(TaskLocation one, TaskLocation other) =>
-        one.Node == other.Node && (one.Partitions[0] - other.Partitions[0]) % (Session.Node.TaskLayouts.ShardCountOf(one.Node) ?? Session.Node.Shards.Count) == 0;
+        one.Node == other.Node
+            && (one.Partitions[0] - other.Partitions[0])
+            % (Session.Node.TaskLayouts.ShardCountOf(one.Node) ?? Session.Node.Shards.Count) == 0;
 
     private void Abandon(TaskComparison comparison)
     {
         _comparisons.Remove(comparison);
         foreach (PendingTask pending in _pending.FindAll(pending => pending.Comparison == comparison))
-            TaskCommand.Issue(context, new TaskRequest(TaskPurpose.Cancel, pending.Location.Node, pending.Location.Partitions[..1]) { Id = pending.Id });
+            TaskCommand.Issue(
+                context,
+                new TaskRequest(TaskPurpose.Cancel, pending.Location.Node, pending.Location.Partitions[..1])
+                {
+                    Id = pending.Id
+                });
         _pending.RemoveAll(pending => pending.Comparison == comparison);
     }
 }

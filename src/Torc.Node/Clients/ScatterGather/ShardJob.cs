@@ -7,12 +7,12 @@ using Torc.Storage;
 namespace Torc.Node.Clients.ScatterGather;
 
 /// <summary>
-/// The work that one shard does for a <see cref="ScatterGatherQuery"/>. <c>CommandSpec.MakeJob</c> creates one instance
-/// per task.
+/// The work that one shard does for a <see cref="ScatterGatherQuery"/>. There is one instance per task, which is the
+/// query's request to this shard.
 /// </summary>
 /// <remarks>
-/// Like a <see cref="PendingIo"/>, the work is an iterator that yields between bounded steps. Anything may have changed
-/// when it resumes, and it may be abandoned at any yield.
+/// The work is an iterator that runs in bounded steps, and yields what to wait for before the next step. Anything may
+/// have changed when it resumes, and it may be abandoned at any yield.
 /// </remarks>
 internal abstract class ShardJob
 {
@@ -87,8 +87,8 @@ internal abstract class ShardJob
         + "or write the key again to replace it");
 
     /// <summary>
-    /// Runs a visit that copies a loaded row (see <see cref="PagedReader"/>). Returns what to wait for before the next
-    /// attempt, or null if the visit is complete or the job has failed.
+    /// Passes a row to a callback that copies all its elements, some of which may have to be read from disk. Returns
+    /// what to wait for before the next attempt, or null if the callback has completed or the job has failed.
     /// </summary>
     protected PendingIoWait? ReadAll(in RecordKey key, scoped in RowView row, RowVisit visit) =>
         WaitOrFail(Pages.ReadAll(key, row, visit));
@@ -102,11 +102,13 @@ internal abstract class ShardJob
     {
         foreach (ushort partition in Partitions)
         {
-            var walk = new RowWalk(Shard, Keyspace, partition, key => key.StartsWith(prefix), (ReadOnlySpan<byte> key, in RowView row) =>
-            {
-                if (row.IsLive(WallMs))
-                    keys.Add(partition, key, row.Digest);
-            });
+            var walk = new RowWalk(
+                Shard, Keyspace, partition, key => key.StartsWith(prefix),
+                (ReadOnlySpan<byte> key, in RowView row) =>
+                {
+                    if (row.IsLive(WallMs))
+                        keys.Add(partition, key, row.Digest);
+                });
             while (!walk.IsFinished)
                 yield return walk.Step(CompletedRead) ?? PendingIoWait.Yield;
         }

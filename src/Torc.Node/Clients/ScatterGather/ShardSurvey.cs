@@ -37,10 +37,9 @@ internal static class ShardSurvey
     }
 
     /// <summary>
-    /// Whether an acknowledged write that no replica has reported could come back, and so survive a flush that skips
-    /// its partition. A hint (a write kept for a replica that was down) may be its last copy, and may have been
-    /// delivered after that replica answered the survey. A cache may have evicted the write while it is still being
-    /// replicated.
+    /// Whether a row may reappear after all replicas have reported its partition as empty, and so survive the flush.
+    /// That can happen if a hint (a write kept for a replica that was down) was delivered just after that replica
+    /// answered, or if cache eviction has removed a row that is still on its way to another replica.
     /// </summary>
     private static bool MayRestoreRows(Shard shard) => shard.Store.Cache.Evicts
         || shard.Now.WallMs - shard.Hints.LastDeliveredMs < shard.Options.ForwardTimeoutMs;

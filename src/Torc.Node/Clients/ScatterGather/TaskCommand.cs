@@ -4,8 +4,8 @@ using Torc.Node.Replication.Contracts;
 namespace Torc.Node.Clients.ScatterGather;
 
 /// <summary>
-/// The internal command <c>torc.job task [command…]</c>, which carries a <see cref="TaskRequest"/> to a shard and
-/// returns a <see cref="TaskReply"/>.
+/// The internal command <c>torc.job task [command…]</c>, which carries a <see cref="TaskRequest"/> (one shard's share
+/// of a distributed query) to that shard and returns a <see cref="TaskReply"/>.
 /// </summary>
 internal static class TaskCommand
 {
@@ -27,8 +27,8 @@ internal static class TaskCommand
     };
 
     /// <summary>
-    /// Issues a request that is answered after the shard has served other clients. A plan uses it to yield between the
-    /// steps of a long computation.
+    /// Issues a request that is answered after the shard has served other clients. A plan (a multi-step command) uses
+    /// it to yield between the steps of a long computation.
     /// </summary>
     /// <param name="context">The context of the plan that yields.</param>
     /// <param name="backgroundWork">
@@ -44,8 +44,8 @@ internal static class TaskCommand
         using var bytes = new ByteWriter();
         task.Write(bytes);
         request.Arguments.Add(bytes.Written);
-        // Only the purposes that are numbered below ConfirmReplicaSets work on the query's rows, and so need the
-        // client's command.
+        // TaskPurpose lists the tasks that work on rows first, and only those need the client's command. The rest,
+        // starting with the replica placement check, are control messages.
         for (int index = 0; task.Purpose < TaskPurpose.ConfirmReplicaSets && index < context.Arguments.Count; index++)
             request.Arguments.Add(context.Arguments[index]);
         return context.IssueToPartition(request, task.Partitions[0]);

@@ -1,5 +1,6 @@
-// Runs one assignment of a ScatterGatherQuery at its consistency level. One replica, the worker, computes the result,
-// and the others, the witnesses, only confirm that they have the same data. Each round queries them in parallel.
+// Runs a distributed query on one assignment (a group of partitions and the replicas chosen for them). One replica, the
+// worker, computes the result, and the others, the witnesses, only confirm that they have the same data, as the
+// consistency level requires. Each round queries them in parallel.
 //
 //   ComputeWithDigests  The worker computes the result, and all replicas return digests of their data. If the
 //                       digests agree, the result is accepted. This is the usual case, with one round trip.
@@ -108,7 +109,8 @@ internal sealed class TaskComparison(ScatterGatherQuery query, TaskAssignment as
         return differing is null ? [] : [.. differing];
     }
 
-    private void StartRound(TaskPurpose purpose, TaskPurpose? witnessPurpose, ushort[] partitions, ReadOnlyMemory<byte> keys = default)
+    private void StartRound(
+        TaskPurpose purpose, TaskPurpose? witnessPurpose, ushort[] partitions, ReadOnlyMemory<byte> keys = default)
     {
         bool isFirst = _purpose == 0, areAll = partitions.Length == assignment.Worker.Partitions.Length;
         (_purpose, _workerReply, WorkerRepliedMicros, _awaited) = (purpose, null, null, 1);
@@ -116,11 +118,16 @@ internal sealed class TaskComparison(ScatterGatherQuery query, TaskAssignment as
         // Send to the witnesses first, so that they run in parallel with a worker on this node.
         foreach (TaskLocation witness in witnessPurpose is null ? [] : assignment.Witnesses)
         {
-            TaskLocation location = areAll ? witness : witness with { Partitions = [.. witness.Partitions.Intersect(partitions)] };
+            TaskLocation location = areAll
+                ? witness
+                : witness with { Partitions = [.. witness.Partitions.Intersect(partitions)] };
             if (location.Partitions.Length == 0 || (location.IsIncomingReplica && !isFirst))
                 continue;
             _awaited++;
-            query.SendTask(this, location, location.IsIncomingReplica ? TaskPurpose.ConfirmReplicaSets : witnessPurpose!.Value, default);
+            // An incoming replica only confirms that the query's view of the replica placement is current.
+            query.SendTask(
+                this, location,
+                location.IsIncomingReplica ? TaskPurpose.ConfirmReplicaSets : witnessPurpose!.Value, default);
         }
         query.SendTask(this, areAll ? assignment.Worker : assignment.Worker with { Partitions = partitions }, purpose, keys);
     }

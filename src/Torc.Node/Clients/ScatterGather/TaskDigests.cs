@@ -5,7 +5,8 @@ namespace Torc.Node.Clients.ScatterGather;
 
 /// <summary>
 /// Shows whether two replicas of a partition give a query the same result. It is enough that they agree on one of two
-/// hashes: the partition's Merkle root when the task began, or the digest of the rows that the task matched.
+/// hashes: the partition's Merkle root when the replica began its task (its share of the query), or the digest of the
+/// rows that matched.
 /// </summary>
 /// <remarks>
 /// Digests are unaffected by writes to other keys. Roots do not require running the query, and are all taken at one
@@ -36,13 +37,15 @@ internal sealed class TaskDigests
 
     public bool Agree(TaskDigests other, ushort partition) =>
         (_hasDigests && other._hasDigests && _digests.GetValueOrDefault(partition) == other._digests.GetValueOrDefault(partition))
-        || (_roots.TryGetValue(partition, out ulong root) && other._roots.TryGetValue(partition, out ulong others) && root == others);
+        || (_roots.TryGetValue(partition, out ulong root)
+            && other._roots.TryGetValue(partition, out ulong others) && root == others);
 
     /// <summary>
     /// A fast path that returns whether both encodings are identical and contain digests but no roots. Such an encoding
     /// begins with a root count of 0 (two bytes) and a "has digests" byte of 1.
     /// </summary>
-    public static bool AreSameDigests(ReadOnlySpan<byte> one, ReadOnlySpan<byte> other) => one is [0, 0, 1, ..] && one.SequenceEqual(other);
+    public static bool AreSameDigests(ReadOnlySpan<byte> one, ReadOnlySpan<byte> other) =>
+        one is [0, 0, 1, ..] && one.SequenceEqual(other);
 
     /// <summary>Writes the first section of the encoding, the Merkle roots.</summary>
     public static void WriteRoots(ByteWriter to, Shard shard, byte keyspace, ReadOnlySpan<ushort> partitions)

@@ -12,8 +12,8 @@ using Torc.Storage;
 namespace Torc.Node.Clients.ScatterGather;
 
 /// <summary>
-/// Receives the <see cref="TaskRequest"/>s that reach a shard. It forwards those for other nodes, and starts a
-/// <see cref="TaskRun"/> for its own.
+/// Receives the tasks that reach a shard, each of which is one shard's share of a distributed query. It forwards those
+/// for other nodes, and starts a <see cref="TaskRun"/> for its own.
 /// </summary>
 internal sealed class TaskDispatcher(Shard shard)
 {
@@ -29,12 +29,16 @@ internal sealed class TaskDispatcher(Shard shard)
 
     public void Take(Request request)
     {
-        if (request.Arguments.Count < TaskCommand.CommandAt || !TaskRequest.TryRead(request.Arguments[1], shard.ClusterPartitionCount, out TaskRequest task))
+        if (request.Arguments.Count < TaskCommand.CommandAt
+            || !TaskRequest.TryRead(request.Arguments[1], shard.ClusterPartitionCount, out TaskRequest task))
             Fail(request);
         else if (task.Node != shard.View.Self && request.Session is not null)
             new ForwardedTask(shard, request, task.Node).Send(task.MsLeft);
         else if (task.Purpose == TaskPurpose.Pause)
-            shard.Park(new Pause(shard, request), (request.BackgroundWork is { } work ? PendingIoWait.InBackground(work) : PendingIoWait.Yield).DiskRead);
+            // Reply once the background work, if any, has finished. The shard waits for it as it does for a disk read.
+            shard.Park(
+                new Pause(shard, request),
+                (request.BackgroundWork is { } work ? PendingIoWait.InBackground(work) : PendingIoWait.Yield).DiskRead);
         else if (task.Purpose == TaskPurpose.Cancel)
             Cancel(request, task.Id);
         else if (task.Purpose == TaskPurpose.HotKeys)

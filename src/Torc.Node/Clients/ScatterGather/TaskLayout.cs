@@ -8,15 +8,15 @@ namespace Torc.Node.Clients.ScatterGather;
 /// <param name="Node">The node that receives the task.</param>
 /// <param name="Partitions">The partitions, of which there is at least one.</param>
 /// <param name="IsIncomingReplica">
-/// Whether the partitions are still moving to the node. It may lack any row, so it only confirms that the replica sets
-/// are current (<see cref="JointRules"/>).
+/// Whether the partitions are still moving to the node. It may lack any row, so it only confirms that it knows of no
+/// later change to their replica sets.
 /// </param>
 internal sealed record TaskLocation(ushort Node, ushort[] Partitions, bool IsIncomingReplica = false);
 
 /// <summary>
 /// The partitions that one shard (the worker) computes, and the additional replicas (witnesses) whose data the
-/// consistency level requires to match. KnownEpoch is the epoch of this node's cluster map, and NeededEpoch is the last
-/// epoch at which one of the partitions changed.
+/// consistency level requires to match. KnownEpoch is the version of this node's cluster map, and NeededEpoch is the
+/// last version that changed the placement of one of the partitions.
 /// </summary>
 internal sealed record TaskAssignment(TaskLocation Worker, TaskLocation[] Witnesses, ulong NeededEpoch, ulong KnownEpoch);
 
@@ -44,11 +44,13 @@ internal sealed class TaskLayout
     private readonly Dictionary<ushort, int>? _loads; // partitions per worker node, if the work is balanced
     private readonly SortedDictionary<(ushort Node, int Shard), List<(ushort Partition, ReplicaSet Witnesses)>> _work = [];
 
-    public TaskLayout(TorcNode node, ClusterView view, ConsistencyLevel level, IEnumerable<ushort> partitions, GatherOptions options, AvoidedReplicas? refusals)
+    public TaskLayout(
+        TorcNode node, ClusterView view, ConsistencyLevel level, IEnumerable<ushort> partitions,
+        GatherOptions options, AvoidedReplicas? refusals)
     {
         (_node, _view, _refusals, _loads) = (node, view, refusals, options.BalancesAcrossReplicas ? [] : null);
         foreach (ushort partition in partitions)
-            // While a partition moves, the joint rule covers both its old and its new replicas.
+            // While a partition moves, a quorum is needed among both its old and its new replicas (a joint quorum).
             Assign(partition, JointRules.Of(Map, level, partition, view.Self));
         foreach (((ushort worker, _), List<(ushort Partition, ReplicaSet Witnesses)> work) in _work)
         {
@@ -97,7 +99,9 @@ internal sealed class TaskLayout
         }
         int worker = Best(partition, usable.And(ReplicaSet.FirstN(Map.ReplicasOf(partition).Length)), _refusals?.Workers, _loads);
         ReplicaSet asked = ReplicaSet.Empty;
-        for (int next = worker; next >= 0; next = Best(partition, rule.StillUseful(asked).And(usable), _refusals?.Witnesses, null))
+        for (int next = worker;
+            next >= 0;
+            next = Best(partition, rule.StillUseful(asked).And(usable), _refusals?.Witnesses, null))
             asked = asked.With(next);
         if (!rule.IsMetBy(asked))
         {

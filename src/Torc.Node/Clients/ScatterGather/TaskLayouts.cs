@@ -5,8 +5,8 @@ using Torc.Node.Cluster.Control;
 namespace Torc.Node.Clients.ScatterGather;
 
 /// <summary>
-/// Caches the other nodes' shard counts, and the default <see cref="TaskLayout"/> of each consistency level, from one
-/// query to the next. Thread-safe.
+/// Caches the other nodes' shard counts and, for each consistency level, the default <see cref="TaskLayout"/>, which
+/// says which replicas answer a distributed query for which partitions. Thread-safe.
 /// </summary>
 internal sealed class TaskLayouts
 {
@@ -20,7 +20,8 @@ internal sealed class TaskLayouts
     /// </summary>
     public int? ShardCountOf(ushort node) => Volatile.Read(ref _shards).TryGetValue(node, out int shards) ? shards : null;
 
-    public void RecordShardCount(ushort node, int shards) => ImmutableInterlocked.AddOrUpdate(ref _shards, node, shards, (_, _) => shards);
+    public void RecordShardCount(ushort node, int shards) =>
+        ImmutableInterlocked.AddOrUpdate(ref _shards, node, shards, (_, _) => shards);
 
     /// <summary>
     /// Returns the layout for a query's first attempt. The result may be shared, so do not modify it.

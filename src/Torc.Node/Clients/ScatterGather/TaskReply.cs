@@ -4,7 +4,10 @@ using Torc.Protocols.Resp;
 
 namespace Torc.Node.Clients.ScatterGather;
 
-/// <summary>The outcome of a task. The numbers are part of the wire format, and must not change.</summary>
+/// <summary>
+/// The outcome of a task (one shard's share of a distributed query). The numbers are part of the wire format, and must
+/// not change.
+/// </summary>
 public enum GatherStatus : byte
 {
     Done = 1,
@@ -34,10 +37,10 @@ public enum GatherStatus : byte
 /// </remarks>
 internal sealed record TaskReply(GatherStatus Status)
 {
-    /// <summary>See <see cref="TaskDigests"/>.</summary>
+    /// <summary>The hashes by which replicas' data is compared, encoded by <see cref="TaskDigests"/>.</summary>
     public ReadOnlyMemory<byte> Digests { get; private init; }
 
-    /// <summary>A partial result, or a <see cref="KeyListing"/>.</summary>
+    /// <summary>The shard's partial result or, if the task asked for it, a list of keys and their row hashes.</summary>
     public ReadOnlyMemory<byte> Payload { get; private init; }
 
     /// <summary>The refused partitions, or null if all of the task's partitions were refused.</summary>
@@ -55,13 +58,17 @@ internal sealed record TaskReply(GatherStatus Status)
         var status = (GatherStatus)from.ReadByte();
         TaskReply? answer = status switch
         {
-            GatherStatus.Done => new TaskReply(status) { Digests = from.ReadBlob().ToArray(), Payload = from.TakeRest().ToArray() },
-            GatherStatus.Refused => new TaskReply(status) { Refused = TaskRequest.ReadPartitions(ref from), Text = from.TakeRest().Text() },
+            GatherStatus.Done =>
+                new TaskReply(status) { Digests = from.ReadBlob().ToArray(), Payload = from.TakeRest().ToArray() },
+            GatherStatus.Refused =>
+                new TaskReply(status) { Refused = TaskRequest.ReadPartitions(ref from), Text = from.TakeRest().Text() },
             GatherStatus.Failed => new TaskReply(status) { Text = from.TakeRest().Text() },
             GatherStatus.Misdirected when from.ReadUInt16() is > 0 and var shards => new TaskReply(status) { Shards = shards },
             _ => null,
         };
-        return answer is not null && from.IsFullyRead ? answer : new TaskReply(GatherStatus.Failed) { Text = TaskCommand.MalformedError };
+        return answer is not null && from.IsFullyRead
+            ? answer
+            : new TaskReply(GatherStatus.Failed) { Text = TaskCommand.MalformedError };
     }
 
     public static void WriteDone(ByteWriter to, ReadOnlySpan<byte> digests, ReadOnlySpan<byte> payload)
@@ -82,7 +89,9 @@ internal sealed record TaskReply(GatherStatus Status)
         to.Bulk(bytes.Written);
     }
 
-    public static void WriteFailed(ByteWriter to, string error) => to.Bulk([(byte)GatherStatus.Failed, .. Encoding.UTF8.GetBytes(error)]);
+    public static void WriteFailed(ByteWriter to, string error) =>
+        to.Bulk([(byte)GatherStatus.Failed, .. Encoding.UTF8.GetBytes(error)]);
 
-    public static void WriteMisdirected(ByteWriter to, int shards) => to.Bulk([(byte)GatherStatus.Misdirected, (byte)shards, (byte)(shards >> 8)]);
+    public static void WriteMisdirected(ByteWriter to, int shards) =>
+        to.Bulk([(byte)GatherStatus.Misdirected, (byte)shards, (byte)(shards >> 8)]);
 }

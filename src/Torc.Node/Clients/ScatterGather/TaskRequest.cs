@@ -44,10 +44,12 @@ public enum TaskPurpose : byte
     /// </summary>
     HotKeys = 10,
 
-    /// <summary>The shard's partitions with live keys, for a scan. See <see cref="ShardSurvey"/>.</summary>
+    /// <summary>List the shard's partitions that have live keys, so that a scan can skip the others.</summary>
     SurveyKeys = 11,
 
-    /// <summary>The shard's partitions with any records, for a flush.</summary>
+    /// <summary>
+    /// List the shard's partitions that have any records, even deleted ones, so that FLUSHDB can skip the others.
+    /// </summary>
     SurveyRecords = 12,
 
     /// <summary>
@@ -72,8 +74,8 @@ internal readonly record struct TaskRequest(TaskPurpose Purpose, ushort Node, us
     public ulong Id { get; init; }
 
     /// <summary>
-    /// The latest epoch at which any of the partitions changed in the sender's cluster map. A replica with an older map
-    /// refuses the task.
+    /// The last epoch (version) of the sender's cluster map that changed the placement of any of the partitions. A
+    /// replica with an older map refuses the task.
     /// </summary>
     public ulong NeededEpoch { get; init; }
 
@@ -133,5 +135,6 @@ internal readonly record struct TaskRequest(TaskPurpose Purpose, ushort Node, us
         to.Write(MemoryMarshal.AsBytes(partitions));
     }
 
-    public static ushort[] ReadPartitions(ref ByteReader from) => MemoryMarshal.Cast<byte, ushort>(from.Take(from.ReadUInt16() * sizeof(ushort))).ToArray();
+    public static ushort[] ReadPartitions(ref ByteReader from) =>
+        MemoryMarshal.Cast<byte, ushort>(from.Take(from.ReadUInt16() * sizeof(ushort))).ToArray();
 }

@@ -9,15 +9,17 @@ using Torc.Storage;
 namespace Torc.Node.Clients.ScatterGather;
 
 /// <summary>
-/// Executes one <see cref="TaskRequest"/> on a shard, by stepping through its <see cref="ShardJob"/>. The
-/// <see cref="TaskReply"/> covers all of the task's partitions or none, and covers them only if their replicas were in
-/// sync at every step.
+/// Executes a task, which is one shard's share of a distributed query, by stepping through its <see cref="ShardJob"/>.
+/// The <see cref="TaskReply"/> covers all of the task's partitions or none, and covers them only if their replicas were
+/// in sync at every step.
 /// </summary>
 /// <param name="shard">The shard that runs the task.</param>
 /// <param name="dispatcher">The shard's task dispatcher.</param>
 /// <param name="request">The request to reply to.</param>
 /// <param name="task">The task that the request carries.</param>
-/// <param name="job">The work to run, or null for <see cref="TaskPurpose.ConfirmReplicaSets"/>.</param>
+/// <param name="job">
+/// The work to run, or null if the task only checks that the sender's replica sets are current.
+/// </param>
 internal sealed class TaskRun(Shard shard, TaskDispatcher dispatcher, Request request, TaskRequest task, ShardJob? job)
     : Operation(shard.For.Core), IResumable, IDisposable
 {
@@ -130,8 +132,9 @@ internal sealed class TaskRun(Shard shard, TaskDispatcher dispatcher, Request re
     }
 
     /// <summary>
-    /// Returns an error unless this shard's map has the same replica sets as the sender's, because the sender computed
-    /// its quorums from them. Other requests get the same check from <c>PlacementGate</c>.
+    /// Returns an error unless this shard's cluster map has the same replica sets as the sender's, because the sender
+    /// computed its quorums from them. KnownEpoch is the version of the sender's map, and NeededEpoch is the last
+    /// version that changed those sets.
     /// </summary>
     private string? CheckEpoch()
     {

@@ -1,6 +1,5 @@
-// Hosts the sessions of a shard's background commands, which the shard itself issues without a client. They run inside
-// the engine, so the server and the simulator need no code for them. Each session runs one command at a time, and is
-// used only under its own shard's lock.
+// Hosts the sessions of a shard's background commands, which the shard itself issues without a client or a socket. Each
+// session runs one command at a time, and is used only under its own shard's lock.
 //
 // Requests and replies pass between the shards of the node by reference, and a message that the node sends to itself
 // wakes the receiving shard. For a reply, that message is gated (held until the log is durable) if a client's reply
@@ -45,6 +44,7 @@ internal sealed class BackgroundSessions(Shard shard) : IBackgroundCommands
     {
         Request request = NewRequest(shard.View.Map!.StorageIds.DatabaseOf(write.Keyspace), write.WriteLevel, write.Protocol);
         request.Arguments.CopyFrom(write.Arguments);
+        // Keep the ID that detects retries only if the client supplied it.
         request.RequestId = write.RequestId.Node == RequestId.ClientSuppliedNode ? write.RequestId : RequestId.None;
         request.NeedsTransaction = true;
         _starting.Enqueue((request, onReply));

@@ -7,8 +7,8 @@ using Torc.Protocols.Resp;
 namespace Torc.Node.Clients.Sessions;
 
 /// <summary>
-/// Holds a connection's requests to the node's <see cref="Broker"/> until the host collects them, and writes the
-/// messages that the connection receives as a subscriber.
+/// Holds a connection's requests to the node's pub/sub <see cref="Broker"/> until the host (the code that owns the
+/// socket) collects them, and writes the messages that the connection receives as a subscriber.
 /// </summary>
 /// <remarks>
 /// Publications may be pipelined, but they wait for all other earlier commands, because they usually announce the
@@ -182,7 +182,8 @@ public sealed class BrokerCalls(Session session)
     }
 
     /// <summary>
-    /// Reports a tracked read. <paramref name="change"/> is the last change number from before the command started.
+    /// Reports a read for CLIENT TRACKING. <paramref name="change"/> is the node's count of key changes before the
+    /// command started, from which the broker detects whether the key has changed since.
     /// </summary>
     internal void ReportRead(ReadOnlySpan<byte> key, long change) =>
         KeyEventRecord.Write(KeyEvents ??= new ByteWriter(), KeyEventRecord.WasRead, key, session.Id, change);

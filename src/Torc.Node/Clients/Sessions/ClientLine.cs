@@ -23,7 +23,8 @@ internal static class ClientLine
         text.Append($"qbuf={queryBytes} qbuf-free={client.QueryFreeBytes} ");
         text.Append($"argv-mem={argumentBytes} multi-mem=0 rbs={client.ReplyBufferBytes} rbp={client.ReplyBytesMax} "
             + $"obl={client.ReplyBytes} oll={(client.OutputBytes > 0 ? 1 : 0)} ");
-        text.Append($"omem={client.OutputBytes} tot-mem={client.MemoryBytes + client.OutputBytes} events={(client.OutputBytes > 0 ? "rw" : "r")} ");
+        text.Append($"omem={client.OutputBytes} tot-mem={client.MemoryBytes + client.OutputBytes} "
+            + $"events={(client.OutputBytes > 0 ? "rw" : "r")} ");
         text.Append($"cmd={client.LastCommand} user={client.User} redir={client.Tracking?.Redirect ?? -1} "
             + $"resp={client.Protocol} lib-name={client.LibraryName} lib-ver={client.LibraryVersion}");
         text.Append($" tot-net-in={client.TotalInputBytes} tot-net-out={client.TotalOutputBytes}");
@@ -41,5 +42,6 @@ internal static class ClientLine
         return flags.Length == 0 ? "N" : flags;
     }
 
-    private static string FlagsOf(Tracking? tracking) => tracking is null ? "" : "t" + (tracking.IsRedirectBroken ? "R" : "") + (tracking.IsBroadcast ? "B" : "");
+    private static string FlagsOf(Tracking? tracking) =>
+        tracking is null ? "" : "t" + (tracking.IsRedirectBroken ? "R" : "") + (tracking.IsBroadcast ? "B" : "");
 }

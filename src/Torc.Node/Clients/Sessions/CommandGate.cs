@@ -30,7 +30,8 @@ internal static class CommandGate
         CommandSpec? spec = session.FindCommand(arguments[0]);
         if (spec is null || (spec.Has(CommandFlags.Internal) && session.Background is null))
         {
-            reply.Error($"ERR unknown command '{Printable(arguments[0])}', with args beginning with: {LeadingArguments(arguments)}");
+            reply.Error($"ERR unknown command '{Printable(arguments[0])}', "
+                + $"with args beginning with: {LeadingArguments(arguments)}");
             return false;
         }
         request.Spec = spec;
@@ -44,9 +45,12 @@ internal static class CommandGate
         }
         if (!session.Login.IsUnrestricted && !session.Login.TryAdmit(request, isFromScript, reply))
             return false;
-        if (session.Broker is { Subscriber.SubscriptionCount: > 0 } && session.Protocol == RespProtocol.Resp2 && !spec.Has(CommandFlags.WhileSubscribed))
+        if (session.Broker is { Subscriber.SubscriptionCount: > 0 } && session.Protocol == RespProtocol.Resp2
+            && !spec.Has(CommandFlags.WhileSubscribed))
         {
-            reply.Error($"ERR Can't execute '{spec.Name}': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context");
+            reply.Error(
+                $"ERR Can't execute '{spec.Name}': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET "
+                + "are allowed in this context");
             return false;
         }
         if (RequestCommand.Is(spec))
@@ -56,8 +60,8 @@ internal static class CommandGate
         }
         request.Kind = spec.KindOf(arguments);
         if (request.Kind == CommandKind.Write && !request.RequestId.IsNone)
-            // The command got its ID from TORC.REQUEST earlier, and is being admitted again after a wait. Only a
-            // read-modify-write detects a duplicate ID.
+            // TORC.REQUEST has given the command an ID for detecting retries, and the command is being admitted again
+            // after a wait. Only the read-modify-write path checks that ID.
             request.Kind = CommandKind.ReadModifyWrite;
         if (session.View.NotMemberError is { } refusal && !spec.Has(CommandFlags.Loading)
             && (request.Kind != CommandKind.Session || session.View.Membership == MembershipState.Forming))
@@ -97,9 +101,9 @@ internal static class CommandGate
     }
 
     /// <summary>
-    /// Whether pipelined commands may be ordered across keys. Below a quorum of all replicas, other clients may miss a
-    /// write anyway, so waiting for it would gain nothing. Ordering also needs atomic write batches, because without
-    /// them each command would cost a round trip. They are unavailable only during a rolling upgrade.
+    /// Whether pipelined commands on different keys can be made to take effect in order. That is pointless below quorum
+    /// consistency, where other clients may miss a write anyway. It is also too slow, at one round trip per command,
+    /// until all nodes are upgraded to a version that can commit several commands together.
     /// </summary>
     private static bool MayBeOrdered(Request request, KeyspaceSettings settings, ClusterMap map)
     {
@@ -115,7 +119,8 @@ internal static class CommandGate
     /// </summary>
     private static bool IsWellFormed(Session session, Request request, ByteWriter reply)
     {
-        bool isQueued = session.MultiQueue is not null && request.Kind != CommandKind.Broker && !MultiQueue.RunsAtOnce(request.Spec);
+        bool isQueued = session.MultiQueue is not null && request.Kind != CommandKind.Broker
+            && !MultiQueue.RunsAtOnce(request.Spec);
         return isQueued || request.Spec.Check is null || request.Spec.Check(request, reply);
     }
 

@@ -72,7 +72,7 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
     /// <summary>Like <see cref="Blocking"/>, for any plan whose wait can be ended.</summary>
     public IUnblockable? Unblockable => Volatile.Read(ref _exclusive)?.Plan as IUnblockable;
 
-    /// <summary>See <see cref="CommandPlan.CancelsOnDisconnect"/>.</summary>
+    /// <summary>Whether the running command is canceled if the client half-closes the connection.</summary>
     public bool CancelsOnDisconnect => Volatile.Read(ref _exclusive)?.Plan.CancelsOnDisconnect ?? false;
 
     /// <summary>Counts a newly accepted command.</summary>
@@ -177,10 +177,10 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
     }
 
     /// <summary>
-    /// Whether the shard itself preserves the command order, as the only shard of a standalone node does. A request
-    /// that has to wait enters its key's queue before the next request runs. Other clients' reads of that key queue
-    /// behind it, so they cannot see a later write and miss this one. <c>PipelinesBehindHolds</c> handles the
-    /// exception, a transaction that has already read the key.
+    /// Whether the shard itself preserves the command order, as the only shard of a standalone node does. If a write
+    /// has to wait there, other clients' reads of its key queue behind it, so they cannot see a later write and miss
+    /// this one. A transaction that has already read the key could, but the shard handles that case separately
+    /// (<c>PipelinesBehindHolds</c>).
     /// </summary>
     private bool IsOrderedByShard => session.View.IsStandalone && session.Node.Identity.ShardCount == 1;
 
@@ -364,6 +364,7 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
             later.Call.StartedMicros = session.Now.MonotonicMicros;
     }
 
+    // AtomicAtQuorum marks commands such as MGET and MSET, which run as transactions at quorum consistency or above.
     private bool MayPipeline(CommandSpec? spec, Request request) => _gatheredBlocking is not null
         ? ReferenceEquals(spec, _gatheredBlocking)
         : spec is { Blocking: null } && KindOf(spec, request) == CommandKind.Plan

@@ -25,8 +25,8 @@ namespace Torc.Node.Clients.Sessions;
 /// <para>
 /// Almost always, the requests in flight have different keys (<see cref="KeyFilter"/>), or are all of one kind and go
 /// to one coordinator. None can overtake another then, so keys are not tracked. The first request that breaks both
-/// conditions turns tracking on until nothing is in flight. The earlier requests are found in the session's queue, and
-/// in a separate list for those that plans issued.
+/// conditions turns tracking on until nothing is in flight. The earlier requests are found in the session's queue or,
+/// if they are parts (subrequests) of a multi-request command such as MGET, in a separate list.
 /// </para>
 /// </remarks>
 internal sealed class KeyOrder
@@ -78,7 +78,7 @@ internal sealed class KeyOrder
     private readonly Func<bool> _mayHaveOtherReplicas;
     private readonly Func<Request, bool> _hasLane;
     private KeyRequestCounts _all; // counts all in-flight requests as if they had the same key
-    private Request? _lastPart; // tail of the linked list of in-flight requests that plans issued
+    private Request? _lastPart; // tail of the linked list of in-flight subrequests
     private KeyFilter _keys; // the keys used since the last time that nothing was in flight
     private bool _isMixed; // the in-flight requests could overtake each other if they had the same key
     private bool _tracksKeys;
@@ -88,7 +88,9 @@ internal sealed class KeyOrder
     /// <param name="coordinatorOf">Returns the node that would currently coordinate a request.</param>
     /// <param name="mayHaveOtherReplicas">Returns whether coordinators may have to wait for other replicas.</param>
     /// <param name="hasLane">Returns whether the shard has a lane that preserves the order for a request's key.</param>
-    public KeyOrder(Queue<Request> commands, Func<Request, int> coordinatorOf, Func<bool> mayHaveOtherReplicas, Func<Request, bool> hasLane) =>
+    public KeyOrder(
+        Queue<Request> commands, Func<Request, int> coordinatorOf, Func<bool> mayHaveOtherReplicas,
+        Func<Request, bool> hasLane) =>
         (_commands, _coordinatorOf, _mayHaveOtherReplicas, _hasLane) = (commands, coordinatorOf, mayHaveOtherReplicas, hasLane);
 
     /// <summary>The number of reads in flight.</summary>
@@ -179,9 +181,11 @@ internal sealed class KeyOrder
     }
 
     private bool MustWait(in KeyRequestCounts counts, Request request, int coordinator) =>
-        counts.Outstanding > 0 && (counts.Coordinator != coordinator || (counts.IsBehindAnother(request.Kind) && _mayHaveOtherReplicas()));
+        counts.Outstanding > 0
+        && (counts.Coordinator != coordinator || (counts.IsBehindAnother(request.Kind) && _mayHaveOtherReplicas()));
 
-    private bool TryLetShardOrder(Request request) => request.NeedsOrderingByShard = request.ClientCommand is null && _hasLane(request);
+    private bool TryLetShardOrder(Request request) =>
+        request.NeedsOrderingByShard = request.ClientCommand is null && _hasLane(request);
 
     private void StartTrackingKeys()
     {
@@ -197,7 +201,8 @@ internal sealed class KeyOrder
             CountsOf(part).Take(part);
     }
 
-    private ref KeyRequestCounts CountsOf(Request request) => ref CollectionsMarshal.GetValueRefOrAddDefault(_countsByKey, request.GateKey, out _);
+    private ref KeyRequestCounts CountsOf(Request request) =>
+        ref CollectionsMarshal.GetValueRefOrAddDefault(_countsByKey, request.GateKey, out _);
 
     private void Enter(Request request, int coordinator)
     {

@@ -14,7 +14,10 @@ namespace Torc.Node.Clients.Sessions;
 /// <summary>The node-wide part of admission control (see <see cref="PipelineWindow"/>). Thread-safe.</summary>
 public sealed class PipelineBudget
 {
-    /// <summary>Leaves time for the commands that need several round trips through the same queues.</summary>
+    /// <summary>
+    /// The target latency is the operation timeout divided by this, which leaves time for commands that need several
+    /// round trips.
+    /// </summary>
     private const int TimeoutDivisor = 8;
 
     /// <summary>The minimum budget is <see cref="NodeOptions.PipelinedCommandsMax"/> divided by this.</summary>

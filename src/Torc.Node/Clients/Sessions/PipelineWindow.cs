@@ -4,14 +4,17 @@ namespace Torc.Node.Clients.Sessions;
 internal struct PipelineWindow(Session session)
 {
     /// <summary>
-    /// A connection joins the shared budget once it has this many commands in flight. That is also enough commands for
-    /// the scheduler to recognize a bulk load (a run of calls of one command).
+    /// A connection joins the shared budget once it has this many commands in flight. That is also the number of
+    /// consecutive calls of one command that the session needs to see to treat them as a bulk load and run them
+    /// concurrently.
     /// </summary>
     private const int JoiningCommands = 8;
 
     private const int CommandsMin = 4;
 
-    /// <summary>A command counts once more for each multiple of this size.</summary>
+    /// <summary>
+    /// The budget is measured in units. A command costs one, plus one for each multiple of this size.
+    /// </summary>
     private const int BytesPerUnit = 2 << 10;
 
     /// <summary>Keeps one huge command from dominating the average.</summary>

@@ -2,7 +2,8 @@ namespace Torc.Node.Clients.Sessions;
 
 /// <summary>
 /// Limits a session's reads in flight, so that their replies do not use too much memory together. Reply sizes are
-/// unknown in advance, so the window starts small, doubles with each delivery, and shrinks after a large reply.
+/// unknown in advance, so the window starts small, doubles with each delivery (a batch of replies), and shrinks after a
+/// large reply.
 /// </summary>
 internal struct ReadWindow()
 {
@@ -24,7 +25,10 @@ internal struct ReadWindow()
     /// <summary>The decaying maximum size of recent read replies, or null before the first.</summary>
     public int? RecentBytes { get; private set; }
 
-    /// <summary>Whether the window also limits the reads that run as transactions.</summary>
+    /// <summary>
+    /// Whether the window limits all read-only commands, including those that run as transactions to keep their order
+    /// in a pipeline. Otherwise it limits only the reads that are sent directly to a shard.
+    /// </summary>
     public bool LimitsAllReads { get; private set; }
 
     /// <summary>

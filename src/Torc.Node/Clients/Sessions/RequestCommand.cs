@@ -25,7 +25,8 @@ internal static class RequestCommand
     [
         new()
         {
-            Name = Name, Arity = -3, Kind = CommandKind.Session, Flags = CommandFlags.Write, Categories = CategoryNames.Connection, Group = "connection",
+            Name = Name, Arity = -3, Kind = CommandKind.Session, Flags = CommandFlags.Write,
+            Categories = CategoryNames.Connection, Group = "connection",
             OnSession = static (in context) => throw new InvariantException($"{context.Request.Spec.Name} was not unwrapped"),
             Syntax = "id command [argument ...]",
             Summary = "Runs a single-key write exactly once per request ID. If you send it again within a minute, "
@@ -59,7 +60,8 @@ internal static class RequestCommand
     /// another user's ID and receive that user's stored reply.
     /// </summary>
     private static ulong NumberOf(Request request) =>
-        BinaryPrimitives.ReadUInt64LittleEndian(SHA256.HashData([.. AclStrings.Bytes(request.Session!.Login.UserName), 0, .. request.Arguments[1]]));
+        BinaryPrimitives.ReadUInt64LittleEndian(
+            SHA256.HashData([.. AclStrings.Bytes(request.Session!.Login.UserName), 0, .. request.Arguments[1]]));
 
     /// <summary>
     /// Checks that the inner command can carry a request ID, and otherwise writes the error. A plain write becomes a

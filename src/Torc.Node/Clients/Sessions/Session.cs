@@ -1,6 +1,7 @@
 // A client connection without its socket. Receive parses commands, CommandGate checks each one, and the command then
-// runs in the session itself, in the Broker, as a CommandPlan, or as a request to a Shard. Deliver takes the replies.
-// The host gives each session one owner at a time (through its lock), and copies Output to the socket.
+// runs in the session itself, in the pub/sub Broker, as a plan (a sequence of requests), or as one request to a Shard.
+// Deliver takes the replies. The host (the server or the simulator) calls each session from one thread at a time, and
+// copies Output to the socket.
 //
 // Replies are sent in command order, whichever shard answers first: every command takes a place in a queue, and leaves
 // it when it is answered and at the head. A reply to the oldest command is written directly to the output.
@@ -86,7 +87,8 @@ public sealed class Session
     internal bool KnowsOfMultipleDatabases { get; set; }
 
     /// <summary>The partitions, in order, that database-wide commands cover.</summary>
-    internal IReadOnlyList<ushort> Partitions => !IsClusterClient ? _node.AllPartitions : _node.Topology.GetCurrent(_now)?.OwnPartitions ?? [];
+    internal IReadOnlyList<ushort> Partitions =>
+        !IsClusterClient ? _node.AllPartitions : _node.Topology.GetCurrent(_now)?.OwnPartitions ?? [];
 
     public ClusterView View => _node.View;
 
@@ -243,8 +245,8 @@ public sealed class Session
     }
 
     /// <summary>
-    /// Makes the connection's first read run alone, and limits the reads of ordered pipelines too, because a pipeline
-    /// of large reads could otherwise take hundreds of megabytes. Call it before any input.
+    /// Makes the connection's first read run alone, and applies the limit on reads in flight even to those that run as
+    /// transactions. A pipeline of large reads could otherwise take hundreds of megabytes. Call it before any input.
     /// </summary>
     public void LimitPipelinedReads() => _window.LimitAllReads();
 
@@ -698,7 +700,9 @@ public sealed class Session
     private void PlaceReply(Request request, ReadOnlySpan<byte> reply)
     {
         _scheduler.MarkAsRun(request);
-        ReadOnlySpan<byte> replyBytes = request.IsMuted ? default : IsClusterClient && request.Kind != CommandKind.Session ? Redirects.Translate(reply) : reply;
+        ReadOnlySpan<byte> replyBytes = request.IsMuted ? default
+            : IsClusterClient && request.Kind != CommandKind.Session ? Redirects.Translate(reply)
+            : reply;
         if (_queue.Peek() != request)
         {
             _buffered.Add(request, replyBytes);
@@ -753,7 +757,7 @@ public sealed class Session
         _readsInFlight = 0;
         _window.OnIdle();
         if (_pipeline.IsReduced && _scheduler.TimedOutWrites.UnparsedBytes > 0)
-            return; // the window has interrupted a pipeline, so keep the state that recognizes a bulk load
+            return; // more of the pipeline is waiting in the input, so keep its window and scheduling state
         _pipeline.Reset();
         _scheduler.OnIdle();
     }

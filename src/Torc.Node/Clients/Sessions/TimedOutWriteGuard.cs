@@ -19,7 +19,7 @@ internal sealed class TimedOutWriteGuard
         "UNAVAILABLE this command did not run, because an earlier write in its pipeline timed out; read the keys of "u8
         + "that write before you retry"u8;
 
-    /// <summary>The input that the host has offered and the session has not parsed.</summary>
+    /// <summary>The number of bytes that have arrived from the client but are not parsed yet.</summary>
     public long UnparsedBytes { get; set; }
 
     /// <param name="request">A command that has ended with TIMEOUT.</param>
@@ -48,7 +48,7 @@ internal sealed class TimedOutWriteGuard
 
     public bool Refuses(Request request) => request.CommandSequence <= _lastRefusedCommandNumber && UsesData(request);
 
-    /// <summary>Whether a command uses keys, writes or publishes (IsPropagated), or runs other commands.</summary>
+    /// <summary>Whether a command uses keys, writes or publishes, or runs other commands.</summary>
     private static bool UsesData(Request request) => request.Kind != CommandKind.Session && request.Spec is { } spec
         && (!spec.Keys.IsNone || spec.IsPropagated || spec.IsScript || spec.Has(CommandTraits.RunsTransaction));
 }

@@ -7,9 +7,9 @@ namespace Torc.Node.Clients.Sessions;
 /// A connection's latest consecutive calls of one command, counted since the connection was last idle.
 /// </summary>
 /// <remarks>
-/// The first calls wait here until <see cref="CommandScheduler"/> knows whether they are a lone command, a bulk load or
-/// part of an ordered pipeline. That avoids parsing ahead, and the first two cases allocate nothing. The count
-/// continues across reads from the socket, so a load that arrives in pieces is recognized only once.
+/// The first calls wait here until <see cref="CommandScheduler"/> knows how to run them: as a lone command,
+/// concurrently as a bulk load, or in order with the commands around them (the ordered pipeline). Waiting avoids having
+/// to parse ahead. The count continues across reads from the socket, so a bulk load may arrive in pieces.
 /// </remarks>
 internal sealed class UniformCalls
 {

@@ -24,7 +24,8 @@ internal delegate void RetryRewriter(CommandBuffer arguments, Transaction transa
 /// Reads the timeout from the arguments. 0 means no limit, and a negative value means that the call does not block.
 /// </param>
 /// <param name="RewriteForKey">Rewrites the command for the one key that has data.</param>
-internal sealed record Blocking(RowKind Kind, KeyPositions Keys, Func<CommandBuffer, double> TimeoutMs, SingleKeyRewriter RewriteForKey)
+internal sealed record Blocking(
+    RowKind Kind, KeyPositions Keys, Func<CommandBuffer, double> TimeoutMs, SingleKeyRewriter RewriteForKey)
 {
     /// <summary>Whether only calls with a certain option wait, as XREAD does with BLOCK.</summary>
     public bool BlocksOnlyWithOption { get; init; }
@@ -54,7 +55,11 @@ internal sealed record Blocking(RowKind Kind, KeyPositions Keys, Func<CommandBuf
     {
         Blocking = this,
         Flags = spec.Flags | CommandFlags.Blocking | flags,
-        Categories = [.. spec.Categories.Select(name => name == "slow" && (flags & CommandFlags.Fast) != 0 ? "fast" : name), "blocking"],
+        Categories =
+        [
+            .. spec.Categories.Select(name => name == "slow" && (flags & CommandFlags.Fast) != 0 ? "fast" : name),
+            "blocking"
+        ],
     };
 
     /// <summary>

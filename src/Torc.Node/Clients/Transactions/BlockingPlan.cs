@@ -182,7 +182,8 @@ internal sealed class BlockingPlan(Blocking blocking) : CommandPlan, ITransactio
                 awaited.SeenVersion = version;
         }
         if (_narrowed is null && blocking.PinArguments is not null)
-            blocking.PinArguments(_context.Arguments, transaction, _context.Call.Keyspace, _pinnedArguments = new CommandBuffer());
+            blocking.PinArguments(
+                _context.Arguments, transaction, _context.Call.Keyspace, _pinnedArguments = new CommandBuffer());
         return TransactionOutcome.Done;
     }
 
@@ -228,7 +229,8 @@ internal sealed class BlockingPlan(Blocking blocking) : CommandPlan, ITransactio
         int limitMs = Math.Min(_retryMs ?? WaitMsMax, WaitMsMax);
         int forMs = _timeoutMs == 0 ? limitMs : (int)Math.Clamp(Math.Ceiling(LeftMs), 1, limitMs);
         awaited.HoldId = _context.Session.NextUniqueId();
-        Request request = HoldCommands.NewRequest(_context, HoldCommands.Hold, _context.Call.Keyspace, awaited.Key, awaited.HoldId);
+        Request request = HoldCommands.NewRequest(
+            _context, HoldCommands.Hold, _context.Call.Keyspace, awaited.Key, awaited.HoldId);
         new AwaitedRow(blocking.Kind, awaited.SeenVersion, _sinceMs, forMs, blocking.EndsOnKeyDeletion).AddTo(request.Arguments);
         (_waits ??= []).Add(_context.Issue(request), awaited);
     }
@@ -269,7 +271,8 @@ internal sealed class BlockingPlan(Blocking blocking) : CommandPlan, ITransactio
         if (_waits is null)
             return;
         foreach (Awaited awaited in _waits.Values)
-            _context.Issue(HoldCommands.NewRequest(_context, HoldCommands.Release, _context.Call.Keyspace, awaited.Key, awaited.HoldId));
+            _context.Issue(HoldCommands.NewRequest(
+                _context, HoldCommands.Release, _context.Call.Keyspace, awaited.Key, awaited.HoldId));
         _waits.Clear();
     }
 

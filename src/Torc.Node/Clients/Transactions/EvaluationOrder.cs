@@ -3,9 +3,9 @@ using Torc.Node.Replication.Transactions.Execution;
 namespace Torc.Node.Clients.Transactions;
 
 /// <summary>
-/// A transaction's commands on very large rows are evaluated at the rows' coordinators, and this class chooses which
-/// rows to evaluate next. Reply sizes are unknown in advance, so rows that together exceed the memory limit are
-/// evaluated in rounds, which grow while the replies are small.
+/// A transaction does not fetch a very large ("remote") row, but sends its commands to the node that has the row, to be
+/// evaluated there. This class chooses which rows to evaluate next. Reply sizes are unknown in advance, so rows that
+/// together exceed the memory limit are evaluated in rounds, which grow while the replies are small.
 /// </summary>
 internal static class EvaluationOrder
 {

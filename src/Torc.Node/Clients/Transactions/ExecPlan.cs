@@ -387,7 +387,8 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
     {
         if (_executor.IsRunningOnShard)
         {
-            // A run on a shard's thread cannot wait, so the transaction restarts and reserves its keys first.
+            // A transaction that runs optimistically on a shard's thread cannot wait. It will lock its keys and run
+            // again in the session.
             EndScript();
             return false;
         }

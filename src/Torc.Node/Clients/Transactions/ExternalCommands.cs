@@ -18,14 +18,14 @@ internal sealed class ExternalCommands(PlanContext context)
     private readonly List<(byte[] Command, ExternalReply Reply)> _recorded = [];
     private byte[]? _awaited; // the encoded command that is running
     private DatabaseWideCommand? _plan; // null for a command that the pub/sub broker answers
-    private int _position, _firstPart; // the next index in _recorded; the running command's first request number
+    private int _position, _firstPart; // the next index in _recorded; the running command's first part number
     private bool _isReplay = true; // false until the reply to a new command has been returned once
 
     public bool IsWaiting => _awaited is not null;
 
     /// <summary>
-    /// The first request number after the last finished command. Replies with lower numbers are late, for example those
-    /// to a SCAN that has already failed.
+    /// The first part number after the last finished command, where parts are the requests that commands issue,
+    /// numbered in sequence. Replies with lower numbers are late, for example those to a SCAN that has already failed.
     /// </summary>
     public int EndPart { get; private set; }
 
@@ -40,7 +40,8 @@ internal sealed class ExternalCommands(PlanContext context)
 
     /// <summary>
     /// Starts or replays a command, and returns true if its reply is available. Otherwise, repeat the call once
-    /// <see cref="IsWaiting"/> is false again, or in <see cref="ITransactionBody.OnValidated"/>.
+    /// <see cref="IsWaiting"/> is false again or, if the command has not started, once the transaction has validated
+    /// its reads.
     /// </summary>
     public bool TryRun(Request request, Transaction? transaction, out ExternalReply reply)
     {

@@ -24,7 +24,9 @@ internal sealed class FlushState
 
     public void BeginRun() => _changesOfRun = 0;
 
-    /// <param name="isReplay">An earlier run has made the change, and this one has received the recorded reply.</param>
+    /// <param name="isReplay">
+    /// True if an earlier run already made the change, so that this run only repeats the request.
+    /// </param>
     public void OnChange(bool isReplay)
     {
         _changes += isReplay ? 0 : 1;

@@ -69,9 +69,9 @@ internal sealed class HeldCommit : IShardWork
     }
 
     /// <summary>
-    /// Sends large rows in full to the replicas, after a replica refused the batch's patch because it lacked the
-    /// version to apply it to. Ordinary repair cannot supply that version: taking the hold made the replicas promise
-    /// (as in Paxos) to reject all older versions of the key.
+    /// Sends large rows in full to the replicas, after a replica refused a patch (a partial update) because it lacked
+    /// the version to apply it to. Repair cannot supply that version, because a hold, like a Paxos prepare, makes the
+    /// replicas reject older versions of the key. The row is therefore written again under a new version.
     /// </summary>
     public void RewriteLaggingRows(PlanContext context)
     {
@@ -87,8 +87,8 @@ internal sealed class HeldCommit : IShardWork
     }
 
     /// <summary>
-    /// Whether the run's change feed entries match the feeds in the shard's current map. They must, because the
-    /// replicas validate the batch against that map.
+    /// Whether each key is still covered by the same change feeds as when the transaction ran. Otherwise the batch has
+    /// the wrong feed entries for the current cluster map, against which the replicas validate it.
     /// </summary>
     private bool HasCurrentFeeds()
     {

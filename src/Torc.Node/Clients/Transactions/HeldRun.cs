@@ -8,8 +8,8 @@
 //   3. All keys are committed as one write batch (HeldCommit), and the holds are released.
 //
 // Held rows may be from different points in time until the commit has validated them. Any effect that is visible before
-// the commit, such as a script's flush or an error that ends the transaction, therefore first validates the reads so
-// far (ValidateReads).
+// the commit, such as a script's flush (FLUSHDB or FLUSHALL) or an error that ends the transaction, therefore first
+// validates the reads so far (ValidateReads).
 //
 // A key that a change feed covers also needs its outboxes, the internal rows that buffer feed entries until the feed's
 // relay moves them into a stream.
@@ -557,7 +557,7 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
         if (_chunks?.Waiting > HeldChunksMax && ++_attempts < AttemptsMax / 4)
         {
             ReleaseAll();
-            _chunks.StageTrees();
+            _chunks.StageTrees(); // has the replicas confirm that they received all pages of a large collection
         }
         _chunks?.Advance();
         if (_chunks is not { IsInFlight: true })
@@ -621,10 +621,9 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
     }
 
     /// <summary>
-    /// Retries a blocking command whose commit conflicted with a feed's relay on an outbox. Only the outboxes are
-    /// released and held again, because releasing the command's own key would let the next blocked client overtake it.
-    /// That key's hold has reserved a version number for the write, which the retry can reuse, because no replica
-    /// stored the aborted write.
+    /// Retries a blocking command whose commit failed because a feed's relay changed an outbox at the same time. Only
+    /// the outboxes are released and held again, because releasing the command's own key would let the next blocked
+    /// client overtake it. The hold on that key is still usable, because no replica stored the aborted write.
     /// </summary>
     private bool TryRenewOutboxes(HeldCommit commit)
     {

@@ -15,7 +15,7 @@ namespace Torc.Node.Clients.Transactions;
 /// <para>
 /// A transaction on many partitions asks for the remaining keys at once, without waiting. If one is in use, it releases
 /// the keys from that partition on, and waits for that partition. Each wait therefore brings it a step further.
-/// If a <see cref="MemoryReservation"/> splits a partition into several rounds, only the first of them waits.
+/// If the memory limit forces a partition's keys to be requested in several rounds, only the first round may wait.
 /// </para>
 /// </remarks>
 internal sealed class HoldOrder(TransactionRows rows)

@@ -8,7 +8,10 @@ internal interface IScriptLoader
 {
     bool IsWaiting { get; }
 
-    /// <summary>Runs calls with the functions that were read, even if the node's cache has changed since.</summary>
+    /// <summary>
+    /// Runs the transaction's script commands with the code that this loader has read, even if the node's script cache
+    /// has changed since.
+    /// </summary>
     IScriptCommand Command { get; }
 
     /// <summary>

@@ -32,7 +32,7 @@ internal interface ITransactionBody
     KeyUsage? Usage => null;
 
     /// <summary>
-    /// Whether the body is an ordinary read command, which can share its keys with concurrent commits.
+    /// Whether the body is an ordinary read command, such as GET, which needs no exclusive access to its keys.
     /// </summary>
     bool IsRead => false;
 

@@ -27,7 +27,8 @@ internal struct KeyPlacement(TorcNode node, ClusterMap map)
     public readonly bool IsOnOneShard => !_spansShards && Shard == node.ShardOf(_firstPartition);
 
     /// <summary>
-    /// The partition whose home should run the transactions: that of their route, or the one that has all their keys.
+    /// The partition that determines the transactions' home: the route's partition or, without a route, the one that
+    /// contains all their keys. Null if there is neither.
     /// </summary>
     public readonly ushort? HomePartition => Route?.Partition ?? (_spansPartitions ? null : (ushort)_firstPartition);
 
@@ -44,7 +45,7 @@ internal struct KeyPlacement(TorcNode node, ClusterMap map)
         _firstPartition = HasKeys ? _firstPartition : partition;
         _spansPartitions |= partition != _firstPartition;
         _spansShards |= node.ShardOf(partition) != node.ShardOf(_firstPartition) || !node.IsInSyncHere(partition);
-        // Routes are indexed by gate key, a hash of the database and the key.
+        // Routes are indexed by a hash of the database and the key.
         if (!node.Routes.IsEmpty)
             ConsiderRoute(node.Routes.Find(Request.GateKeyOf(keyspace, StableHash.Hash64(key))));
     }

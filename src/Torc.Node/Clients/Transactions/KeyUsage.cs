@@ -42,8 +42,8 @@ internal sealed class KeyUsage
             workspace.Shard.Sampler.Count(row.StorageKeyspace, request, replyBytes);
         if (!isRead || !KeyAccessTracker.IsAccess(request))
             return;
-        // The commit reports the access to all replicas if the cluster supports that. Otherwise only the local replica
-        // records it.
+        // Update the key's access time. The commit does that on all replicas if every node's version supports it.
+        // Otherwise it is updated here, on the local replica only.
         if (!workspace.IsOnlyReplica && workspace.Shard.View.Map!.Level >= ClusterLevel.BatchKeyAccesses)
             row.IsAccessed = true;
         else if (workspace.Shard.IsReplicaOf(request.Partition))

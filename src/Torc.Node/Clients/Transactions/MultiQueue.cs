@@ -31,7 +31,8 @@ internal sealed class MultiQueue(Session session)
             return;
         string error = ReplyReader.ErrorText(reply.Written).Text();
         reply.Clear();
-        reply.Error($"EXECABORT Transaction discarded because of: {(error.StartsWith("ERR ", StringComparison.Ordinal) ? error[4..] : error)}");
+        reply.Error("EXECABORT Transaction discarded because of: "
+            + $"{(error.StartsWith("ERR ", StringComparison.Ordinal) ? error[4..] : error)}");
         session.EndTransaction();
     }
 
@@ -108,8 +109,9 @@ internal sealed class MultiQueue(Session session)
             || request.Spec.Has(CommandTraits.SplitsTransaction));
 
     /// <summary>
-    /// Whether a command must run between two transactions. Besides database-wide changes, this applies to index
-    /// queries, because only a commit puts earlier writes into the index.
+    /// Whether a command must run between two transactions. Besides database-wide changes, this applies to search
+    /// queries (recognized by the ReadOnly and NoScript flags), because only a commit puts earlier writes into a search
+    /// index.
     /// </summary>
     private static bool SplitsTransaction(Request request) =>
         IsDatabaseWideChange(request)

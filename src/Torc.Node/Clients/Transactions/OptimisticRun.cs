@@ -14,9 +14,9 @@ namespace Torc.Node.Clients.Transactions;
 
 /// <summary>
 /// Hands a <see cref="Transaction"/>, and those that follow it in its connection's pipeline, to a shard that has some
-/// of their keys. The shard runs them without reserving the keys (<see cref="TransactionGroups"/>), or sends them to
-/// the keys' home, the one shard that runs all transactions on a set of contended ("busy") keys
-/// (<see cref="ShardHomes"/>). A route is the record that names a home.
+/// of their keys. The shard runs them without reserving the keys (<see cref="TransactionGroups"/>).
+/// Contended ("busy") keys and large rows may have a home, the one shard that runs all transactions on them
+/// (<see cref="ShardHomes"/>). The transactions are then sent there. A route is the record that names a home.
 /// </summary>
 /// <remarks>
 /// They run on the shard's thread while the session waits, with nothing else in flight. If the session closes during

@@ -11,14 +11,14 @@ namespace Torc.Node.Clients.Transactions;
 /// commands around it.
 /// </summary>
 /// <remarks>
-/// The command never holds (reserves) its key. If no group can commit it, the plan ends with <see cref="RunsAlone"/>,
-/// and <see cref="CommandScheduler"/> sends it like an unpipelined command, with the same hinted handoff and errors.
+/// Unlike other transactions, it does not fall back to holding (locking) its key. If no group can commit it, it ends
+/// with <see cref="RunsAlone"/>, and <see cref="CommandScheduler"/> sends it like an unpipelined command.
 /// </remarks>
 internal sealed class PipelinedCommandPlan : CommandPlan, ITransactionBody
 {
     /// <summary>
-    /// Marks the commands that need information that only the stored row has, such as its final version, its idle time
-    /// or its chunks.
+    /// The flags of commands that cannot run on a transaction's working copy of a row, because they need its stored
+    /// version, its idle time or the chunks of a large value.
     /// </summary>
     private const CommandFlags NeedsStoredRow = CommandFlags.NoMulti | CommandFlags.UpdatesRange;
 

@@ -6,11 +6,11 @@ using Torc.Node.Replication.Transactions.Holds;
 namespace Torc.Node.Clients.Transactions;
 
 /// <summary>
-/// Commits a script that has written keys of a database after flushing it. A write gets its version from its hold (key
-/// reservation). The script's holds predate the flush, and a flush deletes all older versions, so it would delete these
-/// writes too. A second transaction therefore holds the keys again, and overwrites anything that other clients wrote
-/// since the flush. It inherits the holds on the script's other keys. If one of those keys has changed, the script runs
-/// again.
+/// Commits a script that has written keys of a database after FLUSHDB. A write's version is fixed when the transaction
+/// holds (locks) the key. That happened before the flush, which deletes all older versions, and so would delete these
+/// writes too.
+/// A second transaction therefore holds the keys again, and overwrites anything that other clients wrote since the
+/// flush. It inherits the holds on the script's other keys. If one of those keys has changed, the script runs again.
 /// </summary>
 /// <param name="rows">The keys of the script's transaction.</param>
 /// <param name="wallMs">The Unix time at which the script ran.</param>

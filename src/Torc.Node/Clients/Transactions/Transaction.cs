@@ -2,8 +2,8 @@
 //
 // A transaction first runs optimistically within one turn (processing pass) of a shard (OptimisticRun). If that is not
 // possible or keeps failing, it holds its keys, which reserves them at their coordinators, before it runs (HeldRun).
-// This class chooses between the two, and has the state that the body sees in both: the rows, the time, and the
-// messages and notifications to publish after the commit.
+// This class chooses between the two, and has the state that the body (the commands or script) sees in both: the rows,
+// the time, and the messages and notifications to publish after the commit.
 
 using System.Text;
 using Torc.Core.Feeds;
@@ -103,7 +103,9 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     /// <summary>Whether the command has more to do, such as blocking, before the next pipelined one may run.</summary>
     public bool StopsPipeline => body.StopsPipeline;
 
-    /// <summary>Whether this transaction writes the <see cref="RowsAfterFlush"/> of another one.</summary>
+    /// <summary>
+    /// Whether this is the second transaction of a script that ran FLUSHDB, which commits the script's later writes.
+    /// </summary>
     private bool FollowsFlush => body is RowsAfterFlush;
 
     private bool MayWrite => context.Call.Spec?.Has(CommandFlags.ReadOnly) != true;
@@ -201,7 +203,10 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
         }
     }
 
-    /// <summary>Adds the declared keys to a placement. Returns false if one of them is held already.</summary>
+    /// <summary>
+    /// Adds the declared keys to the placement that chooses a shard to run on. Returns false if one of them is held
+    /// already.
+    /// </summary>
     public bool TryPlace(ref KeyPlacement placement)
     {
         placement.ConsiderRoute(RouteToLargeRow);

@@ -9,8 +9,9 @@ using Torc.Node.Replication.Transactions.Execution;
 namespace Torc.Node.Clients.Transactions;
 
 /// <summary>
-/// Sends the chunks of a transaction's large values to the replicas, so that the commit only has to write chunk
-/// manifests. A paged collection consists of tree nodes, which are sent like chunks, and a journal of recent changes.
+/// Sends the chunks of a transaction's large values to the replicas, so that the commit only has to write manifests
+/// (lists of chunks). A very large collection is paged: it consists of tree nodes, which are sent like chunks, and a
+/// journal of recent changes.
 /// </summary>
 /// <remarks>
 /// A value that the transaction created is split here. For a manifest that RENAME, COPY or MOVE has read, the chunks
@@ -104,8 +105,8 @@ internal sealed class TransactionChunks(PlanContext context)
     }
 
     /// <summary>
-    /// Makes the journal's chunks be sent again if they were sent long ago, because copying a tree can take longer than
-    /// replicas keep unreferenced chunks.
+    /// Marks the journal's chunks as unsent if they were sent long ago. Replicas delete chunks that no committed
+    /// manifest lists after a grace period, and copying a tree can take longer than that.
     /// </summary>
     private void ForgetOldJournal(TransactionRow row, ChunkManifest manifest, Shard anyShard)
     {
@@ -135,8 +136,11 @@ internal sealed class TransactionChunks(PlanContext context)
     private void Issue(PendingChunk pending)
     {
         int number = pending.Bytes.IsEmpty
-            ? ChunkCommand.Issue(context, context.Databases.StorageIdOf(context.Call.Keyspace), context.Arguments[1], pending.Id, flags: pending.Flags)
-            : ChunkCommand.Issue(context, pending.Row.StorageKeyspace, pending.Row.Key, pending.Id, pending.Bytes.Span, pending.Flags);
+            ? ChunkCommand.Issue(
+                context, context.Databases.StorageIdOf(context.Call.Keyspace), context.Arguments[1], pending.Id,
+                flags: pending.Flags)
+            : ChunkCommand.Issue(
+                context, pending.Row.StorageKeyspace, pending.Row.Key, pending.Id, pending.Bytes.Span, pending.Flags);
         _inFlight.Add(number, pending);
     }
 }

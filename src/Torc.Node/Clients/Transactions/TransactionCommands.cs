@@ -19,7 +19,9 @@ internal static class TransactionCommands
     [
         new()
         {
-            Name = "multi", Arity = 1, Kind = CommandKind.Session, Flags = FastFlags, Categories = Fast, Group = "transactions", Since = "1.2.0",
+            Name = "multi", Arity = 1, Kind = CommandKind.Session, Flags = FastFlags,
+            Categories = Fast, Group = "transactions", Since = "1.2.0",
+            // KeepsCachingChoice: a preceding CLIENT CACHING still applies after this command.
             Traits = CommandTraits.NotQueued | CommandTraits.KeepsCachingChoice | CommandTraits.OpensTransaction,
             OnSession = OnMulti,
             Summary = "Opens a transaction: the commands that follow are queued until EXEC or DISCARD.",
@@ -36,7 +38,8 @@ internal static class TransactionCommands
         },
         new()
         {
-            Name = "discard", Arity = 1, Kind = CommandKind.Session, Flags = FastFlags, Categories = Fast, Group = "transactions", Since = "2.0.0",
+            Name = "discard", Arity = 1, Kind = CommandKind.Session, Flags = FastFlags,
+            Categories = Fast, Group = "transactions", Since = "2.0.0",
             Traits = CommandTraits.NotQueued,
             OnSession = OnDiscard, Complexity = "O(N) for N queued commands",
             Summary = "Drops the queued commands and leaves the transaction without running them.",
@@ -54,7 +57,8 @@ internal static class TransactionCommands
         },
         new()
         {
-            Name = "unwatch", Arity = 1, Kind = CommandKind.Session, Flags = FastFlags, Categories = Fast, Group = "transactions", Since = "2.2.0",
+            Name = "unwatch", Arity = 1, Kind = CommandKind.Session, Flags = FastFlags,
+            Categories = Fast, Group = "transactions", Since = "2.2.0",
             OnSession = OnUnwatch, Summary = "Stops watching every key that this connection watches.",
         },
     ];

@@ -5,12 +5,14 @@ using Torc.Protocols.Resp;
 
 namespace Torc.Node.Clients.Transactions;
 
-/// <summary>Implements a command that always runs as a transaction. It may be called again for the same call.</summary>
+/// <summary>
+/// Implements a command that always runs as a transaction. It is called again if the transaction is retried.
+/// </summary>
 internal delegate void TransactionHandler(in TransactionContext context);
 
 /// <summary>
-/// Lets a <see cref="TransactionHandler"/> run other commands on the keys of its call. The transaction has the rows, so
-/// each reply is available at once, and the handler needs none of the state that a <c>CommandPlan</c> keeps.
+/// Lets a <see cref="TransactionHandler"/> run other commands (steps) on the keys of the client's command (the call).
+/// The transaction has already loaded the rows, so each step replies synchronously.
 /// </summary>
 internal readonly struct TransactionContext(
     TransactionExecutor executor, Request call, ByteWriter reply, Request step, ByteWriter stepReply)

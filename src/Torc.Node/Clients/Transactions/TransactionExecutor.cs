@@ -11,8 +11,8 @@ using Torc.Protocols.Resp;
 namespace Torc.Node.Clients.Transactions;
 
 /// <summary>
-/// Runs commands on the rows of a <see cref="Transaction"/>, with the same handlers and plans that otherwise run on the
-/// store.
+/// Runs commands on a <see cref="Transaction"/>'s working copies of rows, with the same handlers and plans (multi-step
+/// commands) that otherwise run on the store.
 /// </summary>
 internal sealed class TransactionExecutor(Transaction transaction, KeyUsage? usage = null)
 {
@@ -146,8 +146,8 @@ internal sealed class TransactionExecutor(Transaction transaction, KeyUsage? usa
             KeyEventRecord.Write(transaction.Events, KeyEvents.Expired, request.Keyspace, request.Key);
         usage?.Record(this, row, request, reply.Length - replyStart);
         BytesWorkedOn += row.Bytes;
-        // The run must be repeated if a large row's coordinator has yet to evaluate the command (Remote), or if a page
-        // of the value was not in memory (Fault).
+        // The run must be repeated if the row is too large to fetch and its node has yet to evaluate the command
+        // (Remote), or if a page of the value was not in memory (Fault).
         transaction.IsMissingRows |= row.Remote is { IsIncomplete: true } || row.Fault is not null;
         while (!events.IsEmpty)
         {

@@ -32,7 +32,8 @@ internal sealed class TransactionRows(PlanContext context)
 
     public IEnumerable<TransactionRow> Held => _all.Where(static row => row.Row.IsHeld).Select(static row => row.Row);
 
-    public IEnumerable<TransactionRow> Of(byte keyspace) => _all.Where(row => row.Row.Keyspace == keyspace).Select(static row => row.Row);
+    public IEnumerable<TransactionRow> Of(byte keyspace) =>
+        _all.Where(row => row.Row.Keyspace == keyspace).Select(static row => row.Row);
 
     /// <summary>
     /// The rows to write, in command order, so that a client that is blocked on several of them is served from the key
@@ -175,6 +176,6 @@ internal sealed class TransactionRows(PlanContext context)
     private static int Compare(in RowSortKey left, in RowSortKey right) =>
         left.Rank != right.Rank ? left.Rank.CompareTo(right.Rank) : left.KeyHash.CompareTo(right.KeyHash);
 
-    /// <summary>Returns the "gate key", a hash of the database and the key.</summary>
+    /// <summary>Returns a hash of the database and the key.</summary>
     private static ulong HashOf(byte keyspace, ReadOnlySpan<byte> key) => Request.GateKeyOf(keyspace, StableHash.Hash64(key));
 }

@@ -46,7 +46,7 @@ internal sealed class WatchRetries
         (_claims ??= []).Add(claim);
         return claim;
 
-        // A claim identifies a key by its partition and its gate key, a hash of the database and the key.
+        // A claim identifies a key by its partition and a hash of the database and the key.
         ClaimedKey ToClaimedKey(byte[] key) =>
             new((ushort)map.PartitionOf(Slots.Of(key)), Request.GateKeyOf(keyspace, StableHash.Hash64(key)));
     }
@@ -58,6 +58,7 @@ internal sealed class WatchRetries
             _priority = _claims[^1].Priority;
     }
 
+    // The limit is the lease, extended for the latency between sites (data centers), less one round trip.
     public void OnExecStarted(Session session) => _isPrompt = session.Now.MonotonicMicros - _watchedMicros
         < session.View.AddSiteRoundTrips(WatchClaim.LeaseMs, WatchClaim.LeaseRoundTrips - 1) * Instant.MicrosPerMs;
 

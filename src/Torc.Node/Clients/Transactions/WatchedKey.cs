@@ -24,8 +24,8 @@ internal sealed class WatchedKey
     private readonly ulong _keyHash, _epoch;
     private readonly long _sinceMs;
     private readonly bool _receivedAllWrites;
-    private Absence? _absence; // null if the key existed, or the cluster level is too low to report its tombstone
-    private Version _lastChange; // ignores rewrites that did not change the value (see RewriteMarks)
+    private Absence? _absence; // null if the key existed, or if some nodes are too old to report tombstones
+    private Version _lastChange; // ignores internal rewrites that did not change the value
     private bool _isRegistered = true;
 
     /// <summary>

@@ -4,10 +4,10 @@ using Torc.Core.Topology;
 namespace Torc.Node.Cluster.Control;
 
 /// <summary>
-/// While a database's conflict policy is being changed, a fence in the cluster map delays its requests. This class
-/// lifts the fence of a change that was never completed, for example because the node that ran it died. That is safe at
-/// any time, because the policy is only set on top of a map that still has the fence. <see cref="ChangeCoordinator"/>
-/// proposes the resulting map.
+/// Unblocks a database after an unfinished change of its conflict resolution policy. Such a change first puts a fence,
+/// which delays the database's requests, into the cluster map (the shared configuration). If its node then dies, the
+/// fence remains. Lifting a fence is always safe, because the policy change fails if its fence is gone. FenceEpoch is
+/// the map version that set the fence, or 0 if there is none.
 /// </summary>
 internal sealed class AbandonedFences
 {

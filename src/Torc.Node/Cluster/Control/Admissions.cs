@@ -11,9 +11,9 @@ namespace Torc.Node.Cluster.Control;
 public sealed record JoinCandidate(NodeInfo Node, ushort Link, long HeardMicros);
 
 /// <summary>
-/// Tracks the nodes that have a link to this member and ask to join the cluster (<see cref="Joiner"/> is their side). A
-/// node becomes a member only through a cluster map that lists its birth, the ID of its data directory, and the
-/// proposer of that map finds the node's details here. <see cref="Refuse"/> tells a candidate why it is not admitted.
+/// Tracks the nodes that have connected to this member and ask to join the cluster. A candidate has no node ID yet, so
+/// it is identified by its birth, the random ID of its data directory. It becomes a member when a new cluster map (the
+/// shared configuration) lists it. <see cref="Refuse"/> sets the reason why it is not admitted.
 /// </summary>
 public sealed class Admissions
 {
@@ -46,8 +46,10 @@ public sealed class Admissions
         if (request.Epoch == 0)
             // The node is not a candidate until it has seen a map, from which it may learn that it cannot join.
             return new JoinAnswer(JoinStatus.Waiting, NodeInfo.NoId, "");
-        ImmutableArray<JoinCandidate> others = Candidates.RemoveAll(candidate => candidate.Node.Birth == node.Birth || candidate.Link == link);
-        Candidates = others.Add(new JoinCandidate(node, link, now.MonotonicMicros)).Sort(static (a, b) => a.Node.Birth.CompareTo(b.Node.Birth));
+        ImmutableArray<JoinCandidate> others =
+            Candidates.RemoveAll(candidate => candidate.Node.Birth == node.Birth || candidate.Link == link);
+        Candidates = others.Add(new JoinCandidate(node, link, now.MonotonicMicros))
+            .Sort(static (a, b) => a.Node.Birth.CompareTo(b.Node.Birth));
         return _refusals.TryGetValue(node.Birth, out string? reason)
             ? new JoinAnswer(JoinStatus.Refused, NodeInfo.NoId, reason)
             : new JoinAnswer(JoinStatus.Waiting, NodeInfo.NoId, "");

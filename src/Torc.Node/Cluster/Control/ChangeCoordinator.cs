@@ -7,8 +7,8 @@ using Torc.Core.Topology;
 namespace Torc.Node.Cluster.Control;
 
 /// <summary>
-/// Chooses which cluster map this node proposes next, and submits one proposal at a time to <see cref="MapRegister"/>,
-/// which runs consensus among the voters.
+/// Chooses which cluster map (the shared configuration) this node proposes next, and submits one proposal at a time to
+/// <see cref="MapRegister"/>, which runs consensus among a subset of the nodes, the voters.
 /// </summary>
 /// <remarks>
 /// Operators' requests come first, in order. Next comes a correction of this node's address, if the map has a different
@@ -30,8 +30,8 @@ public sealed class ChangeCoordinator
     private const int ReportsMax = 256;
 
     /// <summary>
-    /// Partition moves that have been stuck for this long are postponed. A brief suspicion, as right after a node
-    /// starts, has no effect.
+    /// Partition moves that have been stuck for this long are postponed. The delay ignores nodes that only briefly
+    /// appear to be down, as they do right after this node starts.
     /// </summary>
     private const int PostponeAfterMs = 5_000;
 
@@ -90,7 +90,8 @@ public sealed class ChangeCoordinator
     /// <returns>
     /// A map that the operator forces without a vote and that must be adopted immediately, or usually null.
     /// </returns>
-    public ClusterMap? RequestChange(ClusterRequest request, ClusterMap? map, bool isSavingMap, string refusalReason, Outbox outbox)
+    public ClusterMap? RequestChange(
+        ClusterRequest request, ClusterMap? map, bool isSavingMap, string refusalReason, Outbox outbox)
     {
         Report(request, ClusterRequestState.Deciding, "being decided");
         if (map is null || refusalReason.Length > 0)
@@ -101,7 +102,7 @@ public sealed class ChangeCoordinator
             Report(request, ClusterRequestState.Refused, MembershipErrors.SavingMap);
         else if (request.Operation is OperatorRequest.RecoverVoters recovery)
             return RefuseIfUnauthorized(request, map) ? null : RecoverVoters(request, map, recovery.Lost, outbox);
-        // A failover map that skips epochs is forced without a vote.
+        // A voted map has the next epoch (version). A failover plan that skips epochs is forced without a vote.
         else if (request.Operation is OperatorRequest.FailOver failover
             && failover.PlanFor(map).FirstMap is { } first && first.Epoch > map.Epoch + 1)
             return RefuseIfUnauthorized(request, map) ? null : DecideWithoutVoters(request, first);
@@ -172,8 +173,10 @@ public sealed class ChangeCoordinator
     private void End(ClusterRequest request, bool isDecided, string why)
     {
         // A request to remove this node has evidently succeeded, even if the node saw only the last map of that change.
-        isDecided |= request.Operation is OperatorRequest.Change { Request: ChangeRequest.Leave leave } && leave.Nodes.Contains(_self)
-            || request.Operation is OperatorRequest.Change { Request: ChangeRequest.Replace replace } && replace.Old == _self;
+        isDecided |= request.Operation is OperatorRequest.Change { Request: ChangeRequest.Leave leave }
+                && leave.Nodes.Contains(_self)
+            || request.Operation is OperatorRequest.Change { Request: ChangeRequest.Replace replace }
+                && replace.Old == _self;
         if (isDecided)
             Report(request, ClusterRequestState.Decided, "decided");
         else
@@ -310,7 +313,8 @@ public sealed class ChangeCoordinator
 
     /// <summary>Whether no key can have entered the database since it was found empty.</summary>
     private static bool IsStillEmpty(OperatorRequest.SetPolicy set, ClusterMap map) =>
-        map.StorageIds.StorageIdOf(set.Keyspace) == set.StorageKeyspace && map.Keyspaces[set.Keyspace].FenceEpoch == set.FenceEpoch
+        map.StorageIds.StorageIdOf(set.Keyspace) == set.StorageKeyspace
+        && map.Keyspaces[set.Keyspace].FenceEpoch == set.FenceEpoch
         && (set.FenceEpoch != 0 || map.Level < ClusterLevel.KeyspaceFences);
 
     /// <summary>
@@ -339,7 +343,9 @@ public sealed class ChangeCoordinator
         if (objection is not null)
             return null;
         ClusterMap recovered = ChangeSteps.RecoverVoters(map, lost);
-        outbox.Events.Add(new NodeEvent(NodeEventKind.VotersRecovered, Detail: $"epoch {recovered.Epoch}: without nodes {string.Join(", ", lost)}"));
+        outbox.Events.Add(new NodeEvent(
+            NodeEventKind.VotersRecovered,
+            Detail: $"epoch {recovered.Epoch}: without nodes {string.Join(", ", lost)}"));
         return recovered;
     }
 

@@ -19,14 +19,16 @@ public static class ChangeDriver
     {
         bool IsAlive(ushort node);
 
-        /// <summary>Whether the node last reported that it stores hints for nodes that were down.</summary>
+        /// <summary>
+        /// Whether the node last reported that it stores hints (writes kept for nodes that were down).
+        /// </summary>
         bool KeepsHints(ushort node);
 
         /// <summary>Whether the node last reported that it is out of memory or disk space.</summary>
         bool HasFullDisk(ushort node);
 
         /// <summary>
-        /// Returns the birth (data directory ID) from the node's greeting, or from the map if there was no greeting.
+        /// Returns the birth (data directory ID) that the node sent when it connected, or else the one in the map.
         /// </summary>
         ulong BirthOf(ushort node);
 
@@ -90,6 +92,7 @@ public static class ChangeDriver
             return ChangeSteps.Complete(map, ready);
         if (stuck.Count > 0)
             return ChangeSteps.Postpone(map, stuck);
+        // When rebuilding a lost node's replicas, order the moves so that they copy from different nodes at once.
         if (RecoverySources.AppliesTo(map))
             planned = RecoverySources.Interleave(map, planned);
         List<int> next = StartableMoves(map, planned, reports, movesByNode, movesPerNodeMax);
@@ -157,7 +160,9 @@ public static class ChangeDriver
     /// Once a move begins, requests also need a quorum of the new replica set, so a move waits until its receiving
     /// nodes respond and a majority of that set is alive.
     /// </summary>
-    private static List<int> StartableMoves(ClusterMap map, List<int> planned, IReports reports, Dictionary<ushort, int> movesByNode, int movesPerNodeMax)
+    private static List<int> StartableMoves(
+        ClusterMap map, List<int> planned, IReports reports, Dictionary<ushort, int> movesByNode,
+        int movesPerNodeMax)
     {
         var chosen = new List<int>();
         foreach (int partition in planned)
@@ -193,15 +198,15 @@ public static class ChangeDriver
 
     /// <summary>
     /// Returns a map that records the new birth of a member that has returned with a different data directory, or null.
-    /// Such a member cannot vote until the other voters have committed this map. It reports on its own that its
-    /// replicas are catching up.
+    /// Such a member cannot vote until the other voters have committed this map.
     /// </summary>
     private static ClusterMap? ReadmitWipedNode(ClusterMap map, IReports reports)
     {
         foreach (NodeInfo node in map.Nodes)
         {
             ulong birth = reports.BirthOf(node.Id);
-            // Until the node has saved this map, it could still catch up from a data center that was declared lost.
+            // After a failover, wait until the node has the current map. Until then, it could copy its data from the
+            // data center that was declared lost.
             bool knowsFailovers = map.Failovers.Id == 0 || reports.MapEpochOf(node.Id) == map.Epoch;
             if (birth != node.Birth && reports.IsAlive(node.Id) && knowsFailovers)
                 return ChangeSteps.Readmit(map, node.Id, birth);
@@ -219,7 +224,9 @@ public static class ChangeDriver
         if (map.Voters.Count % 2 == 1 && map.Voters.Count + 2 > Math.Min(map.Nodes.Count, ClusterMap.VotersMax))
             return null;
         ushort[] voters = VoterChoice.Choose(map.Nodes, map.Voters, map.Level, mayGrow: true);
-        return voters.Length > map.Voters.Count && Array.TrueForAll(voters, reports.IsAlive) ? ChangeSteps.SetVoters(map, voters) : null;
+        return voters.Length > map.Voters.Count && Array.TrueForAll(voters, reports.IsAlive)
+            ? ChangeSteps.SetVoters(map, voters)
+            : null;
     }
 
     /// <summary>

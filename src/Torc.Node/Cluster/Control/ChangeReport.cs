@@ -16,8 +16,9 @@ public sealed record ClusterRequest(long Number, OperatorRequest Operation);
 public abstract record OperatorRequest
 {
     /// <summary>
-    /// Called for each map that the change is planned on. Returns the error if the users of that map do not allow the
-    /// change, or null. Unset for changes that no client asked for.
+    /// Checks the client's permissions against the ACL users in a cluster map (the shared configuration), and returns
+    /// an error or null. It is called for each map that the change is planned on, and is null if no client asked for
+    /// the change.
     /// </summary>
     public Func<ClusterMap, string?>? Authorize { get; init; }
 
@@ -33,7 +34,7 @@ public abstract record OperatorRequest
     }
 
     /// <summary>Declares a data center lost, which replaces any change in progress.</summary>
-    /// <param name="PlanFor">Calls <see cref="DataCenterOutage.PlanFailover"/>.</param>
+    /// <param name="PlanFor">Plans the failover on a given map (<see cref="DataCenterOutage.PlanFailover"/>).</param>
     public sealed record FailOver(Func<ClusterMap, PlacementPlan> PlanFor) : OperatorRequest;
 
     /// <summary>Cancels the topology change in progress.</summary>
@@ -48,12 +49,13 @@ public abstract record OperatorRequest
     }
 
     /// <summary>Sets the conflict policy of a database that was found to be empty.</summary>
-    /// <param name="StorageKeyspace">The storage keyspace that the database used when it was checked.</param>
+    /// <param name="StorageKeyspace">The database's storage ID when it was found empty. SWAPDB changes that ID.</param>
     /// <param name="FenceEpoch">
-    /// The epoch of the <see cref="FenceKeyspace"/> under which the database was checked, or 0 at cluster levels
-    /// without fences.
+    /// The map version in which <see cref="FenceKeyspace"/> blocked the database for the check, or 0 if some nodes are
+    /// too old to support that.
     /// </param>
-    public sealed record SetPolicy(byte Keyspace, KeyspacePolicy Policy, byte StorageKeyspace, ulong FenceEpoch) : OperatorRequest;
+    public sealed record SetPolicy(byte Keyspace, KeyspacePolicy Policy, byte StorageKeyspace, ulong FenceEpoch)
+        : OperatorRequest;
 
     /// <summary>Delays requests for a database, so that it stays empty until its policy is set.</summary>
     public sealed record FenceKeyspace(byte Keyspace) : OperatorRequest;
@@ -83,7 +85,8 @@ public abstract record OperatorRequest
     public sealed record ChangeScaling(Func<ScalingPolicy, ScalingPolicy> Apply, ScalingNote Note) : OperatorRequest;
 
     /// <summary>
-    /// Continues without permanently lost voters, even though the remaining voters are not a majority.
+    /// Continues without permanently lost voters (the nodes that run consensus on the map), even though the remaining
+    /// voters are not a majority.
     /// </summary>
     public sealed record RecoverVoters(IReadOnlyList<ushort> Lost) : OperatorRequest;
 }

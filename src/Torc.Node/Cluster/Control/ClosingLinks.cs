@@ -8,8 +8,8 @@ namespace Torc.Node.Cluster.Control;
 /// a closing link must not count.
 /// </summary>
 /// <remarks>
-/// The broker and the control plane see the same links open, but at different times. Each therefore counts the links to
-/// a peer, and a mark applies to all links up to a number.
+/// The broker and the control plane, which closes links, learn of each new link at different times. To agree on which
+/// link is meant, both number the successive links to a peer, and a mark applies to all links up to a number.
 /// </remarks>
 internal sealed class ClosingLinks(Func<bool> hasSubscriptions)
 {

@@ -48,7 +48,7 @@ public sealed record PeerState(NodeInfo Node, bool IsUp, ImmutableArray<bool> Ca
     /// </summary>
     public bool IsStopping { get; init; }
 
-    /// <summary>Whether the member stores hints for nodes that were down.</summary>
+    /// <summary>Whether the member stores hints (writes kept for nodes that were down).</summary>
     public bool HasHints { get; init; }
 
     /// <summary>
@@ -86,7 +86,10 @@ public sealed record PeerState(NodeInfo Node, bool IsUp, ImmutableArray<bool> Ca
 
     private const int PenaltyMax = 4;
 
-    /// <summary>Sites this far away are ranked by their round trips, because a factor of two matters there.</summary>
+    /// <summary>
+    /// A peer in a site (data center) at least this far away is ranked by its exact round trip, because rounding to a
+    /// power of two would hide large differences.
+    /// </summary>
     private const int DistantMs = 10;
 
     /// <summary>All round trips below twice this value get the same rank.</summary>
@@ -113,7 +116,8 @@ public sealed record PeerState(NodeInfo Node, bool IsUp, ImmutableArray<bool> Ca
 /// its opinion of every member. <see cref="ControlPlane"/> replaces the snapshot when anything changes, so shards and
 /// sessions read it without a lock.
 /// </summary>
-public sealed class ClusterView(ushort self, ClusterMap? map, ImmutableArray<PeerState> peers, bool clockIsTrusted, MembershipState membership)
+public sealed class ClusterView(
+    ushort self, ClusterMap? map, ImmutableArray<PeerState> peers, bool clockIsTrusted, MembershipState membership)
 {
     /// <summary>A longer round trip is a fault, and must not stretch the timeouts that handle faults.</summary>
     private const int SiteRoundTripMsMax = 300;
@@ -122,7 +126,10 @@ public sealed class ClusterView(ushort self, ClusterMap? map, ImmutableArray<Pee
 
     public ClusterMap? Map { get; } = map;
 
-    /// <summary>The members in order of id, this node included: as in <see cref="ClusterMap.Nodes"/>. Empty until the cluster is formed.</summary>
+    /// <summary>
+    /// The members, including this node, ordered by ID like <see cref="ClusterMap.Nodes"/>. Empty until the cluster is
+    /// formed.
+    /// </summary>
     public ImmutableArray<PeerState> Peers { get; } = peers;
 
     /// <summary>Whether any other member has reported that it is out of space.</summary>
@@ -148,12 +155,14 @@ public sealed class ClusterView(ushort self, ClusterMap? map, ImmutableArray<Pee
     public ImmutableArray<NodeInfo> Candidates { get; init; } = [];
 
     /// <summary>
-    /// Whether this node's log ends before a position that it reported to a peer before a restart. If so, none of its
-    /// replicas is in sync (<see cref="LogPositions"/>).
+    /// Whether this node has lost writes, because its log is shorter than it reported to a peer before a restart. If
+    /// so, none of its replicas is in sync (<see cref="LogPositions"/>).
     /// </summary>
     public bool LogRolledBack { get; init; }
 
-    /// <summary>Whether a peer can be up without a link (<see cref="PartialMesh"/>).</summary>
+    /// <summary>
+    /// Whether links to peers are opened only when needed, as in large clusters, so that a peer can be up without one.
+    /// </summary>
     public bool UsesLinksOnDemand { get; init; }
 
     internal bool AreAllAlive { get; } = peers.All(static peer => peer.IsAlive);

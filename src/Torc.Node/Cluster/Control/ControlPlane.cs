@@ -1,10 +1,11 @@
 // The part of a node that does not deal with keys. It forms the cluster, and tracks which nodes are up, which replicas
 // are in sync, and whose clock is right.
 //
-// Like a shard, it is a state machine that handles batches of inputs under its own lock, and writes its effects to an
-// Outbox. It publishes an immutable ClusterView, which shards and sessions read. A cluster map is used, and sent to
-// other nodes, only after the host has made it durable. A guest is a linked node that is not a member, such as one that
-// asks to join.
+// It is a state machine that handles batches of inputs under its own lock, and writes its effects to an Outbox for the
+// host (the server or the simulator) to carry out. It publishes an immutable ClusterView, which shards and sessions
+// read. A cluster map is used, and sent to other nodes, only after the host has made it durable. A greeting is the
+// message with which a node introduces itself and its map. A guest is a linked node that is not a member, such as one
+// that asks to join.
 //
 // There are two failure detectors, because there are two questions. PeerHealth says whether a peer can take requests,
 // which requires an open link with heartbeats, so a broken link gives an immediate no. Gossip says whether the peer is
@@ -141,7 +142,9 @@ public sealed class ControlPlane
     /// Whether this process created or adopted the cluster's first map with its current data directory, so that its
     /// replicas cannot lack any acknowledged write.
     /// </summary>
-    public bool HasRunSinceFormation => _formationOutcome is (FormationOutcome.Made or FormationOutcome.Adopted) && !_heartbeats.Positions.WasRolledBack;
+    public bool HasRunSinceFormation =>
+        _formationOutcome is (FormationOutcome.Made or FormationOutcome.Adopted)
+        && !_heartbeats.Positions.WasRolledBack;
 
     /// <summary>
     /// How long a link may be silent before its peer counts as down. A live peer is never silent for twice this time.
@@ -256,8 +259,8 @@ public sealed class ControlPlane
     }
 
     /// <summary>
-    /// Called when a peer recognizes another process, which runs on a copy of this node's data directory, as this node
-    /// (see <see cref="KnownRuns"/>).
+    /// Called when a peer reports that another process, running on a copy of this node's data directory, has taken over
+    /// this node's identity (see <see cref="KnownRuns"/>).
     /// </summary>
     public void OnReplaced(string detail, Instant now, Outbox outbox)
     {
@@ -379,7 +382,8 @@ public sealed class ControlPlane
             PeerMessageKind.Load => _node.Scaling?.TryTakeLoad(from, message.Body) ?? true,
             PeerMessageKind.Greeting => TryGreeting(from, message, now, outbox),
             PeerMessageKind.Consensus => _register.TryReceive(from, message.Body, now),
-            PeerMessageKind.Map or (>= PeerMessageKind.GossipRound and <= PeerMessageKind.NewerMap) => TryGossip(from, message, now, outbox),
+            PeerMessageKind.Map or (>= PeerMessageKind.GossipRound and <= PeerMessageKind.NewerMap) =>
+                TryGossip(from, message, now, outbox),
             PeerMessageKind.JoinAnswer => true, // a late answer to this node's own join request
             >= PeerMessageKind.MemberStatuses and <= PeerMessageKind.LinkClosing =>
                 _mesh.TryReceive(from, message, now, outbox),
@@ -390,7 +394,8 @@ public sealed class ControlPlane
         if (valid)
             _health.OnMessage(from, now);
         else
-            outbox.Events.Add(new NodeEvent(NodeEventKind.PeerRefused, Node: from, Detail: $"malformed control message {(byte)message.Kind}"));
+            outbox.Events.Add(new NodeEvent(
+                NodeEventKind.PeerRefused, Node: from, Detail: $"malformed control message {(byte)message.Kind}"));
         _mesh.Changed.Add(from);
         // A voter of a large cluster gets thousands of heartbeats per second, so the next tick publishes them together.
         if (!_mesh.IsEnabled || message.Kind == PeerMessageKind.Consensus)
@@ -482,7 +487,8 @@ public sealed class ControlPlane
     {
         if (_mapInUse?.NodeOf(from) is { } sender && HandleIfDeclaredLost(map, sender, from, outbox))
             return;
-        if (_mapInUse is not { } current || _mapBeingSaved is not null || map.ClusterId != current.ClusterId || map.Epoch <= current.Epoch)
+        if (_mapInUse is not { } current || _mapBeingSaved is not null
+            || map.ClusterId != current.ClusterId || map.Epoch <= current.Epoch)
             return;
         if (!map.Failovers.Includes(current.Failovers))
             return; // regardless of its epoch, the map comes from a data center that a failover declared lost
@@ -508,7 +514,7 @@ public sealed class ControlPlane
         if (_mapBeingSaved is null)
             outbox.MapToPersist = _mapBeingSaved = FailoverFence.MapToSave(map, _self);
         else if (!_mapBeingSaved.Failovers.HasLost(_self.Birth))
-            outbox.LinksToClose.Add(link); // a survivor sends its map only when a link opens
+            outbox.LinksToClose.Add(link); // forces a reconnect, on which the peer sends its map again
         return true;
     }
 
@@ -548,9 +554,11 @@ public sealed class ControlPlane
         _self = self;
         _formation = new Formation(_settings, self, map) { IsCoordinated = IsFormationCoordinated };
         _health = new PeerHealth(self.Id, _options.Health);
-        _gossip = new Gossip(self.Id, incarnation, _options.Health, new SeededRandom(incarnation).Fork($"gossip of node {self.Id}"));
+        _gossip = new Gossip(
+            self.Id, incarnation, _options.Health, new SeededRandom(incarnation).Fork($"gossip of node {self.Id}"));
         _register = new MapRegister(
-            new Voter(self.Id, self.Birth), _node.Actor, new SeededRandom(incarnation).Fork($"proposals of node {self.Id}"), _node.Identity.Vote);
+            new Voter(self.Id, self.Birth), _node.Actor,
+            new SeededRandom(incarnation).Fork($"proposals of node {self.Id}"), _node.Identity.Vote);
         _changes = new ChangeCoordinator(self.Id, _register, _reports, _options.MovesPerNodeMax,
             map => AddressCorrection.Correct(map, self, _settings, _reports.AddressOf),
             ProposeAutomatically);
@@ -626,14 +634,16 @@ public sealed class ControlPlane
         {
             if (message.Kind == PeerMessageKind.JoinAnswer)
                 _joiner.OnAnswer(from, message, outbox);
-            else if (message.Kind == PeerMessageKind.Greeting && _mapBeingSaved is null && _joiner.OnGreeting(from, message, outbox) is { } greeting)
+            else if (message.Kind == PeerMessageKind.Greeting && _mapBeingSaved is null
+                && _joiner.OnGreeting(from, message, outbox) is { } greeting)
                 HandleFormation(_formation.Receive(greeting), outbox, from);
         }
         else if (message.Kind == PeerMessageKind.Greeting)
         {
             OnGuestGreeting(from, message, now, outbox);
         }
-        else if (_mapInUse is { } map && message.Kind == PeerMessageKind.JoinRequest && JoinRequest.TryRead(message.Body, out JoinRequest? request))
+        else if (_mapInUse is { } map && message.Kind == PeerMessageKind.JoinRequest
+            && JoinRequest.TryRead(message.Body, out JoinRequest? request))
         {
             Admissions.OnJoinRequest(from, request, map, now).Write(outbox.Immediate(from));
             if (request.Epoch < map.Epoch)
@@ -734,7 +744,9 @@ public sealed class ControlPlane
             bool wasUp = View?.IsUp(peer.Node.Id) ?? false;
             if (wasUp == peer.IsUp || peer.Node.Id == _self.Id)
                 continue;
-            outbox?.Events.Add(new NodeEvent(wasUp ? NodeEventKind.PeerDown : NodeEventKind.PeerUp, Node: peer.Node.Id, Detail: peer.Node.PeerAddress));
+            outbox?.Events.Add(new NodeEvent(
+                wasUp ? NodeEventKind.PeerDown : NodeEventKind.PeerUp,
+                Node: peer.Node.Id, Detail: peer.Node.PeerAddress));
             if (wasUp)
                 _mesh.Links.OnPeerDown(peer.Node.Id, now, outbox!);
             else if (View?.PeerOf(peer.Node.Id) is not null)
@@ -746,7 +758,10 @@ public sealed class ControlPlane
     private ClusterView MakeView(Instant now)
     {
         if (_mapInUse is not { } map)
-            return new ClusterView(_self.Id, null, [], clockIsTrusted: true, _membership) { LogRolledBack = _heartbeats.Positions.WasRolledBack };
+            return new ClusterView(_self.Id, null, [], clockIsTrusted: true, _membership)
+            {
+                LogRolledBack = _heartbeats.Positions.WasRolledBack
+            };
         var peers = ImmutableArray.CreateBuilder<PeerState>(map.Nodes.Count);
         foreach (NodeInfo listed in map.Nodes)
             peers.Add(StateOf(listed, now));
