@@ -10,6 +10,7 @@ namespace Torc.Base;
 public static unsafe class CpuCache
 {
     private const int LineBytes = 64;
+    private const int LookaheadBytes = 2_048;
 
     /// <summary>
     /// Prefetches the first bytes of an object without dereferencing it. If the garbage collector moves the object at
@@ -22,6 +23,21 @@ public static unsafe class CpuCache
         var first = (byte*)Unsafe.As<object, nint>(ref target);
         for (int offset = 0; offset < bytes; offset += LineBytes)
             Sse.Prefetch0(first + offset);
+    }
+
+    /// <summary>
+    /// Prefetches ahead of a scan that is about to advance by the given bytes. A scan of records needs this because
+    /// each record's address depends on the length of the previous record, so its cache misses would not overlap.
+    /// </summary>
+    public static void PrefetchAhead(ReadOnlySpan<byte> remaining, int bytes)
+    {
+        if (!Sse.IsSupported || remaining.Length < LookaheadBytes + bytes)
+            return;
+        fixed (byte* ahead = &remaining[LookaheadBytes])
+        {
+            for (int line = 0; line < Math.Min(bytes, LookaheadBytes); line += LineBytes)
+                Sse.Prefetch0(ahead + line);
+        }
     }
 
     /// <summary>Prefetches an array element.</summary>

@@ -1,5 +1,4 @@
 using System.Runtime.InteropServices;
-using System.Runtime.Intrinsics.X86;
 using Torc.Base;
 using Torc.Storage.Records;
 using Torc.Storage.Segments;
@@ -19,14 +18,6 @@ internal readonly record struct Survivor(int Offset, byte Keyspace, ushort Parti
 /// </summary>
 internal sealed class CompactionScan
 {
-    /// <summary>
-    /// The prefetch distance. An old segment is not in the CPU cache, and the hardware prefetcher cannot predict the
-    /// stride of variable-length records.
-    /// </summary>
-    private const int PrefetchBytes = 2_048;
-
-    private const int CacheLineBytes = 64;
-
     private readonly List<Survivor> _survivors = [];
 
     public ReadOnlySpan<Survivor> Survivors => CollectionsMarshal.AsSpan(_survivors);
@@ -68,20 +59,9 @@ internal sealed class CompactionScan
             // The kinds up to Drop are Put, Forget (removes a key) and Drop (removes a partition).
             if (header.Kind <= RecordKind.Drop && (header.Kind != RecordKind.Put || !source.IsKnownDead(offset)))
                 _survivors.Add(new Survivor(offset, header.Keyspace, header.Partition, StableHash.Hash64(RecordCodec.Key(rest))));
-            PrefetchAhead(rest, header.Size);
+            CpuCache.PrefetchAhead(rest, header.Size);
             // Without a file, an in-place overwrite may have left unused space after the record.
             Bytes += source.File == null ? RecordCodec.SizeWithSlack(rest) : header.Size;
-        }
-    }
-
-    private static unsafe void PrefetchAhead(ReadOnlySpan<byte> chunk, int bytes)
-    {
-        if (!Sse.IsSupported || chunk.Length < PrefetchBytes + bytes)
-            return;
-        fixed (byte* ahead = &chunk[PrefetchBytes])
-        {
-            for (int line = 0; line < Math.Min(bytes, PrefetchBytes); line += CacheLineBytes)
-                Sse.Prefetch0(ahead + line);
         }
     }
 }

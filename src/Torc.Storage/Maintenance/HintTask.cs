@@ -13,6 +13,7 @@ internal sealed class HintTask(ulong logId, Segment segment) : MaintenanceTask
 {
     private readonly bool _isResident = segment.IsFullyResident;
     private HintOutcome _outcome;
+    private int _verifiedEnd; // the end of the last record in memory whose checksum has been verified
 
     internal override Segment? PinnedSegment => _isResident ? segment : null; // keeps its memory valid during Run
 
@@ -29,14 +30,36 @@ internal sealed class HintTask(ulong logId, Segment segment) : MaintenanceTask
         segment.IsDamaged |= _outcome == HintOutcome.SegmentDamaged;
     }
 
-    private bool TryWalkMemory(RecordVisitor visit)
+    /// <summary>
+    /// Only the first walk verifies the records. The hint file's own checksum comes from that walk, so it exposes any
+    /// damage that occurs before a later walk.
+    /// </summary>
+    private bool TryWalkMemory(RecordVisitor visit) => _verifiedEnd == 0 ? TryVerify(visit) : TryWalkVerified(visit);
+
+    private bool TryVerify(RecordVisitor visit)
     {
         var walker = new RecordWalker(
             segment.Bytes(0, segment.End), SegmentHeader.Bytes, logId, segment.Sequence, isResident: true);
         WalkStep step = walker.Next();
         for (; step == WalkStep.Record; step = walker.Next())
             visit(walker.Offset, walker.Record, walker.Header);
+        _verifiedEnd = walker.Offset;
         return step == WalkStep.End;
+    }
+
+    private bool TryWalkVerified(RecordVisitor visit)
+    {
+        ReadOnlySpan<byte> bytes = segment.Bytes(0, _verifiedEnd);
+        for (int offset = SegmentHeader.Bytes; offset < bytes.Length;)
+        {
+            ReadOnlySpan<byte> rest = bytes[offset..];
+            if (!RecordCodec.TryReadHeader(rest, rest.Length, out RecordHeader header))
+                return false;
+            CpuCache.PrefetchAhead(rest, header.Size);
+            visit(offset, rest[..header.Size], header);
+            offset += header.Size;
+        }
+        return true;
     }
 
     private bool TryWalkFile(RecordVisitor visit) =>

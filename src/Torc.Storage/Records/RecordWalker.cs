@@ -1,3 +1,5 @@
+using Torc.Base;
+
 namespace Torc.Storage.Records;
 
 /// <summary>The kind of item at the current position of a <see cref="RecordWalker"/>.</summary>
@@ -52,6 +54,7 @@ internal ref struct RecordWalker(ReadOnlySpan<byte> segment, int offset, ulong l
         {
             Header = header;
             _next = Offset + header.Size;
+            CpuCache.PrefetchAhead(_segment[Offset..], header.Size);
             return WalkStep.Record;
         }
         Header = default;
