@@ -67,7 +67,8 @@ internal sealed class FlushWatermarks(ShardStore store, KeyCounters keys)
             keys.CountFlushed(counts.Live);
             return;
         }
-        if (!_toSweep.Contains(index))
+        // The first entry does not count, because its sweep may have passed records that only this flush covers.
+        if (_toSweep.LastIndexOf(index) <= 0)
             _toSweep.Add(index);
     }
 

@@ -28,10 +28,10 @@ internal sealed class DiskShard
 
     private readonly StorageOptions _options;
 
-    public DiskShard(Durability durability = Durability.Always) => _options = new StorageOptions
+    public DiskShard(Durability durability = Durability.Always, int segmentBytes = 1 << 14) => _options = new()
     {
-        SegmentBytes = 1 << 14,
-        ResidentBytesMax = 1 << 15,
+        SegmentBytes = segmentBytes,
+        ResidentBytesMax = 2 * segmentBytes,
         DirectoryBytesMax = 16 << 20,
         MaintenanceStepBytes = 1 << 12,
         ReservedSegments = 0,

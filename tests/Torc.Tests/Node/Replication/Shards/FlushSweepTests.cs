@@ -85,6 +85,28 @@ public sealed class FlushSweepTests
         shard.Store.Dispose();
     }
 
+    [Fact]
+    public void A_second_flush_during_a_sweep_also_removes_the_records_that_the_sweep_has_passed()
+    {
+        const int KeysPerFlush = 4_000; // more than the sweep scans in one tick
+        static Version At(uint time) => Version.FromNumber((UInt128)time << 64);
+        Shard shard = new DiskShard(segmentBytes: 4 << 20).Open(nodes: 1).Shard;
+        for (int key = 0; key < KeysPerFlush; key++)
+        {
+            Put(shard.Store, 0, "first" + key, At(1));
+            Put(shard.Store, 0, "second" + key, At(3));
+        }
+        Put(shard.Store, 0, "newest", At(5));
+        shard.FlushWatermarks.Raise(0, 0, At(2), endOffset: 0);
+        Sweep(shard, until: static counts => counts.Records < 2 * KeysPerFlush);
+        shard.Store.Counts(0, 0).Records.ShouldBeInRange(KeysPerFlush + 2, 2 * KeysPerFlush);
+
+        shard.FlushWatermarks.Raise(0, 0, At(4), endOffset: 0);
+        Sweep(shard);
+        shard.Store.Counts(0, 0).Records.ShouldBe(1);
+        shard.Store.Dispose();
+    }
+
     private void Sweep(Shard shard) => Sweep(shard, until: static counts => counts.Records == 1);
 
     private void Sweep(Shard shard, Func<PartitionCounts, bool> until)
