@@ -141,9 +141,9 @@ public sealed class ActiveActiveRun
 
     private bool IsBeingPaged(TokenKey key)
     {
-        ulong gateKey = Request.GateKeyOf(keyspace: 0, StableHash.Hash64(Encoding.UTF8.GetBytes(key.Name)));
+        ulong dbKeyHash = Request.DbKeyHashOf(keyspace: 0, StableHash.Hash64(Encoding.UTF8.GetBytes(key.Name)));
         return _cluster.Machines.All.SelectMany(static machine => machine.Host?.Node.Shards ?? [])
-            .Any(shard => shard.KeyGate.HolderOf(gateKey)?.Request.Spec.Name == NameOrderCommand.Name);
+            .Any(shard => shard.KeyGate.HolderOf(dbKeyHash)?.Request.Spec.Name == NameOrderCommand.Name);
     }
 
     private Violation? AwaitConvergence()

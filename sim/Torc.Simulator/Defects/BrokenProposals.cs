@@ -20,22 +20,22 @@ internal sealed class BrokenProposals(Defect defect) : FrameTampering
 
     public override void Execute(Shard shard, Request request)
     {
-        ulong gateKey = request.GateKey;
+        ulong dbKeyHash = request.DbKeyHash;
         bool isUpdate = request.Kind == CommandKind.ReadModifyWrite;
-        if (defect == Defect.ProposalOvertaken && isUpdate && shard.OneRound.RunningOn(gateKey) is not null)
+        if (defect == Defect.ProposalOvertaken && isUpdate && shard.OneRound.RunningOn(dbKeyHash) is not null)
             shard.Route(request);
         else if (defect == Defect.ProposalToFiveReplicas && isUpdate && CanPropose(shard, request))
             shard.Pool.TakeOneRound().Begin(request);
         else
             shard.Execute(request);
-        if (defect == Defect.ProposalNotPromised && shard.OneRound.RunningOn(gateKey) is { HoldsPromise: true } running)
-            shard.Promises.Withdraw(gateKey, shard.Promises.Of(running.RecordKey));
+        if (defect == Defect.ProposalNotPromised && shard.OneRound.RunningOn(dbKeyHash) is { HoldsPromise: true } running)
+            shard.Promises.Withdraw(dbKeyHash, shard.Promises.Of(running.RecordKey));
     }
 
     private static bool CanPropose(Shard shard, Request request) =>
         request is { RequestId.IsNone: true, WriteLevel: ConsistencyLevel.Quorum }
-        && shard.KeyGate.HolderOf(request.GateKey) is null
-        && !shard.Operations.HasForwardOn(request.GateKey);
+        && shard.KeyGate.HolderOf(request.DbKeyHash) is null
+        && !shard.Operations.HasForwardOn(request.DbKeyHash);
 
     public override void Deliver(Shard shard, ushort from, in PeerMessage message)
     {

@@ -36,7 +36,7 @@ internal sealed class BrokenSiteRounds(Defect defect) : FrameTampering
                 return true;
             case Defect.ChainNotPromised:
                 shard.OnPeerMessage(from, message);
-                shard.Promises.Withdraw(Promises.GateKeyOf(header.Key), header.Version);
+                shard.Promises.Withdraw(Promises.DbKeyHashOf(header.Key), header.Version);
                 return true;
             default:
                 return false;

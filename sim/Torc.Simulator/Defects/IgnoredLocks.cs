@@ -29,7 +29,7 @@ internal sealed class IgnoredLocks(Defect defect) : FrameTampering
                 .SelectMany(holder => holder.LockedKeys.Where(key => Ignores(kind, key)).Select(key => (key, holder))),
         ];
         foreach ((BatchKey key, PreparedPart holder) in ignored)
-            shard.Locks.Remove(key.GateKey, holder);
+            shard.Locks.Remove(key.DbKeyHash, holder);
         shard.OnPeerMessage(from, message);
         foreach ((BatchKey key, PreparedPart holder) in ignored)
             shard.Locks.Add(key, holder);

@@ -27,7 +27,7 @@ internal sealed class LateSharedReads(NodeHost host) : FrameTampering
             && request.Spec.Name == HotKeyReadCommand.Name;
         if (isRound)
             _rounds[(host.Node.ShardOf(message.Partition), request.OriginOperation)] =
-                (request.GateKey, _answeredMicros.GetValueOrDefault(request.GateKey) == host.Now.MonotonicMicros);
+                (request.DbKeyHash, _answeredMicros.GetValueOrDefault(request.DbKeyHash) == host.Now.MonotonicMicros);
     }
 
     protected override void OnReceived(ushort from, in PeerMessage message, ByteWriter to)

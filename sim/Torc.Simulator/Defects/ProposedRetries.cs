@@ -32,6 +32,6 @@ internal sealed class ProposedRetries : FrameTampering
         bool isRetry = shard.View.Map is { } map
             && IdentifiedForwardMessage.TryRead(message, shard.Commands, map, request)
             && request is { Kind: CommandKind.ReadModifyWrite, MayBeApplied: true };
-        return isRetry && shard.KeyGate.HolderOf(request.GateKey) is null ? request : null;
+        return isRetry && shard.KeyGate.HolderOf(request.DbKeyHash) is null ? request : null;
     }
 }

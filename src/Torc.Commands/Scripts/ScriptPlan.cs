@@ -173,7 +173,7 @@ internal sealed class ScriptPlan : CommandPlan, ITransactionBody
     /// <summary>Creates the transaction, or writes the error and returns null.</summary>
     private Transaction? FindScript() =>
         _transaction = ScriptCall.TryFind(_context.Session, _context.Call, _context.Reply, out _script, _loader?.Functions)
-            ? new Transaction(_context, this) { UsesKeysOfCall = true }
+            ? new Transaction(_context, this) { UsesCommandKeys = true }
             : null;
 
     private void Begin()

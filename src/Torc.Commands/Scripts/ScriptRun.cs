@@ -178,7 +178,7 @@ internal sealed class ScriptRun : IDisposable
         commands.RecordForMonitor(Request, isFromScript: true);
         Trace?.BeginCommand();
         // PUBLISH and SPUBLISH join the transaction. Other pub/sub commands run outside it.
-        if (Request.Kind == CommandKind.Broker && Request.Spec.IsPropagated)
+        if (Request.Kind == CommandKind.Broker && Request.Spec.WritesOrPublishes)
             _reply.Integer(commands.Publish(Request));
         else if (Request.Kind == CommandKind.Broker || TransactionExecutor.IsDatabaseWide(Request))
             return false;
@@ -225,7 +225,7 @@ internal sealed class ScriptRun : IDisposable
         string? problem = spec is null || spec.Has(CommandFlags.Internal) ? Lua.Dialect.UnknownScriptCommandError
             : !spec.AcceptsArgumentCount(Request.Arguments.Count) ? Lua.Dialect.ScriptArityError
             : called!.Has(CommandFlags.NoScript) ? Lua.Dialect.NotInScriptError
-            : _script.IsReadOnly && called.IsPropagated ? "ERR Write commands are not allowed from read-only scripts."
+            : _script.IsReadOnly && called.WritesOrPublishes ? "ERR Write commands are not allowed from read-only scripts."
             : commands.MustHideDenial(called, Request.Arguments) ? "NOPERM in a trial run"
             : null;
         if (problem is not null)

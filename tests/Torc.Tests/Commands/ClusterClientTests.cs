@@ -115,8 +115,8 @@ public class ClusterClientTests
         }
         cluster.Elapse(SettleMs);
         cluster[0].ControlTurn((control, outbox) => control.BeginStopping(cluster.Now, outbox));
-        cluster.Lose(0, 1);
-        cluster.Lose(0, 2);
+        cluster.DropFrames(0, 1);
+        cluster.DropFrames(0, 2);
         Enumerable.Range(0, 3).Sum(node => Ask(cluster[node], "DBSIZE").Integer)
             .ShouldBeLessThan(200, "some slots have no master");
         for (int node = 0; node < 3; node++)

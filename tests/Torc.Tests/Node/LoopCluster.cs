@@ -182,7 +182,7 @@ internal sealed class LoopCluster
     public void Cut(int from, int to) => _cut.Add((from, to));
 
     /// <summary>Drops the frames that are waiting in a link.</summary>
-    public void Lose(int from, int to) => _links[(from, to)].Clear();
+    public void DropFrames(int from, int to) => _links[(from, to)].Clear();
 
     public void Heal(int from, int to) => _cut.Remove((from, to));
 

@@ -22,8 +22,8 @@ internal static class TestRoutes
             foreach (string key in keys)
             {
                 // Routes are looked up by this hash of the database and the key.
-                ulong gateKey = Request.GateKeyOf(0, StableHash.Hash64(Encoding.UTF8.GetBytes(key)));
-                cluster[node].Node.Routes.Add(gateKey, route, cluster.Now);
+                ulong dbKeyHash = Request.DbKeyHashOf(0, StableHash.Hash64(Encoding.UTF8.GetBytes(key)));
+                cluster[node].Node.Routes.Add(dbKeyHash, route, cluster.Now);
             }
         }
     }

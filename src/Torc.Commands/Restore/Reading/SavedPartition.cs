@@ -60,7 +60,7 @@ internal sealed class SavedPartition
         // Several replicas log the same batch. Identify it by its ID and the hash of its first key.
         IEnumerable<LegacyBatch> batches = _logs.SelectMany(log => log.LegacyBatchesOf(partition))
             .OrderByDescending(static batch => batch.Newest)
-            .DistinctBy(static batch => (batch.Id, batch.Entries[0].GateKey));
+            .DistinctBy(static batch => (batch.Id, batch.Entries[0].DbKeyHash));
         foreach (LegacyBatch batch in batches.Reverse())
             RecoverLegacyBatch(batch);
         foreach ((SavedLog log, BatchKey key) in unapplied)

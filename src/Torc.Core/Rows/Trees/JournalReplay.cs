@@ -67,7 +67,7 @@ public sealed class JournalReplay
         try
         {
             // The cache defers changes while memory is short.
-            if (isLoaded && !Value.Cache.DefersChanges && TryApplyEntry(entry))
+            if (isLoaded && !Value.Cache.IsThrottlingWrites && TryApplyEntry(entry))
                 return true;
         }
         catch (PageFaultException)

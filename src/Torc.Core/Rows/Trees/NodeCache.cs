@@ -38,7 +38,7 @@ public sealed class NodeCache(TreeShape shape)
     /// Whether writes are left in their row's journal and applied to the trees later, because dirty nodes have used up
     /// their memory or the process is above its limit.
     /// </summary>
-    public bool DefersChanges { get; set; }
+    public bool IsThrottlingWrites { get; set; }
 
     /// <summary>
     /// Called with the size of each new leaf. Returns true to defer further changes immediately. A write can allocate
@@ -132,7 +132,7 @@ public sealed class NodeCache(TreeShape shape)
     {
         byte[] bytes = RentBytes(packed.Length + spareBytes);
         packed.CopyTo(bytes.AsSpan(NodeCodec.HeaderBytes));
-        DefersChanges = DefersChanges || ShouldThrottle(bytes.Length);
+        IsThrottlingWrites = IsThrottlingWrites || ShouldThrottle(bytes.Length);
         return new TreeNode(level: 0) { Bytes = bytes, Size = packed.Length };
     }
 

@@ -104,7 +104,7 @@ internal sealed class Throttle
     {
         CommandKind.Session => false,
         // Among pub/sub commands, only those that publish a message are refused.
-        CommandKind.Broker => request.Spec.IsPropagated,
+        CommandKind.Broker => request.Spec.WritesOrPublishes,
         _ => !request.Spec.Keys.IsNone || request.Spec.Has(CommandTraits.RunsTransaction)
             || !(request.Spec.Has(CommandFlags.Admin) || request.Spec.Has(CommandFlags.Loading)),
     };

@@ -63,7 +63,7 @@ internal sealed class CapturedCommandPlan : CommandPlan, ITransactionBody
     {
         // Marking the optimistic attempt as rejected makes the transaction hold its keys from the start.
         _transaction ??= Prepare(context)
-            ?? new Transaction(context, this) { UsesKeysOfCall = true, OptimisticOutcome = BatchOutcome.Rejected };
+            ?? new Transaction(context, this) { UsesCommandKeys = true, OptimisticOutcome = BatchOutcome.Rejected };
         _transaction.Begin();
     }
 
@@ -74,7 +74,7 @@ internal sealed class CapturedCommandPlan : CommandPlan, ITransactionBody
     internal override Transaction? Prepare(PlanContext context) =>
         !context.Call.RequestId.IsNone || context.Session.Broker.Subscriber?.Tracking is { NoLoop: true }
             ? null
-            : _transaction ??= new Transaction(context, this) { UsesKeysOfCall = true };
+            : _transaction ??= new Transaction(context, this) { UsesCommandKeys = true };
 
     public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply) =>
         _transaction!.OnReply(part, reply);

@@ -59,7 +59,7 @@ internal sealed class GuestCommands(PortableCall call) : CommandPlan, ITransacti
         if (!call.Has(CallTraits.MultiExec))
         {
             _context = context;
-            return new Transaction(context, this) { UsesKeysOfCall = true };
+            return new Transaction(context, this) { UsesCommandKeys = true };
         }
         // The context's request must be the command that started the transaction. That is EXEC, which was not sent to
         // this node, so an empty request stands in for it.

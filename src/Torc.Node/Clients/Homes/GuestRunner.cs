@@ -25,7 +25,7 @@ internal sealed class GuestRunner(TorcNode node, int shard) : IGuestRunner
         CommandKind.Read or CommandKind.Write or CommandKind.ReadModifyWrite => !command.Spec.Keys.IsNone,
         CommandKind.Plan => !TransactionExecutor.IsDatabaseWide(command),
         CommandKind.Session => command.Spec.Has(CommandTraits.Stateless),
-        CommandKind.Broker => command.Spec.IsPropagated, // PUBLISH and SPUBLISH
+        CommandKind.Broker => command.Spec.WritesOrPublishes, // PUBLISH and SPUBLISH
         _ => false,
     } && !command.Spec.Has(CommandFlags.Internal) && !command.Spec.Has(CommandTraits.NotQueued);
 

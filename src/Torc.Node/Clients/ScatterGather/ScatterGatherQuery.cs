@@ -158,7 +158,7 @@ internal sealed class ScatterGatherQuery(PlanContext context, GatherOptions opti
         }
         // Witnesses get as long as an ordinary read waits before it asks another replica, plus one round trip between
         // sites (data centers).
-        int waitMs = Session.View.AddSiteRoundTrips(Session.Node.Options.SpeculativeReadMs, 1);
+        int waitMs = Session.View.AddWanRoundTrips(Session.Node.Options.SpeculativeReadMs, 1);
         long lateMicros = Session.Now.MonotonicMicros - (waitMs * Instant.MicrosPerMs);
         foreach (TaskComparison comparison in _comparisons.FindAll(comparison => comparison.WorkerRepliedMicros <= lateMicros))
             AvoidSlowNodes(comparison, static _ => true);

@@ -65,7 +65,7 @@ public sealed class ClientPause
 
     private static bool MayWrite(Session session, Request request) => request.Spec switch
     {
-        { IsPropagated: true } => true, // writes keys or publishes a message
+        { WritesOrPublishes: true } => true, // writes keys or publishes a message
         { Script: { } script } => script.MayWrite(session, request),
         _ when request.Spec.Has(CommandTraits.RunsTransaction) =>
             session.MultiQueue?.Commands.Any(command => MayWrite(session, command)) == true,

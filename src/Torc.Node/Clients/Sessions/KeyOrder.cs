@@ -70,7 +70,7 @@ internal sealed class KeyOrder
         }
     }
 
-    // Indexed by Request.GateKey, the hash of the key and its database.
+    // Indexed by Request.DbKeyHash, the hash of the key and its database.
     private readonly Dictionary<ulong, KeyRequestCounts> _countsByKey = [];
     private readonly List<Request> _delayed = [];
     private readonly Queue<Request> _commands;
@@ -109,7 +109,7 @@ internal sealed class KeyOrder
             _isMixed = false;
         }
         _isMixed = _isMixed || MustWait(_all, request, coordinator);
-        if (!_tracksKeys && (_keys.Add(request.GateKey) || !_isMixed))
+        if (!_tracksKeys && (_keys.Add(request.DbKeyHash) || !_isMixed))
         {
             Enter(request, coordinator);
             return true;
@@ -155,13 +155,13 @@ internal sealed class KeyOrder
         Leave(answered);
         if (!_tracksKeys)
             return;
-        ulong key = answered.GateKey;
+        ulong key = answered.DbKeyHash;
         ref KeyRequestCounts counts = ref CollectionsMarshal.GetValueRefOrNullRef(_countsByKey, key);
         counts.Leave(answered);
         for (int i = 0; counts.Delayed > 0 && i < _delayed.Count;)
         {
             Request request = _delayed[i];
-            if (request.GateKey != key)
+            if (request.DbKeyHash != key)
             {
                 i++;
                 continue;
@@ -202,7 +202,7 @@ internal sealed class KeyOrder
     }
 
     private ref KeyRequestCounts CountsOf(Request request) =>
-        ref CollectionsMarshal.GetValueRefOrAddDefault(_countsByKey, request.GateKey, out _);
+        ref CollectionsMarshal.GetValueRefOrAddDefault(_countsByKey, request.DbKeyHash, out _);
 
     private void Enter(Request request, int coordinator)
     {

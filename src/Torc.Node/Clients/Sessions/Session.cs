@@ -729,7 +729,7 @@ public sealed class Session
         foreach (Request request in _queue)
         {
             if (request.Spec is { } spec
-                && (spec.IsPropagated || spec.IsScript || spec.Has(CommandTraits.RunsTransaction)))
+                && (spec.WritesOrPublishes || spec.IsScript || spec.Has(CommandTraits.RunsTransaction)))
                 commandNumber = request.CommandSequence;
         }
         return commandNumber;

@@ -50,5 +50,5 @@ internal sealed class TimedOutWriteGuard
 
     /// <summary>Whether a command uses keys, writes or publishes, or runs other commands.</summary>
     private static bool UsesData(Request request) => request.Kind != CommandKind.Session && request.Spec is { } spec
-        && (!spec.Keys.IsNone || spec.IsPropagated || spec.IsScript || spec.Has(CommandTraits.RunsTransaction));
+        && (!spec.Keys.IsNone || spec.WritesOrPublishes || spec.IsScript || spec.Has(CommandTraits.RunsTransaction));
 }

@@ -80,7 +80,7 @@ internal sealed class BlockingPlan(Blocking blocking) : CommandPlan, ITransactio
     internal override Transaction Prepare(PlanContext context)
     {
         _context = context;
-        return _transaction ??= new Transaction(context, this) { UsesKeysOfCall = true };
+        return _transaction ??= new Transaction(context, this) { UsesCommandKeys = true };
     }
 
     private List<Awaited> FindKeys()

@@ -16,7 +16,7 @@ internal sealed class HeldCommit : IShardWork
 {
     private readonly BatchProposal _proposal;
     private readonly Transaction _transaction;
-    private readonly RowCapture?[] _captures; // for each key, the change feeds that covered it when it was read
+    private readonly RowFeedCapture?[] _captures; // for each key, the change feeds that covered it when it was read
     private NotificationHandoff _handoff;
     private ShardForExecution _shard = null!;
     private Request _request = null!;
@@ -78,7 +78,7 @@ internal sealed class HeldCommit : IShardWork
         IEnumerable<BatchEntry> lagging = Result!.Refusals
             .Where(static refusal => refusal is { Vote: KeyVote.Behind, Key.Entry.IsPatch: true })
             .Select(static refusal => refusal.Key.Entry)
-            .DistinctBy(static entry => entry.GateKey); // a hash of the database and the key
+            .DistinctBy(static entry => entry.DbKeyHash); // a hash of the database and the key
         foreach (BatchEntry entry in lagging)
         {
             byte database = context.Databases.DatabaseOf(entry.Keyspace);
@@ -95,8 +95,8 @@ internal sealed class HeldCommit : IShardWork
         for (int index = 0; index < _captures.Length; index++)
         {
             BatchEntry entry = _proposal.Keys[index].Entry;
-            RowCapture? current = RowCapture.Of(_shard.View.Map!.Feeds, entry.Keyspace, entry.Key);
-            if (!RowCapture.HaveSameFeeds(_captures[index], current))
+            RowFeedCapture? current = RowFeedCapture.Of(_shard.View.Map!.Feeds, entry.Keyspace, entry.Key);
+            if (!RowFeedCapture.HaveSameFeeds(_captures[index], current))
                 return false;
         }
         return true;

@@ -216,7 +216,7 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
             Request request = NewRequest(row, HoldCommands.Hold);
             if (!_order.MayWait)
                 request.Arguments.Add(HoldCommands.NoWait);
-            row.FeedCapture = RowCapture.Of(Session.View.Map!.Feeds, row.StorageKeyspace, row.Key);
+            row.FeedCapture = RowFeedCapture.Of(Session.View.Map!.Feeds, row.StorageKeyspace, row.Key);
             bool isOutbox = row.StorageKeyspace == FeedKeys.OutboxKeyspace;
             if (!_context.Call.RequestId.IsNone && !isOutbox)
                 HoldCommands.AddRequestIdToCheck(request, _context.Call.RequestId);

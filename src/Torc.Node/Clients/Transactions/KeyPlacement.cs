@@ -47,6 +47,6 @@ internal struct KeyPlacement(TorcNode node, ClusterMap map)
         _spansShards |= node.ShardOf(partition) != node.ShardOf(_firstPartition) || !node.IsInSyncHere(partition);
         // Routes are indexed by a hash of the database and the key.
         if (!node.Routes.IsEmpty)
-            ConsiderRoute(node.Routes.Find(Request.GateKeyOf(keyspace, StableHash.Hash64(key))));
+            ConsiderRoute(node.Routes.Find(Request.DbKeyHashOf(keyspace, StableHash.Hash64(key))));
     }
 }

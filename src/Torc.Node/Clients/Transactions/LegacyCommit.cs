@@ -157,7 +157,7 @@ internal sealed class LegacyCommit(PlanContext context, Instant now)
         request.WriteLevel = Levels.AtLeastGlobalQuorum(request.WriteLevel);
         foreach (TransactionRow row in rows)
         {
-            LockedValue value = row.ValueAt(now.WallMs);
+            TransactionValue value = row.ValueAt(now.WallMs);
             CommitBatchCommand.Add(request.Arguments, row.StorageKeyspace, row.Key, row.HoldId, value, row.Stamp);
         }
         return request;

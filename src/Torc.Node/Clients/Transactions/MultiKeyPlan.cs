@@ -29,7 +29,7 @@ internal sealed class MultiKeyPlan(KeyUsage? readUsage = null) : CommandPlan, IT
     }
 
     internal override Transaction Prepare(PlanContext context) =>
-        _transaction ??= new Transaction(context, this) { UsesKeysOfCall = true };
+        _transaction ??= new Transaction(context, this) { UsesCommandKeys = true };
 
     /// <summary>Handles the reply to a request that this plan has issued. The part is that request's number.</summary>
     public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)

@@ -45,7 +45,7 @@ internal sealed class PipelinedCommandPlan : CommandPlan, ITransactionBody
     internal override Transaction? Prepare(PlanContext context)
     {
         IsRead = context.Call.Kind == CommandKind.Read;
-        return _transaction ??= MayJoinGroup(context) ? new Transaction(context, this) { UsesKeysOfCall = true } : null;
+        return _transaction ??= MayJoinGroup(context) ? new Transaction(context, this) { UsesCommandKeys = true } : null;
     }
 
     /// <summary>Handles the reply to a request that this plan has issued. The part is that request's number.</summary>

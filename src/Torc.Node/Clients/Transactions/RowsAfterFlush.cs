@@ -33,11 +33,11 @@ internal sealed class RowsAfterFlush(
     {
         _isValid = Array.TrueForAll(_entries, entry => transaction.Find(entry.Keyspace, entry.Key) is var row
             && (entry.ReadVersion is null || entry.ReadVersion == row.LastChangeVersion)
-            && RowCapture.HaveSameFeeds(entry.Capture, row.FeedCapture));
+            && RowFeedCapture.HaveSameFeeds(entry.Capture, row.FeedCapture));
         foreach (Entry entry in _isValid ? _entries : [])
         {
             if (entry.Value is { } value)
-                transaction.Find(entry.Keyspace, entry.Key).Replace(new LockedValue(entry.Kind, value, entry.ExpiryMs));
+                transaction.Find(entry.Keyspace, entry.Key).Replace(new TransactionValue(entry.Kind, value, entry.ExpiryMs));
         }
         return TransactionOutcome.Done;
     }
@@ -51,7 +51,7 @@ internal sealed class RowsAfterFlush(
         var entry = new Entry(row.Keyspace, row.Key.ToArray(), row.IsFlushed ? null : row.LastChangeVersion, row.FeedCapture);
         if (!row.IsChanged)
             return entry;
-        LockedValue value = row.FullValueAt(wallMs);
+        TransactionValue value = row.FullValueAt(wallMs);
         return entry with { Kind = value.Kind, Value = value.Value.ToArray(), ExpiryMs = value.DeadlineMs };
     }
 
@@ -59,6 +59,6 @@ internal sealed class RowsAfterFlush(
     /// <param name="ReadVersion">The version that the script read, or null if it has flushed the key.</param>
     /// <param name="Value">Null if the script did not write the key.</param>
     private readonly record struct Entry(
-        byte Keyspace, byte[] Key, Version? ReadVersion, RowCapture? Capture, RowKind Kind = default, byte[]? Value = null,
+        byte Keyspace, byte[] Key, Version? ReadVersion, RowFeedCapture? Capture, RowKind Kind = default, byte[]? Value = null,
         long ExpiryMs = 0);
 }

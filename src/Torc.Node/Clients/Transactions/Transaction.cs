@@ -74,7 +74,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     /// <summary>
     /// Whether the keys in the command's arguments are declared, in addition to those from <see cref="Add"/>.
     /// </summary>
-    public bool UsesKeysOfCall { get; init; }
+    public bool UsesCommandKeys { get; init; }
 
     /// <summary>How an <see cref="OptimisticRun"/> ended for this transaction; null if none has tried it.</summary>
     public BatchOutcome? OptimisticOutcome { get; set; }
@@ -113,7 +113,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     private HeldRun Held => _held ??= new HeldRun(this, body);
 
     private KeyPositions.KeyIndexEnumerator KeysOfCall =>
-        _keysOfCall ??= (UsesKeysOfCall ? context.Call.Spec.Keys : KeyPositions.None).Of(context.Arguments);
+        _keysOfCall ??= (UsesCommandKeys ? context.Call.Spec.Keys : KeyPositions.None).Of(context.Arguments);
 
     public OutboxWriter Outboxes => _outboxes ??= new OutboxWriter(this);
 
@@ -189,7 +189,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
         {
             ReportFailure(Encoding.ASCII.GetBytes(BatchResult.Unknown.Error!));
         }
-        else if (OptimisticOutcome is null && (_optimistic = OptimisticRun.TryBegin(this, UsesKeysOfCall)) is not null)
+        else if (OptimisticOutcome is null && (_optimistic = OptimisticRun.TryBegin(this, UsesCommandKeys)) is not null)
         {
             _phase = Phase.Optimistic;
         }
@@ -263,7 +263,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
         FeedTable feeds = context.Session.View.Map!.Feeds;
         for (int index = feeds.IsEmpty || !MayWrite ? -1 : Rows.Count - 1; index >= 0; index--)
         {
-            foreach (FeedDefinition feed in RowCapture.Of(feeds, Rows[index].StorageKeyspace, Rows[index].Key)?.Feeds ?? [])
+            foreach (FeedDefinition feed in RowFeedCapture.Of(feeds, Rows[index].StorageKeyspace, Rows[index].Key)?.Feeds ?? [])
                 Add(FeedKeys.OutboxKeyspace, FeedKeys.OutboxKey(feed.Id, Rows[index].Key));
         }
     }
@@ -341,7 +341,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
         TransactionRow row = Rows.FindOrAdd(keyspace, key);
         row.HoldId = hold;
         row.HoldRequestedMicros = context.Session.Now.MonotonicMicros;
-        row.FeedCapture = RowCapture.Of(context.Session.View.Map!.Feeds, row.StorageKeyspace, key);
+        row.FeedCapture = RowFeedCapture.Of(context.Session.View.Map!.Feeds, row.StorageKeyspace, key);
         row.TakeHoldReply(reply);
     }
 

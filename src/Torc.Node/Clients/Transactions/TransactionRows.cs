@@ -177,5 +177,5 @@ internal sealed class TransactionRows(PlanContext context)
         left.Rank != right.Rank ? left.Rank.CompareTo(right.Rank) : left.KeyHash.CompareTo(right.KeyHash);
 
     /// <summary>Returns a hash of the database and the key.</summary>
-    private static ulong HashOf(byte keyspace, ReadOnlySpan<byte> key) => Request.GateKeyOf(keyspace, StableHash.Hash64(key));
+    private static ulong HashOf(byte keyspace, ReadOnlySpan<byte> key) => Request.DbKeyHashOf(keyspace, StableHash.Hash64(key));
 }

@@ -48,7 +48,7 @@ internal sealed class WatchRetries
 
         // A claim identifies a key by its partition and a hash of the database and the key.
         ClaimedKey ToClaimedKey(byte[] key) =>
-            new((ushort)map.PartitionOf(Slots.Of(key)), Request.GateKeyOf(keyspace, StableHash.Hash64(key)));
+            new((ushort)map.PartitionOf(Slots.Of(key)), Request.DbKeyHashOf(keyspace, StableHash.Hash64(key)));
     }
 
     public void OnWatched(Instant now)
@@ -60,7 +60,7 @@ internal sealed class WatchRetries
 
     // The limit is the lease, extended for the latency between sites (data centers), less one round trip.
     public void OnExecStarted(Session session) => _isPrompt = session.Now.MonotonicMicros - _watchedMicros
-        < session.View.AddSiteRoundTrips(WatchClaim.LeaseMs, WatchClaim.LeaseRoundTrips - 1) * Instant.MicrosPerMs;
+        < session.View.AddWanRoundTrips(WatchClaim.LeaseMs, WatchClaim.LeaseRoundTrips - 1) * Instant.MicrosPerMs;
 
     /// <summary>Called when an EXEC with watched keys has ended. Releases the claims for the next client.</summary>
     public void OnExecEnded(PlanContext context, bool isAborted)

@@ -39,7 +39,7 @@ internal sealed class WatchedKey
         _storageKeyspace = context.Databases.StorageIdOf(Keyspace);
         _partition = _node.View.Map!.PartitionOf(Slots.Of(key));
         _epoch = _node.View.Map!.EpochOf(_partition);
-        _keyHash = Request.GateKeyOf(_storageKeyspace, StableHash.Hash64(key)); // a hash of database and key
+        _keyHash = Request.DbKeyHashOf(_storageKeyspace, StableHash.Hash64(key)); // a hash of database and key
         _sinceMs = _node.View.Clock.Correct(context.Session.Now).WallMs;
         _interruptionCount = _node.WatchedWrites.Interruptions;
         _receivedAllWrites = ReceivesAllWrites();

@@ -180,7 +180,7 @@ public sealed class ClusterView(
     /// <summary>
     /// Extends a timeout that suits a single data center by some round trips to the farthest other one.
     /// </summary>
-    internal int AddSiteRoundTrips(int milliseconds, int roundTrips) => milliseconds + (roundTrips * SiteRoundTripMs);
+    internal int AddWanRoundTrips(int milliseconds, int roundTrips) => milliseconds + (roundTrips * SiteRoundTripMs);
 
     /// <summary>
     /// Whether two members are in the same remote data center. Messages that they send one after the other can arrive

@@ -36,7 +36,7 @@ internal sealed class ConflictLog(int shardCount)
     public bool TryAdd(in RecordKey key, LostWrites lost)
     {
         // The hash of the key and its database.
-        ulong id = Promises.GateKeyOf(key);
+        ulong id = Promises.DbKeyHashOf(key);
         if (_byId.TryGetValue(id, out Conflict? known))
         {
             if (known.LastStamp == lost.LastStamp)

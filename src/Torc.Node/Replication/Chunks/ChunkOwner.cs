@@ -126,7 +126,7 @@ internal sealed class ChunkOwner(ShardForChunks shard, byte keyspace, ushort par
     {
         long soonMicros = shard.Deadline(shard.Options.OperationTimeoutMs - shard.Options.TickIntervalMs);
         // Find the request at the head of the key's queue (its gate), if it is waiting for I/O (parked).
-        if (shard.KeyGate.HolderOf(Promises.GateKeyOf(Key)) is { IsParked: true } holder
+        if (shard.KeyGate.HolderOf(Promises.DbKeyHashOf(Key)) is { IsParked: true } holder
             && holder.DeadlineMicros < soonMicros)
             OnChunksLoaded();
     }

@@ -92,9 +92,9 @@ internal sealed class ChunkSweep(ShardForChunks shard, bool discovers) : Pending
         // Skip the key while new chunks are being stored, or a transaction of the legacy commit protocol is pending on
         // it (BlocksPromise), because its next row may need chunks that the current row does not.
         if (found is FindOutcome.Cold or FindOutcome.Damaged || owner.IsStoringNewChunks
-            || Shard.LegacyBatches.BlocksPromise(Promises.GateKeyOf(owner.Key), RequestId.None))
+            || Shard.LegacyBatches.BlocksPromise(Promises.DbKeyHashOf(owner.Key), RequestId.None))
             return false;
-        if (Shard.Locks.HolderOf(Promises.GateKeyOf(owner.Key)) is not null)
+        if (Shard.Locks.HolderOf(Promises.DbKeyHashOf(owner.Key)) is not null)
             return false; // a transaction may be about to write a row with these chunks
         LocalRows.TryDecode(record, out RowView view);
         var row = view.Large as LargeRow;

@@ -340,7 +340,7 @@ public sealed record CommandSpec
     /// Whether Redis would propagate the command to its replicas, because it writes keys or publishes a message.
     /// Scripts are classified separately.
     /// </summary>
-    public bool IsPropagated => IsWrite || Has(CommandTraits.Propagated);
+    public bool WritesOrPublishes => IsWrite || Has(CommandTraits.Propagated);
 
     /// <summary>The subcommand that a client named, in any letter case; null when there is none.</summary>
     public CommandSpec? FindSubcommand(ReadOnlySpan<byte> name)

@@ -101,9 +101,9 @@ public sealed class Request
     /// A hash of the database and the key, which selects the key's queue of operations in the <see cref="KeyGate"/>.
     /// Keys whose hashes collide share a queue, which is harmless.
     /// </summary>
-    public ulong GateKey => GateKeyOf(Keyspace, KeyHash);
+    public ulong DbKeyHash => DbKeyHashOf(Keyspace, KeyHash);
 
-    internal static ulong GateKeyOf(byte keyspace, ulong keyHash) => keyHash ^ ((ulong)keyspace << 56);
+    internal static ulong DbKeyHashOf(byte keyspace, ulong keyHash) => keyHash ^ ((ulong)keyspace << 56);
 
     public int Slot { get; private set; }
 

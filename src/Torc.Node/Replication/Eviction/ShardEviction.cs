@@ -80,9 +80,9 @@ public sealed class ShardEviction : IKeyOwner
 
     bool IKeyOwner.TryEvict(in RecordKey key)
     {
-        // Do not evict a key that a running operation holds. A gate key is a hash of the database and the key.
+        // Do not evict a key that a running operation holds.
         if (_shard.View is not { NotMemberError: null, Map: { } map } || !_shard.IsMemberOf(key.Partition)
-            || _shard.KeyGate.HolderOf(Promises.GateKeyOf(key)) is not null)
+            || _shard.KeyGate.HolderOf(Promises.DbKeyHashOf(key)) is not null)
             return false;
         if (map.PolicyAt(key.Keyspace) == KeyspacePolicy.Linearizable
             || !_shard.Rows.TryFindValue(key, _shard.Outbox, out RowView row, out RecordLocation place))
@@ -95,7 +95,7 @@ public sealed class ShardEviction : IKeyOwner
         // TurnLog is the redo record of the last transaction. Its keys need a tombstone, or replaying it after a
         // restart would bring them back.
         bool skipsTombstone = map is { ReplicasPerPartition: 1, Nodes.Count: 1 }
-            && !_shard.TurnLog.Contains(Promises.GateKeyOf(key));
+            && !_shard.TurnLog.Contains(Promises.DbKeyHashOf(key));
         if (!_shard.Rows.TryEvict(key, row, place, delete, isAlone: skipsTombstone, _shard.Outbox))
             return false;
         foreach (ushort node in map.MembersOf(key.Partition))

@@ -2,7 +2,7 @@
 // record feed entries. A session does that itself for its commands, so these writes are the steps of multi-step
 // commands, such as a long SET or a time series roll-up, and commands that were in flight when the feed was created.
 // The writes of a key run one at a time in a background session, and its other commands wait behind them. Keys are
-// identified by their gate key, a hash of database and key.
+// identified by a hash of database and key.
 //
 // A write whose earlier attempt may already have been applied is not diverted, because a transaction could apply it
 // twice. Its normal retry finds out whether that attempt took effect, and fails with an error if it did not.
@@ -75,14 +75,14 @@ internal sealed class DivertedWrites(ShardForFeeds shard)
         bool hasStarted = false;
         for (int left = _due.Count; left > 0; left--)
         {
-            ulong gateKey = _due.Dequeue();
+            ulong dbKeyHash = _due.Dequeue();
             // Writes that already wait in the key's normal queue (KeyGate) are older and will be diverted too, so let
             // them arrive first.
-            bool mustWait = shard.KeyGate.HolderOf(gateKey)?.Request.Spec.IsWrite == true;
+            bool mustWait = shard.KeyGate.HolderOf(dbKeyHash)?.Request.Spec.IsWrite == true;
             if (mustWait)
-                _due.Enqueue(gateKey);
+                _due.Enqueue(dbKeyHash);
             else
-                StartNext(gateKey);
+                StartNext(dbKeyHash);
             hasStarted |= !mustWait;
         }
         return hasStarted;
@@ -90,25 +90,25 @@ internal sealed class DivertedWrites(ShardForFeeds shard)
 
     private bool MustFollow(Request request) =>
         request is { Session.Background: null, KeepsKeyOrder: true, MayBeApplied: false } && request != _released
-        && _byKey.ContainsKey(request.GateKey);
+        && _byKey.ContainsKey(request.DbKeyHash);
 
     private void Add(Request request)
     {
-        if (!_byKey.TryGetValue(request.GateKey, out List<(Request Request, long DeadlineMicros)>? waiting))
+        if (!_byKey.TryGetValue(request.DbKeyHash, out List<(Request Request, long DeadlineMicros)>? waiting))
         {
-            _byKey.Add(request.GateKey, waiting = []);
-            _due.Enqueue(request.GateKey);
+            _byKey.Add(request.DbKeyHash, waiting = []);
+            _due.Enqueue(request.DbKeyHash);
         }
         int later = waiting.FindIndex(other =>
             other.Request.Session == request.Session && other.Request.CommandSequence > request.CommandSequence);
         waiting.Insert(later < 0 ? waiting.Count : later, (request, shard.Deadline(shard.Options.ForwardTimeoutMs)));
     }
 
-    private void StartNext(ulong gateKey)
+    private void StartNext(ulong dbKeyHash)
     {
-        if (_byKey[gateKey] is not [var (request, deadlineMicros), ..] waiting)
+        if (_byKey[dbKeyHash] is not [var (request, deadlineMicros), ..] waiting)
         {
-            _byKey.Remove(gateKey);
+            _byKey.Remove(dbKeyHash);
             return;
         }
         waiting.RemoveAt(0);
@@ -117,19 +117,19 @@ internal sealed class DivertedWrites(ShardForFeeds shard)
             _released = request;
             shard.Route(request);
             _released = null;
-            _due.Enqueue(gateKey);
+            _due.Enqueue(dbKeyHash);
         }
         else if (shard.Now.MonotonicMicros > deadlineMicros)
         {
             shard.Replies.Error(request, BusyError, refused: true);
-            _due.Enqueue(gateKey);
+            _due.Enqueue(dbKeyHash);
         }
         else
         {
             shard.Background.RunAsTransaction(request, reply =>
             {
                 shard.Replies.Send(request, reply, refused: false);
-                _due.Enqueue(gateKey);
+                _due.Enqueue(dbKeyHash);
             });
         }
     }

@@ -45,7 +45,7 @@ public sealed class NodeHotKeys(TorcNode node)
     /// Returns whether the request's key has a lane, the queue in which a hot key's requests wait to be coalesced.
     /// Lanes are indexed by a hash of the database and the key.
     /// </summary>
-    internal bool HasLane(Request request) => node.Shards[node.ShardOf(request.Partition)].Coalescing.HasLane(request.GateKey);
+    internal bool HasLane(Request request) => node.Shards[node.ShardOf(request.Partition)].Coalescing.HasLane(request.DbKeyHash);
 
     /// <summary>Replaces the current measurement. Returns false if another connection replaced it first.</summary>
     internal bool TryReplace(HotKeyTracking? expected, HotKeyTracking? next) =>

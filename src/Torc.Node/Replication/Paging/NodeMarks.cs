@@ -102,15 +102,14 @@ internal sealed class NodeMarks : IDisposable
     /// <summary>Returns a check for whether the work that is running on the key now is still unfinished.</summary>
     private Func<bool> EarlierWork()
     {
-        // A gate key is a hash of the database and the key.
-        ulong gateKey = Promises.GateKeyOf(_owner.Key);
+        ulong dbKeyHash = Promises.DbKeyHashOf(_owner.Key);
         PendingIo[] tasks =
             [.. _owner.Tasks.Where(static task => task is TreeCheckpoint or ChunkFetch or TreeStaging)];
-        object? holder = Shard.Locks.HolderOf(gateKey);
+        object? holder = Shard.Locks.HolderOf(dbKeyHash);
         return () => Array.Exists(tasks, static task => !task.IsOver)
-            || (holder is not null && Shard.Locks.HolderOf(gateKey) == holder)
+            || (holder is not null && Shard.Locks.HolderOf(dbKeyHash) == holder)
             // Also wait while the key belongs to an unfinished transaction of the older commit protocol.
-            || Shard.LegacyBatches.BlocksPromise(gateKey, RequestId.None);
+            || Shard.LegacyBatches.BlocksPromise(dbKeyHash, RequestId.None);
     }
 
     private FindOutcome ReadRoots(PendingIo task, out ColdRead? cold)
@@ -133,7 +132,7 @@ internal sealed class NodeMarks : IDisposable
         while (unvisited.TryPop(out NodeAddress node))
         {
             _reached.Add(node.Id);
-            if (_reached.HasDoubled)
+            if (_reached.NeedsDeduplication)
                 // Remove duplicates, of which there are many, because leased trees share most of their leaves.
                 yield return PendingIoWait.InBackground(_reached.Seal);
             if (node.Level == 0 || !visited.Add(node.Id))

@@ -18,7 +18,7 @@ internal sealed class NodeSet(ulong salt)
     /// <summary>
     /// Whether enough IDs were added since the last <see cref="Seal"/> to make deduplication worthwhile.
     /// </summary>
-    public bool HasDoubled => _hashes.Count > (2 * _sealedCount) + UnsealedMin;
+    public bool NeedsDeduplication => _hashes.Count > (2 * _sealedCount) + UnsealedMin;
 
     public ulong HashOf(ChunkId node)
     {

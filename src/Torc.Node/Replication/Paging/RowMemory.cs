@@ -43,7 +43,7 @@ internal sealed class RowMemory(ShardForChunks shard, PagedRows paging)
     private int _clockHand;
 
     /// <summary>Writes that add to large rows have to wait.</summary>
-    public bool IsFull => paging.Cache.DefersChanges;
+    public bool IsFull => paging.Cache.IsThrottlingWrites;
 
     /// <summary>Rows are leaving memory, so none should be loaded in advance.</summary>
     public bool IsReleasingRows { get; private set; }
@@ -110,7 +110,7 @@ internal sealed class RowMemory(ShardForChunks shard, PagedRows paging)
         bool wasFull = IsFull;
         // Do not wait for a sort. It is a write, so it may be queued behind a write that waits for memory.
         bool isOverBudget = Rows.Bytes > budget && _releases.Exists(static release => release.Work is not NameOrderCommand);
-        cache.DefersChanges = isOverBudget || (wasFull && cache.ShouldThrottle(0));
+        cache.IsThrottlingWrites = isOverBudget || (wasFull && cache.ShouldThrottle(0));
         if (IsFull)
             _delayedDeadlineMaxMicros = shard.Deadline(shard.Options.OperationTimeoutMs);
         if (_wakesWaiters || (wasFull && !IsFull))
@@ -176,8 +176,8 @@ internal sealed class RowMemory(ShardForChunks shard, PagedRows paging)
 
     /// <summary>Returns whether a running operation or transaction uses the row, and would have to reload it.</summary>
     private bool IsInUse(in RecordKey key) => shard.Chunks.IsBusy(key)
-        || shard.KeyGate.HolderOf(Promises.GateKeyOf(key)) is not null
-        || shard.Locks.HolderOf(Promises.GateKeyOf(key)) is not null;
+        || shard.KeyGate.HolderOf(Promises.DbKeyHashOf(key)) is not null
+        || shard.Locks.HolderOf(Promises.DbKeyHashOf(key)) is not null;
 
     /// <summary>
     /// Finds running work on the key, such as a checkpoint, that will release memory and is not tracked yet.

@@ -22,7 +22,7 @@ internal sealed class TreeFetch(PendingIo task, ChunkOwner owner, bool sendsKeep
     private const int BatchNodesMax = 64;
     private const int BatchBytesMax = 1 << 20;
 
-    private long _nextReminderMicros = owner.Shard.Deadline(owner.Shard.Options.OperationTimeoutMs / 2);
+    private long _nextKeepAliveMicros = owner.Shard.Deadline(owner.Shard.Options.OperationTimeoutMs / 2);
 
     /// <summary>A node that no replica had.</summary>
     public ChunkId? Missing { get; private set; }
@@ -93,11 +93,11 @@ internal sealed class TreeFetch(PendingIo task, ChunkOwner owner, bool sendsKeep
     /// Periodically requests one tree node from every peer, as a keep-alive. A peer keeps its replaced trees only while
     /// it gets requests for nodes. Fetches go to the nearest peer first, but the trees may have come from another.
     /// </summary>
-    private IEnumerable<PendingIoWait> RemindPeers(ChunkId node)
+    private IEnumerable<PendingIoWait> SendKeepAlives(ChunkId node)
     {
-        if (Shard.Now.MonotonicMicros < _nextReminderMicros)
+        if (Shard.Now.MonotonicMicros < _nextKeepAliveMicros)
             yield break;
-        _nextReminderMicros = Shard.Deadline(Shard.Options.OperationTimeoutMs / 2);
+        _nextKeepAliveMicros = Shard.Deadline(Shard.Options.OperationTimeoutMs / 2);
         ChunkCall[] calls = [.. ChunkCall.OtherLiveReplicasOf(owner).Where(task.MayWaitFor)
             .TakeWhile(_ => !Shard.Operations.IsFull)
             .Select(peer => new ChunkCall(task, peer, owner.Trees, node))];
@@ -116,7 +116,7 @@ internal sealed class TreeFetch(PendingIo task, ChunkOwner owner, bool sendsKeep
             Array.ForEach(asked, owner.Trees.Claim); // protects the nodes from a running garbage collection
             while (true)
             {
-                foreach (PendingIoWait wait in sendsKeepAlives ? RemindPeers(asked[0]) : [])
+                foreach (PendingIoWait wait in sendsKeepAlives ? SendKeepAlives(asked[0]) : [])
                     yield return wait;
                 if (Shard.RepairBudget.HasRoom)
                     break;

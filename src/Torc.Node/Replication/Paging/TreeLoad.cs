@@ -28,7 +28,7 @@ internal sealed class TreeLoad(PendingIo task, ChunkOwner owner, LargeRow row)
         while (IsWanted)
         {
             // Pause while memory is full, because each replayed edit keeps more changed nodes in memory.
-            foreach (PendingIoWait wait in Paging.Cache.DefersChanges ? [PendingIoWait.NextTickOrLogWrite] : Step())
+            foreach (PendingIoWait wait in Paging.Cache.IsThrottlingWrites ? [PendingIoWait.NextTickOrLogWrite] : Step())
                 yield return wait;
         }
     }

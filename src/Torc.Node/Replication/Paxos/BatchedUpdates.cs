@@ -36,7 +36,7 @@ internal sealed class BatchedUpdates(ReadModifyWriteOperation first)
     /// <summary>
     /// Whether a batched command may add data, so that the write must not use the memory reserved for deletes.
     /// </summary>
-    public bool NeedMemory => _members.Exists(static joined =>
+    public bool NeedsMemory => _members.Exists(static joined =>
         joined.IsChange && joined.Operation.Request.Spec.Has(CommandFlags.DenyOutOfMemory));
 
     /// <summary>
@@ -56,8 +56,7 @@ internal sealed class BatchedUpdates(ReadModifyWriteOperation first)
     public void Take(ref RowView newRow, Version stamp, bool skippedRead, ByteWriter row)
     {
         ByteWriter last = row;
-        // A gate key is a hash of the database and the key.
-        foreach (KeyOperation waiter in first.Shard.KeyGate.WaitersOf(first.GateKey))
+        foreach (KeyOperation waiter in first.Shard.KeyGate.WaitersOf(first.DbKeyHash))
         {
             if (_members.Count == CountMax || newRow.Length > RowBytesMax || newRow.IsChunked || HasExpirations(newRow)
                 || waiter is not ReadModifyWriteOperation next || !MayJoin(next) || MayBeApplied(newRow, next))
@@ -105,7 +104,7 @@ internal sealed class BatchedUpdates(ReadModifyWriteOperation first)
     public void TakeAsEdits(
         WritePhase writing, bool skippedRead, ref Version stamp, ref ApplyResult applied, ref PreviousWrite previous)
     {
-        foreach (KeyOperation waiter in first.Shard.KeyGate.WaitersOf(first.GateKey))
+        foreach (KeyOperation waiter in first.Shard.KeyGate.WaitersOf(first.DbKeyHash))
         {
             if (_members.Count == CountMax || !applied.IncludesWrite || waiter is not ReadModifyWriteOperation next
                 || !MayJoin(next) || !TryReadLarge(next, stamp, out RowView row) || MayBeApplied(row, next))
@@ -171,7 +170,7 @@ internal sealed class BatchedUpdates(ReadModifyWriteOperation first)
             if (first.Shard.Operations.Find(id) != operation)
                 continue; // the member has timed out
             operation.Phase = UpdatePhase.Batched;
-            operation.RememberLogDependency(); // its reply must wait until the log has this write
+            operation.DelayReplyUntilDurable(); // its reply must wait until the log has this write
         }
         Clear();
     }

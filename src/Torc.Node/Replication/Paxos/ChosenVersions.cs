@@ -23,7 +23,7 @@ internal sealed class ChosenVersions
 {
     private const int CacheSlots = 1 << 14;
 
-    // Direct-mapped by gate key, a hash of the database and the key.
+    // Direct-mapped by a hash of the database and the key.
     private (ulong Gate, Version Version)[]? _chosen;
 
     /// <summary>
@@ -54,8 +54,8 @@ internal sealed class ChosenVersions
         operation.Shard.Notify(operation.Request.Keyspace, operation.Request.Key, KeyEvents.Of(expired));
     }
 
-    public void OnChosen(ulong gateKey, Version version) =>
-        (_chosen ??= new (ulong, Version)[CacheSlots])[gateKey % CacheSlots] = (gateKey, version);
+    public void OnChosen(ulong dbKeyHash, Version version) =>
+        (_chosen ??= new (ulong, Version)[CacheSlots])[dbKeyHash % CacheSlots] = (dbKeyHash, version);
 
     /// <summary>
     /// Returns whether the row is known to be chosen. The empty state of a key that was never written, was garbage
@@ -63,7 +63,7 @@ internal sealed class ChosenVersions
     /// </summary>
     public bool IsChosen(KeyOperation operation, in RowView row) =>
         operation.Replicas.Length == 1 || (row.IsDeleted && !row.HasRequestIds)
-            || _chosen?[operation.GateKey % CacheSlots] == (operation.GateKey, row.MaxVersion);
+            || _chosen?[operation.DbKeyHash % CacheSlots] == (operation.DbKeyHash, row.MaxVersion);
 
     /// <summary>Returns whether a row on which a quorum agrees may be shown to a client without a rewrite.</summary>
     public bool MayShow(KeyOperation operation, in RowView row) =>

@@ -56,7 +56,7 @@ internal sealed class InDoubtRequests(ShardForPaxos shard)
     private ulong _newestUnwritten;
     private readonly Dictionary<ushort, ulong> _stoppedAt = []; // the timestamp of each node's last stop
     private ulong _start; // this node's first timestamp since it started; lower IDs predate the restart
-    private readonly Dictionary<ulong, KeyRequests> _byKey = []; // by gate key (hash of database and key)
+    private readonly Dictionary<ulong, KeyRequests> _byKey = []; // by a hash of database and key
     private readonly Stack<KeyRequests> _free = new();
     private readonly Queue<(ulong Key, ulong Number, long UntilMicros)> _resent = new();
 
@@ -140,7 +140,7 @@ internal sealed class InDoubtRequests(ShardForPaxos shard)
     public void MarkInProgress(Request request)
     {
         request.Attempt.InProgressNumber = request.RequestId.Number;
-        ref KeyRequests? requests = ref CollectionsMarshal.GetValueRefOrAddDefault(_byKey, request.GateKey, out _);
+        ref KeyRequests? requests = ref CollectionsMarshal.GetValueRefOrAddDefault(_byKey, request.DbKeyHash, out _);
         requests ??= _free.TryPop(out KeyRequests? free) ? free : new KeyRequests();
         requests.InProgress.Insert(~requests.InProgress.BinarySearch(request.RequestId.Number), request.RequestId.Number);
     }
@@ -166,22 +166,22 @@ internal sealed class InDoubtRequests(ShardForPaxos shard)
     {
         ulong number = request.Attempt.InProgressNumber;
         request.Attempt.InProgressNumber = 0;
-        KeyRequests requests = _byKey[request.GateKey];
+        KeyRequests requests = _byKey[request.DbKeyHash];
         requests.InProgress.Remove(number);
         if (request.Attempt.WasForwarded && request.MayBeApplied)
         {
             requests.Resent.Add(number);
             _resent.Enqueue((
-                request.GateKey, number,
+                request.DbKeyHash, number,
                 shard.Now.MonotonicMicros + shard.Options.UpdateLifetimeMs * Instant.MicrosPerMs));
         }
-        FreeIfEmpty(request.GateKey, requests);
+        FreeIfEmpty(request.DbKeyHash, requests);
     }
 
     /// <summary>Whether this run of this node issued the request, and knows that no attempt can still run.</summary>
-    public bool IsSettledHere(ulong gateKey, RequestId id) =>
-        id.Node == shard.View.Self && !IsFromStoppedNode(id) && shard.KeyGate.HolderOf(gateKey)?.Request.RequestId != id
-        && !(_byKey.TryGetValue(gateKey, out KeyRequests? open)
+    public bool IsSettledHere(ulong dbKeyHash, RequestId id) =>
+        id.Node == shard.View.Self && !IsFromStoppedNode(id) && shard.KeyGate.HolderOf(dbKeyHash)?.Request.RequestId != id
+        && !(_byKey.TryGetValue(dbKeyHash, out KeyRequests? open)
             && ((open.InProgress.Count > 0 && id.Number >= open.InProgress[0]) || open.Resent.Contains(id.Number)));
 
     private void ForgetResent()
@@ -223,7 +223,7 @@ internal sealed class InDoubtRequests(ShardForPaxos shard)
     private ulong FirstOf(Request request, out ReadOnlySpan<ulong> repeated)
     {
         ForgetResent();
-        _byKey.TryGetValue(request.GateKey, out KeyRequests? requests);
+        _byKey.TryGetValue(request.DbKeyHash, out KeyRequests? requests);
         ulong first = requests is { InProgress.Count: > 0 } ? requests.InProgress[0]
             : request.RequestId.HasTime ? request.RequestId.Number : ulong.MaxValue;
         repeated = CollectionsMarshal.AsSpan(requests?.Resent);
@@ -235,7 +235,7 @@ internal sealed class InDoubtRequests(ShardForPaxos shard)
         }
         // A transaction's commit is listed in _byKey under its first key only. On its other keys it appears only as the
         // holder (the front of the key's queue), so check that too.
-        Request? holder = shard.KeyGate.HolderOf(request.GateKey)?.Request;
+        Request? holder = shard.KeyGate.HolderOf(request.DbKeyHash)?.Request;
         return holder is { Session: not null } && holder.RequestId.Node == shard.View.Self
             ? Math.Min(first, holder.RequestId.Number)
             : first;
@@ -264,7 +264,7 @@ internal sealed class InDoubtRequests(ShardForPaxos shard)
     public void AnsweredWithoutWrite(Request request, ReadOnlySpan<byte> answer)
     {
         _unwritten[_nextUnwritten] = new NoOpReply(
-            request.GateKey, request.RequestId,
+            request.DbKeyHash, request.RequestId,
             answer.Length <= ReadModifyWriteOperation.RecordedReplyBytesMax ? answer.ToArray() : []);
         _nextUnwritten = (_nextUnwritten + 1) % UnwrittenMax;
         _newestUnwritten = Math.Max(_newestUnwritten, request.RequestId.Number);
@@ -278,7 +278,7 @@ internal sealed class InDoubtRequests(ShardForPaxos shard)
             return;
         foreach (ref readonly NoOpReply earlier in _unwritten.AsSpan())
         {
-            if (earlier.Key != request.GateKey || earlier.Id.Node != request.OriginNode
+            if (earlier.Key != request.DbKeyHash || earlier.Id.Node != request.OriginNode
                 || earlier.Id.Number < request.Attempt.FirstUnsettled)
                 continue;
             if (!RowRequestIds.TryFind(requests.Written, earlier.Id, out _))

@@ -13,7 +13,7 @@ internal sealed class PeerContacts(ShardCore shard)
 {
     private ulong[] _stamps = []; // by node ID; 0 if this process has not heard from the node
 
-    public void OnHandled(ushort from)
+    public void OnMessageFrom(ushort from)
     {
         if (from >= _stamps.Length)
             Array.Resize(ref _stamps, from + 1);

@@ -50,7 +50,7 @@ internal sealed class Promises : IResumable
     private readonly ShardStore _store;
     private readonly KeyLocks _locks;
     private readonly long _lifeMicros;
-    // Two generations: OnTick expires the older one. Indexed by gate key (GateKeyOf), so colliding keys share a
+    // Two generations: OnTick expires the older one. Indexed by DbKeyHashOf, so colliding keys share a
     // promise.
     private Dictionary<ulong, Version> _recent = [], _older = [];
     private readonly Dictionary<ulong, Version> _pinned = []; // promises that do not expire
@@ -99,27 +99,27 @@ internal sealed class Promises : IResumable
     {
         if (IsEmpty)
             return Version.None;
-        ulong gateKey = GateKeyOf(key);
-        return _pinned.Count == 0 ? Unpinned(gateKey) : Version.Max(Unpinned(gateKey), _pinned.GetValueOrDefault(gateKey));
+        ulong dbKeyHash = DbKeyHashOf(key);
+        return _pinned.Count == 0 ? Unpinned(dbKeyHash) : Version.Max(Unpinned(dbKeyHash), _pinned.GetValueOrDefault(dbKeyHash));
     }
 
     /// <summary>
     /// Returns the key's expiring promise. A write looks it up several times, so the last result is cached.
     /// </summary>
-    private Version Unpinned(ulong gateKey)
+    private Version Unpinned(ulong dbKeyHash)
     {
-        if (_last.Gate == gateKey)
+        if (_last.Gate == dbKeyHash)
             return _last.Promised;
-        if (!_recent.TryGetValue(gateKey, out Version promised) && _older.Count > 0)
-            _older.TryGetValue(gateKey, out promised);
-        _last = (gateKey, promised);
+        if (!_recent.TryGetValue(dbKeyHash, out Version promised) && _older.Count > 0)
+            _older.TryGetValue(dbKeyHash, out promised);
+        _last = (dbKeyHash, promised);
         return promised;
     }
 
-    private void Set(ulong gateKey, Version promised)
+    private void Set(ulong dbKeyHash, Version promised)
     {
-        _recent[gateKey] = promised;
-        _last = (gateKey, promised);
+        _recent[dbKeyHash] = promised;
+        _last = (dbKeyHash, promised);
     }
 
     /// <summary>
@@ -133,15 +133,15 @@ internal sealed class Promises : IResumable
     /// commands that wrote nothing.
     /// </summary>
     public bool ProtectsValueOf(in RecordKey key) =>
-        !IsEmpty && ProtectsValuesFrom is { } from && (_pinned.ContainsKey(GateKeyOf(key)) || Of(key).Stamp >= from);
+        !IsEmpty && ProtectsValuesFrom is { } from && (_pinned.ContainsKey(DbKeyHashOf(key)) || Of(key).Stamp >= from);
 
     /// <summary>
     /// Gives a promise that does not expire, for a key of an unfinished transaction. The caller must have logged that
     /// transaction, because the promise itself is not persisted.
     /// </summary>
-    public void Pin(ulong gateKey, Version stamp) => _pinned[gateKey] = stamp;
+    public void Pin(ulong dbKeyHash, Version stamp) => _pinned[dbKeyHash] = stamp;
 
-    public void Unpin(ulong gateKey) => _pinned.Remove(gateKey);
+    public void Unpin(ulong dbKeyHash) => _pinned.Remove(dbKeyHash);
 
     /// <summary>
     /// For a while after a restart, a version above all earlier promises. It applies to writes that a client waits for,
@@ -154,12 +154,12 @@ internal sealed class Promises : IResumable
     /// ones.
     /// </summary>
     public Version MinUpdateVersion(in RecordKey key) => Version.Max(
-        Of(key) is { IsNone: false } promised ? promised : _expired.OfKey(GateKeyOf(key)),
+        Of(key) is { IsNone: false } promised ? promised : _expired.OfKey(DbKeyHashOf(key)),
         _expired.Of(key.Partition));
 
     /// <summary>An upper bound on the key's promises that are no longer tracked individually.</summary>
     public Version ExpiredBound(in RecordKey key) =>
-        Version.Max(_expired.OfKey(GateKeyOf(key)), _expired.Of(key.Partition));
+        Version.Max(_expired.OfKey(DbKeyHashOf(key)), _expired.Of(key.Partition));
 
     /// <summary>
     /// Whether a version could be promised without overriding another promise that is newer than the basis, the version
@@ -169,10 +169,10 @@ internal sealed class Promises : IResumable
         (Of(key) <= basis || Of(key) == version) && ExpiredBound(key) <= version;
 
     /// <summary>Takes back a promise that replaced no other, and under which nothing was or will be written.</summary>
-    public void Withdraw(ulong gateKey, Version stamp)
+    public void Withdraw(ulong dbKeyHash, Version stamp)
     {
-        if (Unpinned(gateKey) == stamp)
-            Forget(gateKey);
+        if (Unpinned(dbKeyHash) == stamp)
+            Forget(dbKeyHash);
     }
 
     /// <summary>An upper bound on every promise that this replica has given or inherited for the partition.</summary>
@@ -207,10 +207,10 @@ internal sealed class Promises : IResumable
         if (_locks.Blocks(key) || (stamp.Stamp >= _reserved && !TryReserve(stamp.Stamp, finished, out cold)))
             return PromiseOutcome.Waits;
         outbox.RequireDurable(EndOffset);
-        ulong gateKey = GateKeyOf(key);
+        ulong dbKeyHash = DbKeyHashOf(key);
         if (_older.Count > 0)
-            _older.Remove(gateKey);
-        Set(gateKey, stamp);
+            _older.Remove(dbKeyHash);
+        Set(dbKeyHash, stamp);
         _newest = Version.Max(_newest, stamp);
         return PromiseOutcome.Given;
     }
@@ -222,17 +222,17 @@ internal sealed class Promises : IResumable
     /// </summary>
     public bool TrySuspend(in RecordKey key, out Version promised)
     {
-        ulong gateKey = GateKeyOf(key);
+        ulong dbKeyHash = DbKeyHashOf(key);
         promised = Version.None;
-        return !_pinned.ContainsKey(gateKey) && TryRemove(gateKey, out promised);
+        return !_pinned.ContainsKey(dbKeyHash) && TryRemove(dbKeyHash, out promised);
     }
 
     public void Reinstate(in RecordKey key, Version promised, bool wasBypassed)
     {
-        ulong gateKey = GateKeyOf(key);
-        Set(gateKey, promised);
+        ulong dbKeyHash = DbKeyHashOf(key);
+        Set(dbKeyHash, promised);
         if (wasBypassed)
-            _bypassed[gateKey] = new Bypass(key.Partition);
+            _bypassed[dbKeyHash] = new Bypass(key.Partition);
     }
 
     /// <summary>Whether a row of the partition was stored below a promise whose operation may still write.</summary>
@@ -242,16 +242,16 @@ internal sealed class Promises : IResumable
     public void OnWritten(in RecordKey key, Version version)
     {
         if (!IsEmpty && Of(key) is { IsNone: false } promised && promised <= version)
-            Forget(GateKeyOf(key));
+            Forget(DbKeyHashOf(key));
     }
 
     public void OnTick(Instant now)
     {
-        foreach ((ulong gateKey, Bypass bypass) in _bypassed)
+        foreach ((ulong dbKeyHash, Bypass bypass) in _bypassed)
         {
             bypass.UntilMicros ??= now.MonotonicMicros + _lifeMicros;
             if (now.MonotonicMicros > bypass.UntilMicros)
-                _bypassed.Remove(gateKey);
+                _bypassed.Remove(dbKeyHash);
         }
         if (!_restartBound.IsNone)
         {
@@ -263,24 +263,24 @@ internal sealed class Promises : IResumable
         if (now.MonotonicMicros - _rotatedMicros < _lifeMicros)
             return;
         _rotatedMicros = now.MonotonicMicros;
-        foreach ((ulong gateKey, Version promised) in _older)
-            _expired.Add(gateKey, promised);
+        foreach ((ulong dbKeyHash, Version promised) in _older)
+            _expired.Add(dbKeyHash, promised);
         (_older, _recent) = (_recent, _older);
         _recent.Clear();
         _last.Promised = _older.GetValueOrDefault(_last.Gate);
     }
 
-    private bool TryRemove(ulong gateKey, out Version promised)
+    private bool TryRemove(ulong dbKeyHash, out Version promised)
     {
-        _last = (gateKey, Version.None);
-        return _recent.Remove(gateKey, out promised) || _older.Remove(gateKey, out promised);
+        _last = (dbKeyHash, Version.None);
+        return _recent.Remove(dbKeyHash, out promised) || _older.Remove(dbKeyHash, out promised);
     }
 
-    private void Forget(ulong gateKey)
+    private void Forget(ulong dbKeyHash)
     {
-        TryRemove(gateKey, out _);
+        TryRemove(dbKeyHash, out _);
         if (_bypassed.Count > 0)
-            _bypassed.Remove(gateKey);
+            _bypassed.Remove(dbKeyHash);
     }
 
     private bool TryReserve(ulong stamp, ColdRead? finished, out ColdRead? cold)
@@ -305,8 +305,8 @@ internal sealed class Promises : IResumable
 
     public static RecordKey Key => new(KeyspaceSettings.LocalId, 0, RecordName);
 
-    /// <summary>Returns the gate key: the hash of a key and its keyspace, which indexes per-key state.</summary>
-    internal static ulong GateKeyOf(in RecordKey key) => Request.GateKeyOf(key.Keyspace, key.Hash);
+    /// <summary>Returns the hash of a key and its keyspace, which indexes per-key state.</summary>
+    internal static ulong DbKeyHashOf(in RecordKey key) => Request.DbKeyHashOf(key.Keyspace, key.Hash);
 
     private sealed class Bypass(ushort partition)
     {

@@ -179,7 +179,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     /// Reroutes the request before the waiters behind it start. When they are forwarded too, they then list its ID as
     /// in progress, so that the new coordinator keeps that ID in the row.
     /// </summary>
-    protected override void OnMovedAway()
+    protected override void OnCannotCoordinate()
     {
         Request request = Request;
         request.MayBeApplied |= WasSent;
@@ -353,7 +353,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
             : EarlierOutcome.NoneBelowCheck;
         AbandonAttempt();
         if (!MayCoordinate)
-            OnMovedAway();
+            OnCannotCoordinate();
         else
             Run(null);
     }
@@ -392,7 +392,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
             _yieldsUntilMicros = Shard.Deadline(RivalRoundTrips * Shard.View.SiteRoundTripMs);
         AbandonAttempt();
         if (!MayCoordinate)
-            OnMovedAway();
+            OnCannotCoordinate();
         else if (++_attempts % AttemptsAtOnceMax == 0)
             Wait();
         else
@@ -461,14 +461,14 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         }
         if (!WasSent && Shard.DivertedWrites.NeedsFeedTransaction(Request))
         {
-            OnMovedAway();
+            OnCannotCoordinate();
             return;
         }
         if (!IsRead && !Request.MayBeApplied && !MayWrite())
             return;
-        if (!Shard.LegacyBatches.IsEmpty && Shard.LegacyBatches.BlocksPromise(GateKey, PromiseRequestId))
+        if (!Shard.LegacyBatches.IsEmpty && Shard.LegacyBatches.BlocksPromise(DbKeyHash, PromiseRequestId))
         {
-            OnMovedAway(); // the request is deferred until the key's write batch has finished
+            OnCannotCoordinate(); // the request is deferred until the key's write batch has finished
             return;
         }
         if (!TryRead(finished, out RowView row, out _) || TryDelegateCounterExpiry(row))
@@ -674,7 +674,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         Shard.Rows.WriterClientId = author;
         // The entire row is rewritten even for a new TTL, which must work when memory is full. So a write that does not
         // grow the value goes through ApplyReplicated, which may use the memory reserve.
-        bool needsMemory = Request.Spec.Has(CommandFlags.DenyOutOfMemory) || _batch.NeedMemory;
+        bool needsMemory = Request.Spec.Has(CommandFlags.DenyOutOfMemory) || _batch.NeedsMemory;
         ApplyResult applied = needsMemory && IsLonger(newRow, row)
             ? Shard.Apply(RecordKey, newRow, CompletedRead)
             : Shard.ApplyReplicated(RecordKey, newRow, CompletedRead);

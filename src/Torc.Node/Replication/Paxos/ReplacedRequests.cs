@@ -25,7 +25,7 @@ internal sealed class ReplacedRequests(long lifeMicros, long clientIdLifeMicros)
 
     private readonly Queue<Entry> _inOrder = new(), _clientIdsInOrder = new();
     private long _nowMicros, _wallMs;
-    // Indexed by gate key (a hash of the database and the key) and request ID.
+    // Indexed by a hash of the database and the key and request ID.
     private readonly Dictionary<(ulong Key, RequestId Name), Record> _answers = [];
 
     public bool IsEmpty => _answers.Count == 0;
@@ -81,7 +81,7 @@ internal sealed class ReplacedRequests(long lifeMicros, long clientIdLifeMicros)
     public bool TryFind(in RecordKey key, in RowView row, RequestId id, out byte[] answer)
     {
         answer = [];
-        if (IsEmpty || !_answers.TryGetValue((Promises.GateKeyOf(key), id), out Record known)
+        if (IsEmpty || !_answers.TryGetValue((Promises.DbKeyHashOf(key), id), out Record known)
             || RowRequestIds.TryFind(row.RequestIds, id, out _))
             return false;
         answer = known.Answer;
@@ -125,7 +125,7 @@ internal sealed class ReplacedRequests(long lifeMicros, long clientIdLifeMicros)
 
     private void Add(in RecordKey key, in RowRequestEntry entry)
     {
-        ulong keyHash = Promises.GateKeyOf(key);
+        ulong keyHash = Promises.DbKeyHashOf(key);
         if (_answers.TryGetValue((keyHash, entry.Id), out Record known) && entry.Reply.SequenceEqual(known.Answer))
             return;
         bool isByClient = entry.Id.Node == RequestId.ClientSuppliedNode;

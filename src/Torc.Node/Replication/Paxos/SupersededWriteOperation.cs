@@ -40,7 +40,7 @@ internal sealed class SupersededWriteOperation(ShardForPaxos shard, Version orde
         Shard.InDoubt.Superseded.OnCommitted(Request, order, Shard.Now);
     }
 
-    protected override void OnEnded() => joined?.OnLaterEnded(IsAcknowledged);
+    protected override void OnEnded() => joined?.OnLaterWriteEnded(IsAcknowledged);
 
     /// <summary>
     /// Returns whether a later write from this node has overwritten this one, which must then not be repeated. Either

@@ -14,20 +14,20 @@ internal sealed class SupersededWrites(long lifeMicros)
 
     private readonly record struct Write(Version Stamp, ConsistencyLevel Level, long UntilMicros);
 
-    private readonly Dictionary<ulong, Write> _last = []; // by gate key (hash of database and key)
+    private readonly Dictionary<ulong, Write> _last = []; // by a hash of database and key
 
     public void OnCommitted(Request request, Version order, Instant now)
     {
         if (_last.Count >= CountMax)
             RemoveExpired(now);
-        ref Write last = ref CollectionsMarshal.GetValueRefOrAddDefault(_last, request.GateKey, out _);
+        ref Write last = ref CollectionsMarshal.GetValueRefOrAddDefault(_last, request.DbKeyHash, out _);
         if (order > last.Stamp)
             last = new Write(order, request.WriteLevel, now.MonotonicMicros + lifeMicros);
     }
 
     /// <summary>Returns whether a later write of the key has been committed at the same consistency level.</summary>
     public bool IsReplaced(Request request) =>
-        !request.Attempt.SupersededVersion.IsNone && _last.TryGetValue(request.GateKey, out Write last)
+        !request.Attempt.SupersededVersion.IsNone && _last.TryGetValue(request.DbKeyHash, out Write last)
             && last.Stamp > request.Attempt.SupersededVersion && last.Level == request.WriteLevel;
 
     private void RemoveExpired(Instant now)

@@ -16,7 +16,7 @@ namespace Torc.Node.Replication.Queues;
 /// </summary>
 internal sealed class BlockedClients(AwaitedKeys awaited, KeyGate gate)
 {
-    private readonly Dictionary<ulong, List<HoldOperation>> _byKey = []; // by gate key (hash of database and key)
+    private readonly Dictionary<ulong, List<HoldOperation>> _byKey = []; // by a hash of database and key
     private HashSet<ulong> _cancelled = [], _cancelledBefore = []; // two generations, rotated by OnTick
     private long _rotatedMicros;
     private long _redirectsUntilMicros;
@@ -25,8 +25,8 @@ internal sealed class BlockedClients(AwaitedKeys awaited, KeyGate gate)
 
     public void Add(HoldOperation operation)
     {
-        if (!_byKey.TryGetValue(operation.GateKey, out List<HoldOperation>? waiting))
-            _byKey.Add(operation.GateKey, waiting = []);
+        if (!_byKey.TryGetValue(operation.DbKeyHash, out List<HoldOperation>? waiting))
+            _byKey.Add(operation.DbKeyHash, waiting = []);
         int index = waiting.Count;
         while (index > 0 && operation.CameBefore(waiting[index - 1]))
             index--;
@@ -35,10 +35,10 @@ internal sealed class BlockedClients(AwaitedKeys awaited, KeyGate gate)
 
     public void Remove(HoldOperation operation)
     {
-        List<HoldOperation> waiting = _byKey[operation.GateKey];
+        List<HoldOperation> waiting = _byKey[operation.DbKeyHash];
         waiting.Remove(operation);
         if (waiting.Count == 0)
-            _byKey.Remove(operation.GateKey);
+            _byKey.Remove(operation.DbKeyHash);
     }
 
     /// <summary>Returns the waiting operation with the given hold ID, or null.</summary>

@@ -32,7 +32,7 @@ internal sealed class KeyGate(int waitersPerKeyMax)
         public bool IsDraining; // the waiters are being started one by one, until one of them holds the key
     }
 
-    private readonly Dictionary<ulong, Held> _held = []; // by gate key (hash of database and key)
+    private readonly Dictionary<ulong, Held> _held = []; // by a hash of database and key
     private readonly Stack<WaitQueue> _free = new();
     private readonly LinkedList<KeyOperation> _noWaiters = new();
 
@@ -51,43 +51,43 @@ internal sealed class KeyGate(int waitersPerKeyMax)
     /// <summary>No key is held.</summary>
     public bool IsEmpty => _held.Count == 0;
 
-    public KeyOperation? HolderOf(ulong gateKey) =>
-        !IsEmpty && _held.TryGetValue(gateKey, out Held held) ? held.Holder : null;
+    public KeyOperation? HolderOf(ulong dbKeyHash) =>
+        !IsEmpty && _held.TryGetValue(dbKeyHash, out Held held) ? held.Holder : null;
 
     /// <summary>The operations that wait for a key, in order.</summary>
-    public LinkedList<KeyOperation> WaitersOf(ulong gateKey) =>
-        _held.TryGetValue(gateKey, out Held held) && held.Queue is { } queue ? queue.Waiters : _noWaiters;
+    public LinkedList<KeyOperation> WaitersOf(ulong dbKeyHash) =>
+        _held.TryGetValue(dbKeyHash, out Held held) && held.Queue is { } queue ? queue.Waiters : _noWaiters;
 
     /// <summary>
     /// Whether waiting for this key could deadlock, because a transaction holds it or is queued for it.
     /// </summary>
-    public bool IsWantedByTransactions(ulong gateKey)
+    public bool IsWantedByTransactions(ulong dbKeyHash)
     {
-        bool isWanted = HolderOf(gateKey) is HoldOperation { MayWaitForOthers: true };
-        foreach (KeyOperation waiter in WaitersOf(gateKey))
+        bool isWanted = HolderOf(dbKeyHash) is HoldOperation { MayWaitForOthers: true };
+        foreach (KeyOperation waiter in WaitersOf(dbKeyHash))
             isWanted |= waiter is HoldOperation;
         return isWanted;
     }
 
     public Entry Enter(KeyOperation operation)
     {
-        if (HolderOf(operation.GateKey) is not { } holder)
+        if (HolderOf(operation.DbKeyHash) is not { } holder)
             return Entry.Entered;
-        int waiters = WaitersOf(operation.GateKey).Count;
+        int waiters = WaitersOf(operation.DbKeyHash).Count;
         if (operation.Request.Kind == CommandKind.Read && waiters == 0 && !holder.BlocksReaders)
             return Entry.Entered;
         if (waiters >= waitersPerKeyMax)
             return Entry.Full;
-        QueueOf(operation.GateKey).AddLast(operation.QueueNode);
+        QueueOf(operation.DbKeyHash).AddLast(operation.QueueNode);
         return Entry.Queued;
     }
 
     /// <summary>Like <see cref="Enter"/>, but goes to the front of the queue.</summary>
     public Entry EnterFirst(KeyOperation operation)
     {
-        if (HolderOf(operation.GateKey) is null)
+        if (HolderOf(operation.DbKeyHash) is null)
             return Entry.Entered;
-        QueueOf(operation.GateKey).AddFirst(operation.QueueNode);
+        QueueOf(operation.DbKeyHash).AddFirst(operation.QueueNode);
         return Entry.Queued;
     }
 
@@ -97,7 +97,7 @@ internal sealed class KeyGate(int waitersPerKeyMax)
     /// </summary>
     public bool Acquire(KeyOperation operation)
     {
-        ref Held held = ref EntryOf(operation.GateKey);
+        ref Held held = ref EntryOf(operation.DbKeyHash);
         if (held.Holder is null)
         {
             held.Holder = operation;
@@ -107,33 +107,33 @@ internal sealed class KeyGate(int waitersPerKeyMax)
         if (held.Holder == operation)
             return true;
         if (!operation.IsQueued)
-            QueueOf(operation.GateKey).AddLast(operation.QueueNode);
+            QueueOf(operation.DbKeyHash).AddLast(operation.QueueNode);
         return false;
     }
 
     /// <summary>Releases the key, and starts its waiters in order until one of them holds it.</summary>
     public void Release(KeyOperation operation)
     {
-        ulong gateKey = operation.GateKey;
-        _held.Remove(gateKey, out Held held);
+        ulong dbKeyHash = operation.DbKeyHash;
+        _held.Remove(dbKeyHash, out Held held);
         Check.That(held.Holder == operation);
         operation.HoldsKey = false;
         if (held.Queue is not { } queue)
             return;
-        EntryOf(gateKey).Queue = queue;
+        EntryOf(dbKeyHash).Queue = queue;
         if (queue.IsDraining)
             return; // reentrant call: the loop below is already running, and starts the next waiter
         queue.IsDraining = true;
-        while (HolderOf(gateKey) is null && queue.Waiters.First?.Value is { } next)
+        while (HolderOf(dbKeyHash) is null && queue.Waiters.First?.Value is { } next)
         {
             queue.Waiters.RemoveFirst();
             next.Start();
             operation.Shard.Pool.Return(next);
         }
         queue.IsDraining = false;
-        if (HolderOf(gateKey) is not null)
+        if (HolderOf(dbKeyHash) is not null)
             return;
-        _held.Remove(gateKey);
+        _held.Remove(dbKeyHash);
         _free.Push(queue);
     }
 
@@ -141,11 +141,11 @@ internal sealed class KeyGate(int waitersPerKeyMax)
     public void RemoveWaiter(KeyOperation operation)
     {
         if (operation.IsQueued)
-            WaitersOf(operation.GateKey).Remove(operation.QueueNode);
+            WaitersOf(operation.DbKeyHash).Remove(operation.QueueNode);
     }
 
-    private ref Held EntryOf(ulong gateKey) => ref CollectionsMarshal.GetValueRefOrAddDefault(_held, gateKey, out _);
+    private ref Held EntryOf(ulong dbKeyHash) => ref CollectionsMarshal.GetValueRefOrAddDefault(_held, dbKeyHash, out _);
 
-    private LinkedList<KeyOperation> QueueOf(ulong gateKey) =>
-        (EntryOf(gateKey).Queue ??= _free.TryPop(out WaitQueue? free) ? free : new WaitQueue()).Waiters;
+    private LinkedList<KeyOperation> QueueOf(ulong dbKeyHash) =>
+        (EntryOf(dbKeyHash).Queue ??= _free.TryPop(out WaitQueue? free) ? free : new WaitQueue()).Waiters;
 }

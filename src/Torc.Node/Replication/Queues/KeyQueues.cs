@@ -49,20 +49,20 @@ internal sealed class KeyQueues(ShardForQueues shard)
 
     private static readonly WaitReason[] Reasons = Enum.GetValues<WaitReason>();
 
-    // A gate key is a hash of the database and the key. Empty queues are removed.
-    private readonly Dictionary<(ulong GateKey, WaitReason Reason), Queue<Waiter>> _queues = [];
+    // Empty queues are removed.
+    private readonly Dictionary<(ulong DbKeyHash, WaitReason Reason), Queue<Waiter>> _queues = [];
 
     public bool IsEmpty => _queues.Count == 0;
 
-    public bool Has(ulong gateKey, WaitReason reason) => !IsEmpty && _queues.ContainsKey((gateKey, reason));
+    public bool Has(ulong dbKeyHash, WaitReason reason) => !IsEmpty && _queues.ContainsKey((dbKeyHash, reason));
 
     /// <summary>When the first request in a queue began to wait, or null if there is none.</summary>
-    public long? OldestMicros(ulong gateKey, WaitReason reason) =>
-        _queues.GetValueOrDefault((gateKey, reason))?.Peek().SinceMicros;
+    public long? OldestMicros(ulong dbKeyHash, WaitReason reason) =>
+        _queues.GetValueOrDefault((dbKeyHash, reason))?.Peek().SinceMicros;
 
     /// <summary>All requests that wait for a key, whatever the reason.</summary>
-    public IEnumerable<Request> RequestsOn(ulong gateKey) => Reasons
-        .SelectMany(reason => _queues.GetValueOrDefault((gateKey, reason)) ?? Enumerable.Empty<Waiter>())
+    public IEnumerable<Request> RequestsOn(ulong dbKeyHash) => Reasons
+        .SelectMany(reason => _queues.GetValueOrDefault((dbKeyHash, reason)) ?? Enumerable.Empty<Waiter>())
         .Select(static waiter => waiter.Request);
 
     /// <summary>Queues a request, or refuses it if too many writes compete for its key.</summary>
@@ -70,8 +70,8 @@ internal sealed class KeyQueues(ShardForQueues shard)
     {
         bool isLimited = reason is WaitReason.Proposal or WaitReason.Transactions;
         var waiter = new Waiter(request, shard.Now.MonotonicMicros);
-        if (!_queues.TryGetValue((request.GateKey, reason), out Queue<Waiter>? queue))
-            _queues.Add((request.GateKey, reason), new Queue<Waiter>([waiter]));
+        if (!_queues.TryGetValue((request.DbKeyHash, reason), out Queue<Waiter>? queue))
+            _queues.Add((request.DbKeyHash, reason), new Queue<Waiter>([waiter]));
         else if (isLimited && queue.Count >= shard.Options.WaitersPerKeyMax)
             shard.Replies.Error(request, CommandErrors.KeyBusy, refused: true);
         else
@@ -79,9 +79,9 @@ internal sealed class KeyQueues(ShardForQueues shard)
     }
 
     /// <summary>Routes the requests that wait for a key for this reason.</summary>
-    public void Resume(ulong gateKey, WaitReason reason)
+    public void Resume(ulong dbKeyHash, WaitReason reason)
     {
-        if (IsEmpty || !_queues.Remove((gateKey, reason), out Queue<Waiter>? queue))
+        if (IsEmpty || !_queues.Remove((dbKeyHash, reason), out Queue<Waiter>? queue))
             return;
         foreach ((Request request, _) in queue)
         {
@@ -95,10 +95,10 @@ internal sealed class KeyQueues(ShardForQueues shard)
     /// <summary>Resumes the requests for databases that are no longer fenced.</summary>
     public void OnMapChanged()
     {
-        foreach (((ulong gateKey, WaitReason reason), Queue<Waiter> queue) in _queues.ToArray())
+        foreach (((ulong dbKeyHash, WaitReason reason), Queue<Waiter> queue) in _queues.ToArray())
         {
             if (reason == WaitReason.Fence && !shard.View.Map!.IsFenced(queue.Peek().Request.Keyspace))
-                Resume(gateKey, reason);
+                Resume(dbKeyHash, reason);
         }
     }
 
@@ -111,21 +111,21 @@ internal sealed class KeyQueues(ShardForQueues shard)
         if (IsEmpty)
             return;
         long lateMicros = shard.Deadline(-shard.Options.OperationTimeoutMs);
-        foreach ((ulong gateKey, WaitReason reason) in _queues.Keys.ToArray())
+        foreach ((ulong dbKeyHash, WaitReason reason) in _queues.Keys.ToArray())
         {
-            while (reason != WaitReason.Proposal && OldestMicros(gateKey, reason) < lateMicros)
+            while (reason != WaitReason.Proposal && OldestMicros(dbKeyHash, reason) < lateMicros)
             {
-                Request request = TakeFirst(gateKey, reason);
+                Request request = TakeFirst(dbKeyHash, reason);
                 shard.Replies.Error(request, TimeoutErrorOf(request, reason), refused: true);
             }
         }
     }
 
-    private Request TakeFirst(ulong gateKey, WaitReason reason)
+    private Request TakeFirst(ulong dbKeyHash, WaitReason reason)
     {
-        Queue<Waiter> queue = _queues[(gateKey, reason)];
+        Queue<Waiter> queue = _queues[(dbKeyHash, reason)];
         if (queue.Count == 1)
-            _queues.Remove((gateKey, reason));
+            _queues.Remove((dbKeyHash, reason));
         return queue.Dequeue().Request;
     }
 
@@ -133,7 +133,7 @@ internal sealed class KeyQueues(ShardForQueues shard)
     {
         WaitReason.Fence => $"BUSY the conflict policy of database {shard.View.Map!.StorageIds.DatabaseOf(request.Keyspace)} "
             + "is being changed; try again in a few seconds",
-        WaitReason.Transactions when shard.Locks.HolderOf(request.GateKey) is null => ErrorKinds.KeyLockedForClients,
+        WaitReason.Transactions when shard.Locks.HolderOf(request.DbKeyHash) is null => ErrorKinds.KeyLockedForClients,
         _ => UnfinishedBatchError,
     };
 

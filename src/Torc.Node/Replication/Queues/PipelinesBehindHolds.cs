@@ -37,7 +37,7 @@ internal sealed class PipelinesBehindHolds(ShardForQueues shard) : IReplyListene
         }
         // Nothing to do if the connection needs only per-key order, or if no operation holds the key's queue (gate).
         if (call.Order == PipelineOrder.Key || !shard.View.IsStandalone || shard.ShardCount > 1
-            || shard.KeyGate.HolderOf(request.GateKey) is null)
+            || shard.KeyGate.HolderOf(request.DbKeyHash) is null)
             return false;
         _bySession.Add(session, []);
         request.ReplyListener = this;

@@ -70,7 +70,7 @@ internal abstract class KeyOperation(ShardForQuorum shard) : Operation(shard), I
     public virtual bool BlocksReaders => IsParked;
 
     /// <summary>Identifies the key's queue. Keys whose hashes collide share a queue, which is harmless.</summary>
-    public ulong GateKey { get; private set; }
+    public ulong DbKeyHash { get; private set; }
 
     public RecordKey RecordKey => new(Request.Keyspace, Request.Partition, Request.KeyHash, Request.Key);
 
@@ -193,7 +193,7 @@ internal abstract class KeyOperation(ShardForQuorum shard) : Operation(shard), I
         _hasReadAhead = false;
         Request = request;
         Map = Shard.View.Map!;
-        GateKey = request.GateKey;
+        DbKeyHash = request.DbKeyHash;
         Reset();
         switch (isNext ? Shard.KeyGate.EnterFirst(this) : Shard.KeyGate.Enter(this))
         {
@@ -259,7 +259,7 @@ internal abstract class KeyOperation(ShardForQuorum shard) : Operation(shard), I
         else if (Shard.CanServe(Request) && IsUnstarted)
             Refuse(OnlyLocalError); // rerouting would bring the request back here
         else
-            OnMovedAway(); // the operation ahead may have been rerouted, and this one must not overtake it
+            OnCannotCoordinate(); // the operation ahead may have been rerouted, and this one must not overtake it
     }
 
     /// <summary>
@@ -277,12 +277,12 @@ internal abstract class KeyOperation(ShardForQuorum shard) : Operation(shard), I
         Map = Shard.View.Map!;
         if (Map.IsReplica(Request.Partition, Shard.View.Self) && Shard.View.NotMemberError is null)
             return true;
-        OnMovedAway();
+        OnCannotCoordinate();
         return false;
     }
 
     /// <summary>This node is no longer a usable replica, or cannot read its record.</summary>
-    protected virtual void OnMovedAway() => Reroute();
+    protected virtual void OnCannotCoordinate() => Reroute();
 
     /// <summary>The request cannot have been applied yet, and has not been answered.</summary>
     protected virtual bool IsUnstarted => !Request.MayBeApplied;
@@ -343,7 +343,7 @@ internal abstract class KeyOperation(ShardForQuorum shard) : Operation(shard), I
         }
         cold?.UsesPool = true;
         Shard.Park(this, cold);
-        if (Shard.Locks.HolderOf(GateKey) is not null)
+        if (Shard.Locks.HolderOf(DbKeyHash) is not null)
             ClaimKey();
     }
 
@@ -356,7 +356,7 @@ internal abstract class KeyOperation(ShardForQuorum shard) : Operation(shard), I
         _faults.Add(fault, Shard.Now);
         Park(Shard.Paging.Load(RecordKey, fault));
         int count = 0;
-        foreach (KeyOperation waiter in Shard.KeyGate.WaitersOf(GateKey))
+        foreach (KeyOperation waiter in Shard.KeyGate.WaitersOf(DbKeyHash))
         {
             if (++count > ReadAheadRequestsMax)
                 break;
@@ -381,7 +381,7 @@ internal abstract class KeyOperation(ShardForQuorum shard) : Operation(shard), I
     /// <summary>
     /// Reserves the next turn on the key, so that this operation runs when the transaction that has locked it ends.
     /// </summary>
-    protected virtual void ClaimKey() => Shard.Commits.WriteClaims.ClaimForRunningWrites(GateKey);
+    protected virtual void ClaimKey() => Shard.Commits.WriteClaims.ClaimForRunningWrites(DbKeyHash);
 
     /// <summary>
     /// Reads the local row. Returns false if the operation was parked, or has ended because the record is corrupt.
@@ -410,7 +410,7 @@ internal abstract class KeyOperation(ShardForQuorum shard) : Operation(shard), I
         if (Replicas.Length == 1)
             Refuse(DamagedError);
         else
-            OnMovedAway();
+            OnCannotCoordinate();
     }
 
     /// <summary>Sends the reply, releases the key and ends the operation.</summary>

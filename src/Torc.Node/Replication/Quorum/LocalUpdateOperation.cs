@@ -53,7 +53,7 @@ internal sealed class LocalUpdateOperation(ShardForQuorum shard) : ReadThenWrite
         if (MayCoordinate)
             Run(null);
         else
-            OnMovedAway();
+            OnCannotCoordinate();
     }
 
     protected override void OnResume(ColdRead? finished) => Run(finished);

@@ -13,13 +13,13 @@ internal sealed class MergedWrites(OperationTable operations, OperationPool pool
 
     public void Add(WriteOperation earlier) => _operations.Add(earlier.Id);
 
-    public void OnLaterEnded(bool isAcknowledged)
+    public void OnLaterWriteEnded(bool isAcknowledged)
     {
         foreach (ulong id in _operations)
         {
             if (operations.Find(id) is not WriteOperation earlier)
                 continue;
-            earlier.OnLaterEnded(isAcknowledged);
+            earlier.OnLaterWriteEnded(isAcknowledged);
             pool.Return(earlier);
         }
         _operations.Clear();

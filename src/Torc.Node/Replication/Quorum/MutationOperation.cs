@@ -142,7 +142,7 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
         _write.Begin(_stamp, _delta, _localWinner, RuleOf(Request.WriteLevel), last: default);
     }
 
-    protected override void OnMovedAway()
+    protected override void OnCannotCoordinate()
     {
         if (WasSent)
             AnswerTimeout(RequestNoun, 0, RuleOf(Request.WriteLevel).Required);
@@ -168,7 +168,7 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
     public void OnAcknowledged()
     {
         if (Request.IsLinearizable)
-            Shard.ChosenVersions.OnChosen(GateKey, _stamp);
+            Shard.ChosenVersions.OnChosen(DbKeyHash, _stamp);
         bool mayMissRows = Request.Kind == CommandKind.PartitionFlush && !_hasFinishedFirstRound;
         _hasFinishedFirstRound = true;
         if (mayMissRows && _write.Winner > _stamp)

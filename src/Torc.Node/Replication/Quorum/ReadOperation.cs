@@ -163,7 +163,7 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
         // A linearizable read may return only a version that Paxos has chosen (committed). If the read has asked all
         // replicas, their agreement proves that.
         if (_asksAllUntilMicros > 0)
-            Shard.ChosenVersions.OnChosen(GateKey, row.MaxVersion);
+            Shard.ChosenVersions.OnChosen(DbKeyHash, row.MaxVersion);
         if (!Shard.ChosenVersions.MayShow(this, row))
         {
             ReadAsReadModifyWrite();
@@ -340,10 +340,9 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
             Reply(row, isConfirmed: false);
             return;
         }
-        // A gate key is a hash of the database and the key.
-        if (Shard.ReadsThisTurn.TryGetValue(GateKey, out ReadOperation? first) && first.TryAdd(this))
+        if (Shard.ReadsThisTurn.TryGetValue(DbKeyHash, out ReadOperation? first) && first.TryAdd(this))
             return;
-        Shard.ReadsThisTurn[GateKey] = this;
+        Shard.ReadsThisTurn[DbKeyHash] = this;
         long waitMicros = Request.IsLinearizable && !Shard.ChosenVersions.IsChosen(this, row)
             ? ChosenVersions.WaitForAllMicros(this)
             : 0;
@@ -381,7 +380,7 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
             return false;
         (follower._isFollowing, follower._asksAllUntilMicros) = (true, 0);
         follower.Register();
-        follower.RememberLogDependency();
+        follower.DelayReplyUntilDurable();
         _followers.Add((follower, follower.Id));
         return true;
     }

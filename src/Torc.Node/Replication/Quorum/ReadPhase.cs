@@ -166,7 +166,7 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
         _siteRoundTripMs = 0;
         IsAgreed = false;
         operation.Register();
-        operation.RememberLogDependency();
+        operation.DelayReplyUntilDurable();
         RowView local = View(_localVersion, _local);
         _hasMerged = false;
         _rule = rule;
@@ -591,7 +591,7 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
             localChanged = true;
             Shard.Clock.Observe(_mergedVersion);
             ApplyResult applied = Shard.ApplyReplicated(operation.RecordKey, merged, operation.CompletedRead);
-            operation.RememberLogDependency();
+            operation.DelayReplyUntilDurable();
             if (applied.Outcome != ApplyOutcome.Applied && TryEndWithoutRepair())
                 return false;
             bool isPreempted = (applied.Outcome == ApplyOutcome.RejectedByPromise && !IsFullAndDispensable(replica))

@@ -119,7 +119,7 @@ internal sealed class ScanOperation : Operation, IResumable
             AskInsteadOf(Replicas.IndexOf(Shard.View.Self));
             return;
         }
-        RememberLogDependency(); // the reply must wait until the scanned records are durable
+        DelayReplyUntilDurable(); // the reply must wait until the scanned records are durable
         Join(_scan.Entries, _scan.End, Shard.FlushWatermarks.Of(_request.Keyspace, _request.Partition).Version);
         Answered(Replicas.IndexOf(Shard.View.Self));
     }
@@ -149,7 +149,7 @@ internal sealed class ScanOperation : Operation, IResumable
 
     public override void OnTick()
     {
-        int patienceMs = Shard.View.AddSiteRoundTrips(Shard.Options.SpeculativeReadMs, _request.HasLocalLevel ? 0 : 1);
+        int patienceMs = Shard.View.AddWanRoundTrips(Shard.Options.SpeculativeReadMs, _request.HasLocalLevel ? 0 : 1);
         if (_askedMicros <= Shard.Deadline(-patienceMs) && AskAnother())
             Shard.Emit(new NodeEvent(NodeEventKind.SpeculativeRead, _request.Partition));
     }

@@ -32,7 +32,7 @@ internal sealed class WriteOperation(ShardForQuorum shard) : MutationOperation(s
     /// Whether this write came after the other one and overwrites it, so that the other's outcome does not matter.
     /// </summary>
     public bool Replaces(WriteOperation other) =>
-        GateKey == other.GateKey && Stamp > other.Stamp && Request.Kind == CommandKind.Write
+        DbKeyHash == other.DbKeyHash && Stamp > other.Stamp && Request.Kind == CommandKind.Write
             && !SiblingRules.IsPut(Request) && Request.Keyspace == other.Request.Keyspace
         && Request.WriteLevel == other.Request.WriteLevel && Request.Key.SequenceEqual(other.Request.Key);
 
@@ -45,9 +45,9 @@ internal sealed class WriteOperation(ShardForQuorum shard) : MutationOperation(s
         return true;
     }
 
-    protected override void OnEnded() => _merged?.OnLaterEnded(IsAcknowledged);
+    protected override void OnEnded() => _merged?.OnLaterWriteEnded(IsAcknowledged);
 
-    public void OnLaterEnded(bool acknowledged)
+    public void OnLaterWriteEnded(bool acknowledged)
     {
         if (acknowledged)
             AnswerCommitted();
@@ -78,7 +78,7 @@ internal sealed class WriteOperation(ShardForQuorum shard) : MutationOperation(s
         }
         // Go to the front of the key's queue, because its operations arrived after this write. Other superseded writes
         // may be older, so do not overtake those.
-        bool isNext = Shard.KeyGate.WaitersOf(GateKey).First?.Value is not SupersededWriteOperation;
+        bool isNext = Shard.KeyGate.WaitersOf(DbKeyHash).First?.Value is not SupersededWriteOperation;
         var update = new SupersededWriteOperation(
             Shard.ForPaxos, WasSent ? Stamp : Shard.Clock.Stamp(Shard.Now, VersionLowerBound), _merged);
         _merged = null;

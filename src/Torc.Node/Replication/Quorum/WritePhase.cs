@@ -96,7 +96,7 @@ internal sealed class WritePhase(KeyOperation operation, IWritePhaseOwner owner)
         _version = version;
         _last = last;
         _delta = delta;
-        operation.RememberLogDependency();
+        operation.DelayReplyUntilDurable();
         if (replicas.Length > 1)
             operation.Register();
         _quorum.Begin(replicas.Length, rule);

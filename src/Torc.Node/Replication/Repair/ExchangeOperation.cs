@@ -138,7 +138,7 @@ internal sealed class ExchangeOperation(
     {
         EndPeerExchange();
         bool isComplete = RunsUntilCaughtUp && IsComplete();
-        if (isComplete && !PullsFromRest)
+        if (isComplete && !PullsFromRemainingPeers)
         {
             End();
             return;
@@ -169,7 +169,7 @@ internal sealed class ExchangeOperation(
     /// Whether to keep pulling after the rule is met. A new replica tries all current replicas that are up, because a
     /// write acknowledged at ONE may exist only on a replica that is dropped after the move.
     /// </summary>
-    private bool PullsFromRest =>
+    private bool PullsFromRemainingPeers =>
         _restFailures < RestFailuresMax && Shard.View.Map!.IsIncomingReplica(partition, Shard.View.Self);
 
     private bool IsComplete()

@@ -25,7 +25,7 @@ namespace Torc.Node.Replication.Repair;
 
 internal sealed class PromisedRows(ShardForRepair shard) : IRequestOwner
 {
-    private readonly HashSet<ulong> _beingRead = []; // by gate key (hash of database and key)
+    private readonly HashSet<ulong> _beingRead = []; // by a hash of database and key
 
     /// <summary>
     /// Merges a fetched row. The outcome is <see cref="ApplyOutcome.RejectedByPromise"/> if it must wait. The peer may
@@ -51,11 +51,11 @@ internal sealed class PromisedRows(ShardForRepair shard) : IRequestOwner
         return applied;
     }
 
-    public void OnEnded(Request request, ReadOnlySpan<byte> reply) => _beingRead.Remove(request.GateKey);
+    public void OnEnded(Request request, ReadOnlySpan<byte> reply) => _beingRead.Remove(request.DbKeyHash);
 
     private void RepairByReading(in RecordKey key)
     {
-        if (key.Keyspace >= KeyspaceSettings.DataKeyspacesMax || !_beingRead.Add(Promises.GateKeyOf(key)))
+        if (key.Keyspace >= KeyspaceSettings.DataKeyspacesMax || !_beingRead.Add(Promises.DbKeyHashOf(key)))
             return;
         ClusterMap map = shard.View.Map!;
         CommandSpec spec = shard.Commands.Find(InternalCommands.ReadMetadata)!;

@@ -10,12 +10,12 @@ using Torc.Node.Replication.Transactions.Holds;
 namespace Torc.Node.Replication.Routing;
 
 /// <summary>
-/// A sequence of requests that must stay in order: those of one connection or one peer on one key. The gate key is a
-/// hash of the database and the key, so keys whose hashes collide share a sequence.
+/// A sequence of requests that must stay in order: those of one connection or one peer on one key. Keys whose hashes
+/// collide share a sequence.
 /// </summary>
-internal readonly record struct ForwardSequence(Session? Session, ushort Origin, ulong GateKey)
+internal readonly record struct ForwardSequence(Session? Session, ushort Origin, ulong DbKeyHash)
 {
-    public static ForwardSequence Of(Request request) => new(request.Session, request.OriginNode, request.GateKey);
+    public static ForwardSequence Of(Request request) => new(request.Session, request.OriginNode, request.DbKeyHash);
 
     /// <summary>
     /// Returns whether the request is a client's write. A connection can have several writes of a key in flight, so

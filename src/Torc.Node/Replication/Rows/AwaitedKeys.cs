@@ -17,7 +17,7 @@ internal sealed class AwaitedKeys
     public bool HasChanged => _changed.Count > 0;
 
     /// <summary>Adds a waiter to a key's reference count.</summary>
-    /// <param name="key">The gate key, a hash of the key and its database.</param>
+    /// <param name="key">A hash of the key and its database.</param>
     public void Add(ulong key) => _keys[key] = _keys.GetValueOrDefault(key) + 1;
 
     public bool Has(ulong key) => _keys.ContainsKey(key);
@@ -35,7 +35,7 @@ internal sealed class AwaitedKeys
     public void OnStored(in RecordKey key, RowKind kind)
     {
         if (_keys.Count > 0 && kind != RowKind.None)
-            MarkReady(Promises.GateKeyOf(key), kind);
+            MarkReady(Promises.DbKeyHashOf(key), kind);
     }
 
     /// <summary>Marks a key as possibly having data for its next blocked client.</summary>

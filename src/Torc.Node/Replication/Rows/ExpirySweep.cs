@@ -23,7 +23,7 @@ internal sealed class ExpirySweep(ShardForRows shard) : IScanVisitor, IRequestOw
     private const int NumberBytesMax = 20;
 
     private readonly List<(byte[] Key, bool HasTotals, ExpiredParts Parts)> _expired = [];
-    // The running deletes, by gate key (a hash of database and key). A second delete of a key would only time out
+    // The running deletes, by a hash of database and key. A second delete of a key would only time out
     // behind the first.
     private readonly Dictionary<ulong, ExpiredParts> _inProgress = [];
     private int _position; // the index of the current (partition, keyspace) pair
@@ -53,21 +53,21 @@ internal sealed class ExpirySweep(ShardForRows shard) : IScanVisitor, IRequestOw
     /// </summary>
     public void DeleteWithFeedEntry(byte keyspace, byte[] key, ExpiredParts parts)
     {
-        ulong gateKey = Request.GateKeyOf(keyspace, StableHash.Hash64(key));
-        if (!_inProgress.TryAdd(gateKey, parts))
+        ulong dbKeyHash = Request.DbKeyHashOf(keyspace, StableHash.Hash64(key));
+        if (!_inProgress.TryAdd(dbKeyHash, parts))
             return;
         Outstanding++;
         var partition = (ushort)shard.View.Map!.PartitionOf(Slots.Of(key));
-        shard.DivertedWrites.Expire(keyspace, key, reply => OnEnded(keyspace, partition, gateKey, reply));
+        shard.DivertedWrites.Expire(keyspace, key, reply => OnEnded(keyspace, partition, dbKeyHash, reply));
     }
 
     public void OnEnded(Request request, ReadOnlySpan<byte> reply) =>
-        OnEnded(request.Keyspace, request.Partition, request.GateKey, reply);
+        OnEnded(request.Keyspace, request.Partition, request.DbKeyHash, reply);
 
-    private void OnEnded(byte keyspace, ushort partition, ulong gateKey, ReadOnlySpan<byte> reply)
+    private void OnEnded(byte keyspace, ushort partition, ulong dbKeyHash, ReadOnlySpan<byte> reply)
     {
         Outstanding--;
-        _inProgress.Remove(gateKey, out ExpiredParts parts);
+        _inProgress.Remove(dbKeyHash, out ExpiredParts parts);
         if (!reply.SequenceEqual(":1\r\n"u8) || keyspace == KeyspaceSettings.SystemId)
             return;
         shard.KeyStats.CountExpiry(parts, isBySweep: true);
@@ -167,7 +167,7 @@ internal sealed class ExpirySweep(ShardForRows shard) : IScanVisitor, IRequestOw
         request.Arguments.Add(key);
         request.RouteByKey(1, shard.View.Map!);
         request.Owner = this;
-        if (!_inProgress.TryAdd(request.GateKey, parts))
+        if (!_inProgress.TryAdd(request.DbKeyHash, parts))
             return;
         Outstanding++;
         shard.RunHere(request);

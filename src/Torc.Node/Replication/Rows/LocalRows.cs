@@ -79,7 +79,7 @@ internal sealed class LocalRows(
     /// <summary>
     /// Whether all nodes run a release that can read <see cref="RecordFlags.HasFieldDeadlines"/> in the log.
     /// </summary>
-    public bool FlagsFieldDeadlines { get; set; }
+    public bool MayFlagFieldExpiries { get; set; }
 
     /// <summary>Whether any replicated row of the partition is stored here.</summary>
     public bool HasRowsIn(ushort partition)
@@ -254,7 +254,7 @@ internal sealed class LocalRows(
     {
         FlushWatermark watermark = flushWatermarks.Of(key.Keyspace, key.Partition);
         if (!watermark.Version.IsNone)
-            JoinAndRemember(key, watermark, ref row, outbox);
+            MergeFlushKeepingRequestIds(key, watermark, ref row, outbox);
     }
 
     /// <summary>
@@ -262,7 +262,7 @@ internal sealed class LocalRows(
     /// memory, so that retries are still detected.
     /// </summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
-    private void JoinAndRemember(scoped in RecordKey key, FlushWatermark watermark, ref RowView row, Outbox outbox)
+    private void MergeFlushKeepingRequestIds(scoped in RecordKey key, FlushWatermark watermark, ref RowView row, Outbox outbox)
     {
         ReadOnlySpan<byte> changes = row.RequestIds;
         Join(watermark, ref row, outbox);
@@ -755,7 +755,7 @@ internal sealed class LocalRows(
         if (row.HasExpiry)
             flags |= RecordFlags.HasDeadline;
         if (row.HasFieldExpiries)
-            flags |= RecordFlags.HasDeadline | (FlagsFieldDeadlines ? RecordFlags.HasFieldDeadlines : RecordFlags.None);
+            flags |= RecordFlags.HasDeadline | (MayFlagFieldExpiries ? RecordFlags.HasFieldDeadlines : RecordFlags.None);
         return flags;
     }
 }

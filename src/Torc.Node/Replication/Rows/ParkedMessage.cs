@@ -35,6 +35,6 @@ internal sealed class ParkedMessage(ShardForRows shard, ushort from, in PeerMess
         }
         shard.ReplicaRequests.ParkedCount--;
         shard.ReplicaRequests.Handle(from, new PeerMessage(_kind, _partition, _epoch, _body), finished);
-        shard.PeerContacts.OnHandled(from); // records when this peer's last message was handled
+        shard.PeerContacts.OnMessageFrom(from); // records when this peer's last message was handled
     }
 }

@@ -24,7 +24,7 @@ namespace Torc.Node.Replication.Rows;
 /// An answer about a row leaves only when the log is durable past that row, so a coordinator never counts a write that
 /// a crash could lose. A message that needs the disk is parked (<see cref="ParkedMessage"/>) and handled again from the
 /// start. The GC fence rejects old writes after tombstones were collected while a replica was away, because that
-/// replica could bring deleted rows back. A gate key is a hash of the database and the key.
+/// replica could bring deleted rows back.
 /// </remarks>
 internal sealed class ReplicaRequests(ShardForRows shard)
 {
@@ -128,16 +128,16 @@ internal sealed class ReplicaRequests(ShardForRows shard)
     {
         if (message.Kind == PeerMessageKind.Promise && PromiseMessage.TryRead(message.Body, out PromiseMessage promise))
         {
-            ulong gateKey = Request.GateKeyOf(promise.Read.Keyspace, StableHash.Hash64(promise.Read.Key));
-            return shard.Locks.RegisterWaitingWriter(gateKey);
+            ulong dbKeyHash = Request.DbKeyHashOf(promise.Read.Keyspace, StableHash.Hash64(promise.Read.Key));
+            return shard.Locks.RegisterWaitingWriter(dbKeyHash);
         }
         // A Paxos proposal is refused instead of delayed, so that its coordinator knows that it was not applied here.
         if (message.Kind is PeerMessageKind.Proposal or PeerMessageKind.EditProposal
             || !TryKeyOf(message, out RecordKey key, out _))
             return null;
         if (message.Kind != PeerMessageKind.Read)
-            return shard.Locks.RegisterWaitingWriter(Promises.GateKeyOf(key));
-        PreparedPart? holder = shard.Locks.HolderOf(Promises.GateKeyOf(key), onlyWrites: true);
+            return shard.Locks.RegisterWaitingWriter(Promises.DbKeyHashOf(key));
+        PreparedPart? holder = shard.Locks.HolderOf(Promises.DbKeyHashOf(key), onlyWrites: true);
         // A read asks for the digest first, and waits for locks then. Requests for the data, including those of
         // repairs, do not wait.
         return holder is not null && ReadMessage.TryRead(message.Body, out ReadMessage read) && read.WantsData
@@ -325,7 +325,7 @@ internal sealed class ReplicaRequests(ShardForRows shard)
             _wanted.Clear();
         }
         bool isUrgent = shard.Conflicts.IsActiveActive(edit.Keyspace) && localVersion < edit.Version;
-        if (_wanted.Count < (isUrgent ? UrgentRowsMax : 1) && _wanted.Add(Promises.GateKeyOf(key)))
+        if (_wanted.Count < (isUrgent ? UrgentRowsMax : 1) && _wanted.Add(Promises.DbKeyHashOf(key)))
             RequestRow(from, key, onlyIfChunked: !isUrgent);
     }
 
@@ -420,7 +420,7 @@ internal sealed class ReplicaRequests(ShardForRows shard)
         ReadMessage read = promise.Read;
         shard.Clock.Observe(promise.Stamp);
         var key = new RecordKey(read.Keyspace, message.Partition, read.Key);
-        if (!LegacyBatches.IsEmpty && LegacyBatches.BlocksPromise(Promises.GateKeyOf(key), promise.RequestId)
+        if (!LegacyBatches.IsEmpty && LegacyBatches.BlocksPromise(Promises.DbKeyHashOf(key), promise.RequestId)
             && TryDefer(from, message, key))
             return true;
         if (shard.OneRound.ProposerOf(key)?.TryDeferPromise(from, message) == true)
@@ -461,7 +461,7 @@ internal sealed class ReplicaRequests(ShardForRows shard)
         var key = new RecordKey(read.Keyspace, message.Partition, read.Key);
         // A request for the data is never deferred: its sender has already seen the digest, or is repairing a replica.
         if (promise.Stamp.IsNone && !read.WantsData && !LegacyBatches.IsEmpty
-            && LegacyBatches.BlocksRead(Promises.GateKeyOf(key)) && TryDefer(from, message, key))
+            && LegacyBatches.BlocksRead(Promises.DbKeyHashOf(key)) && TryDefer(from, message, key))
             return true;
         FindOutcome outcome = shard.Rows.Read(key, finished, shard.Outbox, out RowView row, out ColdRead? cold);
         if (outcome == FindOutcome.Cold)
@@ -616,7 +616,7 @@ internal sealed class ReplicaRequests(ShardForRows shard)
         if (ParkedCount < shard.Options.ParkedMessagesMax)
         {
             ParkedCount++;
-            LegacyBatches.Defer(Promises.GateKeyOf(key), new ParkedMessage(shard, from, message));
+            LegacyBatches.Defer(Promises.DbKeyHashOf(key), new ParkedMessage(shard, from, message));
         }
         return true;
     }

@@ -14,7 +14,7 @@ internal sealed class WatchedWrites
 {
     private readonly record struct Entry(int Watchers, Version Newest);
 
-    // Indexed by gate key, which is a hash of the database and the key.
+    // Indexed by a hash of the database and the key.
     private readonly ConcurrentDictionary<ulong, Entry> _entries = new();
     private int _count, _interruptions;
 
@@ -26,32 +26,32 @@ internal sealed class WatchedWrites
 
     public void OnInterrupted() => Interlocked.Increment(ref _interruptions);
 
-    public void Add(ulong gateKey)
+    public void Add(ulong dbKeyHash)
     {
         Interlocked.Increment(ref _count);
         _entries.AddOrUpdate(
-            gateKey, new Entry(1, Version.None), static (_, entry) => entry with { Watchers = entry.Watchers + 1 });
+            dbKeyHash, new Entry(1, Version.None), static (_, entry) => entry with { Watchers = entry.Watchers + 1 });
     }
 
-    public void Remove(ulong gateKey)
+    public void Remove(ulong dbKeyHash)
     {
         for (bool isRemoved = false; !isRemoved;)
         {
-            Entry entry = _entries[gateKey];
+            Entry entry = _entries[dbKeyHash];
             isRemoved = entry.Watchers == 1
-                ? _entries.TryRemove(KeyValuePair.Create(gateKey, entry))
-                : _entries.TryUpdate(gateKey, entry with { Watchers = entry.Watchers - 1 }, entry);
+                ? _entries.TryRemove(KeyValuePair.Create(dbKeyHash, entry))
+                : _entries.TryUpdate(dbKeyHash, entry with { Watchers = entry.Watchers - 1 }, entry);
         }
         Interlocked.Decrement(ref _count);
     }
 
-    public Version NewestOf(ulong gateKey) =>
-        _entries.TryGetValue(gateKey, out Entry entry) ? entry.Newest : Version.None;
+    public Version NewestOf(ulong dbKeyHash) =>
+        _entries.TryGetValue(dbKeyHash, out Entry entry) ? entry.Newest : Version.None;
 
     public void OnWritten(in RecordKey key, Version version)
     {
-        ulong gateKey = Request.GateKeyOf(key.Keyspace, key.Hash);
-        while (_entries.TryGetValue(gateKey, out Entry entry) && entry.Newest < version)
-            _entries.TryUpdate(gateKey, entry with { Newest = version }, entry);
+        ulong dbKeyHash = Request.DbKeyHashOf(key.Keyspace, key.Hash);
+        while (_entries.TryGetValue(dbKeyHash, out Entry entry) && entry.Newest < version)
+            _entries.TryUpdate(dbKeyHash, entry with { Newest = version }, entry);
     }
 }

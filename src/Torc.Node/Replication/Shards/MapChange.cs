@@ -76,7 +76,7 @@ internal sealed class MapChange(Shard shard)
     /// </summary>
     private void OnSwapped()
     {
-        shard.BlockedClients.EndWaitsBy(shard.Deadline(shard.View.AddSiteRoundTrips(MapPropagationMs, 1)));
+        shard.BlockedClients.EndWaitsBy(shard.Deadline(shard.View.AddWanRoundTrips(MapPropagationMs, 1)));
         shard.Rows.Listener?.OnFlushed(shard.Outbox);
     }
 

@@ -118,7 +118,7 @@ internal abstract class Operation(ShardCore shard)
     /// Records the log offset that the reply depends on. Call it after reading or writing the local replica if the
     /// reply may be sent in a later turn.
     /// </summary>
-    internal void RememberLogDependency() => _logBarrier = Math.Max(_logBarrier, shard.Outbox.RequiredLogOffset);
+    internal void DelayReplyUntilDurable() => _logBarrier = Math.Max(_logBarrier, shard.Outbox.RequiredLogOffset);
 
     /// <summary>
     /// Ends the operation, and makes this turn's replies wait for the records that it saw in earlier turns.

@@ -11,8 +11,7 @@ namespace Torc.Node.Replication.Shards;
 /// <summary>
 /// The operations in progress in one shard, by ID: <c>generation (32 bits) | slot (32 bits)</c>. Removing an operation
 /// or giving it a new ID raises its slot's generation, so <see cref="PeerReplies"/> finds nothing for a stale answer.
-/// The table also notifies its operations of ticks, timeouts, new maps and peer failures. A gate key is a hash of the
-/// database and the key.
+/// The table also notifies its operations of ticks, timeouts, new maps and peer failures.
 /// </summary>
 internal sealed class OperationTable(int operationsMax)
 {
@@ -67,21 +66,21 @@ internal sealed class OperationTable(int operationsMax)
         Count++;
         HoldCount += IsHold(operation) ? 1 : 0;
         if (operation is ForwardOperation forward)
-            CountForward(forward.Sequence.GateKey, 1);
+            CountForward(forward.Sequence.DbKeyHash, 1);
     }
 
     /// <summary>Whether a request on the key is at another coordinator, or waits to be sent to one.</summary>
-    public bool HasForwardOn(ulong gateKey) => _forwardsByKey.Count > 0 && _forwardsByKey.ContainsKey(gateKey);
+    public bool HasForwardOn(ulong dbKeyHash) => _forwardsByKey.Count > 0 && _forwardsByKey.ContainsKey(dbKeyHash);
 
     private static bool IsHold(Operation operation) =>
         operation is HoldOperation or ForwardOperation { IsForHold: true };
 
-    private void CountForward(ulong gateKey, int change)
+    private void CountForward(ulong dbKeyHash, int change)
     {
-        ref int count = ref CollectionsMarshal.GetValueRefOrAddDefault(_forwardsByKey, gateKey, out _);
+        ref int count = ref CollectionsMarshal.GetValueRefOrAddDefault(_forwardsByKey, dbKeyHash, out _);
         count += change;
         if (count == 0)
-            _forwardsByKey.Remove(gateKey);
+            _forwardsByKey.Remove(dbKeyHash);
     }
 
     /// <summary>
@@ -141,11 +140,11 @@ internal sealed class OperationTable(int operationsMax)
     }
 
     /// <summary>Returns the requests in progress on a key, including those forwarded to another coordinator.</summary>
-    public IEnumerable<Request> RequestsOn(ulong gateKey)
+    public IEnumerable<Request> RequestsOn(ulong dbKeyHash)
     {
         for (int slot = 0; slot < _used; slot++)
         {
-            if (_operations[slot]?.KeyRequest is { } request && request.GateKey == gateKey)
+            if (_operations[slot]?.KeyRequest is { } request && request.DbKeyHash == dbKeyHash)
                 yield return request;
         }
     }
@@ -179,7 +178,7 @@ internal sealed class OperationTable(int operationsMax)
         Count--;
         HoldCount -= IsHold(operation) ? 1 : 0;
         if (operation is ForwardOperation forward)
-            CountForward(forward.Sequence.GateKey, -1);
+            CountForward(forward.Sequence.DbKeyHash, -1);
     }
 
     /// <summary>Times out the operations whose deadline has passed, and delivers a tick to the others.</summary>

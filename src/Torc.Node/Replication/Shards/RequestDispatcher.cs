@@ -112,7 +112,7 @@ internal sealed class RequestDispatcher(Shard shard)
     /// </summary>
     private bool TryJoinWaitingWrites(Request request) =>
         request.Kind is CommandKind.Read or CommandKind.Write or CommandKind.ReadModifyWrite
-        && shard.Commits.WriteClaims.HasWaiting(request.GateKey) && !IsForHeldKey(request)
+        && shard.Commits.WriteClaims.HasWaiting(request.DbKeyHash) && !IsForHeldKey(request)
         && shard.Commits.WriteClaims.TryDefer(request);
 
     /// <summary>
@@ -142,7 +142,7 @@ internal sealed class RequestDispatcher(Shard shard)
             HoldOperation.RunRemote(shard.For.Holds, request);
         else if (request.Policy == KeyspacePolicy.Siblings)
             shard.Replies.Error(request, SiblingRules.OtherWriteError, refused: false);
-        else if (HoldCommands.IsNoWait(request) && shard.KeyGate.IsWantedByTransactions(request.GateKey))
+        else if (HoldCommands.IsNoWait(request) && shard.KeyGate.IsWantedByTransactions(request.DbKeyHash))
             shard.Replies.Error(request, ErrorKinds.KeyLocked, refused: false);
         else
             Begin(shard.Pool.TakeHold(), request);

@@ -579,7 +579,7 @@ public sealed class Shard
             HandleSampled(from, message);
         else
             _peerInputs.Handle(from, message);
-        PeerContacts.OnHandled(from);
+        PeerContacts.OnMessageFrom(from);
         WakeBlockedClients();
     }
 
@@ -948,7 +948,7 @@ public sealed class Shard
         if (isFirst)
             Clock.SetActor(Node.Actor);
         Rows.SkipsTombstones = !IsPersistent && map is { ReplicasPerPartition: 1, Nodes.Count: 1 };
-        Rows.FlagsFieldDeadlines = map.Level >= ClusterLevel.FieldExpiryFlags;
+        Rows.MayFlagFieldExpiries = map.Level >= ClusterLevel.FieldExpiryFlags;
         Rows.Observers.OnMap(map);
         _mapChange.Apply(isFirst ? null : previous, map);
         if (isFirst)

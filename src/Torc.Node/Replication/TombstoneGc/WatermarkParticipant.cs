@@ -143,7 +143,7 @@ internal sealed class WatermarkParticipant(ShardForTombstoneGc shard)
         YoungTombstones young = shard.Tombstones.YoungTombstones;
         if (isReplica && !(_closed.GetValueOrDefault(partition)?.Stamp >= stamp))
             _closed[partition] = new Closing(
-                stamp, young.MarkOf(partition), young.ListsAll ? long.MaxValue : shard.Store.AppendedOffset, leftOut);
+                stamp, young.EndPositionOf(partition), young.ListsAll ? long.MaxValue : shard.Store.AppendedOffset, leftOut);
         return WatermarkAnswer.Done;
     }
 

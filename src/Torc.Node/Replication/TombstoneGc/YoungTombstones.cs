@@ -74,7 +74,7 @@ internal sealed class YoungTombstones(ShardForTombstoneGc shard)
     public void OnRemovalFailed(ushort partition) => ArrivalsOf(partition).LastArrivalMs = shard.Now.WallMs;
 
     /// <summary>Returns a mark: the position in the partition's list after all arrivals so far.</summary>
-    public long MarkOf(ushort partition) =>
+    public long EndPositionOf(ushort partition) =>
         _byPartition.TryGetValue(partition, out Arrivals? arrivals) ? arrivals.Taken + arrivals.Entries.Count : 0;
 
     /// <summary>

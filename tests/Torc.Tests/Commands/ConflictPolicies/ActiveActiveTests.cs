@@ -215,7 +215,7 @@ public sealed class ActiveActiveTests
         // allows for a retry, because the east sends the write through one western node, which may be cut off
         Loop.Elapse(500);
         Cut();
-        ForEachLink(static (from, to) => from % 2 == West && to % 2 == West, Loop.Lose);
+        ForEachLink(static (from, to) => from % 2 == West && to % 2 == West, Loop.DropFrames);
         ForEachLink(static (from, to) => from % 2 == West && to % 2 == West, Loop.Heal);
         WriteLocally(East, "SADD k b");
         Loop.Elapse(20);
@@ -352,7 +352,7 @@ public sealed class ActiveActiveTests
 
     private void Heal(bool dropsMessages = false, int waitMs = 2_000)
     {
-        ForEachLink((from, to) => dropsMessages && IsAcross(from, to) && Loop.AreLinked(from, to), Loop.Lose);
+        ForEachLink((from, to) => dropsMessages && IsAcross(from, to) && Loop.AreLinked(from, to), Loop.DropFrames);
         ForEachLink(IsAcross, Loop.Heal);
         ForEachLink((from, to) => !Loop.AreLinked(from, to), Loop.Link);
         Loop.Run();

@@ -76,7 +76,7 @@ public sealed class InterruptedTransferTests
                 _cluster.Ask(node, $"HSET k field-{field} value-{field}-of-the-site-of-node-{node}").ShouldBe(":1");
             Loop.Elapse(40);
         }
-        ForEachLink(East, Loop.Lose);
+        ForEachLink(East, Loop.DropFrames);
         _cluster.Ask(1, "HSET k winner west").ShouldBe(":1");
         ForEachLink(East, Loop.Heal);
         while (Loop.RunOnce())

@@ -105,7 +105,7 @@ public sealed class PolicyChangeTests
         cluster.Ask(writer, "TORC.CONSISTENCY WRITE ONE").ShouldBe("+OK");
         cluster[writer].Send(isDeletedElsewhere ? ["FLUSHDB"] : ["SET", key, "v"]).ShouldBe("+OK");
         foreach (int other in Enumerable.Range(0, 3).Where(other => other != writer))
-            cluster.Loop.Lose(writer, other);
+            cluster.Loop.DropFrames(writer, other);
 
         cluster.Ask(AdminNode, "TORC.CLUSTER POLICY 0 linearizable").ShouldStartWith("-ERR database 0 holds");
     }

@@ -85,12 +85,12 @@ public sealed class SiblingTests
         _cluster[0].CallPipelined("TORC.PUT k a", "TORC.PUT k b").ShouldBe(":1 :2");
         var key = new RecordKey(0, (ushort)_cluster[2].PartitionOf("k"), "k"u8);
         Shard shard = _cluster[2].Node.Shards[_cluster[2].ShardOf("k")];
-        shard.Promises.Pin(Promises.GateKeyOf(key), new Version((ulong)(_cluster.Loop.WallMs + 1) << Version.CounterBits, 1));
+        shard.Promises.Pin(Promises.DbKeyHashOf(key), new Version((ulong)(_cluster.Loop.WallMs + 1) << Version.CounterBits, 1));
         _cluster.Loop.RestartLinks(0);
 
         _cluster.Ask(0, "GET k").ShouldStartWith("-TIMEOUT");
 
-        shard.Promises.Unpin(Promises.GateKeyOf(key));
+        shard.Promises.Unpin(Promises.DbKeyHashOf(key));
         Get(0).Values.ShouldBe("a b");
     }
 

@@ -27,8 +27,8 @@ public sealed class FeedLifecycleTests
     {
         _cluster[2].Send("TORC.CONSISTENCY", "WRITE", "ONE").ShouldBe("+OK");
         _cluster[2].Send("SET", "p:lone", "v").ShouldBe("+OK");
-        _cluster.Lose(2, 0);
-        _cluster.Lose(2, 1);
+        _cluster.DropFrames(2, 0);
+        _cluster.DropFrames(2, 1);
         _cluster.Elapse(5_000);
         _cluster[1].LiveRecords().ShouldBe(0);
 

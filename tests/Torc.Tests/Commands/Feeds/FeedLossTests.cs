@@ -97,7 +97,7 @@ public sealed class FeedLossTests
         Array.ForEach(others, node => cluster.Cut(node, stale));
         string position = Write(cluster, "k1");
         position.ShouldNotBe(cluster.InfoField("start-id"));
-        Array.ForEach(others, node => cluster.Lose(node, stale));
+        Array.ForEach(others, node => cluster.DropFrames(node, stale));
         Array.ForEach(others, node => cluster.Heal(node, stale));
 
         cluster.Await(command.Replace("@", position, StringComparison.Ordinal), stale).ShouldBe("*-1");

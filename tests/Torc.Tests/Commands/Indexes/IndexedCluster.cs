@@ -107,7 +107,7 @@ internal sealed class IndexedCluster
         Loop.Cut(first, last);
         foreach (string command in commands)
             Ask(first, command).ShouldNotStartWith("-");
-        Loop.Lose(first, last);
+        Loop.DropFrames(first, last);
         Loop.Heal(first, last);
         return last;
     }

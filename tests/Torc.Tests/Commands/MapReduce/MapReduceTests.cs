@@ -59,7 +59,7 @@ public sealed class MapReduceTests
             _cluster.Cluster[0].Call("SET", $"n:{key}", $"{key}").ShouldBe("+OK");
         for (int node = 0; node < 2; node++)
         {
-            _cluster.Cluster.Lose(node, 2);
+            _cluster.Cluster.DropFrames(node, 2);
             _cluster.Cluster.Heal(node, 2);
         }
         _cluster.Cluster[2].LiveRecords().ShouldBeLessThan(100);

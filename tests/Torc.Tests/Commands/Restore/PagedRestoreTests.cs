@@ -163,7 +163,7 @@ public sealed class PagedRestoreTests
             ValueTrees trees = value.PagedContent!.ForUpload();
             target.Cut(0, 2);
             new Channel(target).CallOrThrow(0, ["TORC.RESTORE", "NODES", value.Key, .. trees.Nodes]);
-            target.Lose(0, 2);
+            target.DropFrames(0, 2);
             target.Heal(0, 2);
             target.Elapse(10_000);
             Commit(target, value, trees.Manifest()).Integer.ShouldBe(1);

@@ -154,7 +154,7 @@ public sealed class RestoreCommandTests
         cluster.Do("SET lasting 1", "SET ending 1 PXAT 1900000000000", "HSET fields a 1 b 2", "HPEXPIREAT fields 1900000000000 FIELDS 1 a");
         cluster.Cut(0, 2);
         cluster[0].Call("SET", "missed", "1").ShouldBe("+OK");
-        cluster.Lose(0, 2);
+        cluster.DropFrames(0, 2);
         cluster.Heal(0, 2);
 
         (cluster.RootOf(1)[..2], cluster.RootOf(2)[..2], cluster.RootOf(2, horizonMs: 1_900_000_000_000)[..2]).ShouldBe((":4", ":3", ":1"));

@@ -172,7 +172,7 @@ public sealed class RelayTests
         ushort[] replicas = cluster[0].ReplicasOf(StreamKey);
         cluster.Cut(replicas[1], replicas[0]);
         cluster.Await("SET k v", replicas[1]).ShouldBe("+OK");
-        cluster.Lose(replicas[1], replicas[0]);
+        cluster.DropFrames(replicas[1], replicas[0]);
         cluster.Heal(replicas[1], replicas[0]);
         cluster[replicas[0]].StoredOutboxes().ShouldBe(0);
 

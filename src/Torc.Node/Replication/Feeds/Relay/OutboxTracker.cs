@@ -48,7 +48,7 @@ internal sealed class OutboxTracker(ShardForFeeds shard)
         Count >= BacklogMax && !_byHash.ContainsKey(outbox.Hash)
         && FeedStreamId.OfOutbox(shard.View.Map, outbox.Key) is { } stream
         && _backlogs.TryGetValue(stream, out Backlog? backlog) && backlog.Count >= BacklogMax
-        && backlog.EmptiedMicros > shard.Deadline(-shard.View.AddSiteRoundTrips(ProgressMs, 4));
+        && backlog.EmptiedMicros > shard.Deadline(-shard.View.AddWanRoundTrips(ProgressMs, 4));
 
     /// <summary>Whether the backlog of a key's stream is so large that writes must be refused. Thread-safe.</summary>
     public bool IsOverflowing(FeedDefinition feed, ReadOnlySpan<byte> key) =>
@@ -111,7 +111,7 @@ internal sealed class OutboxTracker(ShardForFeeds shard)
     private bool IsOverLimit(FeedStreamId stream) => _backlogs[stream].Count >= RefusalFactor * BacklogMax;
 
     /// <summary>The time of the next repeated report, which allows for four round trips between data centers.</summary>
-    private long NextRepeat() => shard.Deadline(shard.View.AddSiteRoundTrips(RepeatMs, 4));
+    private long NextRepeat() => shard.Deadline(shard.View.AddWanRoundTrips(RepeatMs, 4));
 
     private Tracked? TryAdd(in RecordKey key)
     {

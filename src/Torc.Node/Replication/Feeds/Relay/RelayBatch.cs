@@ -4,7 +4,7 @@
 // It does not run as an ordinary transaction, because a transaction waits for all of its keys, and one hot or locked
 // key would then stall the feed. This batch leaves out an outbox that is in use. The next batch claims that outbox
 // (reserves it ahead of younger transactions), and waits briefly until it is free, so a hot key cannot starve either.
-// Keys are identified by their gate key, a hash of the database and the key.
+// Keys are identified by a hash of the database and the key.
 
 using Torc.Core.Feeds;
 using Torc.Core.Replication;
@@ -55,8 +55,8 @@ internal sealed class RelayBatch(ShardForFeeds shard, StreamRelay relay)
     /// Whether a pessimistic transaction has locked (holds) the stream without also claiming it. Draft.Check misses
     /// such a lock. The batch waits for that transaction, because committing now would abort it.
     /// </summary>
-    private bool IsStreamHeld => shard.KeyGate.HolderOf(relay.Id.GateKey) is HoldOperation
-        && !shard.Commits.Claims.HasOlder(relay.Id.GateKey, LowestPriority, own: Claimants.Hold, others: Claimants.None);
+    private bool IsStreamHeld => shard.KeyGate.HolderOf(relay.Id.DbKeyHash) is HoldOperation
+        && !shard.Commits.Claims.HasOlder(relay.Id.DbKeyHash, LowestPriority, own: Claimants.Hold, others: Claimants.None);
 
     public void Advance()
     {
@@ -80,7 +80,7 @@ internal sealed class RelayBatch(ShardForFeeds shard, StreamRelay relay)
 
     private bool AwaitsOutbox()
     {
-        if (PhaseMs > shard.View.AddSiteRoundTrips(OutboxWaitMs, 2) + (2 * relay.CommitMs))
+        if (PhaseMs > shard.View.AddWanRoundTrips(OutboxWaitMs, 2) + (2 * relay.CommitMs))
             _awaited.Clear();
         for (; _awaited.TryPeek(out (PendingOutbox Outbox, FetchedRow? Copy) next); _awaited.Pop())
         {
@@ -122,7 +122,7 @@ internal sealed class RelayBatch(ShardForFeeds shard, StreamRelay relay)
             if (_phase == Phase.AwaitingStream && MustWait(outbox, obstacle))
                 _awaited.Push((outbox, Draft.RowToFetch));
             else if (obstacle != Obstacle.None)
-                skipped.Add(outbox.Id.GateKey);
+                skipped.Add(outbox.Id.DbKeyHash);
         }
         Fetched.TakeLocalCopies(_copies);
         if (_awaited.Count > 0)
@@ -170,7 +170,7 @@ internal sealed class RelayBatch(ShardForFeeds shard, StreamRelay relay)
         else if (mayRetry && ++_aborts < AbortsMax)
         {
             _slowAborts += result.Outcome == BatchOutcome.TooSlow ? 1 : 0;
-            Retry([.. result.Refusals.Select(static refusal => refusal.Key.GateKey)]);
+            Retry([.. result.Refusals.Select(static refusal => refusal.Key.DbKeyHash)]);
         }
         else
         {
@@ -182,11 +182,11 @@ internal sealed class RelayBatch(ShardForFeeds shard, StreamRelay relay)
     {
         Enter(Phase.AwaitingStream);
         Claim(relay.Id);
-        bool hasBusyOutboxes = _outboxes!.Exists(outbox => refused.Contains(outbox.Id.GateKey));
+        bool hasBusyOutboxes = _outboxes!.Exists(outbox => refused.Contains(outbox.Id.DbKeyHash));
         if (_aborts > AbortsToClaimAll)
             LeaveOut(refused);
         foreach (PendingOutbox outbox in hasBusyOutboxes ? _outboxes : [])
-            outbox.IsClaimed |= _aborts >= AbortsToClaimAll || refused.Contains(outbox.Id.GateKey);
+            outbox.IsClaimed |= _aborts >= AbortsToClaimAll || refused.Contains(outbox.Id.DbKeyHash);
     }
 
     private void LeaveOut(HashSet<ulong> keys)
@@ -196,7 +196,7 @@ internal sealed class RelayBatch(ShardForFeeds shard, StreamRelay relay)
         _outboxes!.FindAll(IsLeftOut).ForEach(relay.OnFailed);
         _outboxes.RemoveAll(IsLeftOut);
 
-        bool IsLeftOut(PendingOutbox outbox) => keys.Contains(outbox.Id.GateKey);
+        bool IsLeftOut(PendingOutbox outbox) => keys.Contains(outbox.Id.DbKeyHash);
     }
 
     private void Claim(ClaimedKey key)

@@ -28,7 +28,7 @@ internal sealed class StreamRelay(ShardForFeeds shard, FeedDefinition feed, byte
     /// <summary>Every batch trims the stream. An idle stream is trimmed this many times per retention period.</summary>
     private const int TrimsPerMaxAge = 16, TrimIntervalMsMin = 1_000, TrimIntervalMsMax = 60_000;
 
-    private readonly Dictionary<ulong, PendingOutbox> _pending = []; // by gate key (hash of database and key)
+    private readonly Dictionary<ulong, PendingOutbox> _pending = []; // by a hash of database and key
     private readonly Queue<PendingOutbox> _queue = new();
     private RelayBatch? _batch;
     private long _resumeMicros, _trimMicros = shard.Deadline(TrimIntervalMsMin);
@@ -64,14 +64,14 @@ internal sealed class StreamRelay(ShardForFeeds shard, FeedDefinition feed, byte
     public void Add(in OutboxReport report)
     {
         ClaimedKey id = IdOf(shard, FeedKeys.OutboxKeyspace, report.Key);
-        if (_pending.TryGetValue(id.GateKey, out PendingOutbox? known))
+        if (_pending.TryGetValue(id.DbKeyHash, out PendingOutbox? known))
         {
             if (report.Version > known.Report.Version && report.Key.AsSpan().SequenceEqual(known.Key))
                 known.Report = report;
         }
         else if (_pending.Count < PendingMax)
         {
-            _queue.Enqueue(_pending[id.GateKey] = new PendingOutbox(id, report));
+            _queue.Enqueue(_pending[id.DbKeyHash] = new PendingOutbox(id, report));
         }
     }
 
@@ -141,7 +141,7 @@ internal sealed class StreamRelay(ShardForFeeds shard, FeedDefinition feed, byte
             _queue.Enqueue(outbox);
     }
 
-    public bool Forget(PendingOutbox outbox) => _pending.Remove(outbox.Id.GateKey);
+    public bool Forget(PendingOutbox outbox) => _pending.Remove(outbox.Id.DbKeyHash);
 
     /// <summary>A batch has appended to the stream.</summary>
     public void OnAppended()
@@ -161,7 +161,7 @@ internal sealed class StreamRelay(ShardForFeeds shard, FeedDefinition feed, byte
     }
 
     private static ClaimedKey IdOf(ShardCore shard, byte keyspace, byte[] key) =>
-        new(RelayPlacement.PartitionOf(shard, key), Request.GateKeyOf(keyspace, StableHash.Hash64(key)));
+        new(RelayPlacement.PartitionOf(shard, key), Request.DbKeyHashOf(keyspace, StableHash.Hash64(key)));
 
     private bool MayBegin()
     {

@@ -28,7 +28,7 @@ internal sealed class CoalescedKey
 
     public CoalescedKeys Registry { get; }
 
-    /// <summary>A hash of the database and the key (<see cref="Request.GateKey"/>).</summary>
+    /// <summary>A hash of the database and the key (<see cref="Request.DbKeyHash"/>).</summary>
     public ulong Id { get; private set; }
 
     public byte Keyspace { get; private set; }
@@ -51,7 +51,7 @@ internal sealed class CoalescedKey
 
     public void Assign(Request request)
     {
-        (Id, Keyspace) = (request.GateKey, request.Keyspace);
+        (Id, Keyspace) = (request.DbKeyHash, request.Keyspace);
         _name.Write(request.Key);
         _readsHotUntilMicros = _writesHotUntilMicros = 0;
     }

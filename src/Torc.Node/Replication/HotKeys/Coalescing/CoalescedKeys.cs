@@ -31,13 +31,13 @@ internal sealed class CoalescedKeys(ShardForHotKeys shard, HotKeySampler sampler
     private const int SharedBytesDivisor = 16;
     private const int BurstRequestsMin = 12;
 
-    private readonly Dictionary<ulong, CoalescedKey> _byId = []; // by gate key (hash of database and key)
+    private readonly Dictionary<ulong, CoalescedKey> _byId = []; // by a hash of database and key
     private readonly List<CoalescedKey> _all = [];
     private readonly Stack<CoalescedKey> _free = new();
     private readonly Queue<CoalescedKey> _due = new();
     private readonly DelayCounts _delays = new();
     private CoalescingCounts _coalesced;
-    private (ulong Turn, ulong GateKey, int Count) _burst; // consecutive read-modify-writes of one key in one turn
+    private (ulong Turn, ulong DbKeyHash, int Count) _burst; // consecutive read-modify-writes of one key in one turn
 
     /// <summary>
     /// A direct-mapped table of the hashes of keys whose lane is open. Sessions read it from their own threads, so an
@@ -68,9 +68,9 @@ internal sealed class CoalescedKeys(ShardForHotKeys shard, HotKeySampler sampler
     /// </summary>
     public bool NeedsBatches(Request request)
     {
-        bool continues = _burst.Turn == shard.Turn && _burst.GateKey == request.GateKey;
-        _burst = (shard.Turn, request.GateKey, continues ? _burst.Count + 1 : 1);
-        bool isBusy = _burst.Count == BurstRequestsMin || (!continues && IsUsedByTransactions(request.GateKey));
+        bool continues = _burst.Turn == shard.Turn && _burst.DbKeyHash == request.DbKeyHash;
+        _burst = (shard.Turn, request.DbKeyHash, continues ? _burst.Count + 1 : 1);
+        bool isBusy = _burst.Count == BurstRequestsMin || (!continues && IsUsedByTransactions(request.DbKeyHash));
         // SETs and increments (MayMerge) are left to the sampler. Other commands can be batched only if they may commit
         // together as a series of transactions.
         return isBusy && HasRoomFor(request) && !CoalescedWrites.MayMerge(request)
@@ -82,7 +82,7 @@ internal sealed class CoalescedKeys(ShardForHotKeys shard, HotKeySampler sampler
     /// </summary>
     public void OnDelayed(Request request)
     {
-        if (request.ClientCommand is null && _delays.Add(request.GateKey, shard.Now.MonotonicMicros, shard.Options.HotKeys)
+        if (request.ClientCommand is null && _delays.Add(request.DbKeyHash, shard.Now.MonotonicMicros, shard.Options.HotKeys)
             && HasRoomFor(request))
             OnHot(request, Heat.Reads | Heat.Writes);
     }
@@ -98,7 +98,7 @@ internal sealed class CoalescedKeys(ShardForHotKeys shard, HotKeySampler sampler
         heat &= (SharedReads.IsWorthIt(shard, request) ? Heat.Reads : Heat.None)
             | (CoalescedWrites.IsWorthIt(shard, request) ? Heat.Writes : Heat.None);
         if (heat == Heat.None
-            || (_byId.GetValueOrDefault(request.GateKey)
+            || (_byId.GetValueOrDefault(request.DbKeyHash)
                 ?? (_all.Count < options.KeysMax ? Add(request) : null)) is not { } key)
             return;
         key.OnHot(heat, shard.Deadline(options.CoolingMs));
@@ -112,7 +112,7 @@ internal sealed class CoalescedKeys(ShardForHotKeys shard, HotKeySampler sampler
     /// </summary>
     public bool TryTake(Request request)
     {
-        CoalescedKey? key = _byId.GetValueOrDefault(request.GateKey) ?? (request.NeedsOrderingByShard ? Add(request) : null);
+        CoalescedKey? key = _byId.GetValueOrDefault(request.DbKeyHash) ?? (request.NeedsOrderingByShard ? Add(request) : null);
         if (key is null || request.Session is null || !KeyLane.IsOrdered(request))
             return false;
         key.Take(request);
@@ -160,15 +160,15 @@ internal sealed class CoalescedKeys(ShardForHotKeys shard, HotKeySampler sampler
 
     // Whether transactions compete for the key: one has reserved (claimed) it, or the table that routes transactions to
     // shards marks it as busy.
-    private bool IsUsedByTransactions(ulong gateKey) => shard.Commits.Claims.HasOptimisticClaim(gateKey)
-        || (!shard.Routes.IsEmpty && shard.Routes.Find(gateKey) is { IsBusy: true });
+    private bool IsUsedByTransactions(ulong dbKeyHash) => shard.Commits.Claims.HasOptimisticClaim(dbKeyHash)
+        || (!shard.Routes.IsEmpty && shard.Routes.Find(dbKeyHash) is { IsBusy: true });
 
     /// <summary>
     /// Whether a key that the sampler did not report may be coalesced. Half of the capacity is reserved for the
     /// sampler's keys.
     /// </summary>
     private bool HasRoomFor(Request request) =>
-        _all.Count < shard.Options.HotKeys.KeysMax / 2 || HasLane(request.GateKey);
+        _all.Count < shard.Options.HotKeys.KeysMax / 2 || HasLane(request.DbKeyHash);
 
     private void UnpublishLaneIfUnavailable(CoalescedKey key)
     {

@@ -68,8 +68,7 @@ internal sealed class HotKeySampler(ShardForHotKeys shard)
     /// <param name="heat">Whether the request's key is hot for reads, writes or both.</param>
     public Sample Begin(Request request, out Heat heat)
     {
-        // A gate key is a hash of the database and the key.
-        var sample = new Sample(request.GateKey, request.Slot, IsWrite(request), _sampler.Take(RatioMax));
+        var sample = new Sample(request.DbKeyHash, request.Slot, IsWrite(request), _sampler.Take(RatioMax));
         heat = Heat.None;
         if (request.Session is null || !HasKey(request))
             return default;
@@ -114,8 +113,8 @@ internal sealed class HotKeySampler(ShardForHotKeys shard)
     /// </summary>
     public void Count(byte keyspace, Request request, int replyBytes)
     {
-        ulong gateKey = Request.GateKeyOf(keyspace, request.KeyHash);
-        var sample = new Sample(gateKey, request.Slot, IsWrite(request), _sampler.Take(RatioMax));
+        ulong dbKeyHash = Request.DbKeyHashOf(keyspace, request.KeyHash);
+        var sample = new Sample(dbKeyHash, request.Slot, IsWrite(request), _sampler.Take(RatioMax));
         AddKeyToSketches(sample, keyspace, request.Key);
         Add(sample, new KeyLoad(1, BytesOf(request.Arguments) + replyBytes, 0));
     }
@@ -129,7 +128,7 @@ internal sealed class HotKeySampler(ShardForHotKeys shard)
     /// <summary>Adds the reply size of a sampled request.</summary>
     public void OnReply(Request request, int bytes)
     {
-        Add(new Sample(request.GateKey, request.Slot, IsWrite(request), request.SampleWeight), new KeyLoad(0, bytes, 0));
+        Add(new Sample(request.DbKeyHash, request.Slot, IsWrite(request), request.SampleWeight), new KeyLoad(0, bytes, 0));
         request.SampleWeight = 0;
     }
 
@@ -174,7 +173,7 @@ internal sealed class HotKeySampler(ShardForHotKeys shard)
     {
         if (keyspace >= KeyspaceSettings.UserKeyspacesMax)
             return default;
-        var sample = new Sample(Request.GateKeyOf(keyspace, StableHash.Hash64(key)), Slots.Of(key), isWrite, weight);
+        var sample = new Sample(Request.DbKeyHashOf(keyspace, StableHash.Hash64(key)), Slots.Of(key), isWrite, weight);
         AddKeyToSketches(sample, keyspace, key);
         return Timed(sample);
     }

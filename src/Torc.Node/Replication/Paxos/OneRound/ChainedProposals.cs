@@ -25,7 +25,7 @@ internal static class ChainedProposals
             || !ProposalAcceptor.IsUserKey(shard, header.Key.Keyspace, message.Partition))
             return false;
         shard.Clock.Observe(header.Version);
-        shard.PeerContacts.OnHandled(chain.Coordinator);
+        shard.PeerContacts.OnMessageFrom(chain.Coordinator);
         ColdRead? cold = null;
         if (IsIntact(shard, chain, position, header.Version))
         {

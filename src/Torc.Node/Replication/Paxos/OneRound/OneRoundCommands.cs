@@ -48,8 +48,7 @@ internal sealed class OneRoundCommands(ShardForPaxos shard)
 
     private const int ContendedSlots = 256;
 
-    // A gate key is a hash of the database and the key.
-    private readonly (ulong GateKey, long UntilMicros)[] _contended = new (ulong, long)[ContendedSlots];
+    private readonly (ulong DbKeyHash, long UntilMicros)[] _contended = new (ulong, long)[ContendedSlots];
     private readonly ProposalRoutes _routes = new(shard.ClusterPartitionCount);
 
     /// <summary>
@@ -84,20 +83,20 @@ internal sealed class OneRoundCommands(ShardForPaxos shard)
         bool isUpdate = request.Kind == CommandKind.ReadModifyWrite;
         if ((!isUpdate && shard.KeyGate.IsEmpty) || !ForwardSequence.IsOrdered(request))
             return false;
-        KeyOperation? holder = shard.KeyGate.HolderOf(request.GateKey);
+        KeyOperation? holder = shard.KeyGate.HolderOf(request.DbKeyHash);
         if (holder is OneRoundOperation)
         {
             shard.Queues.Add(request, WaitReason.Proposal);
             return true;
         }
-        return isUpdate && IsOrdinary(request.Spec) && (TryStart(request) || TryOffer(request));
+        return isUpdate && AllowsAnyCoordinator(request.Spec) && (TryStart(request) || TryOffer(request));
     }
 
     /// <summary>Sends a command to this site's proposer, if the usual coordinator is in another site.</summary>
     private bool TryOffer(Request request)
     {
         if (shard.View is not { IsMultiSite: true, NotMemberError: null } || !request.RequestId.IsNone || !Qualifies(request)
-            || shard.KeyGate.HolderOf(request.GateKey) is not null || shard.Operations.IsFull
+            || shard.KeyGate.HolderOf(request.DbKeyHash) is not null || shard.Operations.IsFull
             || !HasSmallArguments(request) || !RequestRouting.NeedsAtomicUpdate(shard.View.Map!, request))
             return false;
         int proposer = SiteProposerOf(request.Partition);
@@ -108,7 +107,7 @@ internal sealed class OneRoundCommands(ShardForPaxos shard)
         return true;
     }
 
-    private bool IsOrdinary(CommandSpec spec) =>
+    private bool AllowsAnyCoordinator(CommandSpec spec) =>
         !spec.Has(CommandFlags.Internal) || (shard.View.IsMultiSite && spec.Has(CommandTraits.AllowsAnyCoordinator));
 
     private int SiteProposerOf(ushort partition) =>
@@ -142,7 +141,7 @@ internal sealed class OneRoundCommands(ShardForPaxos shard)
     /// </summary>
     public bool CanTakeOver(KeyOperation holder, in RowView row) =>
         RowBytesMax > 0
-        && shard.KeyGate.WaitersOf(holder.GateKey).Count == 0
+        && shard.KeyGate.WaitersOf(holder.DbKeyHash).Count == 0
         && row.MaxVersion.Stamp < holder.Request.RequestId.Number
         && shard.Promises.Of(holder.RecordKey).IsNone
         && CanProposeForwarded(holder.Request);
@@ -156,11 +155,11 @@ internal sealed class OneRoundCommands(ShardForPaxos shard)
     private bool IsFirstAttempt(Request request) =>
         shard.View.Map is { Level: >= ClusterLevel.ForwardedProposals } map
         && request is { Owner: null, RequestId.HasTime: true, MayBeApplied: false }
-        && IsOrdinary(request.Spec)
+        && AllowsAnyCoordinator(request.Spec)
         && !HasOtherProposer(map, request)
         && request.Attempt.FirstUnsettled >= request.RequestId.Number
         && Math.Abs(shard.Now.WallMs - new Version(request.RequestId.Number, 0).WallMs)
-            < shard.View.AddSiteRoundTrips(ForwardedAgeMsMax, 1);
+            < shard.View.AddWanRoundTrips(ForwardedAgeMsMax, 1);
 
     /// <summary>
     /// Returns whether the sender could have proposed the command itself, or through another replica in its site. Such
@@ -176,7 +175,7 @@ internal sealed class OneRoundCommands(ShardForPaxos shard)
 
     private bool TryBegin(Request request)
     {
-        if (shard.KeyGate.HolderOf(request.GateKey) is not null || !HasSmallArguments(request) || !IsEligible(request))
+        if (shard.KeyGate.HolderOf(request.DbKeyHash) is not null || !HasSmallArguments(request) || !IsEligible(request))
             return false;
         Begin(request, read: null);
         return true;
@@ -191,13 +190,13 @@ internal sealed class OneRoundCommands(ShardForPaxos shard)
     }
 
     /// <summary>The one-round command that this node is running on a key, if any.</summary>
-    public OneRoundOperation? RunningOn(ulong gateKey) => shard.KeyGate.HolderOf(gateKey) as OneRoundOperation;
+    public OneRoundOperation? RunningOn(ulong dbKeyHash) => shard.KeyGate.HolderOf(dbKeyHash) as OneRoundOperation;
 
     /// <summary>
     /// The one-round command on a key, if its proposal is undecided and still has this replica's promise.
     /// </summary>
     public OneRoundOperation? ProposerOf(in RecordKey key) =>
-        RunningOn(Promises.GateKeyOf(key)) is { HoldsPromise: true } proposer ? proposer : null;
+        RunningOn(Promises.DbKeyHashOf(key)) is { HoldsPromise: true } proposer ? proposer : null;
 
     /// <summary>Whether this replica may take part in a one-round command on the key, in either role.</summary>
     public bool CanParticipate(in RecordKey key) =>
@@ -205,11 +204,11 @@ internal sealed class OneRoundCommands(ShardForPaxos shard)
         && map.PolicyAt(key.Keyspace) == KeyspacePolicy.Lww // last writer wins
         && !map.Feeds.Covers(key.Keyspace, key.Key)
         && shard.IsInSync(key.Partition)
-        && (shard.Commits.IsIdle || !IsWantedByTransactions(Promises.GateKeyOf(key)))
-        && (shard.LegacyBatches.IsEmpty || !shard.LegacyBatches.BlocksPromise(Promises.GateKeyOf(key), RequestId.None));
+        && (shard.Commits.IsIdle || !IsWantedByTransactions(Promises.DbKeyHashOf(key)))
+        && (shard.LegacyBatches.IsEmpty || !shard.LegacyBatches.BlocksPromise(Promises.DbKeyHashOf(key), RequestId.None));
 
-    public void MarkContended(ulong gateKey) =>
-        _contended[gateKey % ContendedSlots] = (gateKey, shard.Deadline(ContendedMs));
+    public void MarkContended(ulong dbKeyHash) =>
+        _contended[dbKeyHash % ContendedSlots] = (dbKeyHash, shard.Deadline(ContendedMs));
 
     /// <summary>Passes a refusal to its operation, or sends the row if the command has already committed.</summary>
     public void OnRefusal(ushort from, ushort partition, in ProposalRefusal refusal)
@@ -219,7 +218,7 @@ internal sealed class OneRoundCommands(ShardForPaxos shard)
         var key = new RecordKey(refusal.Keyspace, partition, refusal.Key);
         // with several sites, forwarding is slow, so the key is marked only if the whole proposal fails
         if (!shard.View.IsMultiSite)
-            MarkContended(Promises.GateKeyOf(key));
+            MarkContended(Promises.DbKeyHashOf(key));
         if (shard.Operations.Find(refusal.Operation) is OneRoundOperation operation)
         {
             operation.OnRefusal(from);
@@ -266,8 +265,8 @@ internal sealed class OneRoundCommands(ShardForPaxos shard)
             : shard.View.Map is { } map && AreEnabled(map))
         && request is { WriteLevel: not ConsistencyLevel.All, Policy: KeyspacePolicy.Lww }
         && request.Keyspace < KeyspaceSettings.DataKeyspacesMax
-        && !IsContended(request.GateKey)
-        && !shard.Operations.HasForwardOn(request.GateKey);
+        && !IsContended(request.DbKeyHash)
+        && !shard.Operations.HasForwardOn(request.DbKeyHash);
 
     private bool CanCoordinate(ClusterMap map, ushort partition) =>
         !map.IsMoving(partition)
@@ -297,14 +296,14 @@ internal sealed class OneRoundCommands(ShardForPaxos shard)
     }
 
     // Whether a transaction has locked or reserved (claimed) the key, or a write has reserved the next turn after one.
-    private bool IsWantedByTransactions(ulong gateKey) =>
-        shard.Locks.HolderOf(gateKey) is not null
-        || shard.Commits.Claims.IsClaimed(gateKey)
-        || shard.Commits.WriteClaims.HasClaim(gateKey);
+    private bool IsWantedByTransactions(ulong dbKeyHash) =>
+        shard.Locks.HolderOf(dbKeyHash) is not null
+        || shard.Commits.Claims.IsClaimed(dbKeyHash)
+        || shard.Commits.WriteClaims.HasClaim(dbKeyHash);
 
-    private bool IsContended(ulong gateKey)
+    private bool IsContended(ulong dbKeyHash)
     {
-        (ulong contendedKey, long untilMicros) = _contended[gateKey % ContendedSlots];
-        return contendedKey == gateKey && shard.Now.MonotonicMicros < untilMicros;
+        (ulong contendedKey, long untilMicros) = _contended[dbKeyHash % ContendedSlots];
+        return contendedKey == dbKeyHash && shard.Now.MonotonicMicros < untilMicros;
     }
 }

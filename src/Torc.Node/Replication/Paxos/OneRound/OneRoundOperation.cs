@@ -95,7 +95,7 @@ internal sealed class OneRoundOperation(ShardForPaxos shard) : KeyOperation(shar
 
     private int Majority => _route.Majority;
 
-    private bool IsInGracePeriod => _sinceMicros > Shard.Deadline(-Shard.View.AddSiteRoundTrips(GracePeriodMs, 2));
+    private bool IsInGracePeriod => _sinceMicros > Shard.Deadline(-Shard.View.AddWanRoundTrips(GracePeriodMs, 2));
 
     private bool MayKeepLoading => (IsInGracePeriod || !Shard.View.IsMultiSite)
         && (_isForwarded ? Shard.OneRound.CanProposeForwarded(Request) : Shard.OneRound.IsEligible(Request));
@@ -176,7 +176,7 @@ internal sealed class OneRoundOperation(ShardForPaxos shard) : KeyOperation(shar
                 lacksChunks = Shard.View.IsMultiSite && basis.Large is not null && Shard.Chunks.NeedsLoad(Request, basis);
             else if (TryRun(basis))
                 return;
-            Shard.Promises.Withdraw(GateKey, _version);
+            Shard.Promises.Withdraw(DbKeyHash, _version);
         }
         if (lacksChunks)
         {
@@ -234,7 +234,7 @@ internal sealed class OneRoundOperation(ShardForPaxos shard) : KeyOperation(shar
         WriteResult result = context.Run(_version, Faults);
         if (result.Fault is { } fault)
         {
-            Shard.Promises.Withdraw(GateKey, _version);
+            Shard.Promises.Withdraw(DbKeyHash, _version);
             _phase = Phase.Loading;
             WaitForPage(fault);
             return true;
@@ -355,7 +355,7 @@ internal sealed class OneRoundOperation(ShardForPaxos shard) : KeyOperation(shar
 
     private void Confirm(in RowView basis)
     {
-        Shard.Promises.Withdraw(GateKey, _version);
+        Shard.Promises.Withdraw(DbKeyHash, _version);
         Shard.KeyGate.Acquire(this);
         _phase = Phase.Confirming;
         _read ??= new ReadPhase(this, this);
@@ -496,7 +496,7 @@ internal sealed class OneRoundOperation(ShardForPaxos shard) : KeyOperation(shar
 
     protected override void OnMoved() => FallBack();
 
-    protected override void OnMovedAway() => FallBack();
+    protected override void OnCannotCoordinate() => FallBack();
 
     private void Decide()
     {
@@ -544,7 +544,7 @@ internal sealed class OneRoundOperation(ShardForPaxos shard) : KeyOperation(shar
         bool counts = applied.Outcome == ApplyOutcome.Applied && (applied.IncludesWrite || _wasOverwritten);
         if (!counts || !Shard.IsInSync(Request.Partition))
             return;
-        RememberLogDependency();
+        DelayReplyUntilDurable();
         _accepted = _accepted.With(_route.Local);
         _phase = Phase.Stored;
     }
@@ -593,7 +593,7 @@ internal sealed class OneRoundOperation(ShardForPaxos shard) : KeyOperation(shar
     private void FallBack()
     {
         if (!_refused.IsEmpty && Shard.View.IsMultiSite)
-            Shard.OneRound.MarkContended(GateKey);
+            Shard.OneRound.MarkContended(DbKeyHash);
         if (_isForwarded)
         {
             FallBackHere();
@@ -607,7 +607,7 @@ internal sealed class OneRoundOperation(ShardForPaxos shard) : KeyOperation(shar
         else if (!Request.RequestId.IsNone)
         {
             Check.That(_accepted.IsEmpty); // only a row that exists nowhere may lose its request ID
-            Shard.Promises.Withdraw(GateKey, _version);
+            Shard.Promises.Withdraw(DbKeyHash, _version);
             Request.RequestId = RequestId.None;
         }
         _phase = Phase.FallingBack;
@@ -621,7 +621,7 @@ internal sealed class OneRoundOperation(ShardForPaxos shard) : KeyOperation(shar
         request.MayBeApplied |= _isInDoubt || !_outstanding.IsEmpty;
         if (_wasOverwritten && !request.MayBeApplied
             && RowRequestIds.TryFind(ProposedRow().RequestIds, request.RequestId, out ReadOnlySpan<byte> recorded))
-            Shard.ReplacedRequests.Withdraw(GateKey, request.RequestId, recorded);
+            Shard.ReplacedRequests.Withdraw(DbKeyHash, request.RequestId, recorded);
         if (request.Attempt.IsOneRoundOnly)
         {
             _phase = Phase.Idle;
@@ -650,7 +650,7 @@ internal sealed class OneRoundOperation(ShardForPaxos shard) : KeyOperation(shar
         ResumePromises();
         if (fallsBack)
             Shard.Route(Request);
-        Shard.Queues.Resume(GateKey, WaitReason.Proposal);
+        Shard.Queues.Resume(DbKeyHash, WaitReason.Proposal);
     }
 
     private void ResumePromises()

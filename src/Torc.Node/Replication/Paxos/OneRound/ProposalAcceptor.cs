@@ -73,8 +73,7 @@ internal static class ProposalAcceptor
             || !ChainedProposals.TryRead(message, out ChainedProposals.Header header))
             return null;
         shard.Clock.Observe(header.Version);
-        // A gate key is a hash of the database and the key.
-        PreparedPart? holder = shard.Locks.HolderOf(Promises.GateKeyOf(header.Key));
+        PreparedPart? holder = shard.Locks.HolderOf(Promises.DbKeyHashOf(header.Key));
         return holder is not null && shard.View.IsUp(from) && shard.View.ShareRemoteSite(holder.Batch.Node, from)
             ? holder
             : null;

@@ -24,13 +24,13 @@ internal sealed record BatchEntry(byte Keyspace, byte[] Key, Version Stamp, byte
     private const int EditDivisor = 4;
 
     /// <summary>A hash of the database and the key, which identifies the key in locks and queues.</summary>
-    public ulong GateKey => Request.GateKeyOf(Keyspace, KeyHash);
+    public ulong DbKeyHash => Request.DbKeyHashOf(Keyspace, KeyHash);
 
     private ulong KeyHash { get; } = StableHash.Hash64(Key);
 
     public bool IsPatch => !Base.IsNone;
 
-    public static BatchEntry Of(byte keyspace, ReadOnlySpan<byte> key, Version stamp, in LockedValue value)
+    public static BatchEntry Of(byte keyspace, ReadOnlySpan<byte> key, Version stamp, in TransactionValue value)
     {
         using var row = new ByteWriter(value.Value.Length + 64);
         value.WriteRow(row, stamp);
@@ -40,8 +40,8 @@ internal sealed record BatchEntry(byte Keyspace, byte[] Key, Version Stamp, byte
     public RecordKey KeyIn(ushort partition) => new(Keyspace, partition, KeyHash, Key);
 
     [MethodImpl(MethodImplOptions.NoInlining)]
-    public LockedValue ValueAt(long wallMs) =>
-        IsPatch ? LockedValue.OfPatch(View(), Base, wallMs) : LockedValue.Of(View(), wallMs);
+    public TransactionValue ValueAt(long wallMs) =>
+        IsPatch ? TransactionValue.OfPatch(View(), Base, wallMs) : TransactionValue.Of(View(), wallMs);
 
     /// <summary>Whether this entry is a patch against the given row.</summary>
     public bool IsPatchFor(in RowView row) => IsPatch && ValueAt(0).IsPatchFor(row);

@@ -46,7 +46,7 @@ internal readonly record struct BatchKey(ushort Partition, ulong Epoch, Version 
     public bool IsRequestRecord => Entry.Keyspace == KeyspaceSettings.SystemId;
 
     /// <summary>A hash of the database and the key, which identifies the key in locks and queues.</summary>
-    public ulong GateKey => Entry.GateKey;
+    public ulong DbKeyHash => Entry.DbKeyHash;
 
     public RecordKey RecordKey => Entry.KeyIn(Partition);
 

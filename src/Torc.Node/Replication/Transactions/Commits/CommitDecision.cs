@@ -203,7 +203,7 @@ internal sealed class CommitDecision(ShardForCommits shard, BatchId batch)
         long roundMicros =
             Math.Max(shard.Now.MonotonicMicros - _sentMicros, shard.View.SiteRoundTripMs * Instant.MicrosPerMs);
         int delayMsMax = shard.Options.TickIntervalMs << Math.Min(_rounds++ / 2, BackoffShiftMax);
-        int delayMs = 1 + shard.Commits.Random.Below(shard.View.AddSiteRoundTrips(delayMsMax, 2));
+        int delayMs = 1 + shard.Commits.Random.Below(shard.View.AddWanRoundTrips(delayMsMax, 2));
         return shard.Deadline(delayMs) + (2 * roundMicros);
     }
 

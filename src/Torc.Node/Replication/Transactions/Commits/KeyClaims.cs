@@ -7,9 +7,9 @@
 // The claims of a peer that is stalled, or has only just recovered from a stall, are dropped, because it could not use
 // its turn.
 //
-//   message  | shard u16 | gate key u64 | claimant u8 | priority 16 |     a priority of none withdraws the claim
+//   message  | shard u16 | key hash u64 | claimant u8 | priority 16 |     a priority of none withdraws the claim
 //
-// A gate key is a hash of the database and the key. WATCH waits until the replicas grant its claim, so it has a longer
+// WATCH waits until the replicas grant its claim, so it has a longer
 // message (WatchClaim, WatchClaimMessage).
 
 using System.Runtime.InteropServices;
@@ -50,7 +50,7 @@ internal enum Claimants : byte
 }
 
 /// <summary>Identifies a key for a claim.</summary>
-internal readonly record struct ClaimedKey(ushort Partition, ulong GateKey);
+internal readonly record struct ClaimedKey(ushort Partition, ulong DbKeyHash);
 
 /// <summary>One shard of one node.</summary>
 internal readonly record struct ShardAddress(ushort Node, ushort Shard);
@@ -73,7 +73,7 @@ internal sealed class KeyClaims(ShardForCommits shard)
     /// <summary>The claims that this shard makes for its node's connections, wherever their keys are.</summary>
     public List<WatchClaim> Watches { get; } = [];
 
-    private int LifetimeMs => shard.View.AddSiteRoundTrips(LifetimeMsMin, 1) + (_byKey.Count / KeysPerLifetimeMs);
+    private int LifetimeMs => shard.View.AddWanRoundTrips(LifetimeMsMin, 1) + (_byKey.Count / KeysPerLifetimeMs);
 
     private ShardAddress Self => new(shard.View.Self, (ushort)shard.Index);
 
@@ -85,19 +85,19 @@ internal sealed class KeyClaims(ShardForCommits shard)
 
     public static bool IsReadPriority(Version priority) => priority.ActorValue == ReadMark;
 
-    public bool HasOptimisticClaim(ulong gateKey) =>
-        HasOlder(gateKey, new Version(ulong.MaxValue, 0), Claimants.Optimistic, Claimants.Optimistic);
+    public bool HasOptimisticClaim(ulong dbKeyHash) =>
+        HasOlder(dbKeyHash, new Version(ulong.MaxValue, 0), Claimants.Optimistic, Claimants.Optimistic);
 
-    public bool IsClaimed(ulong gateKey) => _byKey.ContainsKey(gateKey);
+    public bool IsClaimed(ulong dbKeyHash) => _byKey.ContainsKey(dbKeyHash);
 
     /// <summary>Whether the key has a claim that is older than the priority.</summary>
-    /// <param name="gateKey">The key.</param>
+    /// <param name="dbKeyHash">The key.</param>
     /// <param name="priority">The priority of the work that wants the key.</param>
     /// <param name="own">The kinds of this shard's claims that count.</param>
     /// <param name="others">The kinds of other shards' claims that count.</param>
-    public bool HasOlder(ulong gateKey, Version priority, Claimants own, Claimants others = Claimants.All)
+    public bool HasOlder(ulong dbKeyHash, Version priority, Claimants own, Claimants others = Claimants.All)
     {
-        foreach (Claim claim in BlockingClaims(gateKey, IsReadPriority(priority)))
+        foreach (Claim claim in BlockingClaims(dbKeyHash, IsReadPriority(priority)))
         {
             if (claim.Priority < priority && (claim.Claimant & (claim.IsOf(Self) ? own : others)) != 0)
                 return true;
@@ -106,9 +106,9 @@ internal sealed class KeyClaims(ShardForCommits shard)
     }
 
     /// <summary>Whether any shard but the given one has an older claim.</summary>
-    public bool HasOlderThan(ShardAddress asker, ulong gateKey, Version priority)
+    public bool HasOlderThan(ShardAddress asker, ulong dbKeyHash, Version priority)
     {
-        foreach (Claim claim in BlockingClaims(gateKey, IsReadPriority(priority)))
+        foreach (Claim claim in BlockingClaims(dbKeyHash, IsReadPriority(priority)))
         {
             if (claim.Priority < priority && !claim.IsOf(asker))
                 return true;
@@ -124,12 +124,12 @@ internal sealed class KeyClaims(ShardForCommits shard)
     /// </summary>
     public bool Refuses(PrepareMessage prepare, in BatchKey key)
     {
-        foreach (Claim claim in BlockingClaims(key.GateKey, isRead: !key.IsWrite))
+        foreach (Claim claim in BlockingClaims(key.DbKeyHash, isRead: !key.IsWrite))
         {
             bool isEnforced = claim.Claimant == Claimants.Watch
                 ? claim.IsGranted
                 : claim.Owner.Node != prepare.Batch.Node && claim.Owner != Self
-                    && claim.SinceMicros < shard.Deadline(-shard.View.AddSiteRoundTrips(PropagationMs, 1));
+                    && claim.SinceMicros < shard.Deadline(-shard.View.AddWanRoundTrips(PropagationMs, 1));
             if (isEnforced && claim.Priority < prepare.Priority
                 && !shard.View.ShareRemoteSite(claim.Owner.Node, prepare.Batch.Node))
                 return true;
@@ -145,10 +145,10 @@ internal sealed class KeyClaims(ShardForCommits shard)
     /// <returns>Whether the claim is new, so that the caller has to withdraw it later.</returns>
     public bool Add(ClaimedKey key, Claimants claimant, Version priority, bool isShared = true)
     {
-        Claim? claim = Find(key.GateKey, Self, claimant);
+        Claim? claim = Find(key.DbKeyHash, Self, claimant);
         if (claim?.Priority < priority)
             return false;
-        claim ??= Insert(key.GateKey, Self, claimant);
+        claim ??= Insert(key.DbKeyHash, Self, claimant);
         bool isNew = claim.Priority != priority;
         claim.Priority = priority;
         if (claim.SentMicros is { } sent ? isNew || sent < shard.Deadline(-LifetimeMs / RenewalsPerLifetime) : isShared)
@@ -162,9 +162,9 @@ internal sealed class KeyClaims(ShardForCommits shard)
     /// <summary>Withdraws this node's claim, if it has that priority.</summary>
     public void Remove(ClaimedKey key, Claimants claimant, Version priority)
     {
-        if (Find(key.GateKey, Self, claimant) is not { } claim || claim.Priority != priority)
+        if (Find(key.DbKeyHash, Self, claimant) is not { } claim || claim.Priority != priority)
             return;
-        Delete(key.GateKey, claim);
+        Delete(key.DbKeyHash, claim);
         if (claim.SentMicros is not null)
             Send(key, claimant, Version.None);
     }
@@ -174,28 +174,28 @@ internal sealed class KeyClaims(ShardForCommits shard)
     {
         var reader = new ByteReader(body);
         var from = new ShardAddress(node, reader.ReadUInt16());
-        ulong gateKey = reader.ReadUInt64();
+        ulong dbKeyHash = reader.ReadUInt64();
         var claimant = (Claimants)reader.ReadByte();
         Version priority = reader.ReadVersion();
         if (claimant == Claimants.Watch)
         {
-            var message = new WatchClaimMessage(gateKey, priority, (WatchClaimStep)reader.ReadByte());
+            var message = new WatchClaimMessage(dbKeyHash, priority, (WatchClaimStep)reader.ReadByte());
             return reader.IsFullyRead && from.Shard < shard.ClusterPartitionCount && TryHandle(from, message);
         }
         if (!reader.IsFullyRead)
             return false;
-        Claim? claim = Find(gateKey, from, claimant);
+        Claim? claim = Find(dbKeyHash, from, claimant);
         if (claim is not null && claim.Priority != priority)
         {
-            Delete(gateKey, claim);
+            Delete(dbKeyHash, claim);
             claim = null;
         }
         if (priority.IsNone || !IsResponsive(node))
             return true;
         Observe(priority);
         if (claimant == Claimants.Optimistic)
-            shard.Commits.WriteClaims.ClaimForRunningWrites(gateKey);
-        claim ??= Insert(gateKey, from, claimant);
+            shard.Commits.WriteClaims.ClaimForRunningWrites(dbKeyHash);
+        claim ??= Insert(dbKeyHash, from, claimant);
         claim.Priority = priority;
         claim.SentMicros = shard.Now.MonotonicMicros;
         return true;
@@ -204,7 +204,7 @@ internal sealed class KeyClaims(ShardForCommits shard)
     public void OnTick()
     {
         long expiredMicros = shard.Deadline(-LifetimeMs);
-        foreach ((ulong gateKey, List<Claim> claims) in _byKey)
+        foreach ((ulong dbKeyHash, List<Claim> claims) in _byKey)
         {
             for (int index = claims.Count - 1; index >= 0; index--)
             {
@@ -212,7 +212,7 @@ internal sealed class KeyClaims(ShardForCommits shard)
                 ushort node = claim.Owner.Node;
                 bool isStale = claim.SentMicros < expiredMicros || !shard.View.IsUp(node) || !IsResponsive(node);
                 if (!claim.IsOf(Self) && isStale)
-                    Delete(gateKey, claim);
+                    Delete(dbKeyHash, claim);
             }
         }
         Watches.ForEach(static watch => watch.OnTick());
@@ -225,11 +225,11 @@ internal sealed class KeyClaims(ShardForCommits shard)
         {
             case WatchClaimStep.Claim:
                 if (IsResponsive(from.Node))
-                    AddWatch(from, message.GateKey, message.Priority);
+                    AddWatch(from, message.DbKeyHash, message.Priority);
                 return true;
             case WatchClaimStep.Withdraw:
-                if (FindWatch(message.GateKey, from, message.Priority) is { } claim)
-                    Delete(message.GateKey, claim);
+                if (FindWatch(message.DbKeyHash, from, message.Priority) is { } claim)
+                    Delete(message.DbKeyHash, claim);
                 return true;
             case WatchClaimStep.Granted or WatchClaimStep.GrantedAfterWait:
                 foreach (WatchClaim watch in Watches)
@@ -240,27 +240,27 @@ internal sealed class KeyClaims(ShardForCommits shard)
         }
     }
 
-    private void AddWatch(ShardAddress owner, ulong gateKey, Version priority)
+    private void AddWatch(ShardAddress owner, ulong dbKeyHash, Version priority)
     {
         Observe(priority);
-        shard.Commits.WriteClaims.ClaimForRunningWrites(gateKey);
-        Claim claim = FindWatch(gateKey, owner, priority) ?? Insert(gateKey, owner, Claimants.Watch);
+        shard.Commits.WriteClaims.ClaimForRunningWrites(dbKeyHash);
+        Claim claim = FindWatch(dbKeyHash, owner, priority) ?? Insert(dbKeyHash, owner, Claimants.Watch);
         claim.Priority = priority;
         claim.SentMicros = shard.Now.MonotonicMicros;
         claim.IsGranted = false; // so that a renewal is answered with another grant
-        GrantOldest(gateKey, WatchClaimStep.Granted);
+        GrantOldest(dbKeyHash, WatchClaimStep.Granted);
     }
 
     /// <summary>If the key's oldest claim is from a WATCH that is still waiting, lets that WATCH proceed.</summary>
-    private void GrantOldest(ulong gateKey, WatchClaimStep step)
+    private void GrantOldest(ulong dbKeyHash, WatchClaimStep step)
     {
         Claim? oldest = null;
-        foreach (Claim claim in Of(gateKey))
+        foreach (Claim claim in Of(dbKeyHash))
             oldest = oldest is null || claim.Priority < oldest.Priority ? claim : oldest;
         if (oldest is not { Claimant: Claimants.Watch, IsGranted: false } || !shard.View.IsUp(oldest.Owner.Node))
             return;
         oldest.IsGranted = true;
-        var grant = new WatchClaimMessage(gateKey, oldest.Priority, step);
+        var grant = new WatchClaimMessage(dbKeyHash, oldest.Priority, step);
         grant.Send(shard.Commits.Links, shard.Index, oldest.Owner.Node, oldest.Owner.Shard);
     }
 
@@ -273,12 +273,12 @@ internal sealed class KeyClaims(ShardForCommits shard)
     private bool IsResponsive(ushort node) =>
         shard.View.PeerOf(node) is not { Responsiveness: not Responsiveness.Responsive };
 
-    private Span<Claim> Of(ulong gateKey) =>
-        !IsEmpty && _byKey.TryGetValue(gateKey, out List<Claim>? claims) ? CollectionsMarshal.AsSpan(claims) : default;
+    private Span<Claim> Of(ulong dbKeyHash) =>
+        !IsEmpty && _byKey.TryGetValue(dbKeyHash, out List<Claim>? claims) ? CollectionsMarshal.AsSpan(claims) : default;
 
-    private Span<Claim> BlockingClaims(ulong gateKey, bool isRead)
+    private Span<Claim> BlockingClaims(ulong dbKeyHash, bool isRead)
     {
-        Span<Claim> claims = Of(gateKey);
+        Span<Claim> claims = Of(dbKeyHash);
         foreach (Claim claim in isRead ? claims : default)
         {
             if (claim.Claimant == Claimants.Watch)
@@ -287,9 +287,9 @@ internal sealed class KeyClaims(ShardForCommits shard)
         return claims;
     }
 
-    private Claim? Find(ulong gateKey, ShardAddress owner, Claimants claimant)
+    private Claim? Find(ulong dbKeyHash, ShardAddress owner, Claimants claimant)
     {
-        foreach (Claim claim in Of(gateKey))
+        foreach (Claim claim in Of(dbKeyHash))
         {
             if (claim.Owner == owner && claim.Claimant == claimant)
                 return claim;
@@ -297,9 +297,9 @@ internal sealed class KeyClaims(ShardForCommits shard)
         return null;
     }
 
-    private Claim? FindWatch(ulong gateKey, ShardAddress owner, Version priority)
+    private Claim? FindWatch(ulong dbKeyHash, ShardAddress owner, Version priority)
     {
-        foreach (Claim claim in Of(gateKey))
+        foreach (Claim claim in Of(dbKeyHash))
         {
             if (claim.Owner == owner && claim.Claimant == Claimants.Watch && claim.Priority == priority)
                 return claim;
@@ -307,21 +307,21 @@ internal sealed class KeyClaims(ShardForCommits shard)
         return null;
     }
 
-    private Claim Insert(ulong gateKey, ShardAddress owner, Claimants claimant)
+    private Claim Insert(ulong dbKeyHash, ShardAddress owner, Claimants claimant)
     {
         var claim = new Claim(owner, claimant, shard.Now.MonotonicMicros);
-        (CollectionsMarshal.GetValueRefOrAddDefault(_byKey, gateKey, out _) ??= []).Add(claim);
+        (CollectionsMarshal.GetValueRefOrAddDefault(_byKey, dbKeyHash, out _) ??= []).Add(claim);
         return claim;
     }
 
-    private void Delete(ulong gateKey, Claim claim)
+    private void Delete(ulong dbKeyHash, Claim claim)
     {
-        List<Claim> claims = _byKey[gateKey];
+        List<Claim> claims = _byKey[dbKeyHash];
         claims.Remove(claim);
         if (claims.Count == 0)
-            _byKey.Remove(gateKey);
+            _byKey.Remove(dbKeyHash);
         shard.Locks.ShouldWakeWaiters = true;
-        GrantOldest(gateKey, WatchClaimStep.GrantedAfterWait);
+        GrantOldest(dbKeyHash, WatchClaimStep.GrantedAfterWait);
     }
 
     private void Send(ClaimedKey key, Claimants claimant, Version priority)
@@ -333,7 +333,7 @@ internal sealed class KeyClaims(ShardForCommits shard)
                 continue;
             ByteWriter body = shard.Commits.Links.BeginRequest(node, PeerMessageKind.Claim, key.Partition);
             body.WriteUInt16((ushort)shard.Index);
-            body.WriteUInt64(key.GateKey);
+            body.WriteUInt64(key.DbKeyHash);
             body.WriteByte((byte)claimant);
             body.WriteVersion(priority);
             shard.Commits.Links.End();

@@ -7,8 +7,8 @@ using Torc.Storage;
 namespace Torc.Node.Replication.Transactions.Commits;
 
 /// <summary>
-/// The keys that prepared write batches have locked on this replica, indexed by gate key (a hash of the database and
-/// the key). Nothing else may write a locked key or give a Paxos promise for it. A key that the batch writes may not be
+/// The keys that prepared write batches have locked on this replica, indexed by a hash of the database and
+/// the key. Nothing else may write a locked key or give a Paxos promise for it. A key that the batch writes may not be
 /// read either, because the batch may already be committed.
 /// </summary>
 /// <remarks>
@@ -45,19 +45,19 @@ internal sealed class KeyLocks
     /// Returns the oldest holder of the key's lock, as that batch's part (its keys on this shard). Check again after
     /// waiting for it, because there may be other holders.
     /// </summary>
-    public PreparedPart? HolderOf(ulong gateKey, bool onlyWrites = false) =>
-        !IsEmpty && _locks.TryGetValue(gateKey, out KeyLock held) && (held.IsWrite || !onlyWrites) ? held.Holder : null;
+    public PreparedPart? HolderOf(ulong dbKeyHash, bool onlyWrites = false) =>
+        !IsEmpty && _locks.TryGetValue(dbKeyHash, out KeyLock held) && (held.IsWrite || !onlyWrites) ? held.Holder : null;
 
     /// <summary>Like <see cref="HolderOf"/>, but null if a batch that reads the key could share the lock.</summary>
-    public PreparedPart? ExclusiveHolderOf(ulong gateKey) =>
-        !IsEmpty && _locks.TryGetValue(gateKey, out KeyLock held) && (held.IsWrite || held.HasWaitingWriter)
+    public PreparedPart? ExclusiveHolderOf(ulong dbKeyHash) =>
+        !IsEmpty && _locks.TryGetValue(dbKeyHash, out KeyLock held) && (held.IsWrite || held.HasWaitingWriter)
             ? held.Holder
             : null;
 
     /// <summary>Like <see cref="HolderOf"/>, for a write that will wait. No more readers may share the lock.</summary>
-    public PreparedPart? RegisterWaitingWriter(ulong gateKey)
+    public PreparedPart? RegisterWaitingWriter(ulong dbKeyHash)
     {
-        ref KeyLock held = ref CollectionsMarshal.GetValueRefOrNullRef(_locks, gateKey);
+        ref KeyLock held = ref CollectionsMarshal.GetValueRefOrNullRef(_locks, dbKeyHash);
         if (Unsafe.IsNullRef(ref held))
             return null;
         held.HasWaitingWriter = true;
@@ -67,7 +67,7 @@ internal sealed class KeyLocks
     /// <summary>Returns another batch's part whose lock keeps this batch from using the key.</summary>
     public PreparedPart? FindConflict(PrepareMessage prepare, in BatchKey key)
     {
-        if (IsEmpty || !_locks.TryGetValue(key.GateKey, out KeyLock held))
+        if (IsEmpty || !_locks.TryGetValue(key.DbKeyHash, out KeyLock held))
             return null;
         if (!(held.IsWrite || key.IsWrite || (held.HasWaitingWriter && prepare.Mode != PrepareMode.Validate)))
             return null;
@@ -84,7 +84,7 @@ internal sealed class KeyLocks
     /// <summary>Whether a write or promise has to wait. The caller parks, and is resumed when a lock ends.</summary>
     public bool Blocks(in RecordKey key)
     {
-        if (IsEmpty || IsBypassed || RegisterWaitingWriter(Promises.GateKeyOf(key)) is not { } holder)
+        if (IsEmpty || IsBypassed || RegisterWaitingWriter(Promises.DbKeyHashOf(key)) is not { } holder)
             return false;
         holder.IsContended = HasParkedWaiters = true;
         return true;
@@ -93,7 +93,7 @@ internal sealed class KeyLocks
     public void Add(in BatchKey key, PreparedPart holder)
     {
         _newest = Version.Max(_newest, key.Entry.Stamp);
-        ref KeyLock held = ref CollectionsMarshal.GetValueRefOrAddDefault(_locks, key.GateKey, out bool isLocked);
+        ref KeyLock held = ref CollectionsMarshal.GetValueRefOrAddDefault(_locks, key.DbKeyHash, out bool isLocked);
         held.IsWrite |= key.IsWrite;
         if (isLocked)
             (held.Others ??= []).Add(holder);
@@ -101,17 +101,17 @@ internal sealed class KeyLocks
             held.Holder = holder;
     }
 
-    public void Remove(ulong gateKey, PreparedPart holder)
+    public void Remove(ulong dbKeyHash, PreparedPart holder)
     {
         ShouldWakeWaiters = true;
-        if (!_locks.Remove(gateKey, out KeyLock held) || held.Others is not { Count: > 0 } others)
+        if (!_locks.Remove(dbKeyHash, out KeyLock held) || held.Others is not { Count: > 0 } others)
             return;
         if (!others.Remove(holder))
         {
             held.Holder = others[0];
             others.RemoveAt(0);
         }
-        _locks.Add(gateKey, held);
+        _locks.Add(dbKeyHash, held);
     }
 
     private struct KeyLock

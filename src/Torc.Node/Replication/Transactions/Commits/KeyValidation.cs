@@ -56,7 +56,7 @@ internal sealed class KeyValidation(ShardForCommits shard)
     {
         if (!shard.Placement.HasSameEpoch(prepare.Batch.Node, key.Partition, key.Epoch) || !shard.IsMemberOf(key.Partition))
             return KeyVote.Misdirected;
-        shard.Commits.WriteClaims.ClaimForRunningWrites(key.GateKey); // running single-key writes go first
+        shard.Commits.WriteClaims.ClaimForRunningWrites(key.DbKeyHash); // running single-key writes go first
         if (shard.Locks.FindConflict(prepare, key) is { } holder)
         {
             holder.IsContended = true;
@@ -67,9 +67,9 @@ internal sealed class KeyValidation(ShardForCommits shard)
         if (map.IsFenced(key.Entry.Keyspace) || map.PolicyAt(key.Entry.Keyspace) == KeyspacePolicy.Siblings)
             return KeyVote.Conflict;
         // Refuse if a batch of the older commit protocol has the key, or older work has claimed (queued for) it.
-        if (shard.LegacyBatches.BlocksPromise(key.GateKey, RequestId.None) || shard.Commits.Claims.Refuses(prepare, key))
+        if (shard.LegacyBatches.BlocksPromise(key.DbKeyHash, RequestId.None) || shard.Commits.Claims.Refuses(prepare, key))
             return KeyVote.Conflict;
-        if (key.IsWrite && shard.OneRound.RunningOn(key.GateKey) is { HoldsPromise: true })
+        if (key.IsWrite && shard.OneRound.RunningOn(key.DbKeyHash) is { HoldsPromise: true })
             return KeyVote.Conflict; // preempting this single-key Paxos update would leave its outcome unknown
         Version bound = (key.IsWrite || key.IsPromised) && !key.IsRequestRecord ? LowerBoundOf(key.RecordKey) : Version.None;
         if (bound <= key.Entry.Stamp)

@@ -3,7 +3,7 @@
 // A key that passes validation is locked at once, so its row cannot change while later keys wait for the disk. Before
 // the replica votes, it reserves the space for the new rows and logs the locked keys, so that nothing can keep it from
 // applying them later. Refused keys stay in memory: if the other replicas commit the batch, they are applied like a
-// repair, which keeps this replica from falling behind. A gate key is a hash of the database and the key.
+// repair, which keeps this replica from falling behind.
 
 using Torc.Core.Maps;
 using Torc.Core.Rows;
@@ -221,7 +221,7 @@ internal sealed class PreparedPart(ShardForCommits shard, PrepareMessage prepare
     {
         // A part is logged before the vote, and keys that were only read are locked too.
         Check.That(!HoldsLocks || _slot != PreparedLog.NoSlot || !shard.IsPersistent || !LockedKeys.Any());
-        Check.Deep(!HoldsLocks || LockedKeys.All(key => shard.Locks.HolderOf(key.GateKey) is not null));
+        Check.Deep(!HoldsLocks || LockedKeys.All(key => shard.Locks.HolderOf(key.DbKeyHash) is not null));
         _phase = Phase.Prepared;
         SinceMicros = shard.Now.MonotonicMicros;
         ServedCatchUps catchUps = shard.Commits.ServedCatchUps;
@@ -287,9 +287,9 @@ internal sealed class PreparedPart(ShardForCommits shard, PrepareMessage prepare
     {
         for (int index = 0; index < prepare.Keys.Length && !shard.Queues.IsEmpty; index++)
         {
-            ulong gateKey = prepare.Keys[index].GateKey;
-            if (shard.Locks.HolderOf(gateKey, onlyWrites: true) is null)
-                shard.Queues.Resume(gateKey, WaitReason.Lock);
+            ulong dbKeyHash = prepare.Keys[index].DbKeyHash;
+            if (shard.Locks.HolderOf(dbKeyHash, onlyWrites: true) is null)
+                shard.Queues.Resume(dbKeyHash, WaitReason.Lock);
         }
     }
 
@@ -300,7 +300,7 @@ internal sealed class PreparedPart(ShardForCommits shard, PrepareMessage prepare
             ref readonly BatchKey key = ref prepare.Keys[_next];
             if (IsLocked(_next) || !IsToBeStored(key) || key.Entry.Stamp <= shard.ReplicaRequests.GcFence.Of(key.Partition))
                 continue;
-            if (shard.Locks.HolderOf(key.GateKey) is { } holder)
+            if (shard.Locks.HolderOf(key.DbKeyHash) is { } holder)
             {
                 holder.AddWaiter(this);
                 return false;
@@ -321,7 +321,7 @@ internal sealed class PreparedPart(ShardForCommits shard, PrepareMessage prepare
         // A linearizable read must write a row back to a quorum unless its version is known to be final (chosen). A
         // committed row is final, so record that.
         if (shard.View.Map!.PolicyAt(key.Entry.Keyspace) == KeyspacePolicy.Linearizable)
-            shard.ChosenVersions.OnChosen(key.GateKey, key.Entry.Stamp);
+            shard.ChosenVersions.OnChosen(key.DbKeyHash, key.Entry.Stamp);
         return applied;
     }
 
@@ -330,7 +330,7 @@ internal sealed class PreparedPart(ShardForCommits shard, PrepareMessage prepare
         for (int index = 0; index < _votes.Length; index++)
         {
             if (IsLocked(index))
-                shard.Locks.Remove(prepare.Keys[index].GateKey, this);
+                shard.Locks.Remove(prepare.Keys[index].DbKeyHash, this);
         }
     }
 

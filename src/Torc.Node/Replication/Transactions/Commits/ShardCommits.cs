@@ -10,7 +10,7 @@ namespace Torc.Node.Replication.Transactions.Commits;
 /// prepares their parts (<see cref="PreparedParts"/>), and stores and decides commit records
 /// (<see cref="CommitRecords"/>, <see cref="CommitDecision"/>). This class passes each message to the right one. A part
 /// is one shard's share of a batch, and a commit record is the replicated row that decides its outcome. A claim
-/// reserves a contended key for older work. A gate key is a hash of the database and the key.
+/// reserves a contended key for older work.
 /// </summary>
 internal sealed class ShardCommits(ShardForCommits shard)
 {
@@ -93,9 +93,9 @@ internal sealed class ShardCommits(ShardForCommits shard)
             // In a one-node cluster, a pipelined read may be issued while an earlier write of its key is still waiting,
             // so both use one queue to stay in order.
             case CommandKind.Read when !shard.MayHaveOtherReplicas:
-                return (WriteClaims.HasWaiting(request.GateKey)
-                    || shard.Locks.HolderOf(request.GateKey, onlyWrites: true) is not null) && WriteClaims.TryDefer(request);
-            case CommandKind.Read when shard.Locks.HolderOf(request.GateKey, onlyWrites: true) is { } holder:
+                return (WriteClaims.HasWaiting(request.DbKeyHash)
+                    || shard.Locks.HolderOf(request.DbKeyHash, onlyWrites: true) is not null) && WriteClaims.TryDefer(request);
+            case CommandKind.Read when shard.Locks.HolderOf(request.DbKeyHash, onlyWrites: true) is { } holder:
                 holder.IsContended = true;
                 shard.Queues.Add(request, WaitReason.Lock);
                 return true;

@@ -5,8 +5,7 @@
 // The claim goes to every replica of each key (KeyClaims), which grants it when no older claim is left. WATCH reads the
 // keys once all responsive replicas have done so. A majority would not do, because any replica may be coordinating a
 // write. Younger writes wait until EXEC has ended, but only for a short lease, because the client may never send EXEC.
-// EXEC checks the watched keys as always, so a claim that is lost, late or overtaken costs only another attempt. A gate
-// key is a hash of the database and the key.
+// EXEC checks the watched keys as always, so a claim that is lost, late or overtaken costs only another attempt.
 
 using Torc.Core.Maps;
 using Torc.Core.Replication;
@@ -100,7 +99,7 @@ internal sealed class WatchClaim(ClaimedKey[] keys, Version priority, bool isRet
         for (int index = 0; index < keys.Length; index++)
         {
             ReadOnlySpan<ushort> replicas = _shard.View.Map!.ReplicasOf(keys[index].Partition);
-            if (keys[index].GateKey == grant.GateKey && replicas.IndexOf(from) is >= 0 and int replica)
+            if (keys[index].DbKeyHash == grant.DbKeyHash && replicas.IndexOf(from) is >= 0 and int replica)
                 _grants[index] = _grants[index].With(replica);
         }
         HasWaited |= grant.Step == WatchClaimStep.GrantedAfterWait;
@@ -147,7 +146,7 @@ internal sealed class WatchClaim(ClaimedKey[] keys, Version priority, bool isRet
     private void BeginLease()
     {
         _phase = Phase.Leased;
-        _deadlineMicros = _shard.Deadline(_shard.View.AddSiteRoundTrips(LeaseMs, LeaseRoundTrips));
+        _deadlineMicros = _shard.Deadline(_shard.View.AddWanRoundTrips(LeaseMs, LeaseRoundTrips));
         Answer(_shard, _request);
     }
 
@@ -166,7 +165,7 @@ internal sealed class WatchClaim(ClaimedKey[] keys, Version priority, bool isRet
         ClusterMap map = _shard.View.Map!;
         foreach (ClaimedKey key in keys)
         {
-            var message = new WatchClaimMessage(key.GateKey, Priority, step);
+            var message = new WatchClaimMessage(key.DbKeyHash, Priority, step);
             foreach (ushort node in map.ReplicasOf(key.Partition))
             {
                 if (_shard.View.IsUp(node))

@@ -18,16 +18,16 @@ internal enum WatchClaimStep : byte
 
 /// <summary>
 /// The message of a <see cref="WatchClaim"/>, which reserves a contended key between WATCH and EXEC, from cluster level
-/// (feature version) 8 on. It extends the message of <see cref="KeyClaims"/>: <c>sender's shard u16 | gate key u64 |
-/// claimant u8 | priority 16 | step u8</c>. The gate key is a hash of the database and the key.
+/// (feature version) 8 on. It extends the message of <see cref="KeyClaims"/>: <c>sender's shard u16 | key hash u64 |
+/// claimant u8 | priority 16 | step u8</c>.
 /// </summary>
-internal readonly record struct WatchClaimMessage(ulong GateKey, Version Priority, WatchClaimStep Step)
+internal readonly record struct WatchClaimMessage(ulong DbKeyHash, Version Priority, WatchClaimStep Step)
 {
     public void Send(CommitLinks links, int ownShard, ushort node, ushort partition)
     {
         ByteWriter body = links.BeginRequest(node, PeerMessageKind.Claim, partition);
         body.WriteUInt16((ushort)ownShard);
-        body.WriteUInt64(GateKey);
+        body.WriteUInt64(DbKeyHash);
         body.WriteByte((byte)Claimants.Watch);
         body.WriteVersion(Priority);
         body.WriteByte((byte)Step);

@@ -8,8 +8,8 @@ namespace Torc.Node.Replication.Transactions.Commits;
 /// <summary>
 /// Decides when single-key commands may run on a key that transactions have locked or claimed (reserved in order of
 /// age, see <see cref="KeyClaims"/>). Until then they wait in <see cref="KeyQueues"/>. They claim the key too, and keep
-/// the claim while they run, so that a stream of transactions cannot starve them. Keys are identified by their gate
-/// key, a hash of the database and the key.
+/// the claim while they run, so that a stream of transactions cannot starve them. Keys are identified by a hash of the
+/// database and the key.
 /// </summary>
 internal sealed class WriteClaims(ShardForCommits shard)
 {
@@ -29,17 +29,17 @@ internal sealed class WriteClaims(ShardForCommits shard)
 
     public bool IsEmpty => _claims.Count == 0;
 
-    public bool HasWaiting(ulong gateKey) => shard.Queues.Has(gateKey, WaitReason.Transactions);
+    public bool HasWaiting(ulong dbKeyHash) => shard.Queues.Has(dbKeyHash, WaitReason.Transactions);
 
-    public bool HasClaim(ulong gateKey) => _claims.ContainsKey(gateKey);
+    public bool HasClaim(ulong dbKeyHash) => _claims.ContainsKey(dbKeyHash);
 
     /// <summary>Queues a write if transactions or other queued writes are ahead of it.</summary>
     public bool TryDefer(Request request)
     {
-        ulong gateKey = request.GateKey;
-        if (gateKey == _startingKey || !(HasWaiting(gateKey) || IsTaken(gateKey, Youngest)))
+        ulong dbKeyHash = request.DbKeyHash;
+        if (dbKeyHash == _startingKey || !(HasWaiting(dbKeyHash) || IsTaken(dbKeyHash, Youngest)))
             return false;
-        if (!HasClaim(gateKey))
+        if (!HasClaim(dbKeyHash))
             Renew(Add(request));
         shard.Queues.Add(request, WaitReason.Transactions);
         return true;
@@ -50,11 +50,11 @@ internal sealed class WriteClaims(ShardForCommits shard)
     /// commit would preempt them, and make them start again one by one. The transactions' own claims keep new commands
     /// out, so the wait is short.
     /// </summary>
-    public void ClaimForRunningWrites(ulong gateKey)
+    public void ClaimForRunningWrites(ulong dbKeyHash)
     {
-        if (RunningOn(gateKey) is not { } request)
+        if (RunningOn(dbKeyHash) is not { } request)
             return;
-        WriteClaim claim = _claims.GetValueOrDefault(gateKey) ?? Add(request);
+        WriteClaim claim = _claims.GetValueOrDefault(dbKeyHash) ?? Add(request);
         claim.StartedMicros ??= shard.Now.MonotonicMicros;
         claim.Priority = Oldest;
         shard.Commits.Claims.Add(claim.Key, Claimants.Writes, Oldest);
@@ -71,9 +71,9 @@ internal sealed class WriteClaims(ShardForCommits shard)
                 Start(claim);
             if (claim.StartedMicros is not { } started)
                 continue;
-            bool isUnopposed = started < shard.Deadline(-shard.View.AddSiteRoundTrips(UnopposedMsMax, 2))
-                && !IsTaken(claim.Key.GateKey, Youngest);
-            if (isUnopposed || RunningOn(claim.Key.GateKey) is null)
+            bool isUnopposed = started < shard.Deadline(-shard.View.AddWanRoundTrips(UnopposedMsMax, 2))
+                && !IsTaken(claim.Key.DbKeyHash, Youngest);
+            if (isUnopposed || RunningOn(claim.Key.DbKeyHash) is null)
                 EndTurn(claim);
         }
     }
@@ -84,10 +84,10 @@ internal sealed class WriteClaims(ShardForCommits shard)
             return;
         foreach (WriteClaim claim in _claims.Values.ToArray())
         {
-            long? sinceMicros = shard.Queues.OldestMicros(claim.Key.GateKey, WaitReason.Transactions);
+            long? sinceMicros = shard.Queues.OldestMicros(claim.Key.DbKeyHash, WaitReason.Transactions);
             if (claim.StartedMicros is null && sinceMicros < shard.Deadline(-YieldMsMax))
                 claim.Priority = Oldest;
-            if (sinceMicros is null && shard.KeyGate.HolderOf(claim.Key.GateKey) is null)
+            if (sinceMicros is null && shard.KeyGate.HolderOf(claim.Key.DbKeyHash) is null)
                 EndTurn(claim);
             else
                 shard.Commits.Claims.Add(claim.Key, Claimants.Writes, claim.Priority);
@@ -99,27 +99,27 @@ internal sealed class WriteClaims(ShardForCommits shard)
     /// coordinator), because that transaction would have to start again.
     /// </summary>
     private bool MustWait(WriteClaim claim) =>
-        IsTaken(claim.Key.GateKey, claim.Priority)
-        || shard.Commits.Claims.HasOlder(claim.Key.GateKey, claim.Age, own: Claimants.None, others: Claimants.Hold);
+        IsTaken(claim.Key.DbKeyHash, claim.Priority)
+        || shard.Commits.Claims.HasOlder(claim.Key.DbKeyHash, claim.Age, own: Claimants.None, others: Claimants.Hold);
 
     /// <summary>
     /// Whether a transaction has locked the key or has an older claim. A hold on this node does not count, because
     /// commands already wait behind it in the key's queue.
     /// </summary>
-    private bool IsTaken(ulong gateKey, Version priority)
+    private bool IsTaken(ulong dbKeyHash, Version priority)
     {
-        if (shard.Locks.HolderOf(gateKey) is not { } holder)
+        if (shard.Locks.HolderOf(dbKeyHash) is not { } holder)
             // Of this shard's claims, only those of optimistic transactions count.
-            return shard.Commits.Claims.HasOlder(gateKey, priority, Claimants.Optimistic, ~Claimants.Writes);
+            return shard.Commits.Claims.HasOlder(dbKeyHash, priority, Claimants.Optimistic, ~Claimants.Writes);
         holder.IsContended = true;
         return true;
     }
 
-    private Request? RunningOn(ulong gateKey) =>
-        shard.KeyGate.HolderOf(gateKey) is MutationOperation operation and not HoldOperation ? operation.Request : null;
+    private Request? RunningOn(ulong dbKeyHash) =>
+        shard.KeyGate.HolderOf(dbKeyHash) is MutationOperation operation and not HoldOperation ? operation.Request : null;
 
     private WriteClaim Add(Request request) =>
-        _claims[request.GateKey] = new WriteClaim(new ClaimedKey(request.Partition, request.GateKey));
+        _claims[request.DbKeyHash] = new WriteClaim(new ClaimedKey(request.Partition, request.DbKeyHash));
 
     /// <summary>Claims the next turn, behind all current claims.</summary>
     private void Renew(WriteClaim claim)
@@ -133,18 +133,18 @@ internal sealed class WriteClaims(ShardForCommits shard)
     private void Start(WriteClaim claim)
     {
         claim.StartedMicros = shard.Now.MonotonicMicros;
-        _startingKey = claim.Key.GateKey;
-        shard.Queues.Resume(claim.Key.GateKey, WaitReason.Transactions);
+        _startingKey = claim.Key.DbKeyHash;
+        shard.Queues.Resume(claim.Key.DbKeyHash, WaitReason.Transactions);
         _startingKey = null;
     }
 
     private void EndTurn(WriteClaim claim)
     {
         shard.Commits.Claims.Remove(claim.Key, Claimants.Writes, claim.Priority);
-        if (HasWaiting(claim.Key.GateKey))
+        if (HasWaiting(claim.Key.DbKeyHash))
             Renew(claim);
         else
-            _claims.Remove(claim.Key.GateKey);
+            _claims.Remove(claim.Key.DbKeyHash);
     }
 
     private sealed class WriteClaim(ClaimedKey key)

@@ -11,8 +11,7 @@ namespace Torc.Node.Replication.Transactions.Execution;
 /// <summary>
 /// Serves another shard's request for a copy of a row (<see cref="FetchedRows"/>), at the shard that stores the row.
 /// The request waits until the key is neither locked nor claimed (reserved) by an older transaction, and its row is in
-/// memory. A large row is sent as an update to the requester's cached copy, which is called a mirror. A gate key is a
-/// hash of the database and the key.
+/// memory. A large row is sent as an update to the requester's cached copy, which is called a mirror.
 /// </summary>
 internal sealed class FetchRequest(
     ShardForExecution shard, ShardAddress from, Version priority, RowMirrors.Position? mirror, FetchedRow wanted)
@@ -28,9 +27,9 @@ internal sealed class FetchRequest(
 
     private RecordKey Key => new(wanted.Keyspace, wanted.Partition, wanted.Key);
 
-    private PreparedPart? Writer => shard.Locks.HolderOf(wanted.GateKey, onlyWrites: true);
+    private PreparedPart? Writer => shard.Locks.HolderOf(wanted.DbKeyHash, onlyWrites: true);
 
-    private bool IsClaimed => shard.Commits.Claims.HasOlderThan(from, wanted.GateKey, priority);
+    private bool IsClaimed => shard.Commits.Claims.HasOlderThan(from, wanted.DbKeyHash, priority);
 
     public void Resume(ColdRead? finished)
     {

@@ -39,7 +39,7 @@ internal sealed class FetchedRow(byte keyspace, ushort partition, byte[] key)
     public byte[] Key => key;
 
     /// <summary>A hash of the database and the key.</summary>
-    public ulong GateKey { get; } = Request.GateKeyOf(keyspace, StableHash.Hash64(key));
+    public ulong DbKeyHash { get; } = Request.DbKeyHashOf(keyspace, StableHash.Hash64(key));
 
     public FetchState State { get; set; }
 
@@ -125,19 +125,19 @@ internal sealed class FetchedRows(ShardForExecution shard)
 
     /// <summary>Whether the copy has been requested, and the reply is still wanted.</summary>
     public bool IsAwaited(FetchedRow row) =>
-        row.State == FetchState.Requested && _byKey.GetValueOrDefault(row.GateKey) == row;
+        row.State == FetchState.Requested && _byKey.GetValueOrDefault(row.DbKeyHash) == row;
 
     /// <summary>
     /// Returns the key's copy, which may still have to be requested. Null if there is no room for it.
     /// </summary>
     public FetchedRow? FindOrAdd(in RecordKey key, Version priority)
     {
-        ulong gateKey = Promises.GateKeyOf(key);
-        if (!_byKey.TryGetValue(gateKey, out FetchedRow? row))
+        ulong dbKeyHash = Promises.DbKeyHashOf(key);
+        if (!_byKey.TryGetValue(dbKeyHash, out FetchedRow? row))
         {
             if (_byKey.Count >= CountMax || IsMemoryFull)
                 return null;
-            _byKey.Add(gateKey, row = new FetchedRow(key.Keyspace, key.Partition, key.Key.ToArray()));
+            _byKey.Add(dbKeyHash, row = new FetchedRow(key.Keyspace, key.Partition, key.Key.ToArray()));
         }
         if (row.Keyspace != key.Keyspace || !key.Key.SequenceEqual(row.Key))
             return null;
@@ -192,7 +192,7 @@ internal sealed class FetchedRows(ShardForExecution shard)
         ByteWriter body = shard.Commits.Links.BeginRequest((ushort)node, PeerMessageKind.Fetch, row.Partition);
         body.WriteUInt16((ushort)shard.Index);
         body.WriteVersion(priority);
-        RowMirrors.Position? mirrored = Mirrors.PositionOf(row.GateKey);
+        RowMirrors.Position? mirrored = Mirrors.PositionOf(row.DbKeyHash);
         body.WriteByte(mirrored is null ? (byte)0 : (byte)1);
         if (mirrored is { } position)
             RowMirrors.WritePosition(body, position);
@@ -209,13 +209,13 @@ internal sealed class FetchedRows(ShardForExecution shard)
     public void MarkInUse(BatchKey[] keys)
     {
         foreach (BatchKey key in _byKey.Count == 0 ? [] : keys)
-            _byKey.GetValueOrDefault(key.GateKey)?.State = FetchState.InUse;
+            _byKey.GetValueOrDefault(key.DbKeyHash)?.State = FetchState.InUse;
     }
 
     public void Release(BatchKey[] keys)
     {
         foreach (BatchKey key in _byKey.Count == 0 ? [] : keys)
-            _byKey.Remove(key.GateKey);
+            _byKey.Remove(key.DbKeyHash);
     }
 
     /// <summary>Drops a copy that its transaction has not used, before it gets outdated.</summary>
@@ -226,10 +226,10 @@ internal sealed class FetchedRows(ShardForExecution shard)
     {
         Mirrors.OnTick();
         _averageBytes -= _averageBytes / DecayDivisor;
-        foreach ((ulong gateKey, FetchedRow row) in _byKey)
+        foreach ((ulong dbKeyHash, FetchedRow row) in _byKey)
         {
             if (row.RequestedMicros is null && row.State != FetchState.InUse)
-                _byKey.Remove(gateKey);
+                _byKey.Remove(dbKeyHash);
         }
     }
 
@@ -253,7 +253,7 @@ internal sealed class FetchedRows(ShardForExecution shard)
     }
 
     private bool TryRemove(FetchedRow row) =>
-        row.State != FetchState.InUse && _byKey.GetValueOrDefault(row.GateKey) == row && _byKey.Remove(row.GateKey);
+        row.State != FetchState.InUse && _byKey.GetValueOrDefault(row.DbKeyHash) == row && _byKey.Remove(row.DbKeyHash);
 
     /// <summary>
     /// Copies a row from another shard of this node, if that shard's lock is free. No shard waits for another, so they
@@ -268,7 +268,7 @@ internal sealed class FetchedRows(ShardForExecution shard)
         try
         {
             var self = new ShardAddress(shard.View.Self, (ushort)shard.Index);
-            new FetchRequest(shard.OtherShard(index), self, priority, Mirrors.PositionOf(row.GateKey), row)
+            new FetchRequest(shard.OtherShard(index), self, priority, Mirrors.PositionOf(row.DbKeyHash), row)
                 .AnswerBetweenTurns(_directReply);
         }
         finally
@@ -293,7 +293,7 @@ internal sealed class FetchedRows(ShardForExecution shard)
         ReadOnlySpan<byte> key = body.ReadBlob();
         if (body.Failed || state is < FetchState.Ready or > FetchState.Mirrored)
             return false;
-        FetchedRow? row = _byKey.GetValueOrDefault(Contracts.Request.GateKeyOf(keyspace, StableHash.Hash64(key)));
+        FetchedRow? row = _byKey.GetValueOrDefault(Contracts.Request.DbKeyHashOf(keyspace, StableHash.Hash64(key)));
         if (row is not { State: FetchState.Requested or FetchState.Busy } || !key.SequenceEqual(row.Key))
             return true;
         if (state is FetchState.Ready or FetchState.Mirrored)
@@ -310,7 +310,7 @@ internal sealed class FetchedRows(ShardForExecution shard)
         }
         else if (state == FetchState.Mirrored)
         {
-            row.Mirror = Mirrors.Update(row.GateKey, row.Version, ref body);
+            row.Mirror = Mirrors.Update(row.DbKeyHash, row.Version, ref body);
             state = row.Mirror is null ? FetchState.TooLarge : FetchState.Ready;
         }
         else if (state == FetchState.TooLarge)

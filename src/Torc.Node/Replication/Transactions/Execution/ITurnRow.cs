@@ -26,5 +26,5 @@ internal interface ITurnRow
     /// <summary>The approximate number of bytes by which the row grows.</summary>
     int GrowthBytes { get; }
 
-    LockedValue ValueAt(long wallMs); // the value to write, without data that has expired by this time
+    TransactionValue ValueAt(long wallMs); // the value to write, without data that has expired by this time
 }

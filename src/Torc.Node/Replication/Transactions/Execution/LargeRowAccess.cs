@@ -8,8 +8,7 @@ namespace Torc.Node.Replication.Transactions.Execution;
 /// If its keys are busy (contended), the transaction moves to one of those shards, its home, which keeps cached copies
 /// (mirrors) of the other rows (<see cref="RowMirrors"/>). Otherwise it takes holds (pessimistic locks on its keys),
 /// and a row is mirrored only once repeated holds have cost more than copying it would.
-/// A route names the home of some keys. It is pinned if the home has a row that cannot be mirrored. A gate key is a
-/// hash of the database and the key.
+/// A route names the home of some keys. It is pinned if the home has a row that cannot be mirrored.
 /// </summary>
 internal sealed class LargeRowAccess(ShardForExecution shard, Workspace workspace, FetchedRows fetched)
 {
@@ -30,13 +29,13 @@ internal sealed class LargeRowAccess(ShardForExecution shard, Workspace workspac
         if (!shard.Homes.IsHome(route) && series.TryReroute(route))
             return false;
         if (route.IsBusy && unmirrorable is null && shard.Homes.IsHome(route)
-            && rows.TrueForAll(row => fetched.Mirrors.TryReserve(row.GateKey, row.MirrorBytes)))
+            && rows.TrueForAll(row => fetched.Mirrors.TryReserve(row.DbKeyHash, row.MirrorBytes)))
         {
             rows.ForEach(fetched.Drop);
             return true;
         }
         foreach (FetchedRow row in rows.Where(static row => row.MirrorBytes > 0))
-            fetched.Mirrors.CountFallback(row.GateKey, row.MirrorBytes);
+            fetched.Mirrors.CountFallback(row.DbKeyHash, row.MirrorBytes);
         return false;
     }
 
@@ -46,7 +45,7 @@ internal sealed class LargeRowAccess(ShardForExecution shard, Workspace workspac
         workspace.BeginTransaction();
         series.DeclareKeys(series.CommittedCount, workspace);
         List<ClaimedKey> keys =
-            [.. rows.Select(static row => new ClaimedKey(row.Partition, row.GateKey)), .. workspace.WantedKeys];
+            [.. rows.Select(static row => new ClaimedKey(row.Partition, row.DbKeyHash)), .. workspace.WantedKeys];
         DetectContention(waiter, keys);
         HomeRoute? known = HomeRoute.Better(series.Route, shard.Homes.Routes.Find(keys));
         return known is not null && (unmirrorable is null || known.IsPinned)

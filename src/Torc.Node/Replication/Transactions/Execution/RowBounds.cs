@@ -26,14 +26,14 @@ internal readonly record struct RowBounds(Version LowerBound, Version Watermark,
     public static bool MayRunOn(ShardForExecution shard, in RecordKey key)
     {
         ClusterMap map = shard.View.Map!;
-        ulong gateKey = Promises.GateKeyOf(key); // a hash of the database and the key
+        ulong dbKeyHash = Promises.DbKeyHashOf(key); // a hash of the database and the key
         // With several replicas, Paxos detects a conflict with a command that is running on the key. A single replica
         // does not use Paxos, so the transaction must not bypass that command.
-        bool isInUse = shard.KeyGate.HolderOf(gateKey) is not null && map.MembersOf(key.Partition).Length == 1;
+        bool isInUse = shard.KeyGate.HolderOf(dbKeyHash) is not null && map.MembersOf(key.Partition).Length == 1;
         // A database is fenced while its conflict policy is being changed.
         return shard.IsReplicaOf(key.Partition) && shard.IsInSync(key.Partition) && !map.IsFenced(key.Keyspace)
             // no unfinished batch of the older commit protocol has the key
-            && !isInUse && !shard.LegacyBatches.BlocksPromise(gateKey, RequestId.None);
+            && !isInUse && !shard.LegacyBatches.BlocksPromise(dbKeyHash, RequestId.None);
     }
 
     public static RowBounds Read(ref ByteReader from) =>

@@ -28,7 +28,7 @@ internal sealed class RowMirrors(ShardCore shard)
     /// </summary>
     private const int BytesPerFallback = 64 << 10;
 
-    private readonly Dictionary<ulong, Mirror> _byKey = []; // by gate key, a hash of the database and the key
+    private readonly Dictionary<ulong, Mirror> _byKey = []; // by a hash of the database and the key
 
     /// <summary>
     /// Whether the shard that stores a row can keep a mirror of it up to date. The row must be in memory, and not be
@@ -65,36 +65,36 @@ internal sealed class RowMirrors(ShardCore shard)
     }
 
     /// <summary>Records that a transaction has fallen back to holds because of a row that could be mirrored.</summary>
-    public void CountFallback(ulong gateKey, int rowBytes)
+    public void CountFallback(ulong dbKeyHash, int rowBytes)
     {
-        if (FindOrAdd(gateKey) is { } mirror && ++mirror.Fallbacks > 1 + (rowBytes / BytesPerFallback))
-            TryReserve(gateKey, rowBytes);
+        if (FindOrAdd(dbKeyHash) is { } mirror && ++mirror.Fallbacks > 1 + (rowBytes / BytesPerFallback))
+            TryReserve(dbKeyHash, rowBytes);
     }
 
     /// <summary>
     /// Reserves memory so that the key's next fetch creates a mirror. Returns false if there is no room.
     /// </summary>
-    public bool TryReserve(ulong gateKey, int rowBytes)
+    public bool TryReserve(ulong dbKeyHash, int rowBytes)
     {
-        if (FindOrAdd(gateKey) is not { } mirror || !HasRoom(mirror, rowBytes))
+        if (FindOrAdd(dbKeyHash) is not { } mirror || !HasRoom(mirror, rowBytes))
             return false;
         mirror.ReservedBytes = rowBytes;
         return true;
     }
 
     /// <summary>The position to fetch a key's row from, or null if the key is not mirrored.</summary>
-    public Position? PositionOf(ulong gateKey) =>
-        _byKey.GetValueOrDefault(gateKey) is { ReservedBytes: > 0 } mirror ? mirror.Position : null;
+    public Position? PositionOf(ulong dbKeyHash) =>
+        _byKey.GetValueOrDefault(dbKeyHash) is { ReservedBytes: > 0 } mirror ? mirror.Position : null;
 
     /// <summary>
     /// Applies an update and returns the row. Returns null, and drops the mirror, if the result does not match the
     /// original row.
     /// </summary>
-    public LargeRow? Update(ulong gateKey, Version version, ref ByteReader update)
+    public LargeRow? Update(ulong dbKeyHash, Version version, ref ByteReader update)
     {
         Position from = ReadPosition(ref update), to = ReadPosition(ref update);
         (ulong digest, uint checksum) = (update.ReadUInt64(), update.ReadUInt32());
-        if (!_byKey.Remove(gateKey, out Mirror? mirror) || update.Failed)
+        if (!_byKey.Remove(dbKeyHash, out Mirror? mirror) || update.Failed)
             return null;
         LargeRow? row = from == default ? Decode(version, update.TakeRest())
             : from == mirror.Position && TryApply(mirror.Row!, version, ref update) ? mirror.Row
@@ -106,23 +106,23 @@ internal sealed class RowMirrors(ShardCore shard)
             return null;
         (mirror.Row, mirror.Position, mirror.ReservedBytes) = (row, to, (int)row.Length);
         mirror.ExpiresMicros = shard.Deadline(IdleMs);
-        _byKey.Add(gateKey, mirror);
+        _byKey.Add(dbKeyHash, mirror);
         return row;
     }
 
     public void OnTick()
     {
-        foreach ((ulong gateKey, Mirror mirror) in _byKey)
+        foreach ((ulong dbKeyHash, Mirror mirror) in _byKey)
         {
             if (mirror.ExpiresMicros < shard.Now.MonotonicMicros)
-                _byKey.Remove(gateKey);
+                _byKey.Remove(dbKeyHash);
         }
     }
 
-    private Mirror? FindOrAdd(ulong gateKey)
+    private Mirror? FindOrAdd(ulong dbKeyHash)
     {
-        if (!_byKey.TryGetValue(gateKey, out Mirror? mirror) && _byKey.Count < CountMax)
-            _byKey[gateKey] = mirror = new Mirror();
+        if (!_byKey.TryGetValue(dbKeyHash, out Mirror? mirror) && _byKey.Count < CountMax)
+            _byKey[dbKeyHash] = mirror = new Mirror();
         mirror?.ExpiresMicros = shard.Deadline(IdleMs);
         return mirror;
     }

@@ -28,7 +28,7 @@ internal sealed class SingleKeyCommit(ShardForExecution shard, TransactionSeries
     public static CommandSpec Spec => new()
     {
         Name = Name,
-        Arity = ValueAt + LockedValue.StringCount,
+        Arity = ValueAt + TransactionValue.StringCount,
         Kind = CommandKind.ReadModifyWrite,
         Flags = CommandFlags.Internal | CommandFlags.Write | CommandFlags.DenyOutOfMemory,
         Traits = CommandTraits.MetadataOnly,
@@ -99,7 +99,7 @@ internal sealed class SingleKeyCommit(ShardForExecution shard, TransactionSeries
             context.Reply.Null(context.Request.Protocol);
             return;
         }
-        LockedValue.Read(arguments[ValueAt], arguments[ValueAt + 1]).WriteTo(ref context);
+        TransactionValue.Read(arguments[ValueAt], arguments[ValueAt + 1]).WriteTo(ref context);
         context.Reply.Ok();
     }
 }

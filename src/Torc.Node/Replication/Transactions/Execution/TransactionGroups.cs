@@ -10,8 +10,7 @@
 // A transaction that waits or was aborted claims its keys (KeyClaims), which makes newer transactions on all nodes wait
 // for it. It also gives the keys a route, so that later transactions on them all run at one shard, their home
 // (ShardHomes). After repeated aborts, or when it needs something that the shard does not have, it returns to its
-// owner, which runs it with holds (pessimistic reservations of its keys). A gate key is a hash of the database and the
-// key.
+// owner, which runs it with holds (pessimistic reservations of its keys).
 
 using Torc.Core.Maps;
 using Torc.Core.Replication;
@@ -298,7 +297,7 @@ internal sealed class TransactionGroups
             _bySeries[series].DryRunRows = missing;
 
         static ClaimedKey ClaimOf(TransactionRow row) =>
-            new((ushort)row.Partition, Request.GateKeyOf(row.StorageKeyspace, StableHash.Hash64(row.Key)));
+            new((ushort)row.Partition, Request.DbKeyHashOf(row.StorageKeyspace, StableHash.Hash64(row.Key)));
     }
 
     private void Seal()
@@ -364,8 +363,8 @@ internal sealed class TransactionGroups
         }
         else if (result.Outcome == BatchOutcome.Conflict)
         {
-            IEnumerable<ulong> refused = result.Refusals.Select(static refusal => refusal.Key.GateKey);
-            if (!refused.Intersect(keysOfFirst.Select(static key => key.GateKey)).Any())
+            IEnumerable<ulong> refused = result.Refusals.Select(static refusal => refusal.Key.DbKeyHash);
+            if (!refused.Intersect(keysOfFirst.Select(static key => key.DbKeyHash)).Any())
                 _sizeMax = Math.Max(1, _sizeMax / 2);
         }
     }
@@ -412,7 +411,7 @@ internal sealed class TransactionGroups
 
         static List<ClaimedKey> ClaimsOf(IEnumerable<BatchKey> keys) =>
         [
-            .. keys.Where(static key => !key.IsRequestRecord).Select(static key => new ClaimedKey(key.Partition, key.GateKey)),
+            .. keys.Where(static key => !key.IsRequestRecord).Select(static key => new ClaimedKey(key.Partition, key.DbKeyHash)),
         ];
     }
 

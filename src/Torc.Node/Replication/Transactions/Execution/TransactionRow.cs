@@ -75,13 +75,13 @@ internal sealed class TransactionRow : ITurnRow
     /// The version and digest of the row as it was read, which the replicas check at commit. Null below cluster level
     /// (feature version) 7, and on a key's only replica.
     /// </summary>
-    public RowBase? Base { get; set; }
+    public RowReadState? Base { get; set; }
 
     /// <summary>
     /// Records the changes for change feeds, or null if none covers the key. For a hold, it must be set before the row
     /// arrives.
     /// </summary>
-    public RowCapture? FeedCapture { get; set; }
+    public RowFeedCapture? FeedCapture { get; set; }
 
     /// <summary>The request ID and reply that the commit has to record in the row, if any.</summary>
     public byte[]? NewRequestRecord { get; set; }
@@ -228,12 +228,12 @@ internal sealed class TransactionRow : ITurnRow
         int strings = reader.ArrayHeader();
         _readBytes = (int)reader.BulkNumber();
         LengthWhenRead = _readBytes;
-        SetOriginal(LockedValue.Read(reader.Bulk(), reader.Bulk()));
+        SetOriginal(TransactionValue.Read(reader.Bulk(), reader.Bulk()));
         Version = new Version(reader.BulkNumber(), reader.BulkNumber());
         _commitVersion = new Version(reader.BulkNumber(), reader.BulkNumber());
         _isOnQuorum = reader.BulkNumber() != 0 || (!Version.IsNone && Version == _rewritten);
         // Eight strings are always present, and these two are optional (see HoldCommands.WriteReply).
-        Base = strings > 8 ? RowBase.Decode(reader.Bulk(), _commitVersion) : null;
+        Base = strings > 8 ? RowReadState.Decode(reader.Bulk(), _commitVersion) : null;
         FeedCapture?.Expired = strings > 9 ? CapturedChange.Decode(reader.Bulk())[0] : null;
         IsHeld = true;
         Undo();
@@ -301,7 +301,7 @@ internal sealed class TransactionRow : ITurnRow
     public void FreeValue()
     {
         Check.That(!IsHeld);
-        SetOriginal(default(LockedValue));
+        SetOriginal(default(TransactionValue));
         Version = Version.None;
         Undo();
         _bytes.ClearAndTrim(RetainedBytesMax);
@@ -335,7 +335,7 @@ internal sealed class TransactionRow : ITurnRow
     }
 
     /// <summary>Replaces the key's value, or deletes the key.</summary>
-    public void Replace(in LockedValue value)
+    public void Replace(in TransactionValue value)
     {
         EndDraft();
         _bytes.Clear();
@@ -396,7 +396,7 @@ internal sealed class TransactionRow : ITurnRow
     /// <summary>The key's entry in a write batch. The draft must have ended.</summary>
     public BatchKey ToBatchKey(long wallMs, ByteWriter scratch)
     {
-        RowBase read = Base!.Value;
+        RowReadState read = Base!.Value;
         if (!IsToBeWritten)
         {
             var unchanged = new BatchEntry(StorageKeyspace, Key.ToArray(), read.ReadVersion, []);
@@ -406,7 +406,7 @@ internal sealed class TransactionRow : ITurnRow
                 CountsAsAccess = IsAccessed,
             };
         }
-        LockedValue value = ValueAt(wallMs);
+        TransactionValue value = ValueAt(wallMs);
         _delta.Clear();
         bool isRow = RowView.TryDecode(value.WriteRow(_delta, _commitVersion), _delta.Written, out RowView row);
         Check.That(isRow);
@@ -430,7 +430,7 @@ internal sealed class TransactionRow : ITurnRow
     /// Returns the request IDs for rewriting an unchanged row, plus a marker that says that the value is the same. A
     /// rewrite that drops expired data does change the key, so it gets no marker.
     /// </summary>
-    private byte[] RequestIdsOfRewrite(in RowBase read, long wallMs)
+    private byte[] RequestIdsOfRewrite(in RowReadState read, long wallMs)
     {
         if (Version.IsNone || Expirations.HasExpiredData(Head, wallMs))
             return read.RequestIds;
@@ -440,8 +440,8 @@ internal sealed class TransactionRow : ITurnRow
         return marked.Written.ToArray();
     }
 
-    public LockedValue ValueAt(long wallMs) =>
-        _isPatch ? LockedValue.OfPatch(Head, Version, wallMs) : LockedValue.Of(Head, wallMs);
+    public TransactionValue ValueAt(long wallMs) =>
+        _isPatch ? TransactionValue.OfPatch(Head, Version, wallMs) : TransactionValue.Of(Head, wallMs);
 
     /// <summary>Whether committing the row removes an expired value whose expiry no command has reported.</summary>
     public bool RemovesExpiredAt(long wallMs) =>
@@ -450,14 +450,14 @@ internal sealed class TransactionRow : ITurnRow
     /// <summary>
     /// Like <see cref="ValueAt"/>, but applies the patch to the fetched row and returns the entire value.
     /// </summary>
-    public LockedValue FullValueAt(long wallMs)
+    public TransactionValue FullValueAt(long wallMs)
     {
-        LockedValue value = ValueAt(wallMs);
+        TransactionValue value = ValueAt(wallMs);
         if (!value.IsPatch)
             return value;
         using var whole = new ByteWriter(_value.Length);
         ValuePatch.Apply(_kind, _value, value.Value, whole);
-        return new LockedValue(_kind, whole.Written.ToArray(), value.DeadlineMs);
+        return new TransactionValue(_kind, whole.Written.ToArray(), value.DeadlineMs);
     }
 
     /// <summary>
@@ -666,7 +666,7 @@ internal sealed class TransactionRow : ITurnRow
             row = _isPatch ? RowView.Absent : Head;
     }
 
-    private void SetOriginal(in LockedValue value)
+    private void SetOriginal(in TransactionValue value)
     {
         (_kind, _value, _deadlineMs, _attributes) = (value.Kind, value.Value.ToArray(), value.DeadlineMs, value.Attributes);
         _wasExpired = value.IsExpired;

@@ -67,18 +67,18 @@ internal sealed class TurnLog(ShardForExecution shard) : IResumable
     public void Load(IDisk disk)
     {
         List<BatchKey> logged = ReadKeys(shard.Store, disk);
-        _keyHashes.AddRange(logged.Select(static key => key.GateKey));
+        _keyHashes.AddRange(logged.Select(static key => key.DbKeyHash));
         if (Unwritten(logged, shard.Store, disk, shard.GcWatermarks) is { Count: > 0 } keys)
             Finish([.. keys]);
     }
 
     /// <summary>Whether the current record contains a key, given the hash of its database and name.</summary>
-    public bool Contains(ulong gateKey)
+    public bool Contains(ulong dbKeyHash)
     {
         if (!_isSorted)
             _keyHashes.Sort();
         _isSorted = true;
-        return _keyHashes.BinarySearch(gateKey) >= 0;
+        return _keyHashes.BinarySearch(dbKeyHash) >= 0;
     }
 
     /// <summary>Returns the missing writes of a log's last transaction. Reads the disk synchronously.</summary>
@@ -164,7 +164,7 @@ internal sealed class TurnLog(ShardForExecution shard) : IResumable
 
     private bool TryWrite(ITurnRow row)
     {
-        LockedValue value = row.ValueAt(shard.Now.WallMs);
+        TransactionValue value = row.ValueAt(shard.Now.WallMs);
         if (value.IsPatch)
             return EntryOf(row).Apply(shard.ForCommits, (ushort)row.Partition, null, isReplicated: false).Outcome
                 == ApplyOutcome.Applied;
@@ -183,7 +183,7 @@ internal sealed class TurnLog(ShardForExecution shard) : IResumable
             ITurnRow row = rows[index];
             _record.WriteUInt16((ushort)row.Partition);
             EntryList.WriteHeader(_record, RequestIdOf(row), entries: 1);
-            LockedValue value = row.ValueAt(shard.Now.WallMs);
+            TransactionValue value = row.ValueAt(shard.Now.WallMs);
             EntryList.WriteEntry(
                 _record, row.Keyspace, row.Stamp, row.Key, Encode(value, row.Stamp).Encoded, value.Base);
         }
@@ -193,7 +193,7 @@ internal sealed class TurnLog(ShardForExecution shard) : IResumable
         _keyHashes.Clear();
         _isSorted = false;
         for (int index = 0; index < rows.Count; index++)
-            _keyHashes.Add(Request.GateKeyOf(rows[index].Keyspace, StableHash.Hash64(rows[index].Key)));
+            _keyHashes.Add(Request.DbKeyHashOf(rows[index].Keyspace, StableHash.Hash64(rows[index].Key)));
         return true;
     }
 
@@ -217,7 +217,7 @@ internal sealed class TurnLog(ShardForExecution shard) : IResumable
         _isReading = false;
     }
 
-    private RowView Encode(scoped in LockedValue value, Version stamp)
+    private RowView Encode(scoped in TransactionValue value, Version stamp)
     {
         shard.ScratchRow.Clear();
         value.WriteRow(shard.ScratchRow, stamp);

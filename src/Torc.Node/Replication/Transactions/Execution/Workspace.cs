@@ -35,7 +35,7 @@ internal enum Obstacle
 /// <summary>
 /// Working copies (drafts) of a shard's rows and of rows fetched from other shards. A group of transactions runs on
 /// them within a single turn, that is, without releasing the shard's lock. A claim reserves a contended key for older
-/// work. A gate key is a hash of the database and the key.
+/// work.
 /// </summary>
 /// <remarks>
 /// A large row is edited in place and restored afterward, so nothing else may use the shard between the first
@@ -170,11 +170,11 @@ internal sealed class Workspace(ShardForExecution shard, FetchedRows fetched)
     /// <summary>Checks that a key is free, so that a transaction that has to wait does not run in vain.</summary>
     public void Declare(byte keyspace, ReadOnlySpan<byte> key)
     {
-        ulong hash = StableHash.Hash64(key), gateKey = Request.GateKeyOf(keyspace, hash);
-        if (_byKey.ContainsKey(gateKey) && (IsReading || !_sharedKeys.Contains(gateKey)))
+        ulong hash = StableHash.Hash64(key), dbKeyHash = Request.DbKeyHashOf(keyspace, hash);
+        if (_byKey.ContainsKey(dbKeyHash) && (IsReading || !_sharedKeys.Contains(dbKeyHash)))
             return;
         var record = new RecordKey(keyspace, PartitionOf(key), hash, key);
-        AddWantedKey(record, gateKey, Locate(record, gateKey, allowsDryRun: false));
+        AddWantedKey(record, dbKeyHash, Locate(record, dbKeyHash, allowsDryRun: false));
     }
 
     /// <summary>
@@ -188,7 +188,7 @@ internal sealed class Workspace(ShardForExecution shard, FetchedRows fetched)
         // An earlier read in this group may have loaded the row under another batch's read lock. This transaction may
         // write the key, so it has to check the lock again.
         bool wasShared = !IsReading && _sharedKeys.Count > 0
-            && _sharedKeys.Contains(Request.GateKeyOf(keyspace, StableHash.Hash64(key)));
+            && _sharedKeys.Contains(Request.DbKeyHashOf(keyspace, StableHash.Hash64(key)));
         if (wasShared)
             Declare(keyspace, key);
         TransactionRow? row = _last?.HasKey(keyspace, key) == true ? _last : FindAmongFew(keyspace, key);
@@ -245,7 +245,7 @@ internal sealed class Workspace(ShardForExecution shard, FetchedRows fetched)
         foreach (TransactionRow row in CollectionsMarshal.AsSpan(_rows)[_rowsBefore..])
         {
             if (_rowsBefore > 0)
-                _byKey.Remove(Request.GateKeyOf(row.StorageKeyspace, StableHash.Hash64(row.Key)));
+                _byKey.Remove(Request.DbKeyHashOf(row.StorageKeyspace, StableHash.Hash64(row.Key)));
             row.EndDraft();
             row.Return();
         }
@@ -295,20 +295,20 @@ internal sealed class Workspace(ShardForExecution shard, FetchedRows fetched)
 
     private TransactionRow? FindOrLoad(byte keyspace, ReadOnlySpan<byte> name)
     {
-        ulong hash = StableHash.Hash64(name), gateKey = Request.GateKeyOf(keyspace, hash);
-        if (_byKey.TryGetValue(gateKey, out TransactionRow? row))
+        ulong hash = StableHash.Hash64(name), dbKeyHash = Request.DbKeyHashOf(keyspace, hash);
+        if (_byKey.TryGetValue(dbKeyHash, out TransactionRow? row))
             return row.HasKey(keyspace, name) ? row : null;
         var key = new RecordKey(keyspace, PartitionOf(name), hash, name);
-        FetchedRow? copy = Locate(key, gateKey, AllowsDryRun);
+        FetchedRow? copy = Locate(key, dbKeyHash, AllowsDryRun);
         if (Obstacle != Obstacle.None)
-            AddWantedKey(key, gateKey, copy);
+            AddWantedKey(key, dbKeyHash, copy);
         if (Obstacle != Obstacle.None || Load(key, copy) is not { } loaded)
             return null;
-        _hasAwaitedKey |= shard.AwaitedKeys.Has(gateKey) && shard.View.Map!.ReplicasPerPartition == 1;
+        _hasAwaitedKey |= shard.AwaitedKeys.Has(dbKeyHash) && shard.View.Map!.ReplicasPerPartition == 1;
         _loadedBytes += loaded.Bytes;
         loaded.Number = _rows.Count;
         _rows.Add(loaded);
-        _byKey.Add(gateKey, loaded);
+        _byKey.Add(dbKeyHash, loaded);
         return loaded;
     }
 
@@ -316,18 +316,18 @@ internal sealed class Workspace(ShardForExecution shard, FetchedRows fetched)
     /// Adds a key to those that the transaction will claim if it has to wait. A reader claims a key only if a writer is
     /// in its way. Otherwise readers would wait for each other's claims, and would never share the key again.
     /// </summary>
-    private void AddWantedKey(in RecordKey key, ulong gateKey, FetchedRow? copy)
+    private void AddWantedKey(in RecordKey key, ulong dbKeyHash, FetchedRow? copy)
     {
         const Claimants writers = Claimants.Hold | Claimants.Writes;
-        if (!IsReading || copy?.State == FetchState.Busy || shard.Locks.ExclusiveHolderOf(gateKey) is not null
-            || shard.Commits.Claims.HasOlder(gateKey, Priority, writers, writers))
-            WantedKeys.Add(new ClaimedKey(key.Partition, gateKey));
+        if (!IsReading || copy?.State == FetchState.Busy || shard.Locks.ExclusiveHolderOf(dbKeyHash) is not null
+            || shard.Commits.Claims.HasOlder(dbKeyHash, Priority, writers, writers))
+            WantedKeys.Add(new ClaimedKey(key.Partition, dbKeyHash));
     }
 
     /// <summary>
     /// Records any obstacle to using a key, and returns the key's copy if this shard does not store it.
     /// </summary>
-    private FetchedRow? Locate(in RecordKey key, ulong gateKey, bool allowsDryRun)
+    private FetchedRow? Locate(in RecordKey key, ulong dbKeyHash, bool allowsDryRun)
     {
         ClusterMap map = shard.View.Map!;
         KeyspacePolicy policy = map.PolicyAt(key.Keyspace);
@@ -335,19 +335,19 @@ internal sealed class Workspace(ShardForExecution shard, FetchedRows fetched)
         bool isSupported = IsOnlyReplica
             ? isHere && policy != KeyspacePolicy.Siblings && map.MembersOf(key.Partition).Length == 1
             : policy is KeyspacePolicy.Lww or KeyspacePolicy.ActiveActive;
-        Obstacle contention = isSupported ? ContentionOn(gateKey) : Obstacle.NeedsHolds;
+        Obstacle contention = isSupported ? ContentionOn(dbKeyHash) : Obstacle.NeedsHolds;
         NoteObstacle(contention);
         if (key.Keyspace == KeyspaceSettings.OutboxId && !IsFeedRelay && shard.FeedRelays.Outboxes.MustDelay(key))
             NoteObstacle(Obstacle.Queued);
-        if (IsOnlyReplica && isSupported && shard.KeyGate.HolderOf(gateKey) is HoldOperation)
+        if (IsOnlyReplica && isSupported && shard.KeyGate.HolderOf(dbKeyHash) is HoldOperation)
             HeldKey ??= key.Key.ToArray();
         IsContendedHere |= isHere && contention == Obstacle.Contended;
         if (contention == Obstacle.Contended)
-            ContendedKeys.Add(new ClaimedKey(key.Partition, gateKey));
-        return isHere || !isSupported ? null : LocateCopy(key, gateKey, allowsDryRun);
+            ContendedKeys.Add(new ClaimedKey(key.Partition, dbKeyHash));
+        return isHere || !isSupported ? null : LocateCopy(key, dbKeyHash, allowsDryRun);
     }
 
-    private FetchedRow? LocateCopy(in RecordKey key, ulong gateKey, bool allowsDryRun)
+    private FetchedRow? LocateCopy(in RecordKey key, ulong dbKeyHash, bool allowsDryRun)
     {
         // The transaction has to wait anyway. Do not copy a row from another shard of this node yet, because that copy
         // is made instantly, and would be outdated after the wait.
@@ -367,7 +367,7 @@ internal sealed class Workspace(ShardForExecution shard, FetchedRows fetched)
         else if (copy?.State == FetchState.TooLarge && !shard.IsReplicaOf(key.Partition))
             LargeRows.Add(copy);
         if (copy?.State == FetchState.Busy)
-            ContendedKeys.Add(new ClaimedKey(key.Partition, gateKey));
+            ContendedKeys.Add(new ClaimedKey(key.Partition, dbKeyHash));
         return copy;
     }
 
@@ -383,7 +383,7 @@ internal sealed class Workspace(ShardForExecution shard, FetchedRows fetched)
         // The row is on disk. Load it through a fetch request to this shard.
         if (outcome == FindOutcome.Cold && !IsOnlyReplica)
         {
-            FetchedRow? cold = LocateCopy(key, Promises.GateKeyOf(key), AllowsDryRun);
+            FetchedRow? cold = LocateCopy(key, Promises.DbKeyHashOf(key), AllowsDryRun);
             return cold is not null && Obstacle == Obstacle.None ? Draft(key, cold.View(), cold.Bounds) : null;
         }
         if (outcome is not (FindOutcome.Found or FindOutcome.NotFound) || found.LacksValue || !found.IsLoaded)
@@ -404,34 +404,34 @@ internal sealed class Workspace(ShardForExecution shard, FetchedRows fetched)
             // Two shards of one node can issue the same timestamp, so the version also names this shard.
             stamp = stamp with { ActorValue = stamp.Actor.OfShard(shard.Index).Value };
         row.Read(found, isLive, stamp, bounds.Absence);
-        row.FeedCapture = RowCapture.Of(shard.View.Map!.Feeds, key.Keyspace, key.Key);
+        row.FeedCapture = RowFeedCapture.Of(shard.View.Map!.Feeds, key.Keyspace, key.Key);
         if (row.FeedCapture is not null && !isLive && found.HasValue)
-            row.FeedCapture.Expired = RowCapture.DescribeExpiredRow(shard.ForFeeds, found);
+            row.FeedCapture.Expired = RowFeedCapture.DescribeExpiredRow(shard.ForFeeds, found);
         if (!IsOnlyReplica)
-            row.Base = RowBase.FromSingleReplica(shard, key, found, isLive, bounds.Watermark);
+            row.Base = RowReadState.FromSingleReplica(shard, key, found, isLive, bounds.Watermark);
         return row;
     }
 
-    private Obstacle ContentionOn(ulong gateKey)
+    private Obstacle ContentionOn(ulong dbKeyHash)
     {
         if (!IsOnlyReplica)
-            shard.Commits.WriteClaims.ClaimForRunningWrites(gateKey);
+            shard.Commits.WriteClaims.ClaimForRunningWrites(dbKeyHash);
         if (shard.Commits.IsIdle)
             return Obstacle.None;
         KeyClaims claims = shard.Commits.Claims;
-        PreparedPart? holder = shard.Locks.HolderOf(gateKey);
-        if (holder is not null && IsReading && shard.Locks.ExclusiveHolderOf(gateKey) is null)
+        PreparedPart? holder = shard.Locks.HolderOf(dbKeyHash);
+        if (holder is not null && IsReading && shard.Locks.ExclusiveHolderOf(dbKeyHash) is null)
         {
-            _sharedKeys.Add(gateKey);
+            _sharedKeys.Add(dbKeyHash);
             holder = null;
         }
-        if (IgnoresReadLocks && !IsOnlyReplica && shard.Locks.ExclusiveHolderOf(gateKey) is null)
+        if (IgnoresReadLocks && !IsOnlyReplica && shard.Locks.ExclusiveHolderOf(dbKeyHash) is null)
             holder = null;
         holder?.IsContended = true;
         if ((holder is not null && (holder.Batch.Node, holder.Batch.Shard) != (shard.View.Self, shard.Index))
-            || claims.HasOlder(gateKey, Priority, own: Claimants.Hold | Claimants.Writes))
+            || claims.HasOlder(dbKeyHash, Priority, own: Claimants.Hold | Claimants.Writes))
             return Obstacle.Contended;
-        bool isQueued = holder is not null || claims.HasOlder(gateKey, Priority, Claimants.Optimistic);
+        bool isQueued = holder is not null || claims.HasOlder(dbKeyHash, Priority, Claimants.Optimistic);
         return isQueued ? Obstacle.Queued : Obstacle.None;
     }
 }

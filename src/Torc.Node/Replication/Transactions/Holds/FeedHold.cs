@@ -15,15 +15,15 @@ namespace Torc.Node.Replication.Transactions.Holds;
 internal struct FeedHold
 {
     /// <summary>The ID of the request that the transaction checks for an earlier attempt, if any.</summary>
-    public RequestId Sought { get; set; }
+    public RequestId RequestIdToCheck { get; set; }
 
     /// <summary>
     /// The reply of that earlier attempt, if a replica still remembers it although the row has been overwritten.
     /// </summary>
-    public byte[]? SoughtReply { get; set; }
+    public byte[]? EarlierReply { get; set; }
 
     /// <summary>Whether the replicas still have to be asked about the sought request.</summary>
-    public readonly bool IsSeeking => !Sought.IsNone && SoughtReply is null;
+    public readonly bool NeedsRetryCheck => !RequestIdToCheck.IsNone && EarlierReply is null;
 
     /// <summary>
     /// Whether the key is an outbox, the row with a feed's pending entries. It is sent in full even if it is large, so
@@ -33,15 +33,15 @@ internal struct FeedHold
 
     /// <summary>Returns the value for the transaction. If a feed covers the key, it includes expired fields.</summary>
     /// <param name="expired">The encoded expiry to report, if a feed covers the key and all of it has expired.</param>
-    public static LockedValue ValueToSend(HoldOperation hold, scoped in RowView row, out byte[]? expired)
+    public static TransactionValue ValueToSend(HoldOperation hold, scoped in RowView row, out byte[]? expired)
     {
         bool isCovered = hold.Map.Feeds.Covers(hold.Request.Keyspace, hold.Request.Key);
         expired = null;
         if (!row.IsFullyExpired(hold.Shard.Now.WallMs))
-            return isCovered && row.HasFieldExpiries ? new LockedValue(row.Kind, row.Value, row.ExpiryMs) : hold.Value;
+            return isCovered && row.HasFieldExpiries ? new TransactionValue(row.Kind, row.Value, row.ExpiryMs) : hold.Value;
         if (isCovered)
-            expired = CapturedChange.Encode([RowCapture.DescribeExpiredRow(hold.Shard.ForFeeds, row)]);
-        return LockedValue.Expired;
+            expired = CapturedChange.Encode([RowFeedCapture.DescribeExpiredRow(hold.Shard.ForFeeds, row)]);
+        return TransactionValue.Expired;
     }
 
     /// <summary>
@@ -49,16 +49,16 @@ internal struct FeedHold
     /// row. Otherwise returns no bytes. A row normally records both, but loses them when it is overwritten or its
     /// tombstone is collected.
     /// </summary>
-    public readonly byte[] RecordOfSought(HoldOperation hold, in RowView row)
+    public readonly byte[] EncodeEarlierAttempt(HoldOperation hold, in RowView row)
     {
         byte[]? recorded =
-            hold.Shard.ReplacedRequests.TryFind(hold.RecordKey, row, Sought, out byte[] own) ? own : SoughtReply;
+            hold.Shard.ReplacedRequests.TryFind(hold.RecordKey, row, RequestIdToCheck, out byte[] own) ? own : EarlierReply;
         if (recorded is null)
             return [];
         // Pass the reply on only if its write is known to be committed. That is true of a transaction, but a single-key
         // write from before the feed existed may never have reached a quorum. Only the latter prefixes its recorded
         // reply with a version, which ReplyOf strips, so equal lengths identify a transaction.
         bool isCommitted = hold.Replicas.Length == 1 || RecordedReply.ReplyOf(recorded).Length == recorded.Length;
-        return AppliedRequests.Encode(Sought, hold.Shard.Now.WallMs, isCommitted ? recorded : []);
+        return AppliedRequests.Encode(RequestIdToCheck, hold.Shard.Now.WallMs, isCommitted ? recorded : []);
     }
 }

@@ -6,8 +6,7 @@ namespace Torc.Node.Replication.Transactions.Holds;
 /// <summary>
 /// The claim of a <see cref="HoldOperation"/>. A hold reserves a key for a transaction, but blocks only the requests
 /// that pass through the key's coordinator. Under contention it therefore also claims the key, which makes newer
-/// optimistic transactions and plain writes on the other replicas wait. A gate key is a hash of the database and the
-/// key.
+/// optimistic transactions and plain writes on the other replicas wait.
 /// </summary>
 internal sealed class HoldClaim(ShardForHolds shard)
 {
@@ -30,9 +29,9 @@ internal sealed class HoldClaim(ShardForHolds shard)
     {
         if (_priority.IsNone)
         {
-            _key = new ClaimedKey(request.Partition, request.GateKey);
+            _key = new ClaimedKey(request.Partition, request.DbKeyHash);
             _priority = shard.Clock.Stamp(shard.Now, Version.None);
-            _yieldsUntilMicros = shard.Deadline(shard.View.AddSiteRoundTrips(YieldMsMax, 2));
+            _yieldsUntilMicros = shard.Deadline(shard.View.AddWanRoundTrips(YieldMsMax, 2));
         }
         shard.Commits.Claims.Add(_key, Claimants.Hold, _priority);
     }
@@ -43,12 +42,12 @@ internal sealed class HoldClaim(ShardForHolds shard)
     public bool MustYield(Request request, ulong holdId)
     {
         KeyClaims claims = shard.Commits.Claims;
-        if ((holdId & IsRetry) == 0 && !claims.IsClaimed(request.GateKey))
+        if ((holdId & IsRetry) == 0 && !claims.IsClaimed(request.DbKeyHash))
             return false;
         ClaimOrRenew(request);
         // Yield to this shard's optimistic transactions, and to all other shards' claims except those of WATCH.
         bool yields = (holdId & HoldsOtherKeys) == 0 && shard.Now.MonotonicMicros < _yieldsUntilMicros
-            && claims.HasOlder(_key.GateKey, _priority, own: Claimants.Optimistic, others: ~Claimants.Watch);
+            && claims.HasOlder(_key.DbKeyHash, _priority, own: Claimants.Optimistic, others: ~Claimants.Watch);
         shard.Locks.HasParkedWaiters |= yields;
         return yields;
     }

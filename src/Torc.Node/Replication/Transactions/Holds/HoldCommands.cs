@@ -64,7 +64,7 @@ internal static class HoldCommands
 
     /// <summary>
     /// The option, from cluster level 9, for a transaction that will not read the value. The reply may then have only
-    /// the value's header (<see cref="LockedValue.HeaderOf"/>).
+    /// the value's header (<see cref="TransactionValue.HeaderOf"/>).
     /// </summary>
     public static ReadOnlySpan<byte> NoValue => "novalue"u8;
 
@@ -164,12 +164,12 @@ internal static class HoldCommands
     }
 
     /// <summary>
-    /// Writes the reply to a hold request. From cluster level 7 it ends with the encoded <see cref="RowBase"/>, by
+    /// Writes the reply to a hold request. From cluster level 7 it ends with the encoded <see cref="RowReadState"/>, by
     /// which the commit checks that the row is unchanged. If a change feed covers the key and the key has expired, a
     /// description of that expiry for the feed follows.
     /// </summary>
     public static void WriteReply(
-        ByteWriter reply, in RowView row, in LockedValue value, Version newVersion, bool isOnQuorum, byte[]? rowBase,
+        ByteWriter reply, in RowView row, in TransactionValue value, Version newVersion, bool isOnQuorum, byte[]? rowBase,
         byte[]? expired)
     {
         // Eight strings are always present: the length, two each for the value and both versions, and the quorum flag.

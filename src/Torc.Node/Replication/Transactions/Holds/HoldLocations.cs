@@ -83,5 +83,5 @@ internal sealed class HoldLocations(ShardForHolds shard)
     }
 
     /// <summary>Identifies a hold by the hash of its database and key, and by its ID.</summary>
-    private static (ulong, ulong) IdOf(Request request) => (request.GateKey, HoldCommands.HoldIdOf(request));
+    private static (ulong, ulong) IdOf(Request request) => (request.DbKeyHash, HoldCommands.HoldIdOf(request));
 }

@@ -23,7 +23,7 @@ namespace Torc.Node.Replication.Transactions.Holds;
 /// row from a quorum, whose replicas promise to reject older writes, and returns it. The transaction's commit is the
 /// write. Until then, this coordinator lets nothing else read or write the key. A write through another coordinator
 /// preempts the promise. Under contention the hold also claims the key, which makes newer work on other replicas wait.
-/// The key gate is the shard's queue of operations per key, indexed by gate key (a hash of the database and the key).
+/// The key gate is the shard's queue of operations per key, indexed by a hash of the database and the key.
 /// </summary>
 internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperation(shard.ForPaxos)
 {
@@ -93,7 +93,7 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
     /// which the replicas look up. Otherwise it is the hold request's own ID. Replicas delay reads of keys in an
     /// unfinished write batch, unless that ID shows that the hold is recovering the batch.
     /// </summary>
-    protected override RequestId PromiseRequestId => _feed.IsSeeking ? _feed.Sought : Request.RequestId;
+    protected override RequestId PromiseRequestId => _feed.NeedsRetryCheck ? _feed.RequestIdToCheck : Request.RequestId;
 
     /// <summary>
     /// The row that was read, without its elements if it is large or the transaction needs no value. The view is valid
@@ -109,7 +109,7 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
     }
 
     /// <summary>The key's value, in the form that is sent to the transaction.</summary>
-    public LockedValue Value => _isLarge ? LockedValue.Unchanged(Row, Shard.Now.WallMs) : LockedValue.Of(Row, Shard.Now.WallMs);
+    public TransactionValue Value => _isLarge ? TransactionValue.Unchanged(Row, Shard.Now.WallMs) : TransactionValue.Of(Row, Shard.Now.WallMs);
 
     /// <summary>
     /// Commits a write to a held key. Returns false if the hold is lost and an earlier attempt may have been applied,
@@ -167,7 +167,7 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
 
     public static void Release(ShardForHolds shard, Request request)
     {
-        HoldOperation? held = Find(shard, request) ?? shard.BlockedClients.Find(request.GateKey, HoldCommands.HoldIdOf(request));
+        HoldOperation? held = Find(shard, request) ?? shard.BlockedClients.Find(request.DbKeyHash, HoldCommands.HoldIdOf(request));
         if (held is not null)
         {
             held.GiveUp();
@@ -175,14 +175,14 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
         }
         else
         {
-            shard.BlockedClients.Cancel(request.GateKey, HoldCommands.HoldIdOf(request));
+            shard.BlockedClients.Cancel(request.DbKeyHash, HoldCommands.HoldIdOf(request));
         }
         shard.Replies.Send(request, "+OK\r\n"u8, refused: false);
     }
 
     /// <summary>Returns the hold with the given ID if it currently holds the key, otherwise null.</summary>
-    public static HoldOperation? Find(ShardForHolds shard, ulong gateKey, ulong holdId) =>
-        shard.KeyGate.HolderOf(gateKey) is HoldOperation { _state: State.Locked } held && held.HoldId == holdId ? held : null;
+    public static HoldOperation? Find(ShardForHolds shard, ulong dbKeyHash, ulong holdId) =>
+        shard.KeyGate.HolderOf(dbKeyHash) is HoldOperation { _state: State.Locked } held && held.HoldId == holdId ? held : null;
 
     /// <summary>Returns the error if the replicas cannot accept a write batch now, otherwise null.</summary>
     public string? RefusalOf(Request commit)
@@ -197,7 +197,7 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
     /// <summary>Builds this key's entry for a write batch, and transfers the hold to that batch.</summary>
     /// <param name="commit">The request that commits the batch.</param>
     /// <param name="value">The new value. A value of kind None deletes the key.</param>
-    public BatchEntry Join(Request commit, in LockedValue value)
+    public BatchEntry Join(Request commit, in TransactionValue value)
     {
         _state = State.InBatch;
         DeadlineMicros = long.MaxValue;
@@ -252,7 +252,7 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
         _sinceMicros = Shard.Now.MonotonicMicros;
         _stamp = Version.None;
         _isAwaiting = false;
-        _feed.SoughtReply = null;
+        _feed.EarlierReply = null;
     }
 
     protected override void OnStart()
@@ -262,12 +262,12 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
         HoldId = HoldCommands.HoldIdOf(Request);
         _isFromPeer = Request.Session is null;
         _origin = Request.OriginNode;
-        _feed.Sought = HoldCommands.RequestIdToCheckOf(Request);
+        _feed.RequestIdToCheck = HoldCommands.RequestIdToCheckOf(Request);
         _awaited = AwaitedRow.Of(Request.Arguments);
         if (!_isAwaiting && _awaited.Kind != RowKind.None)
         {
             _isAwaiting = true;
-            Shard.AwaitedKeys.Add(GateKey); // register before reading, so that no later write is missed
+            Shard.AwaitedKeys.Add(DbKeyHash); // register before reading, so that no later write is missed
         }
         if (_claim.MustYield(Request, HoldId))
             Park(null);
@@ -285,12 +285,12 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
 
     public override void OnAlreadyApplied(ReadOnlySpan<byte> answer)
     {
-        if (_feed.Sought.IsNone)
+        if (_feed.RequestIdToCheck.IsNone)
         {
             base.OnAlreadyApplied(answer);
             return;
         }
-        _feed.SoughtReply = answer.ToArray();
+        _feed.EarlierReply = answer.ToArray();
         base.OnPreempted(Version.None); // repeats the quorum read, this time without looking up the request ID
     }
 
@@ -300,7 +300,7 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
     {
         if (_state == State.Committing)
             base.OnReady(row, stamp);
-        else if (Shard.BlockedClients.IsCancelled(GateKey, HoldId))
+        else if (Shard.BlockedClients.IsCancelled(DbKeyHash, HoldId))
             GiveUp();
         else if (_awaited.IsMetBy(row, row.IsLive(Shard.Now.WallMs)))
             Grant(row, stamp);
@@ -336,25 +336,25 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
             && Shard.ChosenVersions.MayShowToTransaction(this, row);
         // If the replicas disagree, the row may have to be written back, which requires its value.
         bool omitsValue = HoldCommands.IsNoValue(holdRequest) && isAgreed && Request.Policy == KeyspacePolicy.Lww
-            && LockedValue.HasUsableHeader(row, Shard.Now.WallMs);
+            && TransactionValue.HasUsableHeader(row, Shard.Now.WallMs);
         _version = omitsValue
-            ? LockedValue.HeaderOf(row).WriteRow(_row, row.MaxVersion)
+            ? TransactionValue.HeaderOf(row).WriteRow(_row, row.MaxVersion)
             : RowWriter.Copy(_row, _isLarge ? row.WithoutElements : row);
-        LockedValue value = FeedHold.ValueToSend(this, row, out byte[]? expired);
+        TransactionValue value = FeedHold.ValueToSend(this, row, out byte[]? expired);
         if (value.Kind == RowKind.None && Map.Level >= ClusterLevel.MissingKeyVersions)
         {
             byte[] absence = Shard.AbsenceOf(Request.Keyspace, Request.Partition, row).Encode();
-            value = new LockedValue(RowKind.None, absence, value.DeadlineMs);
+            value = new TransactionValue(RowKind.None, absence, value.DeadlineMs);
         }
         Version promised = Replicas.Length > 1 ? stamp : Version.None;
         byte[]? rowBase = Map.Level >= ClusterLevel.AtomicCommits
-            ? RowBase.Encode(Shard.ForExecution, RecordKey, row, promised)
+            ? RowReadState.Encode(Shard.ForExecution, RecordKey, row, promised)
             : null;
-        if (!_feed.Sought.IsNone)
-            rowBase = [.. rowBase!, .. _feed.RecordOfSought(this, row)];
+        if (!_feed.RequestIdToCheck.IsNone)
+            rowBase = [.. rowBase!, .. _feed.EncodeEarlierAttempt(this, row)];
         HoldCommands.WriteReply(Shard.Replies.Begin(holdRequest), row, value, stamp, isAgreed, rowBase, expired);
         Shard.Replies.End(holdRequest);
-        RememberLogDependency();
+        DelayReplyUntilDurable();
     }
 
     /// <summary>Releases the key and blocks until it receives data.</summary>
@@ -377,12 +377,12 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
             base.OnMoved();
     }
 
-    protected override void OnMovedAway()
+    protected override void OnCannotCoordinate()
     {
         if (_state is State.Waiting or State.Locked)
             GiveUp();
         else
-            base.OnMovedAway();
+            base.OnCannotCoordinate();
     }
 
     public override void OnPeerDown(ushort node)
@@ -421,7 +421,7 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
     /// </summary>
     private bool MayBeDeadlocked()
     {
-        if (!IsQueued || Shard.KeyGate.HolderOf(GateKey) is not HoldOperation { _state: State.Locked } holder)
+        if (!IsQueued || Shard.KeyGate.HolderOf(DbKeyHash) is not HoldOperation { _state: State.Locked } holder)
             return false;
         ulong holdId = HoldCommands.HoldIdOf(Request);
         long timeoutMicros = Shard.Options.OperationTimeoutMs * Instant.MicrosPerMs;
@@ -439,7 +439,7 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
     {
         State.Acquiring or State.Waiting => Request.Session is null && Shard.View.IsStalled(Request.OriginNode),
         State.Locked => _isFromPeer && Shard.View.IsStalled(_origin)
-            && (Shard.KeyGate.WaitersOf(GateKey).Count > 0 || Shard.AwaitedKeys.Has(GateKey)),
+            && (Shard.KeyGate.WaitersOf(DbKeyHash).Count > 0 || Shard.AwaitedKeys.Has(DbKeyHash)),
         _ => false,
     };
 
@@ -457,7 +457,7 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
     {
         _claim.Withdraw();
         if (_isAwaiting)
-            Shard.AwaitedKeys.Remove(GateKey);
+            Shard.AwaitedKeys.Remove(DbKeyHash);
     }
 
     /// <summary>Ends the hold without a write, and lets the next blocked client check the key for data.</summary>
@@ -467,7 +467,7 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
         if (_state == State.Waiting)
             Shard.BlockedClients.Remove(this);
         else if (_awaited.Kind != RowKind.None)
-            Shard.AwaitedKeys.MarkReady(GateKey, _awaited.Kind);
+            Shard.AwaitedKeys.MarkReady(DbKeyHash, _awaited.Kind);
         if (_state != State.Locked)
             Shard.Replies.Send(Request, HoldCommands.WaitTimedOutReply, refused: false);
         else if (_confirming is not null)
@@ -488,11 +488,11 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
 
         // The read renews the promise on the other replicas. The local one must not lapse during a long script.
         bool isPromised = Replicas.Length == 1
-            ? Shard.Locks.HolderOf(GateKey) is null
+            ? Shard.Locks.HolderOf(DbKeyHash) is null
             : Shard.Promises.Give(RecordKey, _stamp, CompletedRead, Shard.Outbox, out _) == PromiseOutcome.Given;
         bool isValidLocally = Shard.Rows.Read(RecordKey, CompletedRead, Shard.Outbox, out RowView row, out _)
             is FindOutcome.Found or FindOutcome.NotFound
-            && row.MaxVersion <= _version && isPromised && !Shard.LegacyBatches.BlocksPromise(GateKey, RequestId.None);
+            && row.MaxVersion <= _version && isPromised && !Shard.LegacyBatches.BlocksPromise(DbKeyHash, RequestId.None);
         if (!isValidLocally || Replicas.Length == 1)
         {
             EndConfirming(isValidLocally);
@@ -548,7 +548,7 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
     }
 
     private static HoldOperation? Find(ShardForHolds shard, Request request) =>
-        Find(shard, request.GateKey, HoldCommands.HoldIdOf(request));
+        Find(shard, request.DbKeyHash, HoldCommands.HoldIdOf(request));
 
     private void Commit(Request request)
     {

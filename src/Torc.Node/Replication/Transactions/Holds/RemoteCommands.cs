@@ -16,7 +16,7 @@ namespace Torc.Node.Replication.Transactions.Holds;
 /// </remarks>
 /// <param name="rowBytes">The size of the row.</param>
 /// <param name="capture">Receives the commands' changes, if a change feed covers the row.</param>
-internal sealed class RemoteCommands(int rowBytes, RowCapture? capture = null)
+internal sealed class RemoteCommands(int rowBytes, RowFeedCapture? capture = null)
 {
     /// <summary>
     /// A round trip costs about as much as fetching BytesPerRound bytes. Once the rounds have cost more than fetching
@@ -75,7 +75,7 @@ internal sealed class RemoteCommands(int rowBytes, RowCapture? capture = null)
     public bool ChangesKey => _changesKey && _next > 0;
 
     /// <summary>The key's value after the evaluated commands, according to the coordinator.</summary>
-    public LockedValue Value => LockedValue.Read(_head, _value);
+    public TransactionValue Value => TransactionValue.Read(_head, _value);
 
     public void BeginRun() => _next = 0;
 

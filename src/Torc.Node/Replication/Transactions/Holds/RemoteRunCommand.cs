@@ -22,7 +22,7 @@ namespace Torc.Node.Replication.Transactions.Holds;
 /// </summary>
 /// <remarks>
 /// For each command, the reply has its result, its keyspace events and the key's type afterward. Then it says whether
-/// the key changed, and gives the new <see cref="LockedValue"/>. Without commands, it has the entire value. A null
+/// the key changed, and gives the new <see cref="TransactionValue"/>. Without commands, it has the entire value. A null
 /// reply means that the hold has been lost.
 /// A command that exceeds the memory for a paged value (one that is loaded from disk piece by piece) gets an error, and
 /// so do all later commands. The request as a whole does not fail, because a script may not issue that command again
@@ -74,15 +74,15 @@ internal static class RemoteRunCommand
         var now = new Instant((long)NumberArgument.At(arguments, TimeIndex), (long)NumberArgument.At(arguments, TimeIndex + 1));
         if (arguments.Count == FirstCommandIndex && !FullValueLimit.Fits(held, reply))
             return null;
-        RowCapture? capture = arguments.Count > FirstCommandIndex && arguments[FirstCommandIndex] is [byte values]
-            ? new RowCapture([], (FeedValues)values)
+        RowFeedCapture? capture = arguments.Count > FirstCommandIndex && arguments[FirstCommandIndex] is [byte values]
+            ? new RowFeedCapture([], (FeedValues)values)
             : null;
         int extra = capture is null ? 0 : 1, first = FirstCommandIndex + extra;
-        reply.ArrayHeader(((arguments.Count - first) * (StringsPerCommand + extra)) + 1 + LockedValue.StringCount);
+        reply.ArrayHeader(((arguments.Count - first) * (StringsPerCommand + extra)) + 1 + TransactionValue.StringCount);
         if (arguments.Count == FirstCommandIndex)
         {
             reply.BulkInteger(0);
-            new LockedValue(held.Kind, held.Value, held.ExpiryMs).WriteReply(reply);
+            new TransactionValue(held.Kind, held.Value, held.ExpiryMs).WriteReply(reply);
             return null;
         }
         TransactionRow row = TransactionRow.Rent(request.Keyspace, request.Keyspace, request.Key, request.Partition);

@@ -4,7 +4,7 @@ namespace Torc.Node.Replication.Transactions.Homes;
 
 /// <summary>
 /// Maps contended keys to the routes that lead to their homes, the shards that run their transactions. Keys are
-/// identified by their gate key, a hash of the database and the key. Shards write the table
+/// identified by a hash of the database and the key. Shards write the table
 /// (<see cref="RouteUpdates"/>), and sessions read it. Routes affect only speed, so a race between two threads is
 /// harmless: if a key gets two homes, their commits conflict and are retried.
 /// </summary>
@@ -22,22 +22,22 @@ internal sealed class RouteTable
 
     public int Count => Volatile.Read(ref _count);
 
-    public HomeRoute? Find(ulong gateKey) => _byKey.GetValueOrDefault(gateKey)?.Route;
+    public HomeRoute? Find(ulong dbKeyHash) => _byKey.GetValueOrDefault(dbKeyHash)?.Route;
 
     /// <summary>Whether a third of the lifetime of the key's route has passed.</summary>
-    public bool NeedsRenewal(ulong gateKey, Instant now) => _byKey.GetValueOrDefault(gateKey)?.AddedMicros
+    public bool NeedsRenewal(ulong dbKeyHash, Instant now) => _byKey.GetValueOrDefault(dbKeyHash)?.AddedMicros
         < now.MonotonicMicros - (LifetimeMs * Instant.MicrosPerMs / 3);
 
     /// <summary>Adds or renews a route, unless the key has a better one.</summary>
-    public void Add(ulong gateKey, HomeRoute route, Instant now)
+    public void Add(ulong dbKeyHash, HomeRoute route, Instant now)
     {
         var entry = new Entry(route, now.MonotonicMicros);
-        if (_byKey.TryGetValue(gateKey, out Entry? known))
+        if (_byKey.TryGetValue(dbKeyHash, out Entry? known))
         {
             if (HomeRoute.Better(known.Route, route) == route)
-                _byKey.TryUpdate(gateKey, entry, known);
+                _byKey.TryUpdate(dbKeyHash, entry, known);
         }
-        else if (Count < KeysMax && _byKey.TryAdd(gateKey, entry))
+        else if (Count < KeysMax && _byKey.TryAdd(dbKeyHash, entry))
         {
             Interlocked.Increment(ref _count);
         }

@@ -1,5 +1,5 @@
 // Creates, renews and announces the routes of one shard's transactions. A route sends all transactions on a key to one
-// shard, the key's home. Keys are identified by their gate key, a hash of the database and the key.
+// shard, the key's home. Keys are identified by a hash of the database and the key.
 //
 // A shard that detects contention gives the contended keys the best route that the transaction's keys have, or a new
 // one, and announces that to all nodes. Each node keeps the best route that it learns of for a key. Transactions that
@@ -7,7 +7,7 @@
 // HomeRoute.Better ranks the routes. A route is "busy" if its keys are contended, and otherwise only leads to a large
 // row.
 //
-//   message  | gate key u64 | route | ...
+//   message  | key hash u64 | route | ...
 
 using System.Runtime.InteropServices;
 using Torc.Core.Maps;
@@ -40,7 +40,7 @@ internal sealed class RouteUpdates(ShardForHomes shard)
     {
         HomeRoute? best = null;
         foreach (ClaimedKey key in Table.IsEmpty ? [] : CollectionsMarshal.AsSpan(keys))
-            best = HomeRoute.Better(best, Table.Find(key.GateKey));
+            best = HomeRoute.Better(best, Table.Find(key.DbKeyHash));
         return best;
     }
 
@@ -53,13 +53,13 @@ internal sealed class RouteUpdates(ShardForHomes shard)
         if (contended.Count == 0)
             return;
         HomeRoute route = HomeRoute.Better(Find(contended), Find(others))
-            ?? NewRoute(contended.MinBy(static key => key.GateKey).Partition, isPinned: false);
+            ?? NewRoute(contended.MinBy(static key => key.DbKeyHash).Partition, isPinned: false);
         route = route with { IsBusy = true };
-        IEnumerable<ClaimedKey> routed = others.Where(key => Table.Find(key.GateKey) is not null);
+        IEnumerable<ClaimedKey> routed = others.Where(key => Table.Find(key.DbKeyHash) is not null);
         foreach (ClaimedKey key in contended.Concat(routed).Take(KeysPerEventMax))
         {
-            if (Table.Find(key.GateKey) != route || Table.NeedsRenewal(key.GateKey, shard.Now))
-                Announce(key.GateKey, route);
+            if (Table.Find(key.DbKeyHash) != route || Table.NeedsRenewal(key.DbKeyHash, shard.Now))
+                Announce(key.DbKeyHash, route);
         }
     }
 
@@ -74,9 +74,9 @@ internal sealed class RouteUpdates(ShardForHomes shard)
         foreach (ClaimedKey key in keys.Take(KeysPerEventMax))
         {
             if (route.IsBusy)
-                Announce(key.GateKey, route);
+                Announce(key.DbKeyHash, route);
             else
-                Table.Add(key.GateKey, route, shard.Now);
+                Table.Add(key.DbKeyHash, route, shard.Now);
         }
         return route;
     }
@@ -96,14 +96,14 @@ internal sealed class RouteUpdates(ShardForHomes shard)
             || (origin == shard.View.Self && Array.Exists(keys, key => !shard.OwnsPartition(key.Partition)));
         foreach (BatchKey key in keys)
         {
-            ulong gateKey = key.GateKey;
-            if (Table.Find(gateKey) is not { IsBusy: true } route || !shard.OwnsPartition(route.Partition)
-                || shard.Now.WallMs - route.Since.WallMs > AgeMsMax || !Table.NeedsRenewal(gateKey, shard.Now))
+            ulong dbKeyHash = key.DbKeyHash;
+            if (Table.Find(dbKeyHash) is not { IsBusy: true } route || !shard.OwnsPartition(route.Partition)
+                || shard.Now.WallMs - route.Since.WallMs > AgeMsMax || !Table.NeedsRenewal(dbKeyHash, shard.Now))
                 continue;
-            if (isNeeded || _lastOrigins.GetValueOrDefault(gateKey, origin!.Value) != origin)
-                Announce(gateKey, route);
+            if (isNeeded || _lastOrigins.GetValueOrDefault(dbKeyHash, origin!.Value) != origin)
+                Announce(dbKeyHash, route);
             else
-                _lastOrigins[gateKey] = origin!.Value;
+                _lastOrigins[dbKeyHash] = origin!.Value;
         }
     }
 
@@ -126,11 +126,11 @@ internal sealed class RouteUpdates(ShardForHomes shard)
     {
         for (var body = new ByteReader(message); body.Remaining > 0;)
         {
-            ulong gateKey = body.ReadUInt64();
+            ulong dbKeyHash = body.ReadUInt64();
             HomeRoute route = HomeRoute.Read(ref body);
             if (body.Failed || route.Partition >= shard.ClusterPartitionCount)
                 return false;
-            Table.Add(gateKey, route, shard.Now);
+            Table.Add(dbKeyHash, route, shard.Now);
         }
         return true;
     }
@@ -140,30 +140,30 @@ internal sealed class RouteUpdates(ShardForHomes shard)
         _hasAnnouncedSinceTick = false;
         if (shard.Index == 0)
             Table.RemoveExpired(shard.Now);
-        foreach (ulong gateKey in _lastOrigins.Keys)
+        foreach (ulong dbKeyHash in _lastOrigins.Keys)
         {
-            if (!Table.NeedsRenewal(gateKey, shard.Now))
-                _lastOrigins.Remove(gateKey);
+            if (!Table.NeedsRenewal(dbKeyHash, shard.Now))
+                _lastOrigins.Remove(dbKeyHash);
         }
     }
 
     private HomeRoute NewRoute(ushort partition, bool isPinned) =>
         new(shard.Clock.Stamp(shard.Now, Version.None), partition, IsBusy: false, isPinned);
 
-    private void Announce(ulong gateKey, HomeRoute route)
+    private void Announce(ulong dbKeyHash, HomeRoute route)
     {
-        Table.Add(gateKey, route, shard.Now);
+        Table.Add(dbKeyHash, route, shard.Now);
         if (_unannounced.Count < KeysPerMessageMax)
-            _unannounced[gateKey] = route;
+            _unannounced[dbKeyHash] = route;
     }
 
     private void SendTo(ushort node)
     {
         PeerBuffer to = shard.Outbox.Immediate(node);
         ByteWriter body = to.Begin(PeerMessageKind.Routes, (ushort)shard.Index);
-        foreach ((ulong gateKey, HomeRoute route) in _unannounced)
+        foreach ((ulong dbKeyHash, HomeRoute route) in _unannounced)
         {
-            body.WriteUInt64(gateKey);
+            body.WriteUInt64(dbKeyHash);
             route.Write(body);
         }
         to.End();

@@ -6,8 +6,7 @@
 // needs a second round of messages, which a common hash tag would avoid.
 //
 // Only keys with the same home count as used together, because a batch also contains unrelated transactions. Keys that
-// already have a hash tag are ignored, because unrelated tags can get the same home by accident. A gate key is a hash
-// of the database and the key.
+// already have a hash tag are ignored, because unrelated tags can get the same home by accident.
 //
 //   message  | UntaggedKeys | ...
 
@@ -48,7 +47,7 @@ internal sealed class UntaggedKeyDetector(ShardForHomes shard)
         _batch++;
         foreach (BatchKey key in keys)
         {
-            if (shard.Routes.Find(key.GateKey) is { IsBusy: true } route && !Slots.HasTag(key.Entry.Key))
+            if (shard.Routes.Find(key.DbKeyHash) is { IsBusy: true } route && !Slots.HasTag(key.Entry.Key))
                 Count(route.Partition, key, transactions);
         }
     }

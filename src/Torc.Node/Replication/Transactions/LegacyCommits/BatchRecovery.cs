@@ -13,7 +13,7 @@
 //
 // A key that a later plain write (such as SET) has overwritten is skipped. A batch's entry may be a patch: a diff from
 // a base row. If the quorum returns a different row, left by an uncommitted write, then only a replica that stores the
-// batch can finish it, because that replica has kept the base row. A gate key is a hash of the database and the key.
+// batch can finish it, because that replica has kept the base row.
 
 using Torc.Core.Rows;
 using Torc.Node.Replication.Contracts;
@@ -108,7 +108,7 @@ internal sealed class BatchRecovery(ShardForLegacyCommits shard, LegacyBatch bat
     private void Decide()
     {
         HoldOperation?[] held =
-            [.. batch.Entries.Select(entry => HoldOperation.Find(shard.ForHolds, entry.GateKey, _holdId))];
+            [.. batch.Entries.Select(entry => HoldOperation.Find(shard.ForHolds, entry.DbKeyHash, _holdId))];
         BatchEntry[] entries = [.. batch.Entries.Select((entry, index) =>
             held[index] is { } key && entry.LacksBaseIn(key.Row)
             ? entry.WithFullRowFrom(shard, batch.Partition)

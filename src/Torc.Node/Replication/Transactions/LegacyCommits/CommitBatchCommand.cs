@@ -32,7 +32,7 @@ internal static class CommitBatchCommand
     public static int EntryCountOf(Request request) => (request.Arguments.Count - FirstEntryIndex) / ArgumentsPerEntry;
 
     public static void Add(
-        CommandBuffer to, byte keyspace, ReadOnlySpan<byte> key, ulong hold, in LockedValue value, Version version)
+        CommandBuffer to, byte keyspace, ReadOnlySpan<byte> key, ulong hold, in TransactionValue value, Version version)
     {
         to.Add(key);
         NumberArgument.Add(to, keyspace);
@@ -51,10 +51,10 @@ internal static class CommitBatchCommand
 
     public static ulong HoldIdOf(Request request, int entry) => NumberArgument.At(request.Arguments, FirstArgumentOf(entry) + 2);
 
-    public static LockedValue ValueOf(Request request, int entry)
+    public static TransactionValue ValueOf(Request request, int entry)
     {
         int at = FirstArgumentOf(entry);
-        return LockedValue.Read(request.Arguments[at + 3], request.Arguments[at + 4]);
+        return TransactionValue.Read(request.Arguments[at + 3], request.Arguments[at + 4]);
     }
 
     public static Version VersionOf(Request request, int entry)

@@ -6,8 +6,7 @@
 //      all of it. When a quorum has logged the batch, it is committed, and the client is answered.
 //   3. The replicas apply the rows. When a quorum has done so, the batch is finished, and the holds are released.
 //
-// If the operation cannot continue, the batch stays on the replicas that have it, and BatchRecovery finishes it. A gate
-// key is a hash of the database and the key.
+// If the operation cannot continue, the batch stays on the replicas that have it, and BatchRecovery finishes it.
 
 using Torc.Core.Maps;
 using Torc.Node.Replication.Contracts;
@@ -45,8 +44,8 @@ internal sealed class CommitBatchOperation : BatchOperation, IResumable
         for (int index = 0; index < keys.Length; index++)
         {
             ulong keyHash = StableHash.Hash64(CommitBatchCommand.KeyOf(request, index, out byte keyspace)),
-                gateKey = Request.GateKeyOf(keyspace, keyHash);
-            keys[index] = HoldOperation.Find(shard.ForHolds, gateKey, CommitBatchCommand.HoldIdOf(request, index));
+                dbKeyHash = Request.DbKeyHashOf(keyspace, keyHash);
+            keys[index] = HoldOperation.Find(shard.ForHolds, dbKeyHash, CommitBatchCommand.HoldIdOf(request, index));
         }
         return keys;
     }
@@ -107,7 +106,7 @@ internal sealed class CommitBatchOperation : BatchOperation, IResumable
         switch (stored.Outcome)
         {
             case ApplyOutcome.Applied:
-                RememberLogDependency(); // the reply must wait until the batch is durable in the local log
+                DelayReplyUntilDurable(); // the reply must wait until the batch is durable in the local log
                 _storedOffset = Shard.Outbox.RequiredLogOffset;
                 Send();
                 break;

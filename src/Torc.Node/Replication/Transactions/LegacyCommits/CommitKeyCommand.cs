@@ -6,7 +6,7 @@ namespace Torc.Node.Replication.Transactions.LegacyCommits;
 
 /// <summary>
 /// The internal command <c>torc.keep key lock value version new-version</c>, which commits a transaction that has
-/// locked one key: it writes the new <see cref="LockedValue"/> and releases the lock. The reply is null if the key no
+/// locked one key: it writes the new <see cref="TransactionValue"/> and releases the lock. The reply is null if the key no
 /// longer has the version that the transaction read (0 for a missing key).
 /// The exception is a plain write, such as SET, with a version above new-version. It would have overwritten the
 /// transaction's value anyway, so the command succeeds without writing.
@@ -15,7 +15,7 @@ internal static class CommitKeyCommand
 {
     public const string Name = "torc.keep";
 
-    private const int ValueAt = 3, StampAt = ValueAt + LockedValue.StringCount; // argument positions
+    private const int ValueAt = 3, StampAt = ValueAt + TransactionValue.StringCount; // argument positions
 
     public static CommandSpec Spec => new()
     {
@@ -32,7 +32,7 @@ internal static class CommitKeyCommand
     public static bool Is(CommandSpec spec) => ReferenceEquals(spec.Name, Name);
 
     /// <summary>Adds the arguments that follow the lock ID.</summary>
-    public static void Add(CommandBuffer to, in LockedValue value, Version read, Version written)
+    public static void Add(CommandBuffer to, in TransactionValue value, Version read, Version written)
     {
         value.AddTo(to);
         NumberArgument.Add(to, read.Stamp);
@@ -45,7 +45,7 @@ internal static class CommitKeyCommand
     {
         CommandBuffer arguments = context.Arguments;
         var expected = new Version(NumberArgument.At(arguments, StampAt), NumberArgument.At(arguments, StampAt + 1));
-        var value = LockedValue.Read(arguments[ValueAt], arguments[ValueAt + 1]);
+        var value = TransactionValue.Read(arguments[ValueAt], arguments[ValueAt + 1]);
         if (expected.IsNone
             ? context.IsLive
             : context.Row.MaxVersion != expected || (value.IsPatch && !value.IsPatchFor(context.Row)))

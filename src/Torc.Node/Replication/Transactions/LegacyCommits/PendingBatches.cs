@@ -18,7 +18,7 @@
 //
 // Until then, requests and promises for its keys wait. So a reader sees all of a batch or none of it, whichever quorum
 // answers. If the coordinator dies between the steps, a replica that has the batch finishes it (BatchRecovery). A
-// GateKey is a hash of the database and the key. A ColdRead is a disk read, after which the caller tries again.
+// DbKeyHash is a hash of the database and the key. A ColdRead is a disk read, after which the caller tries again.
 //
 // In the log, a batch is a record in the node's private keyspace, with the key "set" followed by its slot number:
 //
@@ -103,8 +103,8 @@ internal sealed class PendingBatches(ShardForLegacyCommits shard)
     /// Returns whether a request for a promise must wait for the key's unfinished batch. The batch's own recovery does
     /// not wait.
     /// </summary>
-    public bool BlocksPromise(ulong gateKey, RequestId requester) =>
-        _byKey.TryGetValue(gateKey, out PendingBatch? pending) && requester != LegacyBatch.RecoveryIdOf(pending.Batch.Id);
+    public bool BlocksPromise(ulong dbKeyHash, RequestId requester) =>
+        _byKey.TryGetValue(dbKeyHash, out PendingBatch? pending) && requester != LegacyBatch.RecoveryIdOf(pending.Batch.Id);
 
     /// <summary>
     /// Returns whether an unfinished batch of the partition writes at or below the timestamp. Writes up to the GC
@@ -120,7 +120,7 @@ internal sealed class PendingBatches(ShardForLegacyCommits shard)
         _batches.Values.Any(pending => Array.Exists(pending.Batch.Entries, entry => entry.Keyspace == keyspace));
 
     /// <summary>Returns whether a plain read of the key must wait, because its batch is not yet applied.</summary>
-    public bool BlocksRead(ulong gateKey) => _byKey.TryGetValue(gateKey, out PendingBatch? pending) && !pending.IsApplied;
+    public bool BlocksRead(ulong dbKeyHash) => _byKey.TryGetValue(dbKeyHash, out PendingBatch? pending) && !pending.IsApplied;
 
     /// <summary>
     /// Queues the request if its key is in a batch that another node coordinates. Returns false if the request can run
@@ -128,7 +128,7 @@ internal sealed class PendingBatches(ShardForLegacyCommits shard)
     /// </summary>
     public bool TryDefer(Request request)
     {
-        if (!_byKey.TryGetValue(request.GateKey, out PendingBatch? pending) || pending.IsLocal
+        if (!_byKey.TryGetValue(request.DbKeyHash, out PendingBatch? pending) || pending.IsLocal
             || request.RequestId == LegacyBatch.RecoveryIdOf(pending.Batch.Id))
             return false;
         shard.Queues.Add(request, WaitReason.LegacyBatch);
@@ -138,7 +138,7 @@ internal sealed class PendingBatches(ShardForLegacyCommits shard)
     /// <summary>
     /// Queues a peer's message for which <see cref="BlocksPromise"/> or <see cref="BlocksRead"/> returned true.
     /// </summary>
-    public void Defer(ulong gateKey, IBatchWaiter message) => _byKey[gateKey].Add(message, shard.Now.MonotonicMicros);
+    public void Defer(ulong dbKeyHash, IBatchWaiter message) => _byKey[dbKeyHash].Add(message, shard.Now.MonotonicMicros);
 
     /// <summary>Validates and stores a batch. It is accepted or refused as a whole.</summary>
     public ApplyResult Accept(LegacyBatch batch, ushort from, bool isLocal, ColdRead? finished)
@@ -162,8 +162,8 @@ internal sealed class PendingBatches(ShardForLegacyCommits shard)
             // The GC fence rejects writes that could undo a delete whose tombstone has been collected.
             Version promised = Version.Max(
                 shard.Promises.MinUpdateVersion(key), shard.ReplicaRequests.GcFence.Of(batch.Partition));
-            if (_byKey.TryGetValue(entry.GateKey, out PendingBatch? other) && other.Batch.Id != batch.Id)
-                promised = Version.Max(promised, StampOf(other, entry.GateKey));
+            if (_byKey.TryGetValue(entry.DbKeyHash, out PendingBatch? other) && other.Batch.Id != batch.Id)
+                promised = Version.Max(promised, StampOf(other, entry.DbKeyHash));
             if (promised <= entry.Stamp)
             {
                 if (shard.Rows.Read(key, finished, shard.Outbox, out RowView row, out ColdRead? cold) == FindOutcome.Cold)
@@ -245,7 +245,7 @@ internal sealed class PendingBatches(ShardForLegacyCommits shard)
         if (!TryForget(pending.Slot))
             _toForget.Add(pending.Slot);
         foreach (BatchEntry entry in pending.Batch.Entries)
-            shard.Queues.Resume(entry.GateKey, WaitReason.LegacyBatch);
+            shard.Queues.Resume(entry.DbKeyHash, WaitReason.LegacyBatch);
         foreach (IResumable waiter in pending.TakeWaiting())
             waiter.Resume(null);
     }
@@ -338,10 +338,10 @@ internal sealed class PendingBatches(ShardForLegacyCommits shard)
         ForgetOlder(pending.Batch);
         foreach (BatchEntry entry in pending.Batch.Entries)
         {
-            _byKey[entry.GateKey] = pending;
+            _byKey[entry.DbKeyHash] = pending;
             if (entry.IsPatch)
                 // A patch is a diff from a base row, which no other write may change before the patch is applied.
-                shard.Promises.Pin(entry.GateKey, entry.Stamp);
+                shard.Promises.Pin(entry.DbKeyHash, entry.Stamp);
         }
     }
 
@@ -355,8 +355,8 @@ internal sealed class PendingBatches(ShardForLegacyCommits shard)
     {
         foreach (BatchEntry entry in batch.Entries)
         {
-            if (_byKey.TryGetValue(entry.GateKey, out PendingBatch? other) && other.Batch.Id != batch.Id
-                && StampOf(other, entry.GateKey) <= entry.Stamp)
+            if (_byKey.TryGetValue(entry.DbKeyHash, out PendingBatch? other) && other.Batch.Id != batch.Id
+                && StampOf(other, entry.DbKeyHash) <= entry.Stamp)
                 Forget(other.Batch.Id);
         }
     }
@@ -365,8 +365,8 @@ internal sealed class PendingBatches(ShardForLegacyCommits shard)
     {
         foreach (BatchEntry entry in pending.Batch.Entries)
         {
-            _byKey.Remove(entry.GateKey);
-            shard.Promises.Unpin(entry.GateKey);
+            _byKey.Remove(entry.DbKeyHash);
+            shard.Promises.Unpin(entry.DbKeyHash);
         }
     }
 
@@ -390,8 +390,8 @@ internal sealed class PendingBatches(ShardForLegacyCommits shard)
         }
     }
 
-    private static Version StampOf(PendingBatch pending, ulong gateKey) =>
-        pending.Batch.Entries.First(entry => entry.GateKey == gateKey).Stamp;
+    private static Version StampOf(PendingBatch pending, ulong dbKeyHash) =>
+        pending.Batch.Entries.First(entry => entry.DbKeyHash == dbKeyHash).Stamp;
 
     private static ApplyResult ResultOf(ApplyOutcome outcome) => new(outcome, false, Version.None, false, null);
 

@@ -94,8 +94,8 @@ public sealed class TrackingTests
         _cluster[2].TakeOutput().ShouldStartWith("-TIMEOUT");
         foreach (int other in (int[])[0, 1])
         {
-            _cluster.Lose(2, other);
-            _cluster.Lose(other, 2);
+            _cluster.DropFrames(2, other);
+            _cluster.DropFrames(other, 2);
         }
         CutOff(2, isCut: false);
         string pushes = _cluster[0].TakeOutput();

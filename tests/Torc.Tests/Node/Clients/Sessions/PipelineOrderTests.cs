@@ -199,8 +199,8 @@ public class PipelineOrderTests
         cluster.Cut(2, 1);
         for (int i = 0; i < 100; i++)
             cluster[2].Call("SET", "a", "ahead").ShouldBe("+OK");
-        cluster.Lose(2, 0);
-        cluster.Lose(2, 1);
+        cluster.DropFrames(2, 0);
+        cluster.DropFrames(2, 1);
         cluster.Heal(2, 0);
         cluster.Heal(2, 1);
 
@@ -264,7 +264,7 @@ public class PipelineOrderTests
         cluster.Cut(0, 2);
         cluster.Cut(2, 0);
         cluster[0].Send("SET", "a", "1").ShouldBeEmpty();
-        cluster.Lose(0, 1);
+        cluster.DropFrames(0, 1);
         cluster[0].Call("SET", "a", "2").ShouldBeEmpty();
         cluster[2].CallAndWait("GET", "a").ShouldBe("$1 2");
         cluster.Heal(0, 2);
@@ -404,7 +404,7 @@ public class PipelineOrderTests
         cluster[0].Call("SET", "a", "0").ShouldBe("+OK");
         cluster.Cut(1, 0);
         cluster[1].Call("SET", "a", "1").ShouldBe("+OK");
-        cluster.Lose(1, 0);
+        cluster.DropFrames(1, 0);
         cluster.Heal(1, 0);
         cluster.Elapse(40);
         cluster[0].CallPipelined("GET a", write).ShouldBe(replies);
@@ -425,7 +425,7 @@ public class PipelineOrderTests
         cluster.Cut(ahead, coordinator);
         for (int i = 0; i < 100; i++)
             cluster[ahead].Call("SET", key, "before").ShouldBe("+OK");
-        cluster.Lose(ahead, coordinator);
+        cluster.DropFrames(ahead, coordinator);
         cluster.Heal(ahead, coordinator);
 
         foreach (int other in (int[])[0, 1, 2])

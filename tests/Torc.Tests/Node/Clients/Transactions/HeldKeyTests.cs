@@ -25,12 +25,12 @@ public sealed class HeldKeyTests
     public void A_transaction_waits_for_the_release_without_queuing_for_a_hold(string commands, string replies)
     {
         _cluster[0].Call("RPUSH", "a", "x").ShouldBe(":1");
-        ulong gateKey = RunHoldCommand(HoldCommands.Hold);
+        ulong dbKeyHash = RunHoldCommand(HoldCommands.Hold);
 
         string output = _cluster[0].CallPipelined(commands.Split('|'));
 
         output.ShouldNotContain("x");
-        _cluster[0].Node.Shards[0].KeyGate.WaitersOf(gateKey).ShouldHaveSingleItem()
+        _cluster[0].Node.Shards[0].KeyGate.WaitersOf(dbKeyHash).ShouldHaveSingleItem()
             .Request.Kind.ShouldBe(CommandKind.Read);
         RunHoldCommand(HoldCommands.Release);
         _cluster.Run();
@@ -111,8 +111,8 @@ public sealed class HeldKeyTests
         request.Arguments.Add(System.Text.Encoding.ASCII.GetBytes(key));
         NumberArgument.Add(request.Arguments, 1 << 8);
         request.RouteByKey(1, node.Node.View.Map!);
-        ulong gateKey = request.GateKey;
+        ulong dbKeyHash = request.DbKeyHash;
         node.ShardTurn(0, shard => shard.Execute(request));
-        return gateKey;
+        return dbKeyHash;
     }
 }

@@ -71,7 +71,7 @@ public sealed class HoldOrderTests
         node.TakeOutput().ShouldBe("*3 $-1 :1 :1");
     }
 
-    private static ulong GateOf(string key) => Request.GateKeyOf(
+    private static ulong GateOf(string key) => Request.DbKeyHashOf(
         0, StableHash.Hash64(Encoding.ASCII.GetBytes(key)));
 
     private static LoopCluster MixedCluster()

@@ -91,7 +91,7 @@ public sealed class LargeRowTransactionTests
             int third = 3 - client - coordinator;
             cluster[coordinator].Send("LSET", "{t}q", "0", "first");
             if (hasStaleReplica)
-                cluster.Lose(coordinator, third);
+                cluster.DropFrames(coordinator, third);
             cluster.Run();
             cluster[client].Send("LMOVE", "{t}q", "{t}working", "LEFT", "LEFT").ShouldBeEmpty();
             for (int step = 0; step < steps; step++)

@@ -82,7 +82,7 @@ public sealed class TransactionMemoryTests
         cluster.Cut(0, 2);
         foreach (string key in Keys[..8])
             cluster.Ask(0, "SET", key, Value + "!").ShouldBe("+OK");
-        cluster.Lose(0, 2);
+        cluster.DropFrames(0, 2);
         cluster.Heal(0, 2);
 
         cluster.Ask(0, ["EXISTS", .. Keys[..8]]).ShouldBe(":8");

@@ -182,7 +182,7 @@ public sealed class RemovalWhenFullTests
         cluster.Elapse(500);
         foreach ((int from, int to) in links)
         {
-            cluster.Lose(from, to);
+            cluster.DropFrames(from, to);
             cluster.Heal(from, to);
         }
     }

@@ -151,7 +151,7 @@ public sealed class BatchedUpdateTests
         (int coordinator, int second, int third) = MakeSet(fillers);
         _cluster.Cut(coordinator, third);
         _cluster[coordinator].Call("SADD", "k", "a").ShouldBe(":1");
-        _cluster.Lose(coordinator, third);
+        _cluster.DropFrames(coordinator, third);
         _cluster.Heal(coordinator, third);
         _cluster.Cut(coordinator, second);
         _cluster[second].Send("SREM", "k", "m").ShouldBeEmpty();

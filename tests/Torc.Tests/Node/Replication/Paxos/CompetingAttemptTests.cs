@@ -76,14 +76,14 @@ public sealed class CompetingAttemptTests
         StoreOnlyAt(0, "52", "INCR", _key);
         _cluster.Heal(0, 2);
         _cluster.Deliver(0, 2);
-        _cluster.Lose(2, 0);
+        _cluster.DropFrames(2, 0);
         _cluster.Cut(2, 1);
         _cluster[2].CallAndWait("GET", _key).ShouldBe("$2 52");
-        _cluster.Lose(2, 1);
+        _cluster.DropFrames(2, 1);
         _cluster.Heal(2, 1);
         _cluster.Cut(1, 0);
         _cluster[1].Call("SET", _key, "60").ShouldBe("+OK");
-        _cluster.Lose(1, 0);
+        _cluster.DropFrames(1, 0);
         _cluster.Heal(1, 0);
 
         _cluster.Cut(0, 2);
@@ -108,7 +108,7 @@ public sealed class CompetingAttemptTests
         Start("51", keepsHints: false);
         _cluster.Cut(0, 1);
         _cluster[0].CallAndWait("TORC.REQUEST", "a", "INCR", _key).ShouldBe(":52");
-        _cluster.Lose(0, 1);
+        _cluster.DropFrames(0, 1);
         _cluster.Heal(0, 1);
         _cluster.Kill(2);
         ValueAt(1).ShouldBe("51");

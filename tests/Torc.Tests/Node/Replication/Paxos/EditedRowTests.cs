@@ -31,7 +31,7 @@ public sealed class EditedRowTests
     {
         _cluster.Cut(0, 2);
         _cluster[0].Call("HSET", _key, "field:50", "another one").ShouldBe(":0");
-        _cluster.Lose(0, 2);
+        _cluster.DropFrames(0, 2);
         _cluster.Heal(0, 2);
         // This write may finish before the stale replica asks for the whole row, so another one follows.
         _cluster[0].Call("HSET", _key, "field:60", "a third one").ShouldBe(":0");

@@ -17,7 +17,7 @@ public sealed class LateRowTests
         cluster.Cut(1, 0);
         cluster.Cut(2, 0);
         cluster[1].Call("SET", key, "newer").ShouldBe("+OK");
-        cluster.Lose(1, 0);
+        cluster.DropFrames(1, 0);
         cluster[0].Send([.. command.Split(' ').Select(word => word == "k" ? key : word)]).ShouldBe("");
         cluster.Elapse(100); // both peers are asked for their digests
         cluster.Heal(1, 0);

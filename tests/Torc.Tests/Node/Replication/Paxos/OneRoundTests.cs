@@ -178,7 +178,7 @@ public sealed class OneRoundTests
         {
             var key = new RecordKey(0, (ushort)_cluster[0].PartitionOf(Key), Encoding.UTF8.GetBytes(Key));
             Promises promises = _cluster[node].Node.Shards[_cluster[node].ShardOf(Key)].Promises;
-            promises.Withdraw(Promises.GateKeyOf(key), promises.Of(key));
+            promises.Withdraw(Promises.DbKeyHashOf(key), promises.Of(key));
         }
         _cluster.Elapse(20);
         Send(1, "RPUSH k job");
@@ -251,7 +251,7 @@ public sealed class OneRoundTests
     {
         _cluster.Cut(0, node);
         Call(0, command).ShouldBeOneOf("+OK", ":1");
-        _cluster.Lose(0, node);
+        _cluster.DropFrames(0, node);
         _cluster.Heal(0, node);
         _cluster.WallMs++;
     }

@@ -69,7 +69,7 @@ public sealed class RetriedUpdateTests
         cluster.Elapse(400 + (20 * ticks));
         cluster[1].TakeOutput().ShouldBe(":1");
         cluster[0].Call("SET", _key, "new").ShouldBe("+OK");
-        cluster.Lose(0, 1);
+        cluster.DropFrames(0, 1);
 
         cluster.Heal(1, 0);
         cluster.Heal(0, 1);
@@ -94,7 +94,7 @@ public sealed class RetriedUpdateTests
         string second = cluster[1].Send("APPEND", _key, "-second");
         cluster.Elapse(400);
         (second + cluster[1].TakeOutput()).ShouldBe(":10");
-        cluster.Lose(0, 1);
+        cluster.DropFrames(0, 1);
 
         cluster.Heal(1, 0);
         cluster.Heal(0, 1);

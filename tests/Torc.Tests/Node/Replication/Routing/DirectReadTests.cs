@@ -15,7 +15,7 @@ public sealed class DirectReadTests
         var cluster = new HomeCluster();
         cluster.Run(cluster.Outsider, "GET {q}").ShouldBe("$-1");
         cluster.Replica.SendPipelined("SET {q} 1");
-        cluster.Loop.Lose(cluster.Replica.Index, cluster.Home.Index);
+        cluster.Loop.DropFrames(cluster.Replica.Index, cluster.Home.Index);
         cluster.AwaitReplies(cluster.Replica);
         cluster.Replica.TakeOutput().ShouldBe("+OK");
         cluster.Messages.Clear();

@@ -70,7 +70,7 @@ public sealed class FrozenReplicaTests
         first.ClockErrorMs = 5;
         cluster.Cut(first.Index, node.Index);
         first.CallPipelined("SET k newer").ShouldBe("+OK");
-        cluster.Lose(first.Index, node.Index);
+        cluster.DropFrames(first.Index, node.Index);
         cluster.Heal(first.Index, node.Index);
         node.CallPipelined("SET k superseded").ShouldBe("+OK");
         cluster.Events.ShouldContain(nodeEvent => nodeEvent.Kind == NodeEventKind.Restamped);

@@ -119,7 +119,7 @@ public sealed class FrozenTransactionTests
     public void The_claims_of_a_node_that_has_woken_count_only_once_it_is_responsive()
     {
         var stage = new StagedCluster([0, 1, 2]);
-        var key = new ClaimedKey((ushort)stage[F].PartitionOf("a"), Request.GateKeyOf(0, StableHash.Hash64("a"u8)));
+        var key = new ClaimedKey((ushort)stage[F].PartitionOf("a"), Request.DbKeyHashOf(0, StableHash.Hash64("a"u8)));
         Version priority = stage.ShardOf(F).Clock.Stamp(stage.Cluster.Now, Version.None);
         stage.Freeze(F);
         stage.Cluster.Elapse(800);

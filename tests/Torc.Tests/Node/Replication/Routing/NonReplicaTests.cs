@@ -191,7 +191,7 @@ public sealed class NonReplicaTests
         LoopNode writer = cluster.Loop[replicas[(replica + 1) % replicas.Length]];
         cluster.Run(writer, "SET {q} 1");
         writer.SendPipelined("SET {q} 2");
-        cluster.Loop.Lose(writer.Index, replicas[replica]);
+        cluster.Loop.DropFrames(writer.Index, replicas[replica]);
         cluster.Loop.Elapse(20);
         writer.TakeOutput().ShouldBe("+OK");
         return cluster;

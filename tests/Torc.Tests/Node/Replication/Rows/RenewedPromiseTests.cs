@@ -76,7 +76,7 @@ public sealed class RenewedPromiseTests
         cluster.Cut(coordinator, behind);
         cluster[coordinator].CallAndWait("XADD", Key, "1-0", "f", "v").ShouldBe("$3 1-0");
         cluster[coordinator].CallAndWait("XREAD", "BLOCK", "0", "STREAMS", Key, "$").ShouldBeEmpty();
-        cluster.Lose(coordinator, behind);
+        cluster.DropFrames(coordinator, behind);
         cluster.Heal(coordinator, behind);
         cluster.Paused = dead;
         cluster.Kill(dead);

@@ -118,7 +118,7 @@ public sealed class DataCenterTests
             cluster[1].Call("DEL", key).ShouldBe(":1");
         foreach (int other in new[] { 0, 2 })
         {
-            cluster.Lose(1, other);
+            cluster.DropFrames(1, other);
             cluster.Heal(1, other);
         }
 

@@ -38,7 +38,7 @@ public sealed class FlushTests
         _cluster.WallMs += AheadMs;
         _cluster[0].Call("SET", key, "value").ShouldBe("+OK");
         _cluster.WallMs -= AheadMs;
-        _cluster.Lose(0, 1);
+        _cluster.DropFrames(0, 1);
         _cluster.Heal(0, 1);
     }
 }

@@ -37,7 +37,7 @@ public sealed class FullDiskTests
         Fill(3 * SegmentBytes / Large.Length);
         foreach (int other in (int[])[0, 2])
         {
-            _cluster.Lose(Full, other);
+            _cluster.DropFrames(Full, other);
             _cluster.Heal(Full, other);
             // Reads avoid a silent replica until it has answered again.
             _cluster[other].CallPipelined("TORC.CONSISTENCY READ ALL", "GET none", "TORC.CONSISTENCY READ QUORUM");

@@ -16,8 +16,8 @@ public sealed class MissingValueTests
         foreach (int node in new[] { 0, 1, 2 })
             _cluster[node].Call("TORC.CONSISTENCY", "READ", "LOCAL_QUORUM", "WRITE", "LOCAL_QUORUM").ShouldBe("+OK");
         _cluster[0].Send("SET", _key, "value").ShouldBe("+OK");
-        _cluster.Lose(0, 1);
-        _cluster.Lose(0, 2);
+        _cluster.DropFrames(0, 1);
+        _cluster.DropFrames(0, 2);
         _cluster[0].Call("EXPIRE", _key, "1000").ShouldBe(":1");
         _cluster.Run();
     }

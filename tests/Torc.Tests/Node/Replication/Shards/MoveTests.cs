@@ -216,7 +216,7 @@ public class MoveTests
         cluster.Cut(current[0], current[2]);
         cluster.Cut(current[1], current[0]);
         cluster[current[1]].Call("SET", key, "not there").ShouldBe("+OK");
-        cluster.Lose(current[1], current[0]); // The remaining replica misses the write.
+        cluster.DropFrames(current[1], current[0]); // The remaining replica misses the write.
         cluster.Heal(current[1], current[0]);
         ClusterMapDraft draft = ClusterMapDraft.SuccessorOf(map);
         draft.WantedReplicas = 1;

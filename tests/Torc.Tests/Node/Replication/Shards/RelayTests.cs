@@ -86,7 +86,7 @@ public sealed class RelayTests
         }
         else
         {
-            _cluster.Lose(0, _relay);
+            _cluster.DropFrames(0, _relay);
             _cluster.Elapse(240);
         }
         foreach (int other in _others)

@@ -244,7 +244,7 @@ public class ReplicationTests
         int last = (first + 2) % 3;
         _cluster.Cut(first, last);
         _cluster[first].Call("put", "k", "new").ShouldBe("+OK");
-        _cluster.Lose(first, last);
+        _cluster.DropFrames(first, last);
         _cluster.Heal(first, last);
         string expiry = (_cluster.WallMs + 60_000).ToString(System.Globalization.CultureInfo.InvariantCulture);
         _cluster[first].Call("prolong", "k", expiry).ShouldBe(":1");

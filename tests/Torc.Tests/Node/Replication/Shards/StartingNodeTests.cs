@@ -16,8 +16,8 @@ public sealed class StartingNodeTests
         _cluster[0].Call("INCR", key).ShouldBe(":1");
         _cluster.Kill(Starting);
         _cluster.RestartEmpty(Starting, losesIdentity: true);
-        _cluster.Lose(0, Starting); // so that the node does not get the map yet
-        _cluster.Lose(2, Starting);
+        _cluster.DropFrames(0, Starting); // so that the node does not get the map yet
+        _cluster.DropFrames(2, Starting);
 
         _cluster[0].Send("INCR", key).ShouldBe("", "the command is forwarded to the starting node");
         _cluster[Starting].Node.View.IsFormed.ShouldBeFalse();

@@ -27,7 +27,7 @@ public sealed class SingleKeyCommitTests
         var cluster = new LoopCluster(3, shards: 1);
         cluster.Cut(1, 0);
         cluster[1].CallAndWait("SET", "k", "10").ShouldBe("+OK");
-        cluster.Lose(1, 0);
+        cluster.DropFrames(1, 0);
         cluster.Heal(1, 0);
 
         cluster[0].CallAndWait(Increment).ShouldBe(":11");

@@ -21,7 +21,7 @@ public sealed class WaitingWriteTests
     private static string SetBehind(Claimants claimant)
     {
         var cluster = new LoopCluster(3, shards: 1);
-        var key = new ClaimedKey((ushort)cluster[0].PartitionOf("k"), Request.GateKeyOf(0, StableHash.Hash64("k"u8)));
+        var key = new ClaimedKey((ushort)cluster[0].PartitionOf("k"), Request.DbKeyHashOf(0, StableHash.Hash64("k"u8)));
         for (int tick = 0; tick < 150; tick++)
         {
             cluster[0].ShardTurn(0, shard => shard.Commits.Claims.Add(key, claimant, new(2, 0)));

@@ -4,7 +4,7 @@ using Version = Torc.Core.Clocks.Version;
 namespace Torc.Tests.Node.Replication.Transactions.Homes;
 
 /// <summary>
-/// Tests the table of routes. A route sends all transactions on a busy key (identified by its hash, the gate key) to
+/// Tests the table of routes. A route sends all transactions on a busy key (identified by its hash) to
 /// the coordinator of one partition, their home.
 /// </summary>
 public sealed class RouteTableTests
@@ -15,13 +15,13 @@ public sealed class RouteTableTests
     [InlineData(5, 2)]
     public void The_order_of_arrival_does_not_decide_between_routes_of_the_same_age(ushort first, ushort second)
     {
-        const ulong GateKey = 7;
+        const ulong DbKeyHash = 7;
         var table = new RouteTable();
         var route = new HomeRoute(new Version(1_000, 1), first, IsBusy: true, IsPinned: false);
 
-        table.Add(GateKey, route, now: default);
-        table.Add(GateKey, route with { Partition = second }, now: default);
+        table.Add(DbKeyHash, route, now: default);
+        table.Add(DbKeyHash, route with { Partition = second }, now: default);
 
-        table.Find(GateKey).ShouldBe(route with { Partition = 2 });
+        table.Find(DbKeyHash).ShouldBe(route with { Partition = 2 });
     }
 }

@@ -20,7 +20,7 @@ namespace Torc.Node.Replication.Feeds;
 /// the entries.
 /// </param>
 /// <param name="values">The values (old, new or both) that any of the feeds includes in its entries.</param>
-internal sealed class RowCapture(FeedDefinition[] feeds, FeedValues values)
+internal sealed class RowFeedCapture(FeedDefinition[] feeds, FeedValues values)
 {
     public FeedDefinition[] Feeds => feeds;
 
@@ -36,7 +36,7 @@ internal sealed class RowCapture(FeedDefinition[] feeds, FeedValues values)
     public List<CapturedChange> Pending { get; } = [];
 
     /// <summary>Returns null if no feed covers the key. A feed that is still starting gets no entries.</summary>
-    public static RowCapture? Of(FeedTable table, byte keyspace, ReadOnlySpan<byte> key)
+    public static RowFeedCapture? Of(FeedTable table, byte keyspace, ReadOnlySpan<byte> key)
     {
         if (!table.Covers(keyspace, key))
             return null;
@@ -49,10 +49,10 @@ internal sealed class RowCapture(FeedDefinition[] feeds, FeedValues values)
             covering = [.. covering, feed];
             wanted |= feed.Values;
         }
-        return new RowCapture(covering, wanted);
+        return new RowFeedCapture(covering, wanted);
     }
 
-    public static bool HaveSameFeeds(RowCapture? one, RowCapture? other) => one is null || other is null
+    public static bool HaveSameFeeds(RowFeedCapture? one, RowFeedCapture? other) => one is null || other is null
         ? one == other
         : one.Feeds.Select(static feed => feed.Id).SequenceEqual(other.Feeds.Select(static feed => feed.Id));
 

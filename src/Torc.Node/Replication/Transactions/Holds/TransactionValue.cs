@@ -23,7 +23,7 @@ namespace Torc.Node.Replication.Transactions.Holds;
 /// </param>
 /// <param name="deadlineMs">The key's expiry time, or 0.</param>
 /// <param name="baseVersion">The version that the patch applies to, or none if the value is not a patch.</param>
-internal readonly ref struct LockedValue(RowKind kind, ReadOnlySpan<byte> value, long deadlineMs, Version baseVersion = default)
+internal readonly ref struct TransactionValue(RowKind kind, ReadOnlySpan<byte> value, long deadlineMs, Version baseVersion = default)
 {
     public const int StringCount = 2;
 
@@ -49,14 +49,14 @@ internal readonly ref struct LockedValue(RowKind kind, ReadOnlySpan<byte> value,
     /// <summary>
     /// The value of an expired key. Only its nonzero expiry time distinguishes it from a missing key.
     /// </summary>
-    public static LockedValue Expired => new(RowKind.None, default, deadlineMs: 1);
+    public static TransactionValue Expired => new(RowKind.None, default, deadlineMs: 1);
 
     public bool IsExpired => Kind == RowKind.None && DeadlineMs != 0;
 
     /// <summary>Returns a row's value at the given time, without any data that has expired.</summary>
-    public static LockedValue Of(scoped in RowView row, long wallMs) =>
+    public static TransactionValue Of(scoped in RowView row, long wallMs) =>
         row.IsLive(wallMs)
-            ? new LockedValue(row.Kind, row.IsChunked ? row.Encoded : Expirations.UnexpiredValue(row, wallMs), row.ExpiryMs)
+            ? new TransactionValue(row.Kind, row.IsChunked ? row.Encoded : Expirations.UnexpiredValue(row, wallMs), row.ExpiryMs)
             {
                 IsManifest = row.IsChunked,
                 Attributes = row.Attributes
@@ -64,12 +64,12 @@ internal readonly ref struct LockedValue(RowKind kind, ReadOnlySpan<byte> value,
             : default;
 
     /// <summary>Like <see cref="Of"/>, for a row whose value is a patch.</summary>
-    public static LockedValue OfPatch(scoped in RowView row, Version baseVersion, long wallMs) =>
-        row.IsExpired(wallMs) ? default : new LockedValue(row.Kind, row.Value, row.ExpiryMs, baseVersion);
+    public static TransactionValue OfPatch(scoped in RowView row, Version baseVersion, long wallMs) =>
+        row.IsExpired(wallMs) ? default : new TransactionValue(row.Kind, row.Value, row.ExpiryMs, baseVersion);
 
     /// <summary>Represents a large row as a patch that changes nothing, so that its value need not be copied.</summary>
-    public static LockedValue Unchanged(scoped in RowView row, long wallMs) =>
-        row.IsExpired(wallMs) ? default : new LockedValue(row.Kind, ValuePatch.Unchanged(row), row.ExpiryMs, row.MaxVersion);
+    public static TransactionValue Unchanged(scoped in RowView row, long wallMs) =>
+        row.IsExpired(wallMs) ? default : new TransactionValue(row.Kind, ValuePatch.Unchanged(row), row.ExpiryMs, row.MaxVersion);
 
     /// <summary>
     /// Whether <see cref="HeaderOf"/> describes the row well enough for a transaction that will not read its contents.
@@ -80,13 +80,13 @@ internal readonly ref struct LockedValue(RowKind kind, ReadOnlySpan<byte> value,
             or RowKind.List or RowKind.Stream;
 
     /// <summary>A row's type, expiry time and header, without its elements or bytes.</summary>
-    public static LockedValue HeaderOf(scoped in RowView row) =>
+    public static TransactionValue HeaderOf(scoped in RowView row) =>
         new(row.Kind, row.Value[..ValuePatch.HeaderBytesOf(row.Kind, row.Value)], row.ExpiryMs);
 
-    public static LockedValue Read(ReadOnlySpan<byte> header, ReadOnlySpan<byte> value)
+    public static TransactionValue Read(ReadOnlySpan<byte> header, ReadOnlySpan<byte> value)
     {
         var reader = new ByteReader(header);
-        return new LockedValue((RowKind)reader.ReadByte(), value, reader.ReadInt64(), reader.ReadVersion())
+        return new TransactionValue((RowKind)reader.ReadByte(), value, reader.ReadInt64(), reader.ReadVersion())
         {
             IsManifest = reader.ReadByte() != 0,
             Attributes = reader.Remaining == 0

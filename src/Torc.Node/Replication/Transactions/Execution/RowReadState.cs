@@ -26,7 +26,7 @@ namespace Torc.Node.Replication.Transactions.Execution;
 /// twice. The list may also have a mark, which lets WATCH ignore a new version that left the value unchanged
 /// (<see cref="RewriteMarks"/>).
 /// </param>
-internal readonly record struct RowBase(
+internal readonly record struct RowReadState(
     Version WriteBelow, Version ReadBelow, Version ReadVersion, ulong Digest, byte[] RequestIds)
 {
     /// <summary>When the key was read, a quorum promised to reject writes older than the transaction's.</summary>
@@ -37,11 +37,11 @@ internal readonly record struct RowBase(
     /// replicas may have this row or an older one, because the new row replaces either. If it only reads the key, they
     /// must have exactly this row, or the transaction could return a write that never reached a quorum.
     /// </summary>
-    public static RowBase FromSingleReplica(
+    public static RowReadState FromSingleReplica(
         ShardForExecution shard, in RecordKey key, in RowView row, bool isLive, Version watermark)
     {
         Version version = row.IsDeleted ? Version.Max(row.MaxVersion, watermark) : row.MaxVersion;
-        return new RowBase(
+        return new RowReadState(
             row.IsDeleted || (!isLive && row.IsSingleVersion) ? version.Next : row.BaseVersion,
             row.IsDeleted && version == watermark ? version.Next : Version.None,
             version,
@@ -71,11 +71,11 @@ internal readonly record struct RowBase(
     }
 
     /// <summary>Decodes the base of a row whose hold has the given version.</summary>
-    public static RowBase Decode(ReadOnlySpan<byte> bytes, Version stamp)
+    public static RowReadState Decode(ReadOnlySpan<byte> bytes, Version stamp)
     {
         var from = new ByteReader(bytes);
         Version below = from.ReadVersion();
-        return new RowBase(below, below, stamp, from.ReadUInt64(), from.TakeRest().ToArray())
+        return new RowReadState(below, below, stamp, from.ReadUInt64(), from.TakeRest().ToArray())
         {
             IsPromised = !below.IsNone,
         };
@@ -91,7 +91,7 @@ internal readonly record struct RowBase(
             long lifetimeMs = isByClient ? InDoubtRequests.ClientIdLifetimeMs : shard.Options.UpdateLifetimeMs;
             // A request is settled once no attempt of it can still run.
             bool isSettled =
-                shard.OwnsPartition(key.Partition) && shard.InDoubt.IsSettledHere(Promises.GateKeyOf(key), entry.Id);
+                shard.OwnsPartition(key.Partition) && shard.InDoubt.IsSettledHere(Promises.DbKeyHashOf(key), entry.Id);
             bool isKept = RewriteMarks.IsMark(entry)
                 ? RewriteMarks.IsMarkFor(row.MaxVersion, entry)
                 : !isSettled && shard.Now.WallMs - entry.WrittenMs < lifetimeMs;
