@@ -6,6 +6,7 @@ namespace Torc.SystemTests.CommandLine;
 /// <summary>
 /// A smoke test of <c>bench/compare</c>, the benchmark against redis-server. It does not check performance.
 /// </summary>
+[Trait(Nightly.Trait, Nightly.Slow)]
 public sealed class CompareTests
 {
     private static readonly string Program = Path.GetFullPath(Path.Combine(Tool.Scripts, "..", "..", "..", "bench", "compare"));

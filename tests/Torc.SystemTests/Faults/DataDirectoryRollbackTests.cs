@@ -9,6 +9,7 @@ namespace Torc.SystemTests.Faults;
 /// Replaces a node's data directory with an older copy, as a disk snapshot would. The node's replicas must not be
 /// trusted until they have caught up.
 /// </summary>
+[Trait(Nightly.Trait, Nightly.Slow)]
 public sealed class DataDirectoryRollbackTests
 {
     private const int Keys = 3_000;

@@ -10,6 +10,7 @@ namespace Torc.SystemTests.Faults;
 /// <summary>
 /// Delays every sync on one of three nodes by 200 ms. Client latency must barely change, even on the slow node.
 /// </summary>
+[Trait(Nightly.Trait, Nightly.Slow)]
 public sealed class SlowDiskTests(ITestOutputHelper output)
 {
     private const int DelayMs = 200;

@@ -7,6 +7,9 @@ internal static class Nightly
 {
     internal const string Trait = "Nightly";
 
+    /// <summary>Slow tests that belong to no other part.</summary>
+    internal const string Slow = "slow";
+
     /// <summary>Tests of the container image and the Aspire sample.</summary>
     internal const string Packaging = "packaging";
 

@@ -7,6 +7,7 @@ using Torc.SystemTests.Wire;
 namespace Torc.SystemTests.Monitoring;
 
 /// <summary>Tests how the log and <c>/readyz</c> report failures of real processes.</summary>
+[Trait(Nightly.Trait, Nightly.Slow)]
 public sealed class DiagnosticsTests
 {
     private const string Partitions = "--partitions=16";

@@ -12,6 +12,7 @@ namespace Torc.SystemTests.Tls;
 /// Follows the steps in docs/operations/tls.md while a client of each running node reads and writes at quorum. Any
 /// error or wrong reply fails the test.
 /// </summary>
+[Trait(Nightly.Trait, Nightly.Slow)]
 public sealed class TlsChangeTests : IDisposable
 {
     private const int RoundsBetween = 20;

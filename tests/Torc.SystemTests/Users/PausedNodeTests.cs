@@ -9,6 +9,7 @@ using Torc.SystemTests.Wire;
 namespace Torc.SystemTests.Users;
 
 /// <summary>Tests how a node handles commands that arrived while its process was paused (SIGSTOP).</summary>
+[Trait(Nightly.Trait, Nightly.Slow)]
 public sealed class PausedNodeTests
 {
     [SystemFact]

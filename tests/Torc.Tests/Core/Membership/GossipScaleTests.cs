@@ -6,6 +6,8 @@ namespace Torc.Tests.Core.Membership;
 /// <summary>
 /// Simulates a thousand nodes that detect failures by gossip alone, without the help of broken connections.
 /// </summary>
+[Trait("Category", "Nightly")]
+[Trait("Nightly", "slow")]
 public sealed class GossipScaleTests(ITestOutputHelper output)
 {
     private const int Nodes = 1_000;

@@ -11,6 +11,8 @@ namespace Torc.Tests.Simulator.Runs;
 /// Shuts nodes down cleanly and restarts them under load. A restarted node must have every write that it acknowledged,
 /// and must be in sync without catching up.
 /// </summary>
+[Trait("Category", "Nightly")]
+[Trait("Nightly", "slow")]
 public sealed class CleanStopTests
 {
     private const long DurationMicros = 20_000_000;

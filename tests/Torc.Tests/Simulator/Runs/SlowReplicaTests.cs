@@ -7,6 +7,8 @@ namespace Torc.Tests.Simulator.Runs;
 /// <summary>
 /// Simulates three nodes with clients on each, where every disk operation of one node takes 200 ms longer.
 /// </summary>
+[Trait("Category", "Nightly")]
+[Trait("Nightly", "slow")]
 public sealed class SlowReplicaTests(ITestOutputHelper output)
 {
     private const long DurationMicros = 25_000_000;

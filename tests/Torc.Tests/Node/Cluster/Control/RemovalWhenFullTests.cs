@@ -12,6 +12,8 @@ namespace Torc.Tests.Node.Cluster.Control;
 /// removing that node still succeeds and frees the space. The GC watermark (floor) is the timestamp up to which
 /// tombstones have been collected.
 /// </summary>
+[Trait("Category", "Nightly")]
+[Trait("Nightly", "slow")]
 public sealed class RemovalWhenFullTests
 {
     private const ushort Dead = 3;

@@ -10,6 +10,8 @@ namespace Torc.Tests.Node.Replication.Paging;
 /// Tests the speed of the sweep that deletes a paged collection's obsolete B+ tree nodes. Each checkpoint replaces the
 /// tree with one that shares most of its leaves.
 /// </summary>
+[Trait("Category", "Nightly")]
+[Trait("Nightly", "slow")]
 public sealed class SweepPaceTests
 {
     [Fact]

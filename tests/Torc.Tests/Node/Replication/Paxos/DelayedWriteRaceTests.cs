@@ -14,6 +14,7 @@ namespace Torc.Tests.Node.Replication.Paxos;
 /// may apply it again before replying (docs/internals/read-modify-write.md). With several writers, the check therefore
 /// adds a duplicate of each SET to the history.
 /// </remarks>
+[Trait("Category", "Nightly")]
 public sealed class DelayedWriteRaceTests(ITestOutputHelper output)
 {
     private const int Nodes = 3, KeysPerSeed = 100, CommandsPerKey = 12, StepsMax = 100_000;

@@ -3,6 +3,8 @@ using Torc.Base;
 namespace Torc.Tests.Node.Replication.Routing;
 
 /// <summary>Every node's client repeats a pipeline on the same keys, and nodes freeze at random points.</summary>
+[Trait("Category", "Nightly")]
+[Trait("Nightly", "slow")]
 public sealed class FreezeUnderLoadTests
 {
     private const int WaitMsMax = 500;
