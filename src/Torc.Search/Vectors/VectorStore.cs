@@ -46,8 +46,7 @@ internal sealed class VectorStore(VectorOptions options)
         for (ReadOnlySpan<byte> rest = this[id]; !rest.IsEmpty; rest = rest[VectorBytes..])
         {
             double distance = Options.Element == VectorElement.Float64 ? Between<double>(from, rest[..VectorBytes]) : Between<float>(from, rest[..VectorBytes]);
-            if (!(distance >= least))
-                least = double.IsNaN(distance) ? double.PositiveInfinity : distance;
+            least = double.MinNumber(least, double.IsNaN(distance) ? double.PositiveInfinity : distance);
         }
         return least;
     }

@@ -33,6 +33,10 @@ internal sealed class DataRequestRunner(HttpSession session, CommandTable comman
         "The reply is too large for the dashboard, which accepts 4 MiB and 100,000 values. Ask for less, or use "
         + "torc cli. If the command writes, it has been executed.");
 
+    private static readonly Failure TooLargeInTotal = new("too-large",
+        "The replies exceed the dashboard's limit of 16 MiB in total, so the remaining commands were not executed. "
+        + "Ask for less, or use torc cli.");
+
     private static readonly Failure Changed = new("changed",
         "Nothing was saved, because the value has changed since it was loaded. Reload it and try again.");
 
@@ -93,7 +97,7 @@ internal sealed class DataRequestRunner(HttpSession session, CommandTable comman
         foreach (byte[][] command in request.Commands)
         {
             if (json.BytesCommitted + json.BytesPending > AnswerBytesMax)
-                return TooLarge;
+                return TooLargeInTotal;
             ReplyJson.Write(json, await session.Call(command));
         }
         return null;

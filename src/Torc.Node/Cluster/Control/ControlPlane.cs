@@ -147,7 +147,7 @@ public sealed class ControlPlane
         && !_heartbeats.Positions.WasRolledBack;
 
     /// <summary>
-    /// How long a link may be silent before its peer counts as down. A live peer is never silent for twice this time.
+    /// How long a link may be silent before its peer counts as down. The host closes the link after twice this time.
     /// </summary>
     public long LinkSilenceMs => (long)_options.PeerSilenceMs * _health.IntervalFactor;
 

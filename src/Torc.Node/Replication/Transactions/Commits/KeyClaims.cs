@@ -141,9 +141,9 @@ internal sealed class KeyClaims(ShardForCommits shard)
     /// <param name="key">The key.</param>
     /// <param name="claimant">The kind of claimant, as a single flag.</param>
     /// <param name="priority">A timestamp from when the work arrived.</param>
-    /// <param name="isShared">False if only work in this shard competes for the key, so no peer needs to know.</param>
+    /// <param name="notifyReplicas">False if only work in this shard competes for the key, so no peer needs to know.</param>
     /// <returns>Whether the claim is new, so that the caller has to withdraw it later.</returns>
-    public bool Add(ClaimedKey key, Claimants claimant, Version priority, bool isShared = true)
+    public bool Add(ClaimedKey key, Claimants claimant, Version priority, bool notifyReplicas = true)
     {
         Claim? claim = Find(key.DbKeyHash, Self, claimant);
         if (claim?.Priority < priority)
@@ -151,7 +151,7 @@ internal sealed class KeyClaims(ShardForCommits shard)
         claim ??= Insert(key.DbKeyHash, Self, claimant);
         bool isNew = claim.Priority != priority;
         claim.Priority = priority;
-        if (claim.SentMicros is { } sent ? isNew || sent < shard.Deadline(-LifetimeMs / RenewalsPerLifetime) : isShared)
+        if (claim.SentMicros is { } sent ? isNew || sent < shard.Deadline(-LifetimeMs / RenewalsPerLifetime) : notifyReplicas)
         {
             claim.SentMicros = shard.Now.MonotonicMicros;
             Send(key, claimant, priority);

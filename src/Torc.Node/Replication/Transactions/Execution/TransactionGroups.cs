@@ -171,7 +171,7 @@ internal sealed class TransactionGroups
         _ranInTurn += _workspace.IsFull ? GroupSizeMax : _group.Size + 1;
         _workspace.AllowsDryRun = false;
         _group.Clear();
-        Fetched.DropDirectCopies();
+        Fetched.DropDirectCopies(); // copies of this node's own rows, which are cheap to read again
         if (_ranInTurn >= TransactionsPerTurnMax)
             _shard.Commits.Links.RequestTurn();
     }
@@ -191,6 +191,8 @@ internal sealed class TransactionGroups
         TransactionSeries series = waiter.Series;
         Version priority = (First ?? waiter).Priority;
         _workspace.Priority = series.IsReadOnly ? KeyClaims.ForReads(priority) : priority;
+        // Committing batches lock the keys that they have read. With distant data centers, waiting for those locks is
+        // expensive, so a first attempt assumes that it will not write those keys.
         _workspace.IgnoresReadLocks = _shard.View.IsMultiSite && waiter.Aborts == 0 && series.Route is null;
         if (_shard.View is not { NotMemberError: null, ClockIsTrusted: true } || series.IsAbandoned)
         {
@@ -275,7 +277,7 @@ internal sealed class TransactionGroups
                 End(waiter);
             return false;
         }
-        waiter.Claim(_workspace.WantedKeys, isShared: obstacle == Obstacle.Contended);
+        waiter.Claim(_workspace.WantedKeys, notifyReplicas: obstacle == Obstacle.Contended);
         _shard.Homes.Routes.OnContention(_workspace.ContendedKeys, _workspace.WantedKeys);
         // If a local key is contended, copies would be outdated by the time that the key is free.
         return !_workspace.IsContendedHere && waiter.Fetch(_workspace.MissingRows, _workspace.Priority);
@@ -291,7 +293,7 @@ internal sealed class TransactionGroups
         WaitingSeries first = First!;
         first.KeyDiscoveryRuns++;
         first.Fetch(_workspace.AssumedMissingRows, _workspace.Priority);
-        first.Claim([.. _workspace.Rows.Select(ClaimOf)], isShared: false);
+        first.Claim([.. _workspace.Rows.Select(ClaimOf)], notifyReplicas: false);
         var missing = new Stack<FetchedRow>(_workspace.AssumedMissingRows);
         foreach ((TransactionSeries series, _) in _group.Members)
             _bySeries[series].DryRunRows = missing;
@@ -334,7 +336,7 @@ internal sealed class TransactionGroups
         _shard.Commits.Commit(new BatchProposal(keys, ConsistencyLevel.Quorum, OnResult)
         {
             Priority = _workspace.Priority,
-            ValidatesOnce = _workspace.HasOnlyReads,
+            ValidatesOnce = _workspace.HasOnlyReads, // check the versions in one round of messages instead of two
             Attempt = aborts,
             SlowAttempts = slowAborts,
         });
@@ -402,7 +404,7 @@ internal sealed class TransactionGroups
     private void OnConflict((WaitingSeries Waiter, int Count)[] members, BatchKey[] keys, BatchResult result, bool hasManyKeys)
     {
         List<ClaimedKey> all = ClaimsOf(keys), refused = ClaimsOf(result.Refusals.Select(static vote => vote.Key));
-        members[0].Waiter.Claim(hasManyKeys ? all : refused, isShared: true);
+        members[0].Waiter.Claim(hasManyKeys ? all : refused, notifyReplicas: true);
         // In a group, the other keys may belong to unrelated transactions, so they must not decide the home of the
         // refused keys.
         _shard.Homes.Routes.OnContention(refused, others: members is [(_, 1)] ? all : []);

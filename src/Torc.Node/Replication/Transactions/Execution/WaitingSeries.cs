@@ -84,11 +84,11 @@ internal sealed class WaitingSeries(ShardForExecution shard, TransactionSeries s
         }
     }
 
-    public void Claim(List<ClaimedKey> keys, bool isShared) // isShared: announce the claims to the keys' replicas
+    public void Claim(List<ClaimedKey> keys, bool notifyReplicas)
     {
         foreach (ClaimedKey key in keys)
         {
-            if (shard.Commits.Claims.Add(key, Claimants.Optimistic, Priority, isShared))
+            if (shard.Commits.Claims.Add(key, Claimants.Optimistic, Priority, notifyReplicas))
                 (_claims ??= []).Add(key);
         }
     }
