@@ -232,5 +232,8 @@ public static class ClusterLevel
     /// </summary>
     public const byte Feeds = 9;
 
+    /// <summary>From this level on a row keeps all client-supplied request IDs of the last minute.</summary>
+    public const byte ArchivedRequestIds = 9;
+
     public static bool IsKnown(int level) => level is >= Oldest and <= Newest;
 }

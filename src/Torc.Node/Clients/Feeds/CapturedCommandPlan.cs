@@ -91,12 +91,18 @@ internal sealed class CapturedCommandPlan : CommandPlan, ITransactionBody
             ? null
             : transaction.Find(call.Keyspace, call.Arguments[call.Spec.FirstKeyIn(call.Arguments)]);
         // If the stored row already has this request ID, the command is a retry, and gets its original reply.
-        if (RowRequestIds.TryFind(row?.Base?.RequestIds, call.RequestId, out ReadOnlySpan<byte> recorded))
+        if (AppliedRequests.TryFind(row?.Base?.RequestIds, call.RequestId, out ReadOnlySpan<byte> recorded))
         {
             reply.Write(RecordedReply.ReplyOf(recorded));
             AppliedRequests.ConvertNullReply(reply, call.Protocol);
             if (reply.Length == 0)
                 reply.Error(ResultLostError);
+            return TransactionOutcome.Done;
+        }
+        if (row?.Base is { } read && ArchivedRequestIds.IsFull(
+            read.RequestIds, transaction.Now.WallMs, transaction.Context.Session.Node.Shards[0].RecordBytesMax))
+        {
+            reply.Error(ArchivedRequestIds.FullError);
             return TransactionOutcome.Done;
         }
         executor.Run(call, reply);

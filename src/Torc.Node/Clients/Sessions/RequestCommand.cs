@@ -32,7 +32,7 @@ internal static class RequestCommand
             Summary = "Runs a single-key write exactly once per request ID. If you send it again within a minute, "
                 + "through any node, you get the original reply, so you can retry safely after a lost connection or a "
                 + "TIMEOUT. The ID can be any string that the same user has not used for another write to the key. "
-                + "A key remembers its last 256 IDs.",
+                + "If the reply is no longer known, you get a TIMEOUT and the write is not repeated.",
         },
     ];
 
@@ -49,7 +49,7 @@ internal static class RequestCommand
             reply.Error(NotSingleKeyWriteError);
             return false;
         }
-        // Setting the low bit keeps the number from being 0. ClientSuppliedNode marks an ID that no node generated.
+        // Setting the low bit keeps the number from being 0, and from naming a block of ArchivedRequestIds.
         request.RequestId = new RequestId(RequestId.ClientSuppliedNode, NumberOf(request) | 1);
         request.Arguments.RemoveFirst(WrapperArguments);
         return true;

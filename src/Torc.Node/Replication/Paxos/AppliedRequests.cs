@@ -14,8 +14,6 @@ namespace Torc.Node.Replication.Paxos;
 /// </summary>
 internal static class AppliedRequests
 {
-    private const int ClientIdsMax = 256; // limits the IDs in a row that clients have supplied for their own retries
-
     /// <param name="shard">The coordinator's shard.</param>
     /// <param name="request">The request that is being applied.</param>
     /// <param name="row">The row that the request updates.</param>
@@ -31,17 +29,15 @@ internal static class AppliedRequests
     {
         to.Clear();
         ReadOnlySpan<byte> recorded = row.RequestIds;
-        // Each entry takes at least a byte, so a shorter list cannot exceed the limit and need not be counted.
-        int clientIds = recorded.Length > ClientIdsMax ? CountClientIds(recorded) : 0;
         for (ReadOnlySpan<byte> entry = recorded;
             RowRequestIds.TryRead(ref recorded, out RowRequestEntry change);
             entry = recorded)
         {
-            if (change.Id.Node == RequestId.ClientSuppliedNode && clientIds-- > ClientIdsMax)
-                continue;
             if (change.Id == request.RequestId || shard.InDoubt.MayRunAgain(request, change))
                 to.Write(entry[..^recorded.Length]);
         }
+        if (reply is not null && request.RequestId.Node == RequestId.ClientSuppliedNode)
+            ArchivedRequestIds.Trim(to, canArchive: shard.View.Map!.Level >= ClusterLevel.ArchivedRequestIds);
         WritePlainWrite(shard, row, to);
         shard.InDoubt.RecordNoOpRequests(request, to);
         if (reply is not null)
@@ -121,27 +117,19 @@ internal static class AppliedRequests
     }
 
     /// <summary>
-    /// Appends a record from <see cref="Encode"/> to a row's list, and drops the oldest client-supplied IDs beyond the
-    /// limit.
+    /// Appends a record from <see cref="Encode"/> to a row's list. Only keys with change feeds have such records, so
+    /// the cluster level allows <see cref="ArchivedRequestIds"/>.
     /// </summary>
     public static byte[] Append(ReadOnlySpan<byte> recorded, ReadOnlySpan<byte> record)
     {
         using var all = new ByteWriter();
-        int clientIds = CountClientIds(recorded);
-        while (RowRequestIds.TryRead(ref recorded, out RowRequestEntry change))
-        {
-            if (change.Id.Node != RequestId.ClientSuppliedNode || clientIds-- <= ClientIdsMax)
-                RowRequestIds.Write(all, change);
-        }
+        all.Write(recorded);
+        ArchivedRequestIds.Trim(all, canArchive: true);
         all.Write(record);
         return all.Written.ToArray();
     }
 
-    private static int CountClientIds(ReadOnlySpan<byte> recorded)
-    {
-        int count = 0;
-        while (RowRequestIds.TryRead(ref recorded, out RowRequestEntry change))
-            count += change.Id.Node == RequestId.ClientSuppliedNode ? 1 : 0;
-        return count;
-    }
+    /// <summary>Looks up a request in a row's list. The recorded reply is empty if the ID has been archived.</summary>
+    public static bool TryFind(ReadOnlySpan<byte> entries, RequestId id, out ReadOnlySpan<byte> recorded) =>
+        RowRequestIds.TryFind(entries, id, out recorded) || ArchivedRequestIds.Contains(entries, id);
 }

@@ -150,10 +150,12 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
         _failed = _failed.Without(local);
         for (int i = 0; i < _attempts.Count; i++)
             _attempts[i] = _attempts[i] with { Holders = _attempts[i].Holders.Without(local) };
-        if (shard.ReplacedRequests.TryFind(operation.RecordKey, row, _requestId, out byte[] remembered))
-            AddHolder(local, remembered);
-        else
+        if (!shard.ReplacedRequests.TryFind(operation.RecordKey, row, _requestId, out byte[] remembered))
             Count(local, remembered: default, found is FindOutcome.Found or FindOutcome.NotFound, row);
+        else if (remembered.Length == 0 && ArchivedRequestIds.IsClientRequest(_requestId))
+            _failed = _failed.With(local); // the ID was archived before its row was replaced
+        else
+            AddHolder(local, remembered);
         if (found == FindOutcome.Found && operation.MayCoordinate && IsNewerPlainWrite(row))
             _overwritten = _overwritten.With(local);
     }
@@ -168,13 +170,14 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
     private bool IsOverwritten =>
         _rule.IsMetBy(_overwritten) && operation.RuleOf(operation.Request.WriteLevel).IsMetBy(_overwritten);
 
+    /// <summary>A replica that has only an archived ID counts as failed, because it may have had any attempt.</summary>
     private void Count(int replica, ReadOnlySpan<byte> remembered, bool isRead, in RowView row)
     {
         bool isInRow = RowRequestIds.TryFind(row.RequestIds, _requestId, out ReadOnlySpan<byte> recorded);
         _isInSomeRow |= isInRow || RequestId.OfWrite(row.BaseVersion) == _requestId;
         if (isInRow || !remembered.IsEmpty)
             AddHolder(replica, isInRow ? recorded : remembered);
-        else if (isRead)
+        else if (isRead && !ArchivedRequestIds.Contains(row.RequestIds, _requestId))
             _notApplied = _notApplied.With(replica);
         else
             _failed = _failed.With(replica);

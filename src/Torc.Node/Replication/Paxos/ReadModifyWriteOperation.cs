@@ -572,6 +572,8 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         _batch.Clear(); // left over from an attempt that found the log full
         bool isUnconditionalUpdate = false;
         bool isApplied = BeginChange(row, out ReadOnlySpan<byte> answer);
+        if (!isApplied && Request.RequestId.Node == RequestId.ClientSuppliedNode && TryRefuseNewId(row))
+            return;
         bool isAgreed = IsSettled(row, hasRead: last.IsNone, isApplied);
         bool changes = !isApplied && TryRunHandler(row, stamp, out isUnconditionalUpdate);
         if (_fault is not null)
@@ -662,11 +664,23 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         Reply.Clear();
         _edit = null;
         _fault = null;
-        bool isApplied = RowRequestIds.TryFind(row.RequestIds, Request.RequestId, out answer);
+        bool isApplied = AppliedRequests.TryFind(row.RequestIds, Request.RequestId, out answer);
         answer = RecordedReply.ReplyOf(answer);
         Reply.Write(answer);
         AppliedRequests.ConvertNullReply(Reply, Request.Protocol);
         return isApplied;
+    }
+
+    /// <summary>Replies with an error if the row has no room for another client-supplied ID.</summary>
+    private bool TryRefuseNewId(in RowView row)
+    {
+        if (!ArchivedRequestIds.IsFull(row.RequestIds, Shard.Now.WallMs, Shard.RecordBytesMax))
+            return false;
+        if (MayBeApplied)
+            AnswerUnknown(ArchivedRequestIds.FullReason);
+        else
+            Refuse(ArchivedRequestIds.FullError);
+        return true;
     }
 
     private ApplyResult ApplyHere(in RowView newRow, in RowView row, long author)

@@ -19,6 +19,9 @@ namespace Torc.Node.Replication.Paxos;
 /// </remarks>
 internal sealed class ReplacedRequests(long lifeMicros, long clientIdLifeMicros)
 {
+    /// <summary>Limits the memory for the reply of each archived ID. Numbers and stream IDs fit.</summary>
+    private const int ArchivedReplyBytesMax = 64;
+
     private readonly record struct Entry(ulong Key, RequestId Id, long UntilMicros);
 
     private readonly record struct Record(byte[] Answer, long UntilMicros);
@@ -43,6 +46,8 @@ internal sealed class ReplacedRequests(long lifeMicros, long clientIdLifeMicros)
     /// </summary>
     public void OnOverwritten(in RecordKey key, ReadOnlySpan<byte> requestIds, in RowView newer)
     {
+        if (ArchivedRequestIds.MayNeedTrim(requestIds))
+            AddArchivedReplies(key, requestIds, newer.RequestIds);
         bool followsPlainWrite = RowRequestIds.FollowsPlainWrite(newer, requestIds);
         while (RowRequestIds.TryRead(ref requestIds, out RowRequestEntry entry))
         {
@@ -55,6 +60,9 @@ internal sealed class ReplacedRequests(long lifeMicros, long clientIdLifeMicros)
     public bool TryFindOverwritten(
         ReadOnlySpan<byte> requestIds, scoped in RowView newer, RequestId id, out ReadOnlySpan<byte> recorded)
     {
+        recorded = default;
+        if (ArchivedRequestIds.Contains(requestIds, id))
+            return !AppliedRequests.TryFind(newer.RequestIds, id, out _);
         bool followsPlainWrite = RowRequestIds.FollowsPlainWrite(newer, requestIds);
         while (RowRequestIds.TryRead(ref requestIds, out RowRequestEntry entry))
         {
@@ -63,7 +71,6 @@ internal sealed class ReplacedRequests(long lifeMicros, long clientIdLifeMicros)
             recorded = entry.Reply;
             return !RowRequestIds.TryFind(newer.RequestIds, id, out _) && WasReplaced(entry, newer, followsPlainWrite);
         }
-        recorded = default;
         return false;
     }
 
@@ -105,6 +112,20 @@ internal sealed class ReplacedRequests(long lifeMicros, long clientIdLifeMicros)
         Forget(_clientIdsInOrder);
     }
 
+    /// <summary>Remembers the short replies of the oldest client-supplied IDs, if a write has archived them.</summary>
+    private void AddArchivedReplies(in RecordKey key, ReadOnlySpan<byte> older, ReadOnlySpan<byte> newer)
+    {
+        while (RowRequestIds.TryRead(ref older, out RowRequestEntry entry))
+        {
+            if (!ArchivedRequestIds.IsClientRequest(entry.Id))
+                continue;
+            if (RowRequestIds.TryFind(newer, entry.Id, out _) || !ArchivedRequestIds.Contains(newer, entry.Id))
+                return;
+            if (RecordedReply.ReplyOf(entry.Reply).Length <= ArchivedReplyBytesMax)
+                Add(key, entry);
+        }
+    }
+
     private bool WasReplaced(in RowRequestEntry entry, in RowView newer, bool followsPlainWrite) =>
         (followsPlainWrite || MayFollowUnrecordedWrite(entry, newer)) && !RowRequestIds.ProvesUncommitted(newer, entry.Reply);
 
@@ -132,6 +153,11 @@ internal sealed class ReplacedRequests(long lifeMicros, long clientIdLifeMicros)
         long untilMicros = _nowMicros + (isByClient ? clientIdLifeMicros : lifeMicros);
         _answers[(keyHash, entry.Id)] = new Record(entry.Reply.ToArray(), untilMicros);
         (isByClient ? _clientIdsInOrder : _inOrder).Enqueue(new Entry(keyHash, entry.Id, untilMicros));
+        // The block itself is remembered too, so that repeated reads of a flushed row do not unpack it again.
+        if (!ArchivedRequestIds.IsBlock(entry.Id) || _wallMs - entry.WrittenMs >= InDoubtRequests.ClientIdLifetimeMs)
+            return;
+        for (ReadOnlySpan<byte> rest = entry.Reply; ArchivedRequestIds.TryRead(ref rest, out RequestId id);)
+            Add(key, new RowRequestEntry(id, entry.WrittenMs, []));
     }
 
     private void Forget(Queue<Entry> inOrder)

@@ -212,7 +212,7 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
         // still counts, so the row must be merged.
         if (reply.HasData && _quorum.Decision is ReadDecision.FetchData or ReadDecision.Waiting)
             MergeRow(reply.Row);
-        if (RowRequestIds.TryFind(reply.Row.RequestIds, _requestId, out _))
+        if (AppliedRequests.TryFind(reply.Row.RequestIds, _requestId, out _))
             _idsWithRequest = reply.Row.RequestIds.ToArray();
         bool counts = operation.CountsTowardQuorum(replica, reply.IsInSync, reply.IsLocallyInSync);
         if (counts && _isHeaderOnly && _promise.IsNone && TryEndWithCurrentRow(replica, reply.Digest))
