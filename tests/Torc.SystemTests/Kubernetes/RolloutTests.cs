@@ -27,7 +27,7 @@ public sealed class RolloutTests : IDisposable
         _cluster.FollowGuide("Upgrading and changing settings");
 
         _cluster.Setting(0, "slowlog-max-len").ShouldBe("77");
-        _cluster.Run("kubectl delete pod torc-0 torc-1 torc-2");
+        _cluster.DeletePods("torc-0", "torc-1", "torc-2");
         _cluster.AwaitReady(3);
         _cluster.ShouldHaveKeys();
         _cluster.Run("kubectl scale statefulset torc --replicas 0");
@@ -81,7 +81,7 @@ public sealed class RolloutTests : IDisposable
 
         _cluster.Run("kubectl create quota no-more --hard pods=0");
         _cluster.Await("the quota", () => _cluster.Get("quota/no-more", ".status.hard.pods") == "0");
-        _cluster.Run("kubectl delete pod torc-0");
+        _cluster.DeletePods("torc-0");
 
         _cluster.Uid("pod/torc-0").ShouldBeEmpty();
         _cluster.Try(deletion).Errors.ShouldContain("another Torc pod is down");

@@ -57,7 +57,8 @@ public sealed class ScaleDownTests : IDisposable
         _cluster.AwaitReady(3);
         _cluster.Await("the new pod", () => _cluster.Logs("torc-3").Contains("no-such-setting"));
         ShouldBeRefused(Rollback, Sync);
-        _cluster.Run($"{Upgrade} --set replicas=4; kubectl delete pod torc-3");
+        _cluster.Run($"{Upgrade} --set replicas=4");
+        _cluster.DeletePods("torc-3");
         _cluster.AwaitReady(4);
 
         _cluster.Run("kubectl exec torc-0 -- torc leave 3");

@@ -89,6 +89,17 @@ internal sealed class TestCluster : IDisposable
 
     internal string Uid(string name) => Get(name, ".metadata.uid");
 
+    /// <summary>
+    /// Deletes pods, and waits until they are gone or replaced. The wait of <c>kubectl delete</c> can hang when a pod
+    /// is immediately replaced by one with the same name.
+    /// </summary>
+    internal void DeletePods(params string[] names)
+    {
+        string[] uids = [.. names.Select(name => Uid($"pod/{name}"))];
+        Run($"kubectl delete pod {string.Join(' ', names)} --wait=false");
+        Await("the pods to be deleted", () => !Get("pods", ".items[*].metadata.uid").Split(' ').Intersect(uids).Any());
+    }
+
     internal string MachineOf(int pod) => Get($"pod/torc-{pod}", ".spec.nodeName");
 
     internal string Command(int pod, string words) => Run($"{Client(pod)} -e {words}");
