@@ -1,7 +1,6 @@
 using Torc.Core.Maps;
 using Torc.Core.Replication;
 using Torc.Core.Rows;
-using Torc.Node.Clients.Transactions;
 using Torc.Node.Replication.Contracts;
 
 namespace Torc.Node.Clients.Plans;

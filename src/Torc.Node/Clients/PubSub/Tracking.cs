@@ -1,5 +1,3 @@
-using Torc.Node.Replication.Notifications;
-
 namespace Torc.Node.Clients.PubSub;
 
 /// <summary>

@@ -1,6 +1,5 @@
 using Torc.Core.Maps;
 using Torc.Core.Rows;
-using Torc.Node.Replication.Contracts;
 using Torc.Storage;
 
 namespace Torc.Node.Replication.Rows;
