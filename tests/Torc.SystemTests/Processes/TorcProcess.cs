@@ -94,6 +94,8 @@ internal sealed class TorcProcess : IDisposable
     internal void Kill()
     {
         _process.Kill();
+        // A node that runs under strace survives it, and would keep the output open. It exits when its input closes.
+        _process.StandardInput.Close();
         _process.WaitForExit();
     }
 
