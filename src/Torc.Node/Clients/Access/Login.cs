@@ -253,8 +253,8 @@ public sealed class Login
             || reply.StartsWith("-NOPERM"u8) || !IsAuthenticated)
             return;
         string error = Truncate(ReplyReader.ErrorText(reply));
-        audit(CreateAuditRecord(request, Origin, AuditRecord.Failed)
-            with { Reason = spec.IsSecret is null ? error : error.Split(' ')[0] });
+        string reason = spec.IsSecret is null ? error : error.Split(' ')[0];
+        audit(CreateAuditRecord(request, Origin, AuditRecord.Failed) with { Reason = reason });
     }
 
     private FeedTable Feeds => _session.View.Map?.Feeds ?? FeedTable.None;

@@ -41,7 +41,8 @@ internal sealed class CommandSeries : TransactionSeries
     public static bool MayRun(ShardCore shard, Request request) =>
         request is { Kind: CommandKind.ReadModifyWrite, WriteLevel: ConsistencyLevel.Quorum, RequestId.IsNone: true }
         && request.Keyspace < KeyspaceSettings.UserKeyspacesMax && !request.Spec.Has(CommandFlags.UpdatesRange)
-        && !request.Spec.Has(CommandFlags.NoMulti) // memcached's commands derive CAS values from the final version
+        // Memcached's commands derive CAS values from the final version.
+        && !request.Spec.Has(CommandFlags.NoMulti)
         // This internal command brings a quorum up to date by writing the whole row again, which a patch cannot do.
         && !ReferenceEquals(request.Spec.Name, HoldCommands.Rewrite)
         && shard.View.Map is { Level: >= ClusterLevel.AtomicCommits, ReplicasPerPartition: > 1 }
