@@ -28,7 +28,7 @@ internal sealed class ReplacedRequests(long lifeMicros, long clientIdLifeMicros)
 
     private readonly Queue<Entry> _inOrder = new(), _clientIdsInOrder = new();
     private long _nowMicros, _wallMs;
-    // Indexed by a hash of the database and the key and request ID.
+    // Indexed by key hash and request ID.
     private readonly Dictionary<(ulong Key, RequestId Name), Record> _answers = [];
 
     public bool IsEmpty => _answers.Count == 0;
