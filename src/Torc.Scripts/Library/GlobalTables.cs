@@ -9,6 +9,8 @@ namespace Torc.Scripts.Library;
 /// </summary>
 internal sealed class GlobalTables
 {
+    private const int StepsPerClockCall = 10;
+
     private static readonly LuaString Keys = LuaString.Constant("KEYS");
     private static readonly LuaString Arguments = LuaString.Constant("ARGV");
 
@@ -55,9 +57,7 @@ internal sealed class GlobalTables
         LibraryTable redis = AddLibrary("redis");
         RedisLibrary.Add(redis);
         globals.Add("server", redis.Table); // Valkey's alias for the redis table
-        LibraryTable clock = AddLibrary("os");
-        // To be deterministic, os.clock assumes 10 ns per interpreter step instead of reading a clock.
-        clock.Add("clock", call => call.Return(state.StepsTaken / 1e8));
+        AddLibrary("os").Add("clock", call => call.Return(ElapsedSeconds(state)));
         state.StringMetatable = new LibraryTable(state).Add("__index", text.Table).Table;
         LibraryTable.MakeReadOnly(state.StringMetatable);
         Guard(state, globals.Table);
@@ -84,6 +84,16 @@ internal sealed class GlobalTables
         }
         Guard(state, globals.Table);
         return globals.Table;
+    }
+
+    /// <summary>
+    /// Implements os.clock. To be deterministic, it assumes 10 ns per step instead of reading a clock. The call is
+    /// charged too, or a loop that only polls the clock would take several times as long as it measures.
+    /// </summary>
+    private static double ElapsedSeconds(LuaState state)
+    {
+        state.Heap.ChargeCpuSteps(StepsPerClockCall);
+        return state.StepsTaken / 1e8;
     }
 
     /// <summary>Makes a table read-only, and makes reading an undefined name an error.</summary>

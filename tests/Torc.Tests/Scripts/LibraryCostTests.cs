@@ -86,6 +86,14 @@ public sealed class LibraryCostTests
         (GC.GetAllocatedBytesForCurrentThread() - before).ShouldBeLessThan(32 << 20);
     }
 
+    [Fact]
+    public void Each_call_of_os_clock_advances_the_clock_by_at_least_100_ns()
+    {
+        using ScriptPlayer player = Player();
+        player.Play("local calls = 0 while os.clock() < 0.01 do calls = calls + 1 end return calls <= 1e5")
+            .ShouldBe(":1\\r\\n");
+    }
+
     private static ScriptPlayer Player(long stepsMax = 20_000_000) =>
         new(static (_, _) => [], new ScriptLimits { StepsMax = stepsMax, MemoryBytesMax = 16 << 20 });
 }
