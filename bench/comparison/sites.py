@@ -3,6 +3,7 @@
 Only the links between sites are delayed. That delay is far longer than a disk sync, so the median latency divided by
 the delay shows how often a command crosses between sites.
 """
+import time
 from contextlib import ExitStack, closing
 from dataclasses import dataclass
 
@@ -17,6 +18,7 @@ from comparison.scenarios import SITES
 
 ROUND_TRIP_MS = 60
 ENTRY_NODES_PER_SITE = 2
+WARM_UP_S = 20
 OPTIONS = ("--shards=2", "--partitions=64", "--cluster-port=off")
 PROBES = (
     *round_trips.PROBES[:3],
@@ -54,6 +56,7 @@ def measure(settings: Settings, names: list[str] | None) -> Figures:
         machine.wait_until_quiet(settings.wait_s)
         with ExitStack() as stack:
             ports = start(stack, LAYOUTS[name], settings)
+            warm_up(ports[0])
             chosen = placement.fetch(ports)[0]
             entry_ports = [ports[node] for node in entry_nodes(LAYOUTS[name], chosen.replicas)]
             figures[name] = {
@@ -62,6 +65,15 @@ def measure(settings: Settings, names: list[str] | None) -> Figures:
                 for probe in PROBES}
         tell(f"{name} is done")
     return figures
+
+
+def warm_up(port: int) -> None:
+    """Writes until the cluster is in a steady state. Updates take more round trips for 16 seconds after a replica has
+    started, and for a while after slow syncs."""
+    deadline = time.monotonic() + WARM_UP_S
+    with closing(searches.Client(port)) as client:
+        while (now := time.monotonic()) < deadline:
+            client.call("INCR", f"warm-up:{now}")
 
 
 def entry_nodes(layout: Layout, replicas: tuple[int, ...]) -> list[int]:
