@@ -415,16 +415,23 @@ public sealed class TorcNode
         Actor = Actor.Of(self.Id, Identity.Incarnation);
     }
 
-    /// <summary>The mean time that replies wait for a disk sync, on the slowest shard. Thread-safe.</summary>
-    public long SyncMicros
+    /// <summary>
+    /// Returns the highest mean and the highest latest sync time of the shards that have synced since the last call, or
+    /// zeros if none has. Idle shards are left out, because their means say nothing about the disk's current speed.
+    /// </summary>
+    internal (long MeanMicros, long LatestMicros) TakeSyncTimes()
     {
-        get
+        long meanMicros = 0;
+        long latestMicros = 0;
+        foreach (Shard? shard in _shards)
         {
-            long longest = 0;
-            foreach (Shard? shard in _shards)
-                longest = Math.Max(longest, shard?.SyncTime.MeanMicros ?? 0);
-            return longest;
+            if (shard?.SyncTime.TakeLatestMicros() is > 0 and long micros)
+            {
+                meanMicros = Math.Max(meanMicros, shard.SyncTime.MeanMicros);
+                latestMicros = Math.Max(latestMicros, micros);
+            }
         }
+        return (meanMicros, latestMicros);
     }
 
     /// <summary>Whether any shard stores hints for other nodes.</summary>

@@ -8,7 +8,8 @@ namespace Torc.Core.Membership;
 /// </summary>
 /// <remarks>
 /// A disk is slow if it exceeds both an absolute threshold and a multiple of the peers' median, so equally slow disks
-/// are never flagged. A new state must persist for a while, because each change moves coordinators.
+/// are never flagged. A new state must persist for a while, because each change moves coordinators. On a quiet
+/// node, one slow sync keeps the average high for a long time, so flagging also takes a new slow sync.
 /// </remarks>
 public sealed class SlowDisks
 {
@@ -50,8 +51,9 @@ public sealed class SlowDisks
     /// Reevaluates this node's disk, and returns true if the verdict has changed. Call it periodically.
     /// </summary>
     /// <param name="ownMicros">This node's recent average sync latency.</param>
+    /// <param name="latestMicros">The duration of a sync since the last call, or 0 if there was none.</param>
     /// <param name="now">The current time.</param>
-    public bool Evaluate(long ownMicros, Instant now)
+    public bool Evaluate(long ownMicros, long latestMicros, Instant now)
     {
         bool looksSlow = _reports.Count > 0 && LooksSlow(ownMicros, MedianOfOthers(), IsOwnSlow ? 2 : 1);
         if (looksSlow == IsOwnSlow)
@@ -60,6 +62,8 @@ public sealed class SlowDisks
             return false;
         }
         if (now.MonotonicMicros - _steadySinceMicros < (IsOwnSlow ? FastAfterMicros : SlowAfterMicros))
+            return false;
+        if (looksSlow && latestMicros <= SlowFromMicros)
             return false;
         IsOwnSlow = looksSlow;
         _steadySinceMicros = now.MonotonicMicros;

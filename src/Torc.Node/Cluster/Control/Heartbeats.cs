@@ -17,6 +17,7 @@ internal sealed class Heartbeats(TorcNode node, byte levelMax, PeerReports repor
     private readonly Dictionary<ushort, ulong> _sentStatuses = []; // the last status digest sent to each peer
     private long _stoppingSinceMicros = long.MaxValue;
     private long _nextRoundMicros;
+    private long _meanSyncMicros; // from the last round in which any shard synced
     private int _round;
     private ulong _epochOfRound;
 
@@ -86,10 +87,13 @@ internal sealed class Heartbeats(TorcNode node, byte levelMax, PeerReports repor
     {
         if (wasPaused)
             _slowDisks.OnResumed(now);
-        if (_slowDisks.Evaluate(node.SyncMicros, now))
+        (long meanMicros, long latestMicros) = node.TakeSyncTimes();
+        if (latestMicros > 0)
+            _meanSyncMicros = meanMicros;
+        if (_slowDisks.Evaluate(_meanSyncMicros, latestMicros, now))
             outbox.Events.Add(new NodeEvent(
                 _slowDisks.IsOwnSlow ? NodeEventKind.DiskSlow : NodeEventKind.DiskFast,
-                Count: (int)(node.SyncMicros / Instant.MicrosPerMs)));
+                Count: (int)(_meanSyncMicros / Instant.MicrosPerMs)));
     }
 
     public void OnHeartbeat(ushort from, in HeartbeatMessage heartbeat, Outbox outbox)
@@ -143,7 +147,7 @@ internal sealed class Heartbeats(TorcNode node, byte levelMax, PeerReports repor
         return new HeartbeatMessage
         {
             MapEpoch = epoch,
-            SyncMicros = node.SyncMicros,
+            SyncMicros = _meanSyncMicros,
             HasSlowDisk = _slowDisks.IsOwnSlow,
             HasHints = node.HasHints,
             HasFullDisk = node.HasFullDisk,

@@ -10,9 +10,17 @@ public sealed class SyncTime
     private const int Weight = 4;
 
     private long _meanMicros;
+    private long _latestMicros;
 
     /// <summary>The mean duration, or 0 if no reply has waited for a sync yet.</summary>
     public long MeanMicros => Volatile.Read(ref _meanMicros);
 
-    public void Add(long micros) => Volatile.Write(ref _meanMicros, Math.Max(1, _meanMicros + (micros - _meanMicros) / Weight));
+    public void Add(long micros)
+    {
+        Volatile.Write(ref _meanMicros, Math.Max(1, _meanMicros + (micros - _meanMicros) / Weight));
+        Volatile.Write(ref _latestMicros, Math.Max(1, micros));
+    }
+
+    /// <summary>Returns the duration of the latest sync, or 0 if there was none since the last call.</summary>
+    internal long TakeLatestMicros() => Interlocked.Exchange(ref _latestMicros, 0);
 }

@@ -63,7 +63,7 @@ public sealed class SlowDisksTests
     private bool IsSlowAfter(long ownMicros, long forMicros)
     {
         for (long end = _micros + forMicros; _micros < end; _micros += 500_000)
-            _disks.Evaluate(ownMicros, new Instant(_micros, 0));
+            _disks.Evaluate(ownMicros, latestMicros: ownMicros, new Instant(_micros, 0));
         return _disks.IsOwnSlow;
     }
 }

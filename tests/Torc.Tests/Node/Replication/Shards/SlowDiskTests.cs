@@ -81,6 +81,42 @@ public sealed class SlowDiskTests
         Coordinator(1, CommandKind.Write).ShouldBe(1);
     }
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(3)]
+    public void One_slow_sync_does_not_flag_the_disk_of_a_quiet_node(int laterFastSyncs)
+    {
+        _cluster.Elapse(1_000);
+        Sync(1, 1_000_000, count: 1, intervalMs: 4_000);
+        Sync(1, 1_000, laterFastSyncs, intervalMs: 1_000);
+        IsFlagged(1).ShouldBeFalse();
+    }
+
+    [Fact]
+    public void A_slow_disk_is_flagged_even_if_writes_are_rare()
+    {
+        Sync(1, SlowMicros, count: 2, intervalMs: 40_000);
+        IsFlagged(1).ShouldBeTrue();
+    }
+
+    [Fact]
+    public void The_last_average_of_an_idle_shard_does_not_keep_the_disk_flagged()
+    {
+        SlowDown(1);
+        IsFlagged(1).ShouldBeTrue();
+        SyncFirstShardQuickly(1);
+        IsFlagged(1).ShouldBeFalse();
+    }
+
+    [Fact]
+    public void The_last_average_of_an_idle_shard_does_not_hide_the_slow_disk_of_a_peer()
+    {
+        Sync(2, 1_000_000, count: 1, intervalMs: 100);
+        SyncFirstShardQuickly(2);
+        SlowDown(1);
+        IsFlagged(1).ShouldBeTrue();
+    }
+
     /// <summary>The first client begins to wait at the old coordinator, and the second at the new one.</summary>
     [Fact]
     public void A_blocked_client_keeps_its_position_when_a_slow_disk_changes_the_coordinator()
@@ -91,9 +127,7 @@ public sealed class SlowDiskTests
             rounds.ShouldBeLessThan(1_000);
             _cluster[0].Reconnect(); // block afresh, because an older wait would be rerouted by its timer
             _cluster[0].Call("BLPOP", _key, "0").ShouldBeEmpty();
-            for (int shard = 0; shard < _cluster.ShardCount; shard++)
-                _cluster[1].ShardTurn(shard, static target => target.SyncTime.Add(SlowMicros));
-            _cluster.Elapse(100);
+            Sync(1, SlowMicros, count: 1, intervalMs: 100);
         }
         _cluster.Elapse(100);
         _cluster[1].Call("BLPOP", _key, "0").ShouldBeEmpty();
@@ -106,10 +140,27 @@ public sealed class SlowDiskTests
     private int Coordinator(int node, CommandKind kind) => Router.Coordinator(
         _cluster[node].Node.View, kind, _cluster[node].PartitionOf(_key), isSelfInSync: true, isLocal: false);
 
-    private void SlowDown(int node)
+    private bool IsFlagged(ushort node) => _cluster[0].Node.View.HasSlowDisk(node);
+
+    private void SlowDown(int node) => Sync(node, SlowMicros, count: 4, intervalMs: 1_000);
+
+    private void SyncFirstShardQuickly(int node)
     {
-        for (int shard = 0; shard < _cluster.ShardCount; shard++)
-            _cluster[node].ShardTurn(shard, static target => target.SyncTime.Add(SlowMicros));
-        _cluster.Elapse(4_000);
+        _cluster.ShardCount.ShouldBeGreaterThan(1, "another shard must stay idle");
+        for (int i = 0; i < 100; i++)
+        {
+            _cluster[node].ShardTurn(0, static target => target.SyncTime.Add(1_000));
+            _cluster.Elapse(100);
+        }
+    }
+
+    private void Sync(int node, long micros, int count, int intervalMs)
+    {
+        for (int i = 0; i < count; i++)
+        {
+            for (int shard = 0; shard < _cluster.ShardCount; shard++)
+                _cluster[node].ShardTurn(shard, target => target.SyncTime.Add(micros));
+            _cluster.Elapse(intervalMs);
+        }
     }
 }
