@@ -11,7 +11,8 @@ namespace Torc.Storage.Large;
 /// is too far behind the tail, or when the store is idle and the row has many edits. When large rows use too much
 /// memory, the least recently used ones are rewritten and unloaded.
 /// </summary>
-internal sealed class LargeRowFlusher(StorageOptions options, LargeRows rows, SegmentSupply supply, LogTail log)
+internal sealed class LargeRowFlusher(
+    StorageOptions options, LargeRows rows, SegmentSupply supply, LogTail log, HeapLimit heap)
 {
     /// <summary>
     /// An idle store rewrites a row only if its edits exceed 1/8 of its size. Otherwise each occasional update would
@@ -37,6 +38,8 @@ internal sealed class LargeRowFlusher(StorageOptions options, LargeRows rows, Se
         rows.ReleaseDropped();
         if (isIdle)
             rows.TrimNextRowBuffers();
+        heap.CanUnloadRows =
+            !heap.IsFull || (!supply.IsDiskFull && rows.All.Exists(static record => !record.Row.MustStayLoaded));
         if (options.Mode == StorageMode.Memory || supply.IsDiskFull || log.ActiveSegment is not { } active)
             return null;
         long oldestAllowedSequence = Math.Max(active.Sequence - rows.PinnedSegmentsMax, outdated + 1);
@@ -46,7 +49,8 @@ internal sealed class LargeRowFlusher(StorageOptions options, LargeRows rows, Se
         if (isIdle)
             _editsSeen = rows.EditsTotal;
         long bytesMax = rows.BytesMax + (rows.IsPagingOut ? rows.BytesMax / HeadroomDivisor : 0);
-        return rows.Bytes > bytesMax && LeastUsed() is { } unused && HasRoom(unused)
+        bool mustUnload = rows.Bytes > bytesMax || (heap.IsFull && heap.CanUnloadRows);
+        return mustUnload && LeastUsed() is { } unused && HasRoom(unused)
             ? new FlushTask(this, unused, unload: true)
             : null;
     }

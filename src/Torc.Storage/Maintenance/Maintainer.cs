@@ -66,7 +66,7 @@ internal sealed class Maintainer : IDisposable
     {
         _editedRows = edited;
         _editFlusher = new EditedRowFlusher(options, edited, supply, mover, log);
-        _largeFlusher = new LargeRowFlusher(options, edited.LargeRows, supply, log);
+        _largeFlusher = new LargeRowFlusher(options, edited.LargeRows, supply, log, limit.Heap);
         (_limit, _memoryOnlyBudget) = (limit, budget);
         _options = options;
         _segments = segments;

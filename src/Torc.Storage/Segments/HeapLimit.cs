@@ -3,7 +3,7 @@ namespace Torc.Storage.Segments;
 /// <summary>
 /// Keeps a store's large rows, which are held as objects instead of log records, within their share of the runtime's
 /// heap. That share may be less than the store's memory. As they grow, the store first moves rows to disk or evicts
-/// them, then leaves further rows packed (serialized) in their records, and finally refuses writes to large rows.
+/// them, then leaves further rows packed (serialized) in their records, and finally delays or refuses their growth.
 /// </summary>
 internal sealed class HeapLimit(SegmentTable segments)
 {
@@ -22,7 +22,10 @@ internal sealed class HeapLimit(SegmentTable segments)
 
     public long ExcessBytes => segments.LargeRowBytes - TargetBytes;
 
-    /// <summary>Writes that add data to large rows are refused.</summary>
+    /// <summary>False while a store with files is full and has found no row that it can move to disk.</summary>
+    public bool CanUnloadRows { get; set; } = true;
+
+    /// <summary>Writes that add data to large rows wait or are refused.</summary>
     public bool IsFull => segments.LargeRowBytes > BytesMax;
 
     /// <summary>Even writes that other replicas have accepted are refused, if they add data to large rows.</summary>

@@ -27,9 +27,12 @@ internal sealed class MemoryLimit(StorageOptions options, SegmentTable segments,
     /// <summary>The separate limit for large rows, which are objects on the managed heap.</summary>
     public HeapLimit Heap { get; } = new(segments);
 
-    /// <summary>The answer to a write that <see cref="Heap"/> has no room for. It waits if eviction can help.</summary>
-    public PutOutcome HeapFullOutcome =>
-        options.Mode == StorageMode.Memory && CanFreeMemory ? PutOutcome.Stalled : PutOutcome.MemoryFull;
+    /// <summary>
+    /// The answer to a write that <see cref="Heap"/> has no room for. It waits if rows can be evicted or unloaded.
+    /// </summary>
+    public PutOutcome HeapFullOutcome => (options.Mode == StorageMode.Memory ? CanFreeMemory : Heap.CanUnloadRows)
+        ? PutOutcome.Stalled
+        : PutOutcome.MemoryFull;
 
     /// <summary>
     /// Whether the host has set a limit. A store with files then enforces it in bytes instead of whole segments.
@@ -73,9 +76,10 @@ internal sealed class MemoryLimit(StorageOptions options, SegmentTable segments,
 
     /// <summary>
     /// The memory limit for large rows. When it is reached, a store with files moves unused large rows back into the
-    /// log.
+    /// log. During paging, the rows and their cache may exceed it by almost half, which must fit on the heap too.
     /// </summary>
-    public long LargeBytesMax => Math.Min(BytesMax / 2, Heap.TargetBytes);
+    public long LargeBytesMax =>
+        Math.Min(BytesMax / 2, options.Mode == StorageMode.Memory ? Heap.TargetBytes : Heap.TargetBytes / 3 * 2);
 
     /// <summary>
     /// Whether another key fits. In a store with files, a key uses directory memory even if its record is only on disk.

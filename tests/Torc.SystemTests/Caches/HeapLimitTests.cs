@@ -32,12 +32,12 @@ public sealed class HeapLimitTests
     }
 
     [SystemTheory]
-    [InlineData("memory", 500)]
-    [InlineData("memory", 1)]
-    [InlineData("log", 1)]
-    public void Collections_that_outgrow_a_low_heap_limit_get_OOM_replies(string storage, int keys)
+    [InlineData("--storage=memory", 500)]
+    [InlineData("--storage=memory", 1)]
+    [InlineData("--level-max=7", 1)] // which has no paged collections
+    public void Collections_that_outgrow_a_low_heap_limit_get_OOM_replies(string option, int keys)
     {
-        using TorcCluster cluster = Start([LowHeapLimit], $"--storage={storage}", "--maxmemory=1gb");
+        using TorcCluster cluster = Start([LowHeapLimit], option, "--maxmemory=1gb");
 
         Grow(cluster[0], 20_000, command => $"hash:{command % keys}").ShouldBeInRange(2_000, 19_999);
 
@@ -54,6 +54,16 @@ public sealed class HeapLimitTests
             Start([LowHeapLimit], $"--storage={storage}", "--maxmemory=1gb", $"--maxmemory-policy={policy}");
 
         Grow(cluster[0], 15_000, static command => $"hash:{command / 5}").ShouldBe(15_000);
+    }
+
+    [SystemFact]
+    public void A_paged_collection_grows_beyond_a_low_heap_limit()
+    {
+        using TorcCluster cluster = Start([LowHeapLimit], "--maxmemory=1gb");
+
+        Grow(cluster[0], 11_000, static _ => "hash:0").ShouldBe(11_000);
+
+        ShouldReadAndDelete(cluster[0]);
     }
 
     [SystemFact]

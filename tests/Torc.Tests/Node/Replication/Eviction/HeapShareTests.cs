@@ -72,6 +72,32 @@ public sealed class HeapShareTests
         cluster[0].Count("hash", 100).ShouldBe(100);
     }
 
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(1, true)]
+    [InlineData(3, false)]
+    [InlineData(3, true)]
+    public void A_write_waits_while_rows_can_move_to_disk(int nodes, bool inScript)
+    {
+        LoopCluster cluster = Start("noeviction", nodes, StorageMode.Log);
+        for (int field = 0; field < 50; field++)
+            cluster[0].CallAndWait("HSET", $"hash{field / 10}", $"f{field}", Value).ShouldBe(":1");
+        cluster[0].FirstShard().Store.LargeRows.Count.ShouldBe(5);
+
+        long lowerLimit = cluster[0].FirstShard().Store.LargeRows.Bytes / 2;
+        for (int node = 0; node < nodes; node++)
+        {
+            cluster[node].FirstShard().Eviction.LargeBytesMax = lowerLimit;
+            cluster[node].FirstShard().Store.Cache.LimitHeap(lowerLimit); // at once, before any row can be unloaded
+        }
+        const string Script = "redis.call('SET', KEYS[2], 1) return redis.call('HSET', KEYS[1], 'new', ARGV[1])";
+        string[] command = inScript ? ["EVAL", Script, "2", "hash4", "other", Value] : ["HSET", "hash4", "new", Value];
+
+        cluster[0].CallAndWait(command).ShouldBe(":1");
+        cluster[0].CallAndWait("HLEN", "hash4").ShouldBe(":11");
+        cluster[0].FirstShard().Store.LargeRows.Bytes.ShouldBeLessThan(lowerLimit);
+    }
+
     private static LoopCluster Start(string policy, int nodes, StorageMode mode = StorageMode.Memory)
     {
         LoopCluster cluster = Open(policy, nodes, mode);
