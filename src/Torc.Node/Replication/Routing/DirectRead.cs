@@ -11,6 +11,7 @@ using Torc.Core.Replication;
 using Torc.Node.Cluster.Control;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.HotKeys.Coalescing;
 using Torc.Node.Replication.Quorum;
 
 namespace Torc.Node.Replication.Routing;
@@ -62,7 +63,7 @@ internal sealed class DirectRead(ShardForRouting shard)
         ClusterMap map = shard.View.Map!;
         bool qualifies = request is { Kind: CommandKind.Read, Session: not null, IsLinearizable: false }
             && map.Level >= ClusterLevel.DirectReads
-            && !request.Spec.Has(CommandFlags.Internal)
+            && (!request.Spec.Has(CommandFlags.Internal) || request.ReplyListener is ReadRound { WasUnchanged: true })
             && !map.IsMoving(request.Partition)
             && !map.IsReplica(request.Partition, shard.View.Self);
         ReplicaSet witnesses = qualifies ? ChooseWitnesses(request, coordinator) : ReplicaSet.Empty;

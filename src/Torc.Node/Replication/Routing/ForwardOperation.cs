@@ -203,7 +203,8 @@ internal sealed class ForwardOperation(ShardForRouting shard) : Operation(shard)
     {
         if (_direct is { IsConfirmed: true })
         {
-            Shard.KeyStats.CountLookup(_direct.FoundKey);
+            if (!_request.Spec.Has(CommandFlags.Internal))
+                Shard.KeyStats.CountLookup(_direct.FoundKey);
             OnForwardReply(_node, new ForwardReply { Reply = _direct.Reply });
         }
         else if (_direct is { HasFailed: true })

@@ -42,6 +42,12 @@ internal sealed class ReadRound(CoalescedKey key) : IReplyListener
     /// </summary>
     public bool RunsCommand { get; private set; }
 
+    /// <summary>
+    /// Whether the previous reply confirmed the cached row. Only then is a <see cref="Routing.DirectRead"/> worthwhile,
+    /// because it has to be repeated if a write has reached only some of the replicas.
+    /// </summary>
+    public bool WasUnchanged { get; private set; }
+
     /// <summary>Starts the round, and returns the request for the caller to route.</summary>
     public Request Begin(Request first, long coveredReads, bool runsCommand)
     {
@@ -71,6 +77,7 @@ internal sealed class ReadRound(CoalescedKey key) : IReplyListener
         row = default;
         if (!HotKeyReadCommand.TryRead(Reply, out wallMs, out bool hasChanged, out RowView newRow))
             return false;
+        WasUnchanged = !hasChanged;
         if (hasChanged)
         {
             _row.Clear();
@@ -90,5 +97,6 @@ internal sealed class ReadRound(CoalescedKey key) : IReplyListener
     {
         _row.ClearAndTrim(RetainedBytesMax);
         (_version, _digest) = (Version.None, 0);
+        WasUnchanged = false;
     }
 }

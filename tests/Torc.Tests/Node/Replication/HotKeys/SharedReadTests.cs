@@ -53,6 +53,39 @@ public sealed class SharedReadTests
     }
 
     [Fact]
+    public void A_node_that_is_not_a_replica_reads_an_unchanged_key_in_one_round_trip()
+    {
+        LoopNode node = _cluster.NodeOf(isReplica: false);
+        node.Call("SET", "k", "v");
+        _cluster.MakeHot(node, "GET k");
+        node.Call("GET", "k").ShouldBe("$1 v");
+        foreach (ushort from in node.ReplicasOf("k"))
+            Array.ForEach(node.ReplicasOf("k"), to => _cluster.Cut(from, to)); // a second round trip would need these
+
+        node.Call("GET", "k").ShouldBe("$1 v");
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    [InlineData(2)]
+    public void A_replica_that_missed_a_write_cannot_confirm_the_cached_value(int stale)
+    {
+        LoopNode node = _cluster.NodeOf(isReplica: false);
+        ushort[] replicas = node.ReplicasOf("k");
+        LoopNode writer = _cluster[replicas[(stale + 1) % replicas.Length]];
+        writer.Call("SET", "k", "old");
+        _cluster.MakeHot(node, "GET k");
+        node.Call("GET", "k").ShouldBe("$3 old");
+        _cluster.Cut(writer.Index, replicas[stale]);
+        writer.Call("SET", "k", "new").ShouldBe("+OK");
+        _cluster.DropFrames(writer.Index, replicas[stale]);
+        _cluster.Heal(writer.Index, replicas[stale]);
+
+        node.Call("GET", "k").ShouldBe("$3 new");
+    }
+
+    [Fact]
     public void A_cached_value_is_invalidated_by_expiry_delete_and_flush()
     {
         LoopNode node = _cluster.NodeOf(isReplica: false), writer = _cluster.FirstReplica();
