@@ -11,12 +11,14 @@ namespace Torc.SystemTests.Users;
 /// <param name="commands">Command names as written in ACL rules, with their arities.</param>
 internal sealed class RandomUserCommands(int seed, string[] users, (string Name, int Arity)[] commands)
 {
+    private const string UnclosedSelector = "(+get";
+
     private static readonly string[] Categories =
         "keyspace read write set sortedset list hash string bitmap hyperloglog geo stream pubsub admin fast slow blocking dangerous connection transaction scripting all".Split(' ');
 
     private static readonly string[] InvalidRules =
     [
-        "+nothing", "-@none", "%X~a", "%~a", "%RR~a", "~a b", "&a b", "#abc", "(+get", "(on)", "word", "+get|",
+        "+nothing", "-@none", "%X~a", "%~a", "%RR~a", "~a b", "&a b", "#abc", UnclosedSelector, "(on)", "word", "+get|",
         "+config|get|a", "+config|none", "-get|a", "+", "(~a (~b))"
     ];
 
@@ -45,7 +47,7 @@ internal sealed class RandomUserCommands(int seed, string[] users, (string Name,
 
     public string[] Next() => _random.Next(100) switch
     {
-        < 8 => ["ACL", "SETUSER", Pick(users), .. Enumerable.Range(0, _random.Next(8)).SelectMany(_ => Rule())],
+        < 8 => ["ACL", "SETUSER", Pick(users), .. Rules()],
         < 20 => ["AUTH", Pick(users), Password()],
         < 35 => ["ACL", "DRYRUN", Pick(users),
             Pick("publish", "spublish", "subscribe", "psubscribe", "ssubscribe", "select"),
@@ -65,6 +67,23 @@ internal sealed class RandomUserCommands(int seed, string[] users, (string Name,
             ? template.Length
             : name switch { "set" => 2, "bitfield" => 4, "sort" => 4, _ => template.Length };
         return [name, .. template.Take(length).Select(word => word == "K" ? Name() : word)];
+    }
+
+    /// <summary>
+    /// Opens no selector after an unclosed one. Redis 7.0 silently drops the first selector then, whereas Torc and
+    /// Redis 8 report a syntax error.
+    /// </summary>
+    private List<string> Rules()
+    {
+        List<string> rules = [];
+        for (int left = _random.Next(8); left > 0; left--)
+        {
+            string[] rule = Rule();
+            bool opensSelector = rule[0].StartsWith('(') && !rule[0].EndsWith(')');
+            if (!opensSelector || !rules.Contains(UnclosedSelector))
+                rules.AddRange(rule);
+        }
+        return rules;
     }
 
     private string[] Rule() => _random.Next(100) switch
