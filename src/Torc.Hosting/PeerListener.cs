@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using Microsoft.AspNetCore.Connections;
 using Torc.Base;
+using Torc.Core.Maps;
 using Torc.Hosting.Clients;
 using Torc.Hosting.Control;
 using Torc.Hosting.Peers;
@@ -77,13 +78,12 @@ internal sealed class PeerListener(
                 return "the peer opened a connection at the same time";
             opening = expected;
             greeting = await PeerHandshake.Greet(connection.Transport, handshake, dialed ? null : MayAnswer, stopping);
+            if (IsRedundant(own, greeting))
+                return "this joining node already has a connection to that member";
             isOpen = true;
             isGuest = handshake.IsGuest;
             if (!isGuest)
-            {
-                node.ClusterPorts.Set(greeting.Node, greeting.ClusterPort);
-                node.SentinelPeers[greeting.Node] = greeting.Sentinel;
-            }
+                RecordEndpoints(greeting);
         }
         catch (PeerRefusedException refused)
         {
@@ -130,6 +130,19 @@ internal sealed class PeerListener(
             return true;
         }
     }
+
+    private void RecordEndpoints(PeerGreeting peer)
+    {
+        node.ClusterPorts.Set(peer.Node, peer.ClusterPort);
+        node.SentinelPeers[peer.Node] = peer.Sentinel;
+    }
+
+    /// <summary>
+    /// Whether this node is waiting to join and already has a link to the member. It keeps that link, because the
+    /// member lists it as a candidate only while the link is open.
+    /// </summary>
+    private bool IsRedundant(PeerGreeting own, PeerGreeting peer) =>
+        own.Node == NodeInfo.NoId && peer.Node != NodeInfo.NoId && links.Of(peer.Node) is not null;
 
     /// <summary>
     /// Whether a greeting may predate the link that is already open. With links on demand, both sides often dial at

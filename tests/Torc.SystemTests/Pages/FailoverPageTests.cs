@@ -1,5 +1,7 @@
+using Torc.Protocols.Resp;
 using Torc.SystemTests.Harness;
 using Torc.SystemTests.Processes;
+using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Pages;
 
@@ -23,7 +25,20 @@ public sealed class FailoverPageTests
         Directory.Move(west.Directory, $"{west.Directory}.old");
         west.Start();
         Wait.UntilHolds(() => terminal.Run("torc failback west --plan"));
+        ShouldKeepWaitingToJoin(cluster[0]);
         terminal.Run("torc failback west --yes");
         terminal.Run($"redis-cli -p {west.Port} hget session user").ShouldContain("grace");
+    }
+
+    /// <summary>The member also dials the new node's address, which must not interrupt that node's request.</summary>
+    private static void ShouldKeepWaitingToJoin(TorcNode member)
+    {
+        using RespClient client = member.Connect();
+        for (int poll = 0; poll < 400; poll++)
+        {
+            RespValue plan = client.Call("TORC.CLUSTER", "PLAN", "FAILBACK", "west");
+            RespClient.IsError(plan).ShouldBeFalse(plan.ToString());
+            Thread.Sleep(20);
+        }
     }
 }
