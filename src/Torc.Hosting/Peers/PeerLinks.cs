@@ -7,7 +7,8 @@ namespace Torc.Hosting.Peers;
 /// <summary>
 /// The open links to peers, indexed by node ID. Guests (nodes that are not members) get a locally assigned number
 /// instead. A new link replaces and closes an older link to the same peer, because the peer would not have reconnected
-/// if the old link still worked. The control plane is notified of every open and close, in order.
+/// if the old link still worked. (A joining node drops such a connection before it gets here.) The control plane is
+/// notified of every open and close, in order.
 /// </summary>
 internal sealed class PeerLinks(Action<ushort> onUp, Action<ushort> onDown)
 {

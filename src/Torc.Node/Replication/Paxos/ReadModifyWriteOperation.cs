@@ -76,6 +76,9 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         /// <summary>None was committed below the version that replicas promised to the outcome check.</summary>
         NoneBelowCheck,
 
+        /// <summary>None was committed, and none can be while <see cref="IsOnlyCoordinator"/> holds.</summary>
+        NoneWhileOnlyCoordinator,
+
         /// <summary>None was committed, and none can be.</summary>
         None,
     }
@@ -349,7 +352,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     private void RunAfterCheck()
     {
         _earlier = _outcomeCheck.AreAllAttemptsGone && IsOnlyCoordinator
-            ? EarlierOutcome.None
+            ? EarlierOutcome.NoneWhileOnlyCoordinator
             : EarlierOutcome.NoneBelowCheck;
         AbandonAttempt();
         if (!MayCoordinate)
@@ -478,7 +481,8 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
             Park(null); // until the rival's write arrives
             return;
         }
-        if (_earlier == EarlierOutcome.NoneBelowCheck && !HoldsCheckedPromise(row))
+        if ((_earlier == EarlierOutcome.NoneBelowCheck && !HoldsCheckedPromise(row))
+            || (_earlier == EarlierOutcome.NoneWhileOnlyCoordinator && !IsOnlyCoordinator))
             _earlier = EarlierOutcome.Unknown;
         if (!IsKnownUncommitted
             && (Shard.ReplacedRequests.TryFind(RecordKey, row, Request.RequestId, out byte[] answer) || WasFlushed))

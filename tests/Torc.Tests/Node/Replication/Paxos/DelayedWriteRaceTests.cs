@@ -25,11 +25,25 @@ public sealed class DelayedWriteRaceTests(ITestOutputHelper output)
     [InlineData(false, 1)]
     [InlineData(true, Nodes)]
     [InlineData(false, Nodes)]
-    public void Every_history_is_linearizable(bool usesOneRound, int writers)
+    public void Every_history_is_linearizable(bool usesOneRound, int writers) =>
+        ShouldBeLinearizable(usesOneRound, writers, firstSeed: 0, Seeds);
+
+    /// <summary>
+    /// With these seeds, a coordinator finds that its attempt of an INCR was not committed, and then stalls. Another
+    /// node applies the INCR, and a SET overwrites it before the first coordinator continues.
+    /// </summary>
+    [Theory]
+    [InlineData(true, 84UL)]
+    [InlineData(true, 238UL)]
+    [InlineData(false, 78UL)]
+    public void A_stalled_coordinator_does_not_repeat_a_hedged_command(bool usesOneRound, ulong seed) =>
+        ShouldBeLinearizable(usesOneRound, writers: Nodes, seed, seeds: 1);
+
+    private void ShouldBeLinearizable(bool usesOneRound, int writers, ulong firstSeed, ulong seeds)
     {
         List<string> violations = [];
         int unknown = 0;
-        for (ulong seed = 0; seed < Seeds; seed++)
+        for (ulong seed = firstSeed; seed < firstSeed + seeds; seed++)
         {
             var cluster = new LoopCluster(Nodes, options: usesOneRound ? new NodeOptions() : LoopCluster.TwoRounds);
             var random = new SeededRandom(seed);
@@ -42,7 +56,7 @@ public sealed class DelayedWriteRaceTests(ITestOutputHelper output)
                     violations.Add($"seed {seed}\n" + string.Join('\n', history.Select(Describe)));
             }
         }
-        output.WriteLine($"{Seeds * KeysPerSeed} histories, {violations.Count} violations, {unknown} unknown outcomes");
+        output.WriteLine($"{seeds * KeysPerSeed} histories, {violations.Count} violations, {unknown} unknown outcomes");
         violations.Take(3).ShouldBeEmpty();
     }
 
