@@ -266,6 +266,25 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
     }
 
     /// <summary>
+    /// Reads again at once, because the row that was found has been superseded. If that keeps happening, it reads
+    /// through Paxos. Returns false at a level or in a database where timestamps alone order the writes.
+    /// </summary>
+    public bool TryRestart()
+    {
+        if (!RequestRouting.SupportsAtomicUpdate(Map, Request))
+            return false;
+        if (++_preemptions >= PreemptionsMax)
+        {
+            ReadAsReadModifyWrite();
+            return true;
+        }
+        _read.Reset(RetainedBytesMax);
+        Shard.Operations.AssignNewId(this);
+        OnResume(null);
+        return true;
+    }
+
+    /// <summary>
     /// Retries on the next tick when another replica has a different version of a large row. Usually a write is in
     /// flight, and waiting is faster than fetching the entire row. Returns false if the local row has not changed since
     /// the last try, which means that one of the replicas really is stale.

@@ -4,6 +4,7 @@ using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Paxos;
 using Torc.Node.Replication.Rows;
+using Torc.Storage;
 
 namespace Torc.Node.Replication.Quorum;
 
@@ -215,7 +216,8 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
         if (AppliedRequests.TryFind(reply.Row.RequestIds, _requestId, out _))
             _idsWithRequest = reply.Row.RequestIds.ToArray();
         bool counts = operation.CountsTowardQuorum(replica, reply.IsInSync, reply.IsLocallyInSync);
-        if (counts && _isHeaderOnly && _promise.IsNone && TryEndWithCurrentRow(replica, reply.Digest))
+        bool mayHaveChanged = _isHeaderOnly || reply.MaxVersion > _localVersion;
+        if (counts && mayHaveChanged && _promise.IsNone && TryEndWithCurrentRow(replica, reply.Digest))
             return;
         // an older version would add nothing to a large row
         bool isCovered = _isHeaderOnly && reply.MaxVersion < _localVersion;
@@ -257,6 +259,8 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
             Fail(replica);
             return;
         }
+        if (reply.Status == WriteStatus.Superseded && TryRestartAfterRace(reply.Winner))
+            return;
         _quorum.RepairAcknowledged(replica, operation.CountsTowardQuorum(replica, reply.IsInSync, reply.IsLocallyInSync));
         Decide();
     }
@@ -300,16 +304,30 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
         && (newer.Stamp != _mergedVersion.Stamp || newer.ActorValue - _mergedVersion.ActorValue > ushort.MaxValue);
 
     /// <summary>
-    /// Ends the read of a large row that has changed since the read began, if the peer has the new row too. A list that
-    /// changes constantly would otherwise never be the same on two replicas for a whole round trip.
+    /// Restarts a read whose merged row is a SET that has lost to another node's write. That write may have been
+    /// acknowledged before the SET began, in which case the SET takes effect only when its coordinator retries it.
+    /// </summary>
+    /// <remarks>
+    /// A row that was here when the read began is safe to return, because the quorum's answers came later and would
+    /// have shown such a write. So is a SET that its own coordinator has overwritten.
+    /// </remarks>
+    private bool TryRestartAfterRace(Version winner) =>
+        _quorum.Decision == ReadDecision.Repair && _mergedVersion != _localVersion
+        && winner.Actor != _mergedVersion.Actor && OverlookedWrites.IsPlainWrite(View(_mergedVersion, _merged))
+        && owner is ReadOperation reader && reader.TryRestart();
+
+    /// <summary>
+    /// Ends the read if the local row has changed since the read began, and the peer has the new row too. That saves
+    /// fetching it. A key that changes constantly is never the same on two replicas for a whole round trip.
     /// </summary>
     private bool TryEndWithCurrentRow(int replica, ulong digest)
     {
         bool isQuorum = _rule.IsMetBy(ReplicaSet.Single(replica).With(operation.LocalIndex));
         if (!isQuorum || owner is not ReadOperation || digest == View(_localVersion, _local).Digest)
             return false;
-        Shard.Rows.Read(operation.RecordKey, operation.CompletedRead, Shard.Outbox, out RowView row, out _);
-        if (row.Large is null || row.Digest != digest)
+        FindOutcome found =
+            Shard.Rows.Read(operation.RecordKey, operation.CompletedRead, Shard.Outbox, out RowView row, out _);
+        if (found != FindOutcome.Found || row.Digest != digest)
             return false;
         End(row);
         return true;
@@ -608,6 +626,8 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
                 owner.OnPreempted(applied.Winner);
                 return false;
             }
+            if (applied is { Outcome: ApplyOutcome.Applied, IncludesWrite: false } && TryRestartAfterRace(applied.Winner))
+                return false;
             if (applied.Outcome == ApplyOutcome.Applied)
                 _quorum.RepairAcknowledged(replica, operation.IsSelfInSync);
             else
