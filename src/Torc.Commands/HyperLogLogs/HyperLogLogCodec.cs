@@ -13,7 +13,7 @@ namespace Torc.Commands.HyperLogLogs;
 internal static class HyperLogLogCodec
 {
     private const int EncodingAt = 4, EstimateAt = 8, HeaderBytes = 16;
-    private const int RegisterBits = 6, DenseBytes = HeaderBytes + ChosenVersions.Count * RegisterBits / 8;
+    private const int RegisterBits = 6, DenseBytes = HeaderBytes + Registers.Count * RegisterBits / 8;
 
     private const int SparseValueMax = 32, SparseRunMax = 4, ShortZerosMax = 64;
 

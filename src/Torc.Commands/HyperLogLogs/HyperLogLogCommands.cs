@@ -52,13 +52,13 @@ internal static class HyperLogLogCommands
     {
         if (!StringRow.TryGetValue(context.Row, context.IsLive, context.Reply, out ReadOnlySpan<byte> old))
             return;
-        Span<byte> registers = stackalloc byte[ChosenVersions.Count];
+        Span<byte> registers = stackalloc byte[Registers.Count];
         registers.Clear();
         if (context.IsLive && !TryMerge(old, registers, context.Reply))
             return;
         bool isChanged = !context.IsLive;
         for (int i = 2; i < context.Arguments.Count; i++)
-            isChanged |= ChosenVersions.Add(registers, context.Arguments[i]);
+            isChanged |= Registers.Add(registers, context.Arguments[i]);
         if (isChanged)
         {
             using var value = new ByteWriter();
@@ -73,14 +73,14 @@ internal static class HyperLogLogCommands
     {
         if (!StringRow.TryGetValue(context.Row, context.IsLive, context.Reply, out ReadOnlySpan<byte> value))
             return;
-        Span<byte> registers = stackalloc byte[ChosenVersions.Count];
+        Span<byte> registers = stackalloc byte[Registers.Count];
         registers.Clear();
         if (!context.IsLive)
             context.Reply.Integer(0);
         else if (HyperLogLogCodec.IsHyperLogLog(value) && HyperLogLogCodec.TryEstimate(value, out long estimate))
             context.Reply.Integer(estimate);
         else if (TryMerge(value, registers, context.Reply))
-            context.Reply.Integer(ChosenVersions.Estimate(registers));
+            context.Reply.Integer(Registers.Estimate(registers));
     }
 
     /// <param name="isMerge">
@@ -94,7 +94,7 @@ internal static class HyperLogLogCommands
         {
             if (!CheckTypes(context, rows, RowKind.String))
                 return;
-            var registers = new byte[ChosenVersions.Count];
+            var registers = new byte[Registers.Count];
             bool isDense = false;
             foreach (FetchedValue? row in rows)
             {
@@ -109,7 +109,7 @@ internal static class HyperLogLogCommands
             }
             if (!isMerge)
             {
-                context.Reply.Integer(ChosenVersions.Estimate(registers));
+                context.Reply.Integer(Registers.Estimate(registers));
                 context.Finish();
                 return;
             }

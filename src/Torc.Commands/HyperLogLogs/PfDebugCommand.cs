@@ -34,7 +34,7 @@ internal static class PfDebugCommand
     {
         if (!StringRow.TryGetValue(context.Row, context.IsLive, context.Reply, out ReadOnlySpan<byte> value))
             return;
-        Span<byte> registers = stackalloc byte[ChosenVersions.Count];
+        Span<byte> registers = stackalloc byte[Registers.Count];
         registers.Clear();
         if (!TryRead(value, context.IsLive, registers, context.Reply))
             return;
@@ -52,7 +52,7 @@ internal static class PfDebugCommand
     {
         if (!StringRow.TryGetValue(context.Row, context.IsLive, context.Reply, out ReadOnlySpan<byte> value))
             return;
-        Span<byte> registers = stackalloc byte[ChosenVersions.Count];
+        Span<byte> registers = stackalloc byte[Registers.Count];
         registers.Clear();
         if (!TryRead(value, context.IsLive, registers, context.Reply))
             return;

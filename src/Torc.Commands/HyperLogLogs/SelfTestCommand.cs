@@ -37,17 +37,17 @@ internal static class SelfTestCommand
 
     private static bool Passes()
     {
-        var registers = new byte[ChosenVersions.Count];
+        var registers = new byte[Registers.Count];
         Span<byte> element = stackalloc byte[sizeof(int)];
         int next = 1;
         for (int count = 1; count <= ElementsMax; count++)
         {
             BinaryPrimitives.WriteInt32LittleEndian(element, count);
-            ChosenVersions.Add(registers, element);
+            Registers.Add(registers, element);
             if (count < next)
                 continue;
             next *= 10;
-            bool isNear = Math.Abs(ChosenVersions.Estimate(registers) - count) <= Math.Ceiling(count * ErrorMax);
+            bool isNear = Math.Abs(Registers.Estimate(registers) - count) <= Math.Ceiling(count * ErrorMax);
             if (!isNear || !RoundTrips(registers, isDense: true) || !RoundTrips(registers, isDense: false))
                 return false;
         }
@@ -58,7 +58,7 @@ internal static class SelfTestCommand
     {
         using var value = new ByteWriter();
         HyperLogLogCodec.Write(registers, isDense ? 0 : CommandOptions.Default.SparseHyperLogLogBytesMax, value);
-        var read = new byte[ChosenVersions.Count];
+        var read = new byte[Registers.Count];
         return HyperLogLogCodec.IsHyperLogLog(value.Written) && HyperLogLogCodec.TryMerge(value.Written, read) && registers.SequenceEqual(read);
     }
 }

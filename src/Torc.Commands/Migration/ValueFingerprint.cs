@@ -24,7 +24,7 @@ public static class ValueFingerprint
             case RowKind.Hash or RowKind.Set or RowKind.SortedSet:
                 return OfUnordered(new ElementReader(value.Head.Kind, value.Bytes, nowMs), contents);
             case RowKind.String when HyperLogLogCodec.IsHyperLogLog(value.Bytes):
-                byte[] registers = new byte[ChosenVersions.Count];
+                byte[] registers = new byte[Registers.Count];
                 return XxHash128.HashToUInt128(
                     HyperLogLogCodec.TryMerge(value.Bytes, registers) ? registers : value.Bytes);
             case RowKind.Stream:

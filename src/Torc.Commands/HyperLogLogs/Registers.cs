@@ -10,7 +10,7 @@ namespace Torc.Commands.HyperLogLogs;
 /// The hash is Austin Appleby's MurmurHash64A with Redis's seed. The estimator is from Otmar Ertl, "New cardinality
 /// estimation algorithms for HyperLogLog sketches" (arXiv:1702.01284).
 /// </remarks>
-internal static class ChosenVersions
+internal static class Registers
 {
     public const int Count = 1 << IndexBits;
 
