@@ -31,6 +31,7 @@ namespace Torc.Node.Replication.Quorum;
 internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
 {
     private const int PreemptionsMax = 4;
+    private const int RestartsMax = 8;
 
     /// <summary>How often a read retries while a large row keeps changing.</summary>
     private const int RereadsMax = 50;
@@ -43,7 +44,7 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
         _lackedChunks; // no early reply was built, because the value's chunks were not in memory
     private int _followersEnded;
     private bool _isFollowing;
-    private int _preemptions, _rereads;
+    private int _preemptions, _rereads, _restarts;
     private Version _seen; // the local version at the previous try
     private long _asksAllUntilMicros; // when a linearizable read stops waiting for all replicas, or 0
 
@@ -57,7 +58,7 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
         _followers.Clear();
         _followersEnded = 0;
         _isFollowing = _lackedChunks = false;
-        _preemptions = _rereads = 0;
+        _preemptions = _rereads = _restarts = 0;
         _seen = Version.None;
         _asksAllUntilMicros = 0;
     }
@@ -266,21 +267,21 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
     }
 
     /// <summary>
-    /// Reads again at once, because the row that was found has been superseded. If that keeps happening, it reads
-    /// through Paxos. Returns false at a level or in a database where timestamps alone order the writes.
+    /// Reads again at once, because the row that was found has been superseded. If that keeps happening, the read counts
+    /// as preempted. Returns false if Paxos is not available for the request, which then needs no single order.
     /// </summary>
-    public bool TryRestart()
+    public bool TryRestart(Version winner)
     {
         if (!RequestRouting.SupportsAtomicUpdate(Map, Request))
             return false;
-        if (++_preemptions >= PreemptionsMax)
+        if (++_restarts > RestartsMax || !MayCoordinate)
         {
-            ReadAsReadModifyWrite();
+            OnPreempted(winner);
             return true;
         }
         _read.Reset(RetainedBytesMax);
         Shard.Operations.AssignNewId(this);
-        OnResume(null);
+        Run(null);
         return true;
     }
 
@@ -395,7 +396,8 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
     {
         bool shares = !IsEnded && Request.ReadLevel == follower.Request.ReadLevel && _rowDigest == follower._rowDigest
             && Request.Keyspace == follower.Request.Keyspace && Request.Key.SequenceEqual(follower.Request.Key);
-        if (!shares)
+        // If this read had to wait, it would queue behind a follower that holds the key, and neither would finish.
+        if (!shares || follower.HoldsKey)
             return false;
         (follower._isFollowing, follower._asksAllUntilMicros) = (true, 0);
         follower.Register();

@@ -216,8 +216,8 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
         if (AppliedRequests.TryFind(reply.Row.RequestIds, _requestId, out _))
             _idsWithRequest = reply.Row.RequestIds.ToArray();
         bool counts = operation.CountsTowardQuorum(replica, reply.IsInSync, reply.IsLocallyInSync);
-        bool mayHaveChanged = _isHeaderOnly || reply.MaxVersion > _localVersion;
-        if (counts && mayHaveChanged && _promise.IsNone && TryEndWithCurrentRow(replica, reply.Digest))
+        bool mayMatchCurrentRow = _isHeaderOnly || reply.MaxVersion > _localVersion;
+        if (counts && mayMatchCurrentRow && _promise.IsNone && TryEndWithCurrentRow(replica, reply.Digest))
             return;
         // an older version would add nothing to a large row
         bool isCovered = _isHeaderOnly && reply.MaxVersion < _localVersion;
@@ -232,8 +232,8 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
     }
 
     /// <summary>
-    /// Handles the answer to a repair. Even if the repair was superseded, the replica now has the merged row or a
-    /// successor of it.
+    /// Handles the answer to a repair. A superseded repair counts too, unless the winner may not have followed the
+    /// merged row.
     /// </summary>
     public void OnRepairReply(ushort from, in WriteReply reply)
     {
@@ -304,21 +304,22 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
         && (newer.Stamp != _mergedVersion.Stamp || newer.ActorValue - _mergedVersion.ActorValue > ushort.MaxValue);
 
     /// <summary>
-    /// Restarts a read whose merged row is a SET that has lost to another node's write. That write may have been
-    /// acknowledged before the SET began, in which case the SET takes effect only when its coordinator retries it.
+    /// Restarts the read, and returns true, if its merged row is a SET that has lost to another node's write. Because
+    /// clocks differ, the winner may have been acknowledged before the SET began. The SET then takes effect only when
+    /// its coordinator retries it.
     /// </summary>
     /// <remarks>
-    /// A row that was here when the read began is safe to return, because the quorum's answers came later and would
-    /// have shown such a write. So is a SET that its own coordinator has overwritten.
+    /// If the local replica had the SET when the read began, the peers' answers would have shown an earlier winner. If
+    /// the winner is from the SET's own coordinator, the SET counts as applied just before it.
     /// </remarks>
     private bool TryRestartAfterRace(Version winner) =>
         _quorum.Decision == ReadDecision.Repair && _mergedVersion != _localVersion
-        && winner.Actor != _mergedVersion.Actor && OverlookedWrites.IsPlainWrite(View(_mergedVersion, _merged))
-        && owner is ReadOperation reader && reader.TryRestart();
+        && winner.Actor != _mergedVersion.Actor && OverlookedWrites.IsPlainSet(View(_mergedVersion, _merged))
+        && !IsRemote(_mergedVersion, _merged) && owner is ReadOperation reader && reader.TryRestart(winner);
 
     /// <summary>
-    /// Ends the read if the local row has changed since the read began, and the peer has the new row too. That saves
-    /// fetching it. A key that changes constantly is never the same on two replicas for a whole round trip.
+    /// Ends the read if the local replica has received the peer's row since the read began, and the two form a quorum.
+    /// Without this, nearly every read of a key that changes constantly would need a fetch and a repair.
     /// </summary>
     private bool TryEndWithCurrentRow(int replica, ulong digest)
     {
@@ -329,6 +330,13 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
             Shard.Rows.Read(operation.RecordKey, operation.CompletedRead, Shard.Outbox, out RowView row, out _);
         if (found != FindOutcome.Found || row.Digest != digest)
             return false;
+        if (row.Large is null)
+        {
+            // Replying can start a write, so the reads that share this one must not get a view into the store.
+            _local.Clear();
+            _localVersion = RowWriter.Copy(_local, row);
+            row = View(_localVersion, _local);
+        }
         End(row);
         return true;
     }
@@ -626,7 +634,8 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
                 owner.OnPreempted(applied.Winner);
                 return false;
             }
-            if (applied is { Outcome: ApplyOutcome.Applied, IncludesWrite: false } && TryRestartAfterRace(applied.Winner))
+            if (applied is { Outcome: ApplyOutcome.Applied, IncludesWrite: false }
+                && TryRestartAfterRace(applied.Winner))
                 return false;
             if (applied.Outcome == ApplyOutcome.Applied)
                 _quorum.RepairAcknowledged(replica, operation.IsSelfInSync);

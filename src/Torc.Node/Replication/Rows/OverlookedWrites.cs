@@ -12,13 +12,13 @@ namespace Torc.Node.Replication.Rows;
 internal static class OverlookedWrites
 {
     /// <summary>Whether a SET wrote the row without reading the old one.</summary>
-    public static bool IsPlainWrite(in RowView row) =>
+    public static bool IsPlainSet(in RowView row) =>
         row is { Kind: RowKind.String, HasRequestIds: false, HasCounterTotals: false };
 
     /// <summary>Whether the local row, which has just superseded a write, was built without that write.</summary>
     public static bool IsOverlooked(ShardCore shard, in RecordKey key, in RowView superseded, ColdRead? finished)
     {
-        if (!IsPlainWrite(superseded))
+        if (!IsPlainSet(superseded))
             return false;
         // A read-modify-write lists the IDs of applied requests in the row, including an ID for the SET that it read.
         RequestId id = RequestId.OfWrite(superseded.BaseVersion);
