@@ -146,6 +146,21 @@ public static class RowRequestIds
             && !TryFind(olderEntries, first.Id, out _);
     }
 
+    /// <summary>
+    /// Whether the row is, or is built on, a plain write that may be newer than a request. Such a row lacks the
+    /// request's ID even if the request was applied.
+    /// </summary>
+    /// <param name="id">An ID that is a timestamp.</param>
+    public static bool MayHaveDropped(in RowView row, RequestId id)
+    {
+        if (row.MaxVersion.Stamp < id.Number)
+            return false;
+        ReadOnlySpan<byte> entries = row.RequestIds;
+        return !TryRead(ref entries, out RowRequestEntry first)
+            || (first.Id.Node == RequestId.PlainWriteNode
+                && (RecordedReply.StampOf(first.Reply) ?? row.MaxVersion.Stamp) >= id.Number);
+    }
+
     /// <summary>Whether a newer row proves that an attempt, which an older row recorded, was never committed.</summary>
     /// <remarks>
     /// If the attempt is newer than the plain write that the row is built on, only read-modify-writes came after it.

@@ -76,9 +76,6 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         /// <summary>None was committed below the version that replicas promised to the outcome check.</summary>
         NoneBelowCheck,
 
-        /// <summary>None was committed, and none can be while <see cref="IsOnlyCoordinator"/> holds.</summary>
-        NoneWhileOnlyCoordinator,
-
         /// <summary>None was committed, and none can be.</summary>
         None,
     }
@@ -124,9 +121,13 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
 
     private bool IsKnownUncommitted => _earlier != EarlierOutcome.Unknown;
 
-    /// <summary>No other node can be running the request: it is a superseded write, or too young for a retry.</summary>
+    /// <summary>
+    /// No other node can be running the request: it is a superseded write, or has never left its client's node. A
+    /// forwarded request can be retried elsewhere at any time, because its sender may find the link broken.
+    /// </summary>
     private bool IsOnlyCoordinator =>
-        Request.RequestId.Node == RequestId.PlainWriteNode || (IsTooRecentForRetry && !Request.MayBeApplied);
+        Request.RequestId.Node == RequestId.PlainWriteNode
+        || (Request is { Session: not null, MayBeApplied: false } && IsTooRecentForRetry);
 
     protected override bool MayBeApplied => WasSent || Request.MayBeApplied;
 
@@ -352,7 +353,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     private void RunAfterCheck()
     {
         _earlier = _outcomeCheck.AreAllAttemptsGone && IsOnlyCoordinator
-            ? EarlierOutcome.NoneWhileOnlyCoordinator
+            ? EarlierOutcome.None
             : EarlierOutcome.NoneBelowCheck;
         AbandonAttempt();
         if (!MayCoordinate)
@@ -481,8 +482,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
             Park(null); // until the rival's write arrives
             return;
         }
-        if ((_earlier == EarlierOutcome.NoneBelowCheck && !HoldsCheckedPromise(row))
-            || (_earlier == EarlierOutcome.NoneWhileOnlyCoordinator && !IsOnlyCoordinator))
+        if (_earlier == EarlierOutcome.NoneBelowCheck && !HoldsCheckedPromise(row))
             _earlier = EarlierOutcome.Unknown;
         if (!IsKnownUncommitted
             && (Shard.ReplacedRequests.TryFind(RecordKey, row, Request.RequestId, out byte[] answer) || WasFlushed))
@@ -491,7 +491,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
             return;
         }
         if (Replicas.Length > 1 && _maySkipRead && IsTooRecentForRetry && !IsRead && !MayBeApplied
-            && LastWriter.MaySkipRead(this, row))
+            && LastWriter.MaySkipRead(this, row) && !MayHideRetry(row))
         {
             RunAndWrite(row, row.MaxVersion.SecondSuccessor, row.MaxVersion); // a version just above the last
             return;
@@ -534,6 +534,13 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         Shard.OneRound.Begin(request, EndForSuccessor());
         return true;
     }
+
+    /// <summary>
+    /// Whether the sender of a forwarded request may have retried it elsewhere after a broken link, without a trace in
+    /// the row. Only a quorum read with this request's ID can then tell whether it was applied.
+    /// </summary>
+    internal bool MayHideRetry(in RowView row) =>
+        Request.Session is null && RowRequestIds.MayHaveDropped(row, Request.RequestId);
 
     private Version NewBallot(in RowView row)
     {

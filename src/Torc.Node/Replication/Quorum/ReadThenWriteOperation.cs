@@ -33,9 +33,9 @@ internal abstract class ReadThenWriteOperation : MutationOperation, IReadPhaseOw
     protected virtual bool MayBeApplied => WasSent;
 
     /// <summary>
-    /// Whether the request is so recent that no other coordinator can have completed a retry of it. Rows record the IDs
-    /// of applied requests, but an older request's ID may already be gone from the local row, so the other replicas
-    /// must be asked whether it was applied.
+    /// Whether the request is too recent to have been retried because of a timeout or a stall. Rows record the IDs of
+    /// applied requests, but an older request's ID may already be gone from the local row, so the other replicas must
+    /// be asked whether it was applied.
     /// </summary>
     internal bool IsTooRecentForRetry => Request.RequestId.HasTime
         && Shard.Now.WallMs - (long)(Request.RequestId.Number >> Version.CounterBits) < Shard.Options.ForwardTimeoutMs / 4

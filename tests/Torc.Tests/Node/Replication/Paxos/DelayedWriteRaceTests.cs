@@ -14,13 +14,13 @@ namespace Torc.Tests.Node.Replication.Paxos;
 /// may apply it again before replying (docs/internals/read-modify-write.md). With several writers, the check therefore
 /// adds a duplicate of each SET to the history.
 /// </remarks>
-[Trait("Category", "Nightly")]
 public sealed class DelayedWriteRaceTests(ITestOutputHelper output)
 {
     private const int Nodes = 3, KeysPerSeed = 100, CommandsPerKey = 12, StepsMax = 100_000;
     private static readonly ulong Seeds = Environment.GetEnvironmentVariable("TORC_NIGHTLY") == "1" ? 400UL : 40UL;
 
     [Theory]
+    [Trait("Category", "Nightly")]
     [InlineData(true, 1)]
     [InlineData(false, 1)]
     [InlineData(true, Nodes)]
@@ -29,17 +29,25 @@ public sealed class DelayedWriteRaceTests(ITestOutputHelper output)
         ShouldBeLinearizable(usesOneRound, writers, firstSeed: 0, Seeds);
 
     /// <summary>
-    /// With these seeds, a coordinator finds that its attempt of an INCR was not committed, and then stalls. Another
-    /// node applies the INCR, and a SET overwrites it before the first coordinator continues.
+    /// With these seeds, an INCR waits at its coordinator when the link to that node breaks. Another node applies the
+    /// INCR, and a SET overwrites it before the first coordinator continues.
     /// </summary>
     [Theory]
-    [InlineData(true, 84UL)]
-    [InlineData(true, 238UL)]
-    [InlineData(false, 78UL)]
-    public void A_stalled_coordinator_does_not_repeat_a_hedged_command(bool usesOneRound, ulong seed) =>
-        ShouldBeLinearizable(usesOneRound, writers: Nodes, seed, seeds: 1);
+    [InlineData(true, 9UL)]
+    [InlineData(false, 1UL)]
+    public void A_coordinator_does_not_repeat_a_command_that_was_retried_elsewhere(bool usesOneRound, ulong seed) =>
+        ShouldBeLinearizable(usesOneRound, writers: Nodes, seed, seeds: 1, breaksLinks: true);
 
-    private void ShouldBeLinearizable(bool usesOneRound, int writers, ulong firstSeed, ulong seeds)
+    /// <summary>A command whose link breaks is retried at once, while its first coordinator may still run it.</summary>
+    [Theory]
+    [Trait("Category", "Nightly")]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Every_history_with_broken_links_is_linearizable(bool usesOneRound) =>
+        ShouldBeLinearizable(usesOneRound, writers: Nodes, firstSeed: 0, Seeds, breaksLinks: true);
+
+    private void ShouldBeLinearizable(
+        bool usesOneRound, int writers, ulong firstSeed, ulong seeds, bool breaksLinks = false)
     {
         List<string> violations = [];
         int unknown = 0;
@@ -49,7 +57,7 @@ public sealed class DelayedWriteRaceTests(ITestOutputHelper output)
             var random = new SeededRandom(seed);
             for (int key = 0; key < KeysPerSeed; key++)
             {
-                List<Operation> history = new KeyRace(cluster, random, $"key{key}", writers).Run();
+                List<Operation> history = new KeyRace(cluster, random, $"key{key}", writers).Run(breaksLinks);
                 unknown += history.Count(static operation => operation.Outcome == OperationOutcome.Unknown);
                 Operation[] repeats = writers == 1 ? [] : [.. history.Where(IsWrite).Select(RepeatOf)];
                 if (OrderSearch.Run([.. history, .. repeats], long.MaxValue, 1_000_000) != OrderVerdict.Ordered)
@@ -86,9 +94,10 @@ public sealed class DelayedWriteRaceTests(ITestOutputHelper output)
 
         private readonly List<Operation> _history = [];
         private readonly Operation?[] _pending = new Operation?[Nodes];
+        private (int From, int To)? _broken; // only From knows that the link is down
         private long _step;
 
-        public List<Operation> Run()
+        public List<Operation> Run(bool breaksLinks)
         {
             int firstWriter = random.Below(Nodes);
             double[] speeds = [.. Links.Select(_ => Speeds[random.Below(Speeds.Length)])];
@@ -98,7 +107,9 @@ public sealed class DelayedWriteRaceTests(ITestOutputHelper output)
                 int node = random.Below(Nodes), link = random.Below(Links.Length);
                 if (_pending[node] is null && _history.Count < CommandsPerKey && random.Chance(0.2))
                     Send(node, (node + firstWriter) % Nodes < writers ? random.Below(3) : 1 + random.Below(2));
-                if (random.Chance(speeds[link]))
+                if (breaksLinks && random.Chance(0.005) && !TryReconnect())
+                    Break(Links[link]);
+                if (random.Chance(speeds[link]) && !IsBroken(Links[link]))
                     cluster.Deliver(Links[link].From, Links[link].To);
                 if (random.Chance(0.03))
                     speeds[link] = Speeds[random.Below(Speeds.Length)];
@@ -106,12 +117,32 @@ public sealed class DelayedWriteRaceTests(ITestOutputHelper output)
                     TickWithoutDelivery();
                 TakeReplies();
             }
+            TryReconnect();
             cluster.Elapse(100);
             Send(0, choice: 2);
             cluster.Elapse(100);
             TakeReplies();
             _pending[0].ShouldBeNull();
             return _history;
+        }
+
+        private bool IsBroken((int From, int To) link) => _broken == link || _broken == (link.To, link.From);
+
+        private void Break((int From, int To) link)
+        {
+            _broken = link;
+            cluster[link.From].LinkDown((ushort)link.To);
+        }
+
+        private bool TryReconnect()
+        {
+            if (_broken is not (int from, int to))
+                return false;
+            _broken = null;
+            cluster[to].LinkDown((ushort)from);
+            cluster.Link(from, to);
+            cluster.Link(to, from);
+            return true;
         }
 
         private void TickWithoutDelivery()
