@@ -99,7 +99,8 @@ internal sealed class KeyClaims(ShardForCommits shard)
     {
         foreach (Claim claim in BlockingClaims(dbKeyHash, IsReadPriority(priority)))
         {
-            if (claim.Priority < priority && (claim.Claimant & (claim.IsOf(Self) ? own : others)) != 0)
+            if (claim.Priority < priority && (claim.Claimant & (claim.IsOf(Self) ? own : others)) != 0
+                && !YieldsTo(claim, dbKeyHash, priority))
                 return true;
         }
         return false;
@@ -110,7 +111,7 @@ internal sealed class KeyClaims(ShardForCommits shard)
     {
         foreach (Claim claim in BlockingClaims(dbKeyHash, IsReadPriority(priority)))
         {
-            if (claim.Priority < priority && !claim.IsOf(asker))
+            if (claim.Priority < priority && !claim.IsOf(asker) && !YieldsTo(claim, dbKeyHash, priority))
                 return true;
         }
         return false;
@@ -259,9 +260,28 @@ internal sealed class KeyClaims(ShardForCommits shard)
             oldest = oldest is null || claim.Priority < oldest.Priority ? claim : oldest;
         if (oldest is not { Claimant: Claimants.Watch, IsGranted: false } || !shard.View.IsUp(oldest.Owner.Node))
             return;
+        // A retried WATCH keeps its old priority. Overtaking the client whose turn it is would abort that client, whose
+        // retry would then abort the next one, and so on. The turn ends at that client's next renewal at the latest.
+        bool isRetry = oldest.Priority.WallMs < shard.Now.WallMs - shard.View.AddWanRoundTrips(PropagationMs, 1);
+        if (isRetry && GrantedWatch(dbKeyHash) is not null)
+            return;
         oldest.IsGranted = true;
         var grant = new WatchClaimMessage(dbKeyHash, oldest.Priority, step);
         grant.Send(shard.Commits.Links, shard.Index, oldest.Owner.Node, oldest.Owner.Shard);
+    }
+
+    /// <summary>Whether the claim is from a WATCH that waits for the turn of the given priority to end.</summary>
+    private bool YieldsTo(Claim claim, ulong dbKeyHash, Version priority) =>
+        claim is { Claimant: Claimants.Watch, IsGranted: false } && GrantedWatch(dbKeyHash)?.Priority == priority;
+
+    private Claim? GrantedWatch(ulong dbKeyHash)
+    {
+        foreach (Claim claim in Of(dbKeyHash))
+        {
+            if (claim.IsGranted)
+                return claim;
+        }
+        return null;
     }
 
     private void Observe(Version priority)
