@@ -7,10 +7,11 @@
 //
 // A read may pass a holder that is not waiting for storage, provided that nothing is queued. That is safe because the
 // session keeps a connection's reads behind its own writes. Only a transaction's lock (HoldOperation) always keeps
-// readers out.
+// readers out. The shared read of a hot key also passes queued writes.
 
 using System.Runtime.InteropServices;
 using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.HotKeys.Coalescing;
 using Torc.Node.Replication.Quorum;
 using Torc.Node.Replication.Transactions.Holds;
 
@@ -74,7 +75,8 @@ internal sealed class KeyGate(int waitersPerKeyMax)
         if (HolderOf(operation.DbKeyHash) is not { } holder)
             return Entry.Entered;
         int waiters = WaitersOf(operation.DbKeyHash).Count;
-        if (operation.Request.Kind == CommandKind.Read && waiters == 0 && !holder.BlocksReaders)
+        if (operation.Request.Kind == CommandKind.Read && !holder.BlocksReaders
+            && (waiters == 0 || MayPassWaiters(operation)))
             return Entry.Entered;
         if (waiters >= waitersPerKeyMax)
             return Entry.Full;
@@ -143,6 +145,13 @@ internal sealed class KeyGate(int waitersPerKeyMax)
         if (operation.IsQueued)
             WaitersOf(operation.DbKeyHash).Remove(operation.QueueNode);
     }
+
+    /// <summary>
+    /// A hot key nearly always has queued writes. Its shared read passes them, as it would at any other replica,
+    /// because waiting would delay many clients and split the writes into smaller batches.
+    /// </summary>
+    private bool MayPassWaiters(KeyOperation read) =>
+        read.Request.Spec.Name == HotKeyReadCommand.Name && !IsWantedByTransactions(read.DbKeyHash);
 
     private ref Held EntryOf(ulong dbKeyHash) => ref CollectionsMarshal.GetValueRefOrAddDefault(_held, dbKeyHash, out _);
 

@@ -1,7 +1,7 @@
 // A batch of requests for a hot key, which the key's queue (its KeyLane) sends together.
 //
 //   plain writes      Only the last one is sent. The others count as applied just before it, and share its outcome.
-//                     If other nodes write the key too, a replica sends it as a read-modify-write.
+//                     It may be sent as a read-modify-write (NeedsRequestId).
 //   increments        Their sum is sent as one SumCommand. Each gets the number that it would have produced alone.
 //   a GET in between  It gets the value of the write before it, once that write has met the GET's consistency level.
 //   other commands    They commit as one write batch (CommandSeries), or else are sent individually, all at once.
@@ -11,11 +11,13 @@
 
 using Torc.Core.Maps;
 using Torc.Core.Replication;
+using Torc.Core.Rows;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Notifications;
 using Torc.Node.Replication.Routing;
 using Torc.Node.Replication.Shards;
 using Torc.Protocols.Resp;
+using Torc.Storage;
 
 namespace Torc.Node.Replication.HotKeys.Coalescing;
 
@@ -189,8 +191,37 @@ internal sealed class CoalescedWrites(CoalescedKey key, KeyLane lane)
     /// resend a write if that node stops responding.
     /// </summary>
     private bool NeedsRequestId(Request write) =>
-        _isContended && write is { Kind: CommandKind.Write, Arguments.ArgumentBytes: <= CopiedBytesMax }
+        write is { Kind: CommandKind.Write, Arguments.ArgumentBytes: <= CopiedBytesMax }
+        && (_isContended || (IsUpdateCheap(write) && MayHaveOtherWriters(write)))
         && RequestRouting.SupportsAtomicUpdate(Shard.View.Map!, write) && NearCoordinatorOf(write) != Router.None;
+
+    /// <summary>
+    /// Whether other nodes may write the key too, although no write of this node has lost yet. A plain write would drop
+    /// the row's request IDs, and so keep their queued writes from sharing a round trip. A node that is not a replica
+    /// cannot tell, but has to forward the write anyway.
+    /// </summary>
+    private bool MayHaveOtherWriters(Request write) =>
+        !Shard.IsReplicaOf(write.Partition)
+        || (Shard.Rows.TryPeek(new RecordKey(write.Keyspace, write.Partition, write.Key), out RowView row)
+            && row.HasValue && (row.HasRequestIds || row.MaxVersion.Actor.NodeId != Shard.View.Self));
+
+    /// <summary>
+    /// Whether a read-modify-write needs no more replicas than the plain write, and can usually skip its read. While a
+    /// replica is down, the plain write may be able to count hints instead.
+    /// </summary>
+    private bool IsUpdateCheap(Request write)
+    {
+        ClusterMap map = Shard.View.Map!;
+        bool isCheap = write.WriteLevel == ConsistencyLevel.Quorum && map.DataCenterCount == 1
+            && !map.IsMoving(write.Partition) && !Shard.IsStorageFull();
+        foreach (ushort node in map.ReplicasOf(write.Partition))
+        {
+            isCheap &= node == Shard.View.Self
+                ? Shard.IsInSync(write.Partition)
+                : Shard.View.IsUp(node) && Shard.View.IsPeerInSync(node, write.Partition);
+        }
+        return isCheap;
+    }
 
     private Request AsReadModifyWrite(Request write)
     {
