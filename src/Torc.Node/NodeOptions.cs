@@ -22,6 +22,9 @@ public sealed record NodeOptions
     /// </summary>
     public int ForwardTimeoutMs { get; init; } = 2_500;
 
+    /// <summary>A younger request cannot have timed out yet, with a margin for clocks that differ.</summary>
+    internal int RecentRequestMs => ForwardTimeoutMs / 4;
+
     /// <summary>A read asks an additional replica if the first ones have not answered within this time.</summary>
     public int SpeculativeReadMs { get; init; } = 50;
 

@@ -147,8 +147,8 @@ public static class RowRequestIds
     }
 
     /// <summary>
-    /// Whether the row is, or is built on, a plain write that may be newer than a request. Such a row lacks the
-    /// request's ID even if the request was applied.
+    /// Whether the row is, or is built on, a plain write that may be newer than a request. Such a row may lack the
+    /// request's ID even if the request was applied. Below cluster level 7, the write's timestamp is not recorded.
     /// </summary>
     /// <param name="id">An ID that is a timestamp.</param>
     public static bool MayHaveDropped(in RowView row, RequestId id)

@@ -1,6 +1,7 @@
 using Torc.Core.Maps;
 using Torc.Core.Rows;
 using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
 using Torc.Protocols.Resp;
 
@@ -38,7 +39,7 @@ internal static class AppliedRequests
         }
         if (reply is not null && request.RequestId.Node == RequestId.ClientSuppliedNode)
             ArchivedRequestIds.Trim(to, canArchive: shard.View.Map!.Level >= ClusterLevel.ArchivedRequestIds);
-        WritePlainWrite(shard, row, to);
+        WritePlainWrite(shard, request.Keyspace, request.Partition, row, to);
         shard.InDoubt.RecordNoOpRequests(request, to);
         if (reply is not null)
             WriteEntry(shard, request, reply, to, attempt);
@@ -87,10 +88,19 @@ internal static class AppliedRequests
     /// itself. The SET's coordinator may see the newer row, conclude that the SET has lost, and retry it. The entry
     /// shows that the SET was applied, so that no retry undoes the update that was built on it.
     /// </summary>
-    public static void WritePlainWrite(ShardCore shard, in RowView row, ByteWriter to)
+    /// <remarks>
+    /// The entry also shows that older request IDs were dropped, so the tombstone of an expiry, eviction or flush gets
+    /// one too. A flush affects every key, so it is recorded only while older requests may skip their own check for it.
+    /// </remarks>
+    public static void WritePlainWrite(ShardCore shard, byte keyspace, ushort partition, in RowView row, ByteWriter to)
     {
-        bool isRecent = shard.Now.WallMs - row.MaxVersion.WallMs < shard.Options.UpdateLifetimeMs;
-        if (!isRecent || row.Kind != RowKind.String || row.HasRequestIds)
+        long ageMs = shard.Now.WallMs - row.MaxVersion.WallMs;
+        if (ageMs >= shard.Options.UpdateLifetimeMs || row.HasRequestIds)
+            return;
+        bool isRecorded = LocalRows.IsTombstone(row)
+            ? ageMs < shard.Options.RecentRequestMs || !shard.Rows.IsFlushTombstone(keyspace, partition, row)
+            : row.Kind == RowKind.String;
+        if (!isRecorded)
             return;
         Version tag = shard.View.Map!.Level >= ClusterLevel.AttemptTags ? row.MaxVersion : Version.None;
         RowRequestIds.Write(to, new RowRequestEntry(RequestId.OfWrite(row.BaseVersion), shard.Now.WallMs, "+OK\r\n"u8), tag);

@@ -11,7 +11,8 @@ namespace Torc.Node.Replication.Paxos;
 /// <param name="RequestId">The request ID.</param>
 /// <param name="MayBeApplied">An earlier attempt is known to have started.</param>
 /// <param name="IsTooRecentForRetry">
-/// The request is too recent for another node to have completed it (<see cref="ReadThenWriteOperation.IsTooRecentForRetry"/>).
+/// The request is too recent for a retry after a timeout or a stall
+/// (<see cref="ReadThenWriteOperation.IsTooRecentForRetry"/>).
 /// </param>
 /// <param name="SinceStamp">No attempt was applied before this timestamp.</param>
 internal readonly record struct EarlierAttempt(RequestId RequestId, bool MayBeApplied, bool IsTooRecentForRetry, ulong SinceStamp)

@@ -122,7 +122,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     private bool IsKnownUncommitted => _earlier != EarlierOutcome.Unknown;
 
     /// <summary>
-    /// No other node can be running the request: it is a superseded write, or has never left its client's node. A
+    /// No other node can be running the request: it is a superseded write, or a local client's recent first attempt. A
     /// forwarded request can be retried elsewhere at any time, because its sender may find the link broken.
     /// </summary>
     private bool IsOnlyCoordinator =>
@@ -491,7 +491,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
             return;
         }
         if (Replicas.Length > 1 && _maySkipRead && IsTooRecentForRetry && !IsRead && !MayBeApplied
-            && LastWriter.MaySkipRead(this, row) && !MayHideRetry(row))
+            && LastWriter.MaySkipRead(this, row) && !MayHaveUnrecordedRetry(row))
         {
             RunAndWrite(row, row.MaxVersion.SecondSuccessor, row.MaxVersion); // a version just above the last
             return;
@@ -539,7 +539,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     /// Whether the sender of a forwarded request may have retried it elsewhere after a broken link, without a trace in
     /// the row. Only a quorum read with this request's ID can then tell whether it was applied.
     /// </summary>
-    internal bool MayHideRetry(in RowView row) =>
+    internal bool MayHaveUnrecordedRetry(in RowView row) =>
         Request.Session is null && RowRequestIds.MayHaveDropped(row, Request.RequestId);
 
     private Version NewBallot(in RowView row)

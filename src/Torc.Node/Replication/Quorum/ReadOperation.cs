@@ -268,7 +268,7 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
 
     /// <summary>
     /// Reads again at once, because the row that was found has been superseded. If that keeps happening, the read
-    /// counts as preempted. Returns false if Paxos is not available for the request, which then needs no single order.
+    /// counts as preempted. Returns false if Paxos is not available for the request.
     /// </summary>
     public bool TryRestart(Version winner)
     {

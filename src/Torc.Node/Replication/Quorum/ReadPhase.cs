@@ -232,8 +232,8 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
     }
 
     /// <summary>
-    /// Handles the answer to a repair. A superseded repair counts too, unless the winner may not have followed the
-    /// merged row.
+    /// Handles the answer to a repair. A superseded repair counts too, unless the newer version may have been written
+    /// without the merged row.
     /// </summary>
     public void OnRepairReply(ushort from, in WriteReply reply)
     {

@@ -38,7 +38,7 @@ internal abstract class ReadThenWriteOperation : MutationOperation, IReadPhaseOw
     /// be asked whether it was applied.
     /// </summary>
     internal bool IsTooRecentForRetry => Request.RequestId.HasTime
-        && Shard.Now.WallMs - (long)(Request.RequestId.Number >> Version.CounterBits) < Shard.Options.ForwardTimeoutMs / 4
+        && Shard.Now.WallMs - (long)(Request.RequestId.Number >> Version.CounterBits) < Shard.Options.RecentRequestMs
         && !MayHaveSeenHedge;
 
     /// <summary>
@@ -59,7 +59,8 @@ internal abstract class ReadThenWriteOperation : MutationOperation, IReadPhaseOw
     /// <summary>
     /// Whether to check for such a flush. The other replicas check too, because this replica may have missed it.
     /// </summary>
-    internal bool ChecksFlush => (Request.Session is null || !IsTooRecentForRetry) && Request.RequestId.HasTime;
+    internal bool ChecksFlush =>
+        (Request.Session is null || MayBeApplied || !IsTooRecentForRetry) && Request.RequestId.HasTime;
 
     protected override void Reset()
     {

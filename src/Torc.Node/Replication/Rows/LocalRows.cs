@@ -499,8 +499,10 @@ internal sealed class LocalRows(
     /// Whether the row is what a key without a record reads as: absent, or the flush watermark's tombstone.
     /// </summary>
     private bool HasNoRecord(in RecordKey key, in RowView current) =>
-        current.IsAbsent
-        || (IsTombstone(current) && current.MaxVersion == flushWatermarks.Of(key.Keyspace, key.Partition).Version);
+        current.IsAbsent || IsFlushTombstone(key.Keyspace, key.Partition, current);
+
+    public bool IsFlushTombstone(byte keyspace, ushort partition, in RowView row) =>
+        IsTombstone(row) && row.MaxVersion == flushWatermarks.Of(keyspace, partition).Version;
 
     /// <summary>
     /// Whether the delta must be treated as deleted up to the GC watermark, because the key's tombstone may have been

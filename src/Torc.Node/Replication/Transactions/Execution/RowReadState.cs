@@ -100,7 +100,7 @@ internal readonly record struct RowReadState(
         }
         // If an unconditional write such as SET made the row, record it too, so that its retry is not applied twice.
         // Then add the versions that the row descends from, which reveal concurrent writes in different data centers.
-        AppliedRequests.WritePlainWrite(shard, row, kept);
+        AppliedRequests.WritePlainWrite(shard, key.Keyspace, key.Partition, row, kept);
         shard.Conflicts.WriteLineage(key.Keyspace, row, collectedUpTo, kept);
         return kept.Written.ToArray();
     }
