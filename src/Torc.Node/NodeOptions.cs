@@ -22,7 +22,7 @@ public sealed record NodeOptions
     /// </summary>
     public int ForwardTimeoutMs { get; init; } = 2_500;
 
-    /// <summary>A younger request cannot have timed out yet, with a margin for clocks that differ.</summary>
+    /// <summary>The age below which a request cannot have timed out, with a margin for clock skew.</summary>
     internal int RecentRequestMs => ForwardTimeoutMs / 4;
 
     /// <summary>A read asks an additional replica if the first ones have not answered within this time.</summary>

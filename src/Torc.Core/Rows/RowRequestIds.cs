@@ -148,7 +148,8 @@ public static class RowRequestIds
 
     /// <summary>
     /// Whether the row is, or is built on, a plain write that may be newer than a request. Such a row may lack the
-    /// request's ID even if the request was applied. Below cluster level 7, the write's timestamp is not recorded.
+    /// request's ID even if the request was applied. Below cluster level 7, the write's timestamp is not recorded, so
+    /// the row's own is used.
     /// </summary>
     /// <param name="id">An ID that is a timestamp.</param>
     public static bool MayHaveDropped(in RowView row, RequestId id)

@@ -89,8 +89,9 @@ internal static class AppliedRequests
     /// shows that the SET was applied, so that no retry undoes the update that was built on it.
     /// </summary>
     /// <remarks>
-    /// The entry also shows that older request IDs were dropped, so the tombstone of an expiry, eviction or flush gets
-    /// one too. A flush affects every key, so it is recorded only while older requests may skip their own check for it.
+    /// A row that is built on a tombstone also gets this entry, to show that older request IDs were dropped. After a
+    /// flush that would enlarge every new row, so the entry is then added only for RecentRequestMs. Older requests
+    /// always read a quorum, which detects the flush.
     /// </remarks>
     public static void WritePlainWrite(ShardCore shard, byte keyspace, ushort partition, in RowView row, ByteWriter to)
     {

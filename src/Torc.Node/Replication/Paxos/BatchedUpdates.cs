@@ -149,7 +149,8 @@ internal sealed class BatchedUpdates(ReadModifyWriteOperation first)
         RequestId id = next.Request.RequestId;
         return next.Request.Session is null && id is { IsNone: false }
             && (RowRequestIds.MayContain(row.RequestIds, id) || first.Shard.InDoubt.IsFromStoppedNode(id) || next.WasFlushed
-                || next.MayHaveUnrecordedRetry(row) || first.Shard.ReplacedRequests.TryFind(first.RecordKey, row, id, out _));
+                || next.MayHaveUnrecordedRetry(row)
+                || first.Shard.ReplacedRequests.TryFind(first.RecordKey, row, id, out _));
     }
 
     /// <summary>

@@ -485,7 +485,8 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         if (_earlier == EarlierOutcome.NoneBelowCheck && !HoldsCheckedPromise(row))
             _earlier = EarlierOutcome.Unknown;
         if (!IsKnownUncommitted
-            && (Shard.ReplacedRequests.TryFind(RecordKey, row, Request.RequestId, out byte[] answer) || WasFlushed))
+            && (Shard.ReplacedRequests.TryFind(RecordKey, row, Request.RequestId, out byte[] answer)
+                || (WasFlushed && !RowRequestIds.TryFind(row.RequestIds, Request.RequestId, out _))))
         {
             OnAlreadyApplied(answer);
             return;

@@ -2,6 +2,7 @@ using Torc.Core.Maps;
 using Torc.Core.Replication;
 using Torc.Core.Rows;
 using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Routing;
 
 namespace Torc.Node.Replication.Quorum;
@@ -59,8 +60,8 @@ internal abstract class ReadThenWriteOperation : MutationOperation, IReadPhaseOw
     /// <summary>
     /// Whether to check for such a flush. The other replicas check too, because this replica may have missed it.
     /// </summary>
-    internal bool ChecksFlush =>
-        (Request.Session is null || MayBeApplied || !IsTooRecentForRetry) && Request.RequestId.HasTime;
+    internal bool ChecksFlush => Request.RequestId.HasTime
+        && (Request.Session is null || !IsTooRecentForRetry || (MayBeApplied && Request.Kind != CommandKind.Read));
 
     protected override void Reset()
     {

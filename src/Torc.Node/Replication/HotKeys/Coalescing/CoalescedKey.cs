@@ -1,4 +1,5 @@
 using Torc.Core.Replication;
+using Torc.Core.Rows;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.HotKeys.Detection;
 
@@ -17,6 +18,7 @@ internal sealed class CoalescedKey
     private readonly SharedReads?[] _reads = new SharedReads?[Levels.Count];
     private readonly KeyLane _lane;
     private long _readsHotUntilMicros, _writesHotUntilMicros;
+    private long _updatedElsewhereMs; // the wall-clock time of the latest known update by another node
 
     public CoalescedKey(ShardForHotKeys shard, CoalescedKeys all)
     {
@@ -49,11 +51,27 @@ internal sealed class CoalescedKey
     /// </summary>
     public bool OffersLane => WantsLane && !_lane.IsCrowded;
 
+    /// <summary>Whether a client of another node is known to have updated the key recently.</summary>
+    public bool IsUpdatedElsewhere => Shard.Now.WallMs - _updatedElsewhereMs < Shard.Options.HotKeys.CoolingMs;
+
     public void Assign(Request request)
     {
         (Id, Keyspace) = (request.DbKeyHash, request.Keyspace);
         _name.Write(request.Key);
         _readsHotUntilMicros = _writesHotUntilMicros = 0;
+        _updatedElsewhereMs = 0;
+    }
+
+    /// <summary>Looks for updates by other nodes among the request IDs of the key's row.</summary>
+    public void ObserveWriters(in RowView row)
+    {
+        if (!_lane.IsOpen || IsUpdatedElsewhere)
+            return;
+        for (ReadOnlySpan<byte> rest = row.RequestIds; RowRequestIds.TryRead(ref rest, out RowRequestEntry entry);)
+        {
+            if (entry.Id.HasTime && entry.Id.Node != Shard.View.Self)
+                _updatedElsewhereMs = Math.Max(_updatedElsewhereMs, entry.WrittenMs);
+        }
     }
 
     /// <summary>

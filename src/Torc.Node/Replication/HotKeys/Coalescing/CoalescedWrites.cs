@@ -186,28 +186,34 @@ internal sealed class CoalescedWrites(CoalescedKey key, KeyLane lane)
 
     /// <summary>
     /// Whether to send a plain write as a read-modify-write, which has a request ID. Concurrent writes from several
-    /// replicas supersede each other, and each loser takes several round trips. So after losing once, this node
+    /// replicas supersede each other, and each loser takes several round trips. So if it has rivals, this node
     /// forwards its writes to the single node that coordinates the key's read-modify-writes. The ID makes it safe to
     /// resend a write if that node stops responding.
     /// </summary>
     private bool NeedsRequestId(Request write) =>
         write is { Kind: CommandKind.Write, Arguments.ArgumentBytes: <= CopiedBytesMax }
-        && (_isContended || (IsUpdateCheap(write) && MayHaveOtherWriters(write)))
+        && (_isContended || (IsUpdateCheap(write) && HasOtherWriters(write)))
         && RequestRouting.SupportsAtomicUpdate(Shard.View.Map!, write) && NearCoordinatorOf(write) != Router.None;
 
     /// <summary>
-    /// Whether other nodes may write the key too, although no write of this node has lost yet. A plain write would drop
-    /// the row's request IDs, and so keep their queued writes from sharing a round trip. A node that is not a replica
-    /// cannot tell, but has to forward the write anyway.
+    /// Whether other nodes write the key too, although none has superseded a write of this node yet. A plain write
+    /// would drop the row's request IDs, and so keep their queued writes from sharing a round trip.
     /// </summary>
-    private bool MayHaveOtherWriters(Request write) =>
-        !Shard.IsReplicaOf(write.Partition)
-        || (Shard.Rows.TryPeek(new RecordKey(write.Keyspace, write.Partition, write.Key), out RowView row)
-            && row.HasValue && (row.HasRequestIds || row.MaxVersion.Actor.NodeId != Shard.View.Self));
+    private bool HasOtherWriters(Request write)
+    {
+        if (Shard.IsReplicaOf(write.Partition)
+            && Shard.Rows.TryPeek(new RecordKey(write.Keyspace, write.Partition, write.Key), out RowView row))
+        {
+            if (row is { HasValue: true, HasRequestIds: false } && row.MaxVersion.Actor.NodeId != Shard.View.Self)
+                return true;
+            key.ObserveWriters(row);
+        }
+        return key.IsUpdatedElsewhere;
+    }
 
     /// <summary>
     /// Whether a read-modify-write needs no more replicas than the plain write, and can usually skip its read. While a
-    /// replica is down, the plain write may be able to count hints instead.
+    /// replica is down, the plain write may need a sloppy quorum.
     /// </summary>
     private bool IsUpdateCheap(Request write)
     {

@@ -158,6 +158,7 @@ internal sealed class SharedReads(CoalescedKey key)
         }
         else if (round.TryRow(out RowView row, out long wallMs))
         {
+            key.ObserveWriters(row);
             long doneMax = Math.Max(ReadsPerRoundMin, key.Registry.SharedBytesMax / Math.Max(row.Length, 1));
             for (; Answered < round.CoveredReads && done < doneMax && Shard.Outbox.ReplyBytes.Length <= fullAt; done++)
                 Answer(_waiting.Dequeue(), row, Shard.Now with { WallMs = wallMs }, round.IsReady);

@@ -2,7 +2,7 @@
 // aborting each other, and a busy node would lock the key again before anybody else saw it free.
 //
 // Work that had to wait, or was aborted, claims its keys on all their replicas, with its age as its priority. Younger
-// work waits for older claims, so the oldest always proceeds. Claims only affect the order of attempts, never safety,
+// work waits for older claims, so the oldest soon proceeds. Claims only affect the order of attempts, never safety,
 // so they are not logged, may be lost, and expire quickly unless their node renews them.
 // The claims of a peer that is stalled, or has only just recovered from a stall, are dropped, because it could not use
 // its turn.
@@ -260,28 +260,29 @@ internal sealed class KeyClaims(ShardForCommits shard)
             oldest = oldest is null || claim.Priority < oldest.Priority ? claim : oldest;
         if (oldest is not { Claimant: Claimants.Watch, IsGranted: false } || !shard.View.IsUp(oldest.Owner.Node))
             return;
-        // A retried WATCH keeps its old priority. Overtaking the client whose turn it is would abort that client, whose
-        // retry would then abort the next one, and so on. The turn ends at that client's next renewal at the latest.
-        bool isRetry = oldest.Priority.WallMs < shard.Now.WallMs - shard.View.AddWanRoundTrips(PropagationMs, 1);
-        if (isRetry && GrantedWatch(dbKeyHash) is not null)
+        // A retried WATCH keeps its old priority. Overtaking a granted claim would abort that client, whose retry would
+        // then abort the next one, and so on. The wait is bounded, because renewing a claim clears its grant.
+        bool isLate = oldest.Priority.WallMs < shard.Now.WallMs - shard.View.AddWanRoundTrips(PropagationMs, 1);
+        if (isLate && OldestGranted(dbKeyHash) is not null)
             return;
         oldest.IsGranted = true;
         var grant = new WatchClaimMessage(dbKeyHash, oldest.Priority, step);
         grant.Send(shard.Commits.Links, shard.Index, oldest.Owner.Node, oldest.Owner.Shard);
     }
 
-    /// <summary>Whether the claim is from a WATCH that waits for the turn of the given priority to end.</summary>
+    /// <summary>Whether the claim is from a WATCH that waits for the granted WATCH with this priority.</summary>
     private bool YieldsTo(Claim claim, ulong dbKeyHash, Version priority) =>
-        claim is { Claimant: Claimants.Watch, IsGranted: false } && GrantedWatch(dbKeyHash)?.Priority == priority;
+        claim is { Claimant: Claimants.Watch, IsGranted: false } && OldestGranted(dbKeyHash) == priority;
 
-    private Claim? GrantedWatch(ulong dbKeyHash)
+    private Version? OldestGranted(ulong dbKeyHash)
     {
+        Version? oldest = null;
         foreach (Claim claim in Of(dbKeyHash))
         {
-            if (claim.IsGranted)
-                return claim;
+            if (claim.IsGranted && (oldest is null || claim.Priority < oldest))
+                oldest = claim.Priority;
         }
-        return null;
+        return oldest;
     }
 
     private void Observe(Version priority)

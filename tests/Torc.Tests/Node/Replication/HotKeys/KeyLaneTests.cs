@@ -119,6 +119,19 @@ public sealed class KeyLaneTests
     }
 
     [Fact]
+    public void Coalesced_writes_survive_their_coordinator_once_a_read_has_shown_another_writer()
+    {
+        LoopNode node = NodeWithHotKey(isReplica: false, "SET k 0");
+        _cluster.FirstReplica().Call("INCR", "k").ShouldBe(":1");
+        _cluster.MakeHot(node, "GET k");
+        node.SendAll("SET k 5", "GET k", "SET k 6");
+        _cluster.Kill(_cluster.FirstReplica().Index);
+        _cluster.Elapse(100);
+
+        node.TakeReplies().Select(static reply => reply.Text).ShouldBe(["OK", "5", "OK"]);
+    }
+
+    [Fact]
     public void Subscribers_are_notified_of_each_coalesced_write()
     {
         LoopNode node = NodeWithHotKey(isReplica: false, "INCR k"), subscriber = _cluster.FirstReplica();
