@@ -75,7 +75,9 @@ function startSite(site, port) {
   progress[site] = { visits: 0, added: 0, completed: 0, lastError: "" };
   const noteError = (error) => (progress[site].lastError = error.message);
   const sessions = connect(port);
-  const queue = new Queue(QUEUE, { connection: connect(port) }).on("error", noteError);
+  // A new queue writes its metadata outside a script, which is a conflict if two active-active sites do it at once.
+  const skipMetasUpdate = routing === "sticky";
+  const queue = new Queue(QUEUE, { connection: connect(port), skipMetasUpdate }).on("error", noteError);
   const worker = new Worker(QUEUE, async () => site, {
     connection: connect(port),
     concurrency: 4,
