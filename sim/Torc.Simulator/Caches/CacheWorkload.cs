@@ -39,6 +39,7 @@ public sealed record CacheWorkload
             Node = settings.Node with { Eviction = policies[random.Below(policies.Length)] },
             Workload = settings.Workload with { Families = settings.Workload.Families.Replace('e', 'p') },
             Counts = CountWorkload.None,
+            Paging = settings.Paging.IsAny ? settings.Paging with { SetsTtls = false } : settings.Paging,
         };
     }
 }

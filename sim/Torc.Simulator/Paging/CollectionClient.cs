@@ -19,7 +19,7 @@ internal sealed class CollectionClient
     private readonly SeededRandom _random;
     private readonly Caller _caller;
     private readonly CollectionCommands _commands;
-    private readonly long _pauseMeanMicros;
+    private readonly PagingWorkload _workload;
     private readonly string _prefix;
     private readonly List<string> _keys = [];
     private readonly List<(long AtMicros, string What)> _wrongReplies = [];
@@ -27,13 +27,13 @@ internal sealed class CollectionClient
     private bool _isStopped;
 
     public CollectionClient(
-        int number, CollectionKind kind, long pauseMeanMicros, CallerContext context, SeededRandom random)
+        int number, CollectionKind kind, PagingWorkload workload, CallerContext context, SeededRandom random)
     {
         _context = context;
         _random = random;
         _caller = new Caller(context, FirstClient + number, random.Fork("connections"));
         _commands = new CollectionCommands(kind, random.Fork("commands"));
-        _pauseMeanMicros = pauseMeanMicros;
+        _workload = workload;
         _prefix = $"tree{number}.{kind}.";
         _keys.Add(NextKey);
     }
@@ -47,7 +47,7 @@ internal sealed class CollectionClient
 
     private string NextKey => $"{_prefix}{_keys.Count}";
 
-    public void Start() => Pause(_pauseMeanMicros);
+    public void Start() => Pause(_workload.PauseMeanMicros);
 
     public void Stop() => _isStopped = true;
 
@@ -82,7 +82,8 @@ internal sealed class CollectionClient
         else if (choice == 35 && !_states.MayBeEmpty)
             Move(_random.Chance(0.5) ? "RENAME" : "COPY");
         else
-            Write([.. Enumerable.Range(0, choice < 50 ? 3 : 1).Select(_ => _commands.NextWrite(Key))]);
+            Write([.. Enumerable.Range(0, choice < 50 ? 3 : 1)
+                .Select(_ => _commands.NextWrite(Key, _workload.SetsTtls))]);
     }
 
     private void Read(CollectionRead read, bool isLast) => Call([read.Command], reply =>
@@ -149,7 +150,7 @@ internal sealed class CollectionClient
         if (hasFailed || _random.Chance(0.05))
             _caller.Disconnect();
         if (!IsDone)
-            Pause(hasFailed ? RetryMicros : _pauseMeanMicros);
+            Pause(hasFailed ? RetryMicros : _workload.PauseMeanMicros);
     }
 
     private static bool IsUnexpected(RespValue reply) => IsFailure(reply) && !IsTimeout(reply)

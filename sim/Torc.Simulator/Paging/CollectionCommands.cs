@@ -28,9 +28,9 @@ internal sealed class CollectionCommands(CollectionKind kind, SeededRandom rando
 
     private int _lastId;
 
-    public CollectionWrite NextWrite(string key) => random.Below(20) switch
+    public CollectionWrite NextWrite(string key, bool maySetTtl) => random.Below(20) switch
     {
-        0 => new(["EXPIRE", key, "1000000"], static state => state),
+        0 when maySetTtl => new(["EXPIRE", key, "1000000"], static state => state),
         < 3 => RemoveRange(key),
         < 7 => Remove(key, random.Below(kind == CollectionKind.Stream ? _lastId + 1 : Names)),
         _ => Add(key, [.. DrawElements().DistinctBy(static element => element.Name)]),

@@ -25,6 +25,9 @@ public sealed record PagingWorkload
     /// <summary>The number of <see cref="CollectionClient"/>s.</summary>
     public int Clients { get; init; }
 
+    /// <summary>Whether the clients give some collections a TTL, which would let a cache evict them.</summary>
+    public bool SetsTtls { get; init; } = true;
+
     public long PauseMeanMicros { get; init; } = 40_000;
 
     /// <summary>The chance that a non-blocking read misses the operating system's page cache.</summary>

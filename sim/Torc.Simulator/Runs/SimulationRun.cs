@@ -132,7 +132,7 @@ public sealed class SimulationRun
         int firstKind = random.Fork("collection kinds").Below(Enum.GetValues<CollectionKind>().Length);
         _collections = [.. Enumerable.Range(0, settings.CollectionClients).Select(client => new CollectionClient(
             client, (CollectionKind)((firstKind + client) % Enum.GetValues<CollectionKind>().Length),
-            settings.Paging.PauseMeanMicros, callers, random.Fork($"collection {client}")))];
+            settings.Paging, callers, random.Fork($"collection {client}")))];
         _transactionChecker = new TransactionChecker((group, since) => TransactionPlan.KeysOf(group).Min(key => IntactUntil(key, since)));
         foreach (int client in plan.Clients.Where(static client => client < RunPlan.FirstTransactionClient))
         {
