@@ -223,11 +223,21 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
             RetryAbove(row.MaxVersion);
         else if (IsReplacedBy(row))
             AnswerUnknown(ReplacedReason);
+        else if (WouldRewriteRemoteRow(row))
+            Wait();
         else if (Shard.Chunks.NeedsLoad(Request, row))
             AdoptChunkedRow(row);
         else if (!TryDelegateCounterExpiry(row))
             OnReady(row, _promise);
     }
+
+    /// <summary>
+    /// Whether a read would have to write back a row from another data center of an active-active database. The new
+    /// timestamp could undo that data center's next writes, so the read must wait until the row has been repaired.
+    /// </summary>
+    private bool WouldRewriteRemoteRow(in RowView row) =>
+        IsRead && Request.IsOrderedPerDataCenter && Shard.Conflicts.IsRemote(Request.Keyspace, row)
+        && (Shard.Chunks.NeedsLoad(Request, row) || !(ReadPhase.IsAgreed || ReadPhase.IsRepaired));
 
     /// <summary>
     /// Hands the change of a counter's TTL to a <see cref="LocalUpdateOperation"/>, because writing the entire row

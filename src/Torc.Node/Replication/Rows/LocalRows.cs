@@ -664,6 +664,8 @@ internal sealed class LocalRows(
         bool isObserved = Observers.Observes(key.Keyspace);
         bool hasSameContent = isObserved && HaveSameContent(current, row);
         LostWrites lost = Conflicts.IsActiveActive(key.Keyspace) ? Conflicts.FindLostWrites(current, row) : default;
+        if (lost.Count > 0) // another data center's write drops the request IDs, as a plain write does
+            replaced.Add(key, current.RequestIds);
         if (forgets || current.HasRequestIds)
             RememberRequests(key, current, row, forgets);
         ApplyOutcome outcome = forgets ? ApplyOutcomes.Of(store.Forget(key))

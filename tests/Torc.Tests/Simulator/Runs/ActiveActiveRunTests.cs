@@ -7,10 +7,13 @@ public sealed class ActiveActiveRunTests
 {
     private const int SeedsMax = 100;
 
-    [Fact]
-    public void Data_centers_keep_their_guarantees_under_network_partitions_and_node_faults()
+    [Theory]
+    [InlineData(3UL)]
+    [InlineData(202612310707UL)] // a read finds another data center's chunked row before its chunks have arrived
+    [InlineData(202612310960UL)] // a retried GETDEL loses a conflict while its first attempt is still running
+    public void Data_centers_keep_their_guarantees_under_network_partitions_and_node_faults(ulong seed)
     {
-        ActiveActiveResult result = ActiveActiveRun.Run(seed: 3);
+        ActiveActiveResult result = ActiveActiveRun.Run(seed);
 
         result.Violations.ShouldBeEmpty(result.Report());
     }
