@@ -34,6 +34,10 @@ internal sealed class ConflictDetector(ShardForActiveActive shard)
     public bool IsRemote(byte keyspace, in RowView row) =>
         IsActiveActive(keyspace) && row.IsSingleVersion && WriterOf(row) is not Lineage.AllSites and uint site && site != OwnSite;
 
+    /// <summary>Whether the request uses only this data center's replicas, and another one wrote the row.</summary>
+    public bool IsRemoteTo(Request request, in RowView row) =>
+        request.IsOrderedPerDataCenter && IsRemote(request.Keyspace, row);
+
     /// <summary>
     /// Whether a replica in the request's quorum may have stored the row despite a Paxos promise to reject it. Promises
     /// do not apply to rows that another data center wrote at a local consistency level.

@@ -1,6 +1,7 @@
 using Torc.Core.Replication;
 using Torc.Core.Rows;
 using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.Rows;
 using Torc.Storage;
 
 namespace Torc.Node.Replication.Paxos;
@@ -165,7 +166,7 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
     /// it may be the expired result of a command such as INCR, which did read the old value.
     /// </summary>
     private bool IsNewerPlainWrite(in RowView row) => !_plainAttempt.IsNone && row.MaxVersion > _plainAttempt
-        && row is { IsSingleVersion: true, Kind: RowKind.String, HasRequestIds: false, HasCounterTotals: false };
+        && row.IsSingleVersion && OverlookedWrites.IsPlainSet(row);
 
     private bool IsOverwritten =>
         _rule.IsMetBy(_overwritten) && operation.RuleOf(operation.Request.WriteLevel).IsMetBy(_overwritten);

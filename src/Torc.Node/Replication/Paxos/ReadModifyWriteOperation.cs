@@ -236,7 +236,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     /// timestamp could undo that data center's next writes, so the read must wait until the row has been repaired.
     /// </summary>
     private bool WouldRewriteRemoteRow(in RowView row) =>
-        IsRead && Request.IsOrderedPerDataCenter && Shard.Conflicts.IsRemote(Request.Keyspace, row)
+        IsRead && Shard.Conflicts.IsRemoteTo(Request, row)
         && (Shard.Chunks.NeedsLoad(Request, row) || !(ReadPhase.IsAgreed || ReadPhase.IsRepaired));
 
     /// <summary>

@@ -258,8 +258,7 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
         _preemptions++;
         if (Request.Policy == KeyspacePolicy.Siblings ? MayCoordinate : _preemptions < PreemptionsMax && !Request.IsLinearizable)
         {
-            _read.Reset(RetainedBytesMax);
-            Shard.Operations.AssignNewId(this);
+            AbandonAttempt();
             Park(null);
             return;
         }
@@ -279,8 +278,7 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
             OnPreempted(winner);
             return true;
         }
-        _read.Reset(RetainedBytesMax);
-        Shard.Operations.AssignNewId(this);
+        AbandonAttempt();
         Run(null);
         return true;
     }
@@ -295,10 +293,16 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
         if (localVersion == _seen || ++_rereads > RereadsMax)
             return false;
         _seen = localVersion;
-        _read.Reset(RetainedBytesMax);
-        Shard.Operations.AssignNewId(this);
+        AbandonAttempt();
         Park(null);
         return true;
+    }
+
+    /// <summary>Discards the replies so far, and takes a new operation ID so that late replies are ignored.</summary>
+    private void AbandonAttempt()
+    {
+        _read.Reset(RetainedBytesMax);
+        Shard.Operations.AssignNewId(this);
     }
 
     private void ReadAsReadModifyWrite()

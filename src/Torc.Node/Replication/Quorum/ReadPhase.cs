@@ -279,7 +279,7 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
 
     /// <summary>Whether the row was written in another data center of an active-active database.</summary>
     private bool IsRemote(Version version, ByteWriter row) =>
-        operation.Request.IsOrderedPerDataCenter && Shard.Conflicts.IsRemote(operation.Request.Keyspace, View(version, row));
+        Shard.Conflicts.IsRemoteTo(operation.Request, View(version, row));
 
     /// <summary>
     /// Returns whether a replica has a full disk and the others can form a quorum without it. A repair that a promise
