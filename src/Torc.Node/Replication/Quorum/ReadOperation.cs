@@ -265,22 +265,22 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
         ReadAsReadModifyWrite();
     }
 
+    /// <summary>Whether Paxos is available, which a read falls back on after too many restarts.</summary>
+    public bool CanRestart => RequestRouting.SupportsAtomicUpdate(Map, Request);
+
     /// <summary>
     /// Reads again at once, because the row that was found has been superseded. If that keeps happening, the read
-    /// counts as preempted. Returns false if Paxos is not available for the request.
+    /// counts as preempted.
     /// </summary>
-    public bool TryRestart(Version winner)
+    public void Restart(Version winner)
     {
-        if (!RequestRouting.SupportsAtomicUpdate(Map, Request))
-            return false;
         if (++_restarts > RestartsMax || !MayCoordinate)
         {
             OnPreempted(winner);
-            return true;
+            return;
         }
         AbandonAttempt();
         Run(null);
-        return true;
     }
 
     /// <summary>

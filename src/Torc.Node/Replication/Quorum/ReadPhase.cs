@@ -72,6 +72,8 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
     private RequesterWatermarks? _watermarks;
     // Rows list the IDs of the requests applied to them. This is a peer's list, if it contains this request.
     private byte[]? _idsWithRequest;
+    private Version _successor; // the version that a SuccessorCheck must confirm, or none
+    private SuccessorCheck? _successorCheck;
     private bool _hasMerged;
     private bool _isActive;
     private bool _asksAll;
@@ -170,6 +172,8 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
         operation.DelayReplyUntilDurable();
         RowView local = View(_localVersion, _local);
         _hasMerged = false;
+        _successor = Version.None;
+        _successorCheck = null;
         _rule = rule;
         _asked = ReplicaSet.Single(localIndex);
         _skipped = ReplicaSet.Empty;
@@ -192,6 +196,12 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
         int replica = operation.Replicas.IndexOf(from);
         if (!_isActive || replica < 0)
             return;
+        if (_successorCheck is { } check)
+        {
+            check.OnReply(replica, reply);
+            Decide(check);
+            return;
+        }
         // Restart after a refusal too if this node can no longer coordinate, for example because it has just learned
         // that its peers collected tombstones without it.
         if (reply.Status == ReadStatus.Preempted || (reply.Status == ReadStatus.Refused && !operation.MayCoordinate))
@@ -310,12 +320,43 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
     /// </summary>
     /// <remarks>
     /// If the local replica had the SET when the read began, the peers' answers would have shown an earlier winner. If
-    /// the winner is from the SET's own coordinator, the SET counts as applied just before it.
+    /// the winner is from the SET's own coordinator, the read continues: see <see cref="SuccessorCheck"/>.
     /// </remarks>
-    private bool TryRestartAfterRace(Version winner) =>
-        _quorum.Decision == ReadDecision.Repair && _mergedVersion != _localVersion
-        && winner.Actor != _mergedVersion.Actor && OverlookedWrites.IsPlainSet(View(_mergedVersion, _merged))
-        && !IsRemote(_mergedVersion, _merged) && owner is ReadOperation reader && reader.TryRestart(winner);
+    private bool TryRestartAfterRace(Version winner)
+    {
+        if (_quorum.Decision != ReadDecision.Repair || _mergedVersion == _localVersion
+            || owner is not ReadOperation { CanRestart: true } reader
+            || !OverlookedWrites.IsPlainSet(View(_mergedVersion, _merged)) || IsRemote(_mergedVersion, _merged))
+            return false;
+        if (winner.Actor != _mergedVersion.Actor)
+        {
+            reader.Restart(winner);
+            return true;
+        }
+        if (SuccessorCheck.IsNeededFor(_rule))
+            _successor = Version.Max(_successor, winner);
+        return false;
+    }
+
+    private void EndAfterRepair()
+    {
+        if (_successor.IsNone)
+        {
+            End(View(_mergedVersion, _merged));
+            return;
+        }
+        _successorCheck = new SuccessorCheck(operation, _rule, _successor);
+        _successorCheck.Begin();
+        Decide(_successorCheck);
+    }
+
+    private void Decide(SuccessorCheck check)
+    {
+        if (check.IsConfirmed)
+            End(View(_mergedVersion, _merged));
+        else if (check.HasFailed)
+            ((ReadOperation)owner).Restart(_successor);
+    }
 
     /// <summary>
     /// Ends the read if the local replica has received the peer's row since the read began, and the two form a quorum.
@@ -344,13 +385,26 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
     public void OnPeerDown(ushort node)
     {
         int replica = operation.Replicas.IndexOf(node);
-        if (_isActive && replica >= 0)
-            Fail(replica);
+        if (!_isActive || replica < 0)
+            return;
+        if (_successorCheck is { } check)
+        {
+            check.Skip(replica);
+            Decide(check);
+            return;
+        }
+        Fail(replica);
     }
 
     /// <summary>Sends a speculative read to one more replica when the others are slow.</summary>
     public void OnTick()
     {
+        if (_isActive && _successorCheck is { } check)
+        {
+            check.SkipStalledReplicas();
+            Decide(check);
+            return;
+        }
         if (_isActive && _quorum.Decision == ReadDecision.FetchData && FetchesFromStalledReplica())
         {
             owner.OnPreempted(Version.None); // starts again, with other replicas
@@ -537,7 +591,7 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
                     break;
                 case ReadDecision.Repaired:
                     SendRepairs();
-                    End(View(_mergedVersion, _merged));
+                    EndAfterRepair();
                     return;
                 default:
                     if (_asksAll)
