@@ -81,12 +81,14 @@ internal sealed class ChunkedRows(ShardForChunks shard)
 
     /// <summary>
     /// Whether an edit is within the size limits. Either the resulting row must fit in a record, or the edit must leave
-    /// room in a record for the manifest.
+    /// room in a record for the manifest. Metadata alone may take a chunked row beyond its limit, because a command
+    /// that shrinks the value adds a request ID, and so does a read that must rewrite the row.
     /// </summary>
     public bool MayGrow(ReadOnlySpan<byte> key, LargeEdit edit) =>
         (edit.Manifest is null && edit.Length + key.Length + HeaderBytes <= shard.RecordBytesMax)
         || (edit.DifferenceFitsIn((shard.RecordBytesMax / 2) - key.Length)
-            && (edit.Row.IsPaged || edit.Length + key.Length + HeaderBytes <= BytesMaxOf(key)));
+            && (edit.Row.IsPaged || edit.Length + key.Length + HeaderBytes <= BytesMaxOf(key)
+                || edit is { Manifest: not null, Grows: false }));
 
     /// <summary>A cheap test that implies <see cref="MayGrow"/>, for an edit that is not encoded yet.</summary>
     public bool HasAmpleRoom(ReadOnlySpan<byte> key, long rowBytes, long addedBytes) =>
