@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
 using Torc.Core.Maps;
 using Torc.Core.Rows;
+using Torc.Node.Replication.Paxos;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
 using Torc.Storage;
@@ -125,8 +126,26 @@ internal sealed class TombstoneSweep(ShardForTombstoneGc shard) : IScanVisitor, 
             || !LocalRows.IsTombstone(row))
             return;
         shard.Rows.ApplyFlushWatermark(_keyspace, _partition, ref row, shard.Outbox);
-        if (row.MaxVersion.Stamp <= _watermark)
+        if (HasRecentClientId(row.RequestIds))
+            _coveredUpTo.Remove(_partition);
+        else if (row.MaxVersion.Stamp <= _watermark)
             _found.Add((record.Key.ToArray(), row.MaxVersion, row.Digest));
+    }
+
+    /// <summary>
+    /// Whether a client may still repeat a TORC.REQUEST that the tombstone records. Collecting the tombstone before the
+    /// configured age would leave that ID only in memory.
+    /// </summary>
+    private bool HasRecentClientId(ReadOnlySpan<byte> entries)
+    {
+        long lifetimeMs = Math.Min(InDoubtRequests.ClientIdLifetimeMs, shard.Options.TombstoneAgeMs);
+        while (RowRequestIds.TryRead(ref entries, out RowRequestEntry entry))
+        {
+            bool isRecent = Math.Abs(shard.Now.WallMs - entry.WrittenMs) < lifetimeMs;
+            if (isRecent && entry.Id.Node == RequestId.ClientSuppliedNode)
+                return true;
+        }
+        return false;
     }
 
     private bool TryBeginNext()

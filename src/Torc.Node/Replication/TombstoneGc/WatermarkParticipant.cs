@@ -93,7 +93,7 @@ internal sealed class WatermarkParticipant(ShardForTombstoneGc shard)
     }
 
     /// <summary>
-    /// Cancels the agreement because the partition's replicas have changed, or the local replica is out of sync.
+    /// Cancels the agreement, for example because the partition's replicas have changed, or this one is out of sync.
     /// </summary>
     public void Abandon(ushort partition)
     {
@@ -125,8 +125,7 @@ internal sealed class WatermarkParticipant(ShardForTombstoneGc shard)
 
     private WatermarkAnswer Close(ushort partition, ulong stamp, bool isReplica, ushort[] leftOut)
     {
-        // A timestamp in the future comes from a wrong clock, and adopting it would skew this node's clock too.
-        if ((long)(stamp >> Version.CounterBits) > shard.Now.WallMs)
+        if (IsTooFarAhead(partition, stamp))
             return WatermarkAnswer.Refused;
         if (HasHints(partition, leftOut) || shard.LegacyBatches.HasWritesUpTo(partition, stamp)
             || (!isReplica && MayStillSend(partition, stamp)))
@@ -141,11 +140,27 @@ internal sealed class WatermarkParticipant(ShardForTombstoneGc shard)
         if (leftOut.Length > 0)
             shard.ReplicaRequests.GcFence.Raise(partition, stamp); // rejects old writes from those nodes
         YoungTombstones young = shard.Tombstones.YoungTombstones;
+        // A higher attempt normally takes precedence, but not one from before the clock was set back.
+        if (_closed.TryGetValue(partition, out Closing? earlier) && IsInFuture(earlier.Stamp) && !IsInFuture(stamp))
+            Abandon(partition);
         if (isReplica && !(_closed.GetValueOrDefault(partition)?.Stamp >= stamp))
             _closed[partition] = new Closing(
                 stamp, young.EndPositionOf(partition), young.ListsAll ? long.MaxValue : shard.Store.AppendedOffset, leftOut);
         return WatermarkAnswer.Done;
     }
+
+    /// <summary>
+    /// A timestamp in the future comes from a wrong clock, and adopting it would skew this node's clock too. That does
+    /// not matter if the node has closed almost the same timestamp before its own clock was set back.
+    /// </summary>
+    private bool IsTooFarAhead(ushort partition, ulong stamp)
+    {
+        const ulong OneSecond = 1_000UL << Version.CounterBits;
+        ulong closed = shard.GcWatermarks.Of(partition).ClosedUpTo;
+        return IsInFuture(closed) ? stamp > closed + OneSecond : IsInFuture(stamp);
+    }
+
+    private bool IsInFuture(ulong stamp) => (long)(stamp >> Version.CounterBits) > shard.Now.WallMs;
 
     /// <summary>
     /// Returns whether hints (writes kept for an unreachable replica) must be delivered before the Close step. Hints

@@ -89,7 +89,9 @@ internal sealed class WatermarkScheduler(ShardForTombstoneGc shard)
     /// </summary>
     public void Begin(ushort partition, long ageMs, ushort[] leftOut, WatermarkAttemptKind kind)
     {
-        long wallMs = shard.Now.WallMs - ageMs;
+        long wallMs = HasMissedSweepInFuture(partition)
+            ? (long)(shard.GcWatermarks.Of(partition).ClosedUpTo >> Version.CounterBits) + 1
+            : shard.Now.WallMs - ageMs;
         // Leaving out gone nodes takes two attempts. The first only waits until all hints (writes kept for unreachable
         // replicas) are delivered, and OnHintsDrained then starts the second. A timestamp consists of milliseconds and
         // a counter, whose highest values are reserved to mark a watermark that leaves out gone nodes. The first
@@ -198,23 +200,31 @@ internal sealed class WatermarkScheduler(ShardForTombstoneGc shard)
     /// below it, for example because it restarted. Without another early attempt, it would keep tombstones that its
     /// peers have removed for a whole tombstone age.
     /// </summary>
-    private bool HasMissedEarlySweep(ushort partition)
-    {
-        ulong watermark = shard.GcWatermarks.Of(partition).GcWatermark;
-        bool isEarly = (long)(watermark >> Version.CounterBits) > shard.Now.WallMs - (shard.Options.TombstoneAgeMs / 2);
-        // A shard that lists all its tombstones in memory (ListsAll) collects them without a sweep.
-        return isEarly && !shard.Tombstones.YoungTombstones.ListsAll && !shard.Tombstones.Sweep.Covers(partition, watermark);
-    }
+    private bool HasMissedEarlySweep(ushort partition) =>
+        WatermarkAgeMs(partition) is >= 0 and long ageMs && ageMs < shard.Options.TombstoneAgeMs / 2
+        && HasMissedSweep(partition);
+
+    /// <summary>
+    /// Returns whether this replica missed the sweep of a watermark that was agreed before the clocks were set back.
+    /// The next attempt then raises the watermark slightly, instead of waiting for the clocks to pass it.
+    /// </summary>
+    private bool HasMissedSweepInFuture(ushort partition) => WatermarkAgeMs(partition) < 0 && HasMissedSweep(partition);
+
+    /// <summary>A shard that lists all its tombstones in memory (ListsAll) collects them without a sweep.</summary>
+    private bool HasMissedSweep(ushort partition) => !shard.Tombstones.YoungTombstones.ListsAll
+        && !shard.Tombstones.Sweep.Covers(partition, shard.GcWatermarks.Of(partition).GcWatermark);
+
+    private long WatermarkAgeMs(ushort partition) =>
+        shard.Now.WallMs - (long)(shard.GcWatermarks.Of(partition).GcWatermark >> Version.CounterBits);
 
     private bool IsDue(ClusterMap map, ushort partition)
     {
         if (!MayBegin(map, partition))
             return false;
         int rank = OwnIndex(partition);
-        long watermarkMs = (long)(shard.GcWatermarks.Of(partition).GcWatermark >> Version.CounterBits);
-        long risesByMs = shard.Now.WallMs - AgeMs(partition) - watermarkMs, stepMs = StepMs(partition);
-        return risesByMs >= stepMs * (rank + 1) && MayHaveOldTombstones(partition)
-            && IsWorthReading(partition, risesByMs >= stepMs * StepsMax);
+        long risesByMs = WatermarkAgeMs(partition) - AgeMs(partition), stepMs = StepMs(partition);
+        return (risesByMs >= stepMs * (rank + 1) || HasMissedSweepInFuture(partition))
+            && MayHaveOldTombstones(partition) && IsWorthReading(partition, risesByMs >= stepMs * StepsMax);
     }
 
     /// <summary>
@@ -230,8 +240,8 @@ internal sealed class WatermarkScheduler(ShardForTombstoneGc shard)
             return false;
         }
         long elapsedMs = shard.Now.WallMs - _seenCleanMs[partition];
-        return elapsedMs < 0 || elapsedMs >= AgeMs(partition)
-            || shard.Store.Cache.Evicts || IsSpaceShort || HasMissedEarlySweep(partition);
+        return elapsedMs < 0 || elapsedMs >= AgeMs(partition) || shard.Store.Cache.Evicts || IsSpaceShort
+            || HasMissedEarlySweep(partition) || HasMissedSweepInFuture(partition);
     }
 
     private bool IsWorthReading(ushort partition, bool isOverdue)

@@ -6,6 +6,7 @@ namespace Torc.Tests.Node.Replication.Repair;
 public sealed class WatermarkSchedulerTests
 {
     private const int AgeMs = 8_000;
+    private const int HourMs = 3_600_000;
 
     [Fact]
     public void No_watermark_is_agreed_until_the_first_tombstone_is_old_enough()
@@ -21,5 +22,44 @@ public sealed class WatermarkSchedulerTests
 
         cluster.Elapse(AgeMs);
         tombstones.Collected.ShouldBe(1);
+    }
+
+    // With two nodes, neither can tell that its own clock is the wrong one.
+    [Fact]
+    public void An_attempt_by_a_node_whose_clock_was_ahead_does_not_block_later_attempts()
+    {
+        var cluster = new LoopCluster(
+            2, partitions: 1, shards: 1, replicas: 2, options: new() { TombstoneAgeMs = AgeMs });
+        cluster[0].Call("SET", "k", "v");
+        cluster[0].Call("DEL", "k").ShouldBe(":1");
+        cluster[0].ClockErrorMs = HourMs;
+        cluster.Elapse(1_000);
+        cluster[0].ClockErrorMs = 0;
+
+        cluster.Elapse(4 * AgeMs);
+
+        cluster[0].Node.Shards[0].Tombstones.Collected.ShouldBe(1);
+    }
+
+    [Fact]
+    public void A_sweep_that_was_missed_while_the_clocks_were_ahead_is_repeated_after_they_are_set_back()
+    {
+        var cluster = new LoopCluster(3, partitions: 1, shards: 1, options: new() { TombstoneAgeMs = AgeMs });
+        Tombstones tombstones = cluster[2].Node.Shards[0].Tombstones;
+        cluster[0].Call("SET", "k", "v");
+        cluster[0].Call("DEL", "k").ShouldBe(":1");
+        cluster.WallMs += HourMs;
+        for (int ms = 0; ms < 2 * AgeMs && tombstones.WatermarkMs(0) == 0; ms += 20)
+            cluster.Elapse(20);
+        tombstones.Abandon(0); // as a restart would
+        cluster.WallMs -= HourMs;
+        tombstones.WatermarkMs(0).ShouldBeGreaterThan(cluster.WallMs);
+        tombstones.Collected.ShouldBe(0);
+        long watermarkMs = tombstones.WatermarkMs(0);
+
+        cluster.Elapse(4 * AgeMs);
+
+        tombstones.Collected.ShouldBe(1);
+        tombstones.WatermarkMs(0).ShouldBe(watermarkMs + 1);
     }
 }

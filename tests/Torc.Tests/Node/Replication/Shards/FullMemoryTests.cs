@@ -63,6 +63,23 @@ public sealed class FullMemoryTests
         cluster[0].Node.HasFullDisk.ShouldBeFalse();
     }
 
+    [Fact]
+    public void A_full_node_keeps_a_tombstone_for_as_long_as_its_client_may_repeat_the_request()
+    {
+        LoopCluster cluster = Open(3);
+        cluster[0].CallAndWait("RPUSH", "{list}1", "only");
+        cluster[0].CallAndWait("RPUSH", "{list}2", "only");
+        cluster[0].CallAndWait("LPOP", "{list}1").ShouldBe("$4 only");
+        cluster[0].CallAndWait("TORC.REQUEST", "id", "LPOP", "{list}2").ShouldBe("$4 only");
+        Fill(cluster, "key");
+
+        cluster.Elapse(40_000);
+        cluster[0].Node.Shards[0].Tombstones.Collected.ShouldBe(1);
+
+        cluster.Elapse(40_000);
+        cluster[0].Node.Shards[0].Tombstones.Collected.ShouldBe(2);
+    }
+
     private static LoopCluster Open(int nodes, NodeOptions? options = null) => new(
         nodes, partitions: 4, shards: 1, options: options,
         storage: new StorageOptions { SegmentBytes = 1 << 14, Mode = StorageMode.Memory, ResidentBytesMax = 1 << 18, MaintenanceStepBytes = 1 << 12 });
