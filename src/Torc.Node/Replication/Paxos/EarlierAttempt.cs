@@ -1,5 +1,7 @@
 using Torc.Core.Rows;
+using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Quorum;
+using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Paxos;
 
@@ -22,6 +24,25 @@ internal readonly record struct EarlierAttempt(RequestId RequestId, bool MayBeAp
     /// One of those writes may have dropped the row's request IDs, as a write at LOCAL_QUORUM can.
     /// </summary>
     public bool MayBeMergedInto(in RowView row) => MayBeApplied && !row.IsAbsent && !row.IsSingleVersion;
+
+    /// <summary>
+    /// Returns whether a writer may have dropped the request's ID as too old, because a clock has jumped ahead since
+    /// the request began. The jump shows either in this node's clock or in the row's timestamp.
+    /// </summary>
+    /// <remarks>
+    /// A forwarded first attempt may have been retried without its knowledge. Both signs must then be present, because
+    /// one alone can last: a sender's clock may be slow, or rows may date from before the clocks were set back.
+    /// </remarks>
+    public bool MayHaveExpiredFrom(in RowView row, Request request, ShardCore shard)
+    {
+        if (!RequestId.HasTime || (!MayBeApplied && request.Session is not null))
+            return false;
+        long lifetimeMs = shard.Options.UpdateLifetimeMs;
+        ulong sinceStamp = request.MayBeApplied ? RequestId.Number : Math.Max(SinceStamp, RequestId.Number);
+        bool isOldByClock = shard.Now.WallMs - new Version(RequestId.Number, 0).WallMs >= lifetimeMs;
+        bool isOldByRow = row.MaxVersion.WallMs - new Version(sinceStamp, 0).WallMs >= lifetimeMs;
+        return MayBeApplied ? isOldByClock || isOldByRow : isOldByClock && isOldByRow;
+    }
 
     /// <summary>
     /// Returns whether the row is newer than the attempt and records no request IDs, so that the attempt's outcome

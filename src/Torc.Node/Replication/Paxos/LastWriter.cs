@@ -2,7 +2,6 @@ using Torc.Core.Maps;
 using Torc.Core.Replication;
 using Torc.Core.Rows;
 using Torc.Core.Rows.Large;
-using Torc.Node.Replication.Paxos.OneRound;
 using Torc.Node.Replication.Quorum;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
@@ -39,10 +38,10 @@ internal static class LastWriter
             return false;
         if (operation.Request.Policy == KeyspacePolicy.ActiveActive)
             return false; // active-active conflict detection needs a distinct timestamp for each write
-        // At level ONE, this replica alone would acknowledge the write. Without a quorum read, the other two replicas
-        // would know nothing of it, and could commit a conflicting update between themselves (OneRoundCommands).
-        bool isAcknowledgedAlone = operation.Request.WriteLevel is ConsistencyLevel.One or ConsistencyLevel.LocalOne;
-        if (isAcknowledgedAlone && row.Large is null && OneRoundCommands.AreEnabled(operation.Map))
+        // Unless a majority acknowledges the write, only the read can find updates that the other replicas have
+        // committed without this one.
+        int replicas = operation.Replicas.Length;
+        if (Levels.Required(operation.Request.WriteLevel, replicas) <= replicas / 2)
             return false;
         // The updates since the last quorum read. If another writer made the row, this is out of range.
         ulong steps = row.MaxVersion.ActorValue - shard.Clock.Actor.Value;

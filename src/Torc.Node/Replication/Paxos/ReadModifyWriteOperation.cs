@@ -603,9 +603,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
             RunAgainWithPage(_fault, maySkipRead: !last.IsNone);
             return;
         }
-        var earlier = new EarlierAttempt(
-            Request.RequestId, MayBeApplied, IsTooRecentForRetry, WasSent ? Stamp.Stamp : Request.RequestId.Number);
-        if (!IsRead && (earlier.MayBeMergedInto(row) || (isApplied ? answer.IsEmpty : earlier.IsUndecidableFrom(row, changes))))
+        if (!IsRead && IsResultLost(row, isApplied, answer, changes))
         {
             AnswerResultLost();
             return;
@@ -665,6 +663,18 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
             _batch.TakeAsEdits(WritePhase, skippedRead: !last.IsNone, ref stamp, ref applied, ref previous);
         _batch.OnSent();
         Send(stamp, _row, applied, previous);
+    }
+
+    /// <summary>Whether an earlier attempt may have been applied, although the row does not have its reply.</summary>
+    private bool IsResultLost(in RowView row, bool isApplied, ReadOnlySpan<byte> answer, bool changes)
+    {
+        var earlier = new EarlierAttempt(
+            Request.RequestId, MayBeApplied, IsTooRecentForRetry, WasSent ? Stamp.Stamp : Request.RequestId.Number);
+        if (earlier.MayBeMergedInto(row))
+            return true;
+        return isApplied
+            ? answer.IsEmpty
+            : earlier.IsUndecidableFrom(row, changes) || earlier.MayHaveExpiredFrom(row, Request, Shard);
     }
 
     /// <summary>

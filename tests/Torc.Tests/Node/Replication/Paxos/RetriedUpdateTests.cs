@@ -78,6 +78,34 @@ public sealed class RetriedUpdateTests
         cluster[2].CallAndWait("GET", _key).ShouldBe("$3 new");
     }
 
+    /// <summary>After the jump, the second INCR drops the request ID of the first as expired.</summary>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void An_update_is_not_applied_twice_when_the_clocks_jump_ahead(bool isRetryLate)
+    {
+        // With seven nodes, each hears of the new time from a majority despite the cuts.
+        var cluster = new LoopCluster(
+            7, options: LoopCluster.TwoRounds with { ForwardTimeoutMs = 200, HeartbeatIntervalMs = 40 });
+        ushort[] replicas = cluster[0].ReplicasOf(_key);
+        (int coordinator, int sender, int other) = (replicas[0], replicas[1], replicas[2]);
+        (int from, int to) = isRetryLate ? (other, sender) : (sender, coordinator);
+        cluster.Cut(coordinator, sender);
+        cluster.Cut(from, to);
+        cluster[sender].Send("INCR", _key).ShouldBeEmpty();
+        cluster.Elapse(400);
+        cluster.WallMs += 3_600_000;
+        cluster.Elapse(600);
+        cluster[isRetryLate ? coordinator : other].CallAndWait("INCR", _key).ShouldBe(":2");
+
+        cluster.Heal(from, to);
+        cluster.Elapse(200);
+        cluster.Heal(coordinator, sender);
+        cluster.Elapse(5_000);
+
+        cluster[other].CallAndWait("GET", _key).ShouldBe("$1 2");
+    }
+
     /// <summary>Node 1 never gets the SET, only the row that a later APPEND builds on it.</summary>
     [Fact]
     public void A_late_attempt_is_not_applied_again_when_a_replica_missed_the_write_that_replaced_it()
