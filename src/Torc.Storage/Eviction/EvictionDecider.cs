@@ -60,6 +60,9 @@ internal sealed class EvictionDecider(bool hasFiles)
     /// <summary>The number of bytes swept since memory was last freed.</summary>
     public long BytesSinceFreed { get; set; }
 
+    /// <summary>Whether only its score kept the last record, so that further sweeps may still evict it.</summary>
+    public bool WasKeptByScore { get; private set; }
+
     /// <param name="rule">The new eviction rule.</param>
     /// <param name="meanRecordBytes">The average size of the store's records.</param>
     /// <param name="bytesMax">The store's memory limit.</param>
@@ -87,6 +90,7 @@ internal sealed class EvictionDecider(bool hasFiles)
     public EvictionDecision Decide(IKeyOwner owner, ReadOnlySpan<byte> record, in RecordHeader header, ulong hash, long bytes)
     {
         BytesSinceFreed += bytes;
+        WasKeptByScore = false;
         if (_excessDeadBytes > 0)
             return EvictionDecision.Keep;
         bool isUserKey = header.Keyspace < Rule.EvictableKeyspaceCount && (Rule.ExemptKeyspaces >> header.Keyspace & 1) == 0 && (header.Flags & RecordFlags.Tombstone) == 0;
@@ -103,7 +107,8 @@ internal sealed class EvictionDecider(bool hasFiles)
             EvictionOrder.Expiry => (int)Math.Min(StepsPerDoubling * Math.Log2(msToLive), TtlScoreMax),
             _ => ScoreOf(hash),
         };
-        if (_threshold.ShouldEvict(score) && owner.TryEvict(new RecordKey(header.Keyspace, header.Partition, hash, RecordCodec.Key(record))))
+        WasKeptByScore = !_threshold.ShouldEvict(score);
+        if (!WasKeptByScore && owner.TryEvict(new RecordKey(header.Keyspace, header.Partition, hash, RecordCodec.Key(record))))
         {
             OnFreed(bytes, score);
             return EvictionDecision.Evicted;

@@ -32,6 +32,7 @@ internal sealed class LogHand(bool hasFiles, SegmentTable segments, SegmentSuppl
     private Segment? _segment;
     private double _largeLead; // how far the sweep of large rows is ahead, as a fraction of a full sweep
     private int _nextLarge;
+    private int _unevictableLarge; // the number of consecutive large rows that could not be evicted
 
     /// <summary>The number of bytes swept since the store was opened.</summary>
     public long SweptTotal { get; private set; }
@@ -43,6 +44,12 @@ internal sealed class LogHand(bool hasFiles, SegmentTable segments, SegmentSuppl
     {
         Segment? segment = Oldest();
         bool hasLarge = large.All.Count > 0 && decider.Rule.Order != EvictionOrder.Never;
+        // A store with files never pauses its sweep, so it would circle over the same large rows forever.
+        if (hasFiles && segment == null && _unevictableLarge >= large.All.Count)
+        {
+            _unevictableLarge = 0;
+            return 0;
+        }
         if (hasLarge && (onlyLargeRows || segment == null || _largeLead <= 0))
             return SweepLarge(owner);
         if (onlyLargeRows || segment == null)
@@ -88,8 +95,11 @@ internal sealed class LogHand(bool hasFiles, SegmentTable segments, SegmentSuppl
         SweptTotal += bytes;
         // copied, because evicting the row frees its memory
         byte[] record = row.ReadRecord(out RecordHeader header).ToArray();
-        if (decider.Decide(owner, record, header, StableHash.Hash64(RecordCodec.Key(record)), bytes) != EvictionDecision.Evicted)
+        ulong hash = StableHash.Hash64(RecordCodec.Key(record));
+        bool isEvicted = decider.Decide(owner, record, header, hash, bytes) == EvictionDecision.Evicted;
+        if (!isEvicted)
             _nextLarge++;
+        _unevictableLarge = isEvicted || decider.WasKeptByScore ? 0 : Math.Min(_unevictableLarge + 1, large.All.Count);
         return LargeRowCostBytes;
     }
 
