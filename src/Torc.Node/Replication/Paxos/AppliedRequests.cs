@@ -39,7 +39,7 @@ internal static class AppliedRequests
         }
         if (reply is not null && request.RequestId.Node == RequestId.ClientSuppliedNode)
             ArchivedRequestIds.Trim(to, canArchive: shard.View.Map!.Level >= ClusterLevel.ArchivedRequestIds);
-        WritePlainWrite(shard, request.Keyspace, request.Partition, row, to);
+        WritePlainWrite(shard, shard.InDoubt.Clock, request.Keyspace, request.Partition, row, to);
         shard.InDoubt.RecordNoOpRequests(request, to);
         if (reply is not null)
             WriteEntry(shard, request, reply, to, attempt);
@@ -93,9 +93,10 @@ internal static class AppliedRequests
     /// flush that would enlarge every new row, so the entry is then added only for RecentRequestMs. Older requests
     /// always read a quorum, which detects the flush.
     /// </remarks>
-    public static void WritePlainWrite(ShardCore shard, byte keyspace, ushort partition, in RowView row, ByteWriter to)
+    public static void WritePlainWrite(
+        ShardCore shard, RequestIdClock clock, byte keyspace, ushort partition, in RowView row, ByteWriter to)
     {
-        long ageMs = shard.Now.WallMs - row.MaxVersion.WallMs;
+        long ageMs = clock.WallMsAt(shard.Now) - row.MaxVersion.WallMs;
         if (ageMs >= shard.Options.UpdateLifetimeMs || row.HasRequestIds)
             return;
         bool isRecorded = LocalRows.IsTombstone(row)

@@ -1,5 +1,4 @@
 using Torc.Core.Rows;
-using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Quorum;
 using Torc.Node.Replication.Shards;
 
@@ -26,22 +25,18 @@ internal readonly record struct EarlierAttempt(RequestId RequestId, bool MayBeAp
     public bool MayBeMergedInto(in RowView row) => MayBeApplied && !row.IsAbsent && !row.IsSingleVersion;
 
     /// <summary>
-    /// Returns whether a writer may have dropped the request's ID as too old, because a clock has jumped ahead since
-    /// the request began. The jump shows either in this node's clock or in the row's timestamp.
+    /// Returns whether a writer may have dropped the request's ID as expired. Despite <see cref="RequestIdClock"/>,
+    /// that happens if the sender's clock is far behind, or if the writer has restarted since the clocks jumped ahead.
     /// </summary>
     /// <remarks>
-    /// A forwarded first attempt may have been retried without its knowledge. Both signs must then be present, because
-    /// one alone can last: a sender's clock may be slow, or rows may date from before the clocks were set back.
+    /// The coordinator of a forwarded first attempt cannot know whether the sender has retried it. It also requires a
+    /// much newer row, because every request of a sender with a slow clock would otherwise fail.
     /// </remarks>
-    public bool MayHaveExpiredFrom(in RowView row, Request request, ShardCore shard)
+    public bool MayHaveExpiredFrom(in RowView row, ShardCore shard, bool isForwarded)
     {
-        if (!RequestId.HasTime || (!MayBeApplied && request.Session is not null))
-            return false;
-        long lifetimeMs = shard.Options.UpdateLifetimeMs;
-        ulong sinceStamp = request.MayBeApplied ? RequestId.Number : Math.Max(SinceStamp, RequestId.Number);
-        bool isOldByClock = shard.Now.WallMs - new Version(RequestId.Number, 0).WallMs >= lifetimeMs;
-        bool isOldByRow = row.MaxVersion.WallMs - new Version(sinceStamp, 0).WallMs >= lifetimeMs;
-        return MayBeApplied ? isOldByClock || isOldByRow : isOldByClock && isOldByRow;
+        long expiryMs = (long)(RequestId.Number >> Version.CounterBits) + shard.Options.UpdateLifetimeMs;
+        return RequestId.HasTime && shard.Now.WallMs >= expiryMs
+            && (MayBeApplied || (isForwarded && row.MaxVersion.WallMs >= expiryMs));
     }
 
     /// <summary>

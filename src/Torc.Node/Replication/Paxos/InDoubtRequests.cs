@@ -65,6 +65,13 @@ internal sealed class InDoubtRequests(ShardForPaxos shard)
     /// </summary>
     public SupersededWrites Superseded { get; } = new(shard.Options.UpdateLifetimeMs * Instant.MicrosPerMs);
 
+    public RequestIdClock Clock { get; } = new(shard.Options.UpdateLifetimeMs);
+
+    /// <summary>Whether every attempt of a recorded request has ended, judging by its age alone.</summary>
+    public bool HasExpired(in RowRequestEntry recorded) => recorded.Id.Node == RequestId.ClientSuppliedNode
+        ? shard.Now.WallMs - recorded.WrittenMs >= ClientIdLifetimeMs
+        : Clock.WallMsAt(shard.Now) - recorded.WrittenMs >= shard.Options.UpdateLifetimeMs;
+
     /// <summary>Issues a request ID for a client of this node.</summary>
     /// <remarks>
     /// A hybrid clock that had advanced to match a faster peer can repeat timestamps after a restart, and a request
@@ -292,11 +299,10 @@ internal sealed class InDoubtRequests(ShardForPaxos shard)
     /// </summary>
     public bool MayRunAgain(Request request, in RowRequestEntry recorded)
     {
-        long ageMs = shard.Now.WallMs - recorded.WrittenMs;
         if (recorded.Id.Node == RequestId.ClientSuppliedNode)
-            return ageMs < ClientIdLifetimeMs;
+            return !HasExpired(recorded);
         // A rewrite mark is not a request. It only records that the row was written back unchanged.
-        if (ageMs >= shard.Options.UpdateLifetimeMs || RewriteMarks.IsMark(recorded))
+        if (HasExpired(recorded) || RewriteMarks.IsMark(recorded))
             return false;
         if (recorded.Id.Node == RequestId.PlainWriteNode || IsFromStoppedNode(recorded.Id))
             return true;

@@ -1,5 +1,4 @@
 using Torc.Core.Maps;
-using Torc.Core.Replication;
 using Torc.Core.Rows;
 using Torc.Core.Rows.Large;
 using Torc.Node.Replication.Quorum;
@@ -38,11 +37,6 @@ internal static class LastWriter
             return false;
         if (operation.Request.Policy == KeyspacePolicy.ActiveActive)
             return false; // active-active conflict detection needs a distinct timestamp for each write
-        // Unless a majority acknowledges the write, only the read can find updates that the other replicas have
-        // committed without this one.
-        int replicas = operation.Replicas.Length;
-        if (Levels.Required(operation.Request.WriteLevel, replicas) <= replicas / 2)
-            return false;
         // The updates since the last quorum read. If another writer made the row, this is out of range.
         ulong steps = row.MaxVersion.ActorValue - shard.Clock.Actor.Value;
         long ageMs = shard.Now.WallMs - row.MaxVersion.WallMs;

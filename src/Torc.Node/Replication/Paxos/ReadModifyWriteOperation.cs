@@ -104,6 +104,9 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     protected override WriteRoute Route =>
         Phase == UpdatePhase.Batched ? WriteRoute.Batched : _maySkipRead ? WriteRoute.LastWriter : WriteRoute.TwoRounds;
 
+    /// <summary>If not, only the quorum read can find updates that the other replicas have committed.</summary>
+    private bool IsAcknowledgedByMajority => Levels.Required(Request.WriteLevel, Replicas.Length) > Replicas.Length / 2;
+
     private bool IsRead => Request.Kind == CommandKind.Read;
 
     /// <summary>
@@ -502,7 +505,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
             return;
         }
         if (Replicas.Length > 1 && _maySkipRead && IsTooRecentForRetry && !IsRead && !MayBeApplied
-            && LastWriter.MaySkipRead(this, row) && !MayHaveUnrecordedRetry(row))
+            && IsAcknowledgedByMajority && LastWriter.MaySkipRead(this, row) && !MayHaveUnrecordedRetry(row))
         {
             RunAndWrite(row, row.MaxVersion.SecondSuccessor, row.MaxVersion); // a version just above the last
             return;
@@ -674,7 +677,8 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
             return true;
         return isApplied
             ? answer.IsEmpty
-            : earlier.IsUndecidableFrom(row, changes) || earlier.MayHaveExpiredFrom(row, Request, Shard);
+            : earlier.IsUndecidableFrom(row, changes)
+                || earlier.MayHaveExpiredFrom(row, Shard, isForwarded: Request.Session is null);
     }
 
     /// <summary>

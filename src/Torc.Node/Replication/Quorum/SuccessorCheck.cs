@@ -1,6 +1,7 @@
 using Torc.Core.Replication;
 using Torc.Core.Rows;
 using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.Rows;
 using Torc.Storage;
 
 namespace Torc.Node.Replication.Quorum;
@@ -25,13 +26,13 @@ internal sealed class SuccessorCheck(KeyOperation operation, QuorumRule rule, Ve
     /// <summary>Of three replicas, the successor's coordinator and one other are already a majority.</summary>
     public static bool IsNeededFor(in QuorumRule rule) => rule.Members.Count > 3;
 
-    /// <summary>Asks the other replicas for their versions. The check fails at once if this one lags.</summary>
+    /// <summary>Asks the other replicas for their rows. The check fails at once if this one lags.</summary>
     public void Begin()
     {
         ShardForQuorum shard = operation.Shard;
         FindOutcome found =
             shard.Rows.Read(operation.RecordKey, operation.CompletedRead, shard.Outbox, out RowView row, out _);
-        if (found != FindOutcome.Found || !Confirms(row.MaxVersion))
+        if (found != FindOutcome.Found || !Confirms(row))
             return;
         operation.DelayReplyUntilDurable();
         shard.Operations.AssignNewId(operation); // answers in flight belong to the previous round
@@ -43,13 +44,13 @@ internal sealed class SuccessorCheck(KeyOperation operation, QuorumRule rule, Ve
             _candidates = _candidates.With(replica);
             ReadMessage.Write(
                 shard.Outbox.Immediate(operation.Replicas[replica]), operation.Request.Partition, operation.Id,
-                operation.Request.Keyspace, wantsData: false, operation.Request.Key, null);
+                operation.Request.Keyspace, wantsData: true, operation.Request.Key, null);
         }
     }
 
     public void OnReply(int replica, in ReadReply reply)
     {
-        if (reply.Status == ReadStatus.Answered && Confirms(reply.MaxVersion)
+        if (reply.Status == ReadStatus.Answered && Confirms(reply.Row)
             && operation.CountsTowardQuorum(replica, reply.IsInSync, reply.IsLocallyInSync))
             _holders = _holders.With(replica);
         else
@@ -68,6 +69,7 @@ internal sealed class SuccessorCheck(KeyOperation operation, QuorumRule rule, Ve
         }
     }
 
-    /// <summary>Another node's newer write does not count, because it may be an INCR that saw neither SET.</summary>
-    private bool Confirms(Version version) => version >= successor && version.Actor == successor.Actor;
+    /// <summary>A newer read-modify-write does not count, because it may be built on neither SET.</summary>
+    private bool Confirms(in RowView row) =>
+        row.MaxVersion >= successor && row.MaxVersion.Actor == successor.Actor && OverlookedWrites.IsPlainSet(row);
 }

@@ -656,6 +656,7 @@ public sealed class Shard
         _syncState.OnTick(View);
         Promises.OnTick(Now);
         ReplacedRequests.OnTick(Now);
+        InDoubt.Clock.OnTick(Now);
         if (View.IsFormed)
             Commits.OnTick();
         Transactions.OnTick();

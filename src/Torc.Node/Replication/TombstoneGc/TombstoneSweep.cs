@@ -127,7 +127,7 @@ internal sealed class TombstoneSweep(ShardForTombstoneGc shard) : IScanVisitor, 
             return;
         shard.Rows.ApplyFlushWatermark(_keyspace, _partition, ref row, shard.Outbox);
         if (HasRecentClientId(row.RequestIds))
-            _coveredUpTo.Remove(_partition);
+            _hasSkippedYoung = true;
         else if (row.MaxVersion.Stamp <= _watermark)
             _found.Add((record.Key.ToArray(), row.MaxVersion, row.Digest));
     }

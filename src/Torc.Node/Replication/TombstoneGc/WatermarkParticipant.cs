@@ -125,7 +125,7 @@ internal sealed class WatermarkParticipant(ShardForTombstoneGc shard)
 
     private WatermarkAnswer Close(ushort partition, ulong stamp, bool isReplica, ushort[] leftOut)
     {
-        if (IsTooFarAhead(partition, stamp))
+        if (IsTooFarAhead(partition, stamp) || (isReplica && WasAbandoned(partition, stamp)))
             return WatermarkAnswer.Refused;
         if (HasHints(partition, leftOut) || shard.LegacyBatches.HasWritesUpTo(partition, stamp)
             || (!isReplica && MayStillSend(partition, stamp)))
@@ -159,6 +159,10 @@ internal sealed class WatermarkParticipant(ShardForTombstoneGc shard)
         ulong closed = shard.GcWatermarks.Of(partition).ClosedUpTo;
         return IsInFuture(closed) ? stamp > closed + OneSecond : IsInFuture(stamp);
     }
+
+    /// <summary>Closing a future timestamp again would include tombstones that the peers have not pulled.</summary>
+    private bool WasAbandoned(ushort partition, ulong stamp) => IsInFuture(stamp)
+        && stamp <= shard.GcWatermarks.Of(partition).ClosedUpTo && _closed.GetValueOrDefault(partition)?.Stamp != stamp;
 
     private bool IsInFuture(ulong stamp) => (long)(stamp >> Version.CounterBits) > shard.Now.WallMs;
 

@@ -87,20 +87,18 @@ internal readonly record struct RowReadState(
         kept.Clear();
         for (ReadOnlySpan<byte> rest = row.RequestIds; RowRequestIds.TryRead(ref rest, out RowRequestEntry entry);)
         {
-            bool isByClient = entry.Id.Node == RequestId.ClientSuppliedNode;
-            long lifetimeMs = isByClient ? InDoubtRequests.ClientIdLifetimeMs : shard.Options.UpdateLifetimeMs;
             // A request is settled once no attempt of it can still run.
             bool isSettled =
                 shard.OwnsPartition(key.Partition) && shard.InDoubt.IsSettledHere(Promises.DbKeyHashOf(key), entry.Id);
             bool isKept = RewriteMarks.IsMark(entry)
                 ? RewriteMarks.IsMarkFor(row.MaxVersion, entry)
-                : !isSettled && shard.Now.WallMs - entry.WrittenMs < lifetimeMs;
+                : !isSettled && !shard.InDoubt.HasExpired(entry);
             if (isKept)
                 RowRequestIds.Write(kept, entry);
         }
         // If an unconditional write such as SET made the row, record it too, so that its retry is not applied twice.
         // Then add the versions that the row descends from, which reveal concurrent writes in different data centers.
-        AppliedRequests.WritePlainWrite(shard, key.Keyspace, key.Partition, row, kept);
+        AppliedRequests.WritePlainWrite(shard, shard.InDoubt.Clock, key.Keyspace, key.Partition, row, kept);
         shard.Conflicts.WriteLineage(key.Keyspace, row, collectedUpTo, kept);
         return kept.Written.ToArray();
     }

@@ -78,7 +78,7 @@ public sealed class RetriedUpdateTests
         cluster[2].CallAndWait("GET", _key).ShouldBe("$3 new");
     }
 
-    /// <summary>After the jump, the second INCR drops the request ID of the first as expired.</summary>
+    /// <summary>The second INCR must keep the request ID of the first, although that now looks expired.</summary>
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
@@ -103,6 +103,7 @@ public sealed class RetriedUpdateTests
         cluster.Heal(coordinator, sender);
         cluster.Elapse(5_000);
 
+        cluster[sender].TakeOutput().ShouldBe(":1");
         cluster[other].CallAndWait("GET", _key).ShouldBe("$1 2");
     }
 
