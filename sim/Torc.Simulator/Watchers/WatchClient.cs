@@ -16,6 +16,9 @@ internal sealed class WatchClient(CallerContext context, int index, string prefi
 {
     private const long TimeoutMicros = 15_000_000, OfflineMeanMicros = 3_000_000;
 
+    /// <summary>The reads of all keys at once would time out while they queue for a slow disk.</summary>
+    private const int KeysPerPipeline = 32;
+
     private static readonly string[] Errors =
     [
         "TIMEOUT", "UNAVAILABLE", "LOADING", "BUSY", "DAMAGED", "ERR 'torc.watch' requires cluster level",
@@ -113,19 +116,45 @@ internal sealed class WatchClient(CallerContext context, int index, string prefi
     private bool IsDelivered(IReadOnlyList<RespValue> change) =>
         change[1].Text == "none" ? context.Defect != Defect.WatchOmitsDeletes : context.Defect != Defect.WatchOmitsValues || !_copy.ContainsKey(change[0].Text);
 
-    private void ReadAll() => _caller.Call(
-        [["KEYS", prefix + "*"], .. _copy.Select(static pair => ReadOf(pair.Key, pair.Value.Type))],
-        TimeoutMicros, replies =>
+    private void ReadAll() => _caller.Call([["KEYS", prefix + "*"]], TimeoutMicros, replies =>
     {
-        Difference = replies is null || replies[0].IsError ? $"the keys cannot be listed: {replies?[0]}"
-            : replies[0].Items.Select(static key => key.Text).Except(_copy.Keys)
-                .Concat(_copy.Keys.Except(replies[0].Items.Select(static key => key.Text)))
-                .FirstOrDefault() is { } unmatchedKey
-                ? $"it {(_copy.ContainsKey(unmatchedKey) ? "still has" : "lacks")} {unmatchedKey}"
-            : _copy.Zip(replies.Skip(1))
-                .Where(static both => both.First.Value.Value != TextOf(both.First.Value.Type, both.Second))
-                .Select(static both => $"wrong value for {both.First.Key}").FirstOrDefault();
-        if (Difference is not null)
-            Start();
+        if (replies is null || replies[0].IsError)
+        {
+            OnDifference($"the keys cannot be listed: {replies?[0]}");
+            return;
+        }
+        string[] stored = [.. replies[0].Items.Select(static key => key.Text)];
+        if (stored.Except(_copy.Keys).Concat(_copy.Keys.Except(stored)).FirstOrDefault() is { } unmatchedKey)
+            OnDifference($"it {(_copy.ContainsKey(unmatchedKey) ? "still has" : "lacks")} {unmatchedKey}");
+        else
+            CompareValues(new Queue<string[]>(_copy.Keys.Chunk(KeysPerPipeline)));
     });
+
+    private void CompareValues(Queue<string[]> batches)
+    {
+        if (!batches.TryDequeue(out string[]? keys))
+        {
+            Difference = null;
+            return;
+        }
+        _caller.Call([.. keys.Select(key => ReadOf(key, _copy[key].Type))], TimeoutMicros, replies =>
+        {
+            string? difference = replies is null
+                ? "the values cannot be read"
+                : keys.Zip(replies, DifferenceOf).OfType<string>().FirstOrDefault();
+            if (difference is null)
+                CompareValues(batches);
+            else
+                OnDifference(difference);
+        });
+    }
+
+    private string? DifferenceOf(string key, RespValue stored) => stored.IsError ? $"{key} cannot be read: {stored}"
+        : _copy[key].Value != TextOf(_copy[key].Type, stored) ? $"wrong value for {key}" : null;
+
+    private void OnDifference(string difference)
+    {
+        Difference = difference;
+        Start();
+    }
 }
