@@ -44,7 +44,12 @@ internal sealed class EvictionDecider(bool hasFiles)
     /// <summary>The resolution of TTL scores. TTLs within the same step are treated as equal.</summary>
     private const int StepsPerDoubling = 4;
 
+    /// <summary>The bytes of refused keys that a store with files may copy for each byte that it frees.</summary>
+    private const int RefusedCopiesPerFreedByte = 8;
+
     private readonly Threshold _threshold = new();
+    private long _bytesMax;
+    private long _excessRefusedBytes; // copied bytes of refused keys, beyond RefusedCopiesPerFreedByte
     private long _excessDeadBytes; // dead bytes beyond the share that a sweep must free
 
     public EvictionRule Rule { get; private set; }
@@ -70,6 +75,7 @@ internal sealed class EvictionDecider(bool hasFiles)
     public void Configure(in EvictionRule rule, long meanRecordBytes, long bytesMax, long deadBytes)
     {
         Rule = rule;
+        _bytesMax = bytesMax;
         bool evicts = rule.Order != EvictionOrder.Never;
         double keptShare = !hasFiles ? KeptShareWithoutFiles : evicts ? KeptShareWithFiles : KeptShareWithoutEviction;
         _threshold.Set((rule.Order == EvictionOrder.Expiry ? TtlScoreMax : UseHistory.ScoreMax) + 1, keptShare, meanRecordBytes, bytesMax);
@@ -87,7 +93,9 @@ internal sealed class EvictionDecider(bool hasFiles)
     /// <param name="header">The record's header.</param>
     /// <param name="hash">The hash of the record's key.</param>
     /// <param name="bytes">The memory that the key uses.</param>
-    public EvictionDecision Decide(IKeyOwner owner, ReadOnlySpan<byte> record, in RecordHeader header, ulong hash, long bytes)
+    /// <param name="isLarge">Whether the record is a large row, which the sweep cannot leave on disk.</param>
+    public EvictionDecision Decide(
+        IKeyOwner owner, ReadOnlySpan<byte> record, in RecordHeader header, ulong hash, long bytes, bool isLarge)
     {
         BytesSinceFreed += bytes;
         WasKeptByScore = false;
@@ -100,7 +108,13 @@ internal sealed class EvictionDecider(bool hasFiles)
             : long.MaxValue;
         if (!evicts || !isUserKey || (Rule.RequiresExpiry && msToLive == long.MaxValue)
             || owner.IsExempt(header.Keyspace, RecordCodec.Key(record)))
-            return DecideUnevictable(!isUserKey && evicts && bytes <= SmallBytes ? UseHistory.ScoreMax : ScoreOf(hash), bytes);
+        {
+            // A large row stays in memory without being copied, so it must not move the threshold.
+            if (hasFiles && isLarge)
+                return EvictionDecision.Keep;
+            bool isSmallInternal = !isUserKey && evicts && bytes <= SmallBytes;
+            return DecideUnevictable(isSmallInternal ? UseHistory.ScoreMax : ScoreOf(hash), bytes);
+        }
         int score = msToLive == 0 ? 0 : Rule.Order switch
         {
             EvictionOrder.Any => 0,
@@ -113,11 +127,27 @@ internal sealed class EvictionDecider(bool hasFiles)
             OnFreed(bytes, score);
             return EvictionDecision.Evicted;
         }
+        if (hasFiles && !WasKeptByScore)
+            return isLarge ? EvictionDecision.Keep : DecideRefused(score, bytes);
         _threshold.OnKept(bytes);
         return EvictionDecision.Keep;
     }
 
     private int ScoreOf(ulong hash) => History?.ScoreOf(hash) ?? 0;
+
+    /// <summary>
+    /// Handles a key that the owner has refused to evict, in a store with files. A refusal is usually brief, so the key
+    /// stays in memory, where the next sweep finds it. If refusals keep the sweep from freeing memory, writes would
+    /// stall, so the key is left on disk instead.
+    /// </summary>
+    private EvictionDecision DecideRefused(int score, long bytes)
+    {
+        if (_excessRefusedBytes > _bytesMax)
+            return DecideUnevictable(score, bytes);
+        _excessRefusedBytes += bytes;
+        _threshold.OnKept(bytes);
+        return EvictionDecision.Keep;
+    }
 
     private EvictionDecision DecideUnevictable(int score, long bytes)
     {
@@ -133,6 +163,7 @@ internal sealed class EvictionDecider(bool hasFiles)
     private void OnFreed(long bytes, int score)
     {
         BytesSinceFreed = 0;
+        _excessRefusedBytes = Math.Max(0, _excessRefusedBytes - (bytes * RefusedCopiesPerFreedByte));
         _threshold.OnFreed(bytes, score);
     }
 }

@@ -96,7 +96,7 @@ internal sealed class LogHand(bool hasFiles, SegmentTable segments, SegmentSuppl
         // copied, because evicting the row frees its memory
         byte[] record = row.ReadRecord(out RecordHeader header).ToArray();
         ulong hash = StableHash.Hash64(RecordCodec.Key(record));
-        bool isEvicted = decider.Decide(owner, record, header, hash, bytes) == EvictionDecision.Evicted;
+        bool isEvicted = decider.Decide(owner, record, header, hash, bytes, isLarge: true) == EvictionDecision.Evicted;
         if (!isEvicted)
             _nextLarge++;
         _unevictableLarge = isEvicted || decider.WasKeptByScore ? 0 : Math.Min(_unevictableLarge + 1, large.All.Count);
@@ -150,7 +150,7 @@ internal sealed class LogHand(bool hasFiles, SegmentTable segments, SegmentSuppl
             decider.OnDeadRecord(header.Size);
             return true;
         }
-        EvictionDecision decision = decider.Decide(owner, record, header, hash, header.Size);
+        EvictionDecision decision = decider.Decide(owner, record, header, hash, header.Size, isLarge: false);
         if (decision == EvictionDecision.KeepOnDiskOnly)
             return true;
         if (decision == EvictionDecision.Evicted)
