@@ -16,6 +16,8 @@ internal sealed class PeerLinks(Action<ushort> onUp, Action<ushort> onDown)
     private readonly Dictionary<ushort, string> _endReasons = [];
     private Action<ushort, ReadOnlySpan<byte>>? _transmit;
     private (long Input, long Output) _past; // The traffic of closed links.
+    private long? _silenceCheckedMicros;
+    private bool _wasPaused; // The last check for silent peers was skipped.
     // Copied when it grows. GuestLinks maps a node ID to its index.
     private PeerLink?[] _links = new PeerLink?[GuestLinks.Max];
 
@@ -170,10 +172,15 @@ internal sealed class PeerLinks(Action<ushort> onUp, Action<ushort> onDown)
 
     /// <summary>
     /// Closes the links whose peers have been silent for too long. Silence before the time that
-    /// <paramref name="silenceExpectedUntilMicros"/> returns for a peer is not counted.
+    /// <paramref name="silenceExpectedUntilMicros"/> returns for a peer is not counted. The first call after a long
+    /// pause of this process closes nothing, because the peers' messages may still be waiting in the sockets.
     /// </summary>
     internal void EndSilent(long nowMicros, long silenceMsMax, Func<ushort, long> silenceExpectedUntilMicros)
     {
+        _wasPaused = !_wasPaused && nowMicros - _silenceCheckedMicros > silenceMsMax / 2 * Instant.MicrosPerMs;
+        _silenceCheckedMicros = nowMicros;
+        if (_wasPaused)
+            return;
         foreach (PeerLink link in All())
         {
             long sinceMicros = Math.Max(link.HeardMicros, silenceExpectedUntilMicros(link.Node));

@@ -201,6 +201,23 @@ public sealed class PeerLinkTests
         (await served.WaitAsync(MaxWait)).ShouldBe("the test is over");
     }
 
+    [Theory]
+    [InlineData(1, "the test is over")]
+    [InlineData(2, "the peer was silent for too long")]
+    public async Task After_a_pause_of_this_process_a_silent_link_is_closed_by_the_second_check(int checks, string end)
+    {
+        var links = new PeerLinks(static _ => { }, static _ => { });
+        using var link = new PeerLink(Greeting(1), _pipes.Left);
+        Task<string> served = links.Serve(link, static (_, _) => { });
+        links.EndSilent(link.HeardMicros, 5_000, static _ => 0);
+
+        for (int check = 1; check <= checks; check++)
+            links.EndSilent(link.HeardMicros + (check * 9_000_000), 5_000, static _ => 0);
+        links.EndAll("the test is over");
+
+        (await served.WaitAsync(MaxWait)).ShouldBe(end);
+    }
+
     private static LinkPolicy Policy(int firstNodes) => new(new NodeInfo(0, "", "", 0, 0, "", "", 1, 1), MembershipState.Forming, null, firstNodes);
 
     private static PeerGreeting Greeting(ushort node) => new(node, 1, 1, 5);
