@@ -96,8 +96,10 @@ internal static class AppliedRequests
     public static void WritePlainWrite(
         ShardCore shard, RequestIdClock clock, byte keyspace, ushort partition, in RowView row, ByteWriter to)
     {
+        if (row.HasRequestIds)
+            return;
         long ageMs = clock.WallMsAt(shard.Now) - row.MaxVersion.WallMs;
-        if (ageMs >= shard.Options.UpdateLifetimeMs || row.HasRequestIds)
+        if (ageMs >= shard.Options.UpdateLifetimeMs)
             return;
         bool isRecorded = LocalRows.IsTombstone(row)
             ? ageMs < shard.Options.RecentRequestMs || !shard.Rows.IsFlushTombstone(keyspace, partition, row)

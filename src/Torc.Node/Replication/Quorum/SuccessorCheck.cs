@@ -12,7 +12,7 @@ namespace Torc.Node.Replication.Quorum;
 /// then, the next read could return another node's write that was acknowledged before the SET began.
 /// </summary>
 /// <remarks>
-/// Restarting the read would also be correct, but could go on for as long as the key keeps changing.
+/// Restarting the read would also be correct, but could repeat for as long as the key keeps changing.
 /// </remarks>
 internal sealed class SuccessorCheck(KeyOperation operation, QuorumRule rule, Version successor)
 {
