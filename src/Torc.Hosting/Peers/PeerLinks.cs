@@ -12,12 +12,15 @@ namespace Torc.Hosting.Peers;
 /// </summary>
 internal sealed class PeerLinks(Action<ushort> onUp, Action<ushort> onDown)
 {
+    /// <summary>Links are checked for silence once a second, so a gap this long is a pause of the process.</summary>
+    private const long PauseMicrosMin = 2_000_000;
+
     private readonly Lock _gate = new();
     private readonly Dictionary<ushort, string> _endReasons = [];
     private Action<ushort, ReadOnlySpan<byte>>? _transmit;
     private (long Input, long Output) _past; // The traffic of closed links.
     private long? _silenceCheckedMicros;
-    private bool _wasPaused; // The last check for silent peers was skipped.
+    private bool _skippedSilenceCheck;
     // Copied when it grows. GuestLinks maps a node ID to its index.
     private PeerLink?[] _links = new PeerLink?[GuestLinks.Max];
 
@@ -177,9 +180,10 @@ internal sealed class PeerLinks(Action<ushort> onUp, Action<ushort> onDown)
     /// </summary>
     internal void EndSilent(long nowMicros, long silenceMsMax, Func<ushort, long> silenceExpectedUntilMicros)
     {
-        _wasPaused = !_wasPaused && nowMicros - _silenceCheckedMicros > silenceMsMax / 2 * Instant.MicrosPerMs;
+        // Never skip twice in a row, or a node that is always late would keep its dead links.
+        _skippedSilenceCheck = !_skippedSilenceCheck && nowMicros - _silenceCheckedMicros > PauseMicrosMin;
         _silenceCheckedMicros = nowMicros;
-        if (_wasPaused)
+        if (_skippedSilenceCheck)
             return;
         foreach (PeerLink link in All())
         {

@@ -109,7 +109,7 @@ internal sealed class EvictionDecider(bool hasFiles)
         if (!evicts || !isUserKey || (Rule.RequiresExpiry && msToLive == long.MaxValue)
             || owner.IsExempt(header.Keyspace, RecordCodec.Key(record)))
         {
-            // A large row stays in memory without being copied, so it must not move the threshold.
+            // Such a large row stays in memory without being copied, so it must not move the threshold.
             if (hasFiles && isLarge)
                 return EvictionDecision.Keep;
             bool isSmallInternal = !isUserKey && evicts && bytes <= SmallBytes;
