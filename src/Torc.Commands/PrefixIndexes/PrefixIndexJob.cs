@@ -16,11 +16,12 @@ internal abstract class PrefixIndexJob : ShardJob
     private const int EagerWaitsMax = 1_024;
 
     private readonly Dictionary<ushort, ulong> _digests = [];
-    private PrefixIndex _index = null!;
     private int _waits;
     private long _beganMicros;
 
     public override bool HasDigests => _digests.Count == Partitions.Length;
+
+    protected PrefixIndex Index { get; private set; } = null!;
 
     public override ulong DigestOf(ushort partition) => _digests[partition];
 
@@ -49,7 +50,7 @@ internal abstract class PrefixIndexJob : ShardJob
     {
         _beganMicros = Shard.Now.MonotonicMicros;
         if (Shard.PrefixIndexes.GetOrCreate(Keyspace, scope) is { } index)
-            _index = index;
+            Index = index;
         else
             Fail($"ERR more than {ShardPrefixIndexes.IndexesMax} prefixes were watched within a minute; have clients "
                 + "watch a shared prefix");
@@ -64,17 +65,17 @@ internal abstract class PrefixIndexJob : ShardJob
     /// </summary>
     protected PrefixIndexPartition? TryGetPartition(ushort partition)
     {
-        if (_index.AbandonReason is { } reason)
+        if (Index.AbandonReason is { } reason)
         {
             Fail(reason);
             return null;
         }
-        PrefixIndexPartition partitionIndex = _index[partition];
+        PrefixIndexPartition partitionIndex = Index[partition];
         if (!partitionIndex.IsReady)
         {
             if (partitionIndex.Failure is { } failure && failure.Micros >= _beganMicros)
                 Fail(failure.Error);
-            _index.Build();
+            Index.Build();
             return null;
         }
         partitionIndex.EvaluateExpiryAt(WallMs);

@@ -60,6 +60,9 @@ internal sealed class PrefixIndexPartition(ulong seed, bool hasHistory)
     /// <summary>The live keys, in no particular order.</summary>
     public IEnumerable<KeyValuePair<byte[], PrefixIndexEntry>> LiveEntries => _entries.Where(static entry => entry.Value.IsLive);
 
+    /// <summary>Returns the fingerprint of a key's row, or 0 if the key is not indexed.</summary>
+    public ulong FingerprintOf(byte[] key) => _entries.GetValueOrDefault(key).Fingerprint;
+
     /// <param name="fingerprint">The row's fingerprint, or 0 if the key was deleted.</param>
     public void Set(ReadOnlySpan<byte> key, ulong fingerprint, long expiryMs, ReadOnlySpan<byte> payload)
     {

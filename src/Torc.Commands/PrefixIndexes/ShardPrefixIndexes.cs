@@ -38,6 +38,8 @@ internal sealed class ShardPrefixIndexes(Shard shard) : IRowObserver
     private readonly HashSet<ushort> _damaged = [];
     private long _nextCleanupMicros;
 
+    public WatchValueCache WatchValues { get; } = new();
+
     /// <summary>
     /// Gets or creates the index for a scope, which may still be under construction. Returns null if there are too many
     /// indexes.
@@ -69,6 +71,7 @@ internal sealed class ShardPrefixIndexes(Shard shard) : IRowObserver
             return;
         _nextCleanupMicros = shard.Deadline(0) + CleanupIntervalMicros;
         DropIdle(UnusedMicrosMax);
+        WatchValues.DropUnused(shard.Now);
         while (_all.Sum(static index => index.Keys) > KeysMax)
             _all.MaxBy(static index => index.Keys)!.Abandon($"ERR watched prefixes and series have more than "
                 + $"{KeysMax} keys in one shard: watch a longer prefix, or add nodes");

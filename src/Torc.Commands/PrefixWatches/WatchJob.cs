@@ -43,8 +43,8 @@ internal sealed class WatchJob : PrefixIndexJob
     private const int SoftLimitBytes = 1 << 20, PartitionBytesMax = 32 << 20, KeysInStep = 1_024, BytesInStep = 4 << 20;
 
     /// <summary>
-    /// After this time, the task returns the changes that it has so far. A task that timed out would return nothing, so
-    /// its retries would make no progress.
+    /// After this time, the task returns the partitions that it has finished, because a task that timed out would
+    /// return nothing. Until it has finished the current partition, it caches the values for a retry.
     /// </summary>
     private const int SoftLimitMs = 1_000;
 
@@ -53,6 +53,9 @@ internal sealed class WatchJob : PrefixIndexJob
     private WatchOutcome _outcome;
     private long _bytes, _softDeadlineMicros;
     private int _keysOfStep, _bytesOfStep;
+    private WatchValueId _valueId; // of the key that is being read
+
+    private bool IsPastSoftLimit => Shard.Now.MonotonicMicros > _softDeadlineMicros;
 
     private WatchOptions RequestedOptions => (WatchOptions)CurrentTask.Argument;
 
@@ -99,7 +102,7 @@ internal sealed class WatchJob : PrefixIndexJob
 
     private bool ShouldContinue(ByteWriter partial)
     {
-        bool isLate = partial.Length > sizeof(WatchOutcome) && Shard.Now.MonotonicMicros > _softDeadlineMicros;
+        bool isLate = partial.Length > sizeof(WatchOutcome) && IsPastSoftLimit;
         if (_outcome == WatchOutcome.Complete && (isLate || partial.Length > SoftLimitBytes))
             _outcome = WatchOutcome.More;
         return _outcome == WatchOutcome.Complete;
@@ -137,6 +140,12 @@ internal sealed class WatchJob : PrefixIndexJob
     /// </summary>
     private PendingIoWait? TryRead(ushort partition, byte[] name, bool exists)
     {
+        _valueId = new WatchValueId(Keyspace, exists ? Index[partition].FingerprintOf(name) : 0, Protocol);
+        if (Shard.PrefixIndexes.WatchValues.Find(_valueId, name, WallMs, Shard.Now) is { } cached)
+        {
+            AddEncoded(name, cached);
+            return null;
+        }
         var key = new RecordKey(Keyspace, partition, name);
         RowView row = RowView.Absent;
         ColdRead? cold = null;
@@ -174,8 +183,20 @@ internal sealed class WatchJob : PrefixIndexJob
             type.WriteValue(change, row, WallMs, Protocol);
         else
             change.Null(Protocol);
-        (_bytes, _bytesOfStep) = (_bytes + change.Length - (_changes.GetValueOrDefault(name)?.Length ?? 0), _bytesOfStep + change.Length);
-        _changes[name] = change.Written.ToArray();
+        byte[] encoded = change.Written.ToArray();
+        AddEncoded(name, encoded);
+        if (!IsPastSoftLimit || _valueId.Fingerprint == 0 || kind == RowKind.None)
+            return;
+        long expiryMs = Expirations.EarliestMs(row);
+        if (expiryMs > WallMs)
+            Shard.PrefixIndexes.WatchValues.Add(_valueId, name, encoded, expiryMs, Shard.Now);
+    }
+
+    private void AddEncoded(byte[] name, byte[] change)
+    {
+        _bytes += change.Length - (_changes.GetValueOrDefault(name)?.Length ?? 0);
+        _bytesOfStep += change.Length;
+        _changes[name] = change;
     }
 
     private sealed class AllKeys(byte[] prefix) : PrefixIndexScope

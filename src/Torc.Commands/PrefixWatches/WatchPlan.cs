@@ -118,8 +118,8 @@ internal sealed class WatchPlan : CommandPlan, IUnblockable
         _gather = new ScatterGatherQuery(_context, new GatherOptions(PollTimeoutMs)
         {
             Argument = (ulong)options,
-            TimeoutHint = "the first watch of a prefix scans all keys, and the scan continues in the background; "
-                + "try again"
+            TimeoutHint = "the first watch of a prefix scans all keys and reads the values; its progress is kept, "
+                + "so try again"
         }, MergePartial);
         _gather.Start();
         FinishPollIfDone();
