@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
+using Torc.Base;
 using Torc.SystemTests.Harness;
 using Torc.SystemTests.Processes;
 using Torc.SystemTests.Wire;
@@ -52,7 +53,8 @@ public sealed class MaxMemoryTests
         using TorcCluster cluster = TorcCluster.Start(
             1, "--storage=memory", "--shards=2", $"--maxmemory={Small}", "--maxmemory-policy=allkeys-lru");
         using RespClient client = cluster[0].Connect();
-        Wait.Until("the warning", () => cluster[0].Process.Errors.Contains("set maxmemory-scope to data"));
+        if (!PortableMode.IsOn) // Portable mode always limits only the data, so it has no reason to warn.
+            Wait.Until("the warning", () => cluster[0].Process.Errors.Contains("set maxmemory-scope to data"));
 
         client.Text("CONFIG", "SET", "maxmemory-scope", "data").ShouldBe("OK");
         Write(client, "key", 3 * Small).ShouldBe(["OK"]);

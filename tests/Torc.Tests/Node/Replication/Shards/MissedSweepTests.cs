@@ -1,5 +1,5 @@
-using Version = Torc.Core.Clocks.Version;
 using Torc.Storage;
+using Version = Torc.Core.Clocks.Version;
 
 namespace Torc.Tests.Node.Replication.Shards;
 
