@@ -67,11 +67,13 @@ internal sealed class ShardPrefixIndexes(Shard shard) : IRowObserver
 
     public void OnTick()
     {
-        if (_all.Count == 0 || shard.Now.MonotonicMicros < _nextCleanupMicros)
+        if (shard.Now.MonotonicMicros < _nextCleanupMicros)
             return;
         _nextCleanupMicros = shard.Deadline(0) + CleanupIntervalMicros;
-        DropIdle(UnusedMicrosMax);
         WatchValues.DropUnused(shard.Now);
+        if (_all.Count == 0)
+            return;
+        DropIdle(UnusedMicrosMax);
         while (_all.Sum(static index => index.Keys) > KeysMax)
             _all.MaxBy(static index => index.Keys)!.Abandon($"ERR watched prefixes and series have more than "
                 + $"{KeysMax} keys in one shard: watch a longer prefix, or add nodes");

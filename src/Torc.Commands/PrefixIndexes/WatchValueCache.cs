@@ -49,6 +49,6 @@ internal sealed class WatchValueCache
     {
         public long UsedMicros { get; set; }
 
-        public long Bytes => Encoded.Length + EntryOverheadBytes;
+        public long Bytes => Key.Length + Encoded.Length + EntryOverheadBytes;
     }
 }

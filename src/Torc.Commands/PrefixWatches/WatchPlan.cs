@@ -119,7 +119,7 @@ internal sealed class WatchPlan : CommandPlan, IUnblockable
         {
             Argument = (ulong)options,
             TimeoutHint = "the first watch of a prefix scans all keys and reads the values; its progress is kept, "
-                + "so try again"
+                + "so try again. If it keeps timing out, watch a longer prefix, or put fewer keys under one hash tag"
         }, MergePartial);
         _gather.Start();
         FinishPollIfDone();
