@@ -1,4 +1,6 @@
+using Torc.Core.Replication;
 using Torc.Node.Clients.Plans;
+using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Feeds;
 using Torc.Node.Replication.Transactions.Commits;
@@ -26,7 +28,8 @@ internal sealed class HeldCommit : IShardWork
         _transaction = transaction;
         using var scratch = new ByteWriter();
         TransactionRow[] rows = [.. transaction.Rows.Held.OrderBy(static row => row.LastCommandNumber)];
-        BatchKey[] keys = Array.ConvertAll(rows, row => row.ToBatchKey(transaction.Now.WallMs, scratch));
+        ChunkedRows chunks = transaction.Context.Session.Node.Shards[0].Chunks;
+        BatchKey[] keys = Array.ConvertAll(rows, row => row.ToBatchKey(chunks, transaction.Now.WallMs, scratch));
         _captures = Array.ConvertAll(rows, static row => row.FeedCapture);
         _proposal = new BatchProposal(keys, transaction.WriteLevel, OnEnded)
         {
@@ -84,6 +87,28 @@ internal sealed class HeldCommit : IShardWork
             byte database = context.Databases.DatabaseOf(entry.Keyspace);
             context.Issue(HoldCommands.NewRequest(context, HoldCommands.Rewrite, database, entry.Key, holdId: 0));
         }
+    }
+
+    /// <summary>
+    /// Reads the unchanged rows that were too large for the batch to write back, and returns whether there were any. A
+    /// row that fills a log record leaves no room for the batch's own fields, but read repair can write it.
+    /// </summary>
+    public bool TryRepairFullRows(PlanContext context)
+    {
+        if (Result is not { Outcome: BatchOutcome.Rejected }
+            || !Result.Refusals.Any(static refusal => refusal.Vote == KeyVote.TooLarge))
+            return false;
+        ChunkedRows chunks = context.Session.Node.Shards[0].Chunks;
+        TransactionRow[] rows = [.. _transaction.Rows.ToBeWritten.Where(row => row.IsUnchangedAndFull(chunks))];
+        foreach (TransactionRow row in rows)
+        {
+            Request read = context.NewRequest(InternalCommands.ReadMetadata);
+            read.Keyspace = row.Keyspace;
+            read.ReadLevel = Levels.AtLeastGlobalQuorum(read.WriteLevel);
+            read.Arguments.Add(row.Key);
+            context.Issue(read);
+        }
+        return rows.Length > 0;
     }
 
     /// <summary>

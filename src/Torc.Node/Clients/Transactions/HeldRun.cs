@@ -595,6 +595,11 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
         }
         if (TryRenewOutboxes(commit))
             return;
+        if (_attempts < AttemptsMax / 2 && commit.TryRepairFullRows(_context))
+        {
+            RunAgain();
+            return;
+        }
         ReleaseAll();
         switch (commit.Result)
         {

@@ -90,6 +90,13 @@ internal sealed class ChunkedRows(ShardForChunks shard)
             && (edit.Row.IsPaged || edit.Length + key.Length + HeaderBytes <= BytesMaxOf(key)
                 || edit is { Manifest: not null, Grows: false }));
 
+    /// <summary>Whether a row is too close to the record size to take optional metadata. Thread-safe.</summary>
+    /// <param name="key">The row's key.</param>
+    /// <param name="rowBytes">The row's length.</param>
+    /// <param name="isLarge">Whether it is a large row, which is split into chunks if its key allows that.</param>
+    public bool FillsRecord(ReadOnlySpan<byte> key, long rowBytes, bool isLarge) =>
+        rowBytes + key.Length + RecordOverheadBytes > shard.RecordBytesMax && !(isLarge && MayChunk(key));
+
     /// <summary>A cheap test that implies <see cref="MayGrow"/>, for an edit that is not encoded yet.</summary>
     public bool HasAmpleRoom(ReadOnlySpan<byte> key, long rowBytes, long addedBytes) =>
         addedBytes + key.Length + RecordOverheadBytes <= shard.RecordBytesMax / 2

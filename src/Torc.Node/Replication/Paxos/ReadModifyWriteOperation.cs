@@ -278,7 +278,8 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     /// <summary>Records that the row is written back unchanged, so that WATCH does not see a modification.</summary>
     private void MarkAsRewrite(in RowView row, Version stamp)
     {
-        if (Map.Level >= ClusterLevel.AtomicCommits && row.HasValue && _expired == default)
+        if (Map.Level >= ClusterLevel.AtomicCommits && row.HasValue && _expired == default
+            && !Shard.Chunks.FillsRecord(Request.Key, row.Length, isLarge: row.Large is not null))
             RewriteMarks.Write(_requestIds, stamp, RewriteMarks.LastChangeOf(row));
     }
 

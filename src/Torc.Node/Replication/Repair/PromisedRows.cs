@@ -12,6 +12,7 @@
 //   bypasses a promise.
 // - An in-sync replica must keep its promise, so it starts a quorum read of the key instead. When the promise blocks
 //   the read repair too, that read rewrites the row with a timestamp above the promise, which every replica accepts.
+//   If the row is too large to be rewritten, the reads pause until their own promises have expired.
 
 using Torc.Core.Maps;
 using Torc.Core.Replication;
@@ -26,6 +27,7 @@ namespace Torc.Node.Replication.Repair;
 internal sealed class PromisedRows(ShardForRepair shard) : IRequestOwner
 {
     private readonly HashSet<ulong> _beingRead = []; // by a hash of database and key
+    private readonly Dictionary<ulong, long> _pausedUntilMicros = []; // by the same hash
 
     /// <summary>
     /// Merges a fetched row. The outcome is <see cref="ApplyOutcome.RejectedByPromise"/> if it must wait. The peer may
@@ -51,11 +53,23 @@ internal sealed class PromisedRows(ShardForRepair shard) : IRequestOwner
         return applied;
     }
 
-    public void OnEnded(Request request, ReadOnlySpan<byte> reply) => _beingRead.Remove(request.DbKeyHash);
+    public void OnEnded(Request request, ReadOnlySpan<byte> reply)
+    {
+        _beingRead.Remove(request.DbKeyHash);
+        if (!ReplyReader.IsError(reply) || ErrorKinds.Of(ReplyReader.ErrorText(reply)) != ErrorKind.ValueTooLarge)
+            return;
+        foreach (ulong dbKeyHash in _pausedUntilMicros.Keys.Where(dbKeyHash => !IsPaused(dbKeyHash)))
+            _pausedUntilMicros.Remove(dbKeyHash);
+        _pausedUntilMicros[request.DbKeyHash] = shard.Now.MonotonicMicros + shard.Promises.LifetimeMicrosMax;
+    }
+
+    private bool IsPaused(ulong dbKeyHash) =>
+        _pausedUntilMicros.TryGetValue(dbKeyHash, out long untilMicros) && shard.Now.MonotonicMicros < untilMicros;
 
     private void RepairByReading(in RecordKey key)
     {
-        if (key.Keyspace >= KeyspaceSettings.DataKeyspacesMax || !_beingRead.Add(Promises.DbKeyHashOf(key)))
+        ulong dbKeyHash = Promises.DbKeyHashOf(key);
+        if (key.Keyspace >= KeyspaceSettings.DataKeyspacesMax || IsPaused(dbKeyHash) || !_beingRead.Add(dbKeyHash))
             return;
         ClusterMap map = shard.View.Map!;
         CommandSpec spec = shard.Commands.Find(InternalCommands.ReadMetadata)!;

@@ -7,7 +7,8 @@ namespace Torc.Node.Replication.Rows;
 /// A read that finds an incomplete write, or a command that changes nothing, may write the row again under a new
 /// version. Such a row is marked with the version of the last write that did change it, so that WATCH can ignore the
 /// rewrite. Comparing values instead would miss a key that was changed and changed back. A write is incomplete if it
-/// has reached only some replicas.
+/// has reached only some replicas. A row that fills its log record has no room for a mark, so its rewrite counts as a
+/// change, which is safe.
 /// </summary>
 /// <remarks>
 /// A row has a list of the requests applied to it, each with a node ID, a number and a reply

@@ -318,7 +318,8 @@ internal sealed class TransactionGroups
             OnEnded(members, [], fits ? BatchResult.Committed : new BatchResult(BatchOutcome.Rejected, []));
             return;
         }
-        List<BatchKey> rows = _workspace.Rows.ConvertAll(row => row.ToBatchKey(_shard.Now.WallMs, _shard.ScratchRow));
+        List<BatchKey> rows =
+            _workspace.Rows.ConvertAll(row => row.ToBatchKey(_shard.Chunks, _shard.Now.WallMs, _shard.ScratchRow));
         BatchKey[] keysOfFirst = [.. rows.Where((_, index) => _workspace.Rows[index].Number < _group.FirstTransactionRows)];
         int aborts = 0, slowAborts = 0;
         foreach ((WaitingSeries waiter, int count) in members)

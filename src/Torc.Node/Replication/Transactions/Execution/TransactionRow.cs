@@ -394,7 +394,7 @@ internal sealed class TransactionRow : ITurnRow
     }
 
     /// <summary>The key's entry in a write batch. The draft must have ended.</summary>
-    public BatchKey ToBatchKey(long wallMs, ByteWriter scratch)
+    public BatchKey ToBatchKey(ChunkedRows chunks, long wallMs, ByteWriter scratch)
     {
         RowReadState read = Base!.Value;
         if (!IsToBeWritten)
@@ -411,7 +411,7 @@ internal sealed class TransactionRow : ITurnRow
         bool isRow = RowView.TryDecode(value.WriteRow(_delta, _commitVersion), _delta.Written, out RowView row);
         Check.That(isRow);
         scratch.Clear();
-        byte[] ids = _isChanged ? read.RequestIds : RequestIdsOfRewrite(read, wallMs);
+        byte[] ids = _isChanged ? read.RequestIds : RequestIdsOfRewrite(chunks, read, wallMs);
         RowWriter.WithRequestIds(scratch, row, NewRequestRecord is null ? ids : AppliedRequests.Append(ids, NewRequestRecord));
         var entry = new BatchEntry(StorageKeyspace, Key.ToArray(), _commitVersion, scratch.Written.ToArray(), value.Base);
         return new BatchKey((ushort)Partition, 0, read.WriteBelow, read.Digest, entry)
@@ -430,15 +430,19 @@ internal sealed class TransactionRow : ITurnRow
     /// Returns the request IDs for rewriting an unchanged row, plus a marker that says that the value is the same. A
     /// rewrite that drops expired data does change the key, so it gets no marker.
     /// </summary>
-    private byte[] RequestIdsOfRewrite(in RowReadState read, long wallMs)
+    private byte[] RequestIdsOfRewrite(ChunkedRows chunks, in RowReadState read, long wallMs)
     {
-        if (Version.IsNone || Expirations.HasExpiredData(Head, wallMs))
+        if (Version.IsNone || Expirations.HasExpiredData(Head, wallMs) || IsUnchangedAndFull(chunks))
             return read.RequestIds;
         using var marked = new ByteWriter();
         marked.Write(read.RequestIds);
         RewriteMarks.Write(marked, _commitVersion, LastChangeVersion);
         return marked.Written.ToArray();
     }
+
+    /// <summary>Whether the transaction has only read the row, and the row fills its log record.</summary>
+    public bool IsUnchangedAndFull(ChunkedRows chunks) =>
+        !_isChanged && chunks.FillsRecord(Key, LengthWhenRead, isLarge: _isPatch || Head.IsChunked);
 
     public TransactionValue ValueAt(long wallMs) =>
         _isPatch ? TransactionValue.OfPatch(Head, Version, wallMs) : TransactionValue.Of(Head, wallMs);
