@@ -16,6 +16,7 @@ public sealed class DamagedSegmentTests
     [InlineData(true, false)]
     [InlineData(false, false)]
     [InlineData(false, true)]
+    [Trait(Nightly.Trait, Nightly.Slow)]
     public void Corrupt_sealed_and_active_segments_on_one_node_do_not_affect_reads(bool stopCleanly, bool deleteHintFiles)
     {
         using TorcCluster cluster = TorcCluster.Start(3, $"--segment-bytes={SegmentBytes}", "--shards=1");

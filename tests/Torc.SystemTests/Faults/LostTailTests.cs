@@ -18,6 +18,7 @@ public sealed class LostTailTests
     [InlineData(false, true)]
     [InlineData(true, false)]
     [InlineData(false, false)]
+    [Trait(Nightly.Trait, Nightly.Slow)]
     public void A_replica_that_lost_its_log_tail_forms_no_quorum_with_a_stale_replica(bool stopCleanly, bool truncate)
     {
         using TorcCluster cluster = TorcCluster.Start(3, "--shards=1", "--durability=always");

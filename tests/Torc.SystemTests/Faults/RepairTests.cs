@@ -68,6 +68,7 @@ public sealed class RepairTests(ITestOutputHelper output)
     /// The node keeps running, and its low memory limit makes it read most records from the corrupted files.
     /// </summary>
     [SystemFact]
+    [Trait(Nightly.Trait, Nightly.Slow)]
     public void Bits_that_flip_under_a_running_node_are_found_and_repaired()
     {
         using TorcCluster cluster = TorcCluster.Start(3, "--segment-bytes=1mb", "--shards=1", "--resident-bytes-max=4mb");

@@ -15,6 +15,7 @@ public sealed class ClusterPageTests
     private const string PidAndEpoch = @"(?<=:83\d\d +)\d+ +\d+";
 
     [SystemFact]
+    [Trait(Nightly.Trait, Nightly.Slow)]
     public void Status_and_node_failure_examples_match_the_manual()
     {
         using TorcCluster cluster = TorcCluster.Start(3);
@@ -39,6 +40,7 @@ public sealed class ClusterPageTests
     }
 
     [SystemFact]
+    [Trait(Nightly.Trait, Nightly.Slow)]
     public void Topology_change_examples_match_the_manual()
     {
         const string Partitions = "--partitions=16";

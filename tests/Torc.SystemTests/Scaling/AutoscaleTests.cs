@@ -18,6 +18,7 @@ public sealed class AutoscaleTests
     /// is so small that one client exhausts it on any machine.
     /// </summary>
     [SystemFact]
+    [Trait(Nightly.Trait, Nightly.Slow)]
     public async Task Torc_dev_auto_grows_under_load_and_shrinks_when_idle_without_losing_writes()
     {
         using PageTerminal terminal = TerminalForDev();

@@ -13,6 +13,7 @@ public sealed class SqlTwinTests
     private const int Rounds = 8, QueriesWithRowsMin = 300, DifferencesShownMax = 100;
 
     [SystemFact]
+    [Trait(Nightly.Trait, Nightly.Slow)]
     public void Random_statements_match_PostgreSQL()
     {
         int seed = int.TryParse(Environment.GetEnvironmentVariable("TORC_SQL_SEED"), out int given) ? given : 1;

@@ -8,6 +8,7 @@ namespace Torc.SystemTests.Upgrades;
 public sealed class DefaultPartitionsTests
 {
     [SystemFact]
+    [Trait(Nightly.Trait, Nightly.Slow)]
     public void A_cluster_forms_with_a_node_of_an_older_release_and_readmits_a_wiped_node()
     {
         using TorcCluster cluster = TorcCluster.Prepare(2, "--storage=memory");

@@ -49,6 +49,8 @@ public sealed class SeriesModelTests(ITestOutputHelper output)
     }
 
     [Fact]
+    [Trait("Category", "Nightly")]
+    [Trait("Nightly", "slow")]
     public void A_million_samples_with_late_and_duplicate_ones_compress_well_and_retention_frees_them()
     {
         const long First = 1_800_000_000_000, Minute = 60_000, Hour = 60 * Minute;

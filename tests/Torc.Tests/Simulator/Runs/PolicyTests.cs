@@ -13,6 +13,8 @@ public sealed class PolicyTests
     private const long DurationMicros = 12_000_000;
 
     [Fact]
+    [Trait("Category", "Nightly")]
+    [Trait("Nightly", "slow")]
     public void Linearizable_and_siblings_databases_keep_their_guarantees_under_every_pair_of_faults()
     {
         RunResult[] results = [.. Enumerable.Range(0, PolicyRuns.Pairs)

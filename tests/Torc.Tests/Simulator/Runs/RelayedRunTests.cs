@@ -22,6 +22,8 @@ public class RelayedRunTests(ITestOutputHelper output)
     [InlineData(4, 4, ConsistencyLevel.LocalQuorum)]
     [InlineData(5, 4, ConsistencyLevel.EachQuorum)]
     [InlineData(6, 4, ConsistencyLevel.Quorum)]
+    [Trait("Category", "Nightly")]
+    [Trait("Nightly", "slow")]
     public void Two_data_centers_keep_all_invariants_under_faults(ulong seed, int replicas, ConsistencyLevel level)
     {
         RunPlan drawn = RunPlan.Draw(seed, DurationMicros);

@@ -35,6 +35,8 @@ public sealed class TombstoneTests
     [Theory]
     [InlineData(5)]
     [InlineData(6)]
+    [Trait("Category", "Nightly")]
+    [Trait("Nightly", "slow")]
     public void Hinted_handoff_does_not_resurrect_deleted_keys(ulong seed) => Run(Deleting with { Nodes = 5, Sloppy = true }, seed, faults: true).ShouldBeGreaterThan(0);
 
     /// <summary>Runs a simulation, and returns how many times a replica collected tombstones.</summary>

@@ -32,6 +32,8 @@ public sealed class UnreadableOnceTests
     [InlineData(2)]
     [InlineData(3)]
     [InlineData(4)]
+    [Trait("Category", "Nightly")]
+    [Trait("Nightly", "slow")]
     public void Replicas_converge_after_transient_read_errors(ulong seed)
     {
         RunResult result = SimulationRun.Run(RunPlan.Of(seed, Settings, DurationMicros));

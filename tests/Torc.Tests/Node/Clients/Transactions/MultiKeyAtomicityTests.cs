@@ -51,6 +51,8 @@ public sealed class MultiKeyAtomicityTests
     }
 
     [Fact]
+    [Trait("Category", "Nightly")]
+    [Trait("Nightly", "slow")]
     public void Samples_are_added_key_by_key_if_their_roll_ups_exceed_the_key_limit()
     {
         const int Series = 50_001;

@@ -64,6 +64,8 @@ public sealed class PagedReplicaTests
     }
 
     [Fact]
+    [Trait("Category", "Nightly")]
+    [Trait("Nightly", "slow")]
     public void A_long_fetch_under_writes_finishes_and_queues_a_bounded_number_of_them()
     {
         var paging = new PagingOptions { UnpagedBytesMax = 128 << 10 };
