@@ -14,28 +14,29 @@ public static class AppendChecker
         {
             if (key.Mutations.Any(mutation => mutation.ExpiryMs != 0))
                 continue;
-            var exempt = new HashSet<long>();
-            List<Operation> appends = key.Mutations
+            List<(Operation Append, long ResetMicros)> appends = key.Mutations
                 .Where(mutation => mutation.Kind == OperationKind.Append && mutation.Outcome == OperationOutcome.Done)
+                .Where(append => !key.Mutations.Any(other => MayHideOverlapping(append, other)))
+                .Select(append => (append, NextResetMicros(key, append)))
                 .ToList();
-            foreach (Operation append in appends)
-            {
-                if (key.Mutations.Any(other => MayHideOverlapping(append, other)))
-                    exempt.Add(append.Id);
-            }
             foreach (ObservedRead observed in key.Reads)
             {
                 Operation last = observed.LastWriter;
                 if (last.Kind != OperationKind.Append)
                     continue;
-                foreach (Operation append in appends)
+                foreach ((Operation append, long resetMicros) in appends)
                 {
-                    if (!exempt.Contains(append.Id) && IsLost(history, key, append, last, observed))
+                    if (observed.Read.CompletedMicros <= resetMicros && IsLost(history, key, append, last, observed))
                         yield return new Violation(1, $"{observed.Read} returned {last} without the append before it: {append}", key.Key);
                 }
             }
         }
     }
+
+    /// <summary>The start of the first SET or delete that may have come after the append.</summary>
+    private static long NextResetMicros(KeyHistory key, Operation append) =>
+        key.Mutations.Where(other => IsReset(other) && !other.Precedes(append))
+            .Select(static reset => reset.InvokedMicros).DefaultIfEmpty(long.MaxValue).Min();
 
     private static bool IsLost(History history, KeyHistory key, Operation append, Operation last, ObservedRead observed)
     {
@@ -47,7 +48,7 @@ public static class AppendChecker
         if (history.LossExcuses(holders, append, observed.Read) || MayBeAttempt(history, last, holders, observed.Read))
             return false;
         return !key.Mutations.Any(other => IsReset(other) && other.InvokedMicros < observed.Read.CompletedMicros
-            && (!other.Precedes(append) || MaySupersede(history, other, observed)));
+            && MaySupersede(history, other, observed));
     }
 
     /// <summary>
