@@ -131,6 +131,13 @@ internal sealed class RequestRouting(ShardForRouting shard, Action<Request> runT
         bool runsHere = coordinator == shard.View.Self || request.Kind == CommandKind.Tick
             || ReferenceEquals(request.Spec.Name, HoldCommands.WaitUntilLogged)
             || (forwarded && (request.Kind == CommandKind.Chunk || CanRunForwarded(request)));
+        if (ReferenceEquals(request.Spec.Name, InternalCommands.Expire) && (forwarded || !runsHere))
+        {
+            // This delete keeps the row's timestamp, so it cannot run as a forwarded update. The new coordinator's own
+            // sweep finds the expired key.
+            shard.Replies.Error(request, NotCoordinatorError, refused: true);
+            return;
+        }
         bool mustWait = chosen == Router.None && shard.RefusedForwards.CouldOvertake(request, coordinator);
         // A write to a key with a change feed runs here, as a transaction. But it must not overtake an earlier write of
         // its connection that is still forwarded. In that case it is forwarded too, the coordinator refuses it, and it
