@@ -181,6 +181,9 @@ public static class ClusterLevel
     /// <summary>From this level on a forwarded read-modify-write can commit in one round.</summary>
     public const byte ForwardedProposals = 9;
 
+    /// <summary>A forwarded retry says whether the next write of its connection may have overtaken it.</summary>
+    public const byte OrderedRetries = 9;
+
     /// <summary>
     /// From this level on nodes exchange a causal time, which lets a restore stop all logs at a consistent point.
     /// </summary>

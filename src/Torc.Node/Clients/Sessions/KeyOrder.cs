@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Torc.Core.Rows;
 using Torc.Node.Replication.Contracts;
 
 namespace Torc.Node.Clients.Sessions;
@@ -18,6 +19,8 @@ namespace Torc.Node.Clients.Sessions;
 /// <item>A plain write waits for earlier reads, because a read may query its replicas again, or one more replica, after
 /// they have applied the write.</item>
 /// <item>A read-modify-write waits for both.</item>
+/// <item>A plain write waits for earlier read-modify-writes, and every write waits for an earlier TORC.REQUEST. Those
+/// may be retried at another coordinator, which could not tell that they have been overtaken.</item>
 /// <item>Plain writes overlap, because their coordinator keeps them in order (<c>WriteOperation</c>).</item>
 /// </list>
 /// A client's command on a hot key is not delayed while the shard has a lane for the key (a queue that preserves the
@@ -45,6 +48,7 @@ internal sealed class KeyOrder
         public int Coordinator;
         public int Reads;
         public int ReadModifyWrites;
+        public int WithClientIds;
 
         /// <summary>
         /// Whether a request of this kind must wait for the key's in-flight requests at the same coordinator, if the
@@ -53,8 +57,8 @@ internal sealed class KeyOrder
         public readonly bool IsBehindAnother(CommandKind kind) => kind switch
         {
             CommandKind.Read => Outstanding > Reads,
-            CommandKind.Write => Reads > 0,
-            _ => Outstanding > ReadModifyWrites,
+            CommandKind.Write => Reads > 0 || ReadModifyWrites > 0,
+            _ => Outstanding > ReadModifyWrites || WithClientIds > 0,
         };
 
         public void Take(Request request) => Count(request, 1);
@@ -67,6 +71,7 @@ internal sealed class KeyOrder
             Coordinator = request.Coordinator;
             Reads += request.Kind is CommandKind.Read ? change : 0;
             ReadModifyWrites += request.Kind is CommandKind.ReadModifyWrite ? change : 0;
+            WithClientIds += request.RequestId.Node == RequestId.ClientSuppliedNode ? change : 0;
         }
     }
 

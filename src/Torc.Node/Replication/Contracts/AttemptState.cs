@@ -66,6 +66,9 @@ internal sealed class AttemptState
     /// </summary>
     public bool IsOneRoundOnly { get; set; }
 
+    /// <summary>A failed or stalled coordinator may have applied the connection's next write of the key.</summary>
+    public bool MayBeOvertaken { get; set; }
+
     /// <summary>An earlier operation on this node has added the command to the keyspace statistics.</summary>
     public bool IsCountedInStatistics { get; set; }
 
@@ -84,6 +87,7 @@ internal sealed class AttemptState
         IsUnwrittenHedge = false;
         HasTriedOneRound = false;
         IsOneRoundOnly = false;
+        MayBeOvertaken = false;
         IsCountedInStatistics = false;
         MayBeApplied = IsUpgradedToGlobalQuorum = IsSupersededLocally = WasForwarded = false;
         Work = null;

@@ -16,6 +16,7 @@ using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Routing;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Transactions.LegacyCommits;
+using Torc.Storage;
 
 namespace Torc.Node.Replication.Paxos;
 
@@ -30,18 +31,10 @@ internal sealed class InDoubtRequests(ShardForPaxos shard)
     internal const long ClientIdLifetimeMs = 60_000;
 
     /// <summary>
-    /// The number of remembered replies to requests that wrote nothing. It must cover the time that a reply takes to
-    /// reach another node.
-    /// </summary>
-    private const int UnwrittenMax = 1024;
-
-    /// <summary>
     /// This many consecutive incarnations (process starts) of a node use disjoint IDs. A shard can issue 65,536 IDs per
     /// millisecond, divided by this number, before its clock runs ahead.
     /// </summary>
     private const ulong IncarnationStride = 16;
-
-    private readonly record struct NoOpReply(ulong Key, RequestId Id, byte[] Answer);
 
     /// <summary>The ID numbers of this node's unsettled requests on one key.</summary>
     private sealed class KeyRequests
@@ -51,9 +44,7 @@ internal sealed class InDoubtRequests(ShardForPaxos shard)
         public List<ulong> Resent { get; } = [];
     }
 
-    private readonly NoOpReply[] _unwritten = new NoOpReply[UnwrittenMax];
-    private int _nextUnwritten;
-    private ulong _newestUnwritten;
+    private readonly UnrecordedRequests _noOps = new(), _failed = new();
     private readonly Dictionary<ushort, ulong> _stoppedAt = []; // the timestamp of each node's last stop
     private ulong _start; // this node's first timestamp since it started; lower IDs predate the restart
     private readonly Dictionary<ulong, KeyRequests> _byKey = []; // by a hash of database and key
@@ -268,29 +259,42 @@ internal sealed class InDoubtRequests(ShardForPaxos shard)
     /// same result, even if a later command of the client has been applied since. So the next write of the key records
     /// this request too.
     /// </summary>
-    public void AnsweredWithoutWrite(Request request, ReadOnlySpan<byte> answer)
+    public void AnsweredWithoutWrite(Request request, ReadOnlySpan<byte> answer) => _noOps.Add(
+        request.DbKeyHash, request.RequestId,
+        answer.Length <= ReadModifyWriteOperation.RecordedReplyBytesMax ? answer.ToArray() : []);
+
+    /// <summary>
+    /// Remembers a forwarded request that was refused or timed out. The sender's next write of the key then leaves a
+    /// marker in the row, which shows that the request was overtaken. Offers and hedges need none, because the later
+    /// writes of their connection wait for them.
+    /// </summary>
+    public void OnFailed(Request request)
     {
-        _unwritten[_nextUnwritten] = new NoOpReply(
-            request.DbKeyHash, request.RequestId,
-            answer.Length <= ReadModifyWriteOperation.RecordedReplyBytesMax ? answer.ToArray() : []);
-        _nextUnwritten = (_nextUnwritten + 1) % UnwrittenMax;
-        _newestUnwritten = Math.Max(_newestUnwritten, request.RequestId.Number);
+        if (request is { Session: null, Kind: CommandKind.ReadModifyWrite, RequestId: { IsNone: false, HasTime: true } }
+            and { Attempt: { IsOneRoundOnly: false, IsUnwrittenHedge: false } })
+            _failed.Add(request.DbKeyHash, MarkerOf(request.RequestId), []);
     }
+
+    /// <summary>Whether running a retry now could put it behind a later write of its own connection.</summary>
+    public bool IsOvertaken(Request request, in RecordKey key, in RowView row) =>
+        request.Attempt.MayBeOvertaken && request.RequestId.HasTime
+        && (RowRequestIds.TryFind(row.RequestIds, MarkerOf(request.RequestId), out _)
+            || shard.ReplacedRequests.TryFind(key, row, MarkerOf(request.RequestId), out _));
+
+    /// <summary>
+    /// A marker is an unused ID between the request's and its sender's next one, so a row keeps it until the request is
+    /// answered. The request's own ID would also stop a retry that only another connection has overtaken.
+    /// </summary>
+    private static RequestId MarkerOf(RequestId id) => new(id.Node, id.Number + (IncarnationStride / 2));
 
     /// <summary>Adds to a row's request IDs the sender's earlier requests that were answered without a write.</summary>
     public void RecordNoOpRequests(Request request, ByteWriter requests)
     {
-        if (request.Session is not null || _newestUnwritten < request.Attempt.FirstUnsettled
+        if (request.Session is not null
             || (request.RequestId.HasTime && request.Attempt.FirstUnsettled >= request.RequestId.Number))
             return;
-        foreach (ref readonly NoOpReply earlier in _unwritten.AsSpan())
-        {
-            if (earlier.Key != request.DbKeyHash || earlier.Id.Node != request.OriginNode
-                || earlier.Id.Number < request.Attempt.FirstUnsettled)
-                continue;
-            if (!RowRequestIds.TryFind(requests.Written, earlier.Id, out _))
-                RowRequestIds.Write(requests, new RowRequestEntry(earlier.Id, 0, earlier.Answer));
-        }
+        _noOps.AppendTo(requests, request, ulong.MaxValue);
+        _failed.AppendTo(requests, request, request.RequestId.HasTime ? request.RequestId.Number : ulong.MaxValue);
     }
 
     /// <summary>

@@ -669,7 +669,10 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         Send(stamp, _row, applied, previous);
     }
 
-    /// <summary>Whether an earlier attempt may have been applied, although the row does not have its reply.</summary>
+    /// <summary>
+    /// Whether the command must not run again, although the row does not have its reply: an earlier attempt may have
+    /// been applied, or a later write of its connection has overtaken it.
+    /// </summary>
     private bool IsResultLost(in RowView row, bool isApplied, ReadOnlySpan<byte> answer, bool changes)
     {
         var earlier = new EarlierAttempt(
@@ -678,7 +681,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
             return true;
         return isApplied
             ? answer.IsEmpty
-            : earlier.IsUndecidableFrom(row, changes)
+            : earlier.IsUndecidableFrom(row, changes) || Shard.InDoubt.IsOvertaken(Request, RecordKey, row)
                 || earlier.MayHaveExpiredFrom(row, Shard, isForwarded: Request.Session is null);
     }
 

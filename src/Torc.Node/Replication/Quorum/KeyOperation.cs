@@ -441,6 +441,7 @@ internal abstract class KeyOperation(ShardForQuorum shard) : Operation(shard), I
     /// <summary>Replies with TIMEOUT, which means that a write may or may not have been applied.</summary>
     protected void AnswerUnknown(string why, int acknowledged = 0)
     {
+        OnOutcomeUnknown();
         Shard.Emit(new NodeEvent(NodeEventKind.TimedOut, Request.Partition, Count: acknowledged));
         string advice = Request.Spec.IsWrite
             ? "the write may have been applied, so read the key before you retry"
@@ -449,6 +450,11 @@ internal abstract class KeyOperation(ShardForQuorum shard) : Operation(shard), I
         // reported as refused, so that its sender can still use the first coordinator's reply.
         Shard.Replies.Error(Request, $"TIMEOUT {why}; {advice}", refused: Request.IsUnwrittenHedge);
         End();
+    }
+
+    /// <summary>Called just before a TIMEOUT reply, while the request is still valid.</summary>
+    protected virtual void OnOutcomeUnknown()
+    {
     }
 
     /// <summary>Routes the request again, because the local replica cannot serve it.</summary>

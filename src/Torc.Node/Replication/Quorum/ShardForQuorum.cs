@@ -27,6 +27,7 @@ internal sealed class ShardForQuorum(Shard shard) : ShardCore(shard)
     // Components that belong to quorum reads and writes.
     public PeerAffinities Affinities => Shard.Affinities; // ranks peers by this node's traffic with them
     public LaggingReplicas LaggingReplicas => Shard.LaggingReplicas; // peers that need entire rows instead of diffs
+    public OverlappingWrites OverlappingWrites { get; } = new(); // the unanswered plain writes of each key
     public Relays Relays => Shard.Relays; // sends a write only once to each remote data center
     public RemoteWrites RemoteWrites => Shard.RemoteWrites; // measures the lag of other data centers
 

@@ -17,11 +17,27 @@ namespace Torc.Node.Replication.Quorum;
 /// Writes of one key overlap, but must take effect in arrival order. A superseded write (one that lost to a newer
 /// version) needs a new timestamp, which would move it behind later writes. So if later writes are in progress, it
 /// joins the last of them instead (<see cref="MergedWrites"/>): it counts as applied just before that write, and shares
-/// its outcome.
+/// its outcome. The same applies if a later write has already ended, because other replicas answered it first.
 /// </remarks>
 internal sealed class WriteOperation(ShardForQuorum shard) : MutationOperation(shard)
 {
     private MergedWrites? _merged; // created on first use
+    private LaterOutcome _later;
+
+    /// <summary>The best outcome among the later writes of the key that have ended.</summary>
+    private enum LaterOutcome
+    {
+        None,
+        Unknown,
+        Acknowledged,
+    }
+
+    // The links of the list in OverlappingWrites.
+    public WriteOperation? Previous { get; set; }
+
+    public WriteOperation? Next { get; set; }
+
+    public bool IsListed { get; set; }
 
     /// <summary>Hints count in a database with sloppy quorums, except at the level ALL.</summary>
     public override bool HintsCountTowardQuorum => Request.WriteLevel != ConsistencyLevel.All && Map.IsSloppy(Request.Keyspace);
@@ -32,20 +48,57 @@ internal sealed class WriteOperation(ShardForQuorum shard) : MutationOperation(s
     /// Whether this write came after the other one and overwrites it, so that the other's outcome does not matter.
     /// </summary>
     public bool Replaces(WriteOperation other) =>
-        DbKeyHash == other.DbKeyHash && Stamp > other.Stamp && Request.Kind == CommandKind.Write
-            && !SiblingRules.IsPut(Request) && Request.Keyspace == other.Request.Keyspace
+        !IsEnded && !other.IsEnded // the request of an ended write may have been reused
+        && DbKeyHash == other.DbKeyHash && Stamp > other.Stamp && Request.Kind == CommandKind.Write
+        && !SiblingRules.IsPut(Request) && Request.Keyspace == other.Request.Keyspace
         && Request.WriteLevel == other.Request.WriteLevel && Request.Key.SequenceEqual(other.Request.Key);
+
+    protected override void Reset()
+    {
+        base.Reset();
+        _later = LaterOutcome.None;
+    }
+
+    protected override void OnSending()
+    {
+        if (!WasSent)
+            Shard.OverlappingWrites.Add(this);
+    }
 
     protected override bool TryJoinLater()
     {
-        if (!IsRegistered || Request.Kind != CommandKind.Write || SiblingRules.IsPut(Request)
-            || Shard.Operations.FindLatestOverwriteOf(this) is not { } later)
+        if (!IsRegistered || !WasSent || Request.Kind != CommandKind.Write || SiblingRules.IsPut(Request))
             return false;
-        (later._merged ??= new MergedWrites(Shard.Operations, Shard.Pool)).Add(this);
+        if (_later != LaterOutcome.Acknowledged && Shard.OverlappingWrites.FindLastOverwriteOf(this) is { } later)
+            (later._merged ??= new MergedWrites(Shard.Operations, Shard.Pool)).Add(this);
+        else if (_later != LaterOutcome.None)
+            OnLaterWriteEnded(acknowledged: _later == LaterOutcome.Acknowledged);
+        else
+            return false;
         return true;
     }
 
-    protected override void OnEnded() => _merged?.OnLaterWriteEnded(IsAcknowledged);
+    protected override void OnEnded()
+    {
+        Shard.OverlappingWrites.Remove(this);
+        _merged?.OnLaterWriteEnded(IsAcknowledged);
+    }
+
+    protected override void OnAnswering() => InformEarlierWrites(LaterOutcome.Acknowledged);
+
+    protected override void OnOutcomeUnknown() => InformEarlierWrites(LaterOutcome.Unknown);
+
+    private void InformEarlierWrites(LaterOutcome outcome)
+    {
+        for (WriteOperation? earlier = Previous; earlier is not null; earlier = earlier.Previous)
+        {
+            if (!Replaces(earlier))
+                continue;
+            if (earlier._later >= outcome)
+                return; // the writes before that one have been informed too
+            earlier._later = outcome;
+        }
+    }
 
     public void OnLaterWriteEnded(bool acknowledged)
     {
@@ -82,6 +135,7 @@ internal sealed class WriteOperation(ShardForQuorum shard) : MutationOperation(s
         var update = new SupersededWriteOperation(
             Shard.ForPaxos, WasSent ? Stamp : Shard.Clock.Stamp(Shard.Now, VersionLowerBound), _merged);
         _merged = null;
+        Shard.OverlappingWrites.Remove(this); // first, because the retry may answer the request at once
         update.Begin(request, isNext);
         End();
     }

@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Torc.Core.Maps;
 using Torc.Node.Clients.Sessions;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Contracts;
@@ -357,6 +358,15 @@ internal sealed class ForwardOperation(ShardForRouting shard) : Operation(shard)
             return;
         _refusal = refusal.ToArray();
         _excluded.Add(_node);
+    }
+
+    /// <summary>Makes the retry read a quorum, and fail if a later write of its sequence has overtaken it.</summary>
+    public void OnLaterWriteInDoubt()
+    {
+        if (!_hasRequestId || Shard.View.Map!.Level < ClusterLevel.OrderedRetries)
+            return;
+        _request.MayBeApplied = true;
+        _request.Attempt.MayBeOvertaken = true;
     }
 
     /// <summary>Returns the next coordinator to try, which may be this node, or <see cref="Router.None"/>.</summary>

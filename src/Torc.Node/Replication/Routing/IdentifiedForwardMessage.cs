@@ -16,12 +16,13 @@ namespace Torc.Node.Replication.Routing;
 /// </code>
 /// The attempt kind is 1 if an earlier attempt may have been applied, 2 for a hedge, which duplicates a request whose
 /// coordinator is unresponsive (<see cref="HedgedWrites"/>), 3 for an offer, which the receiver must either commit in
-/// one round trip or refuse, and otherwise 0.
+/// one round trip or refuse, and otherwise 0. From cluster level 9, the kind 4 replaces 1 if a later write of the same
+/// connection may have been applied too.
 /// </remarks>
 public static class IdentifiedForwardMessage
 {
     private const int HeadBytes = 20;
-    private const byte HedgeCode = 2, OfferCode = 3;
+    private const byte HedgeCode = 2, OfferCode = 3, MayBeOvertakenCode = 4;
 
     /// <param name="to">The outgoing buffer for the coordinator.</param>
     /// <param name="operation">The ID of the operation that waits for the reply.</param>
@@ -42,7 +43,8 @@ public static class IdentifiedForwardMessage
         ByteWriter body, ulong operation, Request request, ulong firstUnsettled, ReadOnlySpan<ulong> repeated,
         bool isHedge, bool isOffer = false)
     {
-        body.WriteByte(isHedge ? HedgeCode : isOffer ? OfferCode : request.MayBeApplied ? (byte)1 : (byte)0);
+        byte retryCode = request.Attempt.MayBeOvertaken ? MayBeOvertakenCode : (byte)1;
+        body.WriteByte(isHedge ? HedgeCode : isOffer ? OfferCode : request.MayBeApplied ? retryCode : (byte)0);
         body.WriteUInt16(request.RequestId.Node);
         body.WriteUInt64(request.RequestId.Number);
         body.WriteUInt64(firstUnsettled);
@@ -69,6 +71,7 @@ public static class IdentifiedForwardMessage
         into.MayBeApplied = attempt is not (0 or OfferCode);
         into.Attempt.IsOneRoundOnly = attempt == OfferCode;
         into.Attempt.IsUnwrittenHedge = attempt == HedgeCode;
+        into.Attempt.MayBeOvertaken = attempt is HedgeCode or MayBeOvertakenCode;
         into.RequestId = new RequestId(reader.ReadUInt16(), reader.ReadUInt64());
         into.Attempt.FirstUnsettled = reader.ReadUInt64();
         int count = reader.ReadByte();

@@ -98,6 +98,7 @@ internal sealed class RefusedForwards(OperationTable operations)
     {
         if (!HasWaiting(sequence) || operations.IsForwarding(sequence))
             return;
+        MarkPossiblyOvertaken(sequence);
         int? target = null;
         for (int index = 0; index < _waiting.Count;)
         {
@@ -117,6 +118,21 @@ internal sealed class RefusedForwards(OperationTable operations)
             _resumed = waiting.KeyRequest;
             waiting.Resend(next);
             _resumed = null;
+        }
+    }
+
+    /// <summary>Marks the waiting writes that precede a write whose outcome is unknown.</summary>
+    private void MarkPossiblyOvertaken(in ForwardSequence sequence)
+    {
+        bool isLaterInDoubt = false;
+        for (int index = _waiting.Count - 1; index >= 0; index--)
+        {
+            ForwardOperation waiting = _waiting[index];
+            if (waiting.Sequence != sequence || !ForwardSequence.IsOrdered(waiting.KeyRequest!))
+                continue;
+            if (isLaterInDoubt)
+                waiting.OnLaterWriteInDoubt();
+            isLaterInDoubt |= waiting.KeyRequest!.MayBeApplied;
         }
     }
 

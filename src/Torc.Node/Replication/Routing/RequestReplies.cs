@@ -105,6 +105,7 @@ internal sealed class RequestReplies(ShardForRouting shard, RequestRouting routi
         if (refused && request is { MayBeApplied: true }
             and ({ Session: not null } or { Attempt.IsUpgradedToGlobalQuorum: true }))
             (error, refused) = ($"TIMEOUT the outcome is not known: {error}", false);
+        shard.InDoubt.OnFailed(request);
         Begin(request).Error(error);
         End(request, refused);
     }

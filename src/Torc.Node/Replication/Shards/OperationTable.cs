@@ -112,20 +112,6 @@ internal sealed class OperationTable(int operationsMax)
     }
 
     /// <summary>
-    /// Returns the newest write in progress that overwrites the given write, or null if there is none.
-    /// </summary>
-    public WriteOperation? FindLatestOverwriteOf(WriteOperation write)
-    {
-        WriteOperation? last = null;
-        for (int slot = 0; slot < _used; slot++)
-        {
-            if (_operations[slot] is WriteOperation other && other.Replaces(last ?? write))
-                last = other;
-        }
-        return last;
-    }
-
-    /// <summary>
     /// Whether a request of the given sequence (one connection's or peer's requests on one key) has been forwarded to
     /// another node and is still unanswered.
     /// </summary>

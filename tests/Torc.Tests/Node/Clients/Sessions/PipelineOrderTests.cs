@@ -278,6 +278,29 @@ public class PipelineOrderTests
             cluster[node].CallAndWait("GET", "a").ShouldBe("$5 other", $"node {node}");
     }
 
+    /// <summary>
+    /// One replica misses the first write. Another receives it only after the second write has completed and another
+    /// client has overwritten it, so no replica still has the second write.
+    /// </summary>
+    [Theory]
+    [InlineData("QUORUM")]
+    [InlineData("LOCAL_QUORUM")]
+    public void A_write_superseded_by_another_client_is_not_retried_after_the_next_write_has_completed(string level)
+    {
+        var cluster = new LoopCluster(3, order: PipelineOrder.Key);
+        cluster[0].Call("TORC.CONSISTENCY", "WRITE", level).ShouldBe("+OK");
+        cluster.Cut(0, 2);
+        cluster[0].Send("SET", "a", "1").ShouldBeEmpty();
+        cluster.DropFrames(0, 1);
+        cluster[0].Call("SET", "a", "2").ShouldBeEmpty();
+        cluster[1].Call("SET", "a", "other").ShouldBe("+OK");
+        cluster.Heal(0, 2);
+        cluster.Elapse(100);
+
+        cluster[0].TakeOutput().ShouldBe("+OK +OK");
+        cluster[0].CallAndWait("GET", "a").ShouldBe("$5 other");
+    }
+
     [Fact]
     public void No_command_is_read_while_an_exclusive_command_waits_or_runs()
     {

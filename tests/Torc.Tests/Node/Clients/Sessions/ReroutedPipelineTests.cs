@@ -10,6 +10,9 @@ public sealed class ReroutedPipelineTests
 {
     private const string Key = "key";
 
+    public static MatrixTheoryData<string, bool, bool> LostReplies { get; } =
+        new(["GETSET", "SET", "TORC.REQUEST id GETSET"], [false, true], [false, true]);
+
     [Theory]
     [InlineData("SET key 1", "SET key 2", "+OK +OK", "$1 2")]
     [InlineData("GETSET key 1", "GETSET key 2", "$1 0 $1 1", "$1 2")]
@@ -61,6 +64,123 @@ public sealed class ReroutedPipelineTests
 
         client.TakeOutput().ShouldBe("+OK +OK");
         client.Call("GET", Key).ShouldBe("$1 2");
+    }
+
+    /// <summary>
+    /// The coordinator refuses the first write and applies the second, but its reply to the second is lost.
+    /// </summary>
+    [Theory]
+    [MemberData(nameof(LostReplies))]
+    public void A_refused_write_is_not_retried_after_the_next_one(string first, bool isRefusalLost, bool isKilled)
+    {
+        (LoopCluster cluster, LoopNode client, int coordinator) = WithRefusedWrite(first);
+        client.Send("GETSET", Key, "2").ShouldBeEmpty();
+        if (!isRefusalLost)
+            cluster.Deliver(coordinator, client.Index).ShouldBeTrue();
+        cluster.Cut(coordinator, client.Index);
+        cluster.Run();
+
+        if (isKilled)
+            cluster.Kill(coordinator);
+        cluster.Elapse(20_000);
+
+        // The connection may have held the second write back until the first was answered.
+        client.TakeOutput().ShouldMatch(@"^(-(TIMEOUT|UNAVAILABLE) .* \$-1|(\+OK|\$-1) \$1 1)$");
+        client.CallAndWait("GET", Key).ShouldBe("$1 2");
+    }
+
+    [Fact]
+    public void A_plain_write_waits_for_an_update_that_may_have_to_be_retried()
+    {
+        (LoopCluster cluster, LoopNode client, int coordinator) = WithRefusedWrite("GETSET");
+        cluster.Cut(coordinator, client.Index);
+        client.Call("SET", Key, "2").ShouldBeEmpty();
+
+        cluster.Kill(coordinator);
+        cluster.Elapse(1_000);
+
+        client.TakeOutput().ShouldBe("$-1 +OK");
+        client.CallAndWait("GET", Key).ShouldBe("$1 2");
+    }
+
+    [Fact]
+    public void A_refused_write_is_not_retried_after_the_next_one_has_been_overwritten()
+    {
+        (LoopCluster cluster, LoopNode client, int coordinator) = WithRefusedWrite("GETSET");
+        cluster.Cut(coordinator, client.Index);
+        client.Call("GETSET", Key, "2").ShouldBeEmpty();
+        cluster[coordinator].Call("SET", Key, "other").ShouldBe("+OK");
+
+        cluster.Kill(coordinator);
+        cluster.Elapse(20_000);
+
+        client.TakeOutput().ShouldStartWith("-TIMEOUT");
+        client.CallAndWait("GET", Key).ShouldBe("$5 other");
+    }
+
+    [Fact]
+    public void Retries_that_were_all_refused_succeed_later_in_their_order()
+    {
+        (LoopCluster cluster, LoopNode client, int coordinator) = WithRefusedWrite("INCRBY");
+        cluster.Cut(coordinator, client.Index);
+        cluster.Cut(client.Index, coordinator);
+        client.CallPipelined([.. Enumerable.Repeat("INCR key", 4)]).ShouldBeEmpty();
+        LoopNode[] others =
+            [.. client.ReplicasOf(Key).Where(node => node != coordinator).Select(node => cluster[node])];
+        Array.ForEach(others, static node => SetInSync(node, false));
+
+        cluster.Kill(coordinator);
+        cluster.Run();
+        Array.ForEach(others, static node => SetInSync(node, true));
+        cluster.Elapse(1_000);
+
+        client.TakeOutput().ShouldBe(":1 :2 :3 :4 :5");
+    }
+
+    [Fact]
+    public void A_forwarded_write_that_waits_behind_a_cold_record_is_acknowledged_at_ONE()
+    {
+        (LoopCluster cluster, LoopNode node) = WithKeyOnDisk();
+        LoopNode client = cluster[node.ReplicasOf(Key)[1]];
+        client.Call("TORC.CONSISTENCY", "WRITE", "ONE").ShouldBe("+OK");
+        SetInSync(client, false);
+        client.SendPipelined("SET key 1", "SET key 2");
+
+        RunWithSlowDisks(cluster);
+        cluster.Elapse(200);
+
+        client.TakeOutput().ShouldBe("+OK +OK");
+        node.CallAndWait("GET", Key).ShouldBe("$1 2");
+    }
+
+    [Fact]
+    public void A_refused_write_is_retried_after_a_write_of_another_connection()
+    {
+        (LoopCluster cluster, LoopNode client, int coordinator) = WithRefusedWrite("GETSET");
+        cluster.Cut(coordinator, client.Index);
+        client.ReceiveFromOther("GETSET key 2\r\n"u8);
+        cluster.Run();
+
+        cluster.Kill(coordinator);
+        cluster.Elapse(1_000);
+
+        client.TakeOutput().ShouldBe("$1 2");
+    }
+
+    /// <summary>Forwards a write of the value 1. The coordinator's refusal has not been delivered yet.</summary>
+    private static (LoopCluster Cluster, LoopNode Client, int Coordinator) WithRefusedWrite(string command)
+    {
+        var cluster = new LoopCluster(
+            4, partitions: 1, shards: 1, order: PipelineOrder.Key, options: LoopCluster.TwoRounds);
+        ushort[] replicas = cluster[0].ReplicasOf(Key);
+        LoopNode client = cluster[Enumerable.Range(0, 4).Single(node => !replicas.Contains((ushort)node))];
+        CommandKind kind = command == "SET" ? CommandKind.Write : CommandKind.ReadModifyWrite;
+        int coordinator = Router.Coordinator(client.Node.View, kind, 0, isSelfInSync: false, isLocal: false);
+        SetInSync(cluster[coordinator], false);
+        client.Send([.. command.Split(' '), Key, "1"]).ShouldBeEmpty();
+        cluster.Deliver(client.Index, coordinator).ShouldBeTrue();
+        SetInSync(cluster[coordinator], true);
+        return (cluster, client, coordinator);
     }
 
     /// <summary>Returns the key's first replica, which has to read the key's record from disk.</summary>
