@@ -69,8 +69,8 @@ internal sealed class KeyOrder
         {
             Outstanding += change;
             Coordinator = request.Coordinator;
-            Reads += request.Kind is CommandKind.Read ? change : 0;
-            ReadModifyWrites += request.Kind is CommandKind.ReadModifyWrite ? change : 0;
+            Reads += request.AdmittedKind is CommandKind.Read ? change : 0;
+            ReadModifyWrites += request.AdmittedKind is CommandKind.ReadModifyWrite ? change : 0;
             WithClientIds += request.RequestId.Node == RequestId.ClientSuppliedNode ? change : 0;
         }
     }
@@ -212,6 +212,7 @@ internal sealed class KeyOrder
     private void Enter(Request request, int coordinator)
     {
         request.Coordinator = coordinator;
+        request.AdmittedKind = request.Kind;
         request.IsInFlight = true;
         _all.Take(request);
         if (request.ClientCommand is not null)

@@ -155,6 +155,9 @@ public sealed class Request
     /// </summary>
     internal bool IsInFlight { get; set; }
 
+    /// <summary>The kind with which the request left its session. A conflict policy may change it later.</summary>
+    internal CommandKind AdmittedKind { get; set; }
+
     /// <summary>The node that the session expects to coordinate the request.</summary>
     internal int Coordinator { get; set; }
 
