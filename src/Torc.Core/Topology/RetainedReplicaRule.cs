@@ -11,7 +11,8 @@ namespace Torc.Core.Topology;
 /// </summary>
 /// <remarks>
 /// This happens only when a set shrinks, for example from 3 to 2 or from 5 to 3. The rule is applied to the entire set
-/// and to each data center, so that local consistency levels keep their guarantees too.
+/// and to each data center, so that local consistency levels keep their guarantees too. They also catch up if a
+/// data center loses all its replicas, because its writes at local levels may not have reached any other.
 /// </remarks>
 public static class RetainedReplicaRule
 {
@@ -22,7 +23,28 @@ public static class RetainedReplicaRule
         if (!current.Contains(node) || !target.Contains(node))
             return false;
         int dataCenter = map.DataCenterOf(node);
-        return MayMissWrites(map, current, target, null) || MayMissWrites(map, current, target, dataCenter);
+        return MayMissWrites(map, current, target, null) || MayMissWrites(map, current, target, dataCenter)
+            || RetiringDataCenters(map, partition).Count > 0;
+    }
+
+    /// <summary>
+    /// Returns the data centers that a pending move leaves without a replica. Nodes that are gone do not count, because
+    /// nothing can be pulled from them.
+    /// </summary>
+    public static SortedSet<int> RetiringDataCenters(ClusterMap map, int partition)
+    {
+        SortedSet<int> retiring = [];
+        ReadOnlySpan<ushort> target = map.MoveTargetsOf(partition);
+        if (target.IsEmpty)
+            return retiring;
+        foreach (ushort node in map.ReplicasOf(partition))
+        {
+            if (map.NodeOf(node)!.State != NodeState.Gone)
+                retiring.Add(map.DataCenterOf(node));
+        }
+        foreach (ushort node in target)
+            retiring.Remove(map.DataCenterOf(node));
+        return retiring;
     }
 
     private static bool MayMissWrites(ClusterMap map, ReadOnlySpan<ushort> current, ReadOnlySpan<ushort> target, int? dataCenter)

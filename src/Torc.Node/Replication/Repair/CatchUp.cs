@@ -1,5 +1,6 @@
 using Torc.Core.Maps;
 using Torc.Core.Placement;
+using Torc.Core.Repair;
 using Torc.Core.Topology;
 using Torc.Node.Replication.Shards;
 
@@ -12,7 +13,7 @@ namespace Torc.Node.Replication.Repair;
 /// </summary>
 /// <remarks>
 /// Two kinds of replicas have priority: those that are not in sync, which pull until
-/// <see cref="Core.Repair.CompletionRule"/> is met, and those that remain in a shrinking replica set, which need the
+/// <see cref="CompletionRule"/> is met, and those that remain in a shrinking replica set, which need the
 /// writes of the departing replicas (<see cref="RetainedReplicaRule"/>). Refreshes come next. They are less urgent,
 /// because a quorum read finds the missed writes on other replicas; they restore the replication factor and correct
 /// DBSIZE. All of them wait until the local Merkle trees are built, so that only the differences are transferred.
@@ -145,6 +146,7 @@ internal sealed class CatchUp(ShardForRepair shard)
     {
         PartitionAwaitingTrees = null;
         FinishLoggedExchanges();
+        AbandonWaitsForRetiringDataCenters();
         if (_local.IsEnabled)
             StartLocalExchanges();
         foreach (ushort partition in Map.PartitionsOf(shard.View.Self))
@@ -152,7 +154,8 @@ internal sealed class CatchUp(ShardForRepair shard)
             if (_inProgress.Count >= ExchangesMax)
                 break;
             bool isWanted = shard.OwnsPartition(partition) && (!shard.IsInSync(partition) || shard.IsBehind(partition));
-            isWanted = isWanted && !(_local.IsEnabled && _local.IsDue(partition));
+            isWanted = isWanted && !(_local.IsEnabled && _local.IsDue(partition))
+                && !NeedsUnreachableDataCenter(partition);
             if (isWanted && !_inProgress.ContainsKey(partition) && !_awaitingLog.ContainsKey(partition) && IsReady(partition))
                 Start(
                     partition, SourcesOf(partition),
@@ -178,6 +181,32 @@ internal sealed class CatchUp(ShardForRepair shard)
             Start(partition, [.. peers], ExchangePurpose.Refresh);
         }
     }
+
+    /// <summary>Frees the slots of such exchanges, because other replicas may need them to get back in sync.</summary>
+    private void AbandonWaitsForRetiringDataCenters()
+    {
+        foreach (ExchangeOperation exchange in _inProgress.Values)
+        {
+            if (exchange is not { IsWaitingForPeers: true, IsForMove: true, HasPulledFromRetiringDataCenters: false })
+                continue;
+            exchange.Abandon();
+            return; // that has changed the dictionary, so the others follow on later ticks
+        }
+    }
+
+    /// <summary>Whether a pull for a move would have to wait for a data center that loses the partition.</summary>
+    private bool NeedsUnreachableDataCenter(ushort partition) =>
+        Map.IsMoving(partition) && (shard.IsInSync(partition) || Map.IsIncomingReplica(partition, shard.View.Self))
+        && !CanPullFromRetiringDataCenters(partition);
+
+    private bool CanPullFromRetiringDataCenters(ushort partition) =>
+        RetainedReplicaRule.RetiringDataCenters(Map, partition).All(dataCenter =>
+        {
+            int members = Map.ReplicasOf(partition).ToArray().Count(node => Map.DataCenterOf(node) == dataCenter);
+            ushort[] sources = Array.FindAll(SourcesOf(partition), node => Map.DataCenterOf(node) == dataCenter);
+            int inSync = sources.Count(node => shard.View.IsUp(node) && shard.View.IsPeerInSync(node, partition));
+            return sources.All(shard.View.IsUp) || CompletionRule.MeetsLocalQuorums(members, inSync);
+        });
 
     /// <summary>
     /// Starts catch-ups within this data center. They have a separate limit, because full catch-ups occupy their slots
@@ -289,7 +318,8 @@ internal sealed class CatchUp(ShardForRepair shard)
                 // those deletes, and needs a full catch-up.
                 continue;
             }
-            shard.SetBehind(partition, false);
+            if (exchange.HasPulledFromRetiringDataCenters)
+                shard.SetBehind(partition, false);
             Refresh(partition, exchange.UnaskedSources);
         }
     }

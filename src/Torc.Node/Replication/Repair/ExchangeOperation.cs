@@ -9,6 +9,7 @@
 using Torc.Core.Maps;
 using Torc.Core.Repair;
 using Torc.Core.Replication;
+using Torc.Core.Topology;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
@@ -123,6 +124,14 @@ internal sealed class ExchangeOperation(
     /// <summary>Whether enough peers were pulled from for the replica to be in sync within its data center.</summary>
     public bool IsLocallyComplete => CompletionRule.IsLocallyInSync(replicas, _finished.And(_inSyncAtStart).Count);
 
+    /// <summary>Whether the exchange is needed only because the partition's replicas are changing.</summary>
+    public bool IsForMove =>
+        purpose == ExchangePurpose.CatchUp || Shard.View.Map!.IsIncomingReplica(partition, Shard.View.Self);
+
+    /// <summary>Whether this replica has the LOCAL_QUORUM writes of all data centers that lose the partition.</summary>
+    public bool HasPulledFromRetiringDataCenters => RetainedReplicaRule.RetiringDataCenters(Shard.View.Map!, partition)
+        .All(dataCenter => IsMetInDataCenter(dataCenter, CompletionRule.MeetsLocalQuorums));
+
     private bool IsInSync(bool complete, bool isLocallyInSync) =>
         complete || (isLocallyInSync && purpose == ExchangePurpose.RestoreLocalSync);
 
@@ -176,31 +185,35 @@ internal sealed class ExchangeOperation(
     {
         if (_finished.Count == sources.Length)
             return true;
-        int complete = _finished.And(_inSyncAtStart).Count;
+        ClusterMap map = Shard.View.Map!;
+        // A current replica may get back in sync without the retiring data centers, and pulls from them afterward.
+        if (IsForMove && !HasPulledFromRetiringDataCenters)
+            return false;
+        int complete = _finished.And(_inSyncAtStart).Count, own = map.DataCenterOf(Shard.View.Self);
         return purpose == ExchangePurpose.CatchUp
-            ? CompletionRule.HasCaughtUp(replicas, complete) && IsMetInDataCenter(CompletionRule.HasCaughtUp)
+            ? CompletionRule.HasCaughtUp(replicas, complete) && IsMetInDataCenter(own, CompletionRule.HasCaughtUp)
             : CompletionRule.IsInSync(replicas, sources.Length, _finished, _inSyncAtStart)
-                && IsMetInDataCenter(CompletionRule.MeetsLocalQuorums);
+                && IsMetInDataCenter(own, CompletionRule.MeetsLocalQuorums);
     }
 
     /// <summary>
-    /// Returns whether the replicas in this data center satisfy the rule, or have all been pulled from.
+    /// Returns whether the replicas in a data center satisfy the rule, or have all been pulled from.
     /// </summary>
-    private bool IsMetInDataCenter(Func<int, int, bool> rule)
+    private bool IsMetInDataCenter(int dataCenter, Func<int, int, bool> rule)
     {
         ClusterMap map = Shard.View.Map!;
-        int own = map.DataCenterOf(Shard.View.Self), near = 0, complete = 0;
+        int members = 0, complete = 0;
         bool areAllFinished = true;
         foreach (ushort node in map.ReplicasOf(partition))
-            near += map.DataCenterOf(node) == own ? 1 : 0;
+            members += map.DataCenterOf(node) == dataCenter ? 1 : 0;
         for (int source = 0; source < sources.Length; source++)
         {
-            if (map.DataCenterOf(sources[source]) != own)
+            if (map.DataCenterOf(sources[source]) != dataCenter)
                 continue;
             areAllFinished &= _finished.Contains(source);
             complete += _finished.And(_inSyncAtStart).Contains(source) ? 1 : 0;
         }
-        return areAllFinished || rule(near, complete);
+        return areAllFinished || rule(members, complete);
     }
 
     public void Abandon()
