@@ -24,40 +24,44 @@ public static class RetainedReplicaRule
             return false;
         int dataCenter = map.DataCenterOf(node);
         return MayMissWrites(map, current, target, null) || MayMissWrites(map, current, target, dataCenter)
-            || RetiringDataCenters(map, partition).Count > 0;
+            || RetiringDataCenters(map, partition).Length > 0;
     }
 
     /// <summary>
     /// Returns the data centers that a pending move leaves without a replica. Nodes that are gone do not count, because
     /// nothing can be pulled from them.
     /// </summary>
-    public static SortedSet<int> RetiringDataCenters(ClusterMap map, int partition)
+    public static int[] RetiringDataCenters(ClusterMap map, int partition)
     {
-        SortedSet<int> retiring = [];
+        int[] retiring = []; // almost always stays empty, and then nothing is allocated
         ReadOnlySpan<ushort> target = map.MoveTargetsOf(partition);
         if (target.IsEmpty)
             return retiring;
         foreach (ushort node in map.ReplicasOf(partition))
         {
-            if (map.NodeOf(node)!.State != NodeState.Gone)
-                retiring.Add(map.DataCenterOf(node));
+            int dataCenter = map.DataCenterOf(node);
+            if (map.NodeOf(node)!.State != NodeState.Gone && CountIn(map, target, dataCenter) == 0
+                && !retiring.Contains(dataCenter))
+                retiring = [.. retiring, dataCenter];
         }
-        foreach (ushort node in target)
-            retiring.Remove(map.DataCenterOf(node));
         return retiring;
     }
 
     private static bool MayMissWrites(ClusterMap map, ReadOnlySpan<ushort> current, ReadOnlySpan<ushort> target, int? dataCenter)
     {
-        int currentCount = 0, targetCount = 0, retainedCount = 0;
-        foreach (ushort node in current)
-            currentCount += IsIn(map, node, dataCenter) ? 1 : 0;
+        int currentCount = CountIn(map, current, dataCenter), targetCount = CountIn(map, target, dataCenter);
+        int retainedCount = 0;
         foreach (ushort node in target)
-        {
-            targetCount += IsIn(map, node, dataCenter) ? 1 : 0;
             retainedCount += IsIn(map, node, dataCenter) && current.Contains(node) ? 1 : 0;
-        }
         return Math.Min(retainedCount, Levels.LeftOutByQuorum(currentCount)) > Levels.LeftOutByQuorum(targetCount);
+    }
+
+    private static int CountIn(ClusterMap map, ReadOnlySpan<ushort> nodes, int? dataCenter)
+    {
+        int count = 0;
+        foreach (ushort node in nodes)
+            count += IsIn(map, node, dataCenter) ? 1 : 0;
+        return count;
     }
 
     private static bool IsIn(ClusterMap map, ushort node, int? dataCenter) => dataCenter is null || map.DataCenterOf(node) == dataCenter;

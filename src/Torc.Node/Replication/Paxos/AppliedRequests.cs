@@ -40,7 +40,7 @@ internal static class AppliedRequests
         if (reply is not null && request.RequestId.Node == RequestId.ClientSuppliedNode)
             ArchivedRequestIds.Trim(to, canArchive: shard.View.Map!.Level >= ClusterLevel.ArchivedRequestIds);
         WritePlainWrite(shard, shard.InDoubt.Clock, request.Keyspace, request.Partition, row, to);
-        shard.InDoubt.RecordNoOpRequests(request, to);
+        shard.InDoubt.RecordUnwrittenRequests(request, to);
         if (reply is not null)
             WriteEntry(shard, request, reply, to, attempt);
     }
@@ -64,7 +64,7 @@ internal static class AppliedRequests
             to.Write(row.RequestIds);
         to.Write(unrecorded.Written);
         unrecorded.Clear();
-        shard.InDoubt.RecordNoOpRequests(request, to);
+        shard.InDoubt.RecordUnwrittenRequests(request, to);
         WriteEntry(shard, request, reply, to);
         // An active-active database also records which writes this one was built on, to detect conflicts.
         shard.Conflicts.WriteLineage(request, row, stamp, isChange: true, to);

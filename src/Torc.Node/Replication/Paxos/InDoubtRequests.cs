@@ -288,7 +288,7 @@ internal sealed class InDoubtRequests(ShardForPaxos shard)
     private static RequestId MarkerOf(RequestId id) => new(id.Node, id.Number + (IncarnationStride / 2));
 
     /// <summary>Adds to a row's request IDs the sender's earlier requests that were answered without a write.</summary>
-    public void RecordNoOpRequests(Request request, ByteWriter requests)
+    public void RecordUnwrittenRequests(Request request, ByteWriter requests)
     {
         if (request.Session is not null
             || (request.RequestId.HasTime && request.Attempt.FirstUnsettled >= request.RequestId.Number))

@@ -35,13 +35,21 @@ internal sealed class UnrecordedRequests
         if (_newest < numberMin)
             return;
         _listed.Clear();
-        for (ReadOnlySpan<byte> rest = requestIds.Written; RowRequestIds.TryRead(ref rest, out RowRequestEntry entry);)
-            _listed.Add(entry.Id);
         foreach ((ulong dbKeyHash, RequestId id, byte[] reply) in _entries)
         {
-            if (dbKeyHash == write.DbKeyHash && id.Node == write.OriginNode
-                && id.Number >= numberMin && id.Number <= numberMax && _listed.Add(id))
+            if (dbKeyHash != write.DbKeyHash || id.Node != write.OriginNode
+                || id.Number < numberMin || id.Number > numberMax)
+                continue;
+            if (_listed.Count == 0) // the first match, which most writes never reach
+                ReadListed(requestIds.Written);
+            if (_listed.Add(id))
                 RowRequestIds.Write(requestIds, new RowRequestEntry(id, 0, reply));
         }
+    }
+
+    private void ReadListed(ReadOnlySpan<byte> requestIds)
+    {
+        while (RowRequestIds.TryRead(ref requestIds, out RowRequestEntry entry))
+            _listed.Add(entry.Id);
     }
 }
