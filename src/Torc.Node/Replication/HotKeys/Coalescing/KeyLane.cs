@@ -10,6 +10,7 @@
 // requests already in progress. Connections take turns: those that did not fit into a batch come first in the next.
 
 using System.Runtime.InteropServices;
+using Torc.Core.Rows;
 using Torc.Node.Clients.Sessions;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Transactions.LegacyCommits;
@@ -34,7 +35,7 @@ internal sealed class KeyLane : IReplyListener
         public int Reads; // reads in flight outside the batch
         public int Queued; // all other requests, whether waiting or in the batch
         public int InSeries; // the queued requests that are in a CommandSeries
-        public long BlockedScan; // the last scan in which a request had to keep waiting
+        public long BlockedScan; // the last scan in which its remaining requests had to keep waiting
         public long BatchedScan; // the last scan in which a request joined the batch
     }
 
@@ -241,6 +242,9 @@ internal sealed class KeyLane : IReplyListener
         if ((isRead || client.Reads == 0) && _batch.TryAdd(waiter))
         {
             client.BatchedScan = _scans;
+            // As in KeyOrder, nothing may overtake a TORC.REQUEST, because its retry would not notice.
+            if (waiter.Request.RequestId.Node == RequestId.ClientSuppliedNode)
+                client.BlockedScan = _scans;
             return true;
         }
         if (!isRead || client.BatchedScan == _scans)

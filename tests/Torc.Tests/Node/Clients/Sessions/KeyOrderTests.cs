@@ -4,7 +4,7 @@ using Torc.Node.Replication.Contracts;
 
 namespace Torc.Tests.Node.Clients.Sessions;
 
-/// <summary>A connection's commands keep their order when a cluster grows from one node, or shrinks to one.</summary>
+/// <summary>A connection's commands keep their order when the cluster changes while they are in flight.</summary>
 public sealed class KeyOrderTests
 {
     private const int Self = 0, Peer = 1;
@@ -58,6 +58,19 @@ public sealed class KeyOrderTests
         _coordinator = Self;
 
         _order.AdmitStandalone(Queued(CommandKind.Write, "a"), Self).ShouldBeFalse();
+    }
+
+    [Fact]
+    public void A_write_that_a_conflict_policy_turned_into_an_update_does_not_affect_later_requests()
+    {
+        Request converted = Queued(CommandKind.Write, "a");
+        _order.Admit(converted).ShouldBeTrue();
+        converted.Kind = CommandKind.ReadModifyWrite;
+        ReleasedBy(converted).ShouldBeEmpty();
+
+        _order.Admit(Queued(CommandKind.ReadModifyWrite, "b")).ShouldBeTrue();
+
+        _order.Admit(Queued(CommandKind.Write, "b")).ShouldBeFalse();
     }
 
     private Request Queued(CommandKind kind, string key)

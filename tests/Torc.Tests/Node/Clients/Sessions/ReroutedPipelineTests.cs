@@ -2,6 +2,7 @@ using Torc.Core.Maps;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Routing;
 using Torc.Storage;
+using Torc.Tests.Node.Replication.HotKeys;
 
 namespace Torc.Tests.Node.Clients.Sessions;
 
@@ -101,6 +102,27 @@ public sealed class ReroutedPipelineTests
 
         client.TakeOutput().ShouldBe("$-1 +OK");
         client.CallAndWait("GET", Key).ShouldBe("$1 2");
+    }
+
+    [Theory]
+    [InlineData("GETSET k 2", false)]
+    [InlineData("GETSET k 2", true)]
+    [InlineData("TORC.REQUEST second GETSET k 2", true)]
+    public void A_write_waits_for_the_reply_to_a_request_with_a_client_ID(string second, bool isHot)
+    {
+        LoopCluster cluster = HotCluster.Make();
+        LoopNode client = cluster.NodeOf(isReplica: false), coordinator = cluster.FirstReplica();
+        client.Call("SET", "k", "0").ShouldBe("+OK");
+        if (isHot)
+            cluster.MakeHot(client, "SET k 0");
+        cluster.Cut(coordinator.Index, client.Index);
+
+        client.CallPipelined("TORC.REQUEST first GETSET k 1", second).ShouldBeEmpty();
+
+        coordinator.Call("GET", "k").ShouldBe("$1 1");
+        cluster.Heal(coordinator.Index, client.Index);
+        cluster.Run();
+        client.TakeOutput().ShouldBe("$1 0 $1 1");
     }
 
     [Fact]
