@@ -114,6 +114,17 @@ public static class RowRequestIds
         return false;
     }
 
+    /// <summary>Whether the list has an ID that a client supplied with TORC.REQUEST.</summary>
+    public static bool HasClientSupplied(ReadOnlySpan<byte> entries)
+    {
+        while (TryRead(ref entries, out RowRequestEntry entry))
+        {
+            if (entry.Id.Node == RequestId.ClientSuppliedNode)
+                return true;
+        }
+        return false;
+    }
+
     /// <summary>
     /// Returns false if the ID is certainly absent. For a long list, this is much faster than <see cref="TryFind"/>.
     /// </summary>

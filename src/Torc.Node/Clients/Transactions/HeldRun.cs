@@ -520,7 +520,7 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
         else if (!TrySendChunks())
         {
             // A write batch validates each row against its base, the state in which it was read. Rows have no base in a
-            // cluster that still uses the legacy commit protocol, or on a key's only replica.
+            // cluster that still uses the legacy commit protocol.
             if (_rows.ToBeWritten.Any() && _rows.Held.All(static row => row.Base is not null))
                 BeginBatch(Phase.Committing);
             else if (!TryExtend())

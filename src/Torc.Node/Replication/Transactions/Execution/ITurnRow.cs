@@ -17,7 +17,10 @@ internal interface ITurnRow
     /// <summary>The timestamp of the new row.</summary>
     Version Stamp { get; }
 
-    /// <summary>The size of the new row, or of its patch.</summary>
+    /// <summary>The request IDs that the new row takes over from the old one. Usually there are none.</summary>
+    ReadOnlySpan<byte> RequestIds { get; }
+
+    /// <summary>The size of the new row, or of its patch, including the request IDs.</summary>
     int Bytes { get; }
 
     /// <summary>Whether the write is a patch to a large row, and not a full row.</summary>

@@ -72,8 +72,9 @@ internal sealed class TransactionRow : ITurnRow
     public ReadOnlySpan<byte> Key => _key.Written;
 
     /// <summary>
-    /// The version and digest of the row as it was read, which the replicas check at commit. Null below cluster level
-    /// (feature version) 7, and on a key's only replica.
+    /// The version and digest of the row as it was read, which the replicas check at commit. Null for a hold below
+    /// cluster level (feature version) 7. In a single turn on a key's only replica, it is set only to preserve the IDs
+    /// of TORC.REQUEST.
     /// </summary>
     public RowReadState? Base { get; set; }
 
@@ -100,7 +101,11 @@ internal sealed class TransactionRow : ITurnRow
 
     bool ITurnRow.IsPatch => _isPatch;
 
-    int ITurnRow.GrowthBytes => SpaceNeed.ExtraBytes(Key.Length, _bytes.Length, _readBytes);
+    public ReadOnlySpan<byte> RequestIds => Base?.RequestIds;
+
+    int ITurnRow.Bytes => Bytes + RequestIds.Length;
+
+    int ITurnRow.GrowthBytes => SpaceNeed.ExtraBytes(Key.Length, Bytes + RequestIds.Length, _readBytes);
 
     /// <summary>The current size of the encoded row.</summary>
     public int Bytes => _bytes.Length;
@@ -178,7 +183,7 @@ internal sealed class TransactionRow : ITurnRow
     /// <summary>
     /// Like <see cref="Version"/>, but ignores rewrites, which store the same value under a new version.
     /// </summary>
-    public Version LastChangeVersion => RewriteMarks.LastChangeOf(Version, Base?.RequestIds);
+    public Version LastChangeVersion => RewriteMarks.LastChangeOf(Version, RequestIds);
 
     /// <summary>
     /// Whether the replicas disagreed on the row when it was held, so that it may be a write that will be lost.

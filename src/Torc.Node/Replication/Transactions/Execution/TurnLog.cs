@@ -145,7 +145,10 @@ internal sealed class TurnLog(ShardForExecution shard) : IResumable
         {
             ITurnRow row = rows[index];
             long rowBytes = shard.IsPersistent ? SpaceNeed.ExtraBytes(row.Key.Length, row.Bytes, 0) : row.GrowthBytes;
-            if (row.IsPatch && !TryPreparePatch(row, out rowBytes))
+            bool fits = row.IsPatch
+                ? TryPreparePatch(row, out rowBytes)
+                : !shard.Chunks.FillsRecord(row.Key, row.Bytes, isLarge: false);
+            if (!fits)
                 return false;
             bytes += rowBytes + (shard.IsPersistent ? EntryList.BytesOfEntry(row.Key.Length, row.Bytes) : 0);
         }
@@ -168,7 +171,7 @@ internal sealed class TurnLog(ShardForExecution shard) : IResumable
         if (value.IsPatch)
             return EntryOf(row).Apply(shard.ForCommits, (ushort)row.Partition, null, isReplicated: false).Outcome
                 == ApplyOutcome.Applied;
-        RowView encoded = Encode(value, row.Stamp);
+        RowView encoded = Encode(row, value);
         var key = new RecordKey(row.Keyspace, (ushort)row.Partition, row.Key);
         return shard.Apply(key, encoded, null).Outcome == ApplyOutcome.Applied;
     }
@@ -184,8 +187,7 @@ internal sealed class TurnLog(ShardForExecution shard) : IResumable
             _record.WriteUInt16((ushort)row.Partition);
             EntryList.WriteHeader(_record, RequestIdOf(row), entries: 1);
             TransactionValue value = row.ValueAt(shard.Now.WallMs);
-            EntryList.WriteEntry(
-                _record, row.Keyspace, row.Stamp, row.Key, Encode(value, row.Stamp).Encoded, value.Base);
+            EntryList.WriteEntry(_record, row.Keyspace, row.Stamp, row.Key, Encode(row, value).Encoded, value.Base);
         }
         if (!TryFindRecord() || shard.Store.Put(Key, RecordFlags.None, Unsigned128.One, _record.Written) != PutOutcome.Done)
             return false;
@@ -217,16 +219,35 @@ internal sealed class TurnLog(ShardForExecution shard) : IResumable
         _isReading = false;
     }
 
-    private RowView Encode(scoped in TransactionValue value, Version stamp)
+    private RowView Encode(ITurnRow row, scoped in TransactionValue value)
     {
         shard.ScratchRow.Clear();
-        value.WriteRow(shard.ScratchRow, stamp);
-        bool isRow = RowView.TryDecode(stamp, shard.ScratchRow.Written, out RowView encoded);
-        Check.That(isRow);
-        return encoded;
+        if (row.RequestIds.IsEmpty)
+        {
+            value.WriteRow(shard.ScratchRow, row.Stamp);
+        }
+        else
+        {
+            using var withoutIds = new ByteWriter();
+            value.WriteRow(withoutIds, row.Stamp);
+            RowWriter.WithRequestIds(shard.ScratchRow, Decode(row.Stamp, withoutIds), row.RequestIds);
+        }
+        return Decode(row.Stamp, shard.ScratchRow);
     }
 
-    private BatchEntry EntryOf(ITurnRow row) => BatchEntry.Of(row.Keyspace, row.Key, row.Stamp, row.ValueAt(shard.Now.WallMs));
+    private static RowView Decode(Version stamp, ByteWriter bytes)
+    {
+        bool isRow = RowView.TryDecode(stamp, bytes.Written, out RowView row);
+        Check.That(isRow);
+        return row;
+    }
+
+    private BatchEntry EntryOf(ITurnRow row)
+    {
+        TransactionValue value = row.ValueAt(shard.Now.WallMs);
+        return new BatchEntry(
+            row.Keyspace, row.Key.ToArray(), row.Stamp, Encode(row, value).Encoded.ToArray(), value.Base);
+    }
 
     private RequestId RequestIdOf(ITurnRow row) => new(shard.View.Self, row.Stamp.Stamp);
 }

@@ -407,7 +407,7 @@ internal sealed class Workspace(ShardForExecution shard, FetchedRows fetched)
         row.FeedCapture = RowFeedCapture.Of(shard.View.Map!.Feeds, key.Keyspace, key.Key);
         if (row.FeedCapture is not null && !isLive && found.HasValue)
             row.FeedCapture.Expired = RowFeedCapture.DescribeExpiredRow(shard.ForFeeds, found);
-        if (!IsOnlyReplica)
+        if (!IsOnlyReplica || RowRequestIds.HasClientSupplied(found.RequestIds))
             row.Base = RowReadState.FromSingleReplica(shard, key, found, isLive, bounds.Watermark);
         return row;
     }

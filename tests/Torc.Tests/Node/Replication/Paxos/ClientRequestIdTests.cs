@@ -4,6 +4,7 @@ using Torc.Storage;
 using Torc.Tests.Commands.Indexes;
 using Torc.Tests.Node.Feeds;
 using Torc.Tests.Node.Feeds.Capture;
+using Torc.Tests.Node.Replication.Chunks;
 
 namespace Torc.Tests.Node.Replication.Paxos;
 
@@ -56,6 +57,30 @@ public sealed class ClientRequestIdTests
         (reply == ":1" || reply.StartsWith(ResultLost, StringComparison.Ordinal)).ShouldBeTrue(reply);
         Request(cluster[nodes - 1], Requests).ShouldBe($":{Requests}");
         cluster[0].Call("GET", "k").ShouldBe(value);
+    }
+
+    /// <summary>A long element makes the list a large row, for which a transaction writes a patch.</summary>
+    [Theory]
+    [InlineData(1, "MULTI; RPUSH k b; EXEC")]
+    [InlineData(1, "MULTI; RPUSH k b; INCR other; EXEC")]
+    [InlineData(1, "MULTI; DEL k; EXEC; MULTI; RPUSH k b; EXEC")]
+    [InlineData(1, "RENAME k other")]
+    [InlineData(20_000, "MULTI; RPUSH k b; EXEC")]
+    [InlineData(20_000, "MULTI; RPUSH k b; INCR other; EXEC")]
+    [InlineData(20_000, "RPOPLPUSH k other")]
+    public void An_ID_survives_a_transaction_and_a_restart_of_the_only_replica(int elementBytes, string writes)
+    {
+        var cluster = new LoopCluster(1, shards: 1, storage: Storage() with { Mode = StorageMode.Log });
+        cluster[0].CallAndWait("RPUSH", "k", new string('x', elementBytes)).ShouldBe(":1");
+        Send(cluster[0], 2, 2, "RPUSH k a");
+        foreach (string write in writes.Split("; "))
+            cluster[0].CallAndWait(write.Split(' ')).ShouldNotContain("-");
+        string length = cluster[0].CallAndWait("LLEN", "k");
+
+        cluster.Restart();
+
+        Send(cluster[0], 2, 2, "RPUSH k a");
+        cluster[0].CallAndWait("LLEN", "k").ShouldBe(length);
     }
 
     [Theory]
