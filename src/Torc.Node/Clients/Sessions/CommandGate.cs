@@ -55,7 +55,8 @@ internal static class CommandGate
         }
         if (RequestCommand.Is(spec))
         {
-            return RequestCommand.TryUnwrap(request, reply) && TryAdmit(session, request, reply, isFromScript)
+            return RequestCommand.TryUnwrap(request, isFromScript || session.MultiQueue is not null, reply)
+                && TryAdmit(session, request, reply, isFromScript)
                 && (session.View.Map is not { } map || RequestCommand.Check(request, map, reply));
         }
         request.Kind = spec.KindOf(arguments);

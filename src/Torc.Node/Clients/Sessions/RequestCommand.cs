@@ -18,6 +18,10 @@ internal static class RequestCommand
 
     private const string NotSingleKeyWriteError = "ERR TORC.REQUEST requires a command that writes exactly one key";
 
+    private const string InTransactionError =
+        "ERR TORC.REQUEST requires a command outside MULTI and scripts; to retry those safely, let a script check and "
+        + "set a marker key";
+
     /// <summary>The number of arguments before the inner command: TORC.REQUEST and the request ID.</summary>
     private const int WrapperArguments = 2;
 
@@ -40,13 +44,13 @@ internal static class RequestCommand
 
     /// <summary>
     /// Sets the request ID and strips the wrapper, leaving the inner command. Returns false with an error for a nested
-    /// TORC.REQUEST.
+    /// TORC.REQUEST, and in a transaction or script, which cannot detect a retry.
     /// </summary>
-    public static bool TryUnwrap(Request request, ByteWriter reply)
+    public static bool TryUnwrap(Request request, bool isInTransaction, ByteWriter reply)
     {
-        if (!request.RequestId.IsNone)
+        if (isInTransaction || !request.RequestId.IsNone)
         {
-            reply.Error(NotSingleKeyWriteError);
+            reply.Error(isInTransaction ? InTransactionError : NotSingleKeyWriteError);
             return false;
         }
         // Setting the low bit keeps the number from being 0, and from naming a block of ArchivedRequestIds.

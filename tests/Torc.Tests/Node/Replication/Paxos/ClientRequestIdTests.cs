@@ -103,6 +103,32 @@ public sealed class ClientRequestIdTests
         Send(cluster[1], Requests, Requests + 1);
     }
 
+    [Theory]
+    [InlineData(1, "MULTI; TORC.REQUEST 1 INCR k; EXEC")]
+    [InlineData(3, "MULTI; TORC.REQUEST 1 INCR k; EXEC")]
+    [InlineData(1, "EVAL return(redis.call('TORC.REQUEST',1,'INCR',KEYS[1])) 1 k")]
+    [InlineData(3, "EVAL return(redis.call('TORC.REQUEST',1,'INCR',KEYS[1])) 1 k")]
+    public void An_ID_in_a_transaction_or_script_is_refused_instead_of_ignored(int nodes, string commands)
+    {
+        LoopNode node = new LoopCluster(nodes)[0];
+
+        string replies = node.CallPipelined([.. commands.Split("; "), "TORC.REQUEST 2 INCR k"]);
+
+        replies.ShouldContain("-ERR TORC.REQUEST requires a command outside");
+        replies.ShouldEndWith(" :1");
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public void A_request_may_be_pipelined_between_transactions(int nodes)
+    {
+        string[] commands = ["MULTI", "INCR k", "EXEC", "TORC.REQUEST 1 INCR k"];
+
+        new LoopCluster(nodes)[0].CallPipelined([.. commands, .. commands])
+            .ShouldBe("+OK +QUEUED *1 :1 :2 +OK +QUEUED *1 :3 :2");
+    }
+
     [Fact]
     public void A_steady_load_never_fills_a_key_and_each_ID_lasts_its_minute()
     {
