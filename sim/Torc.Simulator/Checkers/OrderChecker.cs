@@ -50,7 +50,10 @@ public static class OrderChecker
         string key = operations[0].Key;
         StreamModel.InferMissingIds(operations);
         long untilMicros = options.CheckUntilMicros(operations);
-        return OrderSearch.Run(operations, untilMicros, options.StepsMax) switch
+        OrderVerdict verdict = OrderSearch.Run(operations, untilMicros, options.StepsMax);
+        if (verdict == OrderVerdict.TooHard)
+            verdict = OrderSearch.Run(operations, untilMicros, options.StepsMax, answeredFirst: true);
+        return verdict switch
         {
             OrderVerdict.Ordered => null,
             OrderVerdict.TooHard => new Violation(

@@ -65,6 +65,8 @@ internal sealed class OrderSearch
         Link();
     }
 
+    private bool TriesAnsweredFirst { get; init; }
+
     private int Head => 2 * _operations.Length;
 
     /// <summary>
@@ -73,7 +75,13 @@ internal sealed class OrderSearch
     /// <param name="operations">The operations on one key, which is initially absent.</param>
     /// <param name="untilMicros">The cutoff time.</param>
     /// <param name="stepsMax">The maximum number of events that the search may visit.</param>
-    public static OrderVerdict Run(IEnumerable<Operation> operations, long untilMicros, int stepsMax) => new OrderSearch(operations, untilMicros).Run(stepsMax);
+    /// <param name="answeredFirst">
+    /// Tries unanswered calls last, instead of in time order. That is faster if most of them never took effect, and
+    /// slower if most did. Both ways search the same orders.
+    /// </param>
+    public static OrderVerdict Run(
+        IEnumerable<Operation> operations, long untilMicros, int stepsMax, bool answeredFirst = false) =>
+        new OrderSearch(operations, untilMicros) { TriesAnsweredFirst = answeredFirst }.Run(stepsMax);
 
     public static bool IsAnswered(Operation operation, long untilMicros) =>
         operation.Outcome is OperationOutcome.Done or OperationOutcome.NotApplied && operation.CompletedMicros <= untilMicros;
@@ -85,19 +93,19 @@ internal sealed class OrderSearch
     {
         var order = new Stack<(int Operation, string? Before)>();
         string? value = null;
-        int at = _next[Head];
+        int at = CandidateAfter(Head);
         for (int step = 0; _answersLeft > 0; step++)
         {
             if (step == stepsMax)
                 return OrderVerdict.TooHard;
-            if (at >= _operations.Length)
+            if (at == Head)
             {
-                // The search has reached a reply or the sentinel, so no candidate is left. Backtrack.
+                // No candidate is left, so backtrack.
                 if (!order.TryPop(out (int Operation, string? Before) last))
                     return OrderVerdict.Impossible;
                 PutBack(last.Operation);
                 value = last.Before;
-                at = _next[last.Operation];
+                at = CandidateAfter(last.Operation);
             }
             else if (MayComeNext(at, value, out string? after))
             {
@@ -106,14 +114,35 @@ internal sealed class OrderSearch
                 // If this state was visited before, it is a dead end.
                 bool isNew = _visited.Add(new OrderSearchState([.. _taken], after));
                 value = after;
-                at = isNew ? _next[Head] : Head;
+                at = isNew ? CandidateAfter(Head) : Head;
             }
             else
             {
-                at = _next[at];
+                at = CandidateAfter(at);
             }
         }
         return OrderVerdict.Ordered;
+    }
+
+    /// <summary>Returns the next call to try. The sequence begins and ends at <see cref="Head"/>.</summary>
+    private int CandidateAfter(int entry)
+    {
+        if (!TriesAnsweredFirst)
+            return _next[entry] < _operations.Length ? _next[entry] : Head;
+        bool isAnswered = entry == Head || _isAnswered[entry];
+        int found = FindCallAfter(entry, isAnswered);
+        return found == Head && isAnswered ? FindCallAfter(Head, isAnswered: false) : found;
+    }
+
+    /// <summary>Searches up to the first reply, and returns <see cref="Head"/> if there is no such call.</summary>
+    private int FindCallAfter(int entry, bool isAnswered)
+    {
+        for (int at = _next[entry]; at < _operations.Length; at = _next[at])
+        {
+            if (_isAnswered[at] == isAnswered)
+                return at;
+        }
+        return Head;
     }
 
     private bool MayComeNext(int index, string? value, out string? after)

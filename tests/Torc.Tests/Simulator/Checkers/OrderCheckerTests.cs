@@ -195,6 +195,16 @@ public class OrderCheckerTests
     }
 
     [Fact]
+    public void Unanswered_writes_that_never_took_effect_do_not_make_a_history_too_hard()
+    {
+        for (int index = 0; index < 12; index++)
+            _history.Unknown(OperationKind.Append, 0, $"{(char)('a' + index)}");
+        _history.Append(1, 2, "z", 1);
+        _history.Get(3, 4, "z");
+        _history.Violations(new OrderOptions { StepsMax = 100 }).ShouldBeEmpty();
+    }
+
+    [Fact]
     public void A_key_that_exceeds_the_search_limit_is_reported()
     {
         for (int index = 0; index < 12; index++)

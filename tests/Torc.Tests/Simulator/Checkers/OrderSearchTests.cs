@@ -18,20 +18,24 @@ public class OrderSearchTests
         [OperationKind.Read, OperationKind.Append, OperationKind.Append, OperationKind.WriteIfAbsent,
         OperationKind.ReadAndDelete, OperationKind.Write, OperationKind.Delete];
 
-    [Fact]
-    public void Valid_histories_are_accepted_and_mutated_histories_match_the_brute_force_verdict()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Valid_histories_are_accepted_and_mutated_histories_match_the_brute_force_verdict(bool answeredFirst)
     {
         int accepted = 0, rejected = 0;
         for (ulong seed = 0; seed < Histories; seed++)
         {
             var random = new SeededRandom(seed);
             List<RecordedCall> history = Generate(random);
-            Search(history).ShouldBe(OrderVerdict.Ordered, $"seed {seed}: {string.Join('\n', history)}");
+            Search(history, answeredFirst).ShouldBe(OrderVerdict.Ordered, $"seed {seed}: {string.Join('\n', history)}");
 
             int changed = random.Below(history.Count);
             history[changed] = Mutate(history[changed], random);
             bool isPossible = CanBeOrdered(history, new HashSet<RecordedCall>(), null);
-            Search(history).ShouldBe(isPossible ? OrderVerdict.Ordered : OrderVerdict.Impossible, $"seed {seed}: {string.Join('\n', history)}");
+            Search(history, answeredFirst).ShouldBe(
+                isPossible ? OrderVerdict.Ordered : OrderVerdict.Impossible,
+                $"seed {seed}: {string.Join('\n', history)}");
             (accepted, rejected) = isPossible ? (accepted + 1, rejected) : (accepted, rejected + 1);
         }
         accepted.ShouldBeGreaterThan(Histories / 10);
@@ -125,7 +129,8 @@ public class OrderSearchTests
         return false;
     }
 
-    private static OrderVerdict Search(List<RecordedCall> history) => OrderSearch.Run(history.Select(call => call.ToOperation()), long.MaxValue, 1_000_000);
+    private static OrderVerdict Search(List<RecordedCall> history, bool answeredFirst) =>
+        OrderSearch.Run(history.Select(call => call.ToOperation()), long.MaxValue, 1_000_000, answeredFirst);
 
     private sealed record RecordedCall(int Id, int Client, OperationKind Kind, string Written, int From, int To, OperationOutcome Outcome, string? Answer)
     {
