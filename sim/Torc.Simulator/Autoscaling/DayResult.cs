@@ -8,7 +8,9 @@ namespace Torc.Simulator.Autoscaling;
 /// </summary>
 /// <param name="P99Micros">The p99 latency that clients saw. A failed request counts as infinitely slow.</param>
 /// <param name="Nodes">The number of provisioned machines, including those that were starting, leaving or down.</param>
-public sealed record DayPart(double PerSecond, long P99Micros, long Failed, double Nodes, double ForecastNodes);
+/// <param name="FirstError">The first error reply, if any. Losing the connection to a killed node is not one.</param>
+public sealed record DayPart(
+    double PerSecond, long P99Micros, long Failed, double Nodes, double ForecastNodes, string? FirstError);
 
 /// <summary>The outcome of a simulated day under the autoscaler.</summary>
 /// <param name="Sizes">The successive sizes of the cluster.</param>
@@ -35,6 +37,8 @@ public sealed record DayResult(
         {
             foreach ((int number, DayPart part) in Parts.Index().Where(part => part.Item.P99Micros > Plan.GoalMs * 1_000L))
                 yield return $"part {number}: p99 is {Ms(part.P99Micros)} ms, above the goal of {Plan.GoalMs} ms";
+            foreach ((int number, DayPart part) in Parts.Index().Where(static part => part.Item.FirstError is not null))
+                yield return $"part {number}: a request failed with {part.FirstError}";
             if (NodesFactor > NodesFactorMax)
                 yield return string.Create(CultureInfo.InvariantCulture, $"{NodesFactor:F2} times the nodes of a perfect forecast");
             if (Reversals != 1 || Sizes[^1] != Sizes[0])

@@ -14,6 +14,12 @@ public sealed class SimulatedDay
     private const long MicrosPerSecond = 1_000_000;
     private const int NodesMax = 30;
 
+    /// <summary>
+    /// How often clocks are set, as by NTP. Otherwise they would drift past the skew limit within the day, and their
+    /// nodes would refuse to coordinate writes.
+    /// </summary>
+    private const int ClockSyncSeconds = 1_024;
+
     private readonly DayPlan _plan;
     private readonly ScaledCluster _scaled;
     private readonly LoadedCluster _cluster;
@@ -52,6 +58,8 @@ public sealed class SimulatedDay
             {
                 if (Array.IndexOf(kills, second) is >= 0 and int kill)
                     Kill(second, hitsController: kill % 2 == 0);
+                if (second % ClockSyncSeconds == ClockSyncSeconds - 1)
+                    SynchronizeClocks();
                 _cluster.Run(MicrosPerSecond);
                 nodes += _cluster.Machines.InService.Count;
                 RecordState(second);
@@ -59,9 +67,15 @@ public sealed class SimulatedDay
             LoadTally tally = clients.TakeTally();
             parts.Add(new DayPart(
                 (double)tally.LatencyMicros.Count / length, tally.P99Micros, tally.Failed, nodes / length,
-                seconds.Average(second => forecast.NodesAt(second))));
+                seconds.Average(second => forecast.NodesAt(second)), tally.FirstError));
         }
         return new DayResult(_plan, parts, _sizes, _notes, clients.StopAndCheck()) { CapacityBySize = forecast.CapacityBySize };
+    }
+
+    private void SynchronizeClocks()
+    {
+        foreach (SimulatedMachine machine in _cluster.Machines.InService)
+            machine.CorrectClock();
     }
 
     private void Kill(int second, bool hitsController)

@@ -16,6 +16,9 @@ internal sealed class LoadTally
     /// <summary>Errors, lost connections, and requests that found no connection.</summary>
     public long Failed { get; set; }
 
+    /// <summary>The first error reply, or null if there was none.</summary>
+    public string? FirstError { get; set; }
+
     /// <summary>The p99 latency of all requests. A failed request counts as infinitely slow.</summary>
     public long P99Micros =>
         0.99 * (LatencyMicros.Count + Failed) / LatencyMicros.Count is <= 1 and double share
@@ -195,6 +198,7 @@ internal sealed class LoadClients
             else
             {
                 _tally.Failed++;
+                _tally.FirstError ??= reply?.Text;
             }
             ended(reply is { IsError: false });
         }

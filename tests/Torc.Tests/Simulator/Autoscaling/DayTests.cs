@@ -25,13 +25,14 @@ public sealed class DayTests(ITestOutputHelper output)
     public void A_day_that_misses_its_goals_reports_each_failure()
     {
         var day = new DayResult(
-            DayPlan.Short, [new DayPart(1, long.MaxValue, 9, Nodes: 4, ForecastNodes: 3)], [3, 4, 3, 4, 3], [],
-            ["lost"])
+            DayPlan.Short, [new DayPart(1, long.MaxValue, 9, Nodes: 4, ForecastNodes: 3, FirstError: "UNAVAILABLE")],
+            [3, 4, 3, 4, 3], [], ["lost"])
         {
             CapacityBySize = new Dictionary<int, double>()
         };
         day.Failures.ShouldBe(
             [$"part 0: p99 is inf ms, above the goal of {DayPlan.Short.GoalMs} ms",
+            "part 0: a request failed with UNAVAILABLE",
             "1.33 times the nodes of a perfect forecast",
             "the cluster did not grow once and shrink back once: 3 4 3 4 3", "lost"]);
     }
