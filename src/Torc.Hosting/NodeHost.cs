@@ -383,7 +383,11 @@ internal sealed class NodeHost : IDisposable
     private (ShardStore Store, RecoveryReport Report) OpenStore(int shard, IDisk disk, long recoveryBytesMax)
     {
         long began = Stopwatch.GetTimestamp();
-        StorageOptions options = StorageOptions(shard) with { RecoveryBytesMax = recoveryBytesMax };
+        StorageOptions options = StorageOptions(shard) with
+        {
+            RecoveryBytesMax = recoveryBytesMax,
+            HasOnlyReplica = _parts.Node.Identity.HasOnlyReplica,
+        };
         OpenOutcome outcome =
             ShardStore.Open(disk, options, HostClock.Now, out ShardStore? store, out RecoveryReport report);
         if (outcome != OpenOutcome.Opened)

@@ -60,6 +60,23 @@ public sealed record NodeIdentity(NodeInfo Self, ulong Incarnation, ClusterMap? 
 
     /// <summary>Null if the node has no Sentinel port.</summary>
     public SentinelInfo? Sentinel { get; init; }
+
+    /// <summary>
+    /// Whether the saved map makes this node the only replica of a partition. A pending move counts, because it may
+    /// have finished while the node was down.
+    /// </summary>
+    public bool HasOnlyReplica => Map is { } map && Enumerable.Range(0, map.PartitionCount)
+        .Any(partition => IsAloneIn(map.ReplicasOf(partition)) || IsAloneIn(map.MoveTargetsOf(partition)));
+
+    private bool IsAloneIn(ReadOnlySpan<ushort> replicas)
+    {
+        foreach (ushort node in replicas)
+        {
+            if (node != Self.Id && Map!.NodeOf(node)!.State != NodeState.Gone)
+                return false;
+        }
+        return replicas.Contains(Self.Id);
+    }
 }
 
 public sealed class TorcNode

@@ -28,7 +28,7 @@ public sealed class RecoveryReport
     public bool LogProvedComplete =>
         !IsNewLog && _damages.Count == 0 && (CleanStop || PreviousDurability == Durability.Always);
 
-    /// <summary>The corruption found below the durable offset. Undamaged records are still served.</summary>
+    /// <summary>The corruption in data that may have been durable. Undamaged records are still served.</summary>
     public IReadOnlyList<Damage> Damages => _damages;
 
     /// <summary>A human-readable reason why <see cref="ShardStore.Open"/> failed, or empty if it succeeded.</summary>

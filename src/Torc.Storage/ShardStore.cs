@@ -136,6 +136,15 @@ public sealed unsafe class ShardStore : IDisposable
     public static OpenOutcome Open(IDisk disk, StorageOptions options, Instant now, out ShardStore? store, out RecoveryReport report) =>
         StoreOpener.Open(disk, options, now, out store, out report);
 
+    /// <summary>Performs a read that the shard needs before it serves.</summary>
+    /// <exception cref="UnreadableLogException">The read failed, and no other node has the data.</exception>
+    public void ReadAtStartup(ColdRead read, IDisk disk)
+    {
+        read.Run(disk);
+        if (read.HasIoError && read.FirstDamage() is { } damage)
+            UnreadableLogException.ThrowIfOnlyReplica(_options, damage.File);
+    }
+
     /// <summary>Finds a record. If this returns a cold read, run it and pass it to the next call.</summary>
     [MethodImpl(MethodImplOptions.NoInlining)] // a caller would spend its whole inlining budget on it
     public FindOutcome Find(scoped in RecordKey key, ColdRead? completedRead, out RecordView view, out ColdRead? cold)

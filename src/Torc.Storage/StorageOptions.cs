@@ -63,6 +63,12 @@ public sealed record StorageOptions
     /// </summary>
     public long RecoveryBytesMax { get; init; } = 4L << 30;
 
+    /// <summary>
+    /// Whether the log may hold data that no other node has. Recovery then throws
+    /// <see cref="UnreadableLogException"/> instead of skipping records that it cannot read.
+    /// </summary>
+    public bool HasOnlyReplica { get; init; }
+
     public Durability Durability { get; init; } = Durability.Always;
 
     public StorageMode Mode { get; init; } = StorageMode.Log;

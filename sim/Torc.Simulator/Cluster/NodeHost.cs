@@ -216,6 +216,11 @@ internal sealed class NodeHost
             work();
             return true;
         }
+        catch (UnreadableLogException)
+        {
+            _machine.Start(); // the process ends before it serves, and a supervisor starts it again
+            return false;
+        }
         catch (DiskFailedException)
         {
             _machine.StopOnDiskFailure();
@@ -467,7 +472,8 @@ internal sealed class NodeHost
 
     private bool TryOpenShard(int index, CrashableDisk disk)
     {
-        StorageOptions options = _context.Settings.Storage with { ShardIndex = index };
+        StorageOptions options =
+            _context.Settings.Storage with { ShardIndex = index, HasOnlyReplica = Node.Identity.HasOnlyReplica };
         disk.IsCached = () => !_pages.Chance(_context.Settings.Paging.MissChance);
         ShardStore? store = null;
         RecoveryReport? report = null;
@@ -485,8 +491,13 @@ internal sealed class NodeHost
             ForgottenWatermarks.Run(store!, disk, Node.PartitionCount);
         if (_context.Defect is Defect.PromiseNotLogged or Defect.TimestampReused)
             ForgottenWatermarks.ForgetPromises(store!, disk);
-        var shard = new ShardHost(
-            this, Node.OpenShard(index, store!, report!, disk, options), disk, DurabilityGate.ModeFor(options), DefectOfGate);
+        Shard? opened = null;
+        if (!RunOnDisk(() => opened = Node.OpenShard(index, store!, report!, disk, options)))
+        {
+            store!.Dispose();
+            return false;
+        }
+        var shard = new ShardHost(this, opened!, disk, DurabilityGate.ModeFor(options), DefectOfGate);
         shard.Shard.Eviction.BytesMax = _context.Settings.Cache.ShardBytes;
         _shards.Add(shard);
         Outbox outbox = RentOutbox();

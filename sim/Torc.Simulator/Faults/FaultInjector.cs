@@ -186,8 +186,7 @@ internal sealed class FaultInjector(
                 Undo(fault, machine.Start);
                 break;
             case FaultKind.ReadFailure:
-                // With a single replica, fail only one read, because a record is lost if all retries fail too.
-                disk.FailNextReads(settings.ReplicationFactor > 1 ? 1 + random.Below(FailingReadsMax) : 1, random.Below(5));
+                disk.FailNextReads(1 + random.Below(FailingReadsMax), random.Below(5));
                 break;
             case FaultKind.SlowDisk:
                 machine.ExtraDiskMicros = random.Between(10_000, SlowDiskMicrosMax);

@@ -13,10 +13,11 @@ public enum DiskOutcome
 }
 
 /// <summary>
-/// A sync or write failed for a reason other than a full disk. The state of the disk is unknown, so the node stops. A
-/// failed sync is never retried, because the kernel drops the dirty pages that it could not write.
+/// A sync or write failed for a reason other than a full disk, or recovery could not read data that it needs. The state
+/// of the disk is unknown, so the node stops. A failed sync is never retried, because the kernel drops the dirty pages
+/// that it could not write.
 /// </summary>
-public sealed class DiskFailedException : Exception
+public class DiskFailedException : Exception
 {
     public DiskFailedException(string message)
         : base(message)

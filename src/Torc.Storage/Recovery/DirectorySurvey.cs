@@ -32,14 +32,14 @@ internal sealed class DirectorySurvey
     {
         survey = new DirectorySurvey();
         foreach (DiskFileInfo file in disk.List())
-            survey.AddFile(disk, file);
-        OpenOutcome outcome = survey.Validate(options.ShardIndex, out error);
+            survey.AddFile(disk, file, options);
+        OpenOutcome outcome = survey.Validate(disk, options.ShardIndex, out error);
         if (outcome != OpenOutcome.Opened)
             survey.Close();
         return outcome;
     }
 
-    private void AddFile(IDisk disk, DiskFileInfo file)
+    private void AddFile(IDisk disk, DiskFileInfo file, StorageOptions options)
     {
         FileRole role = FileNames.Parse(file.Name, out long number);
         switch (role)
@@ -56,6 +56,8 @@ internal sealed class DirectorySurvey
                 header.Clear();
                 int length = (int)Math.Min(header.Length, file.Length);
                 bool isRead = length == 0 || segment.File.Read(0, header[..length]) == DiskOutcome.Done;
+                if (!isRead)
+                    UnreadableLogException.ThrowIfOnlyReplica(options, file.Name);
                 SegmentHeader decoded = default;
                 segment.HeaderState = isRead ? SegmentHeader.Read(header, out decoded) : SegmentHeaderState.Bad;
                 segment.Header = decoded;
@@ -81,7 +83,7 @@ internal sealed class DirectorySurvey
         return first.File.Read(0, start) == DiskOutcome.Done && !start.AsSpan(SegmentHeader.Bytes).ContainsAnyExcept((byte)0);
     }
 
-    private OpenOutcome Validate(int shardIndex, out string error)
+    private OpenOutcome Validate(IDisk disk, int shardIndex, out string error)
     {
         bool sawBad = false;
         foreach (FoundSegment segment in Segments)
@@ -112,8 +114,14 @@ internal sealed class DirectorySurvey
                     break;
             }
         }
+        // Zeroed headers look like a new log, but a new log has no durable offset yet.
+        bool areHeadersZeroed = AnyHeader == null && !sawBad && Segments.Count > 0
+            && DurableOffsetFile.TryRead(disk, out _, out _);
+        if (areHeadersZeroed)
+            DamagedHeader = Segments[0].Name;
         bool hasNoLogFiles = Segments.Count == 0 && Hints.Count == 0 && Spares.Count == 0;
-        if ((AnyHeader == null && sawBad && !IsTornFirstSegment()) || (hasNoLogFiles && UnknownFile != null))
+        if (areHeadersZeroed || (AnyHeader == null && sawBad && !IsTornFirstSegment())
+            || (hasNoLogFiles && UnknownFile != null))
         {
             if (DamagedHeader != null)
             {

@@ -18,7 +18,7 @@ internal readonly record struct EditedKey(ulong Hash, long Put, long LastEdit);
 /// converted to an <see cref="ILargeRow"/> immediately, because each edit would otherwise copy the entire row.
 /// </summary>
 internal sealed class EditReplay(
-    SegmentTable segments, PartitionTable partitions, EditedRows edited, ILargeRowFactory? largeFactory, ulong logId,
+    SegmentTable segments, PartitionTable partitions, EditedRows edited, StorageOptions options, ulong logId,
     RecoveryReport report) : IDisposable
 {
     // Rows by the address of their put until it is read, and then by the end offset of their latest record.
@@ -69,7 +69,7 @@ internal sealed class EditReplay(
                 if (!_byPut.Remove(address, out Row? put))
                     continue;
                 put.Begin(walker.Header, RecordCodec.Key(walker.Record), payload, end);
-                put.ConvertIfLarge(largeFactory, walker.Header.Version);
+                put.ConvertIfLarge(options.LargeRows, walker.Header.Version);
                 _byEnd[end] = put;
             }
             else if (payload.Length >= EditCodec.HeaderBytes && _byEnd.Remove(EditCodec.BaseEnd(payload), out Row? row))
@@ -77,6 +77,8 @@ internal sealed class EditReplay(
                 Edit(row, payload, walker.Header, address, end);
             }
         }
+        if (walker.HasReadError)
+            UnreadableLogException.ThrowIfOnlyReplica(options, FileNames.Segment(segment.Sequence));
     }
 
     private void Edit(Row row, ReadOnlySpan<byte> edit, in RecordHeader header, long address, long end)
@@ -89,7 +91,7 @@ internal sealed class EditReplay(
                 return;
             }
             (row.Bytes, _next) = (_next, row.Bytes);
-            row.ConvertIfLarge(largeFactory, header.Version);
+            row.ConvertIfLarge(options.LargeRows, header.Version);
         }
         (row.Header, row.LastEdit, row.End) = (header, address, end);
         _byEnd[end] = row;

@@ -59,6 +59,9 @@ internal sealed class FoundSegment(string name, long sequence, IDiskFile file)
 
     public bool IsDamaged { get; set; }
 
+    /// <summary>Whether the scan could not read a sector.</summary>
+    public bool HasReadError { get; set; }
+
     public void ReleaseIndex()
     {
         Index?.Dispose();

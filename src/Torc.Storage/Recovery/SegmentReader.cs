@@ -42,7 +42,8 @@ internal sealed class SegmentReader(
 
     private void Read(FoundSegment segment)
     {
-        if (segment.HeaderState == SegmentHeaderState.Empty || segment.IsMisnamed)
+        // A segment with a zeroed header is scanned too, because rescue tools write zeros for a bad sector.
+        if (segment.IsMisnamed)
             return;
         if (segment.HasValidHeader && TryHint(segment))
             return;
@@ -112,6 +113,7 @@ internal sealed class SegmentReader(
             if (walker.Header.Kind == RecordKind.CleanStop) // written only after all earlier data was synced
                 NoteDurable((segment.Sequence * segmentBytes) + walker.End);
         }
+        segment.HasReadError |= walker.HasReadError;
         segment.Index = builder.Build(logId, segment.Sequence, segmentBytes, segment.End);
         NoteDurable(segment.Index.KnownDurableOffset);
     }

@@ -55,6 +55,8 @@ internal static class StoreOpener
         var reader = new SegmentReader(
             disk, logId, options.SegmentBytes, savedDurableOffset, options.RecoveryBytesMax / 2, report);
         reader.ReadAll(survey);
+        if (survey.Segments.Find(static segment => segment.HasReadError) is { } unreadable)
+            UnreadableLogException.ThrowIfOnlyReplica(options, unreadable.Name);
         var cut = new TailCut(options.SegmentBytes, reader.KnownDurableOffset, savedDurableOffset, report);
         cut.Classify(survey.Segments);
         List<long> missing = MissingSegments(disk, logId, survey, report);
@@ -212,7 +214,7 @@ internal static class StoreOpener
                 replay.Add(segment, () => reload.Read(found));
         }
         replay.Run();
-        using var edits = new EditReplay(segments, partitions, edited, options.LargeRows, logId, report);
+        using var edits = new EditReplay(segments, partitions, edited, options, logId, report);
         edits.Run(replay.Edited);
     }
 

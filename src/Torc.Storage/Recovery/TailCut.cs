@@ -7,7 +7,8 @@ namespace Torc.Storage.Recovery;
 /// Distinguishes a torn log tail from corruption during recovery. Invalid bytes at or above the highest known durable
 /// offset were never acknowledged, so the log is truncated there and everything after them is dropped. Invalid bytes
 /// below that offset are reported as damage, and the remaining records are served. A segment that ends earlier than it
-/// is known to have ended is also damaged.
+/// is known to have ended is also damaged. A sector that cannot be read may hold acknowledged writes, so the log is
+/// never truncated in or before its segment.
 /// A run is one lifetime of the process, and a hint file is the stored index of a segment.
 /// </summary>
 internal sealed class TailCut(int segmentBytes, long knownDurableOffset, long savedDurableOffset, RecoveryReport report)
@@ -31,6 +32,7 @@ internal sealed class TailCut(int segmentBytes, long knownDurableOffset, long sa
     public void Classify(IReadOnlyList<FoundSegment> segments)
     {
         bool isCut = false;
+        long lastUnreadable = segments.LastOrDefault(static segment => segment.HasReadError)?.Sequence ?? -1;
         foreach (FoundSegment segment in segments)
         {
             long baseOffset = segment.Sequence * segmentBytes;
@@ -41,7 +43,7 @@ internal sealed class TailCut(int segmentBytes, long knownDurableOffset, long sa
                 continue;
             }
             CheckHeader(segment, baseOffset);
-            isCut = CheckRecords(segment, baseOffset);
+            isCut = CheckRecords(segment, baseOffset, mayCut: segment.Sequence > lastUnreadable);
             CheckEnd(segment, baseOffset, segments);
             if (segment.End == SegmentHeader.Bytes && !segment.IsDamaged)
                 Dropped.Insert(0, segment);
@@ -72,11 +74,11 @@ internal sealed class TailCut(int segmentBytes, long knownDurableOffset, long sa
     /// <summary>
     /// Handles a segment's invalid byte ranges. Returns true if the log is truncated in this segment.
     /// </summary>
-    private bool CheckRecords(FoundSegment segment, long baseOffset)
+    private bool CheckRecords(FoundSegment segment, long baseOffset, bool mayCut)
     {
         foreach (BadRange bad in segment.BadRanges)
         {
-            if (baseOffset + bad.From >= knownDurableOffset)
+            if (mayCut && baseOffset + bad.From >= knownDurableOffset)
             {
                 report.TornBytes += Math.Max(0, segment.End - bad.From);
                 segment.End = Math.Min(segment.End, bad.From);
@@ -85,7 +87,7 @@ internal sealed class TailCut(int segmentBytes, long knownDurableOffset, long sa
             }
             Report(segment, bad.From, $"{bad.To - bad.From} bytes are not a valid record");
         }
-        return !segment.IsRead && baseOffset + SegmentHeader.Bytes > knownDurableOffset;
+        return mayCut && !segment.IsRead && baseOffset + SegmentHeader.Bytes > knownDurableOffset;
     }
 
     /// <summary>

@@ -30,6 +30,9 @@ internal sealed class FileWalker(
 
     public RecordHeader Header { get; private set; }
 
+    /// <summary>Whether a sector could not be read, so that bad bytes may be intact on disk.</summary>
+    public bool HasReadError { get; private set; }
+
     /// <summary>Valid from a step that found a record until the next step.</summary>
     public ReadOnlySpan<byte> Record => _window.Span[(Offset - _windowStart)..(End - _windowStart)];
 
@@ -120,7 +123,8 @@ internal sealed class FileWalker(
                 window.Slice(offset - _windowStart, keptBytes).CopyTo(window);
             _windowStart = offset;
             _windowEnd = (int)Math.Min(length, (long)offset + window.Length);
-            SegmentFile.ReadLeniently(file, window[keptBytes..(_windowEnd - offset)], offset + keptBytes);
+            Span<byte> unread = window[keptBytes..(_windowEnd - offset)];
+            HasReadError |= !SegmentFile.ReadLeniently(file, unread, offset + keptBytes);
         }
         return window.Slice(offset - _windowStart, count);
     }

@@ -48,20 +48,25 @@ internal static class SegmentFile
 
     /// <summary>
     /// Fills the span from an offset as far as the file can be read. Sectors that cannot be read become 0xFF, which no
-    /// checksum accepts.
+    /// checksum accepts. Returns false if there were any.
     /// </summary>
-    public static void ReadLeniently(IDiskFile file, Span<byte> into, int offset = 0)
+    public static bool ReadLeniently(IDiskFile file, Span<byte> into, int offset = 0)
     {
         const int SectorBytes = 4096;
         if (file.Read(offset, into) == DiskOutcome.Done)
-            return;
+            return true;
+        bool isComplete = true;
         while (!into.IsEmpty)
         {
             Span<byte> sector = into[..Math.Min(SectorBytes - (offset % SectorBytes), into.Length)];
             if (file.Read(offset, sector) != DiskOutcome.Done)
+            {
                 sector.Fill(0xFF);
+                isComplete = false;
+            }
             into = into[sector.Length..];
             offset += sector.Length;
         }
+        return isComplete;
     }
 }

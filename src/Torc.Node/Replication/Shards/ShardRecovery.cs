@@ -62,7 +62,7 @@ internal static class ShardRecovery
         FindOutcome outcome = store.Find(key, null, out record, out ColdRead? cold);
         while (outcome == FindOutcome.Cold) // the record is only on disk
         {
-            cold!.Run(disk);
+            store.ReadAtStartup(cold!, disk);
             finished = cold;
             outcome = store.Find(key, cold, out record, out cold);
         }

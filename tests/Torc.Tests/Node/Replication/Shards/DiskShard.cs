@@ -40,7 +40,7 @@ internal sealed class DiskShard
 
     public CrashableDisk Disk { get; } = new();
 
-    public ShardStore OpenStore() => OpenStore(out _);
+    public ShardStore OpenStore() => OpenStore(_options, out _);
 
     /// <summary>Writes all appended records to the disk, and disposes the store.</summary>
     /// <param name="store">The shard's store.</param>
@@ -75,9 +75,10 @@ internal sealed class DiskShard
             RespLimits.Default, new TestHost(), CommandFamilies.CreateTable());
         if (map is not null)
             node.Control.Start(Now, new Outbox());
-        ShardStore store = OpenStore(out RecoveryReport report);
+        StorageOptions options = _options with { HasOnlyReplica = node.Identity.HasOnlyReplica };
+        ShardStore store = OpenStore(options, out RecoveryReport report);
         beforeShardOpens?.Invoke();
-        Shard shard = node.OpenShard(0, store, report, Disk, _options);
+        Shard shard = node.OpenShard(0, store, report, Disk, options);
         var outbox = new Outbox();
         shard.BeginTurn(Now, outbox);
         if (map is not null)
@@ -86,9 +87,9 @@ internal sealed class DiskShard
         return (shard, outbox);
     }
 
-    private ShardStore OpenStore(out RecoveryReport report)
+    private ShardStore OpenStore(StorageOptions options, out RecoveryReport report)
     {
-        ShardStore.Open(Disk, _options, Now, out ShardStore? store, out report).ShouldBe(OpenOutcome.Opened);
+        ShardStore.Open(Disk, options, Now, out ShardStore? store, out report).ShouldBe(OpenOutcome.Opened);
         return store!;
     }
 }

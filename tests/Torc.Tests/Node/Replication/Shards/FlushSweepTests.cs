@@ -61,6 +61,14 @@ public sealed class FlushSweepTests
         shard.Store.Dispose();
     }
 
+    [Fact]
+    public void The_only_replica_does_not_start_while_its_watermark_is_unreadable()
+    {
+        Fill();
+        Should.Throw<UnreadableLogException>(() =>
+            _onDisk.Open(nodes: 1, beforeShardOpens: () => _onDisk.Disk.FailNextReads(int.MaxValue)));
+    }
+
     /// <summary>
     /// An APPEND raced with the flush, so its result is newer than the watermark, but the value that it extended is
     /// older. Other replicas have merged the row with the watermark, and treat it as deleted.
