@@ -368,11 +368,21 @@ public sealed class SimulationRun
         history.Operations.Select(operation => operation.Key).Distinct(StringComparer.Ordinal).Order(StringComparer.Ordinal)
             .GroupBy(Operation.KeyspaceOf).All(keys => ReadKeyspace(history, keys));
 
+    /// <summary>
+    /// Uses several connections, because a value in hundreds of tiny chunks takes seconds to load from a slow disk,
+    /// and holds up the keys behind it.
+    /// </summary>
     private bool ReadKeyspace(History history, IGrouping<int, string> keys)
     {
-        var reader = new VerifyingReader(_queue, _network, history, [.. _machines.Members.Select(machine => machine.Id)], keys.Key, ReportBadReply);
-        reader.Start(keys);
-        return Converge("not every key could be read at level ALL", () => reader.IsDone);
+        const int Connections = 4;
+        int[] members = [.. _machines.Members.Select(static machine => machine.Id)];
+        var readers = new VerifyingReader[Connections];
+        for (int reader = 0; reader < Connections; reader++)
+        {
+            readers[reader] = new VerifyingReader(_queue, _network, history, members, keys.Key, ReportBadReply);
+            readers[reader].Start(keys.Where((_, index) => index % Connections == reader));
+        }
+        return Converge("not every key could be read at level ALL", () => readers.All(static reader => reader.IsDone));
     }
 
     private IEnumerable<Violation> Disagreements()
