@@ -19,27 +19,38 @@ public sealed class HintKillTests(ITestOutputHelper output)
     /// <summary>Detection is fast, because a killed process's connections close immediately.</summary>
     private static readonly TimeSpan DetectionTime = TimeSpan.FromSeconds(1);
 
+    /// <summary>
+    /// With the order "bulk", the workers' mixed pipelines commit as transactions. If a majority of replicas dies
+    /// during such a commit, its keys stay locked, so in that case the load starts after the kills.
+    /// </summary>
     [SystemTheory]
-    [InlineData(3, 1)]
-    [InlineData(5, 2)]
-    public void Writes_continue_without_errors_and_restarted_nodes_catch_up(int nodes, int kills)
+    [InlineData(3, 1, "bulk", true)]
+    [InlineData(5, 2, "key", true)]
+    [InlineData(5, 2, "bulk", false)]
+    public void Writes_continue_without_errors_and_restarted_nodes_catch_up(
+        int nodes, int kills, string order, bool killsUnderLoad)
     {
         int seed = Environment.TickCount;
         using TorcCluster cluster = TorcCluster.Start(nodes);
         TorcNode[] lost = cluster.Nodes[^kills..], survivors = cluster.Nodes[..^kills];
         var totals = new LoadTotals();
         LoadWorker[] workers = [.. Enumerable.Range(0, WorkersPerNode * survivors.Length)
-            .Select(number => new LoadWorker(number, survivors[number % survivors.Length], totals, seed))];
+            .Select(number => new LoadWorker(number, survivors[number % survivors.Length], totals, seed)
+            {
+                PipelineOrder = order,
+            })];
         (long Refused, long Unknown) atLoss;
         long hintBytes;
+        if (!killsUnderLoad)
+            KillAndAwaitDetection(lost);
         foreach (LoadWorker worker in workers)
             worker.Start();
         try
         {
             totals.WaitForMore(WritesBefore, LoadTimeout);
-            Parallel.ForEach(lost, static node => node.Kill());
-            Thread.Sleep(DetectionTime);
-            atLoss = (totals.Refused, totals.Unknown);
+            if (killsUnderLoad)
+                KillAndAwaitDetection(lost);
+            atLoss = killsUnderLoad ? (totals.Refused, totals.Unknown) : (0, 0);
             totals.WaitForMore(WritesDuringOutage, LoadTimeout);
             (totals.Refused, totals.Unknown).ShouldBe(atLoss, $"seed {seed}: errors while {kills} of {nodes} nodes were down");
             hintBytes = survivors.Sum(HintBytes);
@@ -65,6 +76,12 @@ public sealed class HintKillTests(ITestOutputHelper output)
         Figures.Report(output, $"kill of {kills} of {nodes} nodes, seed {seed}: "
             + $"{totals.Acknowledged} writes acknowledged, at the kill {atLoss.Refused} refused and "
             + $"{atLoss.Unknown} unknown, afterwards none; {hintBytes} bytes of hints were kept, and delivered");
+    }
+
+    private static void KillAndAwaitDetection(TorcNode[] nodes)
+    {
+        Parallel.ForEach(nodes, static node => node.Kill());
+        Thread.Sleep(DetectionTime);
     }
 
     /// <summary>Returns the size of the hints that a node stores for hinted handoff, according to INFO.</summary>

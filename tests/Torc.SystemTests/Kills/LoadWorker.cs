@@ -48,6 +48,9 @@ internal sealed class LoadWorker
     /// <summary>The pause between batches.</summary>
     internal int BatchPauseMs { get; init; }
 
+    /// <summary>The connection's pipeline order, or null for the default.</summary>
+    internal string? PipelineOrder { get; init; }
+
     internal int Keys { get; private set; }
 
     internal void Start() => _thread.Start();
@@ -104,7 +107,11 @@ internal sealed class LoadWorker
     {
         RespClient client = _node.Connect();
         if (!RespClient.IsError(client.Call("EXISTS", _name)))
+        {
+            if (PipelineOrder is not null)
+                client.Text("TORC.CONSISTENCY", "PIPELINE-ORDER", PipelineOrder).ShouldBe("OK");
             return client;
+        }
         client.Dispose();
         throw new IOException("not ready");
     }
