@@ -302,11 +302,19 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
             base.OnReady(row, stamp);
         else if (Shard.BlockedClients.IsCancelled(DbKeyHash, HoldId))
             GiveUp();
-        else if (_awaited.IsMetBy(row, row.IsLive(Shard.Now.WallMs)))
+        else if (_awaited.IsMetBy(row, row.IsLive(Shard.Now.WallMs)) && !WouldOvertake())
             Grant(row, stamp);
         else
             Wait();
     }
+
+    /// <summary>
+    /// Whether data arrived during this blocked client's read, and woke a client that has waited longer. That client
+    /// wakes the next one when it is done. A stream's reader might not, because the entries may be old to it.
+    /// </summary>
+    private bool WouldOvertake() => AwaitedKind is not (RowKind.None or RowKind.Stream)
+        && Shard.KeyGate.WaitersOf(DbKeyHash).First?.Value is HoldOperation { WasWoken: true } woken
+        && woken.AwaitedKind == AwaitedKind && woken.CameBefore(this);
 
     private void Grant(in RowView row, Version stamp)
     {

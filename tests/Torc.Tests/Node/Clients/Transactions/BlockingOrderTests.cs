@@ -1,0 +1,48 @@
+using Torc.Core.Rows;
+using Torc.Node;
+using Torc.Node.Replication.Rows;
+using Torc.Storage;
+
+namespace Torc.Tests.Node.Clients.Transactions;
+
+public sealed class BlockingOrderTests
+{
+    [Fact]
+    public void A_client_that_starts_to_wait_during_a_push_does_not_overtake_a_blocked_client()
+    {
+        var cluster = new LoopCluster(3, shards: 1);
+        LoopNode[] replicas = Array.ConvertAll(cluster[0].ReplicasOf("q"), node => cluster[node]);
+        LoopNode coordinator = replicas[0], first = replicas[1], later = replicas[2];
+        first.Call("BLPOP", "q", "0").ShouldBeEmpty();
+        cluster.Elapse(50);
+        later.Send("BLPOP", "q", "0");
+        for (int hop = 0; !later.Session.IsWaitingWithNoRepliesDue; hop++)
+        {
+            hop.ShouldBeLessThan(10);
+            cluster.Hop();
+        }
+
+        cluster.Deliver(later.Index, coordinator.Index).ShouldBeTrue(); // starts the later client's quorum read
+        StoreList(replicas, cluster.WallMs + 1);
+        cluster.Elapse(1_000);
+
+        first.TakeOutput().ShouldBe("*2 $1 q $1 a");
+        later.TakeOutput().ShouldBe("*2 $1 q $1 b");
+    }
+
+    /// <summary>Stores the list [a, b] on the replicas, as a write of another coordinator would.</summary>
+    private static void StoreList(LoopNode[] replicas, long wallMs)
+    {
+        LoopNode source = new LoopCluster(1, shards: 1) { WallMs = wallMs }[0];
+        source.Call("RPUSH", "q", "a", "b").ShouldBe(":2");
+        foreach (LoopNode replica in replicas)
+        {
+            replica.ShardTurn(0, shard =>
+            {
+                var key = new RecordKey(0, (ushort)replica.PartitionOf("q"), "q"u8);
+                source.Node.Shards[0].Rows.Read(key, null, new Outbox(), out RowView row, out _);
+                shard.Apply(key, row, null).Outcome.ShouldBe(ApplyOutcome.Applied);
+            });
+        }
+    }
+}
