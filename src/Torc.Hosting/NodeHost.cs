@@ -400,7 +400,8 @@ internal sealed class NodeHost : IDisposable
 
     private static string AdviceFor(OpenOutcome outcome) => outcome == OpenOutcome.Unreadable
         ? "Restart the node. If that does not help, start it with an empty --data directory, on another disk if this "
-            + "one has failed, and it will fetch its data from the other replicas."
+            + "one has failed, and it will fetch its data from the other replicas. If there are none, keep this "
+            + "directory and restore a backup."
         : "Use another --data directory, or the Torc version that created this one.";
 
     private void ReserveDiskSpace()

@@ -29,6 +29,12 @@ public sealed class NodeIdentityTests
         HasOnlyReplica(ChangeSteps.Begin(map, [.. Enumerable.Range(0, map.PartitionCount)])).ShouldBe(expected);
     }
 
+    [Fact]
+    public void A_replica_on_a_node_that_is_permanently_lost_does_not_count()
+    {
+        HasOnlyReplica(ChangePlanner.Plan(MapWith(2), new ChangeRequest.Remove([1])).FirstMap!).ShouldBeTrue();
+    }
+
     private static ClusterMap MapWith(int replicas) =>
         Planner.Create(Nodes, 16, replicas, SampleCluster.Keyspaces, out _);
 

@@ -47,6 +47,17 @@ internal sealed class ChunkCall : Operation
         .OrderBy(node => owner.Shard.View.PeerOf(node)!.Distance),
     ];
 
+    /// <summary>Requests a chunk from all replicas that the task may wait for, and ignores their replies.</summary>
+    public static IEnumerable<PendingIoWait> AskEveryPeer(
+        PendingIo task, IChunkStore store, ChunkId chunk, ChunkFlags flags = ChunkFlags.None)
+    {
+        ChunkCall[] calls = [.. OtherLiveReplicasOf(store.Owner).Where(task.MayWaitFor)
+            .TakeWhile(_ => !task.Shard.Operations.IsFull)
+            .Select(peer => new ChunkCall(task, peer, store, chunk, flags: flags))];
+        while (Array.Exists(calls, static call => !call.IsOver))
+            yield return PendingIoWait.ForPeers;
+    }
+
     public override void OnForwardReply(ushort from, in ForwardReply reply)
     {
         if (from != _node)

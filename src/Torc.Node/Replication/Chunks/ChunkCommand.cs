@@ -26,6 +26,12 @@ internal enum ChunkFlags : byte
     /// <see cref="ChunkCommand.StillStaging"/> until they have finished, and then an empty string.
     /// </summary>
     Roots = 4,
+
+    /// <summary>
+    /// With <see cref="TreeNode"/>: the sender has repeatedly failed to fetch the key's trees, and has found this tree
+    /// node on no replica. A receiver that lacks it checks whether its own row needs it.
+    /// </summary>
+    Lost = 8,
 }
 
 /// <summary>

@@ -28,6 +28,12 @@ internal sealed class ChunkFetch(ChunkOwner owner, ChunkId[] chunks, TreeRoots? 
     private const int RefusalMs = 200;
 
     /// <summary>
+    /// The number of failed fetches of a key's trees after which the missing node is reported to the other replicas. A
+    /// report can take one of them out of sync, so a catch-up first gets time to copy the row from an intact replica.
+    /// </summary>
+    private const int FailuresPerReport = 8;
+
+    /// <summary>
     /// The limit on the total size of the writes that wait for this fetch. Further writes are refused, and the replica
     /// fetches the data that they added later.
     /// </summary>
@@ -92,8 +98,10 @@ internal sealed class ChunkFetch(ChunkOwner owner, ChunkId[] chunks, TreeRoots? 
         // Skip the subtrees that the current row has, or that were staged (fetched ahead of the write).
         foreach (PendingIoWait wait in trees is null ? [] : fetch.Run(trees, current, owner.Trees.Staged))
             yield return wait;
-        if (fetch.Missing is not null)
+        if (fetch.Missing is { } node)
         {
+            foreach (PendingIoWait wait in ReportIfLost(node))
+                yield return wait;
             Refuse(null, trees);
             // Keep the tree nodes that did arrive, so that the next attempt need not fetch them again.
             owner.Trees.InUseUntilMicros = Shard.Deadline(ChunkSweep.UnusedGraceMs(Shard));
@@ -102,13 +110,21 @@ internal sealed class ChunkFetch(ChunkOwner owner, ChunkId[] chunks, TreeRoots? 
             yield break;
         }
         if (trees is not null)
+        {
             owner.Trees.AddLease(trees, ChunkSweep.UnusedGraceMs(Shard)); // not deleted before the row is written
+            owner.Trees.FailedFetches = 0;
+        }
         Array.ForEach([.. chunks.Where(owner.Chunks.ContainsKey)], owner.Retain);
         _hasAll = true;
         owner.OnChunksLoaded();
         // End only when the waiting writes resume, so that no later message overtakes them.
         yield return PendingIoWait.NextTickOrLogWrite;
     }
+
+    private IEnumerable<PendingIoWait> ReportIfLost(ChunkId node) =>
+        !IsLocalOnly && ++owner.Trees.FailedFetches % FailuresPerReport == 0
+            ? ChunkCall.AskEveryPeer(this, owner.Trees, node, ChunkFlags.Lost)
+            : [];
 
     private bool IsInOtherSite(ushort peer) => IsActiveActive && Shard.IsRemote(Shard.View.Map!, peer);
 

@@ -89,16 +89,19 @@ internal sealed class ChunkSweep(ShardForChunks shard, bool discovers) : Pending
     private bool TryMark(ChunkOwner owner, out ColdRead? cold)
     {
         FindOutcome found = Shard.Store.Find(owner.Key, CompletedRead, out RecordView record, out cold);
-        // Skip the key while new chunks are being stored, or a transaction of the legacy commit protocol is pending on
-        // it (BlocksPromise), because its next row may need chunks that the current row does not.
-        if (found is FindOutcome.Cold or FindOutcome.Damaged || owner.IsStoringNewChunks
-            || Shard.LegacyBatches.BlocksPromise(Promises.DbKeyHashOf(owner.Key), RequestId.None))
+        if (found is FindOutcome.Cold or FindOutcome.Damaged || owner.IsStoringNewChunks)
             return false;
-        if (Shard.Locks.HolderOf(Promises.DbKeyHashOf(owner.Key)) is not null)
-            return false; // a transaction may be about to write a row with these chunks
         LocalRows.TryDecode(record, out RowView view);
         var row = view.Large as LargeRow;
         HashSet<ChunkId> used = [.. row?.Journal?.AllChunks ?? []];
+        bool hasAllChunks = used.All(owner.Chunks.ContainsKey), isUnchanged = view.MaxVersion == owner.SeenVersion;
+        if (IsInTransaction(owner))
+        {
+            // The repair cannot wait, because the transaction may need replicas that must first copy this row.
+            if (row is not null && (!hasAllChunks || owner.IsDamaged))
+                Shard.Chunks.Checkpoint(owner, row);
+            return false;
+        }
         // When space is short, chunks that no row has referred to yet get only the short grace period, because they may
         // be left over from a refused upload.
         bool isOutOfSpace = Shard.Chunks.SpaceError is not null;
@@ -107,7 +110,6 @@ internal sealed class ChunkSweep(ShardForChunks shard, bool discovers) : Pending
         foreach ((ChunkId chunk, long until) in owner.Chunks)
             owner.Chunks[chunk] = used.Contains(chunk) ? ChunkOwner.InUse
                 : until == ChunkOwner.InUse || isOutOfSpace ? Math.Min(until, Shard.Deadline(graceMs)) : until;
-        bool hasAllChunks = used.All(owner.Chunks.ContainsKey), isUnchanged = view.MaxVersion == owner.SeenVersion;
         // Whether FLUSHDB or FLUSHALL has deleted the row.
         bool isFlushed = !view.IsAbsent && view.MaxVersion <= Shard.FlushWatermarkOf(owner.Key.Keyspace, owner.Key.Partition);
         if (row is null)
@@ -121,4 +123,12 @@ internal sealed class ChunkSweep(ShardForChunks shard, bool discovers) : Pending
             Shard.Chunks.Checkpoint(owner, row);
         return true;
     }
+
+    /// <summary>
+    /// Whether a transaction of either commit protocol is pending on the key. Its row may need chunks that the current
+    /// row does not.
+    /// </summary>
+    private bool IsInTransaction(ChunkOwner owner) =>
+        Shard.LegacyBatches.BlocksPromise(Promises.DbKeyHashOf(owner.Key), RequestId.None)
+        || Shard.Locks.HolderOf(Promises.DbKeyHashOf(owner.Key)) is not null;
 }

@@ -53,6 +53,9 @@ internal sealed class OwnedTrees(ChunkOwner owner) : IChunkStore
     /// </summary>
     public long NextPagingMicros { get; set; }
 
+    /// <summary>The number of consecutive fetches of an incoming row's trees that lacked a node.</summary>
+    public int FailedFetches { get; set; }
+
     /// <summary>The missing node that made the row count as damaged, if any.</summary>
     public ChunkId? MissingNode { get; set; }
 

@@ -96,13 +96,9 @@ internal sealed class TreeFetch(PendingIo task, ChunkOwner owner, bool sendsKeep
     private IEnumerable<PendingIoWait> SendKeepAlives(ChunkId node)
     {
         if (Shard.Now.MonotonicMicros < _nextKeepAliveMicros)
-            yield break;
+            return [];
         _nextKeepAliveMicros = Shard.Deadline(Shard.Options.OperationTimeoutMs / 2);
-        ChunkCall[] calls = [.. ChunkCall.OtherLiveReplicasOf(owner).Where(task.MayWaitFor)
-            .TakeWhile(_ => !Shard.Operations.IsFull)
-            .Select(peer => new ChunkCall(task, peer, owner.Trees, node))];
-        while (Array.Exists(calls, static call => !call.IsOver))
-            yield return PendingIoWait.ForPeers;
+        return ChunkCall.AskEveryPeer(task, owner.Trees, node);
     }
 
     private IEnumerable<PendingIoWait> Fetch(List<ChunkId> nodes, List<NodeAddress>? children)
