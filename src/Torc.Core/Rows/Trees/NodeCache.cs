@@ -89,6 +89,18 @@ public sealed class NodeCache(TreeShape shape)
             Evict(node);
     }
 
+    /// <summary>Returns the stored form of a node, or null if it is not cached.</summary>
+    public byte[]? Encode(ChunkId id)
+    {
+        if (Find(id) is not { } node)
+            return null;
+        if (node.Level == 0)
+            return node.Bytes.AsSpan(0, NodeCodec.HeaderBytes + node.Size).ToArray();
+        using var branch = new ByteWriter();
+        NodeCodec.WriteBranch(branch, node.Level, node.ChildRefs);
+        return branch.Written.ToArray();
+    }
+
     internal TreeNode? Find(ChunkId id) => _byId.GetValueOrDefault(id);
 
     /// <summary>Decodes and caches a stored node. Its first byte is 0 for a leaf.</summary>

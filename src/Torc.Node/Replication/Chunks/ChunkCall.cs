@@ -47,7 +47,7 @@ internal sealed class ChunkCall : Operation
         .OrderBy(node => owner.Shard.View.PeerOf(node)!.Distance),
     ];
 
-    /// <summary>Requests a chunk from all replicas that the task may wait for, and ignores their replies.</summary>
+    /// <summary>Requests a chunk from all replicas that the task may wait for, and waits until they reply.</summary>
     public static IEnumerable<PendingIoWait> AskEveryPeer(
         PendingIo task, IChunkStore store, ChunkId chunk, ChunkFlags flags = ChunkFlags.None)
     {

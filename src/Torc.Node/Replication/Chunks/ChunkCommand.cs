@@ -28,8 +28,8 @@ internal enum ChunkFlags : byte
     Roots = 4,
 
     /// <summary>
-    /// With <see cref="TreeNode"/>: the sender has repeatedly failed to fetch the key's trees, and has found this tree
-    /// node on no replica. A receiver that lacks it checks whether its own row needs it.
+    /// With <see cref="TreeNode"/>: the sender has repeatedly failed to fetch the key's trees, most recently at this
+    /// tree node. A receiver that lacks the node checks whether its own row needs it.
     /// </summary>
     Lost = 8,
 }

@@ -122,7 +122,7 @@ internal sealed class ChunkFetch(ChunkOwner owner, ChunkId[] chunks, TreeRoots? 
     }
 
     private IEnumerable<PendingIoWait> ReportIfLost(ChunkId node) =>
-        !IsLocalOnly && ++owner.Trees.FailedFetches % FailuresPerReport == 0
+        !IsLocalOnly && Shard.Chunks.SpaceError is null && ++owner.Trees.FailedFetches % FailuresPerReport == 0
             ? ChunkCall.AskEveryPeer(this, owner.Trees, node, ChunkFlags.Lost)
             : [];
 

@@ -51,8 +51,8 @@ internal sealed class ChunkRequest(ChunkOwner owner, Request request) : PendingI
             yield return read;
         if (isAnswered)
             yield break;
-        if (ChunkCommand.Has(request, ChunkFlags.Lost))
-            LostNodeCheck.Begin(owner, _chunk);
+        if (ChunkCommand.Has(request, ChunkFlags.Lost) && !owner.IsRunning<LostNodeCheck>())
+            owner.Start(new LostNodeCheck(owner, _chunk));
         var search = new ChunkSearch(this, _store, [_chunk]);
         foreach (PendingIoWait wait in ChunkCommand.Has(request, ChunkFlags.AllReplicas)
             ? search.AskOthers(storesLocally: false) : [])

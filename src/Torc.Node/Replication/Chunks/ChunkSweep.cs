@@ -94,7 +94,8 @@ internal sealed class ChunkSweep(ShardForChunks shard, bool discovers) : Pending
         LocalRows.TryDecode(record, out RowView view);
         var row = view.Large as LargeRow;
         HashSet<ChunkId> used = [.. row?.Journal?.AllChunks ?? []];
-        bool hasAllChunks = used.All(owner.Chunks.ContainsKey), isUnchanged = view.MaxVersion == owner.SeenVersion;
+        bool hasAllChunks = used.All(owner.Chunks.ContainsKey);
+        bool isUnchanged = view.MaxVersion == owner.SeenVersion;
         if (IsInTransaction(owner))
         {
             // The repair cannot wait, because the transaction may need replicas that must first copy this row.
@@ -125,8 +126,8 @@ internal sealed class ChunkSweep(ShardForChunks shard, bool discovers) : Pending
     }
 
     /// <summary>
-    /// Whether a transaction of either commit protocol is pending on the key. Its row may need chunks that the current
-    /// row does not.
+    /// Whether a transaction of either commit protocol is pending on the key. The transaction's row may need chunks
+    /// that the current row does not.
     /// </summary>
     private bool IsInTransaction(ChunkOwner owner) =>
         Shard.LegacyBatches.BlocksPromise(Promises.DbKeyHashOf(owner.Key), RequestId.None)

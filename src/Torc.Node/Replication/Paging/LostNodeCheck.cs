@@ -6,23 +6,21 @@ using Torc.Storage;
 namespace Torc.Node.Replication.Paging;
 
 /// <summary>
-/// Checks whether this replica's paged collection needs a tree node that a peer has found on no replica. If so, it
-/// tries to load the node, and a failure marks the row as corrupt. Without this check, the replica would keep offering
-/// a row that nobody can copy, and its peers could never catch up. Only branches are read.
+/// Checks whether this replica's paged collection needs a tree node that is not stored here, and that a peer has failed
+/// to fetch. If so, it restores the node, or else marks the row as corrupt. Without this check, the replica would keep
+/// offering a row that nobody can copy, and its peers could never catch up. Only branches are read.
 /// </summary>
 internal sealed class LostNodeCheck(ChunkOwner owner, ChunkId lost) : PendingIo(owner.Shard)
 {
-    public static void Begin(ChunkOwner owner, ChunkId lost)
-    {
-        // An only replica keeps the rest of the row, even though that stalls a move of its partition.
-        if (owner.Shard.View.Map!.ReplicasOf(owner.Key.Partition).Length > 1 && !owner.IsRunning<LostNodeCheck>())
-            owner.Start(new LostNodeCheck(owner, lost));
-    }
-
     protected override IEnumerable<PendingIoWait> Run()
     {
         while (Shard.Rows.Read(owner.Key, CompletedRead, Shard.Outbox, out _, out ColdRead? cold) == FindOutcome.Cold)
             yield return new PendingIoWait(cold);
+        // Recent edits may have replaced the node. In that case, the trees of a new checkpoint do not need it.
+        if (owner.Row is { IsPaged: true } row && TreeCheckpoint.AppliedBytes(row) > 0)
+            Shard.Chunks.Checkpoint(owner, row);
+        while (owner.IsCheckpointing)
+            yield return PendingIoWait.NextTickOrLogWrite;
         if (owner.IsDamaged || owner.Row?.Manifest?.Trees is not { } roots)
             yield break;
         var reader = new BranchReader(this, owner.Trees);
@@ -33,12 +31,24 @@ internal sealed class LostNodeCheck(ChunkOwner owner, ChunkId lost) : PendingIo(
                 yield return wait;
             if (node.Id == lost || (node.Level > 0 && reader.Children.Length == 0))
             {
-                if (owner.Row?.Manifest?.Trees == roots) // otherwise the node may have been garbage collected
-                    owner.Trees.Load(node.Id, holdsRecordView: false);
+                // If the row has switched to other trees, the node may simply have been garbage collected.
+                foreach (PendingIoWait wait in owner.Row?.Manifest?.Trees == roots ? Restore(node.Id) : [])
+                    yield return wait;
                 yield break;
             }
             if (node.Level > 0)
                 Array.ForEach(reader.Children, unvisited.Push);
         }
+    }
+
+    private IEnumerable<PendingIoWait> Restore(ChunkId node)
+    {
+        if (Shard.Paging.Cache.Encode(node) is not { } cached || ChunkId.Of(cached) != node)
+        {
+            owner.Trees.Load(node, holdsRecordView: false); // asks the peers, and reports the loss if none has it
+            yield break;
+        }
+        while (!owner.Trees.TryPut(this, node, cached, out PendingIoWait wait) && Shard.Chunks.SpaceError is null)
+            yield return wait;
     }
 }

@@ -165,7 +165,8 @@ internal sealed class OwnedTrees(ChunkOwner owner) : IChunkStore
     /// </summary>
     public void OnLost(ChunkId node, LargeRow row)
     {
-        if (Shard.View.Map!.MembersOf(owner.Key.Partition).Length == 1)
+        // The target of a move does not count, because it has no copy of its own with which to repair the row.
+        if (Shard.View.Map!.ReplicasOf(owner.Key.Partition) is [var only] && only == Shard.View.Self)
         {
             _lostUntilMicros[node] = Shard.Deadline(LostMs);
             return;

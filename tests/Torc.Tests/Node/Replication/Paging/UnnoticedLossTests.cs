@@ -1,4 +1,6 @@
 using Torc.Core.Rows.Chunks;
+using Torc.Core.Topology;
+using Torc.Node.Cluster.Control;
 using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Paging;
 using Torc.Storage;
@@ -16,26 +18,53 @@ public sealed class UnnoticedLossTests
     private static RecordKey Key => new(0, 0, "h"u8);
 
     [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public void A_tree_node_that_no_replica_has_does_not_keep_the_other_keys_unavailable(bool isLeaf)
+    [InlineData(true, true)]
+    [InlineData(true, false)]
+    [InlineData(false, true)]
+    [InlineData(false, false)]
+    public void A_tree_node_that_no_replica_stores_does_not_keep_the_partition_unavailable(bool isLeaf, bool isCached)
     {
-        LoopCluster cluster = ChunkedCluster.Of(3, paging: Paging);
-        cluster.Ask(0, "SET", "other", "1").ShouldBe("+OK");
-        cluster.FillHash("h", 10);
-        cluster.Elapse(150_000);
+        LoopCluster cluster = ClusterWithPagedHash();
+        cluster.Ask(0, "HKEYS", "h").ShouldStartWith("*10000 ");
         ChunkId lost = cluster.ListNodes(0, "h").Last(node => isLeaf ? node.Level == 0 : node.Level > 0).Id;
-        var source = new NodeSource(cluster.ShardOf(0).For.Chunks, Key);
-        cluster.StoreOf(0).TryForgetWithoutBlocking(source.KeyOf(lost), lost.Length).ShouldBeTrue();
+        Lose(cluster, 0, lost, isCached);
 
-        cluster.Kill(1);
-        cluster.Kill(2);
-        cluster.RestartEmpty(1, losesIdentity: false, startCount: 2);
-        cluster.RestartEmpty(2, losesIdentity: false, startCount: 2);
-        cluster.Elapse(30_000);
+        WipeNodes1And2(cluster);
 
-        Enumerable.Range(0, 3).ShouldAllBe(node => cluster.ShardOf(node).IsInSync(0));
         cluster.Ask(1, "GET", "other").ShouldBe("$1 1");
+        cluster.Ask(1, "HKEYS", "h").ShouldStartWith(isCached ? "*10000 " : "*0");
+    }
+
+    [Fact]
+    public void A_row_survives_the_loss_of_a_tree_node_that_an_edit_has_replaced()
+    {
+        LoopCluster cluster = ClusterWithPagedHash();
+        cluster.Ask(0, "HSET", "h", "last", "1").ShouldBe(":1");
+        Lose(cluster, 0, cluster.RowOf(0, "h")!.Manifest!.Trees!.Main.Node.Id);
+
+        WipeNodes1And2(cluster);
+
+        cluster.Ask(1, "HKEYS", "h").ShouldStartWith("*10001 ");
+    }
+
+    [Fact]
+    public void An_only_replica_keeps_the_rest_of_the_row_while_replicas_are_added()
+    {
+        LoopCluster cluster = ClusterWithPagedHash();
+        ChangeReplicas(cluster, 1);
+        int only = cluster[0].Node.View.Map!.ReplicasOf(0).ToArray().ShouldHaveSingleItem();
+        cluster.Elapse(150_000); // until the former replicas have deleted their tree nodes
+        Lose(cluster, only, cluster.ListNodes(only, "h").Last(static node => node.Level == 0).Id);
+
+        ChangeReplicas(cluster, 2);
+
+        cluster.Ask(only, "GET", "other").ShouldBe("$1 1");
+        cluster.Ask(only, "TORC.CONSISTENCY", "READ", "ONE").ShouldBe("+OK");
+        cluster.Ask(only, "HKEYS", "h").ShouldStartWith("-DAMAGED");
+        cluster.Ask(only, "HLEN", "h").ShouldBe(":10000");
+        cluster.Ask(only, "DEL", "h").ShouldBe(":1");
+        cluster.Elapse(10_000);
+        cluster[0].Node.View.Map!.ReplicasOf(0).Length.ShouldBe(2);
     }
 
     [Fact]
@@ -61,5 +90,39 @@ public sealed class UnnoticedLossTests
 
         cluster.ShardOf(0).Locks.IsEmpty.ShouldBeFalse();
         cluster.RowOf(0, "h")!.Manifest!.AllChunks.Except(owner.Chunks.Keys).ShouldBeEmpty();
+    }
+
+    private static LoopCluster ClusterWithPagedHash()
+    {
+        LoopCluster cluster = ChunkedCluster.Of(3, paging: Paging);
+        cluster.Ask(0, "SET", "other", "1").ShouldBe("+OK");
+        cluster.FillHash("h", 10);
+        cluster.Elapse(150_000);
+        return cluster;
+    }
+
+    private static void Lose(LoopCluster cluster, int replica, ChunkId node, bool staysCached = false)
+    {
+        var source = new NodeSource(cluster.ShardOf(replica).For.Chunks, Key);
+        cluster.StoreOf(replica).TryForgetWithoutBlocking(source.KeyOf(node), node.Length).ShouldBeTrue();
+        if (!staysCached)
+            cluster.ShardOf(replica).Paging.Cache.Remove(node);
+    }
+
+    private static void WipeNodes1And2(LoopCluster cluster)
+    {
+        cluster.Kill(1);
+        cluster.Kill(2);
+        cluster.RestartEmpty(1, losesIdentity: false, startCount: 2);
+        cluster.RestartEmpty(2, losesIdentity: false, startCount: 2);
+        cluster.Elapse(10_000);
+        Enumerable.Range(0, 3).ShouldAllBe(node => cluster.ShardOf(node).IsInSync(0));
+    }
+
+    private static void ChangeReplicas(LoopCluster cluster, int replicas)
+    {
+        var change = new OperatorRequest.Change(new ChangeRequest.ReplicationFactor(replicas));
+        cluster[0].ControlTurn((control, outbox) => control.Submit(new ClusterRequest(1, change), cluster.Now, outbox));
+        cluster.Elapse(6_000);
     }
 }
