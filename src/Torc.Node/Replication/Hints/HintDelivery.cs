@@ -2,8 +2,11 @@ using Torc.Core.Maps;
 using Torc.Core.Replication;
 using Torc.Core.Rows;
 using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Repair;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
+using Torc.Node.Replication.TombstoneGc;
 using Torc.Storage;
 
 namespace Torc.Node.Replication.Hints;
@@ -17,14 +20,19 @@ namespace Torc.Node.Replication.Hints;
 /// The hint is deleted only after they confirm that the write is durable. Any failure leaves it in the
 /// <see cref="HintStore"/>, because delivering it twice is harmless. It also stays if another write has been merged
 /// into it in the meantime.
+/// <para>
+/// A recipient's <see cref="GcFence"/> may reject the write forever, and the hint would then block tombstone
+/// collection. Such a hint is deleted after a read at ALL, which spreads the write if any replica has it.
+/// </para>
 /// </remarks>
 internal sealed class HintDelivery(
     ShardForHints shard, ushort partition, ushort target, byte[] name, Version version, byte[] row, ulong digest)
-    : Operation(shard), IResumable
+    : Operation(shard), IResumable, IRequestOwner
 {
     private ushort[] _owners = []; // the recipients
     private ReplicaSet _answered;
     private int _required;
+    private bool _isRepairing;
     private bool _isRemoving;
     private bool _isDelivered;
     private bool _hasEnded;
@@ -48,10 +56,12 @@ internal sealed class HintDelivery(
     public override void OnWriteReply(ushort from, in WriteReply reply)
     {
         int owner = Array.IndexOf(_owners, from);
-        if (owner < 0 || _isRemoving)
+        if (owner < 0 || _isRepairing || _isRemoving)
             return;
+        if (GcFence.HasRejected(reply, Decode()))
+            RepairByReading();
         // Promised means that a Paxos promise for a newer version made the replica reject the write.
-        if (reply.Status is WriteStatus.Refused or WriteStatus.Promised)
+        else if (reply.Status is WriteStatus.Refused or WriteStatus.Promised)
             End();
         else
             OnAcknowledged(owner);
@@ -71,9 +81,31 @@ internal sealed class HintDelivery(
             return;
         if (_isRemoving)
             Remove(finished);
-        else
+        else if (!_isRepairing)
             ApplyHere(finished);
     }
+
+    public void OnEnded(Request request, ReadOnlySpan<byte> reply)
+    {
+        if (_hasEnded)
+            return;
+        _isRemoving = !ReplyReader.IsError(reply);
+        if (_isRemoving)
+            Shard.Park(this, null); // the read may still hold a view into the store, which the removal changes
+        else
+            End();
+    }
+
+    private void RepairByReading()
+    {
+        _isRepairing = true;
+        HintStore.TryReadName(name, out _, out byte keyspace, out ReadOnlySpan<byte> key);
+        Shard.Route(RepairRead.Create(Shard.Commands, Shard.View.Map!, keyspace, key, ConsistencyLevel.All, this));
+    }
+
+    private RowView Decode() => RowView.TryDecode(version, row, out RowView delta)
+        ? delta
+        : throw new InvariantException("a hint that decoded before does not decode");
 
     /// <summary>
     /// Applies the hint locally, because this node has become a recipient. The row precedes the hint's deletion in the
@@ -82,10 +114,8 @@ internal sealed class HintDelivery(
     private void ApplyHere(ColdRead? finished)
     {
         HintStore.TryReadName(name, out _, out byte keyspace, out ReadOnlySpan<byte> key);
-        if (!RowView.TryDecode(version, row, out RowView delta))
-            throw new InvariantException("a hint that decoded before does not decode");
         Shard.Clock.Observe(version);
-        ApplyResult applied = Shard.ApplyReplicated(new RecordKey(keyspace, partition, key), delta, finished);
+        ApplyResult applied = Shard.ApplyReplicated(new RecordKey(keyspace, partition, key), Decode(), finished);
         // Wait for a disk read or for log space, after which Resume tries again.
         if (applied.Outcome is ApplyOutcome.Cold or ApplyOutcome.Stalled)
             Shard.Park(this, applied.Cold);

@@ -12,8 +12,9 @@
 // limits apply to accepting hints instead: a byte budget for each target, and a maximum outage, after which a repair
 // exchange is the cheaper way to catch up.
 //
-// The exception is a corrupt hint. It can never be delivered, and would prevent the collection of its
-// partition's tombstones forever. Its target gets the write by repair from the replica that coordinated it.
+// The exceptions are a corrupt hint, and one that its target's GcFence rejects. Such a hint can never be delivered, and
+// would prevent the collection of its partition's tombstones forever. Its target gets the write by repair from the
+// replica that coordinated it.
 
 using System.Buffers.Binary;
 using Torc.Core.Maps;

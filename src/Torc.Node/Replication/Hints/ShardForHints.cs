@@ -1,4 +1,5 @@
 using Torc.Core.Rows;
+using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
 using Torc.Node.Replication.TombstoneGc;
@@ -14,6 +15,7 @@ internal sealed class ShardForHints(Shard shard) : ShardCore(shard)
     public HintStore Hints => Shard.Hints; // writes stored for replicas that are down
 
     // Other components of the shard.
+    public CommandTable Commands => Shard.Commands;
     public GcWatermarks GcWatermarks => Shard.GcWatermarks; // the timestamps up to which tombstones may be removed
 
     // The shard's state and functions.
@@ -21,4 +23,5 @@ internal sealed class ShardForHints(Shard shard) : ShardCore(shard)
     // completed read as "finished".
     public ApplyResult ApplyReplicated(in RecordKey key, in RowView delta, ColdRead? finished) =>
         Shard.ApplyReplicated(key, delta, finished);
+    public void Route(Request request) => Shard.Route(request); // runs it here, or forwards it to its coordinator
 }

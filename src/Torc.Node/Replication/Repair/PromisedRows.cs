@@ -72,14 +72,9 @@ internal sealed class PromisedRows(ShardForRepair shard) : IRequestOwner
         if (key.Keyspace >= KeyspaceSettings.DataKeyspacesMax || IsPaused(dbKeyHash) || !_beingRead.Add(dbKeyHash))
             return;
         ClusterMap map = shard.View.Map!;
-        CommandSpec spec = shard.Commands.Find(InternalCommands.ReadMetadata)!;
-        var request = new Request { Spec = spec, Kind = spec.Kind, Keyspace = key.Keyspace, Owner = this };
         // A row that was written at a low consistency level may be on one replica only.
-        request.ReadLevel = CanAskAll(map, key.Partition) ? ConsistencyLevel.All : ConsistencyLevel.Quorum;
-        request.Arguments.Add(spec.NameBytes);
-        request.Arguments.Add(key.Key);
-        request.RouteByKey(1, map);
-        shard.RunHere(request);
+        ConsistencyLevel level = CanAskAll(map, key.Partition) ? ConsistencyLevel.All : ConsistencyLevel.Quorum;
+        shard.RunHere(RepairRead.Create(shard.Commands, map, key.Keyspace, key.Key, level, this));
     }
 
     private bool CanAskAll(ClusterMap map, ushort partition)

@@ -25,10 +25,27 @@ internal sealed class GcFence(ShardForTombstoneGc shard)
     /// </summary>
     public Version Of(ushort partition)
     {
-        if (!_isRestored || (!_isRestoredForEviction && shard.Options.Eviction != EvictionPolicy.None))
-            RestoreAll();
+        EnsureRestored();
         return _stamps[partition] == 0 ? Version.None : GcWatermarks.VersionOf(_stamps[partition]);
     }
+
+    /// <summary>
+    /// Restores the fences from before a restart. Call it before joining a new agreement, which could otherwise be
+    /// mistaken for an earlier one that left out some node.
+    /// </summary>
+    public void EnsureRestored()
+    {
+        if (!_isRestored || (!_isRestoredForEviction && shard.Options.Eviction != EvictionPolicy.None))
+            RestoreAll();
+    }
+
+    /// <summary>
+    /// Returns whether a peer's reply shows that its fence covers the write. The reply then names a watermark's version
+    /// in place of a promise.
+    /// </summary>
+    public static bool HasRejected(in WriteReply reply, in RowView write) =>
+        reply.Status == WriteStatus.Promised && reply.Winner == GcWatermarks.VersionOf(reply.Winner.Stamp)
+        && !LocalRows.IsTombstone(write);
 
     /// <summary>Raises the fence, when this replica joins a watermark agreement that leaves out some node.</summary>
     public void Raise(ushort partition, ulong stamp) => _stamps[partition] = Math.Max(_stamps[partition], stamp);

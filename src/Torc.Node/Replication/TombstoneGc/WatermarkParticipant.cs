@@ -135,6 +135,7 @@ internal sealed class WatermarkParticipant(ShardForTombstoneGc shard)
             key.Partition == partition && key.IsWrite && key.Entry.Stamp.Stamp <= stamp))
             return WatermarkAnswer.NotYet;
         shard.Clock.Observe(GcWatermarks.VersionOf(stamp));
+        shard.ReplicaRequests.GcFence.EnsureRestored();
         if (!shard.GcWatermarks.TrySave(shard, partition, shard.GcWatermarks.Of(partition).Close(stamp)))
             return WatermarkAnswer.NotYet;
         if (leftOut.Length > 0)
