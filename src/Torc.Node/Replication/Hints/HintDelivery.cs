@@ -21,8 +21,8 @@ namespace Torc.Node.Replication.Hints;
 /// <see cref="HintStore"/>, because delivering it twice is harmless. It also stays if another write has been merged
 /// into it in the meantime.
 /// <para>
-/// A recipient's <see cref="GcFence"/> may reject the write forever, and the hint would then block tombstone
-/// collection. Such a hint is deleted after a read at ALL, which spreads the write if any replica has it.
+/// The exception is a write that a recipient's <see cref="GcFence"/> rejects. Its hint would block tombstone collection
+/// forever, so it is deleted after a <see cref="RepairRead"/>, which copies the write from a replica that has it.
 /// </para>
 /// </remarks>
 internal sealed class HintDelivery(
@@ -30,18 +30,27 @@ internal sealed class HintDelivery(
     : Operation(shard), IResumable, IRequestOwner
 {
     private ushort[] _owners = []; // the recipients
-    private ReplicaSet _answered;
+    private ReplicaSet _acknowledged;
+    private ReplicaSet _fenced;
     private int _required;
-    private bool _isRepairing;
-    private bool _isRemoving;
+    private int _asked;
+    private Phase _phase;
     private bool _isDelivered;
-    private bool _hasEnded;
+
+    private enum Phase
+    {
+        Sending,
+        Repairing,
+        Removing,
+        Ended,
+    }
 
     private ShardForHints Shard { get; } = shard;
 
     public void Begin()
     {
         (_owners, _required) = HintOwners.Of(Shard.View.Map!, partition, target);
+        _asked = _owners.Count(owner => owner == Shard.View.Self || Shard.View.IsUp(owner));
         // A hint is stored under a name that encodes its target, database and key.
         HintStore.TryReadName(name, out _, out byte keyspace, out ReadOnlySpan<byte> key);
         foreach (ushort owner in _owners)
@@ -56,12 +65,16 @@ internal sealed class HintDelivery(
     public override void OnWriteReply(ushort from, in WriteReply reply)
     {
         int owner = Array.IndexOf(_owners, from);
-        if (owner < 0 || _isRepairing || _isRemoving)
+        if (owner < 0 || _phase != Phase.Sending)
             return;
         if (GcFence.HasRejected(reply, Decode()))
-            RepairByReading();
+        {
+            _fenced = _fenced.With(owner);
+            Decide();
+            return;
+        }
         // Promised means that a Paxos promise for a newer version made the replica reject the write.
-        else if (reply.Status is WriteStatus.Refused or WriteStatus.Promised)
+        if (reply.Status is WriteStatus.Refused or WriteStatus.Promised)
             End();
         else
             OnAcknowledged(owner);
@@ -69,7 +82,7 @@ internal sealed class HintDelivery(
 
     public override void OnPeerDown(ushort node)
     {
-        if (!_isRemoving && _owners.Contains(node))
+        if (_phase != Phase.Removing && _owners.Contains(node))
             End();
     }
 
@@ -77,30 +90,23 @@ internal sealed class HintDelivery(
 
     public void Resume(ColdRead? finished)
     {
-        if (_hasEnded)
-            return;
-        if (_isRemoving)
+        if (_phase == Phase.Removing)
             Remove(finished);
-        else if (!_isRepairing)
+        else if (_phase == Phase.Sending)
             ApplyHere(finished);
     }
 
     public void OnEnded(Request request, ReadOnlySpan<byte> reply)
     {
-        if (_hasEnded)
+        if (_phase == Phase.Ended)
             return;
-        _isRemoving = !ReplyReader.IsError(reply);
-        if (_isRemoving)
-            Shard.Park(this, null); // the read may still hold a view into the store, which the removal changes
-        else
+        if (ReplyReader.IsError(reply))
+        {
             End();
-    }
-
-    private void RepairByReading()
-    {
-        _isRepairing = true;
-        HintStore.TryReadName(name, out _, out byte keyspace, out ReadOnlySpan<byte> key);
-        Shard.Route(RepairRead.Create(Shard.Commands, Shard.View.Map!, keyspace, key, ConsistencyLevel.All, this));
+            return;
+        }
+        _phase = Phase.Removing;
+        Shard.Park(this, null); // the read may still hold a view into the store, which the removal changes
     }
 
     private RowView Decode() => RowView.TryDecode(version, row, out RowView delta)
@@ -127,10 +133,25 @@ internal sealed class HintDelivery(
 
     private void OnAcknowledged(int owner)
     {
-        _answered = _answered.With(owner);
-        if (_answered.Count < _required)
-            return;
-        _isRemoving = true;
+        _acknowledged = _acknowledged.With(owner);
+        Decide();
+    }
+
+    private void Decide()
+    {
+        if (_acknowledged.Count < _required)
+        {
+            if (_acknowledged.Count + _fenced.Count < Math.Max(_asked, _required))
+                return;
+            HintStore.TryReadName(name, out _, out byte keyspace, out ReadOnlySpan<byte> key);
+            if (RepairRead.Supports(keyspace))
+            {
+                _phase = Phase.Repairing;
+                Shard.Route(RepairRead.Create(Shard, Shard.Commands, new RecordKey(keyspace, partition, key), this));
+                return;
+            }
+        }
+        _phase = Phase.Removing;
         Remove(null);
     }
 
@@ -155,7 +176,7 @@ internal sealed class HintDelivery(
 
     private void End()
     {
-        _hasEnded = true;
+        _phase = Phase.Ended;
         Unregister();
         Shard.HintReplay.OnEnded(_isDelivered);
     }

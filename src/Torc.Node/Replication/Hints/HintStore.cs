@@ -13,8 +13,8 @@
 // exchange is the cheaper way to catch up.
 //
 // The exceptions are a corrupt hint, and one that its target's GcFence rejects. Such a hint can never be delivered, and
-// would prevent the collection of its partition's tombstones forever. Its target gets the write by repair from the
-// replica that coordinated it.
+// would prevent the collection of its partition's tombstones forever. Its target gets the write by repair, if any
+// replica still has it.
 
 using System.Buffers.Binary;
 using Torc.Core.Maps;

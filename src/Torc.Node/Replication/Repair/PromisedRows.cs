@@ -14,8 +14,6 @@
 //   the read repair too, that read rewrites the row with a timestamp above the promise, which every replica accepts.
 //   If the row is too large to be rewritten, the reads pause until their own promises have expired.
 
-using Torc.Core.Maps;
-using Torc.Core.Replication;
 using Torc.Core.Rows;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Paxos;
@@ -69,21 +67,7 @@ internal sealed class PromisedRows(ShardForRepair shard) : IRequestOwner
     private void RepairByReading(in RecordKey key)
     {
         ulong dbKeyHash = Promises.DbKeyHashOf(key);
-        if (key.Keyspace >= KeyspaceSettings.DataKeyspacesMax || IsPaused(dbKeyHash) || !_beingRead.Add(dbKeyHash))
-            return;
-        ClusterMap map = shard.View.Map!;
-        // A row that was written at a low consistency level may be on one replica only.
-        ConsistencyLevel level = CanAskAll(map, key.Partition) ? ConsistencyLevel.All : ConsistencyLevel.Quorum;
-        shard.RunHere(RepairRead.Create(shard.Commands, map, key.Keyspace, key.Key, level, this));
-    }
-
-    private bool CanAskAll(ClusterMap map, ushort partition)
-    {
-        foreach (ushort node in map.MembersOf(partition))
-        {
-            if (node != shard.View.Self && !(shard.View.IsUp(node) && shard.View.IsPeerInSync(node, partition)))
-                return false;
-        }
-        return true;
+        if (RepairRead.Supports(key.Keyspace) && !IsPaused(dbKeyHash) && _beingRead.Add(dbKeyHash))
+            shard.RunHere(RepairRead.Create(shard, shard.Commands, key, this));
     }
 }

@@ -190,9 +190,10 @@ internal sealed class ReplicaRequests(ShardForRows shard)
         var key = new RecordKey(write.Keyspace, message.Partition, write.Key);
         Version minVersion = MinWriteVersion(key);
         bool isPreempted = write.Delta.MaxVersion < minVersion && !shard.Conflicts.IsRemote(key.Keyspace, write.Delta);
-        if (isPreempted || GcFence.Rejects(key, write.Delta, finished))
+        bool isFenced = GcFence.Rejects(key, write.Delta, finished);
+        if (isPreempted || isFenced)
         {
-            Version promised = Version.Max(minVersion, GcFence.Of(key.Partition));
+            Version promised = isFenced ? Version.Max(minVersion, GcFence.Of(key.Partition)) : minVersion;
             AnswerWrite(
                 from, message, write.Operation,
                 new ApplyResult(ApplyOutcome.RejectedByPromise, false, promised, false, null));

@@ -41,7 +41,7 @@ internal sealed class GcFence(ShardForTombstoneGc shard)
 
     /// <summary>
     /// Returns whether a peer's reply shows that its fence covers the write. The reply then names a watermark's version
-    /// in place of a promise.
+    /// in place of a promise. Older releases may also name it for a delete, which no fence rejects.
     /// </summary>
     public static bool HasRejected(in WriteReply reply, in RowView write) =>
         reply.Status == WriteStatus.Promised && reply.Winner == GcWatermarks.VersionOf(reply.Winner.Stamp)
