@@ -4,6 +4,7 @@ using Torc.Core.Maps;
 using Torc.Core.Membership;
 using Torc.Core.Replication;
 using Torc.Node;
+using Torc.Node.Cluster.Control;
 using Torc.Node.Cluster.Links;
 using Torc.Node.Replication.Contracts;
 using Torc.Simulator.Disks;
@@ -185,6 +186,13 @@ internal sealed class LoopCluster
     public void DropFrames(int from, int to) => _links[(from, to)].Clear();
 
     public void Heal(int from, int to) => _cut.Remove((from, to));
+
+    /// <summary>Submits an operator's request at node 0, and then lets the given time pass.</summary>
+    public void Submit(OperatorRequest request, int elapseMs)
+    {
+        _nodes[0].ControlTurn((control, outbox) => control.Submit(new ClusterRequest(1, request), Now, outbox));
+        Elapse(elapseMs);
+    }
 
     /// <summary>Breaks all links of a node, and drops the frames in them. The node keeps its memory.</summary>
     public void Kill(int node)

@@ -52,12 +52,8 @@ public sealed class RetiredDataCenterTests
         cluster[0].Node.View.Map!.ReplicasOf(Last).Length.ShouldBe(3);
     }
 
-    private static void ChangeReplicas(LoopCluster cluster, string factor)
-    {
-        var change = new OperatorRequest.Change(new ChangeRequest.ReplicationFactor(Parse(factor)));
-        cluster[0].ControlTurn((control, outbox) => control.Submit(new ClusterRequest(1, change), cluster.Now, outbox));
-        cluster.Elapse(10_000);
-    }
+    private static void ChangeReplicas(LoopCluster cluster, string factor) =>
+        cluster.Submit(new OperatorRequest.Change(new ChangeRequest.ReplicationFactor(Parse(factor))), 10_000);
 
     private static ReplicationFactor Parse(string text)
     {

@@ -47,8 +47,10 @@ public sealed class UnnoticedLossTests
         cluster.Ask(1, "HKEYS", "h").ShouldStartWith("*10001 ");
     }
 
-    [Fact]
-    public void An_only_replica_keeps_the_rest_of_the_row_while_replicas_are_added()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void An_only_replica_keeps_the_rest_of_the_row_while_replicas_are_added(bool cancelsMove)
     {
         LoopCluster cluster = ClusterWithPagedHash();
         ChangeReplicas(cluster, 1);
@@ -62,9 +64,15 @@ public sealed class UnnoticedLossTests
         cluster.Ask(only, "TORC.CONSISTENCY", "READ", "ONE").ShouldBe("+OK");
         cluster.Ask(only, "HKEYS", "h").ShouldStartWith("-DAMAGED");
         cluster.Ask(only, "HLEN", "h").ShouldBe(":10000");
-        cluster.Ask(only, "DEL", "h").ShouldBe(":1");
+        cluster[0].Node.View.Map!.IsMoving(0).ShouldBeTrue();
+        if (cancelsMove)
+            cluster.Submit(new OperatorRequest.Cancel(), elapseMs: 0);
+        else
+            cluster.Ask(only, "DEL", "h").ShouldBe(":1");
         cluster.Elapse(10_000);
-        cluster[0].Node.View.Map!.ReplicasOf(0).Length.ShouldBe(2);
+        cluster[0].Node.View.Map!.IsMoving(0).ShouldBeFalse();
+        cluster[0].Node.View.Map!.ReplicasOf(0).Length.ShouldBe(cancelsMove ? 1 : 2);
+        cluster.Ask(only, "HLEN", "h").ShouldBe(cancelsMove ? ":10000" : ":0");
     }
 
     [Fact]
@@ -119,10 +127,6 @@ public sealed class UnnoticedLossTests
         Enumerable.Range(0, 3).ShouldAllBe(node => cluster.ShardOf(node).IsInSync(0));
     }
 
-    private static void ChangeReplicas(LoopCluster cluster, int replicas)
-    {
-        var change = new OperatorRequest.Change(new ChangeRequest.ReplicationFactor(replicas));
-        cluster[0].ControlTurn((control, outbox) => control.Submit(new ClusterRequest(1, change), cluster.Now, outbox));
-        cluster.Elapse(6_000);
-    }
+    private static void ChangeReplicas(LoopCluster cluster, int replicas) =>
+        cluster.Submit(new OperatorRequest.Change(new ChangeRequest.ReplicationFactor(replicas)), 6_000);
 }
