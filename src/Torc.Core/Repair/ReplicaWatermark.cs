@@ -10,7 +10,7 @@ namespace Torc.Core.Repair;
 /// </param>
 /// <param name="MergedUpTo">
 /// After all nodes had closed this timestamp (see <paramref name="ClosedUpTo"/>), the replica pulled from the other
-/// replicas, so it holds all data at or below it. It is reset to 0 when the replica falls out of sync.
+/// replicas, so it holds all that they had up to it. It is reset to 0 when the replica falls out of sync.
 /// </param>
 /// <param name="ClosedUpTo">
 /// This node no longer issues timestamps at or below this one, and stores no hints that old.

@@ -28,7 +28,7 @@ public enum WatermarkAnswer : byte
     NotYet = 2,
 
     /// <summary>
-    /// The node will not do the step, because its replica is catching up or it knows of a later agreement.
+    /// The node will not do the step, because its replica is catching up, or the agreement is outdated or canceled.
     /// </summary>
     Refused = 3,
 }

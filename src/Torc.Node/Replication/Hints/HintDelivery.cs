@@ -67,7 +67,7 @@ internal sealed class HintDelivery(
         int owner = Array.IndexOf(_owners, from);
         if (owner < 0 || _phase != Phase.Sending)
             return;
-        if (GcFence.HasRejected(reply, Decode()))
+        if (GcFence.HasRejected(Shard.View.Map!, reply))
         {
             _fenced = _fenced.With(owner);
             Decide();
@@ -109,10 +109,6 @@ internal sealed class HintDelivery(
         Shard.Park(this, null); // the read may still hold a view into the store, which the removal changes
     }
 
-    private RowView Decode() => RowView.TryDecode(version, row, out RowView delta)
-        ? delta
-        : throw new InvariantException("a hint that decoded before does not decode");
-
     /// <summary>
     /// Applies the hint locally, because this node has become a recipient. The row precedes the hint's deletion in the
     /// log, so a crash cannot lose both.
@@ -120,8 +116,10 @@ internal sealed class HintDelivery(
     private void ApplyHere(ColdRead? finished)
     {
         HintStore.TryReadName(name, out _, out byte keyspace, out ReadOnlySpan<byte> key);
+        if (!RowView.TryDecode(version, row, out RowView delta))
+            throw new InvariantException("a hint that decoded before does not decode");
         Shard.Clock.Observe(version);
-        ApplyResult applied = Shard.ApplyReplicated(new RecordKey(keyspace, partition, key), Decode(), finished);
+        ApplyResult applied = Shard.ApplyReplicated(new RecordKey(keyspace, partition, key), delta, finished);
         // Wait for a disk read or for log space, after which Resume tries again.
         if (applied.Outcome is ApplyOutcome.Cold or ApplyOutcome.Stalled)
             Shard.Park(this, applied.Cold);

@@ -190,7 +190,7 @@ internal sealed class ReplicaRequests(ShardForRows shard)
         var key = new RecordKey(write.Keyspace, message.Partition, write.Key);
         Version minVersion = MinWriteVersion(key);
         bool isPreempted = write.Delta.MaxVersion < minVersion && !shard.Conflicts.IsRemote(key.Keyspace, write.Delta);
-        bool isFenced = GcFence.Rejects(key, write.Delta, finished);
+        bool isFenced = !isPreempted && !GcFence.TryAdmit(key, write.Delta, finished);
         if (isPreempted || isFenced)
         {
             Version promised = isFenced ? Version.Max(minVersion, GcFence.Of(key.Partition)) : minVersion;
@@ -574,7 +574,10 @@ internal sealed class ReplicaRequests(ShardForRows shard)
             to, message.Partition, roots, shard.IsInSync(message.Partition), shard.GcWatermarks.Of(message.Partition),
             shard.IsLocallyInSync(message.Partition));
         if (roots.WantsPromises)
+        {
             body.WriteVersion(shard.Promises.Highest(message.Partition));
+            GcFence.OnPeerCatchUp(message.Partition, from);
+        }
         for (int index = 0; index < RowTrees.KeyspaceCount; index++)
         {
             byte keyspace = RowTrees.KeyspaceAt(index);

@@ -13,15 +13,20 @@ namespace Torc.Node.Replication.TombstoneGc;
 /// have rows whose tombstones the others have collected, and may still issue timestamps below the watermark.
 /// <see cref="ReplicaRequests"/> consults the fence before it applies a write or answers a read.
 /// </summary>
+/// <remarks>
+/// The fence rises at an agreement's Close step, but rejects a <see cref="WriteMessage"/> only after this replica's
+/// Hold step. Until then, hints may still be arriving, so an old write is accepted and cancels the agreement instead.
+/// </remarks>
 internal sealed class GcFence(ShardForTombstoneGc shard)
 {
     private readonly ulong[] _stamps = new ulong[shard.ClusterPartitionCount];
+    private readonly ulong[] _canceledUpTo = new ulong[shard.ClusterPartitionCount];
     private bool _isRestored;
     private bool _isRestoredForEviction;
 
     /// <summary>
-    /// Returns the fence: the version at or below which peers' writes are rejected. It is none if all nodes took part
-    /// in the partition's watermarks.
+    /// Returns the fence: the version that peers' new writes must exceed. It is none if all nodes took part in the
+    /// partition's watermarks.
     /// </summary>
     public Version Of(ushort partition)
     {
@@ -41,11 +46,14 @@ internal sealed class GcFence(ShardForTombstoneGc shard)
 
     /// <summary>
     /// Returns whether a peer's reply shows that its fence covers the write. The reply then names a watermark's version
-    /// in place of a promise. Older releases may also name it for a delete, which no fence rejects.
+    /// in place of a promise. Older releases also name it in temporary rejections.
     /// </summary>
-    public static bool HasRejected(in WriteReply reply, in RowView write) =>
-        reply.Status == WriteStatus.Promised && reply.Winner == GcWatermarks.VersionOf(reply.Winner.Stamp)
-        && !LocalRows.IsTombstone(write);
+    public static bool HasRejected(ClusterMap map, in WriteReply reply) =>
+        map.Level >= ClusterLevel.FinalFenceRejections && reply.Status == WriteStatus.Promised
+        && reply.Winner == GcWatermarks.VersionOf(reply.Winner.Stamp);
+
+    /// <summary>Returns whether this replica must not hold a timestamp that it has closed without some node.</summary>
+    public bool IsCanceled(ushort partition, ulong stamp) => stamp <= _canceledUpTo[partition];
 
     /// <summary>Raises the fence, when this replica joins a watermark agreement that leaves out some node.</summary>
     public void Raise(ushort partition, ulong stamp) => _stamps[partition] = Math.Max(_stamps[partition], stamp);
@@ -66,20 +74,27 @@ internal sealed class GcFence(ShardForTombstoneGc shard)
     }
 
     /// <summary>
-    /// Returns whether a peer's write would add a value at or below the fence. A write that is already stored, or that
-    /// the GC watermark covers, is handled normally.
+    /// Returns whether a peer's write may be applied. Admitting a value below the fence cancels the agreement in
+    /// progress, because the other replicas may already have pulled from this one.
     /// </summary>
-    public bool Rejects(in RecordKey key, in RowView delta, ColdRead? finished)
+    public bool TryAdmit(in RecordKey key, in RowView delta, ColdRead? finished)
     {
-        if (delta.MaxVersion > Of(key.Partition) || LocalRows.IsTombstone(delta))
+        if (!Covers(key, delta, finished))
+            return true;
+        if (delta.MaxVersion.Stamp <= shard.GcWatermarks.HighestProven(key.Partition))
             return false;
-        return shard.Rows.Read(key, finished, shard.Outbox, out RowView row, out _) switch
-        {
-            FindOutcome.Found => delta.MaxVersion > row.MaxVersion,
-            FindOutcome.NotFound => delta.MaxVersion > row.MaxVersion
-                && delta.MaxVersion.Stamp > shard.GcWatermarks.InEffect(key.Partition),
-            _ => false,
-        };
+        Cancel(key.Partition, _stamps[key.Partition]);
+        return true;
+    }
+
+    /// <summary>
+    /// Cancels the agreement in progress if one of its replicas starts to catch up. That replica may have confirmed the
+    /// Hold step and then lost the record of it, so it could admit an old write.
+    /// </summary>
+    public void OnPeerCatchUp(ushort partition, ushort peer)
+    {
+        if (!shard.Tombstones.Participant.LeavesOut(partition, peer))
+            Cancel(partition, _stamps[partition]);
     }
 
     /// <summary>Returns this replica's current watermarks, which a read sends to the other replicas.</summary>
@@ -118,8 +133,29 @@ internal sealed class GcFence(ShardForTombstoneGc shard)
     }
 
     /// <summary>
+    /// Returns whether a peer's write would add a value at or below the fence. A write that is already stored, or that
+    /// the GC watermark covers, is handled normally.
+    /// </summary>
+    private bool Covers(in RecordKey key, in RowView delta, ColdRead? finished)
+    {
+        if (delta.MaxVersion > Of(key.Partition) || LocalRows.IsTombstone(delta))
+            return false;
+        return shard.Rows.Read(key, finished, shard.Outbox, out RowView row, out _) switch
+        {
+            FindOutcome.Found => delta.MaxVersion > row.MaxVersion,
+            FindOutcome.NotFound => delta.MaxVersion > row.MaxVersion
+                && delta.MaxVersion.Stamp > shard.GcWatermarks.InEffect(key.Partition),
+            _ => false,
+        };
+    }
+
+    private void Cancel(ushort partition, ulong stamp) =>
+        _canceledUpTo[partition] = Math.Max(_canceledUpTo[partition], stamp);
+
+    /// <summary>
     /// Restores all fences after a restart. With eviction enabled, every agreement raises the fence, because the log
-    /// does not record whether it left out any node.
+    /// does not record whether it left out any node. Nor does it record cancellations, so all earlier agreements count
+    /// as canceled.
     /// </summary>
     private void RestoreAll()
     {
@@ -127,9 +163,11 @@ internal sealed class GcFence(ShardForTombstoneGc shard)
         _isRestoredForEviction = shard.Options.Eviction != EvictionPolicy.None;
         for (ushort partition = 0; partition < _stamps.Length; partition++)
         {
+            ulong closed = shard.GcWatermarks.Of(partition).ClosedUpTo;
             Restore(partition);
+            Cancel(partition, closed);
             if (_isRestoredForEviction)
-                Raise(partition, shard.GcWatermarks.Of(partition).ClosedUpTo);
+                Raise(partition, closed);
         }
     }
 }

@@ -36,6 +36,7 @@ internal sealed class GcWatermarks
     private readonly ShardStore _store;
     private readonly ReplicaWatermark[] _watermarks;
     private readonly ulong[] _inEffect; // read by every write to a key without a record
+    private readonly ulong[] _highestProven;
     private readonly bool[] _differsFromLog;
     // The disk reads of watermark records, by partition. A null value means that the read is in progress.
     private readonly Dictionary<int, ColdRead?> _coldReads = [];
@@ -45,6 +46,7 @@ internal sealed class GcWatermarks
         _store = store;
         _watermarks = new ReplicaWatermark[partitionCount];
         _inEffect = new ulong[partitionCount];
+        _highestProven = new ulong[partitionCount];
         _differsFromLog = new bool[partitionCount];
     }
 
@@ -52,6 +54,12 @@ internal sealed class GcWatermarks
 
     /// <summary>Returns the partition's effective GC watermark, or 0 if there is none.</summary>
     public ulong InEffect(int partition) => partition < _inEffect.Length ? _inEffect[partition] : 0;
+
+    /// <summary>
+    /// Returns the highest <see cref="ReplicaWatermark.ProvenLiveUpTo"/> since the log was loaded. It stays
+    /// when the replica falls out of sync, because other replicas may still rely on its Hold step.
+    /// </summary>
+    public ulong HighestProven(int partition) => _highestProven[partition];
 
     /// <summary>
     /// The log offset after the latest watermark record. A reply that reveals a watermark must wait until this offset
@@ -173,6 +181,7 @@ internal sealed class GcWatermarks
     {
         _watermarks[partition] = watermark;
         _inEffect[partition] = watermark.GcWatermark;
+        _highestProven[partition] = Math.Max(_highestProven[partition], watermark.ProvenLiveUpTo);
     }
 
     private FindOutcome Find(IDisk disk, int partition, out ReplicaWatermark watermark)

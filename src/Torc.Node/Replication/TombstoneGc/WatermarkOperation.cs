@@ -14,8 +14,8 @@ internal enum WatermarkAttemptKind
 
     /// <summary>
     /// A preliminary attempt, which only waits until all old hints (writes kept for an unreachable replica) are
-    /// delivered. It precedes an attempt that leaves out permanently failed nodes. That attempt makes replicas reject
-    /// old writes, so a hint that is the last copy of a write would otherwise be lost.
+    /// delivered. It precedes an attempt that leaves out permanently failed nodes. That attempt does not wait for
+    /// hints addressed to those nodes, and replicas of older releases reject all old hints as soon as it begins.
     /// </summary>
     DrainHints,
 }
@@ -57,7 +57,7 @@ internal sealed class WatermarkOperation : Operation
     private ShardForTombstoneGc Shard { get; }
 
     /// <summary>
-    /// The excluded nodes to list in messages. Listing any makes the replicas reject old writes, so the list stays
+    /// The excluded nodes to list in messages. Listing any makes the replicas raise their fences, so the list stays
     /// empty until the hints are drained.
     /// </summary>
     private ushort[] AnnouncedLeftOut => _kind == WatermarkAttemptKind.DrainHints ? [] : _leftOut;

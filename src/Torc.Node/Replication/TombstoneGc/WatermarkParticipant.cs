@@ -78,6 +78,10 @@ internal sealed class WatermarkParticipant(ShardForTombstoneGc shard)
             hold.Pulled.Add(peer);
     }
 
+    /// <summary>Returns whether the latest agreement that this replica has joined leaves out the node.</summary>
+    public bool LeavesOut(ushort partition, ushort node) =>
+        _closed.TryGetValue(partition, out Closing? closed) && closed.LeftOut.Contains(node);
+
     /// <summary>Handles a watermark that an in-sync peer has already put into effect.</summary>
     public void OnPeerWatermark(ushort partition, ulong watermark)
     {
@@ -139,7 +143,7 @@ internal sealed class WatermarkParticipant(ShardForTombstoneGc shard)
         if (!shard.GcWatermarks.TrySave(shard, partition, shard.GcWatermarks.Of(partition).Close(stamp)))
             return WatermarkAnswer.NotYet;
         if (leftOut.Length > 0)
-            shard.ReplicaRequests.GcFence.Raise(partition, stamp); // rejects old writes from those nodes
+            shard.ReplicaRequests.GcFence.Raise(partition, stamp); // guards against old writes from those nodes
         YoungTombstones young = shard.Tombstones.YoungTombstones;
         // A higher attempt normally takes precedence, but not one from before the clock was set back.
         if (_closed.TryGetValue(partition, out Closing? earlier) && IsInFuture(earlier.Stamp) && !IsInFuture(stamp))
@@ -188,8 +192,10 @@ internal sealed class WatermarkParticipant(ShardForTombstoneGc shard)
         }
         // Give up if an attempt for a higher watermark has begun. That attempt may include a replica that this one
         // leaves out. If that replica has already pulled from this node, it would miss the rows that this node pulls
-        // now.
-        if (!hold.IsHeld && hold.Closed.LeftOut.Length > 0 && shard.GcWatermarks.Of(partition).ClosedUpTo > stamp)
+        // now. Also give up if the fence has canceled this attempt.
+        bool isSuperseded = shard.GcWatermarks.Of(partition).ClosedUpTo > stamp;
+        if (!hold.IsHeld && hold.Closed.LeftOut.Length > 0
+            && (isSuperseded || shard.ReplicaRequests.GcFence.IsCanceled(partition, stamp)))
         {
             _holds.Remove(partition);
             _pulling.Remove(partition);

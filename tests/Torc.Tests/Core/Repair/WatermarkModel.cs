@@ -55,6 +55,9 @@ internal sealed class WatermarkModel
     /// <summary>A deliberate defect: a replica that was left out adopts the watermark without catching up.</summary>
     public bool AdoptsWatermarkUnchecked { get; init; }
 
+    /// <summary>A deliberate defect: an agreement continues after a replica accepted a write below its fence.</summary>
+    public bool IgnoresLateWrites { get; init; }
+
     public int RaisedWithoutGone { get; private set; }
 
     public int Raised { get; private set; }
@@ -155,6 +158,18 @@ internal sealed class WatermarkModel
         }
     }
 
+    /// <summary>Below its watermark, a replica treats a missing row as deleted, so it must lack no value.</summary>
+    private void CheckAcknowledgedValues(Replica node, ulong watermark)
+    {
+        for (int key = 0; key < Keys; key++)
+        {
+            (ulong version, bool isDelete) = _acknowledged[key];
+            ulong known = Math.Max(_collected[key], node.Rows.GetValueOrDefault(key)?.Version ?? 0);
+            if (!isDelete && version <= watermark && version > known)
+                Violation ??= $"key {key}: value {version} was acknowledged, but is missing on {node}";
+        }
+    }
+
     private void Deliver()
     {
         if (_messages.Count == 0)
@@ -183,7 +198,9 @@ internal sealed class WatermarkModel
         // Simulate clock skew in both directions.
         ulong wall = _wall + ((ulong)_random.Below(64) << 4) - (32UL << 4);
         node.Clock = Math.Max(Math.Max(node.Clock, above) + 16, wall) / 16 * 16 + (ulong)node.Id;
-        ulong version = node.Clock;
+        // The gone replica's clock may lag by any amount, so it issues the lowest timestamp that the rules allow.
+        ulong lowest = Math.Max(Math.Max(above, node.Issued), node.Watermark.ClosedUpTo) / 16 * 16 + 16;
+        ulong version = node.Issued = _isLastGone && node == Last ? lowest + (ulong)node.Id : node.Clock;
         bool isDelete = _random.Chance(0.6);
         Apply(node, key, version, isDelete);
         foreach (Replica other in _replicas.Where(other => other != node && Reaches(node, other) && !_random.Chance(_lossRate)))
@@ -198,7 +215,12 @@ internal sealed class WatermarkModel
     {
         node.Clock = Math.Max(node.Clock, version);
         if (version <= node.Fence && !isDelete)
-            return;
+        {
+            if (version <= node.HighestProven)
+                return;
+            if (!IgnoresLateWrites)
+                node.CanceledUpTo = Math.Max(node.CanceledUpTo, node.Fence);
+        }
         if (!node.Rows.ContainsKey(key) && version <= node.Watermark.GcWatermark)
             return;
         Merge(node, key, version, isDelete);
@@ -237,6 +259,9 @@ internal sealed class WatermarkModel
         bool wasInSync = from.IsInSync;
         OnPeerWatermark(node, watermark);
         bool prunes = !node.IsInSync;
+        // A participant that catches up may have forgotten its hold step, and so its fence.
+        if (prunes && node != Last)
+            from.CanceledUpTo = Math.Max(from.CanceledUpTo, from.Fence);
         Send(() =>
         {
             // Discard a catch-up or hold-step pull if the peer's watermark has changed, because the peer may have
@@ -370,7 +395,8 @@ internal sealed class WatermarkModel
                         return WatermarkAnswer.Refused;
                     node.Hold = new HoldStepState(stamp, node.Closed.Appended);
                 }
-                if (leavesOut && node.Watermark.MergedUpTo < stamp && node.Watermark.ClosedUpTo > stamp)
+                if (leavesOut && node.Watermark.MergedUpTo < stamp
+                    && (node.Watermark.ClosedUpTo > stamp || node.CanceledUpTo >= stamp))
                     return WatermarkAnswer.Refused;
                 int pulled = node.Hold.Pulled.Count(id => !leavesOut || id != Last.Id);
                 if (pulled < Nodes - (leavesOut ? 2 : 1) && !_skipsHolding)
@@ -381,6 +407,7 @@ internal sealed class WatermarkModel
                 if (!node.Watermark.MayRaise(stamp))
                     return WatermarkAnswer.Refused;
                 node.Watermark = node.Watermark.Raise(stamp);
+                CheckAcknowledgedValues(node, stamp);
                 Raised++;
                 if (leavesOut)
                 {
@@ -419,7 +446,7 @@ internal sealed class WatermarkModel
             case 0:
                 node.Rows.Clear();
                 node.Watermark = default;
-                node.Clock = 0;
+                node.Clock = node.HighestProven = node.CanceledUpTo = 0;
                 node.StartCatchingUp(isDamaged: true);
                 break;
             case 1:
@@ -454,11 +481,19 @@ internal sealed class WatermarkModel
 
         public SortedDictionary<int, Row> Rows { get; } = [];
 
-        public ReplicaWatermark Watermark { get; set; }
+        public ReplicaWatermark Watermark
+        {
+            get;
+            set => (field, HighestProven) = (value, Math.Max(HighestProven, value.ProvenLiveUpTo));
+        }
+
+        public ulong HighestProven { get; set; } // since the last restart
 
         public bool IsInSync { get; private set; } = true;
 
         public ulong Clock { get; set; }
+
+        public ulong Issued { get; set; } // the timestamp of this replica's last write
 
         public long Appended { get; set; } // the number of rows written, which stands for the log offset
 
@@ -477,10 +512,12 @@ internal sealed class WatermarkModel
         public HashSet<int> PulledFromInSync { get; } = [];
 
         /// <summary>
-        /// Replicated values at or below this timestamp are refused. An agreement that leaves out a replica sets it, so
-        /// that late writes from that replica cannot resurrect deleted keys.
+        /// The highest timestamp that this replica closed without another one. A replicated value at or below it is
+        /// refused after the hold step. Before that step, it is accepted and cancels the agreement.
         /// </summary>
         public ulong Fence { get; set; }
+
+        public ulong CanceledUpTo { get; set; }
 
         /// <summary>The highest watermark that was raised without this replica. Only the checker uses it.</summary>
         public ulong LeftOutOf { get; set; }
@@ -493,6 +530,8 @@ internal sealed class WatermarkModel
         {
             Incarnation++;
             Fence = 0;
+            HighestProven = Watermark.ProvenLiveUpTo;
+            CanceledUpTo = Watermark.ClosedUpTo;
             Attempt = null;
             Closed = default;
             Hold = null;

@@ -6,7 +6,7 @@ namespace Torc.Tests.Core.Repair;
 /// </summary>
 public sealed class WatermarkModelTests
 {
-    private const int Steps = 1_500;
+    private const int Steps = 1_500, RemovalSeeds = 1_500;
 
     [Theory]
     [InlineData(2)]
@@ -35,7 +35,7 @@ public sealed class WatermarkModelTests
     public void Watermarks_agreed_without_a_removed_replica_are_safe_even_if_it_returns()
     {
         int raised = 0;
-        for (ulong seed = 1; seed <= 300; seed++)
+        for (ulong seed = 1; seed <= RemovalSeeds; seed++)
         {
             WatermarkModel model = Run(new WatermarkModel(seed, 3) { RemovesReplica = true });
             model.Violation.ShouldBeNull($"seed {seed}");
@@ -47,6 +47,11 @@ public sealed class WatermarkModelTests
     [Fact]
     public void A_removed_replica_that_returns_without_catching_up_is_caught() => Enumerable.Range(1, 300)
         .Select(seed => Run(new WatermarkModel((ulong)seed, 3) { RemovesReplica = true, AdoptsWatermarkUnchecked = true }))
+        .Any(model => model.Violation is not null).ShouldBeTrue();
+
+    [Fact]
+    public void An_agreement_that_continues_after_a_late_write_is_caught() => Enumerable.Range(1, RemovalSeeds)
+        .Select(seed => Run(new WatermarkModel((ulong)seed, 3) { RemovesReplica = true, IgnoresLateWrites = true }))
         .Any(model => model.Violation is not null).ShouldBeTrue();
 
     private static WatermarkModel Run(ulong seed, int replicas, bool skipsHolding = false) =>
