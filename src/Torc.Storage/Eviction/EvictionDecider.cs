@@ -18,7 +18,7 @@ internal enum EvictionDecision
 /// key's score, which is higher for more valuable keys, with an adaptive threshold, and asks the
 /// <see cref="IKeyOwner"/> to evict the keys that fall short.
 /// </summary>
-internal sealed class EvictionDecider(bool hasFiles)
+internal sealed class EvictionDecider(bool hasFiles, double compactionLiveRatioMax)
 {
     /// <summary>
     /// The fraction of the swept bytes that may stay in memory. A record stays by being copied to the log's tail. A
@@ -26,6 +26,12 @@ internal sealed class EvictionDecider(bool hasFiles)
     /// written to disk.
     /// </summary>
     private const double KeptShareWithoutFiles = 7.0 / 8, KeptShareWithFiles = 2.0 / 3, KeptShareWithoutEviction = 1.0 / 4;
+
+    /// <summary>
+    /// Copies leave garbage among the records that stay on disk, up to this fraction of the amount that triggers
+    /// compaction. Compaction would bring those records back into memory and cause another sweep, without end.
+    /// </summary>
+    private const double CompactionTriggerShare = 3.0 / 4;
 
     /// <summary>
     /// A record that cannot be evicted counts toward the threshold with only 1/4 of its size, so that the other records
@@ -49,6 +55,7 @@ internal sealed class EvictionDecider(bool hasFiles)
 
     private readonly Threshold _threshold = new();
     private long _bytesMax;
+    private double _keptPerFreed, _keptPerLeftOnDisk; // the bytes that may be copied for each byte that leaves memory
     private long _excessRefusedBytes; // copied bytes of refused keys, beyond RefusedCopiesPerFreedByte
     private long _excessDeadBytes; // dead bytes beyond the share that a sweep must free
 
@@ -78,14 +85,18 @@ internal sealed class EvictionDecider(bool hasFiles)
         _bytesMax = bytesMax;
         bool evicts = rule.Order != EvictionOrder.Never;
         double keptShare = !hasFiles ? KeptShareWithoutFiles : evicts ? KeptShareWithFiles : KeptShareWithoutEviction;
-        _threshold.Set((rule.Order == EvictionOrder.Expiry ? TtlScoreMax : UseHistory.ScoreMax) + 1, keptShare, meanRecordBytes, bytesMax);
+        int scoreMax = rule.Order == EvictionOrder.Expiry ? TtlScoreMax : UseHistory.ScoreMax;
+        _threshold.Set(scoreMax + 1, meanRecordBytes, bytesMax);
+        double garbageShare = Math.Min(keptShare, (1 - compactionLiveRatioMax) * CompactionTriggerShare);
+        _keptPerFreed = keptShare / (1 - keptShare);
+        _keptPerLeftOnDisk = garbageShare / (1 - garbageShare);
         _excessDeadBytes = evicts ? deadBytes - (long)(bytesMax * (1 - keptShare)) : 0;
     }
 
     public void OnDeadRecord(long bytes)
     {
         _excessDeadBytes -= bytes;
-        OnFreed(bytes, score: 0);
+        OnFreed(bytes, score: 0, _keptPerFreed);
     }
 
     /// <param name="owner">Performs the eviction.</param>
@@ -124,7 +135,7 @@ internal sealed class EvictionDecider(bool hasFiles)
         WasKeptByScore = !_threshold.ShouldEvict(score);
         if (!WasKeptByScore && owner.TryEvict(new RecordKey(header.Keyspace, header.Partition, hash, RecordCodec.Key(record))))
         {
-            OnFreed(bytes, score);
+            OnFreed(bytes, score, _keptPerFreed);
             return EvictionDecision.Evicted;
         }
         if (hasFiles && !WasKeptByScore)
@@ -153,17 +164,17 @@ internal sealed class EvictionDecider(bool hasFiles)
     {
         if (hasFiles && _threshold.ShouldEvict(score))
         {
-            OnFreed(bytes, score);
+            OnFreed(bytes, score, _keptPerLeftOnDisk);
             return EvictionDecision.KeepOnDiskOnly;
         }
         _threshold.OnKept(hasFiles ? bytes : bytes / UnevictableDivisor);
         return EvictionDecision.Keep;
     }
 
-    private void OnFreed(long bytes, int score)
+    private void OnFreed(long bytes, int score, double keptPerFreed)
     {
         BytesSinceFreed = 0;
         _excessRefusedBytes = Math.Max(0, _excessRefusedBytes - (bytes * RefusedCopiesPerFreedByte));
-        _threshold.OnFreed(bytes, score);
+        _threshold.OnFreed(bytes, score, keptPerFreed);
     }
 }

@@ -24,7 +24,7 @@ internal sealed class Threshold
     /// </summary>
     private const int RecordsPerStep = 64, SweepDivisor = 2;
 
-    private double _score, _boost, _scoreMax, _scorePerByte, _boostPerByte, _keptPerFreed;
+    private double _score, _boost, _scoreMax, _scorePerByte, _boostPerByte;
 
     /// <summary>Whether writers are about to block on memory.</summary>
     public bool IsUnderPressure { get; set; }
@@ -32,13 +32,12 @@ internal sealed class Threshold
     /// <summary>
     /// Sets the rates. More valuable records score higher, and a record is kept by copying it to the log's tail.
     /// </summary>
-    public void Set(int scoreMax, double keptShare, long meanRecordBytes, long bytesMax)
+    public void Set(int scoreMax, long meanRecordBytes, long bytesMax)
     {
         _scoreMax = scoreMax;
         _score = Math.Min(_score, scoreMax);
         _scorePerByte = StepsPerSweep / (double)bytesMax;
         _boostPerByte = Math.Max(1.0 / (RecordsPerStep * meanRecordBytes), SweepDivisor * scoreMax / (double)bytesMax);
-        _keptPerFreed = keptShare / (1 - keptShare);
     }
 
     public bool ShouldEvict(int score) => score <= _score + _boost;
@@ -51,14 +50,15 @@ internal sealed class Threshold
     }
 
     /// <summary>
-    /// Accounts for a freed record. If only the boost made it evictable, it counts as kept for the base threshold.
+    /// Accounts for a freed record, each byte of which offsets <paramref name="keptPerFreed"/> kept bytes.
+    /// If only the boost made it evictable, it counts as kept for the base threshold.
     /// </summary>
-    public void OnFreed(long bytes, int score)
+    public void OnFreed(long bytes, int score, double keptPerFreed)
     {
         if (score <= _score)
-            _score = Math.Max(0, _score - (bytes * _scorePerByte * _keptPerFreed));
+            _score = Math.Max(0, _score - (bytes * _scorePerByte * keptPerFreed));
         else
             _score = Math.Min(_scoreMax, _score + (bytes * _scorePerByte));
-        _boost = Math.Max(0, _boost - (bytes * _boostPerByte * _keptPerFreed));
+        _boost = Math.Max(0, _boost - (bytes * _boostPerByte * keptPerFreed));
     }
 }

@@ -51,11 +51,51 @@ public sealed class RefusedEvictionTests : IKeyOwner
         harness.TryPut(NameOf(3), Value).ShouldBe(PutOutcome.Done);
     }
 
+    /// <summary>
+    /// The sweep copies tombstones to keep them in memory, which leaves garbage among the keys that stay on disk.
+    /// Compacting that garbage brings those keys into memory, and so causes another sweep.
+    /// </summary>
+    [Theory]
+    [InlineData(0.5)]
+    [InlineData(0.7)]
+    [InlineData(0.9)]
+    public void The_sweep_and_compaction_stop_in_an_idle_store(double liveRatioMax)
+    {
+        Row tombstone = Value with { Flags = RecordFlags.Tombstone };
+        for (ulong seed = 1; seed <= 20; seed++)
+        {
+            var random = new SeededRandom(seed);
+            double tombstoneShare = random.NextDouble();
+            using var harness = new StoreHarness(
+                new CrashableDisk(), StoreHarness.Small(32 << 10) with { CompactionLiveRatioMax = liveRatioMax });
+            for (int key = 0; key < Keys; key++)
+                harness.Put(NameOf(key), random.Chance(tombstoneShare) ? tombstone : Value);
+            SweepAndCompact(harness, turns: 5_000);
+            long appended = harness.Store.AppendedOffset;
+
+            SweepAndCompact(harness, turns: 100);
+
+            harness.Store.AppendedOffset.ShouldBe(appended, $"seed {seed}");
+            harness.Store.Cache.UsedBytes.ShouldBeLessThanOrEqualTo(LimitBytes);
+            harness.ScanAll(keyspaces: 1, partitions: 1, budget: 64).Count.ShouldBe(Keys);
+        }
+    }
+
     long IKeyOwner.MsToLive(Unsigned128 version, ReadOnlySpan<byte> row) => long.MaxValue;
 
     bool IKeyOwner.TryEvict(in RecordKey key) => false;
 
     private static Name NameOf(int key) => new(0, 0, $"key{key}");
+
+    private void SweepAndCompact(StoreHarness harness, int turns)
+    {
+        for (int turn = 0; turn < turns; turn++)
+        {
+            harness.Advance(20);
+            Sweep(harness, turns: 1, requiresExpiry: true);
+            harness.Maintain(stepsMax: 2);
+        }
+    }
 
     private void Sweep(StoreHarness harness, int turns, bool requiresExpiry = false)
     {
