@@ -66,7 +66,7 @@ public sealed unsafe class ShardStore : IDisposable
         var mover = new RecordMover(segments, partitions, _suspects, log);
         _maintainer = new Maintainer(options, segments, supply, limit, budget, mover, _suspects, log, edited);
         _promotion = new ColdPromotion(options, limit, mover, log);
-        var evictionPolicy = new EvictionDecider(hasFiles: budget == null, options.CompactionLiveRatioMax);
+        var evictionPolicy = new EvictionDecider(hasFiles: budget == null);
         Cache = new StoreCache(
             budget == null, limit, segments, partitions, _maintainer, evictionPolicy,
             new LogHand(budget == null, segments, supply, mover, edited.LargeRows, evictionPolicy));

@@ -18,7 +18,7 @@ internal enum EvictionDecision
 /// key's score, which is higher for more valuable keys, with an adaptive threshold, and asks the
 /// <see cref="IKeyOwner"/> to evict the keys that fall short.
 /// </summary>
-internal sealed class EvictionDecider(bool hasFiles, double compactionLiveRatioMax)
+internal sealed class EvictionDecider(bool hasFiles)
 {
     /// <summary>
     /// The fraction of the swept bytes that may stay in memory. A record stays by being copied to the log's tail. A
@@ -28,8 +28,8 @@ internal sealed class EvictionDecider(bool hasFiles, double compactionLiveRatioM
     private const double KeptShareWithoutFiles = 7.0 / 8, KeptShareWithFiles = 2.0 / 3, KeptShareWithoutEviction = 1.0 / 4;
 
     /// <summary>
-    /// Copies leave garbage among the records that stay on disk, up to this fraction of the amount that triggers
-    /// compaction. Compaction would bring those records back into memory and cause another sweep, without end.
+    /// Copying a record leaves garbage in its segment. The sweep aims for this fraction of the garbage that triggers
+    /// compaction, because compaction would bring the segment's other records back into memory and cause another sweep.
     /// </summary>
     private const double CompactionTriggerShare = 3.0 / 4;
 
@@ -50,12 +50,13 @@ internal sealed class EvictionDecider(bool hasFiles, double compactionLiveRatioM
     /// <summary>The resolution of TTL scores. TTLs within the same step are treated as equal.</summary>
     private const int StepsPerDoubling = 4;
 
-    /// <summary>The bytes of refused keys that a store with files may copy for each byte that it frees.</summary>
+    /// <summary>The bytes of refused keys that a store with files may copy for each evicted or dead byte.</summary>
     private const int RefusedCopiesPerFreedByte = 8;
 
     private readonly Threshold _threshold = new();
     private long _bytesMax;
-    private double _keptPerFreed, _keptPerLeftOnDisk; // the bytes that may be copied for each byte that leaves memory
+    private double _keptPerFreed; // the bytes that may be copied for each byte that is evicted or dead
+    private double _keptPerLeftOnDisk; // the same for each byte that stays on disk
     private long _excessRefusedBytes; // copied bytes of refused keys, beyond RefusedCopiesPerFreedByte
     private long _excessDeadBytes; // dead bytes beyond the share that a sweep must free
 
@@ -79,7 +80,9 @@ internal sealed class EvictionDecider(bool hasFiles, double compactionLiveRatioM
     /// <param name="meanRecordBytes">The average size of the store's records.</param>
     /// <param name="bytesMax">The store's memory limit.</param>
     /// <param name="deadBytes">The memory of dead records. No key is evicted while reclaiming it frees enough.</param>
-    public void Configure(in EvictionRule rule, long meanRecordBytes, long bytesMax, long deadBytes)
+    /// <param name="compactionLiveRatioMax">The live ratio up to which a segment is compacted.</param>
+    public void Configure(
+        in EvictionRule rule, long meanRecordBytes, long bytesMax, long deadBytes, double compactionLiveRatioMax)
     {
         Rule = rule;
         _bytesMax = bytesMax;
@@ -96,7 +99,7 @@ internal sealed class EvictionDecider(bool hasFiles, double compactionLiveRatioM
     public void OnDeadRecord(long bytes)
     {
         _excessDeadBytes -= bytes;
-        OnFreed(bytes, score: 0, _keptPerFreed);
+        OnFreed(bytes, score: 0);
     }
 
     /// <param name="owner">Performs the eviction.</param>
@@ -135,7 +138,7 @@ internal sealed class EvictionDecider(bool hasFiles, double compactionLiveRatioM
         WasKeptByScore = !_threshold.ShouldEvict(score);
         if (!WasKeptByScore && owner.TryEvict(new RecordKey(header.Keyspace, header.Partition, hash, RecordCodec.Key(record))))
         {
-            OnFreed(bytes, score, _keptPerFreed);
+            OnFreed(bytes, score);
             return EvictionDecision.Evicted;
         }
         if (hasFiles && !WasKeptByScore)
@@ -164,17 +167,18 @@ internal sealed class EvictionDecider(bool hasFiles, double compactionLiveRatioM
     {
         if (hasFiles && _threshold.ShouldEvict(score))
         {
-            OnFreed(bytes, score, _keptPerLeftOnDisk);
+            OnFreed(bytes, score, isLeftOnDisk: true);
             return EvictionDecision.KeepOnDiskOnly;
         }
         _threshold.OnKept(hasFiles ? bytes : bytes / UnevictableDivisor);
         return EvictionDecision.Keep;
     }
 
-    private void OnFreed(long bytes, int score, double keptPerFreed)
+    private void OnFreed(long bytes, int score, bool isLeftOnDisk = false)
     {
         BytesSinceFreed = 0;
-        _excessRefusedBytes = Math.Max(0, _excessRefusedBytes - (bytes * RefusedCopiesPerFreedByte));
-        _threshold.OnFreed(bytes, score, keptPerFreed);
+        double refusedCopies = isLeftOnDisk ? _keptPerLeftOnDisk : RefusedCopiesPerFreedByte;
+        _excessRefusedBytes = Math.Max(0, _excessRefusedBytes - (long)(bytes * refusedCopies));
+        _threshold.OnFreed(bytes, score, isLeftOnDisk ? _keptPerLeftOnDisk : _keptPerFreed);
     }
 }

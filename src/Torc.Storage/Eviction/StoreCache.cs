@@ -120,7 +120,8 @@ public sealed class StoreCache : IDisposable
         Tombstones = counts.Records - counts.Live;
         _evictable = rule.RequiresExpiry ? counts.WithExpiry : counts.Live;
         long meanBytes = Math.Max(RecordCodec.HeaderBytes, (counts.Bytes + _segments.LargeRowBytes) / Math.Max(1, counts.Records));
-        _decider.Configure(rule, meanBytes, BytesMax, _limit.IsSweepEnabled ? _segments.CountDeadBytes() : 0);
+        long deadBytes = _limit.IsSweepEnabled ? _segments.CountDeadBytes() : 0;
+        _decider.Configure(rule, meanBytes, BytesMax, deadBytes, _maintainer.CompactionLiveRatioMax);
         bool needsHistory = _limit.IsSweepEnabled && (_hasFiles || rule.Order is EvictionOrder.Recency or EvictionOrder.Frequency);
         SizeHistory(needsHistory || rule.Order == EvictionOrder.Frequency, counts.Records, meanBytes);
         _limit.CanFreeMemory = _limit.IsSweepEnabled && MayFindVictims();

@@ -189,7 +189,7 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
         || (ignoreOldestControls && segment == segments.InLogOrder[0] && !segment.HasLiveRecords && !segment.IsDamaged);
 
     /// <summary>Returns the highest live ratio at which a segment is compacted at this pace.</summary>
-    private double LiveRatioMax(CompactionPace pace)
+    public double LiveRatioMax(CompactionPace pace)
     {
         if (supply.IsDiskFull || (IsMemoryOnly && pace == CompactionPace.Urgent))
             return options.CompactionLiveRatioWhenFullMax;

@@ -121,6 +121,9 @@ internal sealed class Maintainer : IDisposable
     /// <summary>Whether a log sync would allow a compacted segment or a buffer of edited rows to be freed.</summary>
     public bool WaitsForSync => _compactor.WaitsForSync || _editFlusher.WaitsForSync;
 
+    /// <summary>The live ratio up to which a segment is compacted while memory is low.</summary>
+    public double CompactionLiveRatioMax => _compactor.LiveRatioMax(CompactionPace.Eager);
+
     private bool IsMemoryOnly => _options.Mode == StorageMode.Memory;
 
     public static int MemorySlots(StorageOptions options) =>

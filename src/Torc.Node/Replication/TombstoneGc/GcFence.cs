@@ -88,8 +88,8 @@ internal sealed class GcFence(ShardForTombstoneGc shard)
     }
 
     /// <summary>
-    /// Cancels the agreement in progress if one of its replicas starts to catch up. That replica may have confirmed the
-    /// Hold step and then lost the record of it, so it could admit an old write.
+    /// Cancels the agreement in progress if a peer that it does not leave out starts to catch up. That peer may have
+    /// confirmed the Hold step and then lost the record of it, so it could admit an old write.
     /// </summary>
     public void OnPeerCatchUp(ushort partition, ushort peer)
     {

@@ -52,28 +52,33 @@ public sealed class RefusedEvictionTests : IKeyOwner
     }
 
     /// <summary>
-    /// The sweep copies tombstones to keep them in memory, which leaves garbage among the keys that stay on disk.
+    /// The sweep copies tombstones and refused keys, which leaves garbage among the keys that stay on disk.
     /// Compacting that garbage brings those keys into memory, and so causes another sweep.
     /// </summary>
     [Theory]
-    [InlineData(0.5)]
-    [InlineData(0.7)]
-    [InlineData(0.9)]
-    public void The_sweep_and_compaction_stop_in_an_idle_store(double liveRatioMax)
+    [InlineData(0.5, true, false)]
+    [InlineData(0.7, true, false)]
+    [InlineData(0.9, true, false)]
+    [InlineData(0.5, false, false)]
+    [InlineData(0.5, true, true)]
+    public void The_sweep_and_compaction_stop_in_an_idle_store(double liveRatioMax, bool requiresExpiry, bool isFull)
     {
         Row tombstone = Value with { Flags = RecordFlags.Tombstone };
         for (ulong seed = 1; seed <= 20; seed++)
         {
             var random = new SeededRandom(seed);
             double tombstoneShare = random.NextDouble();
+            var disk = new CrashableDisk();
             using var harness = new StoreHarness(
-                new CrashableDisk(), StoreHarness.Small(32 << 10) with { CompactionLiveRatioMax = liveRatioMax });
+                disk, StoreHarness.Small(32 << 10) with { CompactionLiveRatioMax = liveRatioMax });
             for (int key = 0; key < Keys; key++)
                 harness.Put(NameOf(key), random.Chance(tombstoneShare) ? tombstone : Value);
-            SweepAndCompact(harness, turns: 5_000);
+            if (isFull)
+                disk.CapacityBytes -= disk.FreeBytes;
+            SweepAndCompact(harness, turns: 5_000, requiresExpiry);
             long appended = harness.Store.AppendedOffset;
 
-            SweepAndCompact(harness, turns: 100);
+            SweepAndCompact(harness, turns: 100, requiresExpiry);
 
             harness.Store.AppendedOffset.ShouldBe(appended, $"seed {seed}");
             harness.Store.Cache.UsedBytes.ShouldBeLessThanOrEqualTo(LimitBytes);
@@ -87,12 +92,12 @@ public sealed class RefusedEvictionTests : IKeyOwner
 
     private static Name NameOf(int key) => new(0, 0, $"key{key}");
 
-    private void SweepAndCompact(StoreHarness harness, int turns)
+    private void SweepAndCompact(StoreHarness harness, int turns, bool requiresExpiry)
     {
         for (int turn = 0; turn < turns; turn++)
         {
             harness.Advance(20);
-            Sweep(harness, turns: 1, requiresExpiry: true);
+            Sweep(harness, turns: 1, requiresExpiry);
             harness.Maintain(stepsMax: 2);
         }
     }
