@@ -37,16 +37,23 @@ internal sealed class CatchUp(ShardForRepair shard)
     private const int SmallPartitionBytes = 1 << 20;
     private const int ScaleMax = 4;
 
+    /// <summary>A transaction may take one operation timeout to prepare, and another to commit.</summary>
+    private const int TimeoutsPerWrite = 2;
+
     private readonly Dictionary<ushort, ExchangeOperation> _inProgress = [];
     private readonly HashSet<ushort> _damagedDuringExchange = [];
     private readonly SortedDictionary<ushort, SortedSet<ushort>> _toRefresh = [];
     private readonly SortedDictionary<ushort, (long Offset, ExchangeOperation Exchange)> _awaitingLog = [];
+    private readonly SortedSet<(ushort Partition, ushort Peer)> _earlyRefreshes = [];
     private readonly List<ushort> _durablePartitions = [];
     private readonly LocalCatchUp _local = new(shard);
+    private long _outageWritesEndMicros; // when the writes that began during the last outage have all ended
     private int _refreshes, _localExchanges;
     private int _concurrencyMultiplier = 1;
 
     private int ExchangesMax => shard.Options.ExchangesMax * _concurrencyMultiplier;
+
+    private bool MayOutageWritesCommit => shard.Now.MonotonicMicros < _outageWritesEndMicros;
 
     private ClusterMap Map => shard.View.Map!;
 
@@ -97,6 +104,7 @@ internal sealed class CatchUp(ShardForRepair shard)
         {
             if (!Map.IsReplica(partition, node) || !shard.IsMemberOf(partition))
                 continue;
+            _outageWritesEndMicros = shard.Deadline(TimeoutsPerWrite * shard.Options.OperationTimeoutMs);
             Refresh(partition, [node]);
             _local.OnOutageEnded(partition, node);
         }
@@ -161,6 +169,7 @@ internal sealed class CatchUp(ShardForRepair shard)
                     partition, SourcesOf(partition),
                     shard.IsInSync(partition) ? ExchangePurpose.CatchUp : ExchangePurpose.RestoreSync);
         }
+        RepeatEarlyRefreshes();
         // An active-active database reads only within one data center, so clients do not see missed writes of other
         // data centers until a refresh. Run more refreshes at once.
         int refreshesMax = Map.HasActiveActive ? Math.Max(RefreshesMax, shard.Options.ExchangesMax - 1) : RefreshesMax;
@@ -174,12 +183,30 @@ internal sealed class CatchUp(ShardForRepair shard)
             if (_inProgress.GetValueOrDefault(partition) is { RunsUntilCaughtUp: false })
                 break;
             _toRefresh.Remove(partition);
+            if (MayOutageWritesCommit)
+                _earlyRefreshes.UnionWith(peers.Select(peer => (partition, peer)));
             // A catch-up schedules its own refresh from the remaining peers when it ends.
             if (_inProgress.ContainsKey(partition) || !shard.IsInSync(partition))
                 continue;
             _refreshes++;
             Start(partition, [.. peers], ExchangePurpose.Refresh);
         }
+    }
+
+    /// <summary>
+    /// Repeats the refreshes that ran right after an outage. A write that began during the outage is not sent to this
+    /// replica, and the peer may have stored it only after the refresh.
+    /// </summary>
+    private void RepeatEarlyRefreshes()
+    {
+        if (_earlyRefreshes.Count == 0 || _toRefresh.Count > 0 || MayOutageWritesCommit)
+            return;
+        foreach ((ushort partition, ushort peer) in _earlyRefreshes)
+        {
+            if (shard.IsMemberOf(partition) && SourcesOf(partition).Contains(peer))
+                Refresh(partition, [peer]);
+        }
+        _earlyRefreshes.Clear();
     }
 
     /// <summary>Frees the slots of such exchanges, because other replicas may need them to get back in sync.</summary>

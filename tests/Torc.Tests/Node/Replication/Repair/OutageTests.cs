@@ -32,4 +32,22 @@ public sealed class OutageTests
             cluster[0].LiveRecords().ShouldBe(cluster[2].LiveRecords(), $"outage {outage}");
         }
     }
+
+    [Fact]
+    public void A_replica_gets_a_transaction_that_begins_during_its_outage_and_commits_afterward()
+    {
+        var cluster = new LoopCluster(3, shards: 1, options: new NodeOptions { RepairIntervalMs = 600_000 });
+        cluster.Kill(1);
+        cluster.Elapse(1_000);
+        cluster.Cut(0, 2);
+        cluster[0].Call("MSET", "a", "1", "b", "2").ShouldBeEmpty();
+        cluster.RestartLinks(1);
+        cluster.Elapse(400);
+
+        cluster.Heal(0, 2);
+        cluster.Elapse(8_000);
+
+        cluster[0].TakeOutput().ShouldBe("+OK");
+        cluster[1].LiveRecords().ShouldBe(2);
+    }
 }
