@@ -37,17 +37,17 @@ internal sealed class CatchUp(ShardForRepair shard)
     private const int SmallPartitionBytes = 1 << 20;
     private const int ScaleMax = 4;
 
-    /// <summary>A transaction may take one operation timeout to prepare, and another to commit.</summary>
+    /// <summary>A small transaction may take one operation timeout to prepare, and another to commit.</summary>
     private const int TimeoutsPerWrite = 2;
 
     private readonly Dictionary<ushort, ExchangeOperation> _inProgress = [];
     private readonly HashSet<ushort> _damagedDuringExchange = [];
     private readonly SortedDictionary<ushort, SortedSet<ushort>> _toRefresh = [];
     private readonly SortedDictionary<ushort, (long Offset, ExchangeOperation Exchange)> _awaitingLog = [];
-    private readonly SortedSet<(ushort Partition, ushort Peer)> _earlyRefreshes = [];
+    private readonly SortedSet<(ushort Partition, ushort Peer)> _earlyRefreshes = []; // right after an outage
     private readonly List<ushort> _durablePartitions = [];
     private readonly LocalCatchUp _local = new(shard);
-    private long _outageWritesEndMicros; // when the writes that began during the last outage have all ended
+    private long _outageWritesEndMicros; // when the writes that began during the last outage should have ended
     private int _refreshes, _localExchanges;
     private int _concurrencyMultiplier = 1;
 
@@ -194,8 +194,9 @@ internal sealed class CatchUp(ShardForRepair shard)
     }
 
     /// <summary>
-    /// Repeats the refreshes that ran right after an outage. A write that began during the outage is not sent to this
-    /// replica, and the peer may have stored it only after the refresh.
+    /// Repeats the refreshes that directly followed an outage. A transaction that began during the outage is not sent
+    /// to this replica, and the peer may have stored it only after the refresh. Waiting refreshes go first, because
+    /// they usually find far more writes.
     /// </summary>
     private void RepeatEarlyRefreshes()
     {
@@ -203,7 +204,7 @@ internal sealed class CatchUp(ShardForRepair shard)
             return;
         foreach ((ushort partition, ushort peer) in _earlyRefreshes)
         {
-            if (shard.IsMemberOf(partition) && SourcesOf(partition).Contains(peer))
+            if (shard.IsMemberOf(partition) && Map.IsReplica(partition, peer) && IsSource(peer))
                 Refresh(partition, [peer]);
         }
         _earlyRefreshes.Clear();
@@ -365,7 +366,7 @@ internal sealed class CatchUp(ShardForRepair shard)
         var sources = new List<ushort>();
         foreach (ushort node in Map.ReplicasOf(partition))
         {
-            if (node != shard.View.Self && Map.NodeOf(node)!.State != NodeState.Gone)
+            if (IsSource(node))
                 sources.Add(node);
         }
         if (RecoverySources.FirstSource(Map, partition, shard.View.Self) is { } first)
@@ -375,6 +376,8 @@ internal sealed class CatchUp(ShardForRepair shard)
         }
         return [.. sources];
     }
+
+    private bool IsSource(ushort replica) => replica != shard.View.Self && Map.NodeOf(replica)!.State != NodeState.Gone;
 
     private void Refresh(ushort partition, IEnumerable<ushort> peers)
     {
