@@ -41,7 +41,7 @@ public sealed class WatermarkModelTests
             model.Violation.ShouldBeNull($"seed {seed}");
             raised += model.RaisedWithoutGone;
         }
-        raised.ShouldBeGreaterThan(100);
+        raised.ShouldBeGreaterThan(RemovalSeeds / 3);
     }
 
     [Fact]
