@@ -238,7 +238,7 @@ public static class ClusterLevel
     /// <summary>From this level on a row keeps all client-supplied request IDs of the last minute.</summary>
     public const byte ArchivedRequestIds = 9;
 
-    /// <summary>From this level on a tombstone fence never rejects a hint that a collection waits for.</summary>
+    /// <summary>From this level on a fence never rejects a hint that tombstone collection waits for.</summary>
     public const byte FinalFenceRejections = 9;
 
     public static bool IsKnown(int level) => level is >= Oldest and <= Newest;

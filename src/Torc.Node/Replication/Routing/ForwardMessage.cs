@@ -93,7 +93,7 @@ public static class ForwardMessage
             into.RouteToPartition(message.Partition, keyIndex);
         else
             into.RouteByKey(keyIndex, map);
-        return into.Partition == message.Partition && IsRunnable(into);
+        return into.Partition == message.Partition && into.Partition < map.PartitionCount && IsRunnable(into);
     }
 
     /// <summary>

@@ -60,7 +60,7 @@ internal sealed class ReplicaRequests(ShardForRows shard)
         if (!shard.Placement.Admits(from, message)
             || (!shard.Locks.IsEmpty && TryWaitForLocks(from, message, finished)))
             return;
-        bool valid = message.Kind switch
+        bool valid = message.Partition < shard.ClusterPartitionCount && message.Kind switch
         {
             PeerMessageKind.Write => TryWrite(from, message, finished),
             PeerMessageKind.Relay => TryRelay(from, message),
@@ -604,9 +604,7 @@ internal sealed class ReplicaRequests(ShardForRows shard)
 
     private bool TryWatermark(ushort from, in PeerMessage message)
     {
-        bool isValid = WatermarkMessage.TryRead(message.Body, out WatermarkMessage watermark) && shard.View.IsFormed
-            && message.Partition < shard.ClusterPartitionCount;
-        if (!isValid)
+        if (!WatermarkMessage.TryRead(message.Body, out WatermarkMessage watermark) || !shard.View.IsFormed)
             return false;
         shard.Tombstones.Participant.OnMessage(from, watermark, message.Partition);
         return true;
