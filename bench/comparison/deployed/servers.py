@@ -19,7 +19,9 @@ from comparison.processes import Process, compiler_seconds_of, processor_seconds
 
 PORTS_EACH = 30
 PROXY_OFFSET = 20
-SETTLE_S = 0.35  # A node avoids a peer that was silent until that peer has answered promptly for 300 ms.
+# A suspension is an outage, after which the replicas compare all partitions for about a second. They repeat that six
+# seconds after the outage, so a much longer pause would move the repetition into a round of three seconds.
+SETTLE_S = 1.25
 
 
 @dataclass
