@@ -19,8 +19,8 @@ from comparison.processes import Process, compiler_seconds_of, processor_seconds
 
 PORTS_EACH = 30
 PROXY_OFFSET = 20
-# A suspension is an outage, after which the replicas compare all partitions for about a second. They repeat that six
-# seconds after the outage, so a much longer pause would move the repetition into a round of three seconds.
+# Nodes treat a suspension as an outage. When they resume, they avoid each other for 300 ms, and compare all partitions
+# for about a second. They compare them again after six seconds, so a much longer wait would put that inside the round.
 SETTLE_S = 1.25
 
 
