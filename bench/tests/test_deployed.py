@@ -80,6 +80,10 @@ class ResultTests(unittest.TestCase):
         cell = self.summary_cell(series("6x4", 50, 100, 200), series("6x4", 10, 20, 40), series("6x4", 30, 60, 120))
         self.assertEqual(cell, "**0.10** (0.10–0.10)")
 
+    def test_the_worst_tag_has_the_lowest_ratio_and_not_the_lowest_rate(self) -> None:
+        cell = self.summary_cell(series("6x4", 50, 60, 200), series("6x4", 40, 80, 160))
+        self.assertEqual(cell, "**0.40** (0.40–0.40)")
+
     def test_a_failed_tag_is_worse_than_any_rate(self) -> None:
         self.assertEqual(self.summary_cell(series("6x4", 1, 1, 1), series("6x4", 500, failure="lost")), "FAILED")
 

@@ -4,6 +4,7 @@ import statistics
 from dataclasses import dataclass, field, replace
 from typing import Any
 
+from comparison.deployed.catalog import REDIS
 from comparison.deployed.round_trips import Counts
 
 
@@ -41,9 +42,12 @@ class Series:
 
 
 def worst(series: list[Series], server: str) -> Series | None:
-    """A server has several series if it ran the load with several hash tags. A failure is worse than any rate."""
-    own = [each for each in series if each.server == server]
-    return min(own, key=lambda each: 0 if each.failure else each.median("rate")) if own else None
+    """A server has one series for each hash tag. The worst has failed, or has the lowest ratio to Redis."""
+    def ratio_to_redis(own: Series) -> float:
+        ratios = own.ratios(next(each for each in series if each.server == REDIS))
+        return statistics.median(ratios) if ratios else 0
+
+    return min((each for each in series if each.server == server), key=ratio_to_redis, default=None)
 
 
 @dataclass
