@@ -43,8 +43,10 @@ class Series:
 
 def worst(series: list[Series], server: str) -> Series | None:
     """A server has one series for each hash tag. The worst has failed, or has the lowest ratio to Redis."""
+    redis = next((each for each in series if each.server == REDIS), None)
+
     def ratio_to_redis(own: Series) -> float:
-        ratios = own.ratios(next(each for each in series if each.server == REDIS))
+        ratios = own.ratios(redis) if redis else []
         return statistics.median(ratios) if ratios else 0
 
     return min((each for each in series if each.server == server), key=ratio_to_redis, default=None)
