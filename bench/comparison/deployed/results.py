@@ -49,7 +49,8 @@ def worst(series: list[Series], server: str) -> Series | None:
         ratios = own.ratios(redis) if redis else []
         return statistics.median(ratios) if ratios else 0
 
-    return min((each for each in series if each.server == server), key=ratio_to_redis, default=None)
+    of_server = [each for each in series if each.server == server]
+    return min(of_server, key=ratio_to_redis) if of_server else None
 
 
 @dataclass
