@@ -7,6 +7,10 @@ namespace eval ::outside {
     variable read_ms_max 20000
     # The suites choose Redis's encodings before they test a type. Torc has one encoding and no such settings.
     variable encoding_settings {ziplist|listpack|intset|stream-node-max-bytes|compress-depth}
+    # Any node may run a write, so these settings must have the same value on all nodes.
+    variable shared_settings {
+        hll-sparse-max-bytes rdb-version-check stream-idmp-duration stream-idmp-maxsize stream-node-max-entries
+    }
 }
 
 # Fails a test that waits for a message that never comes, instead of stalling its unit.
@@ -20,12 +24,29 @@ proc ::outside::await_input {channel} {
     if {!$::outside::readable} {error "assertion:no reply or message arrived"}
 }
 
+# Repeats a CONFIG SET of a shared setting on the other nodes, whose ports follow that of the first.
+proc ::outside::share_setting {name value} {
+    if {$name ni $::outside::shared_settings} return
+    for {set node 1} {$node < $::env(REDIS_SUITE_NODES)} {incr node} {
+        set channel [socket $::host [expr {$::port + $node}]]
+        puts $channel "CONFIG SET $name $value"
+        flush $channel
+        set reply [gets $channel]
+        close $channel
+        if {$reply ne "+OK"} {error "assertion:node $node refused to set $name: $reply"}
+    }
+}
+
 rename ::${::outside::client}::__dispatch__ ::${::outside::client}::original_dispatch
 proc ::${::outside::client}::__dispatch__ {id method args} {
     variable fd
     if {$method eq "read"} {::outside::await_input $fd($id)}
     set failed [catch {original_dispatch $id $method {*}$args} reply]
-    if {$failed && [string match -nocase "config set *" "$method $args"] && [string match "*Unknown option*" $reply]
+    set is_config_set [expr {[string equal -nocase $method config] && [string equal -nocase [lindex $args 0] set]}]
+    if {!$failed && $is_config_set} {
+        foreach {name value} [lrange $args 1 end] {::outside::share_setting $name $value}
+    }
+    if {$failed && $is_config_set && [string match "*Unknown option*" $reply]
             && [regexp $::outside::encoding_settings [lindex $args 1]]} {
         return OK
     }

@@ -30,9 +30,9 @@ class Outcome:
     log: Path
 
 
-def environment(suite: Suite) -> dict[str, str]:
+def environment(suite: Suite, nodes: int = 1) -> dict[str, str]:
     return {**os.environ, "TERM": "dumb", "REDIS_SUITE_ADDITION": str(Path(__file__).with_name("outside.tcl")),
-            "VALKEY_BIN_DIR": str(Path(suite.server).parent)}
+            "REDIS_SUITE_NODES": str(nodes), "VALKEY_BIN_DIR": str(Path(suite.server).parent)}
 
 
 def units(suite: Suite) -> list[str]:
@@ -43,14 +43,14 @@ def units(suite: Suite) -> list[str]:
             if name.startswith("unit/") and not name.startswith(("unit/cluster/", "unit/moduleapi/"))]
 
 
-def run(suite: Suite, unit: str, port: int, log: Path, skipped: Iterable[str] = ()) -> Outcome:
+def run(suite: Suite, unit: str, port: int, log: Path, skipped: Iterable[str] = (), nodes: int = 1) -> Outcome:
     """Runs a unit against the server at the port, which it empties."""
     log.parent.mkdir(parents=True, exist_ok=True)
     own = servers.free_ports([-32, 1])  # for the connection between the suite's two processes
     with log.open("wb") as out:
         command = ["./runtest", "--host", "127.0.0.1", "--port", str(port), "--baseport", str(own), "--single", f"unit/{unit}", *OPTIONS]
         command += [word for name in skipped for word in ("--skiptest", name)]
-        runner = subprocess.Popen(command, cwd=suite.folder, env=environment(suite), stdin=subprocess.DEVNULL,
+        runner = subprocess.Popen(command, cwd=suite.folder, env=environment(suite, nodes), stdin=subprocess.DEVNULL,
                                   stdout=out, stderr=subprocess.STDOUT, start_new_session=True)
     try:
         runner.wait(UNIT_SECONDS_MAX)
