@@ -52,7 +52,7 @@ public sealed class ActiveActiveSiteTests(ITestOutputHelper output)
 
         cluster.Kill(cluster.Sites[1]);
         SiteCluster.WaitUntilAllowed(cluster.Sites[0], "FAILOVER", cluster.Sites[1]);
-        terminal.Run("torc failover --lost west --yes");
+        Failover.RetryWhileReachable(() => terminal.Run("torc failover --lost west --yes"));
         cluster.Sites[0].ShouldServeOnly(CommandKinds.All);
     }
 

@@ -43,7 +43,7 @@ public sealed class FailoverSiteTests(ITestOutputHelper output) : IDisposable
         SiteCluster.WaitUntilAllowed(East, "FAILOVER", West);
         terminal.Verify(Guide, "redis-cli lpush");
         terminal.Verify(Guide, "torc status | grep -A 2 'Data center'", until: "torc failover --lost west");
-        terminal.Verify(Guide, "torc failover");
+        Failover.RetryWhileReachable(() => terminal.Verify(Guide, "torc failover"));
         application.ShouldServeEverything(East);
 
         _cluster.Start(West);
@@ -60,9 +60,10 @@ public sealed class FailoverSiteTests(ITestOutputHelper output) : IDisposable
         terminal.Port = West.Nodes[0].Port;
         _cluster.CutOff(East);
         SiteCluster.WaitUntilAllowed(West, "FAILOVER", East);
-        terminal.Run("echo no | torc failover --lost east", exitCode: 1).ShouldContain("nothing was changed");
+        Failover.RetryWhileReachable(() =>
+            terminal.Run("echo no | torc failover --lost east", exitCode: 1).ShouldContain("nothing was changed"));
         West.ShouldServeOnly(CommandKinds.LocalStrings);
-        terminal.Run("echo yes | torc failover --lost east");
+        Failover.RetryWhileReachable(() => terminal.Run("echo yes | torc failover --lost east"));
         application.ShouldServeEverything(West);
         East.ShouldServeOnly(CommandKinds.LocalStrings);
         using RespClient stranded = East.Nodes[0].Connect();
