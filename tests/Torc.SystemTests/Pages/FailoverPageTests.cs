@@ -19,7 +19,7 @@ public sealed class FailoverPageTests
 
         west.Kill();
         Wait.UntilHolds(() => terminal.Run("torc failover --lost west --plan"));
-        Failover.RetryWhileReachable(() => terminal.Run("torc failover --lost west --yes"));
+        terminal.Run("torc failover --lost west --yes");
         terminal.Run("torc cli hset session user grace");
 
         Directory.Move(west.Directory, $"{west.Directory}.old");
