@@ -54,13 +54,21 @@ internal sealed class ReplicaRequests(ShardForRows shard)
 
     public void Handle(ushort from, in PeerMessage message, ColdRead? finished)
     {
+        if (message.Partition >= shard.ClusterPartitionCount || !TryHandle(from, message, finished))
+            shard.Emit(new NodeEvent(
+                NodeEventKind.PeerRefused, message.Partition, Node: from, Detail: $"malformed {message.Kind}"));
+    }
+
+    /// <summary>Returns false if the message is malformed.</summary>
+    private bool TryHandle(ushort from, in PeerMessage message, ColdRead? finished)
+    {
         // A peer that starts to catch up may have lost its log, so its earlier votes on transactions must not count.
         if (IsCatchUp(message))
             shard.Commits.ServedCatchUps.Add(message.Partition, from);
         if (!shard.Placement.Admits(from, message)
             || (!shard.Locks.IsEmpty && TryWaitForLocks(from, message, finished)))
-            return;
-        bool valid = message.Partition < shard.ClusterPartitionCount && message.Kind switch
+            return true;
+        return message.Kind switch
         {
             PeerMessageKind.Write => TryWrite(from, message, finished),
             PeerMessageKind.Relay => TryRelay(from, message),
@@ -82,9 +90,6 @@ internal sealed class ReplicaRequests(ShardForRows shard)
             PeerMessageKind.Floor => TryWatermark(from, message), // tombstone GC
             _ => false,
         };
-        if (!valid)
-            shard.Emit(new NodeEvent(
-                NodeEventKind.PeerRefused, message.Partition, Node: from, Detail: $"malformed {message.Kind}"));
     }
 
     /// <summary>

@@ -22,7 +22,7 @@ internal static class ChainedProposals
             return false;
         int position = chain.IndexOf(shard.View.Self);
         if (position < 1 || chain[position - 1] != from || shard.View.Map?.NodeOf(chain.Coordinator) is null
-            || !ProposalAcceptor.IsUserKey(shard, header.Key.Keyspace, message.Partition))
+            || !ProposalAcceptor.IsDataKeyspace(header.Key.Keyspace))
             return false;
         shard.Clock.Observe(header.Version);
         shard.PeerContacts.OnMessageFrom(chain.Coordinator);

@@ -28,7 +28,7 @@ internal static class ProposalAcceptor
         if (!ProposalMessage.TryRead(message.Body, out ProposalMessage proposal))
             return false;
         ref readonly WriteMessage write = ref proposal.Write;
-        if (!IsUserKey(shard, write.Keyspace, message.Partition))
+        if (!IsDataKeyspace(write.Keyspace))
             return false;
         Version version = write.Delta.MaxVersion;
         shard.Clock.Observe(version);
@@ -47,8 +47,7 @@ internal static class ProposalAcceptor
     /// </summary>
     public static bool TryHandleEdit(ShardForPaxos shard, ushort from, in PeerMessage message, ColdRead? finished)
     {
-        if (!EditMessage.TryRead(message.Body, out EditMessage edit)
-            || !IsUserKey(shard, edit.Keyspace, message.Partition))
+        if (!EditMessage.TryRead(message.Body, out EditMessage edit) || !IsDataKeyspace(edit.Keyspace))
             return false;
         shard.Clock.Observe(edit.Version);
         var key = new RecordKey(edit.Keyspace, message.Partition, edit.Key);
@@ -79,8 +78,7 @@ internal static class ProposalAcceptor
             : null;
     }
 
-    public static bool IsUserKey(ShardCore shard, byte keyspace, ushort partition) =>
-        keyspace < KeyspaceSettings.DataKeyspacesMax && partition < shard.ClusterPartitionCount;
+    public static bool IsDataKeyspace(byte keyspace) => keyspace < KeyspaceSettings.DataKeyspacesMax;
 
     /// <summary>Whether the proposal may have waited here, and its coordinator may have gone down since.</summary>
     private static bool IsOrphaned(ShardForPaxos shard, ushort from, Version version, ColdRead? finished) =>

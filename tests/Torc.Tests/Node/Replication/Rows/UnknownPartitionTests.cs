@@ -28,6 +28,22 @@ public sealed class UnknownPartitionTests
     }
 
     [Fact]
+    public void A_write_for_a_partition_that_does_not_exist_is_refused_without_waiting_for_a_lock()
+    {
+        var cluster = new LoopCluster(3, shards: 1);
+        cluster[1].Interceptor = new MisaddressedCopies(PeerMessageKind.Write, (ushort)cluster.Partitions);
+        cluster.Cut(0, 2);
+        cluster.Cut(1, 0);
+        cluster[0].Call("MSET", "a", "1", "b", "2").ShouldBeEmpty();
+        cluster[1].Node.Shards[0].Locks.IsEmpty.ShouldBeFalse();
+
+        cluster[2].Call("SET", "a", "2").ShouldBeEmpty();
+
+        cluster.Events.ShouldContain(static nodeEvent =>
+            nodeEvent.Kind == NodeEventKind.PeerRefused && nodeEvent.Detail == "malformed Write");
+    }
+
+    [Fact]
     public void A_coordinator_refuses_a_forwarded_request_for_a_partition_that_does_not_exist()
     {
         var cluster = new LoopCluster(3, shards: 1, replicas: 1);
