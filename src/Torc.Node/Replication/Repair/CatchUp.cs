@@ -9,7 +9,7 @@ namespace Torc.Node.Replication.Repair;
 /// <summary>
 /// Schedules a shard's repair exchanges (<see cref="ExchangeOperation"/>), a bounded number at a time. An exchange
 /// pulls one partition's differing rows from peers. A replica counts toward quorums only while it is in sync. A refresh
-/// is an exchange by which an in-sync replica gets the writes that it missed during an outage.
+/// is an exchange by which an in-sync replica gets the writes that it has missed, such as during an outage.
 /// </summary>
 /// <remarks>
 /// Two kinds of replicas have priority: those that are not in sync, which pull until
@@ -40,14 +40,22 @@ internal sealed class CatchUp(ShardForRepair shard)
     /// <summary>A small transaction may take one operation timeout to prepare, and another to commit.</summary>
     private const int TimeoutsPerWrite = 2;
 
+    /// <summary>
+    /// Dropped writes are pulled only after this long without a refresh. A lossy link can cause drops all the time, and
+    /// their refreshes would otherwise starve all other repair.
+    /// </summary>
+    private const int DroppedWriteDelayMs = 1_000;
+
     private readonly Dictionary<ushort, ExchangeOperation> _inProgress = [];
     private readonly HashSet<ushort> _damagedDuringExchange = [];
     private readonly SortedDictionary<ushort, SortedSet<ushort>> _toRefresh = [];
     private readonly SortedDictionary<ushort, (long Offset, ExchangeOperation Exchange)> _awaitingLog = [];
     private readonly SortedSet<(ushort Partition, ushort Peer)> _earlyRefreshes = []; // right after an outage
+    private readonly SortedSet<ushort> _withDroppedWrites = []; // partitions
     private readonly List<ushort> _durablePartitions = [];
     private readonly LocalCatchUp _local = new(shard);
     private long _outageWritesEndMicros; // when the writes that began during the last outage should have ended
+    private long _droppedWritesDueMicros;
     private int _refreshes, _localExchanges;
     private int _concurrencyMultiplier = 1;
 
@@ -111,6 +119,11 @@ internal sealed class CatchUp(ShardForRepair shard)
     }
 
     /// <summary>
+    /// Schedules a pull from the other replicas, because this replica has dropped a write that they may have stored.
+    /// </summary>
+    public void OnWriteDropped(ushort partition) => _withDroppedWrites.Add(partition);
+
+    /// <summary>
     /// Starts an anti-entropy exchange with one replica. Returns false if the caller must try again later.
     /// </summary>
     public bool TryCompare(ushort partition, ushort peer, bool onlyTrees)
@@ -170,6 +183,7 @@ internal sealed class CatchUp(ShardForRepair shard)
                     shard.IsInSync(partition) ? ExchangePurpose.CatchUp : ExchangePurpose.RestoreSync);
         }
         RepeatEarlyRefreshes();
+        RefreshAfterDroppedWrites();
         // An active-active database reads only within one data center, so clients do not see missed writes of other
         // data centers until a refresh. Run more refreshes at once.
         int refreshesMax = Map.HasActiveActive ? Math.Max(RefreshesMax, shard.Options.ExchangesMax - 1) : RefreshesMax;
@@ -208,6 +222,21 @@ internal sealed class CatchUp(ShardForRepair shard)
                 Refresh(partition, [peer]);
         }
         _earlyRefreshes.Clear();
+    }
+
+    private void RefreshAfterDroppedWrites()
+    {
+        if (_withDroppedWrites.Count == 0 || _toRefresh.Count > 0 || _refreshes > 0)
+            _droppedWritesDueMicros = shard.Deadline(DroppedWriteDelayMs);
+        if (shard.Now.MonotonicMicros < _droppedWritesDueMicros)
+            return;
+        foreach (ushort partition in _withDroppedWrites)
+        {
+            if (shard.IsMemberOf(partition))
+                Refresh(partition, SourcesOf(partition));
+        }
+        _withDroppedWrites.Clear();
+        _droppedWritesDueMicros = shard.Deadline(DroppedWriteDelayMs);
     }
 
     /// <summary>Frees the slots of such exchanges, because other replicas may need them to get back in sync.</summary>

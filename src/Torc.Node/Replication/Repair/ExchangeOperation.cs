@@ -30,7 +30,7 @@ internal enum ExchangePurpose
     /// </summary>
     CatchUp,
 
-    /// <summary>Pulls once from the peers that are up, to get the writes missed during an outage.</summary>
+    /// <summary>Pulls once from the peers that are up, to get the writes that this replica has missed.</summary>
     Refresh,
 
     /// <summary>An anti-entropy comparison. It is not retried after a failure, because another round follows.</summary>

@@ -23,8 +23,15 @@ internal sealed class ParkedMessage(ShardForRows shard, ushort from, in PeerMess
     /// </summary>
     public ChunkFetch? Transfer { get; init; }
 
+    private PeerMessage Message => new(_kind, _partition, _epoch, _body);
+
     /// <summary>Drops the message after its wait has timed out. The sender no longer expects an answer.</summary>
-    public void GiveUp() => shard.ReplicaRequests.ParkedCount--;
+    public void GiveUp()
+    {
+        shard.ReplicaRequests.ParkedCount--;
+        if (ReplicaRequests.TryKeyOf(Message, out _, out RecordUse use) && use == RecordUse.Write)
+            shard.OnWriteDropped(_partition);
+    }
 
     public void Resume(ColdRead? finished)
     {
@@ -34,7 +41,7 @@ internal sealed class ParkedMessage(ShardForRows shard, ushort from, in PeerMess
             return;
         }
         shard.ReplicaRequests.ParkedCount--;
-        shard.ReplicaRequests.Handle(from, new PeerMessage(_kind, _partition, _epoch, _body), finished);
+        shard.ReplicaRequests.Handle(from, Message, finished);
         shard.PeerContacts.OnMessageFrom(from); // records when this peer's last message was handled
     }
 }

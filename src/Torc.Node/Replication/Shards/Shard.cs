@@ -742,6 +742,9 @@ public sealed class Shard
 
     internal void OnRepairExchangeEnded(ExchangeOperation exchange) => _repair.OnRepairExchangeEnded(exchange);
 
+    /// <inheritdoc cref="CatchUp.OnWriteDropped"/>
+    internal void OnWriteDropped(ushort partition) => _repair.CatchUp.OnWriteDropped(partition);
+
     /// <inheritdoc cref="Absence.Of"/>
     internal Absence AbsenceOf(byte keyspace, ushort partition, in RowView row) =>
         Absence.Of(FlushWatermarks, GcWatermarks, keyspace, partition, row);

@@ -102,6 +102,8 @@ internal sealed class CommitDecision(ShardForCommits shard, BatchId batch)
         // batch was aborted or that a quorum has applied it, so discarding the local writes is safe in both cases.
         if (highest.Stamp > batch.Sequence || accepted >= Proposals.Chosen)
         {
+            if (accepted < Proposals.Chosen)
+                shard.Commits.Parts.OnOutcomeLost(batch);
             End(accepted >= Proposals.Chosen && Proposals.Commits(accepted));
             return;
         }

@@ -101,11 +101,23 @@ internal sealed class PreparedPart(ShardForCommits shard, PrepareMessage prepare
         Advance();
     }
 
-    /// <summary>
-    /// Stops waiting to apply the refused keys, one of which another batch keeps locked. Background repair will copy
-    /// them later.
-    /// </summary>
-    public void GiveUp() => _phase = Phase.Ended;
+    /// <summary>Stops waiting to apply the refused keys, one of which another batch keeps locked.</summary>
+    public void GiveUp()
+    {
+        _phase = Phase.Ended;
+        ScheduleRepair();
+    }
+
+    /// <summary>Schedules a repair from the other replicas for the writes that this part has not stored.</summary>
+    public void ScheduleRepair()
+    {
+        for (int index = _next; index < prepare.Keys.Length; index++)
+        {
+            bool isApplied = _isCommitted && IsLocked(index);
+            if (prepare.Keys[index].IsWrite && !isApplied)
+                shard.OnWriteDropped(prepare.Keys[index].Partition);
+        }
+    }
 
     public void ExpireWaiters(long beforeMicros)
     {

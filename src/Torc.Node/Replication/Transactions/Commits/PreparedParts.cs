@@ -86,6 +86,16 @@ internal sealed class PreparedParts(ShardForCommits shard)
             part.Resolve(isCommitted, confirmation: null);
     }
 
+    /// <summary>
+    /// Called before the parts of a batch are discarded because its commit record has been reused. The batch may have
+    /// committed, in which case the other replicas have its writes.
+    /// </summary>
+    public void OnOutcomeLost(BatchId batch)
+    {
+        foreach (PreparedPart part in _parts.Values.Where(part => part.Batch == batch && part.IsUndecided))
+            part.ScheduleRepair();
+    }
+
     public bool IsWaitingFor(BatchId batch) => _parts.Values.Any(part => part.Batch == batch && part.IsUndecided);
 
     /// <summary>Whether any locked key matches.</summary>

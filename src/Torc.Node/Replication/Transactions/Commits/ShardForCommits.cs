@@ -57,6 +57,7 @@ internal sealed class ShardForCommits(Shard shard) : ShardCore(shard)
     public bool CanServe(Request request) => Shard.CanServe(request);
     public bool IsRemote(ClusterMap map, ushort node) => Shard.IsRemote(map, node); // in another data center
     public void OnDamagedRecord(ushort partition) => Shard.OnDamagedRecord(partition);
+    public void OnWriteDropped(ushort partition) => Shard.OnWriteDropped(partition); // schedules a repair
     // Sends a request to the given coordinator, or by default to the one that the router chooses.
     public void Route(Request request, int coordinator = Router.None) => Shard.Route(request, coordinator);
 
