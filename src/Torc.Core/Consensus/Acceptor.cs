@@ -37,6 +37,9 @@ public sealed class Acceptor
 
     public bool IsVoter => _electorate.IndexOf(_self) >= 0;
 
+    /// <summary>The successor of the map that this voter has accepted last, or empty.</summary>
+    public ReadOnlyMemory<byte> AcceptedValue => _state.Value;
+
     /// <summary>
     /// Moves to a newer map, which must be durable. Older promises are discarded, because requests for the old epoch
     /// are now answered with the new epoch.

@@ -13,7 +13,8 @@ namespace Torc.Node.Cluster.Control;
 /// <remarks>
 /// Operators' requests come first, in order. Next comes a correction of this node's address, if the map has a different
 /// one. Then, if this node is the driver (the first live voter), comes the next step of the change in progress
-/// (<see cref="ChangeDriver"/>). The proposals of self-healing and of the autoscaler come last.
+/// (<see cref="ChangeDriver"/>). The proposals of self-healing and of the autoscaler follow, and a removal that may
+/// already be decided comes last.
 /// </remarks>
 public sealed class ChangeCoordinator
 {
@@ -140,9 +141,21 @@ public sealed class ChangeCoordinator
             return;
         while (_register.CanPropose && _waiting.TryDequeue(out ClusterRequest? request))
             Propose(request, map, now);
-        if (_register.CanPropose && (_correct(map) ?? Drive(map, unfenced, mayPostpone) ?? automatic) is { } next)
+        if (!_register.CanPropose)
+            return;
+        if ((_correct(map) ?? Drive(map, unfenced, mayPostpone) ?? automatic ?? FindUnfinishedRemoval(map)) is { } next)
             _register.Propose(next, now);
     }
+
+    /// <summary>
+    /// Returns the map that this node has voted for, if it removes a node that is now down. That node may have proposed
+    /// the map and be the only one that knows of the decision, because a removed node stops communicating.
+    /// </summary>
+    private ClusterMap? FindUnfinishedRemoval(ClusterMap map) =>
+        _register.FindAccepted() is { } accepted && map.Voters.Count(_reports.IsAlive) > map.Voters.Count / 2
+        && map.Nodes.Any(node => accepted.NodeOf(node.Id) is null && !_reports.IsAlive(node.Id))
+            ? accepted
+            : null;
 
     private ClusterMap? Drive(ClusterMap map, ClusterMap? unfenced, bool mayPostpone) =>
         ChangeDriver.IsDriver(map, _self, _reports)

@@ -43,6 +43,7 @@ public sealed class MapRegister
     private ClusterMap? _map;
     private ClusterMap? _decided;
     private byte[] _proposed = [];
+    private (ReadOnlyMemory<byte> Value, ClusterMap? Map) _accepted; // caches the decoded map
 
     internal MapRegister(Voter self, Actor actor, SeededRandom random, AcceptorState? savedVote)
     {
@@ -71,12 +72,22 @@ public sealed class MapRegister
             Proposal = IsProposed(map) ? ProposalState.Won : ProposalState.Lost;
         _map = map;
         _decided = null;
+        _accepted = default;
         _proposer = new Proposer(_self, _actor, electorate, _tunables, _random.Fork($"proposals after epoch {map.Epoch}"));
     }
 
     /// <summary>Whether no proposal is running and no successor of the current map is known to be decided.</summary>
     public bool CanPropose =>
         Proposal != ProposalState.Running && _proposer?.Outcome is ProposalOutcome.Idle or ProposalOutcome.GaveUp;
+
+    /// <summary>Returns the successor that this node has voted for, which may or may not be decided, or null.</summary>
+    public ClusterMap? FindAccepted()
+    {
+        ReadOnlyMemory<byte> value = _acceptor?.AcceptedValue ?? default;
+        if (!value.Equals(_accepted.Value))
+            _accepted = (value, DecodeSuccessor(value.Span));
+        return _accepted.Map;
+    }
 
     /// <summary>Proposes the successor of the current map.</summary>
     public void Propose(ClusterMap next, Instant now)
@@ -168,11 +179,13 @@ public sealed class MapRegister
     /// Stores the decided map. A value that cannot be decoded is ignored, because other nodes know its epoch, and
     /// gossip will deliver the map or its successor.
     /// </summary>
-    private void OnDecided(ReadOnlySpan<byte> value)
-    {
-        if (ClusterMap.TryDecode(value, out ClusterMap? map) && map.ClusterId == _map!.ClusterId && map.Epoch == _map.Epoch + 1)
-            _decided = map;
-    }
+    private void OnDecided(ReadOnlySpan<byte> value) => _decided = DecodeSuccessor(value) ?? _decided;
+
+    private ClusterMap? DecodeSuccessor(ReadOnlySpan<byte> value) =>
+        ClusterMap.TryDecode(value, out ClusterMap? map)
+        && map.ClusterId == _map!.ClusterId && map.Epoch == _map.Epoch + 1
+            ? map
+            : null;
 
     /// <summary>
     /// Updates <see cref="Proposal"/> from the proposer's outcome. If a voter already has a newer map, the result stays
