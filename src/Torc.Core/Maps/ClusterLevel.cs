@@ -241,5 +241,8 @@ public static class ClusterLevel
     /// <summary>From this level on a fence never rejects a hint that tombstone collection waits for.</summary>
     public const byte FinalFenceRejections = 9;
 
+    /// <summary>From this level on a forwarded write can say that hints must not count toward its quorum.</summary>
+    public const byte StrictWrites = 9;
+
     public static bool IsKnown(int level) => level is >= Oldest and <= Newest;
 }

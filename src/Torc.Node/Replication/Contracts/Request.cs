@@ -223,6 +223,11 @@ public sealed class Request
     internal bool IsCoalesced { get; set; }
 
     /// <summary>
+    /// Hints must not count toward this write's quorum, because coalesced reads are answered from its value.
+    /// </summary>
+    internal bool NeedsStrictQuorum { get; set; }
+
+    /// <summary>
     /// The session has not held this request back behind earlier ones on its key, so the shard must order it
     /// (<see cref="KeyOrder"/>).
     /// </summary>
@@ -338,6 +343,7 @@ public sealed class Request
         (ReplyListener, IsCoalesced, NeedsOrderingByShard, HasBacklogOnKey, SampleWeight) = (null, false, false, false, 0);
         FollowsRequestOnKey = false;
         NeedsTransaction = false;
+        NeedsStrictQuorum = false;
         IsForwardedAsValkey = false;
         DirectReadEpoch = 0;
         Policy = KeyspacePolicy.Lww;

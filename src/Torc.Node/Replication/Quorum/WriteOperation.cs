@@ -39,8 +39,9 @@ internal sealed class WriteOperation(ShardForQuorum shard) : MutationOperation(s
 
     public bool IsListed { get; set; }
 
-    /// <summary>Hints count in a database with sloppy quorums, except at the level ALL.</summary>
-    public override bool HintsCountTowardQuorum => Request.WriteLevel != ConsistencyLevel.All && Map.IsSloppy(Request.Keyspace);
+    /// <summary>Hints count in a database with sloppy quorums, unless the level or the request forbids it.</summary>
+    public override bool HintsCountTowardQuorum =>
+        Request.WriteLevel != ConsistencyLevel.All && !Request.NeedsStrictQuorum && Map.IsSloppy(Request.Keyspace);
 
     protected override WriteRoute Route => WriteRoute.Plain; // for statistics
 
@@ -51,7 +52,8 @@ internal sealed class WriteOperation(ShardForQuorum shard) : MutationOperation(s
         !IsEnded && !other.IsEnded // the request of an ended write may have been reused
         && DbKeyHash == other.DbKeyHash && Stamp > other.Stamp && Request.Kind == CommandKind.Write
         && !SiblingRules.IsPut(Request) && Request.Keyspace == other.Request.Keyspace
-        && Request.WriteLevel == other.Request.WriteLevel && Request.Key.SequenceEqual(other.Request.Key);
+        && Request.WriteLevel == other.Request.WriteLevel && Request.Key.SequenceEqual(other.Request.Key)
+        && !(other.Request.NeedsStrictQuorum && HintsCountTowardQuorum && WritePhase.HasHints);
 
     protected override void Reset()
     {
@@ -70,12 +72,18 @@ internal sealed class WriteOperation(ShardForQuorum shard) : MutationOperation(s
         if (!IsRegistered || !WasSent || Request.Kind != CommandKind.Write || SiblingRules.IsPut(Request))
             return false;
         if (_later != LaterOutcome.Acknowledged && Shard.OverlappingWrites.FindLastOverwriteOf(this) is { } later)
-            (later._merged ??= new MergedWrites(Shard.Operations, Shard.Pool)).Add(this);
+            Join(later);
         else if (_later != LaterOutcome.None)
             OnLaterWriteEnded(acknowledged: _later == LaterOutcome.Acknowledged);
         else
             return false;
         return true;
+    }
+
+    private void Join(WriteOperation later)
+    {
+        later.Request.NeedsStrictQuorum |= Request.NeedsStrictQuorum;
+        (later._merged ??= new MergedWrites(Shard.Operations, Shard.Pool)).Add(this);
     }
 
     protected override void OnEnded()

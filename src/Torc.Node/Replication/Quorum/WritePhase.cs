@@ -73,6 +73,9 @@ internal sealed class WritePhase(KeyOperation operation, IWritePhaseOwner owner)
     /// <summary>The delta has been sent, and the outcome is not decided yet.</summary>
     public bool IsActive => _isActive;
 
+    /// <summary>A replica was down, so the delta may have gone to a fallback.</summary>
+    public bool HasHints => _hasHints;
+
     public int Acknowledged => _isActive ? _quorum.Acknowledged : 0;
 
     public int Required => _quorum.Required;

@@ -18,13 +18,14 @@ namespace Torc.Node.Replication.Routing;
 /// </code>
 /// From <see cref="ClusterLevel.Dialects"/> on, the highest bit of the protocol selects <see cref="Dialect.Valkey"/>.
 /// From <see cref="ClusterLevel.DirectReads"/> on, the next bit marks a <see cref="DirectRead"/>, for which the sender
-/// itself confirms the reply with the rest of the quorum. A cluster level is a feature version that all nodes support.
+/// itself confirms the reply with the rest of the quorum. From <see cref="ClusterLevel.StrictWrites"/> on, the third
+/// bit is <see cref="Request.NeedsStrictQuorum"/>. A cluster level is a feature version that all nodes support.
 /// </remarks>
 public static class ForwardMessage
 {
     public const int ArgumentsMax = 1024 * 1024;
 
-    private const byte ValkeyFlag = 0x80, DirectReadFlag = 0x40;
+    private const byte ValkeyFlag = 0x80, DirectReadFlag = 0x40, StrictQuorumFlag = 0x20;
 
     public static void Write(PeerBuffer to, ulong operation, Request request, bool isDirectRead = false)
     {
@@ -37,7 +38,8 @@ public static class ForwardMessage
     {
         body.WriteUInt64(operation);
         body.WriteByte(request.Keyspace);
-        int flags = (SendsValkeyFlag(request) ? ValkeyFlag : 0) | (isDirectRead ? DirectReadFlag : 0);
+        int flags = (SendsValkeyFlag(request) ? ValkeyFlag : 0) | (isDirectRead ? DirectReadFlag : 0)
+            | (request.NeedsStrictQuorum ? StrictQuorumFlag : 0);
         body.WriteByte((byte)((byte)request.Protocol | flags));
         body.WriteByte((byte)request.Kind);
         body.WriteByte((byte)request.KeyIndex);
@@ -74,7 +76,8 @@ public static class ForwardMessage
         into.OriginOperation = reader.ReadUInt64();
         into.Keyspace = reader.ReadByte();
         byte protocol = reader.ReadByte();
-        into.Protocol = (RespProtocol)(protocol & ~(ValkeyFlag | DirectReadFlag));
+        into.Protocol = (RespProtocol)(protocol & ~(ValkeyFlag | DirectReadFlag | StrictQuorumFlag));
+        into.NeedsStrictQuorum = (protocol & StrictQuorumFlag) != 0;
         into.DirectReadEpoch = (protocol & DirectReadFlag) != 0 ? message.Epoch : 0;
         into.IsForwardedAsValkey = (protocol & ValkeyFlag) != 0;
         into.Kind = (CommandKind)reader.ReadByte();

@@ -4,6 +4,7 @@
 //                     It may be sent as a read-modify-write (NeedsRequestId).
 //   increments        Their sum is sent as one SumCommand. Each gets the number that it would have produced alone.
 //   a GET in between  It gets the value of the write before it, once that write has met the GET's consistency level.
+//                     Hints do not count toward that level, because the next read would not find them.
 //   other commands    They commit as one write batch (CommandSeries), or else are sent individually, all at once.
 //
 // All of them arrived before the batch left, and none is answered before it has committed. So they take effect at one
@@ -36,6 +37,7 @@ internal sealed class CoalescedWrites(CoalescedKey key, KeyLane lane)
     private Request? _leader; // the request that is sent on behalf of all
     private long _readReplyBytes; // the estimated size of the replies to the batch's reads
     private bool _isMerged;
+    private bool _needsStrictQuorum; // the batch has a quorum read, and hints could otherwise acknowledge its write
     private bool _isReady; // the reply may be sent without waiting for the local log to become durable
     private bool _isContended; // a write lost to a newer version (was superseded), so other nodes write the key too
 
@@ -81,6 +83,10 @@ internal sealed class CoalescedWrites(CoalescedKey key, KeyLane lane)
             return false;
         else if (_isMerged && request.Kind == CommandKind.Write && MayHideRefusal(request))
             return false;
+        bool needsStrictQuorum = _needsStrictQuorum || (isRead && NeedsStrictQuorum(request));
+        if (needsStrictQuorum && !CanBeStrict(isRead ? _last! : request))
+            return false;
+        _needsStrictQuorum = needsStrictQuorum;
         _members.Add(waiter);
         _readReplyBytes += isRead ? _last!.Arguments.ArgumentBytes : 0;
         _last = isRead ? _last : request;
@@ -91,13 +97,22 @@ internal sealed class CoalescedWrites(CoalescedKey key, KeyLane lane)
     {
         if (_last is not { } last)
             return;
-        (_last, _readReplyBytes) = (null, 0);
+        bool needsStrictQuorum = _needsStrictQuorum;
+        (_last, _readReplyBytes, _needsStrictQuorum) = (null, 0, false);
         if (_isMerged && NeedsRequestId(last))
         {
-            Send(_leader = AsReadModifyWrite(last), Router.None);
+            Send(_leader = CopyOf(last, CommandKind.ReadModifyWrite), Router.None);
             return;
         }
         int coordinator = CoordinatorOf(last);
+        if (needsStrictQuorum)
+        {
+            // If the copy is refused, the last write is retried by itself like the others, and may then use hints.
+            _leader = CopyOf(last, CommandKind.Write);
+            _leader.NeedsStrictQuorum = true;
+            Send(_leader, coordinator);
+            return;
+        }
         if (_isMerged && _members.Count > 1)
         {
             Send(_leader = last.Kind == CommandKind.Write ? last : SumOfAll(last), coordinator);
@@ -170,6 +185,14 @@ internal sealed class CoalescedWrites(CoalescedKey key, KeyLane lane)
         && (write.Spec.SetForm is not { Option: "" } || write.Arguments.Count == 3
             || (write.Arguments.Count == 5 && (write.Arguments[3].Is("EX"u8) || write.Arguments[3].Is("PX"u8))));
 
+    /// <summary>Whether a read needs a quorum, and hints could count toward that of the write before it.</summary>
+    private bool NeedsStrictQuorum(Request read) =>
+        _last!.Kind == CommandKind.Write && read.ReadLevel is not (ConsistencyLevel.One or ConsistencyLevel.LocalOne)
+        && Shard.View.Map is { } map && map.IsSloppy(read.Keyspace) && map.Nodes.Count > map.ReplicasPerPartition;
+
+    private bool CanBeStrict(Request write) =>
+        write.Arguments.ArgumentBytes <= CopiedBytesMax && Shard.View.Map!.Level >= ClusterLevel.StrictWrites;
+
     private Request SumOfAll(Request template)
     {
         var sums = default(SumCommand.Sums);
@@ -229,9 +252,9 @@ internal sealed class CoalescedWrites(CoalescedKey key, KeyLane lane)
         return isCheap;
     }
 
-    private Request AsReadModifyWrite(Request write)
+    private Request CopyOf(Request write, CommandKind kind)
     {
-        key.Prepare(_shared, write, write.Spec, CommandKind.ReadModifyWrite, lane);
+        key.Prepare(_shared, write, write.Spec, kind, lane);
         for (int index = 0; index < write.Arguments.Count; index++)
             _shared.Arguments.Add(write.Arguments[index]);
         _shared.RouteByKey(write.KeyIndex, Shard.View.Map!);
