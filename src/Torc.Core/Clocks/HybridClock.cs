@@ -19,14 +19,16 @@ public sealed class HybridClock(Actor actor)
     /// <summary>The greatest timestamp that was issued or observed.</summary>
     public ulong Latest => _last;
 
+    /// <summary>The current time, and at least <see cref="Latest"/>. It does not advance the clock.</summary>
+    public ulong Read(Instant now) => Math.Max(StampOf(now), _last);
+
     /// <summary>Switches to a new actor after the node has joined a cluster and received its ID.</summary>
     public void SetActor(Actor assigned) => Actor = assigned;
 
     /// <summary>The next version: above everything issued or observed so far, and above <paramref name="above"/>.</summary>
     public Version Stamp(Instant now, Version above)
     {
-        ulong wall = (ulong)Math.Max(now.WallMs, 0) << Version.CounterBits;
-        _last = Math.Max(wall, Math.Max(_last, above.Stamp) + 1);
+        _last = Math.Max(StampOf(now), Math.Max(_last, above.Stamp) + 1);
         return new Version(_last, Actor.Value);
     }
 
@@ -38,4 +40,6 @@ public sealed class HybridClock(Actor actor)
         if (seen.Stamp > _last && seen.Stamp <= Version.StampMax)
             _last = seen.Stamp;
     }
+
+    private static ulong StampOf(Instant now) => (ulong)Math.Max(now.WallMs, 0) << Version.CounterBits;
 }

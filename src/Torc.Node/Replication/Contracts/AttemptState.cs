@@ -69,6 +69,12 @@ internal sealed class AttemptState
     /// <summary>A failed or stalled coordinator may have applied the connection's next write of the key.</summary>
     public bool MayBeOvertaken { get; set; }
 
+    /// <summary>
+    /// For a forwarded first attempt, the partition's epoch when the client's node sent it. If another node has passed
+    /// the request on, it is just below that node's epoch.
+    /// </summary>
+    public ulong? SentEpoch { get; set; }
+
     /// <summary>An earlier operation on this node has added the command to the keyspace statistics.</summary>
     public bool IsCountedInStatistics { get; set; }
 
@@ -88,6 +94,7 @@ internal sealed class AttemptState
         HasTriedOneRound = false;
         IsOneRoundOnly = false;
         MayBeOvertaken = false;
+        SentEpoch = null;
         IsCountedInStatistics = false;
         MayBeApplied = IsUpgradedToGlobalQuorum = IsSupersededLocally = WasForwarded = false;
         Work = null;

@@ -61,6 +61,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     private PageFaultException? _fault; // the page fault from the handler's last run, if any
     private Version _promise;
     private bool _maySkipRead;
+    private bool _hasCheckedOutcome;
     private bool _isCounted; // the command is already in the keyspace statistics
     private ExpiredParts _expired; // what the latest write removes because it has expired
     private EarlierOutcome _earlier;
@@ -154,6 +155,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         _isCounted = Request.Session is null && Request.Attempt.IsCountedInStatistics;
         _expired = default;
         _earlier = EarlierOutcome.Unknown;
+        _hasCheckedOutcome = false;
         _batch.Clear();
         _edit = null;
         _maySkipRead = true;
@@ -366,6 +368,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     /// </summary>
     private void RunAfterCheck()
     {
+        _hasCheckedOutcome = true;
         _earlier = _outcomeCheck.AreAllAttemptsGone && IsOnlyCoordinator
             ? EarlierOutcome.None
             : EarlierOutcome.NoneBelowCheck;
@@ -600,6 +603,8 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         bool isApplied = BeginChange(row, out ReadOnlySpan<byte> answer);
         if (!isApplied && Request.RequestId.Node == RequestId.ClientSuppliedNode && TryRefuseNewId(row))
             return;
+        if (!isApplied && TryEndIfAttemptMayBeForgotten(row))
+            return;
         bool isAgreed = IsSettled(row, hasRead: last.IsNone, isApplied);
         bool changes = !isApplied && TryRunHandler(row, stamp, out isUnconditionalUpdate);
         if (_fault is not null)
@@ -684,6 +689,36 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
             : earlier.IsUndecidableFrom(row, changes) || Shard.InDoubt.IsOvertaken(Request, RecordKey, row)
                 || earlier.MayHaveExpiredFrom(row, Shard, isForwarded: Request.Session is null);
     }
+
+    /// <summary>
+    /// Ends the request if the row may have lost the ID of another attempt, and the replicas that would remember that
+    /// attempt (<see cref="ReplacedRequests"/>) have changed or this one has restarted. A first attempt is refused, so
+    /// that its sender can repeat it with the current map if it still waits for a reply.
+    /// </summary>
+    private bool TryEndIfAttemptMayBeForgotten(in RowView row)
+    {
+        if (IsRead || !Shard.ReplacedRequests.MayBeMissingFromRow(Request.Partition, row, Request.RequestId))
+            return false;
+        if (!MayHaveMoved && !(Request.MayBeApplied && Shard.ReplacedRequests.PredatesStart(Request.RequestId)))
+            return false;
+        if (MayBeApplied)
+            AnswerResultLost();
+        else
+            Refuse("UNAVAILABLE the key moved to other nodes while the command was being forwarded; try again");
+        return true;
+    }
+
+    /// <summary>
+    /// Whether another attempt may have been committed on replicas that this one has not counted. For a first attempt,
+    /// the epoch of its message decides, because no other attempt precedes it. After a single change, the quorum read
+    /// still finds a committed attempt, but the outcome check may count it against the wrong replicas.
+    /// </summary>
+    private bool MayHaveMoved => Request.Attempt.SentEpoch is { } sent
+        ? sent < OldestTrustedEpoch
+        : MayBeApplied && Shard.MayHaveMovedSince(Request.Partition, Request.RequestId);
+
+    private ulong OldestTrustedEpoch =>
+        _hasCheckedOutcome ? Map.EpochOf(Request.Partition) : Shard.OldestOverlappingEpochOf(Request.Partition);
 
     /// <summary>
     /// Whether a reply may rely on the row without writing it back. In an active-active database, finding an earlier

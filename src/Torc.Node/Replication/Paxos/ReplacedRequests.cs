@@ -1,4 +1,5 @@
 using Torc.Core.Rows;
+using Torc.Node.Replication.TombstoneGc;
 using Torc.Storage;
 
 namespace Torc.Node.Replication.Paxos;
@@ -16,8 +17,12 @@ namespace Torc.Node.Replication.Paxos;
 /// A replica reports only the attempt that it held last, because an attempt that was committed is never followed by
 /// another. So a later attempt replaces an earlier one here, and the current row takes precedence over both.
 /// </para>
+/// <para>
+/// The IDs do not survive a restart, and do not move with their partition. The outcome of a request that is older than
+/// such an event is unknown if a plain write may have overwritten it.
+/// </para>
 /// </remarks>
-internal sealed class ReplacedRequests(long lifeMicros, long clientIdLifeMicros)
+internal sealed class ReplacedRequests(GcWatermarks gcWatermarks, long lifeMicros, long clientIdLifeMicros)
 {
     /// <summary>Limits the memory for the reply of each archived ID. Numbers and stream IDs fit.</summary>
     private const int ArchivedReplyBytesMax = 64;
@@ -28,6 +33,8 @@ internal sealed class ReplacedRequests(long lifeMicros, long clientIdLifeMicros)
 
     private readonly Queue<Entry> _inOrder = new(), _clientIdsInOrder = new();
     private long _nowMicros, _wallMs;
+    private ulong _startStamp = ulong.MaxValue; // the time of the first tick; 0 once all older requests have ended
+    private long _startMicros;
     // Indexed by key hash and request ID.
     private readonly Dictionary<(ulong Key, RequestId Name), Record> _answers = [];
 
@@ -96,6 +103,18 @@ internal sealed class ReplacedRequests(long lifeMicros, long clientIdLifeMicros)
     }
 
     /// <summary>
+    /// Whether the row may lack the ID of an applied request, because a newer plain write replaced the row that had it,
+    /// or that row's tombstone was collected.
+    /// </summary>
+    public bool MayBeMissingFromRow(ushort partition, in RowView row, RequestId id) =>
+        id is { IsNone: false, HasTime: true } && (row.IsAbsent
+            ? gcWatermarks.InEffect(partition) >= id.Number
+            : RowRequestIds.MayHaveDropped(row, id) && !RowRequestIds.TryFind(row.RequestIds, id, out _));
+
+    /// <summary>Whether a request began before this process, whose predecessor may have remembered it.</summary>
+    public bool PredatesStart(RequestId id) => id.Number <= _startStamp;
+
+    /// <summary>
     /// Forgets a first attempt that no replica has stored. If a retry has replaced the entry, it is kept: a retry's
     /// recorded reply is prefixed with its version, and so differs from the given reply.
     /// </summary>
@@ -105,8 +124,19 @@ internal sealed class ReplacedRequests(long lifeMicros, long clientIdLifeMicros)
             _answers.Remove((keyHash, id));
     }
 
-    public void OnTick(Instant now)
+    /// <param name="now">The current time.</param>
+    /// <param name="stamp">The hybrid clock's reading, which no version in the log exceeds.</param>
+    public void OnTick(Instant now, ulong stamp)
     {
+        if (_startStamp == ulong.MaxValue)
+        {
+            _startStamp = stamp;
+            _startMicros = now.MonotonicMicros;
+        }
+        else if (now.MonotonicMicros - _startMicros > lifeMicros)
+        {
+            _startStamp = 0;
+        }
         (_nowMicros, _wallMs) = (now.MonotonicMicros, now.WallMs);
         Forget(_inOrder);
         Forget(_clientIdsInOrder);

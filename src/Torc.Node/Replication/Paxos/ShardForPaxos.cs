@@ -61,6 +61,10 @@ internal sealed class ShardForPaxos(Shard shard) : ShardCore(shard)
         Shard.ApplyReplicated(key, delta, finished);
     public bool IsLogDurableUpTo(long offset) => Shard.IsLogDurableUpTo(offset);
     public bool IsStorageFull() => Shard.IsStorageFull(); // here or on a peer
+    // Whether the partition's replicas may have changed since the request began.
+    public bool MayHaveMovedSince(int partition, RequestId id) => Shard.MayHaveMovedSince(partition, id);
+    // The oldest epoch of the partition whose quorums are known to overlap with the current ones.
+    public ulong OldestOverlappingEpochOf(int partition) => Shard.OldestOverlappingEpochOf(partition);
     // Publishes keyspace notifications.
     public void Notify(Request request, KeyEventList events) => Shard.Notify(request, events);
     // Forwards an update to a replica that either commits it in one round trip or declines it.

@@ -167,6 +167,8 @@ internal sealed class ForwardOperation(ShardForRouting shard) : Operation(shard)
             ForwardMessage.Write(to, Id, _request, isDirectRead: direct is not null);
             return;
         }
+        // The message gets this node's epoch, so it could not show how outdated a request from another node is.
+        _request.MayBeApplied |= _request.Attempt.SentEpoch < Shard.OldestOverlappingEpochOf(_request.Partition);
         // Rows record the IDs of applied requests to detect retries. Report which IDs the row must keep: those from
         // this node's oldest unanswered request on, and older ones that were resent and may still be running.
         ulong first = Shard.InDoubt.FirstUnsettledToReport(_request, out ReadOnlySpan<ulong> repeated);

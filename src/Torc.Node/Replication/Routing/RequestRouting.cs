@@ -206,6 +206,9 @@ internal sealed class RequestRouting(ShardForRouting shard, Action<Request> runT
             return;
         }
         request.OriginNode = from;
+        // A node passes another node's request on, as a first attempt, only if it is one change behind.
+        if (request is { RequestId.IsNone: false, MayBeApplied: false } && message.Epoch > 0)
+            request.Attempt.SentEpoch = request.RequestId.Node == from ? message.Epoch : message.Epoch - 1;
         shard.InDoubt.OnForwarded(request);
         Forwarded++;
         if (request.Spec.IsWrite && shard.Now.MonotonicMicros < _refusesWritesUntilMicros)

@@ -38,6 +38,8 @@ internal sealed class ShardForRouting(Shard shard) : ShardCore(shard)
     public ulong Turn => Shard.Turn; // the sequence number of the current batch of inputs
     public bool CanServe(Request request) => Shard.CanServe(request); // in sync for the request's consistency level
     public bool HasJustMoved(int partition) => Shard.HasJustMoved(partition); // its replica set changed recently
+    // The oldest epoch of the partition whose quorums are known to overlap with the current ones.
+    public ulong OldestOverlappingEpochOf(int partition) => Shard.OldestOverlappingEpochOf(partition);
     public bool IsRemote(ClusterMap map, ushort node) => Shard.IsRemote(map, node); // in another data center
     public void RunHere(Request request) => Shard.RunHere(request); // with this node as the coordinator
     public void WakeBlockedClients() => Shard.WakeBlockedClients(); // clients in BLPOP and the like

@@ -29,8 +29,7 @@ internal sealed class ParkedMessage(ShardForRows shard, ushort from, in PeerMess
     public void GiveUp()
     {
         shard.ReplicaRequests.ParkedCount--;
-        if (ReplicaRequests.TryKeyOf(Message, out _, out RecordUse use) && use == RecordUse.Write)
-            shard.OnWriteDropped(_partition);
+        shard.ReplicaRequests.OnDropped(Message);
     }
 
     public void Resume(ColdRead? finished)

@@ -119,13 +119,24 @@ internal sealed class ReplicaRequests(ShardForRows shard)
         if (holder is null && !(needsPartition && shard.Commits.Parts.MustWaitForLocks(message.Partition)))
             return false;
         if (ParkedCount >= shard.Options.ParkedMessagesMax)
-            return true; // the sender asks another replica, or times out
+        {
+            OnDropped(message); // the sender asks another replica, or times out
+            return true;
+        }
         ParkedCount++;
         if (holder is not null)
             holder.AddWaiter(new ParkedMessage(shard, from, message));
         else
             shard.Commits.Parts.WaitForLocks(message.Partition, new ParkedMessage(shard, from, message));
         return true;
+    }
+
+    /// <summary>Schedules a repair if the message is a write, which the other replicas may still commit.</summary>
+    public void OnDropped(in PeerMessage message)
+    {
+        if (message.Kind == PeerMessageKind.ProposalChain
+            || (TryKeyOf(message, out _, out RecordUse use) && use == RecordUse.Write))
+            shard.OnWriteDropped(message.Partition);
     }
 
     /// <summary>Returns the prepared transaction whose lock the message must wait for, or null.</summary>
@@ -497,6 +508,8 @@ internal sealed class ReplicaRequests(ShardForRows shard)
         bool mayHaveForgotten = read.ChecksFlush
             && shard.FlushWatermarks.WasFlushedSince(read.Keyspace, message.Partition, promise.RequestId)
             && !RowRequestIds.TryFind(row.RequestIds, promise.RequestId, out _);
+        mayHaveForgotten |= read.ChecksFlush && shard.ReplacedRequests.PredatesStart(promise.RequestId)
+            && shard.ReplacedRequests.MayBeMissingFromRow(message.Partition, row, promise.RequestId);
         // If this is a retry whose earlier attempt was applied and then overwritten, send the saved reply. An empty
         // reply means that the outcome is unknown. This check must follow the read, because reading a row that FLUSHDB
         // has deleted saves its request IDs in ReplacedRequests.

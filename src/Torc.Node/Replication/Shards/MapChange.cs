@@ -1,4 +1,5 @@
 using Torc.Core.Maps;
+using Torc.Core.Rows;
 using Torc.Core.Topology;
 
 namespace Torc.Node.Replication.Shards;
@@ -15,8 +16,13 @@ internal sealed class MapChange(Shard shard)
     /// </summary>
     private const int MapPropagationMs = 100;
 
+    /// <param name="SettledMicros">When <see cref="HasJustMoved"/> stops being true.</param>
+    /// <param name="Stamp">The hybrid clock's reading at the change.</param>
+    /// <param name="PreviousEpoch">The partition's epoch before the change, or 0 if this node does not know it.</param>
+    private readonly record struct LastChange(long SettledMicros, ulong Stamp, ulong PreviousEpoch);
+
     private ulong _epoch;
-    private long[] _settledMicros = []; // by partition; see HasJustMoved
+    private LastChange[] _changes = []; // by partition
 
     /// <summary>
     /// The epoch of the map that the shard uses, and to which the sync state of its replicas refers. Any thread may
@@ -29,7 +35,26 @@ internal sealed class MapChange(Shard shard)
     /// that has just joined. A request that finds too few replicas then waits instead of failing.
     /// </summary>
     public bool HasJustMoved(int partition) =>
-        partition < _settledMicros.Length && shard.Now.MonotonicMicros < _settledMicros[partition];
+        shard.Now.MonotonicMicros < LastChangeOf(partition).SettledMicros;
+
+    /// <summary>
+    /// Whether the partition's replicas may have changed since a request got its ID. Another node's ID may come from a
+    /// clock that is ahead.
+    /// </summary>
+    public bool MayHaveMovedSince(int partition, RequestId id)
+    {
+        ulong skew = id.Node == shard.View.Self ? 0 : (ulong)shard.Options.ClockSkewMsMax << Version.CounterBits;
+        return id.Number <= LastChangeOf(partition).Stamp + skew;
+    }
+
+    /// <summary>
+    /// The oldest epoch of the partition whose quorums are known to overlap with the current ones. Each single change
+    /// keeps that overlap, but two changes can replace a whole quorum.
+    /// </summary>
+    public ulong OldestOverlappingEpochOf(int partition) =>
+        LastChangeOf(partition).PreviousEpoch is > 0 and var epoch ? epoch : shard.View.Map!.EpochOf(partition);
+
+    private LastChange LastChangeOf(int partition) => partition < _changes.Length ? _changes[partition] : default;
 
     /// <summary>
     /// Applies a map that the shard's cluster view already contains. <paramref name="previous"/> is the map that it
@@ -55,18 +80,22 @@ internal sealed class MapChange(Shard shard)
     }
 
     /// <summary>
-    /// Starts the grace period of <see cref="HasJustMoved"/> for each partition whose replicas have changed. On a node
-    /// that has just joined, that applies to all partitions.
+    /// Records the change of each partition whose replicas have changed. On a node that has just joined, that applies
+    /// to all partitions.
     /// </summary>
     private void NoteMoves(ClusterMap? previous, ClusterMap map)
     {
         ushort self = shard.View.Self;
         bool hasJoined = previous?.NodeOf(self) is null && map.NodeOf(self)?.State == NodeState.Joining;
-        Array.Resize(ref _settledMicros, map.PartitionCount);
+        Array.Resize(ref _changes, map.PartitionCount);
         for (int partition = 0; partition < map.PartitionCount; partition++)
         {
-            if (hasJoined || (previous is not null && previous.EpochOf(partition) != map.EpochOf(partition)))
-                _settledMicros[partition] = shard.Deadline(shard.Options.MoveSettlingMs);
+            if (!hasJoined && (previous is null || previous.EpochOf(partition) == map.EpochOf(partition)))
+                continue;
+            bool isSingleChange = map.EpochOf(partition) == previous?.Epoch + 1;
+            _changes[partition] = new LastChange(
+                shard.Deadline(shard.Options.MoveSettlingMs), shard.Clock.Read(shard.Now),
+                isSingleChange ? previous!.EpochOf(partition) : 0);
         }
     }
 

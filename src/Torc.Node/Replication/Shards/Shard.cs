@@ -136,7 +136,7 @@ public sealed class Shard
         Promises = new Promises(store, disk, node.Options, Locks);
         Clock.Observe(Promises.RestartBound);
         ReplacedRequests = new ReplacedRequests(
-            node.Options.UpdateLifetimeMs * Instant.MicrosPerMs,
+            GcWatermarks, node.Options.UpdateLifetimeMs * Instant.MicrosPerMs,
             InDoubtRequests.ClientIdLifetimeMs * Instant.MicrosPerMs);
         IEnumerable<IRowObserver> observers =
             node.Commands.Families.Select(family => family.CreateObserver?.Invoke(this)).OfType<IRowObserver>();
@@ -239,6 +239,12 @@ public sealed class Shard
 
     /// <inheritdoc cref="MapChange.HasJustMoved"/>
     internal bool HasJustMoved(int partition) => _mapChange.HasJustMoved(partition);
+
+    /// <inheritdoc cref="MapChange.MayHaveMovedSince"/>
+    internal bool MayHaveMovedSince(int partition, RequestId id) => _mapChange.MayHaveMovedSince(partition, id);
+
+    /// <inheritdoc cref="MapChange.OldestOverlappingEpochOf"/>
+    internal ulong OldestOverlappingEpochOf(int partition) => _mapChange.OldestOverlappingEpochOf(partition);
 
     /// <summary>Operations waiting for peers or storage: bounded by <see cref="NodeOptions.OperationsMax"/>.</summary>
     public int OperationsInProgress => Operations.Count;
@@ -655,7 +661,7 @@ public sealed class Shard
         BlockedClients.OnTick(Now, 2L * Options.ForwardTimeoutMs * Instant.MicrosPerMs);
         _syncState.OnTick(View);
         Promises.OnTick(Now);
-        ReplacedRequests.OnTick(Now);
+        ReplacedRequests.OnTick(Now, Clock.Read(Now));
         InDoubt.Clock.OnTick(Now);
         if (View.IsFormed)
             Commits.OnTick();

@@ -1,4 +1,5 @@
 using Torc.Node;
+using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Shards;
 
 namespace Torc.Tests.Node.Replication.Repair;
@@ -12,7 +13,9 @@ public sealed class DroppedWriteTests
     /// <summary>Longer than a replica waits for a transaction, and shorter than failure detection takes.</summary>
     private const int DelayMs = 2_200;
 
-    private readonly LoopCluster _cluster = new(3, shards: 1, options: new NodeOptions { RepairIntervalMs = 600_000 });
+    private static readonly NodeOptions Options = new() { RepairIntervalMs = 600_000 };
+
+    private LoopCluster _cluster = new(3, shards: 1, options: Options);
 
     [Fact]
     public void A_replica_gets_a_transaction_whose_commit_record_was_reused_before_it_learned_the_outcome()
@@ -38,6 +41,34 @@ public sealed class DroppedWriteTests
         HealAfterDelay();
 
         ReadOnNode2("a").ShouldBe("$1 2");
+    }
+
+    [Fact]
+    public void A_replica_gets_a_write_that_had_no_room_to_wait_for_a_lock()
+    {
+        _cluster = new LoopCluster(3, shards: 1, options: Options with { ParkedMessagesMax = 0 });
+        CommitWithoutTellingNode2();
+        _cluster[1].Call("SET", "a", "2").ShouldBe("+OK");
+
+        _cluster.Heal(0, 2);
+        _cluster.Elapse(2_000);
+
+        ReadOnNode2("a").ShouldBe("$1 2");
+    }
+
+    [Fact]
+    public void A_dropped_proposal_chain_counts_as_a_dropped_write()
+    {
+        _cluster.Cut(0, 2);
+        _cluster[0].Call("SET", "a", "1").ShouldBe("+OK");
+        _cluster.DropFrames(0, 2);
+        _cluster.Heal(0, 2);
+
+        var chain = new PeerMessage(PeerMessageKind.ProposalChain, (ushort)_cluster[2].PartitionOf("a"), 1, default);
+        _cluster[2].Node.Shards[0].ReplicaRequests.OnDropped(chain);
+        _cluster.Elapse(2_000);
+
+        ReadOnNode2("a").ShouldBe("$1 1");
     }
 
     [Fact]
