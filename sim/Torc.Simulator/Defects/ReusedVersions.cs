@@ -48,7 +48,7 @@ internal sealed class ReusedVersions : FrameTampering
         var changed = new PeerBuffer();
         PromiseMessage.Write(
             changed, message.Partition, read.Operation, read.Keyspace, read.WantsData, read.Key, version,
-            promise.RequestId, read.ChecksFlush, read.Watermarks);
+            promise.RequestId, read.ChecksFlush, read.Watermarks, read.IsRetry);
         Write(to, message, changed);
     }
 }

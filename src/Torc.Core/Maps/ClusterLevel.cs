@@ -244,5 +244,11 @@ public static class ClusterLevel
     /// <summary>From this level on a forwarded write can say that hints must not count toward its quorum.</summary>
     public const byte StrictWrites = 9;
 
+    /// <summary>
+    /// From this level on a retry tells its coordinator the epoch of its first attempt, and tells the replicas that it
+    /// is a retry.
+    /// </summary>
+    public const byte RetryEpochs = 9;
+
     public static bool IsKnown(int level) => level is >= Oldest and <= Newest;
 }

@@ -158,19 +158,19 @@ public static class RowRequestIds
     }
 
     /// <summary>
-    /// Whether the row is, or is built on, a plain write that may be newer than a request. Such a row may lack the
-    /// request's ID even if the request was applied. Below cluster level 7, the write's timestamp is not recorded, so
-    /// the row's own is used.
+    /// Whether the row is, or is built on, a plain write that may be newer than an attempt of a request. Such a row
+    /// may lack the request's ID even if the attempt was applied. Below cluster level 7, the write's timestamp is not
+    /// recorded, so the row's own is used.
     /// </summary>
-    /// <param name="id">An ID that is a timestamp.</param>
-    public static bool MayHaveDropped(in RowView row, RequestId id)
+    /// <param name="since">The lowest timestamp that the attempt can have.</param>
+    public static bool MayHaveDropped(in RowView row, ulong since)
     {
-        if (row.MaxVersion.Stamp < id.Number)
+        if (row.MaxVersion.Stamp < since)
             return false;
         ReadOnlySpan<byte> entries = row.RequestIds;
         return !TryRead(ref entries, out RowRequestEntry first)
             || (first.Id.Node == RequestId.PlainWriteNode
-                && (RecordedReply.StampOf(first.Reply) ?? row.MaxVersion.Stamp) >= id.Number);
+                && (RecordedReply.StampOf(first.Reply) ?? row.MaxVersion.Stamp) >= since);
     }
 
     /// <summary>Whether a newer row proves that an attempt, which an older row recorded, was never committed.</summary>

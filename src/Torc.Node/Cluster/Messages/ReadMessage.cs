@@ -39,12 +39,13 @@ public readonly record struct RequesterWatermarks(ulong Watermark, ulong Proven)
 /// </summary>
 /// <remarks>
 /// Flag 1 asks for the row. From cluster level 5 on, flag 2 says that the sender reports its tombstone GC watermarks,
-/// and flag 4 that they follow the key; otherwise they are 0. Flag 8 (<see cref="ChecksFlush"/>) occurs only within a
-/// <see cref="PromiseMessage"/>.
+/// and flag 4 that they follow the key; otherwise they are 0. Flag 8 (<see cref="ChecksFlush"/>) and, from level 9 on,
+/// flag 16 (<see cref="IsRetry"/>) occur only within a <see cref="PromiseMessage"/>.
 /// </remarks>
 public readonly ref struct ReadMessage
 {
-    private const byte WantsDataFlag = 1, ReportsWatermarksFlag = 2, HasWatermarksFlag = 4, ChecksFlushFlag = 8;
+    private const byte WantsDataFlag = 1, ReportsWatermarksFlag = 2, HasWatermarksFlag = 4, ChecksFlushFlag = 8,
+        IsRetryFlag = 16;
 
     public ulong Operation { get; private init; }
 
@@ -64,6 +65,9 @@ public readonly ref struct ReadMessage
     /// </summary>
     public bool ChecksFlush { get; private init; }
 
+    /// <summary>Set if this read precedes an update whose first attempt may have been applied.</summary>
+    public bool IsRetry { get; private init; }
+
     public static void Write(
         PeerBuffer to, ushort partition, ulong operation, byte keyspace, bool wantsData, ReadOnlySpan<byte> key,
         RequesterWatermarks? watermarks = null)
@@ -75,12 +79,13 @@ public readonly ref struct ReadMessage
     /// <summary>Writes only the body, for embedding in another message.</summary>
     public static void WriteBody(
         ByteWriter body, ulong operation, byte keyspace, bool wantsData, ReadOnlySpan<byte> key,
-        RequesterWatermarks? watermarks = null, bool checksFlush = false)
+        RequesterWatermarks? watermarks = null, bool checksFlush = false, bool isRetry = false)
     {
         body.WriteUInt64(operation);
         body.WriteByte(keyspace);
         body.WriteByte((byte)((wantsData ? WantsDataFlag : 0) | (watermarks is null ? 0 : ReportsWatermarksFlag)
-            | (watermarks?.Proven > 0 ? HasWatermarksFlag : 0) | (checksFlush ? ChecksFlushFlag : 0)));
+            | (watermarks?.Proven > 0 ? HasWatermarksFlag : 0) | (checksFlush ? ChecksFlushFlag : 0)
+            | (isRetry ? IsRetryFlag : 0)));
         body.WriteBlob(key);
         if (watermarks is not { Proven: > 0 } reported)
             return;
@@ -108,6 +113,7 @@ public readonly ref struct ReadMessage
             Keyspace = keyspace,
             WantsData = (flags & WantsDataFlag) != 0,
             ChecksFlush = (flags & ChecksFlushFlag) != 0,
+            IsRetry = (flags & IsRetryFlag) != 0,
             Key = reader.ReadBlob(),
             Watermarks = (flags & HasWatermarksFlag) != 0
                 ? new RequesterWatermarks(reader.ReadUInt64(), reader.ReadUInt64())

@@ -70,10 +70,11 @@ internal sealed class AttemptState
     public bool MayBeOvertaken { get; set; }
 
     /// <summary>
-    /// For a forwarded first attempt, the partition's epoch when the client's node sent it. If another node has passed
-    /// the request on, it is just below that node's epoch.
+    /// The partition's epoch when the first attempt began, or null if that is not known. If another node has passed a
+    /// first attempt on, it is just below that node's epoch. No attempt runs with an older map
+    /// (<see cref="Request.NeedsNewerMapThan"/>).
     /// </summary>
-    public ulong? SentEpoch { get; set; }
+    public ulong? FirstEpoch { get; set; }
 
     /// <summary>An earlier operation on this node has added the command to the keyspace statistics.</summary>
     public bool IsCountedInStatistics { get; set; }
@@ -94,7 +95,7 @@ internal sealed class AttemptState
         HasTriedOneRound = false;
         IsOneRoundOnly = false;
         MayBeOvertaken = false;
-        SentEpoch = null;
+        FirstEpoch = null;
         IsCountedInStatistics = false;
         MayBeApplied = IsUpgradedToGlobalQuorum = IsSupersededLocally = WasForwarded = false;
         Work = null;

@@ -200,6 +200,12 @@ public sealed class Request
     /// </summary>
     internal bool IsUnwrittenHedge => _hasAttempt && _attempt!.IsUnwrittenHedge;
 
+    /// <summary>
+    /// Whether the sender began this update with newer replicas of the partition. The update must then wait for that
+    /// map, because a retry would not look for an attempt that only the earlier replicas have.
+    /// </summary>
+    internal bool NeedsNewerMapThan(ClusterMap map) => _hasAttempt && _attempt!.FirstEpoch > map.EpochOf(Partition);
+
     /// <summary>The retry state, which is created on first use.</summary>
     internal AttemptState Attempt
     {

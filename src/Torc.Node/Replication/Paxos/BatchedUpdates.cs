@@ -135,7 +135,7 @@ internal sealed class BatchedUpdates(ReadModifyWriteOperation first)
         Request request = next.Request, other = first.Request;
         bool isCompatible = next.IsRegistered && next.Phase != UpdatePhase.Batched && next.CanBatch
             && request.WriteLevel == other.WriteLevel && request.Keyspace == other.Keyspace
-            && request.Key.SequenceEqual(other.Key);
+            && request.Key.SequenceEqual(other.Key) && !request.NeedsNewerMapThan(first.Map);
         // An older request may have been completed by another node, so it has to run by itself to find out.
         return isCompatible && (request.RequestId.IsNone || next.IsTooRecentForRetry) && !first.Shard.IsStorageFull();
     }

@@ -121,6 +121,7 @@ internal sealed class InDoubtRequests(ShardForPaxos shard)
             return;
         AssignUnlistedId(request);
         MarkInProgress(request);
+        request.Attempt.FirstEpoch = shard.View.Map!.EpochOf(request.Partition);
     }
 
     /// <summary>

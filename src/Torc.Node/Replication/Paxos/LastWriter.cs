@@ -21,7 +21,8 @@ internal static class LastWriter
     /// </summary>
     private const ulong StepsMax = 200;
 
-    private const long RowAgeMsMax = 600_000;
+    /// <summary>The maximum age of a timestamp that an update may reuse.</summary>
+    public const long RowAgeMsMax = 600_000;
 
     /// <summary>
     /// Returns whether this node wrote the entire row recently, has not restarted since, and has promised no newer

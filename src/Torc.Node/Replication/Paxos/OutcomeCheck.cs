@@ -106,7 +106,7 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
                 PromiseMessage.Write(
                     operation.Shard.Outbox.Immediate(node), operation.Request.Partition, operation.Id,
                     operation.Request.Keyspace, wantsData: true,
-                    operation.Request.Key, stamp, requestId, checksFlush);
+                    operation.Request.Key, stamp, requestId, checksFlush, isRetry: operation.ReportsRetry);
             else if (requestId.HasTime && operation.Shard.Hints.IsDownSince(node, BeganMicros(requestId)))
                 _unreachable = _unreachable.With(replica);
             else

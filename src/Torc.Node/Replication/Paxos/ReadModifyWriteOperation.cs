@@ -135,6 +135,9 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
 
     protected override bool MayBeApplied => WasSent || Request.MayBeApplied;
 
+    /// <summary>Whether the replicas are told that the request's first attempt may have been applied.</summary>
+    internal bool ReportsRetry => MayBeApplied && !IsRead && Map.Level >= ClusterLevel.RetryEpochs;
+
     protected override bool HasStartedHere => Phase == UpdatePhase.Batched;
 
     /// <summary>Whether this command can share a write with others in the key's queue.</summary>
@@ -475,9 +478,9 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     {
         // Promises expire, which is safe only because no operation continues past its deadline (see Promises).
         bool isLate = IsRegistered && Shard.Now.MonotonicMicros > DeadlineMicros;
-        if (isLate || Shard.Locks.Blocks(RecordKey))
+        if (isLate || Shard.Locks.Blocks(RecordKey) || Request.NeedsNewerMapThan(Map))
         {
-            Park(null); // until the next tick times it out, or the write batch is resolved
+            Park(null); // until the next tick times it out, the write batch is resolved, or the map has arrived
             return;
         }
         if (!WasSent && Shard.DivertedWrites.NeedsFeedTransaction(Request))
@@ -535,7 +538,9 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         if (mayHaveMoved && !TryRead(finished, out row, out _))
             return;
         Phase = UpdatePhase.Reading;
-        ReadPhase.Begin(row, RuleOf(ReadLevel), _promise, PromiseRequestId, checksFlush: !IsKnownUncommitted && ChecksFlush);
+        ReadPhase.Begin(
+            row, RuleOf(ReadLevel), _promise, PromiseRequestId, checksFlush: !IsKnownUncommitted && ChecksFlush,
+            ReportsRetry);
     }
 
     /// <summary>
@@ -558,7 +563,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     /// the row. Only a quorum read with this request's ID can then tell whether it was applied.
     /// </summary>
     internal bool MayHaveUnrecordedRetry(in RowView row) =>
-        Request.Session is null && RowRequestIds.MayHaveDropped(row, Request.RequestId);
+        Request.Session is null && RowRequestIds.MayHaveDropped(row, Request.RequestId.Number);
 
     private Version NewBallot(in RowView row)
     {
@@ -697,9 +702,13 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     /// </summary>
     private bool TryEndIfAttemptMayBeForgotten(in RowView row)
     {
-        if (IsRead || !Shard.ReplacedRequests.MayBeMissingFromRow(Request.Partition, row, Request.RequestId))
+        if (IsRead || !Request.RequestId.HasTime || !(MayBeApplied || Request.Session is null))
             return false;
         if (!MayHaveMoved && !(Request.MayBeApplied && Shard.ReplacedRequests.PredatesStart(Request.RequestId)))
+            return false;
+        // From cluster level 9 on, a retry lacks its first epoch only if no attempt skipped the read or joined a batch.
+        bool isRetry = MayBeApplied && Request.Attempt.FirstEpoch is not null;
+        if (!Shard.ReplacedRequests.MayBeMissingFromRow(Request.Partition, row, Request.RequestId, isRetry))
             return false;
         if (MayBeApplied)
             AnswerResultLost();
@@ -709,12 +718,12 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     }
 
     /// <summary>
-    /// Whether another attempt may have been committed on replicas that this one has not counted. For a first attempt,
-    /// the epoch of its message decides, because no other attempt precedes it. After a single change, the quorum read
-    /// still finds a committed attempt, but the outcome check may count it against the wrong replicas.
+    /// Whether another attempt may have been committed on replicas that this one has not counted. After a single
+    /// change, the quorum read still finds a committed attempt, but the outcome check may count it against the wrong
+    /// replicas.
     /// </summary>
-    private bool MayHaveMoved => Request.Attempt.SentEpoch is { } sent
-        ? sent < OldestTrustedEpoch
+    private bool MayHaveMoved => Request.Attempt.FirstEpoch is { } first
+        ? first < OldestTrustedEpoch
         : MayBeApplied && Shard.MayHaveMovedSince(Request.Partition, Request.RequestId);
 
     private ulong OldestTrustedEpoch =>

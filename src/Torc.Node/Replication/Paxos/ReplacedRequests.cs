@@ -106,10 +106,21 @@ internal sealed class ReplacedRequests(GcWatermarks gcWatermarks, long lifeMicro
     /// Whether the row may lack the ID of an applied request, because a newer plain write replaced the row that had it,
     /// or that row's tombstone was collected.
     /// </summary>
-    public bool MayBeMissingFromRow(ushort partition, in RowView row, RequestId id) =>
-        id is { IsNone: false, HasTime: true } && (row.IsAbsent
-            ? gcWatermarks.InEffect(partition) >= id.Number
-            : RowRequestIds.MayHaveDropped(row, id) && !RowRequestIds.TryFind(row.RequestIds, id, out _));
+    /// <remarks>
+    /// A retry must allow for a plain write that is older than the ID. The first attempt can have a still older
+    /// version, if it skipped the read (<see cref="LastWriter"/>) or joined a batch (<see cref="BatchedUpdates"/>).
+    /// Other attempts do neither, but a one-round command takes its version just before its ID.
+    /// </remarks>
+    public bool MayBeMissingFromRow(ushort partition, in RowView row, RequestId id, bool isRetry)
+    {
+        if (id is not { IsNone: false, HasTime: true })
+            return false;
+        long lagMs = isRetry ? LastWriter.RowAgeMsMax + (lifeMicros / Instant.MicrosPerMs) : 1;
+        ulong since = id.Number - Math.Min((ulong)lagMs << Version.CounterBits, id.Number - 1);
+        return row.IsAbsent
+            ? gcWatermarks.InEffect(partition) >= since
+            : RowRequestIds.MayHaveDropped(row, since) && !RowRequestIds.TryFind(row.RequestIds, id, out _);
+    }
 
     /// <summary>Whether a request began before this process, whose predecessor may have remembered it.</summary>
     public bool PredatesStart(RequestId id) => id.Number <= _startStamp;

@@ -66,7 +66,7 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
     private readonly ByteWriter _scratch = new();
     private Version _localVersion, _mergedVersion, _promise;
     private RequestId _requestId;
-    private bool _checksFlush;
+    private bool _checksFlush, _isRetry;
     // How far this replica had collected tombstones when it read the row. Peers compare that with their own progress,
     // so that the merge cannot bring back a deleted row.
     private RequesterWatermarks? _watermarks;
@@ -120,13 +120,15 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
     /// Whether a replica must report an unknown outcome if a FLUSHDB since the request began may have erased an earlier
     /// attempt.
     /// </param>
+    /// <param name="isRetry">Whether the replicas are told that the first attempt may have been applied.</param>
     public void Begin(
         in RowView local, in QuorumRule rule, Version promise = default, RequestId requestId = default,
-        bool checksFlush = false)
+        bool checksFlush = false, bool isRetry = false)
     {
         _promise = promise;
         _requestId = requestId;
         _checksFlush = checksFlush;
+        _isRetry = isRetry;
         _idsWithRequest = null;
         _local.Clear();
         _isHeaderOnly = local.Large is not null;
@@ -548,7 +550,7 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
         else
             PromiseMessage.Write(
                 to, request.Partition, operation.Id, request.Keyspace, wantsData, request.Key, _promise, _requestId,
-                _checksFlush, _watermarks);
+                _checksFlush, _watermarks, _isRetry);
     }
 
     private void Decide()

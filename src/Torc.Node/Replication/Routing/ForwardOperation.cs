@@ -167,12 +167,26 @@ internal sealed class ForwardOperation(ShardForRouting shard) : Operation(shard)
             ForwardMessage.Write(to, Id, _request, isDirectRead: direct is not null);
             return;
         }
-        // The message gets this node's epoch, so it could not show how outdated a request from another node is.
-        _request.MayBeApplied |= _request.Attempt.SentEpoch < Shard.OldestOverlappingEpochOf(_request.Partition);
+        if (!_request.MayBeApplied)
+            PrepareFirstAttempt();
         // Rows record the IDs of applied requests to detect retries. Report which IDs the row must keep: those from
         // this node's oldest unanswered request on, and older ones that were resent and may still be running.
         ulong first = Shard.InDoubt.FirstUnsettledToReport(_request, out ReadOnlySpan<ulong> repeated);
-        IdentifiedForwardMessage.Write(to, Id, _request, first, repeated, isOffer);
+        IdentifiedForwardMessage.Write(to, Id, _request, Shard.View.Map!.Level, first, repeated, isOffer);
+    }
+
+    private void PrepareFirstAttempt()
+    {
+        if (_request.Session is not null)
+        {
+            _request.Attempt.FirstEpoch = Shard.View.Map!.EpochOf(_request.Partition); // earlier ones were refused
+        }
+        else if (_request.Attempt.FirstEpoch < Shard.OldestOverlappingEpochOf(_request.Partition))
+        {
+            // The message gets this node's epoch, so it could not show how outdated a request from another node is.
+            _request.MayBeApplied = true;
+            _request.Attempt.FirstEpoch = null;
+        }
     }
 
     public override void OnForwardReply(ushort from, in ForwardReply reply)

@@ -141,7 +141,7 @@ internal sealed class HedgedWrites(ShardForRouting shard, Queue<ForwardOperation
         // request on, and older ones that were resent and may still be running.
         ulong first = Shard.InDoubt.FirstUnsettledToReport(request, out ReadOnlySpan<ulong> repeated);
         using var body = new ByteWriter();
-        IdentifiedForwardMessage.WriteBody(body, Id, request, first, repeated, isHedge: true);
+        IdentifiedForwardMessage.WriteBody(body, Id, request, Shard.View.Map!.Level, first, repeated, isHedge: true);
         Shard.StalledForwards.SendHedge(_node, request.Partition, body.Written);
     }
 

@@ -1,3 +1,4 @@
+using Torc.Core.Maps;
 using Torc.Core.Rows;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Contracts;
@@ -12,45 +13,53 @@ namespace Torc.Node.Replication.Routing;
 /// </summary>
 /// <remarks>
 /// <code>
-/// attempt kind u8 | ID node u16 | ID number u64 | first unsettled u64 | count u8 | resent u64 ... | forward message
+/// attempt kind u8 | ID node u16 | ID number u64 | first unsettled u64 | count u8 | resent u64 ... |
+/// [first epoch u64] | forward message
 /// </code>
 /// The attempt kind is 1 if an earlier attempt may have been applied, 2 for a hedge, which duplicates a request whose
 /// coordinator is unresponsive (<see cref="HedgedWrites"/>), 3 for an offer, which the receiver must either commit in
 /// one round trip or refuse, and otherwise 0. From cluster level 9, the kind 4 replaces 1 if a later write of the same
-/// connection may have been applied too.
+/// connection may have been applied too. From that level on, the highest bit of a retry's kind says that
+/// <see cref="AttemptState.FirstEpoch"/> is included.
 /// </remarks>
 public static class IdentifiedForwardMessage
 {
     private const int HeadBytes = 20;
-    private const byte HedgeCode = 2, OfferCode = 3, MayBeOvertakenCode = 4;
+    private const byte HedgeCode = 2, OfferCode = 3, MayBeOvertakenCode = 4, HasFirstEpochFlag = 0x80;
 
     /// <param name="to">The outgoing buffer for the coordinator.</param>
     /// <param name="operation">The ID of the operation that waits for the reply.</param>
     /// <param name="request">The read-modify-write to forward.</param>
+    /// <param name="level">The cluster level.</param>
     /// <param name="firstUnsettled">The ID number of the sender's oldest unanswered request on the key.</param>
     /// <param name="repeated">The ID numbers of earlier requests that were resent, and so may still be running.</param>
     /// <param name="isOffer">Whether the receiver must refuse the request unless it can commit it in one round.</param>
     public static void Write(
-        PeerBuffer to, ulong operation, Request request, ulong firstUnsettled, ReadOnlySpan<ulong> repeated,
+        PeerBuffer to, ulong operation, Request request, byte level, ulong firstUnsettled, ReadOnlySpan<ulong> repeated,
         bool isOffer = false)
     {
         ByteWriter body = to.Begin(PeerMessageKind.IdentifiedForward, request.Partition);
-        WriteBody(body, operation, request, firstUnsettled, repeated, isHedge: false, isOffer);
+        WriteBody(body, operation, request, level, firstUnsettled, repeated, isHedge: false, isOffer);
         to.End();
     }
 
     internal static void WriteBody(
-        ByteWriter body, ulong operation, Request request, ulong firstUnsettled, ReadOnlySpan<ulong> repeated,
-        bool isHedge, bool isOffer = false)
+        ByteWriter body, ulong operation, Request request, byte level, ulong firstUnsettled,
+        ReadOnlySpan<ulong> repeated, bool isHedge, bool isOffer = false)
     {
         byte retryCode = request.Attempt.MayBeOvertaken ? MayBeOvertakenCode : (byte)1;
-        body.WriteByte(isHedge ? HedgeCode : isOffer ? OfferCode : request.MayBeApplied ? retryCode : (byte)0);
+        byte attempt = isHedge ? HedgeCode : isOffer ? OfferCode : request.MayBeApplied ? retryCode : (byte)0;
+        ulong? firstEpoch =
+            request.MayBeApplied && level >= ClusterLevel.RetryEpochs ? request.Attempt.FirstEpoch : null;
+        body.WriteByte(firstEpoch is null ? attempt : (byte)(attempt | HasFirstEpochFlag));
         body.WriteUInt16(request.RequestId.Node);
         body.WriteUInt64(request.RequestId.Number);
         body.WriteUInt64(firstUnsettled);
         body.WriteByte((byte)repeated.Length);
         foreach (ulong number in repeated)
             body.WriteUInt64(number);
+        if (firstEpoch is { } epoch)
+            body.WriteUInt64(epoch);
         ForwardMessage.WriteBody(body, operation, request);
     }
 
@@ -58,16 +67,18 @@ public static class IdentifiedForwardMessage
     public static ReadOnlySpan<byte> ForwardBodyOf(ReadOnlySpan<byte> body)
     {
         var reader = new ByteReader(body);
-        reader.Take(HeadBytes - 1);
-        reader.Take(reader.ReadByte() * sizeof(ulong));
+        bool hasFirstEpoch = (reader.ReadByte() & HasFirstEpochFlag) != 0;
+        reader.Take(HeadBytes - 2);
+        reader.Take((reader.ReadByte() + (hasFirstEpoch ? 1 : 0)) * sizeof(ulong));
         return reader.TakeRest();
     }
 
     /// <summary>Decodes a request. Returns false if it is malformed or this node cannot run it.</summary>
-    public static bool TryRead(in PeerMessage message, CommandTable table, Torc.Core.Maps.ClusterMap map, Request into)
+    public static bool TryRead(in PeerMessage message, CommandTable table, ClusterMap map, Request into)
     {
         var reader = new ByteReader(message.Body);
-        byte attempt = reader.ReadByte();
+        byte kind = reader.ReadByte();
+        int attempt = kind & ~HasFirstEpochFlag;
         into.MayBeApplied = attempt is not (0 or OfferCode);
         into.Attempt.IsOneRoundOnly = attempt == OfferCode;
         into.Attempt.IsUnwrittenHedge = attempt == HedgeCode;
@@ -77,6 +88,8 @@ public static class IdentifiedForwardMessage
         int count = reader.ReadByte();
         for (int index = 0; index < count; index++)
             into.Attempt.ResentRequests.Add(reader.ReadUInt64());
+        if ((kind & HasFirstEpochFlag) != 0)
+            into.Attempt.FirstEpoch = reader.ReadUInt64();
         return !reader.Failed && !into.RequestId.IsNone
             && ForwardMessage.TryRead(
                 new PeerMessage(message.Kind, message.Partition, message.Epoch, reader.TakeRest()), table, map, into);

@@ -208,7 +208,9 @@ internal sealed class RequestRouting(ShardForRouting shard, Action<Request> runT
         request.OriginNode = from;
         // A node passes another node's request on, as a first attempt, only if it is one change behind.
         if (request is { RequestId.IsNone: false, MayBeApplied: false } && message.Epoch > 0)
-            request.Attempt.SentEpoch = request.RequestId.Node == from ? message.Epoch : message.Epoch - 1;
+            request.Attempt.FirstEpoch = request.RequestId.Node == from ? message.Epoch : message.Epoch - 1;
+        if (request.NeedsNewerMapThan(shard.View.Map!))
+            shard.Placement.AskForMap(from);
         shard.InDoubt.OnForwarded(request);
         Forwarded++;
         if (request.Spec.IsWrite && shard.Now.MonotonicMicros < _refusesWritesUntilMicros)

@@ -78,7 +78,7 @@ internal sealed class PlacementGate(ShardForRows shard)
         MapMessages.WriteMap(shard.Outbox.Immediate(node), shard.View.Map!);
     }
 
-    private void AskForMap(ushort node)
+    public void AskForMap(ushort node)
     {
         if (IsDue(_mapRequestedAt, node))
             MapMessages.WriteRequest(shard.Outbox.Immediate(node), shard.View.Map?.Epoch ?? 0);

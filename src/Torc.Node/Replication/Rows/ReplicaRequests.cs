@@ -509,7 +509,7 @@ internal sealed class ReplicaRequests(ShardForRows shard)
             && shard.FlushWatermarks.WasFlushedSince(read.Keyspace, message.Partition, promise.RequestId)
             && !RowRequestIds.TryFind(row.RequestIds, promise.RequestId, out _);
         mayHaveForgotten |= read.ChecksFlush && shard.ReplacedRequests.PredatesStart(promise.RequestId)
-            && shard.ReplacedRequests.MayBeMissingFromRow(message.Partition, row, promise.RequestId);
+            && shard.ReplacedRequests.MayBeMissingFromRow(message.Partition, row, promise.RequestId, read.IsRetry);
         // If this is a retry whose earlier attempt was applied and then overwritten, send the saved reply. An empty
         // reply means that the outcome is unknown. This check must follow the read, because reading a row that FLUSHDB
         // has deleted saves its request IDs in ReplacedRequests.

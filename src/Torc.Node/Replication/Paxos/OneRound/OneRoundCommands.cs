@@ -156,6 +156,7 @@ internal sealed class OneRoundCommands(ShardForPaxos shard)
         shard.View.Map is { Level: >= ClusterLevel.ForwardedProposals } map
         && request is { Owner: null, RequestId.HasTime: true, MayBeApplied: false }
         && AllowsAnyCoordinator(request.Spec)
+        && !request.NeedsNewerMapThan(map)
         && !HasOtherProposer(map, request)
         && request.Attempt.FirstUnsettled >= request.RequestId.Number
         && Math.Abs(shard.Now.WallMs - new Version(request.RequestId.Number, 0).WallMs)

@@ -69,10 +69,12 @@ public sealed class ForgottenAttemptTests
         _cluster[_second].CallAndWait("GET", "k").ShouldBe("$2 10");
     }
 
-    [Fact]
-    public void A_retry_does_not_run_after_a_move()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_retry_does_not_run_after_a_move(bool isSetOlder)
     {
-        CommitFirstAttemptAndOverwrite();
+        CommitFirstAttemptAndOverwrite(isSetOlder);
         MoveTo(_third, _spares[0], _spares[1]);
 
         Retry().ShouldStartWith("-TIMEOUT");
@@ -80,9 +82,72 @@ public sealed class ForgottenAttemptTests
     }
 
     [Fact]
-    public void A_retry_does_not_run_after_the_other_replicas_restart()
+    public void A_coordinator_gets_the_newer_map_of_the_sender_before_it_runs_the_command()
     {
-        CommitFirstAttemptAndOverwrite();
+        int[] others = [_first, _second, _third, .. _spares];
+        foreach (int node in others)
+            _cluster.Cut(_client, node);
+        ClusterMap moving = BeginMoveTo([_third, _spares[0], _spares[1]], informed: [_client]);
+        _cluster.DropFrames(_client, _first); // the announcement of the map
+        _cluster.Heal(_client, _first);
+        _cluster.Cut(_first, _client);
+        _cluster[_client].Call("INCR", "k").ShouldBeEmpty();
+
+        // Under the older map, only the replicas that are about to leave would have the attempt.
+        _cluster[_first].Node.View.Map!.Epoch.ShouldBeLessThan(moving.Epoch);
+        _cluster[_second].Call("EXISTS", "k").ShouldBe(":0");
+
+        _cluster.Heal(_first, _client);
+        _cluster.Elapse(500);
+        _cluster[_client].TakeOutput().ShouldBe(":1");
+    }
+
+    [Fact]
+    public void A_retry_does_not_run_on_a_coordinator_that_has_restarted()
+    {
+        CommitFirstAttemptAndOverwrite(isSetOlder: true);
+        Restart(_second);
+        _cluster.Kill(_first);
+
+        Retry().ShouldStartWith("-TIMEOUT");
+        _cluster[_third].CallAndWait("GET", "k").ShouldBe("$2 10");
+    }
+
+    [Fact]
+    public void A_retry_does_not_trust_a_replica_that_has_restarted()
+    {
+        // The retry's coordinator misses the first attempt, so only the restarted replica could have reported it.
+        CommitFirstAttemptBeforeDelayedSet(writer: _second, witness: _third);
+        Restart(_third);
+        _cluster.Kill(_first);
+
+        Retry().ShouldStartWith("-TIMEOUT");
+        _cluster[_third].CallAndWait("GET", "k").ShouldBe("$2 10");
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_retry_succeeds_on_an_older_value_after_at_most_one_step_of_a_move(bool beginsFirst)
+    {
+        _cluster[_second].Call("SET", "k", "10").ShouldBe("+OK");
+        ClusterMap moving = BeginMoveTo(_first, _spares[0], _spares[1]);
+        if (!beginsFirst)
+            CompleteMove(moving);
+        SendWithoutHedging(cutFrom: _client, cutTo: _first);
+        _cluster.DropFrames(_client, _first);
+        if (beginsFirst)
+            CompleteMove(moving);
+
+        Retry().ShouldBe(":11");
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_retry_does_not_run_after_the_other_replicas_restart(bool isSetOlder)
+    {
+        CommitFirstAttemptAndOverwrite(isSetOlder);
         Restart(_second);
         Restart(_third);
 
@@ -164,12 +229,38 @@ public sealed class ForgottenAttemptTests
     }
 
     /// <summary>The reply to the first attempt stays in its link.</summary>
-    private void CommitFirstAttemptAndOverwrite()
+    private void CommitFirstAttemptAndOverwrite(bool isSetOlder)
     {
+        if (isSetOlder)
+        {
+            CommitFirstAttemptBeforeDelayedSet(writer: _third, witness: _second);
+            return;
+        }
         SendWithoutHedging(cutFrom: _first, cutTo: _client);
         _cluster.Elapse(40);
         _cluster[_second].Call("GET", "k").ShouldBe("$1 1");
         _cluster[_second].Call("SET", "k", "10").ShouldBe("+OK");
+    }
+
+    /// <summary>
+    /// The SET gets its timestamp before the INCR gets its request ID, but arrives later. It still wins, because the
+    /// INCR skips the read and so reuses the timestamp of the previous write.
+    /// </summary>
+    private void CommitFirstAttemptBeforeDelayedSet(int writer, int witness)
+    {
+        _cluster[_client].Call("INCR", "k").ShouldBe(":1");
+        _cluster.Elapse(20);
+        _cluster.Cut(writer, _first);
+        _cluster.Cut(writer, witness);
+        _cluster[writer].Call("SET", "k", "10").ShouldBeEmpty();
+        _cluster.Elapse(20);
+        SendWithoutHedging(cutFrom: _first, cutTo: _client);
+        _cluster[witness].Call("GET", "k").ShouldBe("$1 2");
+        _cluster.Heal(writer, _first);
+        _cluster.Heal(writer, witness);
+        _cluster.Elapse(20);
+        _cluster[writer].TakeOutput().ShouldBe("+OK");
+        _cluster[witness].Call("GET", "k").ShouldBe("$2 10");
     }
 
     /// <summary>Sends the INCR, and pauses the client's node so that it makes no other attempt yet.</summary>
@@ -191,13 +282,15 @@ public sealed class ForgottenAttemptTests
 
     private void MoveTo(params int[] replicas) => CompleteMove(BeginMoveTo(replicas));
 
-    private ClusterMap BeginMoveTo(params int[] replicas)
+    private ClusterMap BeginMoveTo(params int[] replicas) => BeginMoveTo(replicas, Enumerable.Range(0, Nodes));
+
+    private ClusterMap BeginMoveTo(int[] replicas, IEnumerable<int> informed)
     {
         ClusterMapDraft draft = ClusterMapDraft.SuccessorOf(_cluster[0].Node.View.Map!);
         draft.Moves[Partition] = new ReplicaMove(MoveStage.Planned, [.. replicas.Select(static node => (ushort)node)]);
         ClusterMap planned = draft.ToMap(), moving = ChangeSteps.Begin(planned, [Partition]);
         Decide(planned);
-        Decide(moving);
+        Decide(moving, informed);
         return moving;
     }
 
@@ -212,9 +305,11 @@ public sealed class ForgottenAttemptTests
         _cluster.Elapse(100);
     }
 
-    private void Decide(ClusterMap map)
+    private void Decide(ClusterMap map) => Decide(map, Enumerable.Range(0, Nodes));
+
+    private void Decide(ClusterMap map, IEnumerable<int> informed)
     {
-        foreach (int node in Enumerable.Range(0, Nodes).Where(node => _cluster[node].Node.View.Map!.Epoch < map.Epoch))
+        foreach (int node in informed.Where(node => _cluster[node].Node.View.Map!.Epoch < map.Epoch))
             _cluster[node].ControlTurn((control, outbox) => control.OnMapPersisted(map, _cluster.Now, outbox));
     }
 
