@@ -99,7 +99,8 @@ internal static class AppliedRequests
         if (row.HasRequestIds)
             return;
         long ageMs = clock.WallMsAt(shard.Now) - row.MaxVersion.WallMs;
-        if (ageMs >= shard.Options.UpdateLifetimeMs)
+        // The write may have just arrived, and overwritten an attempt that reused an even older timestamp.
+        if (ageMs >= shard.Options.UpdateLifetimeMs + LastWriter.RowAgeMsMax)
             return;
         bool isRecorded = LocalRows.IsTombstone(row)
             ? ageMs < shard.Options.RecentRequestMs || !shard.Rows.IsFlushTombstone(keyspace, partition, row)

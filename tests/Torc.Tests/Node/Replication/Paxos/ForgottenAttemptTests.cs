@@ -15,12 +15,9 @@ public sealed class ForgottenAttemptTests
 {
     private const int Nodes = 6;
 
-    private readonly LoopCluster _cluster = new(
-        Nodes, shards: 1, options: LoopCluster.TwoRounds with { TombstoneAgeMs = 100 }, order: PipelineOrder.Key,
-        storage: new StorageOptions { SegmentBytes = 1 << 18, Durability = Durability.Always });
-
     private readonly int _first, _second, _third, _client;
     private readonly int[] _spares;
+    private LoopCluster _cluster = NewCluster(tombstoneAgeMs: 100);
 
     public ForgottenAttemptTests()
     {
@@ -79,6 +76,30 @@ public sealed class ForgottenAttemptTests
 
         Retry().ShouldStartWith("-TIMEOUT");
         _cluster[_third].CallAndWait("GET", "k").ShouldBe("$2 10");
+    }
+
+    [Fact]
+    public void A_retry_does_not_run_after_another_update_has_built_on_a_much_older_write()
+    {
+        _cluster = NewCluster(tombstoneAgeMs: 3_600_000);
+        _cluster[_client].Call("INCR", "k").ShouldBe(":1");
+        _cluster.Elapse(20);
+        int[] others = [_first, _second, _client, .. _spares];
+        foreach (int node in others)
+            _cluster.Cut(_third, node);
+        _cluster[_third].Call("SET", "k", "10").ShouldBeEmpty();
+        _cluster.Elapse(20_000); // longer than the lifetime of a request ID
+        _cluster[_third].TakeOutput().ShouldStartWith("-TIMEOUT");
+        SendWithoutHedging(cutFrom: _first, cutTo: _client);
+        _cluster[_second].Call("GET", "k").ShouldBe("$1 2");
+        foreach (int node in others)
+            _cluster.Heal(_third, node);
+        _cluster.Elapse(100);
+        _cluster[_second].CallAndWait("INCR", "k").ShouldBe(":11");
+        MoveTo(_third, _spares[0], _spares[1]);
+
+        Retry().ShouldStartWith("-TIMEOUT");
+        _cluster[_third].CallAndWait("GET", "k").ShouldBe("$2 11");
     }
 
     [Fact]
@@ -215,6 +236,11 @@ public sealed class ForgottenAttemptTests
         Retry().ShouldStartWith("-TIMEOUT");
         _cluster[_third].CallAndWait("EXISTS", "k").ShouldBe(":0");
     }
+
+    private static LoopCluster NewCluster(int tombstoneAgeMs) => new(
+        Nodes, shards: 1, options: LoopCluster.TwoRounds with { TombstoneAgeMs = tombstoneAgeMs },
+        order: PipelineOrder.Key,
+        storage: new StorageOptions { SegmentBytes = 1 << 18, Durability = Durability.Always });
 
     private ushort Partition => (ushort)_cluster[0].PartitionOf("k");
 
