@@ -245,8 +245,8 @@ public static class ClusterLevel
     public const byte StrictWrites = 9;
 
     /// <summary>
-    /// From this level on a retry tells its coordinator the epoch of its first attempt, and tells the replicas that it
-    /// is a retry.
+    /// From this level on a forwarded retry includes the epoch of its first attempt, and its promise requests have a
+    /// retry flag.
     /// </summary>
     public const byte RetryEpochs = 9;
 

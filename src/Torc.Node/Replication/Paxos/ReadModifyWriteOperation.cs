@@ -135,7 +135,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
 
     protected override bool MayBeApplied => WasSent || Request.MayBeApplied;
 
-    /// <summary>Whether the replicas are told that the request's first attempt may have been applied.</summary>
+    /// <summary>Whether promise requests set <see cref="ReadMessage.IsRetry"/>.</summary>
     internal bool ReportsRetry => MayBeApplied && !IsRead && Map.Level >= ClusterLevel.RetryEpochs;
 
     protected override bool HasStartedHere => Phase == UpdatePhase.Batched;

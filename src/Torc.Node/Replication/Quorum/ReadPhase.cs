@@ -120,7 +120,7 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
     /// Whether a replica must report an unknown outcome if a FLUSHDB since the request began may have erased an earlier
     /// attempt.
     /// </param>
-    /// <param name="isRetry">Whether the replicas are told that the first attempt may have been applied.</param>
+    /// <param name="isRetry">Whether promise requests set <see cref="ReadMessage.IsRetry"/>.</param>
     public void Begin(
         in RowView local, in QuorumRule rule, Version promise = default, RequestId requestId = default,
         bool checksFlush = false, bool isRetry = false)
