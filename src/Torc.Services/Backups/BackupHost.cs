@@ -44,7 +44,10 @@ internal sealed class BackupHost : IDisposable
     private readonly BackupProblems _problems;
     private readonly ArchiveGapDetector _gapDetector = new();
     private readonly long _startedMs = HostClock.Now.WallMs;
-    private volatile BackupCatalogReader? _reader;
+
+    /// <summary>Created on first use, because the name of the cluster's folder is known only to a member.</summary>
+    private readonly Lazy<BackupCatalogReader> _reader;
+
     private volatile BackupWorker? _worker;
     private Task _running = Task.CompletedTask;
 
@@ -53,6 +56,8 @@ internal sealed class BackupHost : IDisposable
         (_host, _directory, _log) = (host, directory, log);
         Destination = BackupDestination.Open(host.Settings.Current, RetryPolicy.ForNode);
         _problems = new BackupProblems(log, _stopping.Token);
+        _reader = new Lazy<BackupCatalogReader>(() => new BackupCatalogReader(
+            new BackupFolder(Destination, BackupFolder.NameOf(View.Map!.ClusterId), _stopping.Token)));
         // The number of shards may still change before the logs are opened.
         string[] shardPaths = [.. Enumerable.Range(0, SettingTable.ShardsMax).Select(directory.ShardPath)];
         _retained = new RetainedSegments(shardPaths, FolderIn(directory), directory.Identity.SegmentBytes,
@@ -69,7 +74,7 @@ internal sealed class BackupHost : IDisposable
     internal BackupDispatcher Dispatcher { get; }
 
     /// <summary>The catalog reader, or null while the node is not a cluster member.</summary>
-    internal BackupCatalogReader? Catalog => Self is null ? null : _reader;
+    internal BackupCatalogReader? Catalog => Self is null ? null : _reader.Value;
 
     internal ClusterView View => _host.View;
 
@@ -78,7 +83,7 @@ internal sealed class BackupHost : IDisposable
     {
         get
         {
-            BackupCatalog catalog = _reader?.Current ?? BackupCatalog.Empty;
+            BackupCatalog catalog = (_reader.IsValueCreated ? _reader.Value.Current : null) ?? BackupCatalog.Empty;
             long lastGoodMs = catalog.LastGood?.AskedMs ?? 0;
             bool isOverdue = catalog.Policy.EveryMs > 0 && HostClock.Now.WallMs - (lastGoodMs > 0 ? lastGoodMs : _startedMs) > (2 * catalog.Policy.EveryMs) + OverdueMs;
             string problem = _problems.MostSevere ?? StallProblem ?? (catalog.Problem.Length > 0 ? catalog.Problem
@@ -156,7 +161,8 @@ internal sealed class BackupHost : IDisposable
         if (!_running.IsCompleted)
             return;
         _worker?.Dispose();
-        _reader?.Dispose();
+        if (_reader.IsValueCreated)
+            _reader.Value.Dispose();
         Destination.Dispose();
         _stopping.Dispose();
     }
@@ -182,13 +188,12 @@ internal sealed class BackupHost : IDisposable
             if (!await Pause(PollMs / StepsPerPoll))
                 return;
         }
-        var folder = new BackupFolder(Destination, BackupFolder.NameOf(View.Map!.ClusterId), _stopping.Token);
+        BackupCatalogReader reader = _reader.Value;
         var logs = new NodeLogs(_host, _retained, (int)_directory.Identity.SegmentBytes);
         var ledger = new UploadLedger(Path.Combine(FolderIn(_directory), "ledger.json"));
         ledger.ForgetShardsFrom(_directory.Identity.ShardCount);
         var snapshots = new Snapshots(self, logs, ledger, Throttle, _directory.Encryption.Keys, () => _host.Settings.Current.Get(BackupSettings.ArchiveIntervalMs));
-        BackupWorker worker = _worker = new BackupWorker(self, folder, snapshots, logs, ledger, _problems);
-        BackupCatalogReader reader = _reader = new BackupCatalogReader(folder);
+        BackupWorker worker = _worker = new BackupWorker(self, reader.Folder, snapshots, logs, ledger, _problems);
         await Task.WhenAll(Task.Run(() => RunScheduler(reader, worker)), Task.Run(() => RunWorker(reader, worker)), Task.Run(WatchDisk));
     }
 

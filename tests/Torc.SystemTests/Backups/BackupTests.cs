@@ -90,6 +90,26 @@ public sealed class BackupTests
     }
 
     [SystemFact]
+    public void A_node_takes_a_backup_as_soon_as_it_is_ready()
+    {
+        using var destination = new TemporaryDirectory();
+        using TorcCluster cluster =
+            TorcCluster.Start(1, $"--backup-destination={destination.Path}", "--shards=1", "--partitions=16");
+        TorcNode node = cluster[0];
+
+        // Several starts, because the command races with the start of the node's background tasks.
+        for (int start = 0; start < 3; start++)
+        {
+            node.StopCleanly();
+            node.Restart();
+
+            string id = node.Backup("TAKE").Text;
+
+            node.Await(id)["state"]!.Text.ShouldBe("complete");
+        }
+    }
+
+    [SystemFact]
     public void A_memory_only_node_refuses_backups()
     {
         using TorcCluster cluster = TorcCluster.Start(1, "--storage=memory");
