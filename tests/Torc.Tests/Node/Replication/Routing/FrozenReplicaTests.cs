@@ -60,6 +60,36 @@ public sealed class FrozenReplicaTests
         }
     }
 
+    /// <summary>
+    /// As above, but the newest SET comes from F and reaches only B. Only F knows whether it has accepted the retry, so
+    /// A cannot answer yet. Repeating the SET instead could undo the newest one.
+    /// </summary>
+    [Fact]
+    public void A_retried_SET_that_only_one_replica_has_overwritten_waits_for_the_frozen_peer()
+    {
+        foreach (int[] roles in StagedCluster.RoleAssignments(3))
+        {
+            var stage = new StagedCluster(roles);
+            stage[F].ClockErrorMs = 5;
+            stage.Delay(static (from, to, kind) => kind == Kind.Promise || (from, to, kind) == (F, A, Kind.Write));
+            stage.Call(F, "SET a first").ShouldBe("+OK");
+            stage.Call(A, "SET a retried").ShouldBeEmpty();
+            stage.Delay(static (from, to, kind) =>
+                (from, to, kind) is (A, B, Kind.Write) or (F, A, Kind.Write or Kind.WriteReply));
+            stage.Cluster.WallMs += 20;
+            stage.Call(F, "SET a last").ShouldBe("+OK");
+            stage.Freeze(F);
+            stage.Delay(static (from, to, _) => to == F || from == F);
+            stage.Await(A, WaitMsMax).ShouldBeEmpty();
+
+            stage.Cluster.Paused = -1;
+            stage.Heal();
+
+            stage.Await(A, WaitMsMax).ShouldBe("+OK");
+            stage.Call(A, "GET a").ShouldBe("$4 last");
+        }
+    }
+
     [Fact]
     public void The_SETs_of_a_contended_hot_key_get_past_a_frozen_coordinator_and_are_applied_once()
     {
