@@ -37,6 +37,7 @@ scenarios:
   types       collections of up to a hundred elements, one node and three; reads, changes and plain writes
   large       hashes, sets, sorted sets, lists and streams of a million elements, and a string of 12 MB
   hot         a counter, a queue and a leaderboard that all clients change at once, on three nodes
+  taming      five nodes under skewed loads, with request coalescing against without it
   units       a rate limiter in Lua, transactions, streams, and messages to fifty subscribers
   series      samples of a thousand devices on three nodes, against XADD on one redis-server
   etcd        three synced nodes each
