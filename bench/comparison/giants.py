@@ -24,6 +24,7 @@ from comparison.units import command, connect
 FIELDS = 10_000_000
 STRING_BYTES = 512 << 20
 PROBE_S = 0.001
+READY = "ready"
 SETTLE_S = 12
 CLEANUP_S = 8  # the chunks of a deleted value are removed within this time
 STEP_S_MAX = 300
@@ -146,6 +147,7 @@ def watch(what: str, cluster: Any, work: Callable[[], None]) -> Step:
     parent, child = Pipe()
     Process(target=probe, args=(cluster.ports[0], child), daemon=True).start()
     child.close()
+    parent.recv()  # a short step could otherwise end before the probe has connected
     began = time.monotonic()
     work()
     seconds = time.monotonic() - began
@@ -159,9 +161,12 @@ def watch(what: str, cluster: Any, work: Callable[[], None]) -> Step:
 def probe(port: int, results: Connection) -> None:
     latencies: list[float] = []
     with connect(port) as connection:
+        results.send(READY)
         began = time.monotonic()
-        while not results.poll(PROBE_S) and time.monotonic() - began < STEP_S_MAX:
-            due = range(len(latencies), int((time.monotonic() - began) / PROBE_S))
+        ended = False
+        while not ended:
+            ended = results.poll(PROBE_S) or time.monotonic() - began >= STEP_S_MAX
+            due = range(len(latencies), 1 + int((time.monotonic() - began) / PROBE_S))
             sent = time.monotonic()
             elements.exchange(connection, command(b"GET", b"other") * len(due), 2 * len(due))
             waited = time.monotonic() - sent
