@@ -165,7 +165,7 @@ def probe(port: int, results: Connection) -> None:
         began = time.monotonic()
         ended = False
         while not ended:
-            ended = results.poll(PROBE_S) or time.monotonic() - began >= STEP_S_MAX
+            ended = results.poll(PROBE_S if latencies else 0) or time.monotonic() - began >= STEP_S_MAX
             due = range(len(latencies), 1 + int((time.monotonic() - began) / PROBE_S))
             sent = time.monotonic()
             elements.exchange(connection, command(b"GET", b"other") * len(due), 2 * len(due))
