@@ -27,13 +27,14 @@ namespace Torc.Core.Maps;
 /// <item><term>8</term><description>Transactions on contended keys run at one node. A database has a setting for
 /// the order of pipelined commands.</description></item>
 /// <item><term>9</term><description>Collections are paged, and can be larger than memory.</description></item>
+/// <item><term>10</term><description>Scans carry GC watermarks.</description></item>
 /// </list>
 /// </remarks>
 public static class ClusterLevel
 {
     public const byte Oldest = 2;
 
-    public const byte Newest = 9;
+    public const byte Newest = 10;
 
     /// <summary>From this level on a map can have a replication factor for each data center.</summary>
     public const byte ReplicasByDataCenter = 3;
@@ -249,6 +250,11 @@ public static class ClusterLevel
     /// retry flag.
     /// </summary>
     public const byte RetryEpochs = 9;
+
+    /// <summary>
+    /// From this level on scans and queries carry GC watermarks, which reveal a replica that was left out of one.
+    /// </summary>
+    public const byte FencedScans = 10;
 
     public static bool IsKnown(int level) => level is >= Oldest and <= Newest;
 }

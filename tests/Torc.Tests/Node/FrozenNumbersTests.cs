@@ -35,7 +35,7 @@ public class FrozenNumbersTests
             "96 CausalTime", "97 BackgroundReply", "98 OutboxReport",
         ]);
         PeerGreeting.ProtocolVersion.ShouldBe((ushort)5);
-        (ClusterLevel.Oldest, ClusterLevel.Newest).ShouldBe(((byte)2, (byte)9), "levels are never renumbered");
+        (ClusterLevel.Oldest, ClusterLevel.Newest).ShouldBe(((byte)2, (byte)10), "levels are never renumbered");
         PeerFrame.HeaderBytes.ShouldBe(8);
         PeerFrame.MessageHeaderBytes.ShouldBe(15);
     }

@@ -49,11 +49,11 @@ public class LinkPolicyTests
 
     [Theory]
     // an older version that asks to join
-    [InlineData(2, 2, 0, "the cluster is at level 9 but node 5 supports at most level 2")]
-    [InlineData(2, 10, 9, null)] // the next version
-    [InlineData(10, 11, 10,
-        "node 5 supports cluster levels 10 to 11 and this node 2 to 9; their versions are too far apart")]
-    [InlineData(2, 10, 10, "the cluster is at level 10 but this node supports at most level 9")]
+    [InlineData(2, 2, 0, "the cluster is at level 10 but node 5 supports at most level 2")]
+    [InlineData(2, 11, 10, null)] // the next version
+    [InlineData(11, 12, 11,
+        "node 5 supports cluster levels 11 to 12 and this node 2 to 10; their versions are too far apart")]
+    [InlineData(2, 11, 11, "the cluster is at level 11 but this node supports at most level 10")]
     public void Versions_are_compatible_if_both_support_the_cluster_level(int oldest, int newest, int clusterLevel, string? problem)
     {
         PeerGreeting peer = Peer(5, 105, Map.ClusterId) with { OldestLevel = (byte)oldest, NewestLevel = (byte)newest, LevelOfCluster = (byte)clusterLevel };
