@@ -19,7 +19,7 @@ public enum Severity
     [JsonStringEnumMemberName("warning")]
     Warning,
 
-    /// <summary>Client requests are being refused.</summary>
+    /// <summary>Client requests are being refused, or two parts of the cluster accept conflicting writes.</summary>
     [JsonStringEnumMemberName("critical")]
     Critical,
 }
@@ -59,6 +59,7 @@ public sealed record Verdict(Severity Severity, string Headline, string Summary,
         Severity worst = findings.FirstOrDefault()?.Severity ?? Severity.Well;
         string headline = worst switch
         {
+            Severity.Critical when cluster.Outlook is { SplitFrom.Length: > 0 } => "Split brain",
             Severity.Critical => "Requests are refused",
             Severity.Warning => "Needs attention",
             _ => "All is well",
@@ -78,6 +79,8 @@ public sealed record Verdict(Severity Severity, string Headline, string Summary,
         string nodes = all == 1
             ? "The only node is up."
             : up == all ? $"All {all} nodes are up." : $"{up} of {all} nodes {(up == 1 ? "is" : "are")} up.";
+        if (summary.SplitFrom.Length > 0)
+            nodes += $" Data center {summary.SplitFrom} accepts writes as a separate cluster.";
         return summary.PartitionsShort > 0
             ? $"{nodes} {HealthText.Percent(summary.PartitionsShort, cluster.Partitions)} of the keys have too few "
             + "replicas."

@@ -63,6 +63,17 @@ public sealed class VerdictTests
     };
 
     [Fact]
+    public void The_headline_names_a_split_brain_although_every_request_is_served()
+    {
+        ClusterStatus cluster = Cluster(3);
+
+        var verdict = Verdict.Of(cluster with { Outlook = cluster.Outlook! with { SplitFrom = "west" } });
+
+        (verdict.Severity, verdict.Headline).ShouldBe((Severity.Critical, "Split brain"));
+        verdict.Summary.ShouldBe("All 3 nodes are up. Data center west accepts writes as a separate cluster.");
+    }
+
+    [Fact]
     public void A_cluster_with_all_nodes_up_has_no_findings()
     {
         Verdict verdict = Verdict.Of(Cluster(3));
