@@ -34,6 +34,7 @@ tests:
       - {series: 'torc_backup_problem{job="torc", instance="a"}', values: 0x30 1 0x30}
       - {series: 'torc_backup_archive_gaps_total{job="torc", instance="a"}', values: 1x60}
       - {series: 'torc_feed_lag_seconds{job="torc", instance="a", feed="f", group="g"}', values: 2x60}
+      - {series: 'torc_feed_gap{job="torc", instance="a", feed="f", group="h"}', values: 1x60}
       - {series: 'torc_feed_broken{job="torc", instance="a", feed="f"}', values: 0x60}
     promql_expr_test:
       - {expr: 'count_over_time(ALERTS{alertstate="firing"}[1h])', eval_time: 1h, exp_samples: []}
@@ -94,6 +95,7 @@ tests:
           - {labels: '{alertname="TorcBackupTrouble"}', value: 1}
           - {labels: '{alertname="TorcArchiveGap"}', value: 1}
           - {labels: '{alertname="TorcFeedConsumerBehind"}', value: 1}
+          - {labels: '{alertname="TorcFeedConsumerLostEntries"}', value: 1}
           - {labels: '{alertname="TorcFeedBroken"}', value: 1}
 
   - name: all nodes of one cluster are down

@@ -201,6 +201,13 @@ groups:
           summary: "Feed {{ $labels.feed }} may lack entries, so its consumers get errors"
           description: Drop the feed, create it again with a snapshot, and resynchronize its consumers.
 
+      - alert: TorcFeedConsumerLostEntries
+        expr: max by (job, feed, group) (torc_feed_gap) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Retention removed entries of feed {{ $labels.feed }} before group {{ $labels.group }} had them"
+          description: Resynchronize its consumers and move the group with XGROUP SETID, or delete it if it is unused.
+
       - alert: TorcFeedConsumerBehind
         expr: max by (job, feed, group) (torc_feed_lag_seconds) > 300
         for: 10m

@@ -50,7 +50,7 @@ internal static class FeedList
     private static void PrintTables(List<RespValue> feeds)
     {
         Table sizes = Screen.Table("feed", "db", "keys", "values", "state", "streams", "entries", "size", "retention");
-        Table groups = Screen.Table("feed", "consumer group", "unread", "lag", "pending");
+        Table groups = Screen.Table("feed", "consumer group", "unread", "lag", "pending", "lost entries");
         foreach (RespValue info in feeds)
         {
             var feed = FeedReport.Of(info);
@@ -63,7 +63,7 @@ internal static class FeedList
             {
                 groups.AddRow(
                     feed.Name, Escaped(group.Name), Screen.FormatCount(group.Lag), $"{Screen.FormatCount(group.LagMs / 1000)} s",
-                    Screen.FormatCount(group.Pending));
+                    Screen.FormatCount(group.Pending), group.HasGap ? "[red]yes[/]" : "no");
             }
         }
         Screen.WriteFullWidth(sizes);

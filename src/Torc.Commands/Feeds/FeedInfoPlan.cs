@@ -36,12 +36,13 @@ internal sealed class FeedInfoPlan : PartsPlan
             using StreamGroup group = groups.Open();
             StreamEntries unread = stream.Entries(group.LastId.Next, StreamId.Max);
             bool isBehind = group.LastId < stream.LastId && unread.MoveNext();
-            reply.MapHeader(4, context.Request.Protocol);
+            reply.MapHeader(5, context.Request.Protocol);
             Field(reply, "name"u8).Bulk(groups.Name);
             Field(reply, "lag"u8).Integer(
                 isBehind ? new StreamProgress(stream).LagOf(group) ?? FeedStream.EstimateEntriesFrom(unread, stream) : 0);
             Field(reply, "lag-ms"u8).Integer(isBehind ? Math.Max(context.Now.WallMs - (long)unread.Id.Ms, 0) : 0);
             Field(reply, "pending"u8).Integer(group.PendingCount);
+            Field(reply, "gap"u8).Integer(feed is not null && FeedStream.HasLostEntries(group, feed, stream) ? 1 : 0);
         }
     }
 

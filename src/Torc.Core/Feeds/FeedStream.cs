@@ -32,6 +32,11 @@ public static class FeedStream
     public static bool HasGapAfter(StreamId position, FeedDefinition feed, in StreamView stream) =>
         position < (position == StreamId.Zero ? stream.MaxDeletedId : OldestGaplessPosition(feed, stream));
 
+    /// <summary>Whether retention has removed entries that a group has not read, or not acknowledged.</summary>
+    public static bool HasLostEntries(StreamGroup group, FeedDefinition feed, in StreamView stream) =>
+        HasGapAfter(group.LastId, feed, stream)
+        || (group.PendingCount > 0 && group.Pending[0].Id <= stream.MaxDeletedId);
+
     /// <summary>The last ID of a new stream. No entry has it.</summary>
     public static StreamId OriginOf(FeedDefinition feed) => new((ulong)feed.StartMs, 0);
 

@@ -7,8 +7,8 @@ namespace Torc.Services.Monitoring;
 internal static class FeedMetrics
 {
     /// <summary>
-    /// Clients can create any number of consumer groups, so only the groups of each feed that lag the most get a time
-    /// series.
+    /// Clients can create any number of consumer groups, so only this many of each feed get a time series: first those
+    /// that have lost entries, and then those that lag the most.
     /// </summary>
     private const int GroupsMax = 100;
 
@@ -25,6 +25,8 @@ internal static class FeedMetrics
             static group => group.LagMs / 1e3);
         ByGroup("torc_feed_pending_entries", "Entries that a consumer group has read but not acknowledged.",
             static group => group.Pending);
+        ByGroup("torc_feed_gap", "1 if retention has removed entries that a consumer group has not processed.",
+            static group => group.HasGap ? 1 : 0);
 
         void ByFeed(string name, string help, Func<FeedReport, double> measure)
         {
@@ -38,7 +40,8 @@ internal static class FeedMetrics
             to.Family(name, MetricType.Gauge, help);
             foreach (FeedReport feed in feeds)
             {
-                foreach (FeedGroupReport group in feed.Groups.OrderByDescending(static candidate => candidate.Lag).Take(GroupsMax))
+                foreach (FeedGroupReport group in
+                    feed.Groups.OrderByDescending(static each => (each.HasGap, each.Lag)).Take(GroupsMax))
                     to.Sample(measure(group), ("feed", feed.Name), ("group", group.Name));
             }
         }

@@ -47,7 +47,7 @@ public sealed class FeedCommandTests
 
         string tables = Run(cluster, "list").ShouldSucceed().Output;
         tables.ShouldMatch(@"users\W+0\W+u\*\W+none\W+active\W+1\W+3\W+\d+ B\W+2h, 5.0 MiB");
-        tables.ShouldMatch(@"users\W+\[mail\]\W+2\W+\d+ s\W+1");
+        tables.ShouldMatch(@"users\W+\[mail\]\W+2\W+\d+ s\W+1\W+no");
         JsonElement.Parse(Run(cluster, "list", "--json").Output).GetProperty("max-age").GetInt32().ShouldBe(7200);
         string[] expected =
         [
@@ -59,6 +59,21 @@ public sealed class FeedCommandTests
 
         client.Text("TORC.FEED", "DROP", "users").ShouldBe("OK");
         Wait.UntilHolds(() => cluster[0].Get("/metrics").ShouldNotContain("feed=\"users\""));
+    }
+
+    [SystemFact]
+    public void The_list_and_the_metrics_show_a_group_that_has_lost_entries()
+    {
+        using TorcCluster cluster = TorcCluster.Start(1);
+        using RespClient client = cluster[0].Connect();
+        Run(cluster, "create", "users", "--prefix=u", "--max-age=1s").ShouldSucceed();
+        client.Text("XGROUP", "CREATE", Stream, "idle", "0").ShouldBe("OK");
+        client.Text("SET", "u1", "value").ShouldBe("OK");
+
+        Wait.UntilHolds(() =>
+            cluster[0].Get("/metrics").ShouldContain("""torc_feed_gap{feed="users",group="idle"} 1"""));
+
+        Run(cluster, "list").ShouldSucceed().Output.ShouldMatch(@"users\W+idle\W+0\W+0 s\W+0\W+yes");
     }
 
     private static void Write(RespClient client, params string[] keys)

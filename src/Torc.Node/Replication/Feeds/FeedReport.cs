@@ -8,7 +8,8 @@ namespace Torc.Node.Replication.Feeds;
 /// <param name="Lag">The entries that have not been delivered.</param>
 /// <param name="LagMs">The age of the oldest such entry.</param>
 /// <param name="Pending">The entries that were delivered, but not acknowledged.</param>
-public sealed record FeedGroupReport(string Name, long Lag, long LagMs, long Pending);
+/// <param name="HasGap">Retention has removed entries that the group had not read or not acknowledged.</param>
+public sealed record FeedGroupReport(string Name, long Lag, long LagMs, long Pending, bool HasGap);
 
 /// <summary>The reply to TORC.FEED INFO, added up over the feed's streams.</summary>
 public sealed record FeedReport(
@@ -23,7 +24,8 @@ public sealed record FeedReport(
             .SelectMany(static stream => stream["groups"]!.Items)
             .GroupBy(static group => group["name"]!.Text)
             .Select(static named => new FeedGroupReport(
-                named.Key, Sum(named, "lag"), named.Max(static one => one["lag-ms"]!.Integer), Sum(named, "pending")));
+                named.Key, Sum(named, "lag"), named.Max(static one => one["lag-ms"]!.Integer), Sum(named, "pending"),
+                named.Any(static one => one["gap"]?.Integer == 1))); // Torc 0.2 does not send this field
         return new FeedReport(
             info["name"]!.Text, Sum(streams, "length"), Sum(streams, "bytes"), info["max-bytes"]!.Integer, [.. groups])
         {

@@ -51,7 +51,10 @@ function groupRows(feed) {
   return [...new Set(all.map(group => group.name))].map(name => {
     const groups = all.filter(group => group.name === name), lagMs = Math.max(...groups.map(group => group["lag-ms"]));
     return [
-      h("code.key", escapeInvisible(name)),
+      [
+        h("code.key", escapeInvisible(name)),
+        groups.some(group => group.gap) && [" ", h("span.badge.warning", "lost entries")],
+      ],
       feed.name,
       count(sum(groups, group => group.lag)),
       lagMs > 0 && lagMs < MINUTE_MS ? micros(lagMs * 1000) : duration(lagMs / 1000),

@@ -73,6 +73,26 @@ public sealed class FeedReadingTests
     }
 
     [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_group_is_reported_with_a_gap_for_as_long_as_it_gets_errors(bool wasDelivered)
+    {
+        LoopCluster cluster = new LoopCluster(3).WithFeed("MAXAGE 1");
+        cluster.Await($"XGROUP CREATE {StreamKey} g 0");
+        string id = Write(cluster, "k1");
+        if (wasDelivered)
+            cluster.Await($"{GroupRead} >").ShouldContain("k1");
+        cluster.InfoField("gap").ShouldBe("0");
+
+        cluster.Elapse(2_500);
+
+        cluster.Await($"{GroupRead} {(wasDelivered ? "0" : ">")}").ShouldStartWith(Gap);
+        cluster.InfoField("gap").ShouldBe("1");
+        cluster.Await(wasDelivered ? $"XACK {StreamKey} g {id}" : $"XGROUP SETID {StreamKey} g {id}");
+        cluster.InfoField("gap").ShouldBe("0");
+    }
+
+    [Theory]
     [InlineData(5_000, int.MaxValue)]
     [InlineData(100_000, int.MaxValue)]
     [InlineData(100_000, 64 << 10)]
