@@ -1,8 +1,10 @@
 // Converts a redis.conf to Torc settings. Every active line gets an outcome, and a line that is not understood is
 // unresolved instead of ignored. The result must not be less protected than the Redis server was, so the conversion
-// also adds the defaults that are stricter in Redis, and secures the ports that Redis does not have.
+// also adds the defaults that are stricter in Redis, and secures the ports that Redis does not have. Where Torc's
+// default is the safer one, as for durability, only an explicit line changes it, and that line is listed for review.
 
 using System.Security.Cryptography;
+using Torc.Core.Maps;
 using Torc.Platform.Settings;
 
 namespace Torc.Cli.RedisConf;
@@ -87,6 +89,8 @@ internal sealed class ConfConversion
             "appendonly" or "save" => Set(
                 SettingTable.Storage,
                 _file.ValueOf("save") == "" && _file.ValueOf("appendonly") is null or "no" ? "memory" : "log"),
+            "appendfsync" when _file.ValueOf("appendonly") != "yes" => new Outcome(
+                DirectiveStatus.Unneeded, "Redis ignores it without appendonly yes, so durability is not changed."),
             "appendfsync" => Set(SettingTable.Durability, value == "no" ? "os" : value),
             "loglevel" => Set(SettingTable.LogLevel, RedisSettings.Translate(new(line.Name, value)).Value),
             "commandlog-execution-slower-than" => Set(SettingTable.SlowLogSlowerThan, value),
@@ -143,7 +147,6 @@ internal sealed class ConfConversion
     {
         const string subject = "Redis default";
         AddIfUnset(subject, TlsSettings.ProtectedMode, "yes");
-        AddIfUnset(subject, SettingTable.Durability, "everysec");
         AddIfUnset("no bind line", SettingTable.Bind, "127.0.0.1",
             "Redis listens on all interfaces. For remote clients, convert with --bind.");
         if (HasTlsPort)
@@ -193,12 +196,26 @@ internal sealed class ConfConversion
 
     private Outcome Set(Setting setting, string value)
     {
-        if (setting.Parse(value) is null)
+        if (setting.Parse(value) is not { } parsed)
             return Outcome.Unresolved($"Torc's {setting.Name} does not accept this value. Expected {setting.Range}.");
         _settings[setting.Name] = value;
         string shown = setting.IsSecret && value.Length > 0 ? "(hidden)" : ValueText.Write(value);
-        return new Outcome(DirectiveStatus.Converted, $"{setting.Name} = {shown}");
+        var outcome = new Outcome(DirectiveStatus.Converted, $"{setting.Name} = {shown}");
+        return RiskOfDataLoss(setting, parsed) is { } risk ? outcome.WithCaveat(risk) : outcome;
     }
+
+    /// <summary>The consequence of a value that protects acknowledged writes less than Torc's default does.</summary>
+    private static string? RiskOfDataLoss(Setting setting, object value) => value switch
+    {
+        DurabilityChoice and not DurabilityChoice.Always =>
+            "A power failure can lose acknowledged writes and split transactions. The default is always.",
+        StorageChoice.Memory =>
+            "A node loses its data when it stops, and backups are not possible. The default is log.",
+        ConsistencyChoice.One or ConsistencyChoice.LocalOne when setting == SettingTable.WriteConsistency =>
+            "The loss of one node can lose an acknowledged write. The default is quorum.",
+        ReplicationFactor { Total: 1 } => "The loss of one node loses its keys. The default is 3.",
+        _ => null,
+    };
 
     private void Report(string subject, Outcome outcome) => _findings.Add(new Finding(subject, outcome));
 }

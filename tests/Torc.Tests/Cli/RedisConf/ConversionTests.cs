@@ -26,7 +26,9 @@ public sealed class ConversionTests : IDisposable
     [InlineData("save \"\"\nsave 60 1", "storage", "log")]
     [InlineData("appendonly yes\nsave \"\"", "storage", "log")]
     [InlineData("appendonly no", "storage", "log")]
-    [InlineData("appendfsync no", "durability", "os")]
+    [InlineData("appendonly yes\nappendfsync no", "durability", "os")]
+    [InlineData("appendonly yes", "durability", "always")]
+    [InlineData("appendonly no\nappendfsync everysec", "durability", "always")]
     [InlineData("loglevel verbose", "log-level", "debug")]
     [InlineData("maxmemory 50mb", "maxmemory-scope", "data")]
     [InlineData("slave-read-only yes", "protected-mode", "yes")]
@@ -74,6 +76,23 @@ public sealed class ConversionTests : IDisposable
         report.ShouldContain("Unresolved (1)");
         report.ShouldNotContain("hunter2");
         Should.Throw<SettingException>(Load).Message.ShouldContain("could not be converted");
+    }
+
+    [Theory]
+    [InlineData("appendonly yes\nappendfsync everysec", "durability = everysec", "power failure")]
+    [InlineData("appendonly yes\nappendfsync no", "durability = os", "power failure")]
+    [InlineData("durability os", "durability = os", "power failure")]
+    [InlineData("save \"\"", "storage = memory", "backups")]
+    [InlineData("appendonly no\nsave \"\"", "storage = memory", "backups")]
+    [InlineData("write-consistency one", "write-consistency = one", "acknowledged write")]
+    [InlineData("replication-factor 1", "replication-factor = 1", "loses its keys")]
+    public void Whatever_weakens_durability_is_listed_for_review(string conf, string setting, string consequence)
+    {
+        string[] parts = Convert(conf, ExitCode.Done).Split("To review");
+
+        parts[0].ShouldNotContain(setting);
+        parts[1].ShouldMatch($"{setting}.*{consequence}");
+        File.ReadAllText(Target).ShouldMatch($"# Review .*{setting}.*{consequence}");
     }
 
     [Fact]
