@@ -25,6 +25,7 @@ internal static class NodeConfiguration
     {
         OperationTimeoutMs = Math.Max(settings.Get(SettingTable.ReadTimeoutMs), settings.Get(SettingTable.WriteTimeoutMs)),
         ForwardTimeoutMs = Math.Max(settings.Get(SettingTable.ReadTimeoutMs), settings.Get(SettingTable.WriteTimeoutMs)) + ForwardGraceMs,
+        ReadTimeoutMs = settings.Get(SettingTable.ReadTimeoutMs) is > 0 and int readTimeoutMs ? readTimeoutMs : null,
         SpeculativeReadMs = settings.Get(SettingTable.SpeculativeRetryMs),
         HeartbeatIntervalMs = settings.Get(SettingTable.HeartbeatIntervalMs),
         PeerSilenceMs = settings.Get(SettingTable.PeerDownMs),

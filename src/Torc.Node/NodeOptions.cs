@@ -17,6 +17,12 @@ public sealed record NodeOptions
     public int OperationTimeoutMs { get; init; } = 2_000;
 
     /// <summary>
+    /// How long a client's read-only command waits for replicas, if that is less than the other timeouts. It applies
+    /// on the client's node, and no rule of a protocol derives from it.
+    /// </summary>
+    public int? ReadTimeoutMs { get; init; }
+
+    /// <summary>
     /// The timeout of a forwarded request. It exceeds the coordinator's timeout, so that the coordinator's reply can
     /// still arrive.
     /// </summary>
@@ -310,6 +316,10 @@ public sealed record NodeOptions
         ProbeTimeoutMs = ProbeTimeoutMs,
         IndirectProbes = IndirectProbes,
     };
+
+    /// <summary>Shortens a timeout to <see cref="ReadTimeoutMs"/> if the work is for a client's read.</summary>
+    internal int TimeoutMsFor(bool isClientRead, int timeoutMs) =>
+        isClientRead ? Math.Min(ReadTimeoutMs ?? timeoutMs, timeoutMs) : timeoutMs;
 
     /// <summary>A peer has as long to open or close an on-demand link as it may be silent on an open one.</summary>
     internal long LinkTimeoutMicros => PeerSilenceMs * Instant.MicrosPerMs;

@@ -169,14 +169,15 @@ public static class SettingTable
         ("strict", PipelineOrder.Strict), ("bulk", PipelineOrder.Bulk), ("key", PipelineOrder.Key))
         with
     { HowToChange = UseKeyspaceCommand };
-    public static readonly Setting<int> ReadTimeoutMs = Number(Requests, "read-timeout-ms", 2_000, 10, HourMs, " ms",
-        "Time after which a read that has not reached its consistency level fails with TIMEOUT. The larger of this and "
-        + "write-timeout-ms applies to both.")
+    public static readonly Setting<int> ReadTimeoutMs = Number(Requests, "read-timeout-ms", 0, 0, HourMs,
+        " ms; 0: same as write-timeout-ms",
+        "Time after which a read that has not reached its consistency level fails with TIMEOUT. A scan, a read of "
+        + "several keys and a pipelined read can make a second attempt, which gets the same time.")
         with
     { IsRuntimeMutable = true };
     public static readonly Setting<int> WriteTimeoutMs = Number(Requests, "write-timeout-ms", 3_000, 10, HourMs, " ms",
         "Time after which a write that has not reached its consistency level fails with TIMEOUT, which means that its "
-        + "outcome is unknown.")
+        + "outcome is unknown. If read-timeout-ms is larger, it applies to writes too.")
         with
     { IsRuntimeMutable = true };
     public static readonly Setting<int> SpeculativeRetryMs = Number(Requests, "speculative-retry-ms", 50, 1, HourMs,
@@ -289,10 +290,10 @@ public static class SettingTable
         + "even though they have not changed.")
         with
     { IsRuntimeMutable = true };
-    public static readonly Setting<long> QueryBufferLimit = Size(ClientsGroup, "client-query-buffer-limit", "64mb",
+    public static readonly Setting<long> QueryBufferLimit = Size(ClientsGroup, "client-query-buffer-limit", "1gb",
         "1mb", "4gb",
-        "Maximum total size of one command's arguments; larger commands are refused. By default, it leaves room for "
-        + "two arguments of the maximum size.")
+        "Maximum total size of one command's arguments; larger commands are refused. If you lower proto-max-bulk-len, "
+        + "the default becomes twice that, but at least 64mb. Values above 1gb count as 1gb.")
         with
     { IsRuntimeMutable = true };
     public static readonly Setting<long> BulkLengthMax = SizeOrNone(ClientsGroup, "proto-max-bulk-len", "1kb", "512mb",

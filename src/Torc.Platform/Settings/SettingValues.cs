@@ -7,6 +7,7 @@ namespace Torc.Platform.Settings;
 public sealed class SettingValues
 {
     private const string DefaultSource = "default";
+    private const long DefaultCommandBytesMin = 64 << 20;
     private readonly Dictionary<string, ConfiguredValue> _values;
 
     private SettingValues(Dictionary<string, ConfiguredValue> values, string configFile, IReadOnlyList<string> warnings)
@@ -14,6 +15,12 @@ public sealed class SettingValues
         _values = values;
         ConfigFile = configFile;
         Warnings = warnings;
+        // The default leaves room for two arguments of the maximum size.
+        if (IsDefault(SettingTable.QueryBufferLimit))
+        {
+            values[SettingTable.QueryBufferLimit.Name] =
+                new ConfiguredValue(Math.Max(DefaultCommandBytesMin, 2 * BulkBytesMax), DefaultSource);
+        }
     }
 
     /// <summary>The number of concurrent clients that the operating system's limits allow.</summary>
@@ -85,12 +92,8 @@ public sealed class SettingValues
     /// <summary>The maximum size of one command argument.</summary>
     public long BulkBytesMax => Get(SettingTable.BulkLengthMax) is > 0 and long given ? given : Torc.Protocols.Resp.RespLimits.BulkBytesHardMax;
 
-    /// <summary>
-    /// The maximum total size of a command's arguments. The default leaves room for two arguments of the maximum size.
-    /// </summary>
-    public long CommandBytesMax => IsDefault(SettingTable.QueryBufferLimit)
-        ? Math.Max(Get(SettingTable.QueryBufferLimit), 2 * BulkBytesMax)
-        : Get(SettingTable.QueryBufferLimit);
+    /// <summary>The maximum total size of a command's arguments.</summary>
+    public long CommandBytesMax => Get(SettingTable.QueryBufferLimit);
 
     public T Get<T>(Setting<T> setting)
         where T : notnull

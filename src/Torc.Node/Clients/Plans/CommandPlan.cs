@@ -256,6 +256,7 @@ public sealed class PlanContext(Session session, Request call, CommandPlan plan)
     {
         request.Session = Session;
         request.ClientCommand = Call;
+        request.IsStepOfRead = Call.Spec.Has(CommandFlags.ReadOnly) && !Call.Spec.Has(CommandFlags.Blocking);
         request.CommandSequence = Call.CommandSequence;
         request.Part = _issued++;
         Outstanding++;

@@ -117,6 +117,14 @@ public sealed class Request
     /// </summary>
     internal Request? ClientCommand { get; set; }
 
+    /// <summary>Whether this request is a step of a read-only command that cannot block.</summary>
+    internal bool IsStepOfRead { get; set; }
+
+    /// <summary>Whether <see cref="NodeOptions.ReadTimeoutMs"/> applies, because a local client waits to read.</summary>
+    internal bool IsClientRead => IsStepOfRead
+        ? Kind is CommandKind.Read or CommandKind.Lock or CommandKind.PartitionScan or CommandKind.PartitionCount
+        : Kind == CommandKind.Read && Session is not null && ClientCommand is null;
+
     /// <summary>
     /// The sequence number of the session's command. Request objects are pooled, so the session compares this number to
     /// recognize a late reply that belongs to an earlier command.
@@ -344,6 +352,7 @@ public sealed class Request
         Spec = null!;
         Session = null;
         ClientCommand = null;
+        IsStepOfRead = false;
         Owner = null;
         BackgroundWork = null;
         (ReplyListener, IsCoalesced, NeedsOrderingByShard, HasBacklogOnKey, SampleWeight) = (null, false, false, false, 0);

@@ -110,16 +110,19 @@ internal sealed class KeyQueues(ShardForQueues shard)
     {
         if (IsEmpty)
             return;
-        long lateMicros = shard.Deadline(-shard.Options.OperationTimeoutMs);
         foreach ((ulong dbKeyHash, WaitReason reason) in _queues.Keys.ToArray())
         {
-            while (reason != WaitReason.Proposal && OldestMicros(dbKeyHash, reason) < lateMicros)
+            while (reason != WaitReason.Proposal && IsFirstLate(dbKeyHash, reason))
             {
                 Request request = TakeFirst(dbKeyHash, reason);
                 shard.Replies.Error(request, TimeoutErrorOf(request, reason), refused: true);
             }
         }
     }
+
+    private bool IsFirstLate(ulong dbKeyHash, WaitReason reason) =>
+        _queues.GetValueOrDefault((dbKeyHash, reason))?.Peek() is { } first && first.SinceMicros
+        < shard.Deadline(-shard.Options.TimeoutMsFor(first.Request.IsClientRead, shard.Options.OperationTimeoutMs));
 
     private Request TakeFirst(ulong dbKeyHash, WaitReason reason)
     {

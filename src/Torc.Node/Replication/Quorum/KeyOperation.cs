@@ -247,7 +247,7 @@ internal abstract class KeyOperation(ShardForQuorum shard) : Operation(shard), I
     private int TimeoutMs =>
         Request is { Policy: KeyspacePolicy.ActiveActive, Owner: not null, IsOrderedPerDataCenter: false }
             ? Shard.Options.OperationTimeoutMs / 2
-            : Shard.Options.OperationTimeoutMs;
+            : Shard.Options.TimeoutMsFor(Request.IsClientRead, Shard.Options.OperationTimeoutMs);
 
     /// <summary>Called by the gate when the key is free for this operation.</summary>
     public void Start()

@@ -279,7 +279,8 @@ internal sealed class RequestRouting(ShardForRouting shard, Action<Request> runT
         shard.WriteCounts.Count(WriteRoute.Forwarded, request);
         if (NeedsAtomicUpdate(shard.View.Map!, request) || CommitBatchCommand.Is(request.Spec))
             operation.AssignRequestId();
-        shard.Operations.Add(operation, shard.Deadline(shard.Options.ForwardTimeoutMs));
+        int timeoutMs = shard.Options.TimeoutMsFor(request.IsClientRead, shard.Options.ForwardTimeoutMs);
+        shard.Operations.Add(operation, shard.Deadline(timeoutMs));
         return operation;
     }
 

@@ -80,7 +80,8 @@ internal sealed class RequestDispatcher(Shard shard)
                 break;
             case CommandKind.PartitionScan:
                 var scan = new ScanOperation(shard.For.Quorum, request);
-                shard.Operations.Add(scan, shard.Deadline(shard.Options.OperationTimeoutMs));
+                int timeoutMs = shard.Options.TimeoutMsFor(request.IsClientRead, shard.Options.OperationTimeoutMs);
+                shard.Operations.Add(scan, shard.Deadline(timeoutMs));
                 scan.Begin();
                 break;
             case CommandKind.Chunk:

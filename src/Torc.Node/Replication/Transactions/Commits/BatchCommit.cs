@@ -82,7 +82,8 @@ internal sealed class BatchCommit
         _isSecondRound = isSecondRound;
         _startedMicros = shard.Now.MonotonicMicros;
         _votes = new BatchVotes(shard, proposal.Keys, proposal.Level);
-        _deadlineMicros = shard.Deadline(shard.Options.OperationTimeoutMs + TransferMs);
+        int timeoutMs = shard.Options.TimeoutMsFor(proposal.IsClientRead, shard.Options.OperationTimeoutMs);
+        _deadlineMicros = shard.Deadline(timeoutMs + TransferMs);
         _isLastRound = isSecondRound || proposal.ValidatesOnce || proposal.Keys.Length == 1;
         _isReadOnly = !Array.Exists(proposal.Keys, static key => key.IsWrite);
         SiteCommit? sites = !_isReadOnly || PrefersReadLocks ? SiteCommit.TryCreate(shard, _votes) : null;

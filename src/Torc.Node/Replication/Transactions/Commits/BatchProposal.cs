@@ -27,6 +27,9 @@ internal sealed record BatchProposal(BatchKey[] Keys, ConsistencyLevel Level, Ac
     /// </summary>
     public bool ValidatesOnce { get; init; }
 
+    /// <summary>Whether the batch has only read-only commands, to which the read timeout applies.</summary>
+    public bool IsClientRead { get; init; }
+
     /// <summary>
     /// The ID of the local client that wrote the batch, or 0. CLIENT TRACKING NOLOOP uses it to avoid notifying a
     /// client of its own writes (<see cref="LocalRows.WriterClientId"/>).

@@ -65,7 +65,7 @@ internal sealed class TransactionGroups
     /// <summary>Queues a series that needs other shards or nodes. It starts at the end of the turn.</summary>
     public void Add(TransactionSeries series)
     {
-        var waiter = new WaitingSeries(_shard, series) { DeadlineMicros = Deadline };
+        var waiter = new WaitingSeries(_shard, series) { DeadlineMicros = DeadlineOf(series) };
         int position = _queue.Count;
         while (position > 0 && _queue[position - 1].Priority > waiter.Priority)
             position--;
@@ -138,7 +138,8 @@ internal sealed class TransactionGroups
     /// <summary>The oldest member of the group that is being formed.</summary>
     private WaitingSeries? First => _group.Members.Count == 0 ? null : _bySeries[_group.Members[0].Series];
 
-    private long Deadline => _shard.Deadline(_shard.Options.OperationTimeoutMs / 2);
+    private long DeadlineOf(TransactionSeries series) =>
+        _shard.Deadline(_shard.Options.TimeoutMsFor(series.IsReadOnly, _shard.Options.OperationTimeoutMs / 2));
 
     private bool TryWriteRows()
     {
@@ -340,6 +341,7 @@ internal sealed class TransactionGroups
             ValidatesOnce = _workspace.HasOnlyReads, // check the versions in one round of messages instead of two
             Attempt = aborts,
             SlowAttempts = slowAborts,
+            IsClientRead = Array.TrueForAll(members, static member => member.Waiter.Series.IsReadOnly),
         });
 
         void OnResult(BatchResult result)
@@ -432,7 +434,7 @@ internal sealed class TransactionGroups
         waiter.Series.CommittedCount += count;
         waiter.State = SeriesState.Waiting;
         waiter.Aborts = waiter.KeyDiscoveryRuns = 0;
-        waiter.DeadlineMicros = Deadline;
+        waiter.DeadlineMicros = DeadlineOf(waiter.Series);
         waiter.WithdrawClaims();
         if (waiter.Series.CommittedCount >= waiter.Series.Count || waiter.Series.OriginNode is not null)
             End(waiter);
@@ -440,7 +442,7 @@ internal sealed class TransactionGroups
 
     private void OnAborted(WaitingSeries waiter, BatchOutcome outcome, bool waitsForClaims)
     {
-        waiter.DeadlineMicros = Deadline;
+        waiter.DeadlineMicros = DeadlineOf(waiter.Series);
         waiter.SlowAborts += outcome == BatchOutcome.TooSlow ? 1 : 0;
         waiter.State = ++waiter.Aborts > ImmediateRetriesMax || waitsForClaims ? SeriesState.BackingOff : SeriesState.Waiting;
         if (waiter.Aborts >= AbortsMax || waiter.Series.IsAbandoned)
