@@ -72,8 +72,10 @@ public sealed record LinkPolicy(NodeInfo Self, MembershipState Membership, Clust
                 : null;
         if (peer.Node == NodeInfo.NoId)
             return Map is null ? "the peer wants to join this cluster, which has not formed yet" : null;
+        // A first node that was declared lost comes back empty under its old ID, and needs the map to give that up.
         bool isPlausible = peer.Node != own.Node
-            && (peer.ClusterId != 0 || peer.Node < FirstNodes || Map?.IndexOf(peer.Node) >= 0);
+            && (peer.ClusterId != 0 || peer.Node < FirstNodes || Map?.IndexOf(peer.Node) >= 0
+                || Map?.Failovers.LostNodes.Any(lost => lost.Id == peer.Node) == true);
         return isPlausible
             ? null
             : $"the peer claims to be node {peer.Node}, which is this node or an unknown ID; "

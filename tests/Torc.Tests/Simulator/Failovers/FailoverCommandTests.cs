@@ -130,6 +130,34 @@ public sealed class FailoverCommandTests : IDisposable
         _sites.Call(_sites.Lost[0], ["AUTH", "ada", "secret"])![0].Text.ShouldBe("OK");
     }
 
+    /// <summary>The only survivor was started with seeds, so it does not know the cluster's first nodes.</summary>
+    [Fact]
+    public void A_first_node_can_fail_back_to_machines_that_have_replaced_the_other_site()
+    {
+        using var sites = new TwoSites(new FailoverPlan(Seed: 1) { NodesPerSite = 1, ReplicasPerSite = 1 });
+        SimulatedMachine replaced = sites.Lost[0], first = sites.Survivors[0];
+        Lose(replaced, survivor: first);
+        sites.Lost[0] = sites.Cluster.AddMachine();
+        sites.FailBack();
+        sites.SwapRoles();
+        Lose(first, sites.Survivors[0]);
+
+        first.Wipe();
+        first.Seeds = [SimulatedMachine.AddressOf(replaced.Id)]; // keeps its list of first nodes
+        first.Start();
+        sites.FailBack();
+
+        sites.Map.Nodes.Count.ShouldBe(2);
+
+        void Lose(SimulatedMachine lost, SimulatedMachine survivor)
+        {
+            lost.Kill();
+            OperatorRequest request = TwoSites.FailoverAt(survivor, sites.LostName);
+            sites.Retry("the failover", () => sites.SubmitAndWait(survivor, request));
+            sites.Await("it ends", () => sites.Map is { Nodes.Count: 1, IsChanging: false });
+        }
+    }
+
     [Fact]
     public void A_site_that_has_failed_back_can_take_over_from_the_other_site()
     {
