@@ -46,9 +46,12 @@ internal sealed record FailoverPlan(ulong Seed)
 
     public bool UsesLinksOnDemand { get; init; }
 
+    /// <summary>After the failback, the other data center is lost and added again too.</summary>
+    public bool FailsOverTwice { get; init; }
+
     /// <summary>
-    /// The cluster's settings. Anti-entropy is throttled, so that the replicas still differ when the failover has to
-    /// merge them.
+    /// The cluster's settings. Repair is throttled, so that the replicas still differ when the failover has to merge
+    /// them. Anti-entropy is too rare to help, as in a real cluster, whose many partitions make a round take minutes.
     /// </summary>
     internal RunSettings Settings => LoadedCluster.Calm with
     {
@@ -58,7 +61,12 @@ internal sealed record FailoverPlan(ulong Seed)
         Partitions = 8,
         Shards = Shards,
         HasFailover = true,
-        Node = new NodeOptions { FullMeshNodesMax = UsesLinksOnDemand ? 2 : 17, ExchangeRowsPerTickMax = 2 },
+        Node = new NodeOptions
+        {
+            FullMeshNodesMax = UsesLinksOnDemand ? 2 : 17,
+            ExchangeRowsPerTickMax = 2,
+            RepairIntervalMs = 3_600_000,
+        },
         Storage = new StorageOptions { Durability = Durability.Always, SegmentBytes = 1 << 18 },
         Network = LoadedCluster.Calm.Network with { DelayMeanMicros = 300, GiveUpMaxMs = 5_000 },
         DiskMicrosMean = 500,
@@ -80,10 +88,11 @@ internal sealed record FailoverPlan(ulong Seed)
             DelayMicros = random.Between(1_000, 30_000),
             Shards = 1 + random.Below(2),
             UsesLinksOnDemand = random.Chance(0.15),
+            FailsOverTwice = random.Chance(0.4),
         };
     }
 
     public override string ToString() =>
         $"{Outage} of dc{LostSite}, {ReplicasPerSite} replicas on {NodesPerSite} nodes per site"
-        + (UsesLinksOnDemand ? ", links on demand" : "");
+        + (UsesLinksOnDemand ? ", links on demand" : "") + (FailsOverTwice ? ", then the other site" : "");
 }

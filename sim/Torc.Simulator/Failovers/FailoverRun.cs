@@ -5,7 +5,9 @@
 //   - the returning nodes refuse clients, also after a restart without any contact to the survivors;
 //   - nothing that the lost side wrote or decided after the failover ever reaches the survivors;
 //   - two sides that have declared each other lost both report that;
-//   - the failback restores the replication factor.
+//   - the failback restores the replication factor;
+//   - no write is lost when the other data center then fails over and back too;
+//   - all replicas end up with the same rows, without the help of anti-entropy.
 
 using Torc.Base;
 using Torc.Core.Maps;
@@ -25,6 +27,7 @@ internal sealed class FailoverRun(FailoverPlan plan, TwoSites sites, Defect defe
 
     private readonly SeededRandom _random = sites.Cluster.Random.Fork("failover");
     private readonly ReceiptClients _clients = new(sites);
+    private readonly BackgroundClients _background = new(sites);
 
     private List<SimulatedMachine> Survivors => sites.Survivors;
 
@@ -62,6 +65,7 @@ internal sealed class FailoverRun(FailoverPlan plan, TwoSites sites, Defect defe
     private void RunPhases()
     {
         _clients.Start();
+        _background.Start();
         RunBetween(200_000, 600_000);
         Require(AskForFailover() is not null, "a reachable data center was declared lost");
         BeginOutage();
@@ -71,9 +75,14 @@ internal sealed class FailoverRun(FailoverPlan plan, TwoSites sites, Defect defe
             ActOnLostSide();
         Reconnect();
         FailBack();
+        if (plan.FailsOverTwice)
+            LoseOtherSite();
+        AuditAtEnd();
     }
 
     private void RunBetween(long microsMin, long microsMax) => sites.Cluster.Run(_random.Between(microsMin, microsMax));
+
+    private bool IsOutageNoticed() => DataCenterOutage.Unreachable(Survivors[0].Host!.Node.View).Any();
 
     private string? AskForFailover() => sites.SubmitAndWait(Survivors[0], TwoSites.FailoverAt(Survivors[0], sites.LostName));
 
@@ -98,7 +107,7 @@ internal sealed class FailoverRun(FailoverPlan plan, TwoSites sites, Defect defe
         }
         _clients.PauseMeanMicros = SlowPauseMicros;
         _clients.Targets = plan.Outage == Outage.Mutual ? Survivors : [.. Survivors, .. Lost];
-        sites.Await("the outage is noticed", () => DataCenterOutage.Unreachable(Survivors[0].Host!.Node.View).Any());
+        sites.Await("the outage is noticed", IsOutageNoticed);
         foreach (SimulatedMachine machine in Survivors.Skip(1).Where(_ => _random.Chance(0.7)))
             Restart(machine); // Drops the messages that are queued on the cut links.
         sites.Heal(Survivors, Survivors);
@@ -204,7 +213,27 @@ internal sealed class FailoverRun(FailoverPlan plan, TwoSites sites, Defect defe
         bool isRestored = map.WantedReplicas.Equals(plan.Settings.Replicas) && !map.Failovers.AwaitingFailback.Any()
             && Enumerable.Range(0, map.PartitionCount).All(one => map.ReplicasOf(one).Length == map.WantedReplicas.Total);
         Require(isRestored, $"the failback has left the replication factor {map.WantedReplicas}");
+    }
+
+    private void LoseOtherSite()
+    {
+        RunBetween(1, 2_000_000);
+        sites.SwapRoles();
+        _clients.Targets = Survivors;
+        Lost.ForEach(static machine => machine.Kill());
+        sites.Await("the outage is noticed", IsOutageNoticed);
+        sites.Retry("the second failover", AskForFailover);
+        sites.Await("the second failover ends", () => Survivors.TrueForAll(
+            static machine => machine.Host!.Node.View.Map is { Failovers.All.Count: 2, IsChanging: false }));
+        FailBack();
+    }
+
+    /// <summary>Replicas are compared first, because the reads of an audit would repair them.</summary>
+    private void AuditAtEnd()
+    {
         _clients.Stop();
+        _background.Stop();
+        sites.AwaitAgreement();
         _clients.Audit(Lost[0], "after the failback");
         sites.Retry("a read at ALL", () =>
         {

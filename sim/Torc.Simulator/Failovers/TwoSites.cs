@@ -3,6 +3,7 @@ using Torc.Core.Maps;
 using Torc.Core.Topology;
 using Torc.Node.Cluster.Control;
 using Torc.Protocols.Resp;
+using Torc.Simulator.Checkers;
 using Torc.Simulator.Clients;
 using Torc.Simulator.Cluster;
 using Torc.Simulator.Loads;
@@ -15,7 +16,7 @@ namespace Torc.Simulator.Failovers;
 /// </summary>
 internal sealed class TwoSites : IDisposable
 {
-    private const long TimeoutMicros = 90_000_000, ReplyMicrosMax = 10_000_000;
+    private const long TimeoutMicros = 90_000_000, ReplyMicrosMax = 10_000_000, ComparisonMicros = 1_000_000;
     private const int OperatorClient = 100;
 
     private readonly HashSet<(int From, int To)> _cuts = [];
@@ -33,14 +34,17 @@ internal sealed class TwoSites : IDisposable
     public LoadedCluster Cluster { get; }
 
     /// <summary>The machines of the data center that is going to be declared lost.</summary>
-    public List<SimulatedMachine> Lost { get; }
+    public List<SimulatedMachine> Lost { get; private set; }
 
-    public List<SimulatedMachine> Survivors { get; }
+    public List<SimulatedMachine> Survivors { get; private set; }
 
     public string LostName => NameOf(Lost[0]);
 
     /// <summary>The map of the first survivor.</summary>
     public ClusterMap Map => Survivors[0].PersistedMap!;
+
+    /// <summary>The machines in <see cref="Map"/>. The lost side may have decided maps with higher epochs.</summary>
+    private IEnumerable<SimulatedMachine> Members => Map.Nodes.Select(Cluster.Machines.Of);
 
     public static string NameOf(SimulatedMachine machine) => SimulatedMachine.DataCenterOf(machine.Id, dataCenters: 2);
 
@@ -66,14 +70,14 @@ internal sealed class TwoSites : IDisposable
     }
 
     /// <summary>Repeats an attempt until it returns null instead of an error message.</summary>
-    public void Retry(string what, Func<string?> attempt)
+    public void Retry(string what, Func<string?> attempt, long pauseMicros = 50_000)
     {
         long deadline = Cluster.Queue.NowMicros + TimeoutMicros;
         while (attempt() is { } problem)
         {
             if (Cluster.Queue.NowMicros > deadline)
                 throw new InvariantException($"{what} keeps failing: {problem}");
-            Cluster.Run(micros: 50_000);
+            Cluster.Run(pauseMicros);
         }
     }
 
@@ -122,7 +126,22 @@ internal sealed class TwoSites : IDisposable
         Await("the failback ends", () => !Map.IsChanging && Cluster.Machines.AreInSync(Map));
     }
 
+    /// <summary>Makes the data center that has survived the one that is going to be declared lost.</summary>
+    public void SwapRoles() => (Lost, Survivors) = (Survivors, Lost);
+
+    /// <summary>Waits until all replicas have the same rows, and no key is locked. The load must have ended.</summary>
+    public void AwaitAgreement()
+    {
+        Retry("the comparison of replicas", () => Differences().FirstOrDefault()?.ToString(), ComparisonMicros);
+        Await("all transactions have ended", () => Members
+            .SelectMany(static machine => machine.Host!.Node.Shards).All(static shard => shard.Commits.Parts.IsEmpty));
+    }
+
     public void Dispose() => Cluster.Dispose();
+
+    private IEnumerable<Violation> Differences() => AgreementChecker.Check(
+        Cluster.CollectRows(Members),
+        partition => [.. Map.ReplicasOf(partition).ToArray().Select(static id => (int)id)]);
 
     private static IEnumerable<(int From, int To)> Links(
         IEnumerable<SimulatedMachine> some, IEnumerable<SimulatedMachine> others) =>

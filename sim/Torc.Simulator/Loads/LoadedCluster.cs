@@ -142,11 +142,11 @@ internal sealed class LoadedCluster : INodeObserver, IDisposable
         return [.. members.Select(member => (member.Processor.BusyMicros - member.Before) / (double)micros)];
     }
 
-    /// <summary>The rows in the stores of all members, which must be running.</summary>
-    public List<ReplicaRow> CollectRows()
+    /// <summary>The rows in the stores of some machines, by default all members. They must be running.</summary>
+    public List<ReplicaRow> CollectRows(IEnumerable<SimulatedMachine>? machines = null)
     {
         List<ReplicaRow> rows = [];
-        foreach (SimulatedMachine machine in Machines.Members)
+        foreach (SimulatedMachine machine in machines ?? Machines.Members)
         {
             NodeHost host = machine.Host!;
             var contents = new ReplicaContents(host.Node.Identity.Self.Id, rows, [], []);

@@ -52,6 +52,7 @@ internal sealed class CatchUp(ShardForRepair shard)
     private readonly SortedDictionary<ushort, (long Offset, ExchangeOperation Exchange)> _awaitingLog = [];
     private readonly SortedSet<(ushort Partition, ushort Peer)> _earlyRefreshes = []; // right after an outage
     private readonly SortedSet<ushort> _withDroppedWrites = []; // partitions
+    private readonly SortedDictionary<ushort, long> _changedPartitions = []; // with the time of their refresh
     private readonly List<ushort> _durablePartitions = [];
     private readonly LocalCatchUp _local = new(shard);
     private long _outageWritesEndMicros; // when the writes that began during the last outage should have ended
@@ -88,8 +89,13 @@ internal sealed class CatchUp(ShardForRepair shard)
     /// Restarts the exchanges of partitions whose replicas have changed. <see cref="MapChange"/> has already decided
     /// which replicas are in sync.
     /// </summary>
+    /// <remarks>
+    /// Each replica also pulls from the others once the writes of the old map have ended. It refuses such a write if it
+    /// has the new map already, and the write is not sent again if it met its level without this replica.
+    /// </remarks>
     public void OnMapChanged(ClusterMap before)
     {
+        long oldWritesEndMicros = shard.Deadline(TimeoutsPerWrite * shard.Options.OperationTimeoutMs);
         for (ushort partition = 0; partition < Map.PartitionCount; partition++)
         {
             if (Map.EpochOf(partition) == before.EpochOf(partition))
@@ -97,7 +103,12 @@ internal sealed class CatchUp(ShardForRepair shard)
             if (_inProgress.TryGetValue(partition, out ExchangeOperation? exchange))
                 exchange.Abandon();
             _awaitingLog.Remove(partition);
-            if (_toRefresh.Remove(partition) && shard.IsMemberOf(partition))
+            bool wasPulling = _toRefresh.Remove(partition)
+                || exchange is { Purpose: ExchangePurpose.Refresh or ExchangePurpose.CatchUp };
+            if (!shard.IsMemberOf(partition))
+                continue;
+            _changedPartitions[partition] = oldWritesEndMicros;
+            if (wasPulling)
                 Refresh(partition, SourcesOf(partition));
         }
     }
@@ -184,6 +195,7 @@ internal sealed class CatchUp(ShardForRepair shard)
         }
         RepeatEarlyRefreshes();
         RefreshAfterDroppedWrites();
+        RefreshChangedPartitions();
         // An active-active database reads only within one data center, so clients do not see missed writes of other
         // data centers until a refresh. Run more refreshes at once.
         int refreshesMax = Map.HasActiveActive ? Math.Max(RefreshesMax, shard.Options.ExchangesMax - 1) : RefreshesMax;
@@ -237,6 +249,19 @@ internal sealed class CatchUp(ShardForRepair shard)
         }
         _withDroppedWrites.Clear();
         _droppedWritesDueMicros = shard.Deadline(DroppedWriteDelayMs);
+    }
+
+    private void RefreshChangedPartitions()
+    {
+        if (_changedPartitions.Count == 0)
+            return;
+        long nowMicros = shard.Now.MonotonicMicros;
+        foreach ((ushort partition, _) in _changedPartitions.Where(each => each.Value <= nowMicros).ToArray())
+        {
+            _changedPartitions.Remove(partition);
+            if (shard.IsMemberOf(partition))
+                Refresh(partition, SourcesOf(partition));
+        }
     }
 
     /// <summary>Frees the slots of such exchanges, because other replicas may need them to get back in sync.</summary>
