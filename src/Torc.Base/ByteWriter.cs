@@ -28,6 +28,9 @@ public sealed class ByteWriter : IBufferWriter<byte>, IDisposable
     /// <summary>Bytes written so far.</summary>
     public int Length { get; private set; }
 
+    /// <summary>The offset of the latest <see cref="Mark"/>, or -1 if there is none or its byte was dropped.</summary>
+    public int MarkedOffset { get; private set; } = -1;
+
     /// <summary>The number of bytes that the buffer can hold without growing.</summary>
     public int Capacity => _bytes.Length;
 
@@ -35,6 +38,9 @@ public sealed class ByteWriter : IBufferWriter<byte>, IDisposable
 
     /// <summary>The written bytes as memory; valid until the next write, <see cref="Clear"/> or <see cref="Dispose"/>.</summary>
     public ReadOnlyMemory<byte> WrittenMemory => _bytes.AsMemory(0, Length);
+
+    /// <summary>Marks the byte that is written next, so that a reader of the buffer can find it.</summary>
+    public void Mark() => MarkedOffset = Length;
 
     public void Advance(int count)
     {
@@ -106,6 +112,8 @@ public sealed class ByteWriter : IBufferWriter<byte>, IDisposable
     {
         Check.That(length >= 0 && length <= Length);
         Length = length;
+        if (MarkedOffset >= length)
+            MarkedOffset = -1;
     }
 
     /// <summary>Drops the first <paramref name="count"/> bytes; the others move to the front.</summary>
@@ -114,16 +122,21 @@ public sealed class ByteWriter : IBufferWriter<byte>, IDisposable
         if (count > 0)
             Written[count..].CopyTo(_bytes);
         Length -= count;
+        MarkedOffset = Math.Max(MarkedOffset - count, -1);
     }
 
-    public void Clear() => Length = 0;
+    public void Clear()
+    {
+        Length = 0;
+        MarkedOffset = -1;
+    }
 
     /// <summary>
     /// Empties the buffer for reuse. An array larger than <paramref name="keptBytesMax"/> returns to the pool.
     /// </summary>
     public void ClearAndTrim(int keptBytesMax)
     {
-        Length = 0;
+        Clear();
         if (_bytes.Length > keptBytesMax)
             Dispose();
     }
@@ -132,7 +145,7 @@ public sealed class ByteWriter : IBufferWriter<byte>, IDisposable
     {
         byte[] bytes = _bytes;
         _bytes = [];
-        Length = 0;
+        Clear();
         if (!IsPooled(bytes))
             return;
 #if DEBUG

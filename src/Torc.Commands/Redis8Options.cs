@@ -1,6 +1,5 @@
 using Torc.Core.Maps;
 using Torc.Node.Replication.Contracts;
-using Torc.Protocols.Resp;
 
 namespace Torc.Commands;
 
@@ -16,7 +15,7 @@ internal static class Redis8Options
     {
         if (request.Session?.View.Map is not { Level: < ClusterLevel.Redis8 } map)
             return true;
-        reply.Error($"ERR {feature} requires cluster level {ClusterLevel.Redis8}, but the cluster is at level "
+        reply.LimitError($"ERR {feature} requires cluster level {ClusterLevel.Redis8}, but the cluster is at level "
             + $"{map.Level}; upgrade all nodes or raise cluster-level-max");
         return false;
     }

@@ -24,9 +24,6 @@ internal sealed class RunReply : IDisposable
 
     public ReadOnlySpan<byte> Written => _bytes.Written;
 
-    /// <summary>Whether the last reply is the error for exceeding the memory limit.</summary>
-    public bool IsOutOfMemory { get; private set; }
-
     /// <summary>Clears the last reply. <paramref name="name"/> identifies the script in error messages.</summary>
     public void Reset(string name, RespProtocol protocol)
     {
@@ -39,7 +36,6 @@ internal sealed class RunReply : IDisposable
     public bool Write(bool isSuccess, ScriptLimits limits)
     {
         _bytes.Clear();
-        IsOutOfMemory = false;
         if (isSuccess)
         {
             try
@@ -53,11 +49,12 @@ internal sealed class RunReply : IDisposable
                 _bytes.Clear();
                 _state.Result = error.Value;
                 _state.ErrorLocation = null;
+                _state.HasExceededLimit = error.IsLimit;
             }
         }
         string location = _state.ErrorLocation is null ? "" : $" script: {_name}, on {_state.ErrorLocation}.";
-        IsOutOfMemory = ReferenceEquals(_state.Result.Text, LuaError.OutOfMemoryText);
-        string message = IsOutOfMemory ? $"ERR {limits.MemoryError}" : MessageOf(_state.Result);
+        bool isOutOfMemory = ReferenceEquals(_state.Result.Text, LuaError.OutOfMemoryText);
+        string message = isOutOfMemory ? $"ERR {limits.MemoryError}" : MessageOf(_state.Result);
         _bytes.Error(System.Text.Encoding.Latin1.GetBytes(message + location));
         return false;
     }

@@ -47,8 +47,8 @@ public sealed class ScriptMachine : IDisposable
     /// <summary>The resource limits, which may be changed between runs.</summary>
     public ScriptLimits Limits { get; set; }
 
-    /// <summary>Whether the run has failed because it exceeded one of its <see cref="Limits"/>.</summary>
-    public bool HasExceededLimit { get; private set; }
+    /// <summary>Whether the run has failed because it exceeded a limit that Redis does not have.</summary>
+    public bool HasExceededLimit => _state.HasExceededLimit;
 
     /// <summary>The command that the script wants to run, or whose permissions it wants to check.</summary>
     public CommandBuffer Command => _state.Command;
@@ -131,9 +131,7 @@ public sealed class ScriptMachine : IDisposable
     /// <summary>Ends the script with an error that it cannot catch, for example <c>Script killed by user with SCRIPT KILL...</c></summary>
     public ScriptStep Stop(string message)
     {
-        _state.Result = LuaString.Constant(message);
-        _state.ErrorLocation = _state.FindErrorLocation();
-        _state.Signal = Signal.Failure;
+        _state.Fail(LuaString.Constant(message), _state.FindErrorLocation());
         return Finish();
     }
 
@@ -187,7 +185,6 @@ public sealed class ScriptMachine : IDisposable
 
     private void Reset(string name, in ScriptArguments arguments)
     {
-        HasExceededLimit = false;
         _state.Reset(Limits.MemoryBytesMax);
         _state.Globals = _globals.ForScripts;
         _globals.Reset(arguments.Seed);
@@ -237,7 +234,7 @@ public sealed class ScriptMachine : IDisposable
             case Signal.Pause when _state.StepsTaken < Limits.StepsMax:
                 return ScriptStep.Paused;
             case Signal.Pause:
-                HasExceededLimit = true;
+                _state.HasExceededLimit = true;
                 return Stop(Limits.StepsError);
             default:
                 return Finish();
@@ -247,7 +244,6 @@ public sealed class ScriptMachine : IDisposable
     private ScriptStep Finish()
     {
         bool isSuccess = _reply.Write(_state.Signal == Signal.End, Limits);
-        HasExceededLimit |= _reply.IsOutOfMemory;
         _state.MainThread.Clear();
         _state.Command.Clear();
         _state.Result = default;

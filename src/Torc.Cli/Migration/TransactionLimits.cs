@@ -6,8 +6,8 @@ using Torc.Services.Migration;
 namespace Torc.Cli.Migration;
 
 /// <summary>
-/// Finds the writes that the cluster accepts only outside a transaction. They have to be found in advance, because a
-/// command that fails in a transaction does not stop the commands after it.
+/// Finds the writes that the cluster accepts only outside a transaction. They are found in advance, because such a
+/// write fails its whole transaction, and an earlier release would apply the commands after it.
 /// </summary>
 /// <param name="cluster">The connection that is used to look up the sizes of values.</param>
 /// <param name="argumentBytes">The cluster's limit for one argument, which the other limits are multiples of.</param>

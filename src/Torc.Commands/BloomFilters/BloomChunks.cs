@@ -80,7 +80,7 @@ internal static class BloomChunks
     {
         if (BloomLayout.ReadScanHeader(context.Arguments[3]) is not { } layout)
         {
-            context.Reply.Error("ERR received bad data: expected the first chunk of a filter of at most "
+            context.Reply.LimitError("ERR received bad data: expected the first chunk of a filter of at most "
                 + $"{BloomLayout.BytesMax >> 20} MB");
             return;
         }

@@ -32,7 +32,7 @@ internal static class BloomWrites
         }
         else
         {
-            context.Reply.Error(TooLargeError);
+            context.Reply.LimitError(TooLargeError);
         }
     }
 
@@ -68,7 +68,7 @@ internal static class BloomWrites
     {
         if (arguments.CreateLayout() is not { } layout)
         {
-            context.Reply.Error(TooLargeError);
+            context.Reply.LimitError(TooLargeError);
             return;
         }
         using ByteWriter empty = new(), patch = new();
@@ -90,24 +90,28 @@ internal static class BloomWrites
     {
         using var results = new ByteWriter();
         int at = first;
-        for (bool hasRoom = true; hasRoom && at < context.Arguments.Count; at++)
+        BloomAddResult? failure = null;
+        for (; failure is null && at < context.Arguments.Count; at++)
         {
             BloomAddResult addition = BloomFilter.Add(ref row, context.Arguments[at]);
-            hasRoom = addition is BloomAddResult.Added or BloomAddResult.Present;
-            if (hasRoom)
+            if (addition is BloomAddResult.Added or BloomAddResult.Present)
                 results.Boolean(addition == BloomAddResult.Added, context.Request.Protocol);
             else
-                results.Error(addition == BloomAddResult.Full ? FullError : TooLargeError);
+                failure = addition;
             if (row.ChangedBytes > context.ValueBytesMax)
             {
-                context.Reply.Error($"{ErrorKinds.ValueTooLarge}: these items change more than {context.ValueBytesMax} "
-                    + "bytes of the filter; add fewer items in one command");
+                context.Reply.LimitError($"{ErrorKinds.ValueTooLarge}: these items change more than "
+                    + $"{context.ValueBytesMax} bytes of the filter; add fewer items in one command");
                 return false;
             }
         }
         if (isArray)
             context.Reply.ArrayHeader(at - first);
         context.Reply.Write(results.Written);
+        if (failure == BloomAddResult.Full)
+            context.Reply.Error(FullError);
+        else if (failure is not null)
+            context.Reply.LimitError(TooLargeError);
         return true;
     }
 }

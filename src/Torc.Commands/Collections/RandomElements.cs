@@ -127,7 +127,7 @@ internal static class RandomElements
         else if (count < -long.MaxValue)
             reply.Error("ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807"u8);
         else if (count < -RepeatedMax)
-            reply.Error($"ERR value is out of range: a negative count can return at most {RepeatedMax} elements");
+            reply.LimitError($"ERR value is out of range: a negative count can return at most {RepeatedMax} elements");
         else
             return true;
         return false;

@@ -1,4 +1,4 @@
-using Torc.Protocols.Resp;
+using Torc.Node.Replication.Contracts;
 
 namespace Torc.Commands.Collections;
 
@@ -21,7 +21,7 @@ internal static class ReplyLimit
         if (reply.Length - start <= BytesMax)
             return false;
         reply.Truncate(start);
-        reply.Error($"ERR the reply is over the limit of {BytesMax} bytes: ask for fewer elements at a time");
+        reply.LimitError($"ERR the reply is over the limit of {BytesMax} bytes: ask for fewer elements at a time");
         return true;
     }
 }

@@ -113,7 +113,8 @@ internal static class SubsetCommands
             members.CheckMemory(packed.Length);
         }
         if (count > 0)
-            context.Reply.Error($"ERR the range has more than {FullValueLimit.BytesMax} bytes; store a shorter range");
+            context.Reply.LimitError(
+                $"ERR the range has more than {FullValueLimit.BytesMax} bytes; store a shorter range");
         else
             Answer(context.Reply, RowKind.SortedSet, packed.Written);
     }

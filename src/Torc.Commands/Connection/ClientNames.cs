@@ -20,7 +20,7 @@ internal static class ClientNames
         }
         if (name.Length > NameBytesMax)
         {
-            context.Reply.Error($"ERR Client names are limited to {NameBytesMax} bytes");
+            context.Reply.LimitError($"ERR Client names are limited to {NameBytesMax} bytes");
             return false;
         }
         context.Session.Name = name.Text();

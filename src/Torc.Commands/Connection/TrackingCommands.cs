@@ -56,7 +56,7 @@ internal static class TrackingCommands
     {
         if (!request.Arguments[2].Is("ON"u8) || request.Session!.View.Map is not { Level: < ClusterLevel.PubSub } map)
             return true;
-        reply.Error($"ERR CLIENT TRACKING ON requires cluster level {ClusterLevel.PubSub}, but the cluster is at "
+        reply.LimitError($"ERR CLIENT TRACKING ON requires cluster level {ClusterLevel.PubSub}, but the cluster is at "
             + $"level {map.Level}; upgrade all nodes or raise cluster-level-max");
         return false;
     }

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Torc.Commands.Types;
 using Torc.Core.Maps;
 using Torc.Core.Rows;
 using Torc.Node.Replication.Contracts;
@@ -113,9 +114,9 @@ internal static class DumpCommands
         else if (!TryOpen(context, arguments[3], out DumpReader dump))
             context.Reply.Error("ERR DUMP payload version or checksum are wrong"u8);
         else if (!ValueDump.TryRead(ref dump, value, out RowKind kind))
-            RefusePayload(arguments[3], dump.IsTooLong, context.Reply);
+            RefusePayload(context, dump.IsTooLong);
         else if (value.Length > context.ValueBytesMax)
-            context.Reply.Error(CommandErrors.StringTooLong);
+            RefusePayload(context, isTooLong: true);
         else
             Store(ref context, kind, value.Written, options.IsAbsolute || expiryMs == 0 ? expiryMs : afterMs);
     }
@@ -131,14 +132,16 @@ internal static class DumpCommands
         return version is <= RedisVersionMax or ValkeyVersion || !context.Options.Commands.RefusesUnknownRdbVersions;
     }
 
-    private static void RefusePayload(ReadOnlySpan<byte> payload, bool isTooLong, ByteWriter reply)
+    private static void RefusePayload(scoped in WriteContext context, bool isTooLong)
     {
+        ReadOnlySpan<byte> payload = context.Arguments[3];
         if (isTooLong)
-            reply.Error(CommandErrors.StringTooLong);
+            context.Reply.LimitError($"{CommandErrors.StringOverLimit}: RESTORE can create a value of "
+                + $"{context.ValueBytesMax} bytes; use torc import, or raise segment-bytes");
         else if (ValueDump.UnsupportedType(payload) is { } unsupported)
-            reply.Error($"ERR Bad data format: Torc does not support {unsupported}");
-        else
-            reply.Error("ERR Bad data format"u8);
+            context.Reply.LimitError($"ERR Bad data format: Torc does not support {unsupported}");
+        else // a JSON document or Bloom filter that is over its limit fails to load like a malformed one
+            context.Reply.Error("ERR Bad data format", isLimit: ValueDump.TypeOf(payload) is ModuleType);
     }
 
     private static void Store(ref WriteContext context, RowKind kind, ReadOnlySpan<byte> value, long expiryMs)

@@ -225,7 +225,7 @@ internal sealed class JsonCall : IDisposable
         catch (JsonRefusalException refusal)
         {
             Reply.Truncate(_replyStart);
-            Reply.Error(refusal.Message);
+            Reply.Error(refusal.Message, refusal.IsLimit);
             return false;
         }
     }

@@ -42,7 +42,7 @@ internal static class JsonManyCommands
         }
         catch (JsonRefusalException refusal)
         {
-            reply.Error(refusal.Message);
+            reply.Error(refusal.Message, refusal.IsLimit);
             return false;
         }
     }

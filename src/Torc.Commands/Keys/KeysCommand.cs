@@ -47,7 +47,7 @@ internal static class KeysCommand
             _found++;
             if (_keys.Length <= ReplyBytesMax)
                 return;
-            context.Reply.Error($"ERR the reply is over the limit of {ReplyBytesMax} bytes: use SCAN");
+            context.Reply.LimitError($"ERR the reply is over the limit of {ReplyBytesMax} bytes: use SCAN");
             context.Finish();
         }
 

@@ -281,7 +281,7 @@ internal static class ScanCommand
                 _budget = Math.Min(_budget * 2, ScanRequests.BudgetMax);
                 return;
             }
-            context.Reply.Error(
+            context.Reply.LimitError(
                 "ERR too many keys have nearly the same hash for one SCAN call to examine; use KEYS to list them"u8);
             Release();
             context.Finish();

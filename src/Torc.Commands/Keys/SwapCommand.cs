@@ -59,9 +59,9 @@ internal static class SwapCommand
             if (one == other)
                 context.Reply.Ok();
             else if (obstacle is not null)
-                context.Reply.Error($"ERR {obstacle}");
+                context.Reply.LimitError($"ERR {obstacle}");
             else
-                context.Reply.Error("ERR these databases have different conflict policies, so they cannot be "u8
+                context.Reply.LimitError("ERR these databases have different conflict policies, so they cannot be "u8
                     + "swapped; see TORC.CLUSTER POLICY"u8);
             context.Finish();
         }

@@ -47,7 +47,7 @@ internal sealed class QueuedScript(TransactionExecutor commands, Request call, S
         for (; wait == ScriptWait.Yield && _slices < SlicesMax; _slices++)
             wait = _run.Continue(commands, reply);
         if (wait == ScriptWait.Yield)
-            _run.Stop(TooLong, reply);
+            _run.StopAtLimit(commands, TooLong, reply);
         return wait != ScriptWait.Command;
     }
 }

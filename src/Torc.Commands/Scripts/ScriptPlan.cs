@@ -37,6 +37,8 @@ internal sealed class ScriptPlan : CommandPlan, ITransactionBody
     /// <summary>Another node can run the script from its command alone.</summary>
     bool ITransactionBody.CanRunOnOtherNode => true;
 
+    string ITransactionBody.Description => "the script";
+
     public override void Start(PlanContext context)
     {
         _context = context;
@@ -193,10 +195,7 @@ internal sealed class ScriptPlan : CommandPlan, ITransactionBody
         {
             case ScriptWait.None:
                 return _commands.NeedsSession ? TransactionOutcome.Suspended : TransactionOutcome.Done;
-            case ScriptWait.Yield or ScriptWait.Limit when _transaction!.IsRunningOnShard:
-                return TransactionOutcome.Suspended;
-            case ScriptWait.Limit:
-                _transaction!.DiscardOrRetry();
+            case ScriptWait.Yield when _transaction!.IsRunningOnShard:
                 return TransactionOutcome.Suspended;
             case ScriptWait.Yield:
                 if (_running is null)
@@ -220,8 +219,8 @@ internal sealed class ScriptPlan : CommandPlan, ITransactionBody
         }
         else if (_cpuNanos > _run!.Limits.CpuMsMax * 1_000_000)
         {
-            _run.Stop(_run.Limits.StepsError, _context.Reply);
-            _transaction!.DiscardOrRetry();
+            _run.StopAtLimit(_commands, _run.Limits.StepsError, _context.Reply);
+            _transaction!.Continue(TransactionOutcome.Done);
         }
         else if (!_renewal.TryBegin(_transaction!.Rows))
         {

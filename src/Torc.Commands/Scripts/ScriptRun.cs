@@ -9,11 +9,8 @@ namespace Torc.Commands.Scripts;
 /// <summary>The reason that a running script is suspended.</summary>
 internal enum ScriptWait
 {
-    /// <summary>The script is not suspended. It has ended, and its reply is written.</summary>
+    /// <summary>The script is not suspended. Its reply is written, unless the run cannot commit.</summary>
     None,
-
-    /// <summary>The script was stopped for exceeding a limit, and the error is written.</summary>
-    Limit,
 
     /// <summary>The script has used up its time slice, and yields to other clients.</summary>
     Yield,
@@ -120,11 +117,14 @@ internal sealed class ScriptRun : IDisposable
             _recordedBytes += Request.Arguments[i].Length;
         if (_recordedBytes > Limits.MemoryBytesMax)
         {
-            Stop(Limits.MemoryError, reply);
-            return ScriptWait.Limit;
+            StopAtLimit(commands, Limits.MemoryError, reply);
+            return ScriptWait.None;
         }
         Lua.ChargeCpuSteps(((long)answer.Requests * StepsPerRequest) + (answer.Bytes.Length / BytesPerStep));
-        _step = Lua.Resume(commands.MergeUncommitted(Request, answer.Bytes));
+        ReadOnlySpan<byte> result = commands.TakeExternalReply(Request, answer);
+        if (commands.HasExceededLimit)
+            return ScriptWait.None;
+        _step = Lua.Resume(result);
         return RunUntilWait(commands, reply);
     }
 
@@ -133,6 +133,13 @@ internal sealed class ScriptRun : IDisposable
     {
         Lua.Stop(error);
         reply.Write(Lua.Reply);
+    }
+
+    /// <summary>Aborts the script because it has exceeded a limit, which fails its transaction.</summary>
+    public void StopAtLimit(TransactionExecutor commands, string error, ByteWriter reply)
+    {
+        Stop(error, reply);
+        commands.FailIfLimitError(_call, ReplyReader.ErrorText(Lua.Reply));
     }
 
     public void Dispose()
@@ -157,13 +164,19 @@ internal sealed class ScriptRun : IDisposable
                 CountError(commands.WillBeRepeated); // a trial run will be repeated, so its errors are not counted
             else if (!TryRun(commands))
                 return commands.IsMissingRows ? ScriptWait.None : ScriptWait.Command;
+            // The script must not see a limit error, because it could catch it and go on.
+            commands.FailIfLimitError(Request, _reply, 0);
+            if (commands.HasExceededLimit)
+                return ScriptWait.None;
             _step = Lua.Resume(_reply.Written);
         }
         if (_step == ScriptStep.Paused)
             return Pause(commands);
         commands.Transaction.Workspace?.CountScriptWork(Lua.StepsTaken, Lua.Reply.Length);
         reply.Write(Lua.Reply);
-        return Lua.HasExceededLimit && !commands.IsMissingRows ? ScriptWait.Limit : ScriptWait.None;
+        if (Lua.HasExceededLimit)
+            commands.FailIfLimitError(_call, ReplyReader.ErrorText(Lua.Reply));
+        return ScriptWait.None;
     }
 
     private bool IsSliceOver(TransactionExecutor commands) =>
@@ -222,6 +235,12 @@ internal sealed class ScriptRun : IDisposable
         Request.Part++; // seeds the random choices of SPOP and similar commands
         CommandSpec? spec = _session.FindCommand(Request.Arguments[0]);
         CommandSpec? called = Request.Arguments.Count > 1 ? spec?.FindSubcommand(Request.Arguments[1]) ?? spec : spec;
+        if (called is not null && IsRefusedOnlyByTorc(called) && called.AcceptsArgumentCount(Request.Arguments.Count))
+        {
+            Request.Spec = called;
+            _reply.LimitError(Lua.Dialect.NotInScriptError);
+            return false;
+        }
         string? problem = spec is null || spec.Has(CommandFlags.Internal) ? Lua.Dialect.UnknownScriptCommandError
             : !spec.AcceptsArgumentCount(Request.Arguments.Count) ? Lua.Dialect.ScriptArityError
             : called!.Has(CommandFlags.NoScript) ? Lua.Dialect.NotInScriptError
@@ -241,6 +260,11 @@ internal sealed class ScriptRun : IDisposable
         Select();
         return false;
     }
+
+    /// <summary>Redis lets scripts run every command on data, including FT.SEARCH, SWAPDB and MIGRATE.</summary>
+    private static bool IsRefusedOnlyByTorc(CommandSpec spec) =>
+        spec.Has(CommandFlags.NoScript) && spec.Has(CommandFlags.Write | CommandFlags.ReadOnly)
+        && !spec.Has(CommandFlags.Internal) && spec.Group != "scripting";
 
     private void Select()
     {

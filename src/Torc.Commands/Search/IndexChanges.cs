@@ -204,7 +204,7 @@ internal sealed class SetAlias(bool replaces) : NamedIndexChange(at: 2)
         ReadOnlySpan<byte> name = context.Arguments[1];
         if (name.Length > NameBytesMax || !Utf8.IsValid(name))
         {
-            context.Reply.Error($"ERR an alias must be UTF-8 text of at most {NameBytesMax} bytes");
+            context.Reply.LimitError($"ERR an alias must be UTF-8 text of at most {NameBytesMax} bytes");
             return false;
         }
         _alias = name.Text();

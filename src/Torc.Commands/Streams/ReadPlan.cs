@@ -92,7 +92,8 @@ internal sealed class ReadPlan : PartsPlan
         if (_replies.Bytes <= bytesMax || IsGroupRead)
             return;
         _replies.Release();
-        context.Reply.Error($"ERR the reply is over the limit of {bytesMax} bytes: ask for fewer entries at a time");
+        context.Reply.LimitError(
+            $"ERR the reply is over the limit of {bytesMax} bytes: ask for fewer entries at a time");
         context.Finish();
     }
 

@@ -37,11 +37,8 @@ internal static class EditCommands
             return;
         ReadOnlySpan<byte> tail = context.Arguments[2];
         int length = old.Length + tail.Length;
-        if (length > context.StringBytesMax)
-        {
-            context.Reply.Error(CommandErrors.StringTooLong);
+        if (!context.MayGrowString(length))
             return;
-        }
         context.UpdateRange(old.Length, tail);
         context.Reply.Integer(length);
     }
@@ -70,11 +67,8 @@ internal static class EditCommands
             context.Reply.Integer(old.Length);
             return;
         }
-        if (offset > context.StringBytesMax - part.Length)
-        {
-            context.Reply.Error(CommandErrors.StringTooLong);
+        if (!context.MayGrowString(Math.Min(offset, int.MaxValue) + part.Length))
             return;
-        }
         int length = Math.Max(old.Length, (int)offset + part.Length);
         context.UpdateRange((int)offset, part);
         context.Reply.Integer(length);

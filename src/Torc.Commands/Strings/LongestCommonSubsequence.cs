@@ -100,7 +100,7 @@ internal static class LongestCommonSubsequence
             if (_wrongType)
                 context.Reply.Error("ERR The specified keys must contain string values"u8);
             else if ((_values[0].Length + 1L) * (_values[1].Length + 1L) > CellsMax)
-                context.Reply.Error($"ERR Insufficient memory, transient memory for LCS exceeds {CellsMax} cells");
+                context.Reply.LimitError($"ERR Insufficient memory, transient memory for LCS exceeds {CellsMax} cells");
             else
                 Answer(context, options);
             context.Finish();

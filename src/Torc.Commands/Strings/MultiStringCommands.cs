@@ -66,7 +66,8 @@ internal static class MultiStringCommands
             if (_values.Bytes <= bytesMax)
                 return;
             _values.Release();
-            context.Reply.Error($"ERR the reply is over the limit of {bytesMax} bytes: ask for fewer keys at a time");
+            context.Reply.LimitError(
+                $"ERR the reply is over the limit of {bytesMax} bytes: ask for fewer keys at a time");
             context.Finish();
         }
 

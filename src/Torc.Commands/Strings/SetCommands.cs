@@ -105,8 +105,8 @@ internal static class SetCommands
         }
         if (options.Condition != ValueCondition.None && request.Session is { View.Map.Level: < ClusterLevel.Collections })
         {
-            reply.Error($"ERR IFEQ, IFNE, IFDEQ and IFDNE require cluster level {ClusterLevel.Collections}; upgrade "
-                + "all nodes or raise cluster-level-max");
+            reply.LimitError($"ERR IFEQ, IFNE, IFDEQ and IFDNE require cluster level {ClusterLevel.Collections}; "
+                + "upgrade all nodes or raise cluster-level-max");
             return false;
         }
         return !options.HasExpiry || ExpiryOption.CheckPositive(request, options.ExpiryIndex, options.Unit, reply);

@@ -17,6 +17,7 @@ internal static class SuggestionCommands
         "the number of suggestions that share the prefix");
     private static readonly string InvalidTextError =
         $"ERR a suggestion must be UTF-8 text of 1 to {Suggestion.TextBytesMax} bytes";
+    private static readonly string CountError = $"ERR MAX must be a number from 1 to {CountMax}";
 
     public static IEnumerable<CommandSpec> Specs =>
     [
@@ -44,7 +45,7 @@ internal static class SuggestionCommands
         CommandBuffer arguments = context.Arguments;
         if (ParseAddOptions(arguments, out double given, out bool increments, out ReadOnlySpan<byte> payload) is { } error)
         {
-            context.Reply.Error(error);
+            context.Reply.Error(error, isLimit: error == InvalidTextError);
             return;
         }
         if (!context.TryOpenElements(Kind, out ElementTable entries))
@@ -108,14 +109,14 @@ internal static class SuggestionCommands
     private static void OnGet(in ReadContext context)
     {
         if (ParseGetOptions(context.Arguments, out GetOptions options) is { } error)
-            context.Reply.Error(error);
+            context.Reply.Error(error, isLimit: error == InvalidTextError || error == CountError);
         else if (!context.TryElements(Kind, out ElementReader entries))
             return;
         else if (SuggestionSearch.Best(entries, context.Arguments[2], options.IsFuzzy, options.Count) is { } best)
             Answer(context, entries, best, options);
         else
-            context.Reply.Error($"ERR the prefix requires examining more than {SuggestionSearch.StepsMax} suggestions; "
-                + "use a longer prefix");
+            context.Reply.LimitError($"ERR the prefix requires examining more than {SuggestionSearch.StepsMax} "
+                + "suggestions; use a longer prefix");
     }
 
     private static string? ParseGetOptions(CommandBuffer arguments, out GetOptions options)
@@ -134,7 +135,7 @@ internal static class SuggestionCommands
             else if (ArgumentText.TryInteger(arguments[++at], out long count) && count is >= 1 and <= CountMax)
                 options.Count = (int)count;
             else
-                return $"ERR MAX must be a number from 1 to {CountMax}";
+                return CountError;
         }
         return Suggestion.IsText(arguments[2]) ? null : InvalidTextError;
     }

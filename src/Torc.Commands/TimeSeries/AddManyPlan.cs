@@ -91,10 +91,12 @@ internal sealed class AddManyPlan : CommandPlan
         context.Reply.ArrayHeader(_times.Length);
         for (int sample = 0; sample < _times.Length; sample++)
         {
-            if (_errors?[sample] is { } error)
-                context.Reply.Error(error);
-            else
+            if (_errors?[sample] is not { } error)
                 context.Reply.Integer(_times[sample]);
+            else if (ErrorKinds.IsStoreFailure(error))
+                context.Reply.LimitError(error);
+            else
+                context.Reply.Error(error);
         }
         context.Finish();
     }

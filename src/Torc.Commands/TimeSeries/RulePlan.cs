@@ -13,6 +13,9 @@ namespace Torc.Commands.TimeSeries;
 /// </summary>
 internal sealed class RulePlan(bool creates) : LinksPlan
 {
+    private static readonly string TooManyRules =
+        $"a series can have at most {SeriesLinks.RulesMax} rules; remove one with TS.DELETERULE";
+
     private Aggregation _aggregation;
 
     protected override int KeyCount => 2;
@@ -44,7 +47,7 @@ internal sealed class RulePlan(bool creates) : LinksPlan
 
     private static void Refuse(PlanContext context, string error)
     {
-        context.Reply.Error(SeriesErrors.Prefix + error);
+        context.Reply.Error(SeriesErrors.Prefix + error, isLimit: error == TooManyRules);
         context.Finish();
     }
 
@@ -73,7 +76,7 @@ internal sealed class RulePlan(bool creates) : LinksPlan
         if (target.Rules.Count > 0 || target.Source is not null)
             return $"the destination key already has a {(target.Source is null ? "dst" : "src")} rule";
         if (source.Rules.Count == SeriesLinks.RulesMax)
-            return $"a series can have at most {SeriesLinks.RulesMax} rules; remove one with TS.DELETERULE";
+            return TooManyRules;
         source.Rules.Add(new RollUpRule(target.OwnKey, _aggregation, lastNumber: 0) { Since = since });
         (target.Source, target.LastApplied) = (source.OwnKey, 0);
         return null;

@@ -42,7 +42,7 @@ internal static class SampleReads
             row.Put(PackedSamples.Read(open)[0]);
         List<Sample> samples = request.Query.Run(row, cutoff);
         if (samples.Count > SampleQuery.SamplesMax)
-            context.Reply.Error(SeriesErrors.TooMany);
+            context.Reply.LimitError(SeriesErrors.TooMany);
         return samples.Count > SampleQuery.SamplesMax ? null : samples;
     }
 }

@@ -38,7 +38,7 @@ internal static class SampleWrites
         var options = new SeriesOptions(SeriesSettings.Default);
         string? error = ReadSample(context.Arguments[2], context.Arguments[3], context.Now, out Sample sample) ?? options.Read(context.Arguments, 4);
         if (error is not null)
-            context.Reply.Error(error);
+            context.Reply.Error(error, options.ExceedsLimit);
         else if (!context.IsLive || context.HasSeries())
             AddOne(ref context, options, sample, isIncrement: false);
     }
@@ -52,7 +52,7 @@ internal static class SampleWrites
             context.Arguments[2], context.Now, out sample);
         error ??= double.IsNaN(sample.Value) ? SeriesErrors.BadValue : null;
         if (error is not null)
-            context.Reply.Error(error);
+            context.Reply.Error(error, options.ExceedsLimit);
         else if (!context.IsLive || context.HasSeries())
             AddOne(ref context, options, context.Request.Spec.Name == Decrease ? sample with { Value = -sample.Value } : sample, isIncrement: true);
     }

@@ -115,7 +115,7 @@ internal static class SeriesCommands
         var options = new SeriesOptions(SeriesSettings.Default);
         if ((options.Read(context.Arguments, 2) ?? (context.IsLive ? SeriesErrors.Prefix + "key already exists" : null)) is { } error)
         {
-            context.Reply.Error(error);
+            context.Reply.Error(error, options.ExceedsLimit);
             return;
         }
         ByteWriter value = context.UpdateValue(SeriesAccess.Kind);
@@ -132,7 +132,7 @@ internal static class SeriesCommands
         var options = new SeriesOptions(row.Head.Settings);
         if (options.Read(context.Arguments, 2) is { } error)
         {
-            context.Reply.Error(error);
+            context.Reply.Error(error, options.ExceedsLimit);
             return;
         }
         if (options.Settings.RetentionMs != row.Head.Settings.RetentionMs)

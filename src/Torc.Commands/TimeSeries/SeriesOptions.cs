@@ -28,6 +28,9 @@ internal struct SeriesOptions(SeriesSettings settings, bool takesTime = false)
     /// <summary>The index of the argument after TIMESTAMP, or 0 if that option is absent.</summary>
     public int TimeAt { get; private set; }
 
+    /// <summary>Whether the error from <see cref="Read"/> is one of the <see cref="LimitErrors"/>.</summary>
+    public bool ExceedsLimit { get; private set; }
+
     public readonly byte[] NewHead => new SeriesHead { Settings = Settings, Labels = Labels }.Encode();
 
     /// <summary>
@@ -108,7 +111,8 @@ internal struct SeriesOptions(SeriesSettings settings, bool takesTime = false)
                 return "Couldn't parse LABELS: expected pairs of a unique name and a value, neither of them empty";
             ElementWriter.WriteBytes(packed, arguments[index + 1]);
             ElementWriter.WriteBytes(packed, arguments[index + 2]);
-            if (packed.Length > Samples.Labels.BytesMax)
+            ExceedsLimit = packed.Length > Samples.Labels.BytesMax;
+            if (ExceedsLimit)
                 return $"Couldn't parse LABELS: labels are limited to {Samples.Labels.BytesMax} bytes in total";
         }
         Labels = packed.Written.ToArray();

@@ -117,7 +117,7 @@ internal sealed class SeriesReadPlan(SeriesAnswer answer) : PartsPlan
         else if (_command == RollUpCommands.ReadOpenBucket)
             series.OpenBucket = ReplyReader.BulkOf(reply).ToArray();
         else if ((_samples += (series.Samples = PackedSamples.Read(ReplyReader.BulkOf(reply))).Count) > SampleQuery.SamplesMax)
-            Fail(context, SeriesErrors.TooMany);
+            Fail(context, SeriesErrors.TooMany, isLimit: true);
     }
 
     protected override void OnAllDone(PlanContext context)
@@ -137,9 +137,9 @@ internal sealed class SeriesReadPlan(SeriesAnswer answer) : PartsPlan
         }
     }
 
-    private static void Fail(PlanContext context, string error)
+    private static void Fail(PlanContext context, string error, bool isLimit = false)
     {
-        context.Reply.Error(error);
+        context.Reply.Error(error, isLimit);
         context.Finish();
     }
 

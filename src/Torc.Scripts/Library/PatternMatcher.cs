@@ -58,7 +58,7 @@ internal ref struct PatternMatcher(ReadOnlySpan<byte> text, ReadOnlySpan<byte> p
     private int MatchFrom(int at, int patternAt)
     {
         if (!RuntimeHelpers.TryEnsureSufficientExecutionStack())
-            throw new LuaError("pattern too complex");
+            throw TooComplex();
         while (patternAt < _pattern.Length)
         {
             CountStep();
@@ -292,8 +292,10 @@ internal ref struct PatternMatcher(ReadOnlySpan<byte> text, ReadOnlySpan<byte> p
     private void CountStep()
     {
         if (++Steps > _stepsMax)
-            throw new LuaError("pattern too complex");
+            throw TooComplex();
     }
+
+    private static LuaError TooComplex() => new("pattern too complex") { IsLimit = true };
 
     [InlineArray(CapturesMax)]
     private struct CaptureArray

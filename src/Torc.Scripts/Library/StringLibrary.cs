@@ -98,7 +98,7 @@ internal static class StringLibrary
             return call.Return(LuaString.Empty);
         call.Heap.ChargeMemory(length + LuaString.OverheadBytes);
         if (length > Array.MaxLength)
-            throw new LuaError(LuaError.OutOfMemoryText);
+            throw LuaError.OutOfMemory();
         call.ChargeCpuSteps(length / BytesPerStep);
         byte[] repeated = GC.AllocateUninitializedArray<byte>((int)length);
         text.Bytes.CopyTo(repeated);

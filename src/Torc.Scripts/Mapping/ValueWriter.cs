@@ -124,7 +124,7 @@ internal sealed class ValueWriter(ByteWriter to, RespProtocol? replyProtocol, lo
     private void Validate(in LuaValue value, int depth)
     {
         if (to.Length + (long)(value.Text?.Length ?? 0) > bytesMax)
-            throw new LuaError(LuaError.OutOfMemoryText);
+            throw LuaError.OutOfMemory();
         if (value.Object is LuaObject and not (LuaString or LuaTable or LuaUserdata))
             throw new LuaError($"a {value.TypeName} cannot be emitted or returned", ErrorPosition.None);
         if (depth == DepthMax)

@@ -97,7 +97,7 @@ internal sealed class Calls(LuaState state, Operators operators)
             operators.FinishAfterMetamethod(destination);
     }
 
-    /// <summary>Unwinds to the nearest pcall. If there is none, the script fails.</summary>
+    /// <summary>Unwinds to the nearest pcall. If there is none, or the error is a limit, the script fails.</summary>
     public void Raise(LuaError error)
     {
         state.StepsLeft -= StepsPerError;
@@ -105,6 +105,12 @@ internal sealed class Calls(LuaState state, Operators operators)
         // A constant message is copied into the script's heap, with the source location in front if needed.
         if (value.Text is { MarkEpoch: Heap.ExemptFromAccounting } text && text != LuaError.OutOfMemoryText)
             value = state.Heap.NewString((state.NeedsLinePrefix(error) ? state.LocationPrefix() : "") + text);
+        if (error.IsLimit)
+        {
+            state.HasExceededLimit = true;
+            state.Fail(value, state.FindErrorLocation());
+            return;
+        }
         string? location = null;
         while (true)
         {
@@ -122,16 +128,14 @@ internal sealed class Calls(LuaState state, Operators operators)
             thread.Status = ThreadStatus.Dead;
             if (thread.Resumer is null)
             {
-                state.Result = value;
-                state.ErrorLocation = location;
-                state.Signal = Signal.Failure;
+                state.Fail(value, location);
                 return;
             }
             thread.PopTo(0);
             SwitchBack(thread);
             if (thread.IsWrapped)
             {
-                if (value.Text is { } message && message != LuaError.OutOfMemoryText)
+                if (value.Text is { } message)
                     value = state.Heap.NewString(state.LocationPrefix() + message);
                 continue;
             }

@@ -82,6 +82,9 @@ internal sealed class LuaState
     /// </summary>
     public string? ErrorLocation { get; set; }
 
+    /// <summary>Whether the script has failed because it exceeded a limit.</summary>
+    public bool HasExceededLimit { get; set; }
+
     /// <summary>The library that is being loaded.</summary>
     public LoadedLibrary? LoadingLibrary { get; set; }
 
@@ -102,6 +105,15 @@ internal sealed class LuaState
         StepsTaken = 0;
         Result = default;
         ErrorLocation = null;
+        HasExceededLimit = false;
+    }
+
+    /// <summary>Ends the script with an error.</summary>
+    public void Fail(LuaValue error, string? location)
+    {
+        Result = error;
+        ErrorLocation = location;
+        Signal = Signal.Failure;
     }
 
     /// <summary>

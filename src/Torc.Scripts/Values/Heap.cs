@@ -88,6 +88,6 @@ internal sealed class Heap
         if (Bytes <= _limit)
             return;
         Bytes = BytesBeforeCall = reachable; // the failed call's objects become garbage
-        throw new LuaError(LuaError.OutOfMemoryText);
+        throw LuaError.OutOfMemory();
     }
 }

@@ -17,6 +17,14 @@ internal sealed class LuaError : Exception
 
     public LuaValue Value { get; }
 
+    /// <summary>
+    /// Whether the script has exceeded a limit that Redis does not have. No <c>pcall</c> catches such an error, because
+    /// the script could then finish with only some of its work done.
+    /// </summary>
+    public bool IsLimit { get; init; }
+
+    public static LuaError OutOfMemory() => new(OutOfMemoryText) { IsLimit = true };
+
     public ErrorPosition Position { get; }
 }
 

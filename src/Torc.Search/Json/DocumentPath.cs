@@ -52,7 +52,7 @@ public sealed class DocumentPath
     public static DocumentPath Parse(ReadOnlySpan<byte> text)
     {
         DocumentPath path = ParseLeniently(text);
-        return path.FilterError is null ? path : throw new JsonRefusalException(path.FilterError);
+        return path.FilterError is null ? path : throw JsonRefusalException.Limit(path.FilterError);
     }
 
     /// <summary>
@@ -64,7 +64,8 @@ public sealed class DocumentPath
     {
         [(byte)'$'] => Root,
         [(byte)'.'] => LegacyRoot,
-        { Length: > BytesMax } => throw new JsonRefusalException($"ERR the path is over the limit of {BytesMax} bytes"),
+        { Length: > BytesMax } =>
+            throw JsonRefusalException.Limit($"ERR the path is over the limit of {BytesMax} bytes"),
         _ => Utf8.IsValid(text) ? new DocumentPath(Encoding.UTF8.GetString(text)) : throw new JsonRefusalException("ERR invalid path: the text is not UTF-8"),
     };
 

@@ -60,7 +60,7 @@ internal sealed class FilterParser(PathScanner scanner, Func<PathStep[]> readSte
     {
         if (++_nesting > NestingMax)
         {
-            throw new JsonRefusalException(
+            throw JsonRefusalException.Limit(
                 $"ERR the path is over the limit of {NestingMax} nested filters and parentheses");
         }
         T result = read();

@@ -3,7 +3,13 @@ namespace Torc.Search.Json;
 /// <summary>
 /// Aborts a JSON command without changing any data, however deep its recursion is. The message is the error reply.
 /// </summary>
-public sealed class JsonRefusalException(string reply) : Exception(reply);
+public sealed class JsonRefusalException(string reply) : Exception(reply)
+{
+    /// <summary>Whether the cause is a limit that Redis does not have, which fails a whole transaction.</summary>
+    public bool IsLimit { get; private init; }
+
+    public static JsonRefusalException Limit(string reply) => new(reply) { IsLimit = true };
+}
 
 /// <summary>
 /// The work budget of one JSON command. A command runs on an event loop without yielding, and a path such as
@@ -31,13 +37,14 @@ public sealed class JsonLimits(int stepsMax = JsonLimits.StepsMax)
 
     public static JsonRefusalException TooDeep => new($"ERR recursion limit exceeded: arrays and objects may be nested {DepthMax} deep");
 
-    public static JsonRefusalException TooLong(int bytesMax) =>
-        new($"ERR the document would be over the limit of {bytesMax} bytes: spread it over several keys");
+    public static JsonRefusalException TooLong(int bytesMax) => JsonRefusalException.Limit(
+        $"ERR the document would be over the limit of {bytesMax} bytes: spread it over several keys");
 
     public static void CheckReply(int bytes)
     {
         if (bytes > ReplyBytesMax)
-            throw new JsonRefusalException($"ERR the reply is over the limit of {ReplyBytesMax} bytes: ask for less of the document");
+            throw JsonRefusalException.Limit(
+                $"ERR the reply is over the limit of {ReplyBytesMax} bytes: ask for less of the document");
     }
 
     /// <summary>
@@ -53,7 +60,7 @@ public sealed class JsonLimits(int stepsMax = JsonLimits.StepsMax)
     {
         _steps -= steps;
         if (_steps < 0)
-            throw new JsonRefusalException(
+            throw JsonRefusalException.Limit(
                 $"ERR the command is over the limit of {stepsMax} steps and {StepsPerValue} "
                 + "for each value of the document: use a narrower path");
     }

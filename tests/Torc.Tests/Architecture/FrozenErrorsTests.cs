@@ -13,6 +13,8 @@ public sealed class FrozenErrorsTests
     {
         ErrorKinds.KeyLocked.ShouldBe("BUSY another unit of commands holds the key");
         ErrorKinds.ValueTooLarge.ShouldBe("ERR the value is too large");
+        ErrorKinds.CommandTooLarge.ShouldBe("ERR this command needs more than the");
+        ErrorKinds.RemoteLimit.ShouldBe("ERR this command needs more than the limits allow: ");
         ItemChanges.NotNumberError.ShouldBe("ERR the value is no number of 64 bits without a sign");
         RowScan.TooLargeError.ShouldBe("ERR the rows are too many for one reply");
         SeriesErrors.NoKey.ShouldBe("ERR TSDB: the key does not exist");

@@ -34,7 +34,7 @@ public sealed class LibraryCostTests
     [InlineData(LongText, "tonumber(s)")]
     [InlineData(LongText + "s = s .. 1 ", "local n = s + 1")]
     [InlineData("local s = ('x'):rep(7e3) ", "for i = 1, 10 do s:byte(1, -1) end")]
-    [InlineData("", "pcall(string.find, ('x'):rep(30), ('x?'):rep(30) .. 'y')")]
+    [InlineData("", "string.find(('x'):rep(15), ('x?'):rep(15) .. 'y')")]
     [InlineData("", "string.find(('x'):rep(100), '[' .. ('y'):rep(2e4) .. ']')")]
     [InlineData("local s = ('ab'):rep(1e4) ", "string.find(s .. s, s .. 'bb', 1, true)")]
     public void Work_that_grows_with_the_input_is_charged(string setup, string work)

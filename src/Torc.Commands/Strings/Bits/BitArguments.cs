@@ -1,5 +1,4 @@
 using Torc.Node.Replication.Contracts;
-using Torc.Protocols.Resp;
 
 namespace Torc.Commands.Strings.Bits;
 
@@ -29,11 +28,6 @@ internal static class BitArguments
     /// <summary>
     /// Checks that the string may grow to include the given bit. Otherwise, writes an error and returns false.
     /// </summary>
-    public static bool HasRoom(ref WriteContext context, long lastBit)
-    {
-        if (lastBit / ByteBits < context.StringBytesMax)
-            return true;
-        context.Reply.Error(CommandErrors.StringTooLong);
-        return false;
-    }
+    public static bool HasRoom(ref WriteContext context, long lastBit) =>
+        context.MayGrowString((lastBit / ByteBits) + 1);
 }

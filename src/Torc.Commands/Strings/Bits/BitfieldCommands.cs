@@ -96,7 +96,7 @@ internal static class BitfieldCommands
         int end = (int)Math.Min(last / ByteBits + 1, length);
         if (end - start > context.ValueBytesMax)
         {
-            context.Reply.Error($"ERR the fields of a BITFIELD that writes can be at most {context.ValueBytesMax} "
+            context.Reply.LimitError($"ERR the fields of a BITFIELD that writes can be at most {context.ValueBytesMax} "
                 + "bytes apart; split it into several commands");
             return;
         }

@@ -41,13 +41,15 @@ internal sealed class GuestCommands(PortableCall call) : CommandPlan, ITransacti
         foreach ((int position, Request command) in call.Commands.Index())
         {
             // As in Redis, the arguments of a queued command are validated only now.
-            if (command.Spec.Check?.Invoke(command, reply) == false)
-                continue;
+            int replyStart = reply.Length;
+            bool isValid = command.Spec.Check?.Invoke(command, reply) != false;
             using ISuspendedScript? suspended =
-                command.Spec.Script?.RunInTransaction(executor, command, _seed + position, reply);
-            if (!command.Spec.IsScript)
+                isValid ? command.Spec.Script?.RunInTransaction(executor, command, _seed + position, reply) : null;
+            if (!isValid)
+                executor.FailIfLimitError(command, reply, replyStart);
+            else if (!command.Spec.IsScript)
                 executor.Run(command, reply);
-            if (suspended is not null || executor.NeedsSession)
+            if (suspended is not null || executor.NeedsSession || executor.HasExceededLimit)
                 return TransactionOutcome.Suspended;
         }
         return TransactionOutcome.Done;

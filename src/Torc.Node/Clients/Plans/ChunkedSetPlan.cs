@@ -37,7 +37,7 @@ internal sealed class ChunkedSetPlan : CommandPlan
             int bytesMax = isLong && at == ValueAt(request) ? shard.Chunks.BytesMaxOf(arguments[1]) : shard.RecordBytesMax;
             if (arguments[at].Length <= bytesMax)
                 continue;
-            reply.Error(
+            reply.LimitError(
                 $"ERR argument too long: {arguments[at].Length} bytes are over the limit of {bytesMax} bytes, "
                 + "which segment-bytes sets. Only SET and its variants accept more than half a segment, "
                 + "and only outside MULTI and scripts");

@@ -83,7 +83,7 @@ internal static class CommandGate
             return request.Spec.MinClusterLevel == 0 || request.Kind != CommandKind.Plan || Refuse(session, reply);
         if (!map.Feeds.IsEmpty && FeedStreamGuard.RefusalOf(session, request) is { } refusal)
         {
-            reply.Error(refusal);
+            reply.LimitError(refusal);
             return false;
         }
         // The internal keyspace that buffers change feed entries has no settings. Only background sessions use it, and
@@ -140,7 +140,7 @@ internal static class CommandGate
     {
         if (map.Level < request.Spec.MinClusterLevel)
         {
-            reply.Error(
+            reply.LimitError(
                 $"ERR '{request.Spec.Name}' requires cluster level {request.Spec.MinClusterLevel}, "
                 + $"but the cluster is at level {map.Level}; upgrade all nodes or raise cluster-level-max");
             return false;

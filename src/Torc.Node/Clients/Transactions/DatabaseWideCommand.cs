@@ -26,6 +26,8 @@ internal sealed class DatabaseWideCommand : ISubrequestSink, IDisposable
 
     public ReadOnlySpan<byte> Reply => _plan.Reply.Written;
 
+    public ReadOnlySpan<byte> LimitError => _plan.Reply.LimitErrorFrom(0);
+
     public void Take(Request part) => _outer.Send(part);
 
     public void OnReply(int part, ReadOnlySpan<byte> reply)

@@ -12,7 +12,7 @@ namespace Torc.Node.Clients.Transactions;
 /// queue run after the commit, so that no locks are held for them. A database-wide change such as FLUSHDB cannot be
 /// part of a transaction, so it splits the queue and runs between two transactions. If any of these steps fails, the
 /// rest of the queue does not run. The watched keys are checked by each transaction, until EXEC has made its first
-/// write.
+/// write. An error fails only its command, as in Redis, unless it is one of the <see cref="LimitErrors"/>.
 /// </summary>
 internal sealed class ExecPlan : CommandPlan, ITransactionBody
 {
@@ -70,6 +70,8 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
     IReadOnlyList<Request> ITransactionBody.QueuedCommands => _queued.Commands;
 
     int ITransactionBody.ReplyStart => _start;
+
+    string ITransactionBody.Description => _next == 0 ? "the transaction" : "this part of the transaction";
 
     public override void Start(PlanContext context)
     {
@@ -343,14 +345,15 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
 
     private TransactionOutcome RunFrom(int first)
     {
-        for (_position = first; _position < _end; _position++)
+        for (_position = first; _position < _end && !_executor.HasExceededLimit; _position++)
         {
             Request request = _queued.Commands[_position];
             request.Protocol = _context.Session.Protocol; // HELLO may have changed it
             _executor.RecordForMonitor(request);
+            int replyStart = _context.Reply.Length;
             if (TryWritePreparedReply(_position) || !MayRun(request, _context.Reply))
-                continue;
-            if (request.Spec.Has(CommandTraits.SkippedAfterError) && HasFailedCommand())
+                _executor.FailIfLimitError(request, _context.Reply, replyStart);
+            else if (request.Spec.Has(CommandTraits.SkippedAfterError) && HasFailedCommand())
                 _context.Reply.Error(NotRunError);
             else if (!TryRun(request) || _executor.NeedsSession)
                 return TransactionOutcome.Suspended;
@@ -375,10 +378,12 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
         }
         if (TransactionExecutor.IsDatabaseWide(request))
             return _executor.IsMissingRows || TryRunExternal();
+        int replyStart = _context.Reply.Length;
         if (request.Kind == CommandKind.Session && !_executor.IsRunningOnShard)
             RunOnSession(request, _context.Reply);
         else
             _executor.Run(request, _context.Reply);
+        _executor.FailIfLimitError(request, _context.Reply, replyStart);
         return true;
     }
 
@@ -400,7 +405,7 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
             if (request.Spec.IsWrite)
                 Unwatch(); // a flush cannot be undone, so a later run must not abort because of it
             if (_script is null)
-                _context.Reply.Write(_executor.MergeUncommitted(request, answer.Bytes));
+                _context.Reply.Write(_executor.TakeExternalReply(request, answer));
             else if (_script.Resume(answer, _context.Reply))
                 EndScript();
         }
@@ -441,8 +446,13 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
     private void RunAlone(Request request)
     {
         ReportToMonitors(request);
+        int replyStart = _context.Reply.Length;
         if (!MayRun(request, _context.Reply))
+        {
+            if (MultiQueue.IsDatabaseWideChange(request) && !_context.Reply.LimitErrorFrom(replyStart).IsEmpty)
+                SkipFrom(_next, NotRunError);
             return;
+        }
         if (request.Kind == CommandKind.Session)
             _context.Session.Keyspace = RunOnSession(request, _context.Reply);
         else
@@ -460,7 +470,7 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
             return;
         bool isError = ReplyReader.IsError(answer.Bytes);
         _hasSideEffects |= !isError;
-        if (isError && ErrorKinds.IsStoreFailure(ReplyReader.ErrorText(answer.Bytes)))
+        if (answer.LimitError is not [])
             SkipFrom(_next, NotRunError);
         else if (!isError && request.Spec.IsWrite)
             Unwatch();
@@ -486,7 +496,8 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
     {
         if (_context.Session.Login.Reauthorize(request, isAtExec: true) is not { } error)
             return request.Spec.Check is null || request.Spec.Check(request, reply);
-        reply.Error(error);
+        // If the user's rules allow the command, it was refused because a change feed now owns its key.
+        reply.Error(error, isLimit: _context.Session.Login.MayRun(request));
         return false;
     }
 

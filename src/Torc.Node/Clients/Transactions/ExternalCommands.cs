@@ -4,8 +4,11 @@ using Torc.Protocols.Resp;
 
 namespace Torc.Node.Clients.Transactions;
 
-/// <summary>The reply to an external command, and the number of requests that it took.</summary>
-internal readonly record struct ExternalReply(byte[] Bytes, int Requests);
+/// <summary>The result of an external command.</summary>
+/// <param name="Bytes">The reply.</param>
+/// <param name="Requests">The number of requests that the command took.</param>
+/// <param name="LimitError">The text of the error if it is one of the <see cref="LimitErrors"/>, or empty.</param>
+internal readonly record struct ExternalReply(byte[] Bytes, int Requests, byte[] LimitError);
 
 /// <summary>
 /// Runs the commands that a transaction's rows cannot answer, such as KEYS, FLUSHDB and PUBSUB, one at a time. A
@@ -105,7 +108,8 @@ internal sealed class ExternalCommands(PlanContext context)
     private void Record(ReadOnlySpan<byte> reply)
     {
         EndPart = context.IssuedCount;
-        _recorded.Add((_awaited!, new ExternalReply(reply.ToArray(), EndPart - _firstPart)));
+        byte[] limitError = _plan is null ? [] : _plan.LimitError.ToArray();
+        _recorded.Add((_awaited!, new ExternalReply(reply.ToArray(), EndPart - _firstPart, limitError)));
         _awaited = null;
         _plan?.Dispose();
         _plan = null;

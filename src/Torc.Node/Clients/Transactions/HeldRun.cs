@@ -227,14 +227,17 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
     }
 
     /// <summary>
-    /// Called when the body has run to its end. Fetches any rows or remote results that it lacked, or commits.
+    /// Called when the body has run to its end, or to a limit. Fetches any rows or remote results that it lacked, fails
+    /// or commits.
     /// </summary>
     public void OnBodyDone()
     {
-        if (!transaction.IsMissingRows)
+        if (!transaction.IsMissingRows && transaction.LimitError is null)
             ReportExpiries();
         if (transaction.IsMissingRows)
             HoldNext();
+        else if (transaction.LimitError is { } error)
+            FailIfValid(error);
         else if (!TryEvaluateRemotely())
             Commit();
     }
@@ -250,8 +253,6 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
         ValidateReads(isValid => ContinueOrRunAgain(isValid, () => body.OnValidated(transaction)));
         return false;
     }
-
-    public void DiscardIfValid() => ValidateReads(isValid => ContinueOrRunAgain(isValid, Discard));
 
     public void Discard()
     {
@@ -496,11 +497,6 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
         if (transaction.FeedOverflow != OutboxOverflow.None)
         {
             OnOutboxOverflow();
-            return;
-        }
-        if (_rows.Held.FirstOrDefault(static row => row.IsRemote && !row.Remote!.Refusal.IsEmpty) is { } refused)
-        {
-            FailIfValid(refused.Remote!.Refusal.ToArray());
             return;
         }
         foreach (TransactionRow row in _rows.Held)

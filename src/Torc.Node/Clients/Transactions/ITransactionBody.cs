@@ -56,6 +56,12 @@ internal interface ITransactionBody
     /// <summary>The offset in the client's reply at which the replies of this transaction's commands begin.</summary>
     int ReplyStart => 0;
 
+    /// <summary>
+    /// What an error that fails the transaction calls it, such as "the script". Null for a single command, whose error
+    /// needs no explanation.
+    /// </summary>
+    string? Description => null;
+
     /// <summary>Runs the body from the start.</summary>
     TransactionOutcome Run(Transaction transaction);
 

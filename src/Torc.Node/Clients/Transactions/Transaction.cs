@@ -158,6 +158,12 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     public bool IsMissingRows { get; set; }
 
     /// <summary>
+    /// The error that fails the transaction because this run has exceeded a limit (<see cref="LimitErrors"/>), or null.
+    /// Such a run is never committed.
+    /// </summary>
+    public byte[]? LimitError { get; private set; }
+
+    /// <summary>
     /// Whether any row is so large that its coordinator evaluates the commands. All runs must then see the same time,
     /// or a script might issue different commands in every run.
     /// </summary>
@@ -172,6 +178,17 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
             Workspace?.Find(context.Databases.StorageIdOf(keyspace), key) ?? Rows.FindOrAdd(keyspace, key);
         IsMissingRows |= !row.IsHeld;
         return row;
+    }
+
+    /// <summary>Records a command's limit error, unless the run has one already.</summary>
+    public void FailForLimit(CommandSpec command, ReadOnlySpan<byte> error)
+    {
+        // A flush cannot be undone, and one that has timed out may have taken effect.
+        bool mayHaveChanged = _flushes is { HasChanges: true } || ErrorKinds.CodeOf(error) == "TIMEOUT";
+        string note = mayHaveChanged || body.Description is null
+            ? ""
+            : $" (in '{command.Name}'; {body.Description} changed nothing)";
+        LimitError ??= [.. error, .. Encoding.ASCII.GetBytes(note)];
     }
 
     /// <summary>Declares a key before the transaction begins.</summary>
@@ -284,7 +301,8 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     }
 
     /// <summary>
-    /// Runs in a turn of a shard. Returns false if it has to wait for something, or needs its session.
+    /// Runs in a turn of a shard. Returns false if it has to wait for something, needs its session, or has exceeded a
+    /// limit. Only a run on held keys reports a limit, because it can first confirm the reads that led to it.
     /// </summary>
     public bool TryRunIn(Workspace workspace)
     {
@@ -295,7 +313,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
         workspace.IsReading = body.IsRead;
         TransactionOutcome outcome = body.Run(this);
         Workspace = null;
-        return outcome == TransactionOutcome.Done && FeedOverflow == OutboxOverflow.None;
+        return outcome == TransactionOutcome.Done && FeedOverflow == OutboxOverflow.None && LimitError is null;
     }
 
     private void EndOptimistic(OptimisticRun run)
@@ -441,12 +459,6 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     /// <summary>Ends the transaction without any change.</summary>
     public void Discard() => Held.Discard();
 
-    /// <summary>
-    /// Like <see cref="Discard"/>, but retries instead if the reads were inconsistent, because that may have caused the
-    /// error.
-    /// </summary>
-    public void DiscardOrRetry() => Held.DiscardIfValid();
-
     /// <summary>A hold was lost. Releases the others, and starts over.</summary>
     public void RunAgain() => Held.RunAgain();
 
@@ -486,9 +498,10 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
         body.OnFailed(this, error);
     }
 
-    /// <summary>Discards the messages and notifications of the latest run.</summary>
+    /// <summary>Discards the messages, notifications and limit error of the latest run.</summary>
     private void DiscardEvents()
     {
+        LimitError = null;
         _events?.Clear();
         _outboxes = null;
         if (_messages is null)

@@ -46,6 +46,25 @@ internal sealed class TransactionExecutor(Transaction transaction, KeyUsage? usa
     /// </summary>
     public bool WillBeRepeated => IsMissingRows || NeedsSession || transaction.Workspace is { IsDryRun: true };
 
+    /// <summary>Whether a command has exceeded a limit, so that the run cannot commit and should stop.</summary>
+    public bool HasExceededLimit => transaction.LimitError is not null;
+
+    /// <summary>
+    /// Fails the transaction if a command's reply, which begins at an offset, has one of the <see cref="LimitErrors"/>.
+    /// </summary>
+    public void FailIfLimitError(Request request, ByteWriter reply, int replyStart) =>
+        FailIfLimitError(request, reply.LimitErrorFrom(replyStart));
+
+    /// <summary>
+    /// Fails the transaction with a limit error, unless the error is empty. A run that will be repeated does not fail,
+    /// because the command may have exceeded the limit only for lack of its rows.
+    /// </summary>
+    public void FailIfLimitError(Request request, ReadOnlySpan<byte> error)
+    {
+        if (!error.IsEmpty && !WillBeRepeated)
+            transaction.FailForLimit((request.ClientCommand ?? request).Spec, error);
+    }
+
     /// <summary>
     /// Whether ACLs deny a script's command, but this run must not add the denial to the ACL log. That applies to a run
     /// that will be repeated, and to one on behalf of another node's client (a "guest" session). The latter is sent
@@ -110,13 +129,16 @@ internal sealed class TransactionExecutor(Transaction transaction, KeyUsage? usa
     }
 
     /// <summary>
-    /// Adjusts the reply of a command that ran outside the transaction, such as DBSIZE, for the transaction's
-    /// uncommitted writes.
+    /// Returns the reply of a command that ran outside the transaction, such as DBSIZE, adjusted for the transaction's
+    /// uncommitted writes. A limit error fails the transaction.
     /// </summary>
-    public ReadOnlySpan<byte> MergeUncommitted(Request request, ReadOnlySpan<byte> reply) =>
-        request.Spec.MergeUncommitted is { } reconcile && !ReplyReader.IsError(reply)
-            ? reconcile(transaction, request, reply)
-            : reply;
+    public ReadOnlySpan<byte> TakeExternalReply(Request request, ExternalReply reply)
+    {
+        FailIfLimitError(request, reply.LimitError);
+        return request.Spec.MergeUncommitted is { } reconcile && !ReplyReader.IsError(reply.Bytes)
+            ? reconcile(transaction, request, reply.Bytes)
+            : reply.Bytes;
+    }
 
     /// <summary>Removes expired data from a row, and reports the expiry to the key's change feeds.</summary>
     public void Expire(TransactionRow row)
@@ -149,6 +171,7 @@ internal sealed class TransactionExecutor(Transaction transaction, KeyUsage? usa
         // The run must be repeated if the row is too large to fetch and its node has yet to evaluate the command
         // (Remote), or if a page of the value was not in memory (Fault).
         transaction.IsMissingRows |= row.Remote is { IsIncomplete: true } || row.Fault is not null;
+        FailIfLimitError(request, reply, replyStart);
         while (!events.IsEmpty)
         {
             events = events.TakeFirst(out byte number);
@@ -206,6 +229,9 @@ internal sealed class TransactionExecutor(Transaction transaction, KeyUsage? usa
             plan.Plan.OnReply(plan, part.Part, steps.StepReply.Written); // Part is the subrequest's number
             Session.Return(part);
         }
+        // If the command is all there is to the transaction, a limit of the plan itself splits nothing.
+        if (!plan.IsOwnTransaction)
+            FailIfLimitError(request, plan.Reply, 0);
         PlanEvents.Publish(plan, transaction);
         reply.Write(plan.Reply.Written);
     }

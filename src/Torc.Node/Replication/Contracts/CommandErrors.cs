@@ -12,6 +12,9 @@ internal static class CommandErrors
 
     public const string MemoryFull = "OOM command not allowed when used memory > 'maxmemory'.";
 
+    /// <summary>Begins like <see cref="StringTooLong"/>, for a value that exceeds only Torc's limit.</summary>
+    public const string StringOverLimit = "ERR string exceeds maximum allowed size";
+
     public static ReadOnlySpan<byte> WrongType => "WRONGTYPE Operation against a key holding the wrong kind of value"u8;
 
     public static ReadOnlySpan<byte> Syntax => "ERR syntax error"u8;

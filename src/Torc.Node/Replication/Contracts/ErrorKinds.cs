@@ -12,7 +12,10 @@ internal enum ErrorKind
 
     ValueTooLarge,
 
-    /// <summary>The command needs too much memory on a collection that is read from disk page by page.</summary>
+    /// <summary>
+    /// The command needs too much memory on a collection that is read from disk page by page, or has exceeded another
+    /// limit at the coordinator of a large value.
+    /// </summary>
     CommandTooLarge,
 }
 
@@ -36,12 +39,22 @@ internal static class ErrorKinds
 
     public const string CommandTooLarge = "ERR this command needs more than the";
 
+    /// <summary>
+    /// Precedes one of the <see cref="LimitErrors"/> on its way from the coordinator of a large value to a transaction.
+    /// It begins like <see cref="CommandTooLarge"/>, which makes earlier releases fail the transaction too.
+    /// </summary>
+    public const string RemoteLimit = CommandTooLarge + " limits allow: ";
+
     /// <param name="error">The error's text, without the leading minus sign.</param>
     public static ErrorKind Of(ReadOnlySpan<byte> error) =>
         StartsWith(error, KeyLocked) ? ErrorKind.KeyLocked
         : StartsWith(error, ValueTooLarge) ? ErrorKind.ValueTooLarge
         : StartsWith(error, CommandTooLarge) ? ErrorKind.CommandTooLarge
         : ErrorKind.Other;
+
+    /// <summary>Removes the prefix <see cref="RemoteLimit"/> from an error's text, if it has it.</summary>
+    public static ReadOnlySpan<byte> WithoutRemoteLimit(ReadOnlySpan<byte> error) =>
+        StartsWith(error, RemoteLimit) ? error[RemoteLimit.Length..] : error;
 
     /// <summary>The first word of an error's text.</summary>
     public static string CodeOf(ReadOnlySpan<byte> error) =>

@@ -1,6 +1,5 @@
 using Torc.Core.Rows;
 using Torc.Core.Rows.Large;
-using Torc.Protocols.Resp;
 
 namespace Torc.Node.Replication.Contracts;
 
@@ -23,8 +22,9 @@ internal static class FullValueLimit
         // FlattenedBytesMax is the limit in effect for this row.
         if (row.Large is not LargeRow large || large.Length <= large.FlattenedBytesMax)
             return true;
-        reply.Error($"ERR this command needs the entire value, which has {BytesOf(row)} bytes, and the limit is "
-            + $"{large.FlattenedBytesMax}; read it in ranges or with a scan command");
+        reply.LimitError($"ERR this command needs the entire value, which has {BytesOf(row)} bytes, and the limit is "
+            + $"{large.FlattenedBytesMax}; read it in ranges or with a scan command, or rename, copy or move it "
+            + "outside MULTI and scripts");
         return false;
     }
 }

@@ -1,5 +1,4 @@
 using System.Collections;
-using Torc.Protocols.Resp;
 
 namespace Torc.Node.Replication.Contracts;
 
@@ -76,7 +75,7 @@ internal sealed class GlobPattern
         int longest = pattern.Length > SearchElementsMax ? new GlobPattern(pattern)._longestSearch : 0;
         if (longest <= SearchElementsMax)
             return true;
-        reply.Error($"ERR the pattern has {longest} characters between two stars, and the limit is "
+        reply.LimitError($"ERR the pattern has {longest} characters between two stars, and the limit is "
             + $"{SearchElementsMax}; use a shorter pattern and filter the results in the client");
         return false;
     }

@@ -77,7 +77,7 @@ public ref struct WriteContext
     internal readonly ChunkedRows? Chunks => _mode is WriteMode.OnlyReplica or WriteMode.FullRow ? _shard.Chunks : null;
 
     /// <summary>How long <see cref="UpdateRange"/> may make the string.</summary>
-    public readonly int StringBytesMax => Math.Min(
+    private readonly int StringBytesMax => Math.Min(
         LongestString,
         Chunks?.BytesMaxOf(Request.Key)
         ?? Math.Max(ValueBytesMax, IsLive && Row.Large is not null ? Row.ValueLength + (ValueBytesMax / 2) : 0));
@@ -281,6 +281,25 @@ public ref struct WriteContext
     {
         DependsOnOldValue = true;
         SetString(value, expiryMs);
+    }
+
+    /// <summary>
+    /// Checks that <see cref="UpdateRange"/> may grow the string to a length. Otherwise writes an error and returns
+    /// false.
+    /// </summary>
+    public readonly bool MayGrowString(long length)
+    {
+        if (length <= StringBytesMax)
+            return true;
+        if (length > LongestString)
+        {
+            Reply.Error(CommandErrors.StringTooLong);
+            return false;
+        }
+        string advice = _mode == WriteMode.Transaction ? "grow it in smaller steps, or raise" : "raise";
+        Reply.LimitError($"{CommandErrors.StringOverLimit}: this command can grow it to {StringBytesMax} bytes; "
+            + $"{advice} segment-bytes");
+        return false;
     }
 
     /// <summary>

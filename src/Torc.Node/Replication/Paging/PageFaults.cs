@@ -108,7 +108,7 @@ internal struct PageFaults
             reply.Truncate(_cache.Access.ReplyStart);
             if (fault.IsTemporary || (fault.Fault == PageFault.TooLarge && _cache.Access.EarlierReplyBytes is not null))
                 return fault;
-            reply.Error(fault.Fault == PageFault.Damaged ? DamagedError("this value") : TooLargeError(_cache));
+            reply.LimitError(fault.Fault == PageFault.Damaged ? DamagedError("this value") : TooLargeError(_cache));
             return null;
         }
 

@@ -13,7 +13,7 @@ internal sealed class PatternScanner(string source)
 
     public ReadOnlySpan<char> Rest => source.AsSpan(Position);
 
-    public static JsonRefusalException TooLarge() => new(
+    public static JsonRefusalException TooLarge() => JsonRefusalException.Limit(
         $"ERR the regular expression is over the limit of {TextPattern.StatesMax} states "
         + $"or {NestingMax} nested groups");
 

@@ -539,7 +539,7 @@ internal sealed class TransactionRow : ITurnRow
         if (write.Edit is not null && !shard.Chunks.MayGrow(Key, write.Edit))
         {
             reply.Truncate(replyStart);
-            reply.Error($"{ErrorKinds.ValueTooLarge}: the limit is {shard.Chunks.BytesMaxOf(Key)} bytes");
+            reply.LimitError($"{ErrorKinds.ValueTooLarge}: the limit is {shard.Chunks.BytesMaxOf(Key)} bytes");
             return default;
         }
         if (skipsOldValue)

@@ -26,7 +26,7 @@ internal sealed class RemoteCommands(int rowBytes, RowFeedCapture? capture = nul
 
     private readonly record struct Answer(byte[] Reply, KeyEventList Events, RowKind Kind, byte[]? Captured)
     {
-        public bool IsRefusal =>
+        public bool IsLimitError =>
             ReplyReader.IsError(Reply) && ErrorKinds.Of(ReplyReader.ErrorText(Reply)) == ErrorKind.CommandTooLarge;
     }
 
@@ -60,12 +60,6 @@ internal sealed class RemoteCommands(int rowBytes, RowFeedCapture? capture = nul
 
     public long ReplyBytes => _answers.Sum(static answer => (long)answer.Reply.Length);
 
-    /// <summary>The error that fails the transaction, if a command of this run needed too much memory.</summary>
-    public ReadOnlySpan<byte> Refusal =>
-        _answers.Take(_next).FirstOrDefault(static answer => answer.IsRefusal).Reply is { } reply
-            ? ReplyReader.ErrorText(reply)
-            : default;
-
     /// <summary>
     /// The key's type after this run's commands so far, or null if there were none or a reply is unknown.
     /// </summary>
@@ -96,7 +90,10 @@ internal sealed class RemoteCommands(int rowBytes, RowFeedCapture? capture = nul
             _commands.Add(command.Written.ToArray());
         }
         Answer answer = _answers.ElementAtOrDefault(_next++);
-        reply.Write(answer.Reply);
+        if (answer is { Reply: not null, IsLimitError: true })
+            reply.LimitError(ErrorKinds.WithoutRemoteLimit(ReplyReader.ErrorText(answer.Reply)));
+        else
+            reply.Write(answer.Reply);
         events = answer.Events;
         capture?.Pending.AddRange(CapturedChange.Decode(answer.Captured));
         return !IsIncomplete;

@@ -26,7 +26,8 @@ namespace Torc.Node.Replication.Transactions.Holds;
 /// reply means that the hold has been lost.
 /// A command that exceeds the memory for a paged value (one that is loaded from disk piece by piece) gets an error, and
 /// so do all later commands. The request as a whole does not fail, because a script may not issue that command again
-/// once it knows the earlier replies. If change feeds cover the key, one byte with their <see cref="FeedValues"/>
+/// once it knows the earlier replies. The other <see cref="LimitErrors"/> get the prefix
+/// <see cref="ErrorKinds.RemoteLimit"/>. If change feeds cover the key, one byte with their <see cref="FeedValues"/>
 /// precedes the commands, and the reply also has each command's <see cref="CapturedChange"/>s.
 /// </remarks>
 internal static class RemoteRunCommand
@@ -99,11 +100,15 @@ internal static class RemoteRunCommand
                 shard.Commands, shard.View.Map!, command))
                 events = row.Run(command, now, shard.ForExecution, answer, faults.AfterReplies(reply.Length));
             else
-                answer.Error("ERR the key's coordinator does not support this command; upgrade that node"u8);
-            if (row.Fault is { Fault: PageFault.TooLarge })
+                answer.LimitError("ERR the key's coordinator does not support this command; upgrade that node"u8);
+            string? limitError =
+                row.Fault is { Fault: PageFault.TooLarge } ? PageFaults.TooLargeError(shard.Paging.Cache)
+                : answer.LimitErrorFrom(0) is { IsEmpty: false } error ? ErrorKinds.RemoteLimit + error.Text()
+                : null;
+            if (limitError is not null)
             {
                 answer.Clear();
-                answer.Error(PageFaults.TooLargeError(shard.Paging.Cache));
+                answer.Error(limitError);
             }
             reply.Bulk(answer.Written);
             if (shard.View.Map!.Level < ClusterLevel.Redis8)

@@ -228,6 +228,22 @@ public sealed class PagedRowTests
     }
 
     [Fact]
+    public void An_unreadable_tree_node_fails_a_whole_script()
+    {
+        const string script = "redis.call('SET', 'state', 'done') "
+            + "for field = 0, 49 do redis.pcall('HGET', 'h', 'field' .. field) end";
+        LoopCluster cluster = ChunkedCluster.Of(1, residentBytes: 1, paging: new PagingOptions());
+        cluster.FillHash("h", 40);
+        cluster.Elapse(15_000);
+        cluster.Ask(0, "HLEN", "h").ShouldBe(":40000");
+        FailAllReads(cluster[0].Disks[0]);
+
+        cluster.Ask(0, "EVAL", script, "2", "state", "h").ShouldStartWith("-DAMAGED");
+
+        cluster.Ask(0, "EXISTS", "state").ShouldBe(":0");
+    }
+
+    [Fact]
     public void A_lost_tree_node_is_fetched_from_another_replica_before_any_command_needs_it()
     {
         LoopCluster cluster = ChunkedCluster.Of(3, paging: Paging);
