@@ -2,6 +2,7 @@ using System.Globalization;
 using Torc.Core.Maps;
 using Torc.Core.Replication;
 using Torc.Node;
+using Torc.Simulator.Batches;
 using Torc.Simulator.Capacity;
 using Torc.Simulator.Clients;
 using Torc.Simulator.Feeds;
@@ -21,6 +22,10 @@ public sealed record CommandLine
 
           --seed N            run one seed (default 1)
           --seeds A..B        run the seeds from A to B
+          --mix GROUP         take turns among the kinds of run in a group: all, keys, transactions, storage, topology
+                              or sites. Each line of the output starts with the options that replay it
+          --for-seconds S     start no more seeds after S seconds of real time, once each kind of run has had one
+          --every-route       fail if one of the write routes was never taken
           --jobs N            run N seeds in parallel (default: one for each processor)
           --minutes M         simulated minutes of faults per seed (default 1, or 0.1 with --feeds)
           --defect NAME       switch on a deliberate defect: the run must fail
@@ -36,6 +41,7 @@ public sealed record CommandLine
                               three sites in turn, and let no command fail in the others
           --shards N          give each node N shards
           --reshard           give a node a random number of shards at each restart
+          --upgrade           upgrade the nodes one by one from the last release's cluster level, in every run
           --level N           keep the cluster at level N
           --full-mesh-max N   open links on demand in clusters of more than N nodes, and close idle ones quickly
           --cache             give the nodes little memory, and fill them with keys that they evict
@@ -43,7 +49,8 @@ public sealed record CommandLine
           --paging            page collections in every run, instead of in seven out of ten
           --no-paging         page them in no run, which is several times faster
           --policies          add a linearizable database and one with siblings; 15 seeds cover all pairs of six fault types
-          --order-writes      check SET and DEL for linearizability too, along with GET, INCR, APPEND, SET NX and GETDEL
+          --order-writes      check SET and DEL for linearizability too, along with GET, INCR, APPEND, SET NX and GETDEL;
+                              a SET may take effect twice
           --day               instead: run the autoscaler for 24 hours of rising and falling load, with node kills
           --active-active     instead: sites write an active-active database for 10 s, under cuts and node faults
           --failover          instead: lose one of two data centers under load, fail over, and fail back
@@ -66,6 +73,14 @@ public sealed record CommandLine
     public ulong FirstSeed { get; init; } = 1;
 
     public ulong LastSeed { get; init; } = 1;
+
+    /// <summary>The group of <see cref="RunKinds"/> whose options replace those that describe a run.</summary>
+    public string? Mix { get; init; }
+
+    /// <summary>The real time after which no more seeds are started.</summary>
+    public double SecondsMax { get; init; } = double.PositiveInfinity;
+
+    public bool NeedsEveryRoute { get; init; }
 
     public int Jobs { get; init; } = Environment.ProcessorCount;
 
@@ -142,6 +157,9 @@ public sealed record CommandLine
 
     public bool Reshards { get; init; }
 
+    /// <summary>Every run is a rolling upgrade from the last release.</summary>
+    public bool Upgrade { get; init; }
+
     public byte? Level { get; init; }
 
     public int? FullMeshNodesMax { get; init; }
@@ -191,6 +209,8 @@ public sealed record CommandLine
                 IsUpgraded = false,
             };
         }
+        if (Upgrade)
+            settings = settings with { IsUpgraded = true, OldLevel = Upgrades.LastReleaseLevel, RestartsEachNode = true };
         return RunPlan.Of(seed, settings, micros) with { Defect = Defect };
     }
 
@@ -225,6 +245,8 @@ public sealed record CommandLine
     private CommandLine? With(string option) => option switch
     {
         "--verbose" => this with { Verbose = true },
+        "--every-route" => this with { NeedsEveryRoute = true },
+        "--upgrade" => this with { Upgrade = true },
         "--day" => this with { Day = true },
         "--failover" => this with { Failover = true },
         "--node-down" => this with { Capacity = Capacity with { HasNodeDown = true } },
@@ -257,6 +279,8 @@ public sealed record CommandLine
             "--seed" when isSeed => this with { FirstSeed = seed, LastSeed = seed },
             "--seeds" when range.Length == 2 && ulong.TryParse(range[0], out ulong first) && ulong.TryParse(range[1], out ulong last) && first <= last =>
                 this with { FirstSeed = first, LastSeed = last },
+            "--mix" when RunKinds.Of(value).Length > 0 => this with { Mix = value },
+            "--for-seconds" when isNumber && number >= 0 => this with { SecondsMax = number },
             "--jobs" when isSeed && seed is > 0 and <= 512 => this with { Jobs = (int)seed },
             "--nodes" when isSeed && seed is > 0 and <= 16 => this with { Nodes = (int)seed },
             "--sites" when SiteRuns.ParseLayout(value) is { } replicas => this with { SiteReplicas = replicas },

@@ -27,6 +27,7 @@ public static class OrderChecker
         {
             Operation[] all = [.. key.Concat(key.Where(static write => write.ExpiryMs != 0
                 && write.Outcome is not (OperationOutcome.Refused or OperationOutcome.NotApplied)).Select(ExpiryOf))
+                .Concat(key.Where(write => options.MayRepeatWrites && write.Kind == OperationKind.Write).Select(RepeatOf))
                 .OrderBy(static operation => operation.InvokedMicros).ThenBy(static operation => operation.Id)];
             bool isChecked = options.WithPlainWrites || !all.Any(static operation => operation.Kind is OperationKind.Write or OperationKind.Delete);
             if (isChecked && CheckKey(all, options) is { } violation)
@@ -43,6 +44,20 @@ public static class OrderChecker
             Kind = OperationKind.Delete,
             InvokedMicros = write.InvokedMicros,
             Outcome = OperationOutcome.Unknown
+        };
+
+    /// <summary>Returns a second attempt of a SET, which follows the first within the same period.</summary>
+    private static Operation RepeatOf(Operation write) =>
+        new()
+        {
+            Id = write.Id,
+            Observer = write.Observer,
+            Key = write.Key,
+            Kind = write.Kind,
+            Value = write.Value,
+            InvokedMicros = write.InvokedMicros,
+            CompletedMicros = write.CompletedMicros,
+            Outcome = write.Outcome,
         };
 
     private static Violation? CheckKey(Operation[] operations, OrderOptions options)

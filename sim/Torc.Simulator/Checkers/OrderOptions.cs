@@ -14,6 +14,11 @@ public sealed record OrderOptions
     public bool WithPlainWrites { get; init; }
 
     /// <summary>
+    /// Whether a SET may take effect twice before its reply, as it may in a database that is not linearizable.
+    /// </summary>
+    public bool MayRepeatWrites { get; init; }
+
+    /// <summary>
     /// Given a key's operations, returns the time up to which its replies are checked. After that time, an injected
     /// fault may have destroyed acknowledged writes.
     /// </summary>

@@ -257,7 +257,8 @@ internal sealed class SimulatedMachine
         ulong incarnation = ((ulong)_birth << 16) | (_context.Defect is Defect.ActorReused or Defect.TimestampReused ? (ushort)1 : _starts);
         NodeInfo self = Describe(Id, _context.Settings.DataCenters, _birth) with { Id = FindNodeId(), Weight = _context.Settings.Weight };
         var identity = new NodeIdentity(self, incarnation, PersistedMap, Disks.Count, _context.Defect == Defect.VoteForgotten ? null : SavedVote);
-        LevelMax = _context.Settings.IsUpgraded && !_hasStarted && Id < _context.Formation.FirstNodes.Count ? ClusterLevel.Oldest : _context.Settings.LevelMax;
+        bool isOld = _context.Settings.IsUpgraded && !_hasStarted && Id < _context.Formation.FirstNodes.Count;
+        LevelMax = isOld ? Math.Min(_context.Settings.OldLevel, _context.Settings.LevelMax) : _context.Settings.LevelMax;
         _hasStarted = true;
         Host = NodeHost.TryStart(this, _context, identity, _context.FormationOf(this));
         if (Host is not { } host)

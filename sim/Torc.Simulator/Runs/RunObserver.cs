@@ -4,6 +4,7 @@ using Torc.Core.Maps;
 using Torc.Node;
 using Torc.Node.Replication.HotKeys.Coalescing;
 using Torc.Node.Replication.Transactions.Homes;
+using Torc.Simulator.Batches;
 using Torc.Simulator.Checkers;
 using Torc.Simulator.Cluster;
 using Torc.Simulator.Time;
@@ -24,6 +25,7 @@ internal sealed class RunObserver(RunSettings settings, EventQueue queue, Histor
     private readonly List<(long AtMicros, int Partition)> _hintedWrites = [];
     private readonly Dictionary<Unsigned128, long> _stampedMicros = [];
     private readonly SortedSet<int> _damaged = [];
+    private readonly RouteCounts _routesBefore = new();
     private CoalescingCounts _coalescedBefore;
     private EnvelopeCounts _envelopesBefore;
 
@@ -54,6 +56,16 @@ internal sealed class RunObserver(RunSettings settings, EventQueue queue, Histor
     /// </summary>
     public EnvelopeCounts Envelopes => _nodes.Values.Aggregate(_envelopesBefore, AddEnvelopes);
 
+    /// <summary>Adds up the write routes of all nodes and their restarts.</summary>
+    public RouteCounts CountRoutes()
+    {
+        var routes = new RouteCounts();
+        routes.Add(_routesBefore);
+        foreach (TorcNode node in _nodes.Values)
+            routes.Add(node);
+        return routes;
+    }
+
     /// <summary>Returns a partition's replicas in the newest cluster map.</summary>
     public IReadOnlyList<int> ReplicasOf(int partition) => Placements.SetsOf(Placements.Newest!.Epoch, partition).Present;
 
@@ -61,7 +73,10 @@ internal sealed class RunObserver(RunSettings settings, EventQueue queue, Histor
     {
         _coalescedBefore += _nodes.GetValueOrDefault(node)?.HotKeys.Coalescing ?? default;
         if (_nodes.TryGetValue(node, out TorcNode? earlier))
+        {
             _envelopesBefore = AddEnvelopes(_envelopesBefore, earlier);
+            _routesBefore.Add(earlier);
+        }
         _nodes[node] = torc;
         _damaged.Remove(node);
         for (int partition = 0; partition < torc.PartitionCount; partition++)

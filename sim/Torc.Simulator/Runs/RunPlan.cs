@@ -62,10 +62,10 @@ public sealed record RunPlan
     {
         RunSettings settings = Provocation.Of(defect, RunSettings.Draw(new SeededRandom(seed), changes, transactions, mayHaveHotKeys: defect == Defect.None));
         if (defect == Defect.None)
-            settings = WithMixedShardsAndLedger(settings, new SeededRandom(seed));
+            settings = WithMixedShardsAndLedger(settings, new SeededRandom(seed)) with { RestartsEachNode = true };
         if (paging == true)
-            // Few rolling upgrades reach the cluster level that paging needs.
-            settings = settings with { IsUpgraded = false };
+            // The older releases do not page.
+            settings = settings with { OldLevel = Upgrades.LastReleaseLevel };
         if (paging ?? (defect == Defect.None && new SeededRandom(seed).Fork("paging").Chance(PagingWorkload.Share)))
             settings = PagingWorkload.Into(settings, new SeededRandom(seed).Fork("paging settings"));
         if (ordered is { } commands)
@@ -95,14 +95,17 @@ public sealed record RunPlan
     public static RunPlan Of(ulong seed, RunSettings settings, long durationMicros)
     {
         var random = new SeededRandom(seed);
+        IReadOnlyList<Fault> faults = settings.ChecksSiteOutages
+            ? [.. Sites.SiteOutages.Plan(settings, random.Fork("site outages"), durationMicros)]
+            : Fault.Plan(settings.Faults, random.Fork("fault plan"), MachinesOf(settings), durationMicros);
         return new RunPlan
         {
             Seed = seed,
             DurationMicros = durationMicros,
             Settings = settings,
-            Faults = settings.ChecksSiteOutages
-                ? [.. Sites.SiteOutages.Plan(settings, random.Fork("site outages"), durationMicros)]
-                : [.. Fault.Plan(settings.Faults, random.Fork("fault plan"), MachinesOf(settings), durationMicros)],
+            Faults = settings is { IsUpgraded: true, RestartsEachNode: true }
+                ? [.. Upgrades.WithRestarts(faults, settings.Nodes, random.Fork("restarts"), durationMicros)]
+                : [.. faults],
             Changes = [.. PlannedChange.Plan(settings.Changes, random.Fork("change plan"), durationMicros)],
             Clients = [.. Enumerable.Range(0, settings.Workload.Clients), .. Enumerable.Range(FirstOrderedClient, settings.OrderedClients),
                 .. Enumerable.Range(FirstTransactionClient, settings.TransactionClientCount), .. Enumerable.Range(FirstWaitingClient, settings.WaitingClients),

@@ -1,5 +1,6 @@
 using Torc.Node.Replication.HotKeys.Coalescing;
 using Torc.Node.Replication.Transactions.Homes;
+using Torc.Simulator.Batches;
 using Torc.Simulator.Checkers;
 using Torc.Simulator.Faults;
 using Torc.Simulator.Feeds;
@@ -52,6 +53,11 @@ public sealed record RunResult(
 
     /// <summary>The calls on the job queue that succeeded.</summary>
     public int QueueMoves { get; init; }
+
+    public RouteCounts Routes { get; init; } = new();
+
+    /// <summary>Whether a rolling upgrade raised the cluster level to the newest while the clients ran.</summary>
+    public bool HasFinishedUpgrade { get; init; }
 
     public PagingCoverage Paging { get; init; } = new();
 

@@ -101,11 +101,12 @@ public sealed record RunSettings
 
     /// <summary>
     /// The number of clients of <see cref="OrderedWorkload"/>. It is 0 where Torc does not guarantee linearizability:
-    /// with local consistency levels in several data centers, and during a rolling upgrade.
+    /// with local consistency levels in several data centers, and during an upgrade from an older release.
     /// </summary>
     public int OrderedClients => Ordered == OrderedCommands.None || !IsLinearizable ? 0 : OrderedWorkload.Clients;
 
-    private bool IsLinearizable => !IsUpgraded && (HasPolicies || DataCenters == 1 || (!Levels.IsLocal(ReadLevel) && !Levels.IsLocal(WriteLevel)));
+    private bool IsLinearizable => !StartsBelowLastRelease
+        && (HasPolicies || DataCenters == 1 || (!Levels.IsLocal(ReadLevel) && !Levels.IsLocal(WriteLevel)));
 
     /// <summary>The workload that sends transactions.</summary>
     public TransactionWorkload Transactions { get; init; } = TransactionWorkload.None;
@@ -135,7 +136,7 @@ public sealed record RunSettings
     /// <summary>The workload that increments counters in several data centers at LOCAL_QUORUM.</summary>
     public CountWorkload Counts { get; init; } = CountWorkload.None;
 
-    public int CountingClients => DataCenters > 1 && !IsUpgraded ? Counts.Clients : 0;
+    public int CountingClients => DataCenters > 1 && !StartsBelowLastRelease ? Counts.Clients : 0;
 
     /// <summary>The workload whose keys are evicted (see <see cref="CacheWorkload.Into"/>).</summary>
     public CacheWorkload Cache { get; init; } = CacheWorkload.None;
@@ -146,7 +147,8 @@ public sealed record RunSettings
     /// <summary>The workload on paged collections (see <see cref="PagingWorkload.Into"/>).</summary>
     public PagingWorkload Paging { get; init; } = PagingWorkload.None;
 
-    public int CollectionClients => !IsUpgraded && LevelMax >= ClusterLevel.AtomicCommits ? Paging.Clients : 0;
+    public int CollectionClients =>
+        !StartsBelowLastRelease && LevelMax >= ClusterLevel.AtomicCommits ? Paging.Clients : 0;
 
     /// <summary>The change feed workload. It is null except in <see cref="FeedRuns"/>.</summary>
     public FeedWorkload? Feeds { get; init; }
@@ -180,10 +182,22 @@ public sealed record RunSettings
     public long DriftPartsPerMillionMax { get; init; } = 100;
 
     /// <summary>
-    /// Whether the run includes a rolling upgrade. The initial nodes support only the oldest cluster level (feature
-    /// version) until their first restart.
+    /// Whether the run includes a rolling upgrade. The initial nodes support only <see cref="OldLevel"/> until their
+    /// first restart.
     /// </summary>
     public bool IsUpgraded { get; init; }
+
+    /// <summary>The cluster level (feature version) at which a rolling upgrade starts.</summary>
+    public byte OldLevel { get; init; } = Upgrades.LastReleaseLevel;
+
+    /// <summary>Whether a rolling upgrade restarts every initial node, instead of leaving that to the faults.</summary>
+    public bool RestartsEachNode { get; init; }
+
+    /// <summary>
+    /// Whether the run starts at the level of a release before the last. Those levels lack commands or guarantees that
+    /// most workloads need, so only the single-key clients, caches and indexes run.
+    /// </summary>
+    public bool StartsBelowLastRelease => IsUpgraded && OldLevel < Upgrades.LastReleaseLevel;
 
     /// <summary>The newest cluster level that the nodes support.</summary>
     public byte LevelMax { get; init; } = ClusterLevel.Newest;
@@ -214,6 +228,7 @@ public sealed record RunSettings
 
     private const double ChangesShare = 0.33;
     private const double TransactionsShare = 0.4;
+    private const double UpgradeShare = 0.3;
     private const double WaitsShare = 0.4;
     private const double CountsShare = 0.6;
     private const double PerDataCenterFactorShare = 0.5;
@@ -241,10 +256,8 @@ public sealed record RunSettings
         bool hasChanges = operators.Chance(ChangesShare) || changes;
         int replicas = Math.Min(nodes, random.Chance(0.8) ? 3 : 1 + random.Below(5));
         nodes += spare.Chance(0.35) ? 1 + spare.Below(2) : 0;
-        bool isUpgraded = root.Fork("upgrade").Chance(0.3);
         SeededRandom replicaRandom = root.Fork("copies");
-        // The oldest cluster level does not support a replication factor per data center.
-        bool isPerDataCenter = dataCenters > 1 && !isUpgraded && replicaRandom.Chance(PerDataCenterFactorShare);
+        bool isPerDataCenter = dataCenters > 1 && replicaRandom.Chance(PerDataCenterFactorShare);
         StorageOptions storage = DrawStorage(random.Fork("storage"));
         var settings = new RunSettings
         {
@@ -274,7 +287,8 @@ public sealed record RunSettings
             InitialSkewMsMax = random.Chance(0.3) ? 0 : random.Between(1, 1_500),
             DriftPartsPerMillionMax = random.Between(0, 500),
             HasClusterSecret = random.Chance(0.5),
-            IsUpgraded = isUpgraded,
+            IsUpgraded = root.Fork("upgrade").Chance(UpgradeShare),
+            OldLevel = Upgrades.DrawLevel(root.Fork("old level")),
         };
         settings = WithStallsAboveJitter(settings);
         return mayHaveHotKeys ? HotKeyDraws.Into(settings, root.Fork("hot keys")) : settings;

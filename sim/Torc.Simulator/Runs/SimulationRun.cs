@@ -83,6 +83,7 @@ public sealed class SimulationRun
     private readonly NodeChecker _nodes;
     private readonly List<Violation> _violations = [];
     private bool _hasCheckedOrphans;
+    private bool _hasFinishedUpgrade;
 
     private SimulationRun(RunPlan plan)
     {
@@ -196,6 +197,8 @@ public sealed class SimulationRun
         _operator.Schedule(_plan.Changes);
         while (_queue.NowMicros < _plan.DurationMicros)
             Step();
+        _hasFinishedUpgrade = _plan.Settings.IsUpgraded && _plan.Settings.OldLevel < _plan.Settings.LevelMax
+            && _observer.Placements.Newest?.Level == _plan.Settings.LevelMax;
         foreach (SimulatedClient client in _clients)
             client.Stop();
         _transactions.Stop();
@@ -411,8 +414,12 @@ public sealed class SimulationRun
             StaleReadChecker.Check(_history),
             AppendChecker.Check(_history),
             ExpiryChecker.Check(_history),
-            OrderChecker.Check(
-                _ordered.Operations, new OrderOptions { WithPlainWrites = _plan.Settings.Ordered == OrderedCommands.All, CheckUntilMicros = IntactUntil }),
+            OrderChecker.Check(_ordered.Operations, new OrderOptions
+            {
+                WithPlainWrites = _plan.Settings.Ordered == OrderedCommands.All,
+                MayRepeatWrites = !_plan.Settings.HasPolicies,
+                CheckUntilMicros = IntactUntil,
+            }),
             _transactions.Check(_transactionChecker),
             _siteClients.Violations,
             _ledger.Check(mayHaveLost: LedgerCalls.Accounts.Any(key => IntactUntil(key, 0) < long.MaxValue - 1)),
@@ -544,6 +551,8 @@ public sealed class SimulationRun
         SiteCalls = _siteClients.Succeeded,
         PipelineReads = _pipelines.Reads,
         QueueMoves = _jobs.Moves,
+        Routes = _observer.CountRoutes(),
+        HasFinishedUpgrade = _hasFinishedUpgrade,
         Paging = CountPaging(),
         Feeds = _feeds?.Coverage,
         Envelopes = _observer.Envelopes,

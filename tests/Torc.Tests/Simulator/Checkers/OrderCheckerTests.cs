@@ -36,6 +36,22 @@ public class OrderCheckerTests
     }
 
     [Fact]
+    public void A_SET_may_take_effect_twice_only_if_allowed_and_only_before_its_reply()
+    {
+        var repeating = new OrderOptions { WithPlainWrites = true, MayRepeatWrites = true };
+        _history.Set(0, 10, "a");
+        _history.Get(1, 2, "a");
+        _history.Set(3, 4, "b");
+        _history.Get(5, 6, "b");
+        _history.Get(7, 8, "a");
+        _history.Violations(repeating).ShouldBeEmpty();
+        _history.Violations(repeating with { MayRepeatWrites = false }).ShouldNotBeEmpty();
+
+        _history.Get(11, 12, "b");
+        _history.Violations(repeating).ShouldNotBeEmpty();
+    }
+
+    [Fact]
     public void Two_increments_must_not_return_the_same_number()
     {
         _history.Increment(0, 10, 1);

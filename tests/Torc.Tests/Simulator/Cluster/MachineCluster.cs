@@ -28,7 +28,13 @@ internal sealed class MachineCluster : INodeObserver
     public MachineCluster(ulong seed, bool isUpgraded = false, int machines = FirstNodes + 1)
     {
         var random = new SeededRandom(seed);
-        var settings = new RunSettings { Nodes = FirstNodes, HasClusterSecret = seed % 2 == 0, IsUpgraded = isUpgraded };
+        var settings = new RunSettings
+        {
+            Nodes = FirstNodes,
+            HasClusterSecret = seed % 2 == 0,
+            IsUpgraded = isUpgraded,
+            OldLevel = ClusterLevel.Oldest,
+        };
         _network = new SimulatedNetwork(_queue, random.Fork("network"), settings.Network);
         var formation = new FormationSettings(
             [.. Enumerable.Range(0, FirstNodes).Select(SimulatedMachine.AddressOf)],
