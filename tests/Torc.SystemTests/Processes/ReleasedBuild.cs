@@ -18,6 +18,8 @@ internal sealed record ReleasedBuild(string Commit, int Level, bool HasClusterPo
 
     internal static readonly ReleasedBuild Third = new("55fdf1ba", Level: 7, HasClusterPort: true);
 
+    internal static readonly ReleasedBuild Fourth = new("ffcb858f", Level: 9, HasClusterPort: true);
+
     /// <summary>
     /// The options for <c>dotnet build</c>. A later SDK may have new warnings, which must not fail the build of old
     /// code. Ahead-of-time compilation is off, because it takes longer than the startup time that it saves in one test.

@@ -5,18 +5,16 @@ using Torc.SystemTests.Processes;
 namespace Torc.SystemTests.Upgrades;
 
 /// <summary>
-/// An archive of <c>../shared/fixtures</c>, unpacked: data directories that a released version wrote, and the replies
-/// that it gave. The archives are too large for the repository, so tests are skipped where that folder is missing.
+/// An archive of <c>tests/fixtures</c>, unpacked: data directories that a released version wrote, and the replies that
+/// it gave.
 /// </summary>
 internal sealed class Fixture : IDisposable
 {
-    private static readonly string Folder = Checkout.Sub("../shared/fixtures");
-    private readonly TemporaryDirectory _root;
+    private static readonly string Folder = Checkout.Sub("tests/fixtures");
+    private readonly TemporaryDirectory _root = new();
 
     internal Fixture(string name)
     {
-        Assert.SkipUnless(Directory.Exists(Folder), "SKIPPED, NOT TESTED: there is no folder ../shared/fixtures");
-        _root = new TemporaryDirectory();
         Tool.Run("tar", "--extract", "--file", Path.Combine(Folder, $"{name}.tar.xz"), "--directory", _root.Path)
             .ShouldSucceed();
         Expected = JsonElement.Parse(File.ReadAllText(Sub("expected.json")));

@@ -13,7 +13,7 @@ namespace Torc.SystemTests.Upgrades;
 public sealed class FixtureTests
 {
     private const string Strings = "data-c23edd0";
-    private const string Second = "types-5bbd9a3a", Third = "types-55fdf1ba";
+    private const string Second = "types-5bbd9a3a", Third = "types-55fdf1ba", Fourth = "types-ffcb858f";
 
     [SystemTheory]
     [InlineData("clean")]
@@ -31,6 +31,7 @@ public sealed class FixtureTests
     [InlineData(Second, "killed")]
     [InlineData(Third, "clean")]
     [InlineData(Third, "killed")]
+    [InlineData(Fourth, "killed")]
     public void The_number_of_shards_can_change_during_the_upgrade(string name, string folder)
     {
         using var fixture = new Fixture(name);
@@ -65,6 +66,8 @@ public sealed class FixtureTests
     [InlineData(Second, "killed")]
     [InlineData(Third, "clean")]
     [InlineData(Third, "killed")]
+    [InlineData(Fourth, "clean")]
+    [InlineData(Fourth, "killed")]
     public void Every_type_gives_the_recorded_replies(string name, string folder)
     {
         using var fixture = new Fixture(name);
@@ -77,6 +80,7 @@ public sealed class FixtureTests
     [InlineData(Second, null)]
     [InlineData(Third, null)]
     [InlineData(Third, 5)]
+    [InlineData(Fourth, null)]
     public void An_encrypted_directory_opens_with_its_key(string name, int? shards)
     {
         using var fixture = new Fixture(name);
@@ -90,10 +94,24 @@ public sealed class FixtureTests
         client.Text("INFO", "everything")!.ShouldContain("torc_encryption_clear_bytes:0\r");
     }
 
+    [SystemTheory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public void Paged_collections_and_a_feed_give_the_recorded_replies(int shards)
+    {
+        using var fixture = new Fixture(Fourth);
+        string[] options = [$"--shards={shards}", "--segment-bytes=16mb"];
+        using var node = new TorcNode(0, FreePorts.Take(TorcCluster.PortsPerNode), fixture.Sub("paged"), options);
+        node.Restart();
+        RecordedReplies.Check(node, fixture.Expected.GetProperty("paged").EnumerateArray());
+        node.Get("/metrics").ShouldMatch(@"\ntorc_paged_bytes [1-9]");
+    }
+
     /// <summary>The backup was taken of the cluster in the folder <c>clean</c>.</summary>
     [SystemTheory]
     [InlineData(Second)]
     [InlineData(Third)]
+    [InlineData(Fourth)]
     public void A_backup_is_restored(string name)
     {
         using var fixture = new Fixture(name);

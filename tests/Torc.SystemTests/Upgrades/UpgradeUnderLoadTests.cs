@@ -43,10 +43,17 @@ public sealed class UpgradeUnderLoadTests(ITestOutputHelper output)
 
     /// <summary>This is the first release whose transactions are atomic across partitions.</summary>
     [SystemFact]
-    public void From_the_third_release_transactions_across_partitions_and_shards_also_stay_atomic()
+    public void From_the_third_release_transactions_across_partitions_and_shards_also_stay_atomic() =>
+        UpgradeWithTransactions(ReleasedBuild.Third);
+
+    [SystemFact]
+    public void From_the_last_release_no_write_is_lost_repeated_or_refused_and_transactions_stay_atomic() =>
+        UpgradeWithTransactions(ReleasedBuild.Fourth);
+
+    private void UpgradeWithTransactions(ReleasedBuild release)
     {
         int seed = Environment.TickCount;
-        using TorcCluster cluster = Start(ReleasedBuild.Third, "--shards=3");
+        using TorcCluster cluster = Start(release, "--shards=3");
         var transactions = new Workload(cluster, victim: null, $"{seed}", new Random(seed));
         Upgrade(cluster, transactions);
         transactions.Verify().ShouldBeEmpty($"seed {seed}");
