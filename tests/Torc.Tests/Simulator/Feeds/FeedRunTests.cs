@@ -76,7 +76,6 @@ public sealed class FeedRunTests
     [MemberData(nameof(Defects))]
     public void A_deliberate_defect_fails_a_run_that_passes_without_it(Defect defect)
     {
-        Assert.SkipUnless(Environment.GetEnvironmentVariable("TORC_NIGHTLY") == "1", "runs in .ci/nightly feed-seeds");
         string finding = Findings[defect];
 
         RunPlan? caught = Enumerable.Range(1, SeedsMax).Select(seed => PlanOf(seed, defect))
@@ -89,7 +88,6 @@ public sealed class FeedRunTests
     [Trait("Category", "Nightly")]
     public void The_full_feed_of_a_long_run_can_outgrow_the_size_limit_of_an_unpaged_stream()
     {
-        Assert.SkipUnless(Environment.GetEnvironmentVariable("TORC_NIGHTLY") == "1", "runs in .ci/nightly feed-seeds");
         RunSettings settings = FeedRuns.Draw(202612310002) with
         {
             Nodes = 1,

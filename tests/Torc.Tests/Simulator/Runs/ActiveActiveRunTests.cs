@@ -30,8 +30,6 @@ public sealed class ActiveActiveRunTests
     [InlineData(Defect.RootsAlwaysMatch, ActiveActiveRun.ConvergenceInvariant)]
     public void A_deliberate_defect_is_caught(Defect defect, int invariant)
     {
-        Assert.SkipUnless(Environment.GetEnvironmentVariable("TORC_NIGHTLY") == "1", "runs in .ci/nightly");
-
         Enumerable.Range(3, SeedsMax).SelectMany(seed => ActiveActiveRun.Run((ulong)seed, defect).Violations)
             .Any(violation => violation.Invariant == invariant).ShouldBeTrue();
     }

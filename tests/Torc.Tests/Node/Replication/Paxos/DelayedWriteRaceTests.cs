@@ -20,7 +20,6 @@ public sealed class DelayedWriteRaceTests(ITestOutputHelper output)
     private static readonly ulong Seeds = Environment.GetEnvironmentVariable("TORC_NIGHTLY") == "1" ? 400UL : 40UL;
 
     [Theory]
-    [Trait("Category", "Nightly")]
     [InlineData(true, 1)]
     [InlineData(false, 1)]
     [InlineData(true, Nodes)]
@@ -40,7 +39,6 @@ public sealed class DelayedWriteRaceTests(ITestOutputHelper output)
 
     /// <summary>A command whose link breaks is retried at once, while its first coordinator may still run it.</summary>
     [Theory]
-    [Trait("Category", "Nightly")]
     [InlineData(true)]
     [InlineData(false)]
     public void Every_history_with_broken_links_is_linearizable(bool usesOneRound) =>

@@ -8,7 +8,6 @@ namespace Torc.Tests.Node.Replication.Paxos;
 /// No other SET competes, so the SET must be acknowledged, and the replies must agree with the final value.
 /// <c>TORC_NIGHTLY=1</c> runs more seeds.
 /// </summary>
-[Trait("Category", "Nightly")]
 public sealed class WriteRaceCrashTests
 {
     private const int Victim = 2, RacesPerSeed = 200, StepsMax = 100_000;
