@@ -33,8 +33,7 @@ internal static class Provocation
         Defect.ReadBeforeSync => SingleNode(StrictQuorums(drawn, FaultKind.PowerLoss)),
         Defect.WipeUnnoticed or Defect.RootsAlwaysMatch => StrictQuorums(drawn, FaultKind.Wipe),
         Defect.UnsyncedReplicaCounts => ShortTimeouts(StrictQuorums(drawn, FaultKind.Wipe)),
-        Defect.SupersededWriteCounts =>
-            StrictQuorums(drawn, FaultKind.Pause, FaultKind.CutOneWay, FaultKind.BreakConnections),
+        Defect.SupersededWriteCounts => StaleCoordinators(drawn),
         Defect.WeakReads or Defect.DigestAlwaysMatches => StrictQuorums(drawn, FaultKind.CutBothWays, FaultKind.Isolate, FaultKind.Pause),
         Defect.HintCountsInStrictQuorum => Hints(drawn, FaultKind.Isolate, FaultKind.Kill),
         // With two replicas, of which one is down, a write is stored only on its coordinator and as a hint.
@@ -352,6 +351,26 @@ internal static class Provocation
             Faults = strict.Faults with { IntervalMeanMicros = SecondMicros / 2, DurationMicrosMax = SecondMicros },
             DiskMicrosMin = 500,
             DiskMicrosMean = 2_000,
+        };
+    }
+
+    /// <summary>
+    /// Coordinators miss each other's plain writes, so the one with the slower clock assigns versions that are too old.
+    /// </summary>
+    private static RunSettings StaleCoordinators(RunSettings drawn)
+    {
+        RunSettings repairs = ReadRepairs(drawn);
+        return repairs with
+        {
+            WriteLevel = ConsistencyLevel.Quorum,
+            Ordered = OrderedCommands.None,
+            Faults = new FaultOptions
+            {
+                Kinds = [FaultKind.CutBothWays, FaultKind.SlowLink],
+                IntervalMeanMicros = SecondMicros,
+                DurationMicrosMax = 2 * SecondMicros,
+            },
+            Workload = repairs.Workload with { Families = "p", FlushingShare = 0 },
         };
     }
 

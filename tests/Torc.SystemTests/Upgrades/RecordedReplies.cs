@@ -42,6 +42,7 @@ internal static class RecordedReplies
 
     private static string JsonOf(string command, RespValue reply) => command switch
     {
+        _ when reply.IsError => JsonOf(reply),
         "HGETALL" => ArrayOf(reply.Items.Chunk(2).OrderBy(static pair => pair[0].Text, StringComparer.Ordinal)
             .Select(static pair => ArrayOf(pair.Select(JsonOf)))),
         "SMEMBERS" => ArrayOf(reply.Items.OrderBy(static member => member.Text, StringComparer.Ordinal).Select(JsonOf)),

@@ -27,7 +27,7 @@ public class DefectTests
         [Defect.LyingDisk] = ([1], 1),
         [Defect.WipeUnnoticed] = ([1], 26),
         [Defect.UnsyncedReplicaCounts] = ([3], 1),
-        [Defect.SupersededWriteCounts] = ([1], 14),
+        [Defect.SupersededWriteCounts] = ([1], 1),
         [Defect.StoppedWallClock] = ([6], 1),
         [Defect.HintCountsInStrictQuorum] = ([3], 1),
         [Defect.HintDroppedBeforeAck] = ([1], 1),
