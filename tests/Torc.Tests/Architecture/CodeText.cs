@@ -62,9 +62,9 @@ internal sealed class CodeText
         while (start + quotes < _source.Length && _source[start + quotes] == '"')
             quotes++;
         Skip(start);
-        if (quotes >= 3)
+        if (quotes >= 3 && !isVerbatim)
             SkipRaw(quotes);
-        else if (quotes == 2)
+        else if (quotes == 2 && !isVerbatim)
             Skip(_at + 2);
         else
             SkipQuoted(dollars > 0, isVerbatim);
