@@ -294,9 +294,15 @@ public sealed record NodeOptions
     public int LinkIdleMs { get; init; } = 60_000;
 
     /// <summary>
-    /// A node whose clock differs from its peers' median by more than this does not assign timestamps to client writes.
+    /// A node whose clock differs from a majority's by more than this does not assign timestamps to client writes.
     /// </summary>
     public int ClockSkewMsMax { get; init; } = 5_000;
+
+    /// <summary>
+    /// A node uses its own clock while that is at most this far from the agreed time. Tests raise it, because the
+    /// protocols must also be right if the nodes' times differ.
+    /// </summary>
+    public int ClockUncorrectedMsMax { get; init; } = AgreedClock.NoiseMs;
 
     /// <summary>
     /// The time after the start of an update by which all its attempts have ended on every node, allowing for the

@@ -19,6 +19,7 @@ public static class RunKinds
         new("keys", "--order-writes --no-paging --minutes 0.5"),
         new("keys", "--order-writes --nodes 3 --no-paging --minutes 0.5"),
         new("keys", "--policies --no-paging --minutes 1.5"),
+        new("keys", "--clocks --minutes 1"),
         new("keys", "--upgrade --transactions --no-paging --minutes 0.5"),
         new("keys", "--upgrade --minutes 0.25"),
         new("transactions", "--transactions --nodes 1 --shards 1 --no-paging --minutes 0.25"),

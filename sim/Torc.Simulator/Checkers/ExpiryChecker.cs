@@ -2,7 +2,8 @@ namespace Torc.Simulator.Checkers;
 
 /// <summary>
 /// Checks invariant 6: no read returns a key once all of its possible expiry times have passed by more than the maximum
-/// clock error. <see cref="StaleReadChecker"/> checks that no key expires early.
+/// clock error, or than the <see cref="TimeDoubts"/> allow. <see cref="StaleReadChecker"/> checks that no key expires
+/// early.
 /// </summary>
 public static class ExpiryChecker
 {
@@ -43,7 +44,10 @@ public static class ExpiryChecker
         return true;
 
         bool MayKeepAlive(Operation setter) =>
-            (setter.ExpiryMs == 0 || setter.ExpiryMs + history.ClockErrorMsMax >= wallMs)
+            (setter.ExpiryMs == 0 || setter.ExpiryMs >= wallMs || setter.ExpiryMs + LatenessMsMax() >= wallMs)
             && key.FindSuperseding(setter, observed.Read, mutation => mutation.Kind == OperationKind.Expire) is null;
+
+        long LatenessMsMax() => history.TimeDoubts.LatenessMsMax(
+            observed.Read, needsPeer: history.ReplicasRead(observed.Read) > 1, history.ClockErrorMsMax);
     }
 }

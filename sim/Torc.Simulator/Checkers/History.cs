@@ -30,6 +30,8 @@ public sealed class History(int replicationFactor, long epochWallMs)
     /// </summary>
     public long ClockErrorMsMax { get; set; }
 
+    public TimeDoubts TimeDoubts { get; } = new();
+
     public DataLossLog Losses { get; } = new();
 
     public long NextId => _operations.Count + _flushes.Count + 1;

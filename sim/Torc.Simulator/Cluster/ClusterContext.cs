@@ -3,6 +3,7 @@ using Torc.Core.Consensus;
 using Torc.Core.Maps;
 using Torc.Core.Membership;
 using Torc.Node;
+using Torc.Node.Cluster.Control;
 using Torc.Node.Cluster.Links;
 using Torc.Node.Replication.Contracts;
 using Torc.Simulator.Loads;
@@ -32,6 +33,11 @@ internal interface INodeObserver
     /// The epoch at which the partition last changed, according to the replica's cluster map.
     /// </param>
     void OnWriteArrived(ushort node, Unsigned128 version, ulong epoch);
+
+    /// <summary>Called when a process has a new view of the cluster, with a reading of its machine's clocks.</summary>
+    void OnView(int node, ClusterView view, Instant now)
+    {
+    }
 
     /// <summary>Called when a voter has persisted its vote on a cluster map.</summary>
     void OnVoteDurable(int node, AcceptorState vote);

@@ -104,7 +104,7 @@ internal sealed class NodeHost
     public ulong SettingsDigest => Node.Control.SettingsDigest;
 
     public Instant Now => _context.Defect == Defect.StoppedWallClock
-        ? _machine.Clock.Now with { WallMs = ClusterContext.EpochWallMs }
+        ? new Instant(_machine.Clock.Now.MonotonicMicros, ClusterContext.EpochWallMs)
         : _machine.Clock.Now;
 
     /// <summary>
@@ -433,6 +433,7 @@ internal sealed class NodeHost
         ClusterView view = Node.View;
         if (view == before)
             return;
+        _context.Observer.OnView(Id, view, Now);
         foreach (ShardHost shard in _shards)
         {
             shard.Turn(target => target.OnViewChanged(view));

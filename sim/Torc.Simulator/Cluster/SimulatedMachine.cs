@@ -59,6 +59,16 @@ internal sealed class SimulatedMachine
     /// </summary>
     public long KnownClockErrorMs { get; private set; }
 
+    /// <summary>Gives a clock that is deliberately wrong another error, if the run asks for that.</summary>
+    public void RedrawWrongClock()
+    {
+        if (KnownClockErrorMs == 0 || !_context.Settings.RedrawsWrongClocks)
+            return;
+        long errorMs = Leases.ClockRuns.DrawErrorMs(Random);
+        Clock.Jump(errorMs - KnownClockErrorMs);
+        KnownClockErrorMs = errorMs;
+    }
+
     /// <summary>Resets the wall clock to the correct time.</summary>
     public void CorrectClock()
     {
@@ -138,6 +148,7 @@ internal sealed class SimulatedMachine
     {
         if (Host is not null || !IsInstalled || IsRetired)
             return;
+        RedrawWrongClock();
         int starts = _starts;
         _context.Queue.After(Random.Between(BootMicrosMin, BootMicrosMax), ClusterContext.Label(Id), () => WhenAwake(() =>
         {

@@ -64,6 +64,7 @@ internal sealed class PatchedReplies(Defect defect) : FrameTampering
         {
             SentMicros = heartbeat.SentMicros,
             WallMs = heartbeat.WallMs,
+            AgreedOffsets = heartbeat.AgreedOffsets,
             MapEpoch = heartbeat.MapEpoch,
             SyncMicros = heartbeat.SyncMicros,
             HasSlowDisk = heartbeat.HasSlowDisk,

@@ -118,6 +118,10 @@ internal sealed class FaultInjector(
                 machine.Pause();
                 Undo(fault, machine.Resume);
                 break;
+            case FaultKind.ClockJump when settings.RedrawsWrongClocks:
+                foreach (SimulatedMachine each in inService)
+                    each.RedrawWrongClock();
+                break;
             case FaultKind.ClockJump:
                 JumpClock(fault, machine, random.Between(-settings.Faults.ClockJumpMsMax, settings.Faults.ClockJumpMsMax + 1));
                 break;

@@ -265,6 +265,7 @@ internal static class Provocation
         ReadLevel = ConsistencyLevel.Quorum,
         WriteLevel = ConsistencyLevel.Quorum,
         InitialSkewMsMax = 1_500,
+        Node = drawn.Node with { ClockUncorrectedMsMax = drawn.Node.ClockSkewMsMax },
         Storage = drawn.Storage with { Durability = Durability.Always },
         Faults = new FaultOptions { Kinds = kinds, IntervalMeanMicros = 3 * SecondMicros / 2, DurationMicrosMax = SecondMicros / 2 },
         OrderedWorkload = drawn.OrderedWorkload with { StreamShare = 0 },

@@ -1,7 +1,9 @@
 using Torc.Base;
 using Torc.Core.Consensus;
 using Torc.Core.Maps;
+using Torc.Core.Membership;
 using Torc.Node;
+using Torc.Node.Cluster.Control;
 using Torc.Node.Replication.HotKeys.Coalescing;
 using Torc.Node.Replication.Transactions.Homes;
 using Torc.Simulator.Batches;
@@ -107,6 +109,14 @@ internal sealed class RunObserver(RunSettings settings, EventQueue queue, Histor
     public bool IsMember(int machine) => Placements.Newest?.Nodes.Any(listed => listed.PeerAddress == SimulatedMachine.AddressOf(machine)) ?? false;
 
     public void OnWriteArrived(ushort node, Unsigned128 version, ulong epoch) => Arrivals.Arrived(node, version, epoch);
+
+    public void OnView(int node, ClusterView view, Instant now)
+    {
+        long doubtMs = view.Clock.Basis == ClockBasis.Unknown ? int.MaxValue : view.Clock.Epoch.WidthMs;
+        long lagMs = history.WallMsAt(queue.NowMicros) - view.Clock.Correct(now).EarliestMs;
+        bool isAlone = !view.Peers.Any(peer => peer.IsUp && peer.Node.Id != view.Self);
+        history.TimeDoubts.Record(node, queue.NowMicros, doubtMs, lagMs, isAlone);
+    }
 
     public void OnVoteDurable(int node, AcceptorState vote) => Votes.Saved(node, vote);
 

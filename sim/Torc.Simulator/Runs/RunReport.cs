@@ -24,6 +24,7 @@ public static class RunReport
         $"  faults: {Join(result.Faults)}\n"
         + $"  requested changes: {Join(result.Changes)}; {result.Maps} maps, {result.ChangesEnded} changes ended\n"
         + $"  {result.Transactions}; {result.FoundEvicted} keys found evicted; {result.Queries} queries; "
+        + $"{result.Leases} leases; "
         + $"{result.Watched.Answers} watch replies, {result.Watched.Resets} watch resets; {result.Waits}; "
         + $"{result.LedgerCalls} ledger calls; {result.PipelineReads} reads of pipelined writes; "
         + $"counted {result.Counted}; {result.Conflicts} reads found siblings\n"

@@ -73,6 +73,9 @@ public sealed record RunResult(
     /// <summary>The number of evictions that the cache clients observed.</summary>
     public long FoundEvicted { get; init; }
 
+    /// <inheritdoc cref="Simulator.Leases.LeaseChecker.Count"/>
+    public int Leases { get; init; }
+
     /// <summary>
     /// The number of replies that prefix watchers received, and how many of them started over with a full snapshot.
     /// </summary>

@@ -179,6 +179,15 @@ public sealed record RunSettings
     /// </summary>
     public ImmutableArray<long> WrongClocksMs { get; init; } = [];
 
+    /// <summary>
+    /// Whether the machines in <see cref="WrongClocksMs"/> get another error at each start and at each clock fault. No
+    /// other clock jumps.
+    /// </summary>
+    public bool RedrawsWrongClocks { get; init; }
+
+    /// <summary>The number of clients that hold sessions and locks (see <see cref="Leases.ClockRuns"/>).</summary>
+    public int LeaseClients { get; init; }
+
     public long DriftPartsPerMillionMax { get; init; } = 100;
 
     /// <summary>
@@ -347,6 +356,7 @@ public sealed record RunSettings
         HeartbeatIntervalMs = (int)random.Between(50, 600),
         PeerSilenceMs = (int)random.Between(1_000, 4_000),
         PeerStallMs = (int)random.Fork("stalls").Between(10, 200),
+        ClockUncorrectedMsMax = random.Fork("uncorrected clocks").Chance(0.5) ? AgreedClock.NoiseMs : 5_000,
         TickIntervalMs = (int)random.Between(10, 40),
         GossipIntervalMs = (int)random.Between(200, 1_500),
         ProbeTimeoutMs = (int)random.Between(100, 1_000),

@@ -17,6 +17,7 @@ using Torc.Simulator.Defects;
 using Torc.Simulator.Faults;
 using Torc.Simulator.Feeds;
 using Torc.Simulator.Indexes;
+using Torc.Simulator.Leases;
 using Torc.Simulator.Ledgers;
 using Torc.Simulator.Network;
 using Torc.Simulator.Paging;
@@ -78,6 +79,7 @@ public sealed class SimulationRun
     private readonly CacheClients _caches;
     private readonly IndexClients _indexes;
     private readonly SiblingClients _siblings;
+    private readonly LeaseClients _leases;
     private readonly CollectionClient[] _collections;
     private readonly FeedClients? _feeds;
     private readonly NodeChecker _nodes;
@@ -129,6 +131,7 @@ public sealed class SimulationRun
         _caches = new CacheClients(settings.Cache, callers, random.Fork("caches"));
         _indexes = new IndexClients(settings.Indexes, callers, random.Fork("indexes"));
         _siblings = new SiblingClients(plan, callers, random.Fork("siblings"));
+        _leases = new LeaseClients(settings.LeaseClients, callers, random.Fork("leases"));
         _feeds = settings.Feeds is { } feeds ? new FeedClients(feeds, callers, _machines, random.Fork("feeds")) : null;
         int firstKind = random.Fork("collection kinds").Below(Enum.GetValues<CollectionKind>().Length);
         _collections = [.. Enumerable.Range(0, settings.CollectionClients).Select(client => new CollectionClient(
@@ -191,6 +194,7 @@ public sealed class SimulationRun
         _caches.Start();
         _indexes.Start();
         _siblings.Start();
+        _leases.Start();
         _feeds?.Start();
         Array.ForEach(_collections, static client => client.Start());
         _injector.Schedule(_plan.Faults);
@@ -211,6 +215,7 @@ public sealed class SimulationRun
         _caches.Stop();
         _indexes.Stop();
         _siblings.Stop();
+        _leases.Stop();
         _feeds?.Stop();
         Array.ForEach(_collections, static client => client.Stop());
         _injector.HealAll();
@@ -221,7 +226,8 @@ public sealed class SimulationRun
             ReadEverything();
         if (_plan.Settings.Paging.AwaitsCleanup && _violations.Count == 0)
             AwaitCleanup();
-        _history.ClockErrorMsMax = _injector.ClockErrorMsMax;
+        // A node ignores noise both when it publishes the agreed time and when it corrects its clock.
+        _history.ClockErrorMsMax = _injector.ClockErrorMsMax + (2 * AgreedClock.NoiseMs);
         _observer.MarkOperations();
         CheckAll();
     }
@@ -414,6 +420,7 @@ public sealed class SimulationRun
             StaleReadChecker.Check(_history),
             AppendChecker.Check(_history),
             ExpiryChecker.Check(_history),
+            _leases.Checker.Check(_injector.ClockErrorMsMax),
             OrderChecker.Check(_ordered.Operations, new OrderOptions
             {
                 WithPlainWrites = _plan.Settings.Ordered == OrderedCommands.All,
@@ -559,6 +566,7 @@ public sealed class SimulationRun
         Conflicts = _siblings.Conflicts,
         Counted = _counts.Acknowledged,
         FoundEvicted = _caches.Missed,
+        Leases = _leases.Checker.Count,
         Queries = _indexes.Answered,
         Watched = (_indexes.Watchers.Sum(static watcher => watcher.Answers), _indexes.Watchers.Sum(static watcher => watcher.Resets)),
         Coalesced = _observer.Coalesced,

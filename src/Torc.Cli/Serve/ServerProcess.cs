@@ -107,7 +107,8 @@ internal static class ServerProcess
         EmbeddedSqlite.Register();
         var sql = new SqlRunner(live, clients, host.OpenClient);
         host.ProcessEnvironment.Sql = sql;
-        host.ProcessEnvironment.Transfers = new TransferRunner(clients, host.OpenClient, SocketChannel.Connect, log);
+        host.ProcessEnvironment.Transfers = new TransferRunner(
+            clients, host.OpenClient, SocketChannel.Connect, () => host.View.Clock.Correct(HostClock.Now).WallMs, log);
         exposure.IsOpen = () => host.Parts.Node.Access.IsOpen;
         WebApplication web = MakeWeb(ports, provider, listener, host, sql, new ConnectionLimit(descriptors.Peers, []), transport, http, report, statusCollector);
 

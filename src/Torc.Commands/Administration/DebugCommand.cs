@@ -128,7 +128,7 @@ internal static class DebugCommand
             return;
         }
         long idle = ObjectCommand.IdleSeconds(context), clock = (context.Now.WallMs / 1_000 - idle) & ((1 << LruClockBits) - 1);
-        string encoding = DataTypes.Of(context.Row.Kind).EncodingOf(context.Row, context.Now.WallMs).Text();
+        string encoding = DataTypes.Of(context.Row.Kind).EncodingOf(context.Row, context.Now.EarliestMs).Text();
         context.Reply.SimpleString($"Value at:0x{context.Request.KeyHash:x} refcount:1 encoding:{encoding} "
             + $"serializedlength:{FullValueLimit.BytesOf(context.Row)} lru:{clock} lru_seconds_idle:{idle}");
     }

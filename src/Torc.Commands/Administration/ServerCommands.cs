@@ -14,7 +14,7 @@ internal static class ServerCommands
             Name = "time", Arity = 1, Kind = CommandKind.Session, OnSession = OnTime, Flags = CommandFlags.Loading | CommandFlags.Stale | CommandFlags.Fast,
             Traits = CommandTraits.Stateless,
             Tips = CommandTips.Nondeterministic, Categories = CategoryNames.Fast, Group = "server", Since = "2.6.0",
-            Summary = "Reads this node's clock, which has millisecond precision.",
+            Summary = "Returns the time that the nodes agree on, which has millisecond precision.",
         },
         new()
         {

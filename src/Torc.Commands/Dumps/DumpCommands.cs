@@ -64,7 +64,7 @@ internal static class DumpCommands
         // Older nodes load a time series only in its stored form.
         int convertedBytesMax = context.ClusterLevel < ClusterLevel.Redis8 ? 0 : FullValueLimit.BytesMax;
         ushort version = ValueDump.Write(
-            dump, context.Row.Kind, context.Request.Key, context.Row.Value, context.Now.WallMs, convertedBytesMax);
+            dump, context.Row.Kind, context.Request.Key, context.Row.Value, context.Now.EarliestMs, convertedBytesMax);
         DumpWriter.End(dump, version);
         context.Reply.Bulk(dump.Written);
     }
@@ -109,7 +109,7 @@ internal static class DumpCommands
             context.Reply.Error("BUSYKEY Target key name already exists."u8);
         else if (!ArgumentText.TryInteger(arguments[2], out long expiryMs))
             context.Reply.Error(CommandErrors.NotInteger);
-        else if (expiryMs < 0 || !ArgumentText.TryAdd(expiryMs, context.Now.WallMs, out long afterMs))
+        else if (expiryMs < 0 || !ArgumentText.TryAdd(expiryMs, context.Now.LatestMs, out _))
             context.Reply.Error("ERR Invalid TTL value, must be >= 0"u8);
         else if (!TryOpen(context, arguments[3], out DumpReader dump))
             context.Reply.Error("ERR DUMP payload version or checksum are wrong"u8);
@@ -118,7 +118,9 @@ internal static class DumpCommands
         else if (value.Length > context.ValueBytesMax)
             RefusePayload(context, isTooLong: true);
         else
-            Store(ref context, kind, value.Written, options.IsAbsolute || expiryMs == 0 ? expiryMs : afterMs);
+            Store(
+                ref context, kind, value.Written,
+                options.IsAbsolute || expiryMs == 0 ? expiryMs : context.DeadlineAfter(expiryMs));
     }
 
     /// <summary>As in Redis 8, a checksum of zero means that the payload has none.</summary>
@@ -147,7 +149,7 @@ internal static class DumpCommands
     private static void Store(ref WriteContext context, RowKind kind, ReadOnlySpan<byte> value, long expiryMs)
     {
         context.Reply.Ok();
-        bool isExpired = expiryMs != 0 && expiryMs <= context.Now.WallMs;
+        bool isExpired = expiryMs != 0 && expiryMs <= context.Now.EarliestMs;
         if (isExpired && context.IsLive)
             context.Delete();
         else if (!isExpired && kind == RowKind.String)

@@ -59,7 +59,7 @@ internal static class RelayCommands
         if (FindFeed(context) is not { } feed || !context.TryStream(out StreamView stream))
             return;
         var edit = new StreamEdit(stream);
-        long oldestMs = context.Now.WallMs - (feed.MaxAgeSeconds * 1_000);
+        long oldestMs = context.Now.EarliestMs - (feed.MaxAgeSeconds * 1_000);
         long bytesMax = BytesMaxOf(feed, context) - (long)NumberArgument.At(context.Arguments, 3);
         int removed = 0;
         if (!context.IsLive)

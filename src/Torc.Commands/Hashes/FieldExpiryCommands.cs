@@ -30,9 +30,9 @@ internal static class FieldExpiryCommands
         Expire("hpexpireat", ExpiryUnit.UnixMilliseconds, "unix-time-milliseconds",
             "Makes hash fields expire at a Unix time, given in milliseconds.")
             with { Event = "hexpire" },
-        TtlQuery("httl", static (expiry, now) => (expiry - now + 999) / 1000,
+        TtlQuery("httl", static (expiry, now) => (now.MsUntil(expiry) + 999) / 1000,
             "Reports how many seconds remain until each given field expires."),
-        TtlQuery("hpttl", static (expiry, now) => expiry - now,
+        TtlQuery("hpttl", static (expiry, now) => now.MsUntil(expiry),
             "Reports how many milliseconds remain until each given field expires."),
         TtlQuery("hexpiretime", static (expiry, _) => ((expiry - 1) / 1000) + 1,
             "Reports when each given field expires, in Unix seconds."),
@@ -48,7 +48,7 @@ internal static class FieldExpiryCommands
         (ref WriteContext context) => OnExpire(ref context, unit), "RW update", summary,
         check: (request, reply) => FieldOptions.Check(request, reply, FieldCommand.Expire, unit));
 
-    private static CommandSpec TtlQuery(string name, Func<long, long, long> convert, string summary) => HashCommands.Family.Read(
+    private static CommandSpec TtlQuery(string name, Func<long, Instant, long> convert, string summary) => HashCommands.Family.Read(
         name, -5, "7.4.0", "key FIELDS numfields field [field ...]", (in ReadContext context) => OnTtlQuery(context, convert), summary, isFast: true, keyFlags: "RO access",
         tips: name is "httl" or "hpttl" ? CommandTips.Nondeterministic : [], check: FieldList.Check);
 
@@ -56,10 +56,10 @@ internal static class FieldExpiryCommands
     {
         CommandBuffer arguments = context.Arguments;
         var options = FieldOptions.Of(context.Request, FieldCommand.Expire, unit);
-        long expiry = options.ExpiryTime(context.Now)!.Value;
+        long expiry = options.ExpiryTime(ref context)!.Value;
         if (!TryFields(context, expiry, out ElementTable fields))
             return;
-        if (expiry <= context.Now.WallMs)
+        if (expiry <= context.Now.EarliestMs)
             context.Event = DeleteEvent;
         FieldList list = options.Fields;
         int before = fields.Count;
@@ -70,7 +70,7 @@ internal static class FieldExpiryCommands
             int index = fields.Find(arguments[list.First + i]);
             long outcome = index < 0 ? NoField
                 : !ExpiryCondition.Applies(options.Conditions, fields.ExpiryMs(index), expiry) ? ConditionNotMet
-                : expiry <= context.Now.WallMs ? Removed
+                : expiry <= context.Now.EarliestMs ? Removed
                 : Done;
             if (outcome == Removed)
                 fields.Remove(index);
@@ -88,7 +88,7 @@ internal static class FieldExpiryCommands
     /// to load all fields.
     /// </summary>
     internal static bool TryFields(scoped in WriteContext context, long? expiryTime, out ElementTable fields) =>
-        expiryTime > context.Now.WallMs
+        expiryTime > context.Now.EarliestMs
             ? context.TryElements(RowKind.Hash, out fields)
             : context.TryOpenElements(RowKind.Hash, out fields);
 
@@ -121,7 +121,7 @@ internal static class FieldExpiryCommands
         context.StoreIf(changed, RowKind.Hash, ref fields);
     }
 
-    private static void OnTtlQuery(in ReadContext context, Func<long, long, long> convert)
+    private static void OnTtlQuery(in ReadContext context, Func<long, Instant, long> convert)
     {
         if (!context.TryOpenElements(RowKind.Hash, out ElementTable fields))
             return;
@@ -131,7 +131,7 @@ internal static class FieldExpiryCommands
         {
             int index = fields.Find(context.Arguments[list.First + i]);
             long expiry = index < 0 ? 0 : fields.ExpiryMs(index);
-            context.Reply.Integer(index < 0 ? NoField : expiry == 0 ? NoExpiry : convert(expiry, context.Now.WallMs));
+            context.Reply.Integer(index < 0 ? NoField : expiry == 0 ? NoExpiry : convert(expiry, context.Now));
         }
         fields.Dispose();
     }

@@ -58,8 +58,8 @@ internal struct FieldOptions
     }
 
     /// <summary>The new expiry time in Unix milliseconds, or null if the call gives none.</summary>
-    public readonly long? ExpiryTime(Instant now) =>
-        _unit == ExpiryUnit.None ? null : ExpiryOption.ToExpiry(_expiryMs, _unit, now);
+    public readonly long? ExpiryTime(ref WriteContext context) =>
+        _unit == ExpiryUnit.None ? null : ExpiryOption.ToExpiry(_expiryMs, _unit, ref context);
 
     /// <summary>
     /// Checks that FIELDS is the last clause, if the emulated server (Redis or Valkey) requires that.

@@ -54,10 +54,10 @@ internal static class FieldValueCommands
     {
         context.CountsHitOrMiss = true;
         var options = FieldOptions.Of(context.Request, FieldCommand.Get);
-        long? expiryTime = options.ExpiryTime(context.Now);
+        long? expiryTime = options.ExpiryTime(ref context);
         if (!FieldExpiryCommands.TryFields(context, expiryTime, out ElementTable fields))
             return;
-        bool isExpired = expiryTime <= context.Now.WallMs;
+        bool isExpired = expiryTime <= context.Now.EarliestMs;
         context.Event = isExpired ? DeleteEvent : options.Persists ? PersistEvent : ExpireEvent;
         FieldList list = options.Fields;
         bool changed = false;
@@ -97,14 +97,14 @@ internal static class FieldValueCommands
     {
         CommandBuffer arguments = context.Arguments;
         var options = FieldOptions.Of(context.Request, FieldCommand.Set);
-        long? expiryTime = options.ExpiryTime(context.Now);
+        long? expiryTime = options.ExpiryTime(ref context);
         if (!FieldExpiryCommands.TryFields(context, expiryTime, out ElementTable fields))
             return;
         FieldList list = options.Fields;
         bool applies = options.KeyMustExist is null || options.KeyMustExist == context.IsLive;
         for (int i = 0; i < list.Count && applies && options.FieldsMustExist is { } mustExist; i++)
             applies = fields.Find(arguments[list.First + i * 2]) >= 0 == mustExist;
-        bool isExpired = expiryTime <= context.Now.WallMs;
+        bool isExpired = expiryTime <= context.Now.EarliestMs;
         if (applies && isExpired)
             FieldExpiryCommands.ReportExpired(ref context, list.Count);
         if (expiryTime is not null)

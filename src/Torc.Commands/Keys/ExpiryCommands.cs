@@ -110,9 +110,9 @@ internal static class ExpiryCommands
     {
         bool valid = ExpiryOption.TryMilliseconds(ArgumentText.Integer(context.Arguments[2]), unit, out long ms);
         Check.That(valid);
-        long expiry = ExpiryOption.ToExpiry(ms, unit, context.Now);
+        long expiry = ExpiryOption.ToExpiry(ms, unit, ref context);
         bool applies = context.IsLive && ExpiryCondition.Applies(ConditionsOf(context.Arguments), context.Row.ExpiryMs, expiry);
-        if (applies && expiry <= context.Now.WallMs)
+        if (applies && expiry <= context.Now.EarliestMs)
             context.DeleteForPastTtl();
         else if (applies)
             context.SetExpiry(expiry);
@@ -147,7 +147,7 @@ internal static class ExpiryCommands
             context.Reply.Integer(-1);
             return;
         }
-        long ms = context.Row.ExpiryMs - (fromNow ? context.Now.WallMs : 0);
+        long ms = fromNow ? context.Now.MsUntil(context.Row.ExpiryMs) : context.Row.ExpiryMs;
         context.Reply.Integer(inSeconds ? ms / 1000 + (ms % 1000 >= 500 ? 1 : 0) : ms);
     }
 }

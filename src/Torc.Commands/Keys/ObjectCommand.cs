@@ -64,7 +64,7 @@ internal static class ObjectCommand
             context.Reply.Null(context.Request.Protocol);
             return;
         }
-        context.Reply.Bulk(DataTypes.Of(context.Row.Kind).EncodingOf(context.Row, context.Now.WallMs));
+        context.Reply.Bulk(DataTypes.Of(context.Row.Kind).EncodingOf(context.Row, context.Now.EarliestMs));
     }
 
     private static void OnFrequency(in ReadContext context)

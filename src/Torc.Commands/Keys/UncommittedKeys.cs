@@ -13,14 +13,14 @@ namespace Torc.Commands.Keys;
 internal static class UncommittedKeys
 {
     public static bool IsDeleted(Transaction? transaction, byte keyspace, ReadOnlySpan<byte> key) =>
-        transaction?.Rows.Find(keyspace, key)?.KindsAt(transaction.Now.WallMs).Now == RowKind.None;
+        transaction?.Rows.Find(keyspace, key)?.KindsAt(transaction.Now.EarliestMs).Now == RowKind.None;
 
     public static ReadOnlySpan<byte> AdjustDbSize(Transaction transaction, Request request, ReadOnlySpan<byte> stored)
     {
         long count = ReplyReader.IntegerOf(stored);
         foreach (TransactionRow row in transaction.Rows.Of(request.Keyspace))
         {
-            (RowKind before, RowKind now) = row.KindsAt(transaction.Now.WallMs);
+            (RowKind before, RowKind now) = row.KindsAt(transaction.Now.EarliestMs);
             count += (now == RowKind.None ? 0 : 1) - (before == RowKind.None ? 0 : 1);
         }
         using var reply = new ByteWriter();
@@ -80,7 +80,7 @@ internal static class UncommittedKeys
         List<byte[]> keys = [];
         foreach (TransactionRow row in transaction.Rows.Of(keyspace))
         {
-            (RowKind before, RowKind now) = row.KindsAt(transaction.Now.WallMs);
+            (RowKind before, RowKind now) = row.KindsAt(transaction.Now.EarliestMs);
             if (filter.Accepts(row.Key, now) && !filter.Accepts(row.Key, before))
                 keys.Add(row.Key.ToArray());
         }
@@ -96,7 +96,7 @@ internal static class UncommittedKeys
         for (int left = reader.ArrayHeader(); left > 0; left--)
         {
             ReadOnlySpan<byte> key = reader.Bulk();
-            if (transaction.Rows.Find(keyspace, key)?.KindsAt(transaction.Now.WallMs) is not { } kinds
+            if (transaction.Rows.Find(keyspace, key)?.KindsAt(transaction.Now.EarliestMs) is not { } kinds
                 || (filter.Accepts(key, kinds.Read) && filter.Accepts(key, kinds.Now)))
                 keys.Add(key.ToArray());
         }

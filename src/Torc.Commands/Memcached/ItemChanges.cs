@@ -32,7 +32,7 @@ internal static class ItemChanges
         var options = ItemOptions.Of(context.Arguments, ItemCommands.OptionsAfterValue);
         bool isConcat = options.Has(ItemOption.Append | ItemOption.Prepend);
         var attributes = new ItemAttributes(ItemCas.ForWrite(context, options), options.Flags, ItemMarks.None);
-        long expiryMs = ItemOptions.ExpiryOf(isConcat ? options.Vivify : options.Ttl, context.Now);
+        long expiryMs = ItemOptions.ExpiryOf(isConcat ? options.Vivify : options.Ttl, ref context);
         if (options.Has(ItemOption.Modes | ItemOption.Cas) && !MayStore(ref context, options, ref attributes, ref expiryMs))
             return;
         scoped ReadOnlySpan<byte> value = context.Arguments[2], old = default;
@@ -70,9 +70,9 @@ internal static class ItemChanges
             return;
         ItemAttributes before = context.Row.Attributes with { Cas = ItemCas.Of(context.Row) };
         bool needsRecache = (options.Has(ItemOption.Claim) && before.Marks == ItemMarks.Stale)
-            || (options.Has(ItemOption.Recache) && context.Row.HasExpiry && context.Row.ExpiryMs < ItemOptions.ExpiryOf(options.Recache, context.Now));
+            || (options.Has(ItemOption.Recache) && context.Row.HasExpiry && context.Row.ExpiryMs < ItemOptions.ExpiryOf(options.Recache, ref context));
         bool wins = needsRecache && (before.Marks & ItemMarks.Claimed) == 0;
-        long expiryMs = options.Has(ItemOption.Ttl) ? ItemOptions.ExpiryOf(options.Ttl, context.Now) : context.Row.ExpiryMs;
+        long expiryMs = options.Has(ItemOption.Ttl) ? ItemOptions.ExpiryOf(options.Ttl, ref context) : context.Row.ExpiryMs;
         ItemReply item = Describe(context, before, expiryMs, context.Row.ValueLength, wins);
         if (!ItemCommands.TryAnswer(context.Row, item, options, context.Request, context.Reply) || (!wins && expiryMs == context.Row.ExpiryMs))
             return;
@@ -108,7 +108,7 @@ internal static class ItemChanges
         _ = MemcachedWords.TryParseUInt64(context.Arguments[2], out ulong delta);
         ReadOnlySpan<byte> value = Format(options.Has(ItemOption.Decr) ? number - Math.Min(number, delta) : unchecked(number + delta), text);
         ItemAttributes attributes = context.Row.Attributes with { Cas = ItemCas.ForWrite(context, options) };
-        long expiryMs = options.Has(ItemOption.Ttl) ? ItemOptions.ExpiryOf(options.Ttl, context.Now) : context.Row.ExpiryMs;
+        long expiryMs = options.Has(ItemOption.Ttl) ? ItemOptions.ExpiryOf(options.Ttl, ref context) : context.Row.ExpiryMs;
         context.Event = Incremented;
         Begin(ref context, attributes, expiryMs, isRelative: !options.Has(ItemOption.Cas))?.Write(value);
         Answer(context, Describe(context, attributes, expiryMs, value.Length), options, value);
@@ -131,7 +131,7 @@ internal static class ItemChanges
         var attributes = new ItemAttributes(
             ItemCas.ForWrite(context, options), isEmptied ? 0 : context.Row.Attributes.Flags,
             isStale ? ItemMarks.Stale : ItemMarks.None);
-        long expiryMs = options.Has(ItemOption.Ttl) ? ItemOptions.ExpiryOf(options.Ttl, context.Now) : context.Row.ExpiryMs;
+        long expiryMs = options.Has(ItemOption.Ttl) ? ItemOptions.ExpiryOf(options.Ttl, ref context) : context.Row.ExpiryMs;
         context.Event = Stored;
         Begin(ref context, attributes, expiryMs, isRelative: false)?.Write(isEmptied ? default : context.Row.Value);
         Answer(context, ItemOutcome.Done);
@@ -169,7 +169,7 @@ internal static class ItemChanges
     private static void Vivify(ref WriteContext context, in ItemOptions options, scoped ReadOnlySpan<byte> value, ItemMarks marks)
     {
         var attributes = new ItemAttributes(ItemCas.ForWrite(context, options), 0, ItemMarks.None);
-        long expiryMs = ItemOptions.ExpiryOf(options.Vivify, context.Now);
+        long expiryMs = ItemOptions.ExpiryOf(options.Vivify, ref context);
         context.Event = Stored;
         Begin(ref context, attributes with { Marks = marks }, expiryMs, isRelative: false)?.Write(value);
         Answer(context, Describe(context, attributes, expiryMs, value.Length, wins: marks == ItemMarks.Claimed), options, value);
@@ -213,7 +213,7 @@ internal static class ItemChanges
         return null;
     }
 
-    private static bool HasPassed(in WriteContext context, long expiryMs) => expiryMs != 0 && expiryMs <= context.Now.WallMs;
+    private static bool HasPassed(in WriteContext context, long expiryMs) => expiryMs != 0 && expiryMs <= context.Now.EarliestMs;
 
     private static ItemReply Describe(in WriteContext context, ItemAttributes attributes, long expiryMs, int bytes, bool wins = false) =>
         new(attributes.Flags, attributes.Cas, ItemReply.TtlOf(expiryMs, context.Now), bytes,

@@ -59,11 +59,11 @@ internal struct ItemOptions
     public readonly bool Has(ItemOption options) => (Given & options) != 0;
 
     /// <summary>Converts a memcached expiry time to Unix milliseconds. Returns 0 for no expiry.</summary>
-    public static long ExpiryOf(long time, Instant now) => time switch
+    public static long ExpiryOf(long time, ref WriteContext context) => time switch
     {
         0 => 0,
         < 0 => 1, // already expired
-        <= RelativeSecondsMax => now.WallMs + (time * 1000),
+        <= RelativeSecondsMax => context.DeadlineAfter(time * 1000),
         _ => time * 1000,
     };
 

@@ -32,7 +32,7 @@ internal readonly record struct ItemReply(uint Flags, ulong Cas, long TtlSeconds
 {
     private const int IntegerCount = 6;
 
-    public static long TtlOf(long expiryMs, Instant now) => expiryMs == 0 ? -1 : Math.Max(0, expiryMs - now.WallMs + 999) / 1000;
+    public static long TtlOf(long expiryMs, Instant now) => expiryMs == 0 ? -1 : (now.MsUntil(expiryMs) + 999) / 1000;
 
     /// <summary>
     /// Writes the reply. If <paramref name="withValue"/> is true, the caller must append the value as a bulk string.

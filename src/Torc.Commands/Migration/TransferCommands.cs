@@ -129,8 +129,8 @@ internal static class TransferCommands
         byte[]? fields = context.Row.HasFieldExpiries
             ? PostponedExpiry.Undo(new SavedValue([], ValueHead.Of(context.Row), context.Row.Value.ToArray())).Bytes
             : null;
-        if ((expiryMs != 0 && expiryMs <= context.Now.WallMs)
-            || (fields is not null && !ElementReader.HasLiveField(fields, context.Now.WallMs)))
+        if ((expiryMs != 0 && expiryMs <= context.Now.EarliestMs)
+            || (fields is not null && !ElementReader.HasLiveField(fields, context.Now.EarliestMs)))
             context.Delete();
         else if (fields is not null && !context.Row.Value.SequenceEqual(fields))
             context.SetValue(RowKind.Hash, expiryMs).Write(fields);

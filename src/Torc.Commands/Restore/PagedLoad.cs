@@ -66,7 +66,7 @@ internal sealed class PagedLoad : CommandPlan
                 Id = context.Session.NextUniqueId(),
                 NeededEpoch = map.EpochOf(partition),
                 KnownEpoch = map.Epoch,
-                WallMs = context.Session.Now.WallMs,
+                WallMs = context.Session.Now.EarliestMs,
                 MsLeft = TimeoutMs,
             });
         }

@@ -131,7 +131,7 @@ internal static class BoundedIncrementCommand
         context.SetsExpiry = options.ExpiryAt > 0 && !(options.KeepsExistingTtl && expiryMs != 0);
         if (context.SetsExpiry)
         {
-            expiryMs = ExpiryOption.ExpiryOf(context.Arguments, options.ExpiryAt, options.Unit, context.Now);
+            expiryMs = ExpiryOption.ExpiryOf(options.ExpiryAt, options.Unit, ref context);
         }
         else if (options.Persists && expiryMs != 0)
         {
@@ -139,7 +139,7 @@ internal static class BoundedIncrementCommand
             context.NextEvent = PersistEvent;
         }
 
-        if (expiryMs == 0 || expiryMs > context.Now.WallMs)
+        if (expiryMs == 0 || expiryMs > context.Now.EarliestMs)
         {
             context.UpdateString(value, expiryMs);
         }

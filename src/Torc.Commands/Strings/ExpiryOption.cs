@@ -49,7 +49,8 @@ internal static class ExpiryOption
     }
 
     /// <summary>Returns the expiry time in Unix milliseconds. A positive amount always gives a positive time.</summary>
-    public static long ToExpiry(long ms, ExpiryUnit unit, Instant now) => IsRelative(unit) ? now.WallMs + ms : ms;
+    public static long ToExpiry(long ms, ExpiryUnit unit, ref WriteContext context) =>
+        IsRelative(unit) ? context.DeadlineAfter(ms) : ms;
 
     /// <summary>Checks that the expiry argument of SET, SETEX or GETEX is a positive integer within range.</summary>
     public static bool CheckPositive(Request request, int index, ExpiryUnit unit, ByteWriter reply)
@@ -66,10 +67,10 @@ internal static class ExpiryOption
     }
 
     /// <summary>Returns the expiry time for an argument that <see cref="CheckPositive"/> has accepted.</summary>
-    public static long ExpiryOf(CommandBuffer arguments, int index, ExpiryUnit unit, Instant now)
+    public static long ExpiryOf(int index, ExpiryUnit unit, ref WriteContext context)
     {
-        bool valid = TryMilliseconds(ArgumentText.Integer(arguments[index]), unit, out long ms);
+        bool valid = TryMilliseconds(ArgumentText.Integer(context.Arguments[index]), unit, out long ms);
         Check.That(valid);
-        return ToExpiry(ms, unit, now);
+        return ToExpiry(ms, unit, ref context);
     }
 }

@@ -115,8 +115,8 @@ internal static class GetCommands
         if (!StringRow.ReplyValue(context.Row, context.IsLive, context.Request, context.Reply) || !context.IsLive)
             return;
         var options = StringOptions.Of(context.Arguments, 2, forGetEx: true);
-        long expiryMs = options.ExpiryMs(context.Arguments, context.Now);
-        if (options.HasExpiry && expiryMs <= context.Now.WallMs)
+        long expiryMs = options.ExpiryMs(ref context);
+        if (options.HasExpiry && expiryMs <= context.Now.EarliestMs)
             context.DeleteForPastTtl();
         else if (options.HasExpiry || context.Row.HasExpiry)
             context.SetExpiry(expiryMs);

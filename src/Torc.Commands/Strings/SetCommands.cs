@@ -125,7 +125,7 @@ internal static class SetCommands
         context.SetsExpiry = options.HasExpiry;
         if (!options.NeedsOldValue)
         {
-            context.SetString(arguments[2], options.ExpiryMs(arguments, context.Now));
+            context.SetString(arguments[2], options.ExpiryMs(ref context));
             context.Reply.Ok();
             return;
         }
@@ -138,7 +138,7 @@ internal static class SetCommands
         if (!refused)
         {
             long keptExpiryMs = options.KeepExpiry && context.IsLive ? context.Row.ExpiryMs : 0;
-            context.SetString(arguments[2], options.HasExpiry ? options.ExpiryMs(arguments, context.Now) : keptExpiryMs);
+            context.SetString(arguments[2], options.HasExpiry ? options.ExpiryMs(ref context) : keptExpiryMs);
         }
         if (options.Get)
             return;
@@ -178,7 +178,7 @@ internal static class SetCommands
     private static void SetWithExpiry(ref WriteContext context, ExpiryUnit unit)
     {
         context.SetsExpiry = true;
-        context.SetString(context.Arguments[3], ExpiryOption.ExpiryOf(context.Arguments, 2, unit, context.Now));
+        context.SetString(context.Arguments[3], ExpiryOption.ExpiryOf(2, unit, ref context));
         context.Reply.Ok();
     }
 

@@ -29,8 +29,8 @@ internal struct StringOptions
     private readonly bool HasCondition => IfMissing || IfPresent || Condition != ValueCondition.None;
 
     /// <summary>Returns the requested expiry time in Unix milliseconds, or 0 for none.</summary>
-    public readonly long ExpiryMs(CommandBuffer arguments, Instant now) =>
-        HasExpiry ? ExpiryOption.ExpiryOf(arguments, ExpiryIndex, Unit, now) : 0;
+    public readonly long ExpiryMs(ref WriteContext context) =>
+        HasExpiry ? ExpiryOption.ExpiryOf(ExpiryIndex, Unit, ref context) : 0;
 
     /// <summary>Returns false for an unknown option, or for options that conflict.</summary>
     public static bool TryParse(CommandBuffer arguments, int from, bool forGetEx, out StringOptions options)

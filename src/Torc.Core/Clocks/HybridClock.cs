@@ -8,7 +8,7 @@ namespace Torc.Core.Clocks;
 /// <remarks>
 /// No high-water mark is persisted, because a restarted node is a new actor and so cannot repeat a version. Data is
 /// never rejected for a timestamp in the future, because that would lose an acknowledged write from a peer with a fast
-/// clock. Instead, a node whose own clock is far off refuses client writes (Membership.PeerHealth).
+/// clock. Instead, the wall time is the one that the nodes agree on (Membership.ClockAgreement).
 /// </remarks>
 public sealed class HybridClock(Actor actor)
 {

@@ -27,7 +27,7 @@ namespace Torc.Core.Maps;
 /// <item><term>8</term><description>Transactions on contended keys run at one node. A database has a setting for
 /// the order of pipelined commands.</description></item>
 /// <item><term>9</term><description>Collections are paged, and can be larger than memory.</description></item>
-/// <item><term>10</term><description>Scans carry GC watermarks.</description></item>
+/// <item><term>10</term><description>Scans carry GC watermarks. Nodes pass on the agreed time.</description></item>
 /// </list>
 /// </remarks>
 public static class ClusterLevel
@@ -255,6 +255,9 @@ public static class ClusterLevel
     /// From this level on scans and queries carry GC watermarks, which reveal a replica that was left out of one.
     /// </summary>
     public const byte FencedScans = 10;
+
+    /// <summary>From this level on nodes pass on the time that they have agreed on, and its uncertainty.</summary>
+    public const byte AgreedTime = 10;
 
     public static bool IsKnown(int level) => level is >= Oldest and <= Newest;
 }

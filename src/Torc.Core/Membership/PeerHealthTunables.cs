@@ -57,14 +57,6 @@ public sealed record PeerHealthTunables
     /// </summary>
     public int FullMapsPerRoundMax { get; init; } = 1;
 
-    /// <summary>Clock offsets kept per peer; their median is the peer's offset.</summary>
-    public int ClockSamplesMax { get; init; } = 9;
-
-    /// <summary>
-    /// Clock samples with a longer round trip are discarded, because their error can be half of the round trip.
-    /// </summary>
-    public int ClockRoundTripMaxMs { get; init; } = 1_000;
-
     /// <summary>The weight of a new latency sample in the moving average, in sixteenths.</summary>
     public int LatencyWeightSixteenths { get; init; } = 3;
 }

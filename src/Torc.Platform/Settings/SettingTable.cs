@@ -150,8 +150,8 @@ public static class SettingTable
     public static readonly Setting<int> PeerDownMs = Number(Cluster, "peer-down-ms", 2_500, 100, HourMs, " ms",
         "Time without a heartbeat after which a peer is considered down. It should span several heartbeats.");
     public static readonly Setting<int> ClockSkewMaxMs = Number(Cluster, "clock-skew-max-ms", 500, 10, HourMs, " ms",
-        "Maximum clock difference from the peers. Beyond it, the node uses the peers' time and forwards client writes "
-        + "to them.")
+        "The difference from the cluster's time beyond which a node reports its clock as wrong, and forwards client "
+        + "writes to its peers.")
         with
     { IsRuntimeMutable = true };
 

@@ -51,7 +51,7 @@ internal sealed class BackupWorker(
         else if (catalog.Requests.Count == 0)
             problems.Clear(BackupActivity.Backup);
         await problems.RunStep(BackupActivity.Archive, () => MaintainArchive(catalog.Policy, view));
-        if (view.ClockIsTrusted && IsSweepDue(catalog))
+        if (view.IsClockConfirmed && IsSweepDue(catalog))
             await problems.RunStep(BackupActivity.FileRemoval, () => Sweep(catalog, view));
     }
 

@@ -79,8 +79,16 @@ internal static class NodeFindings
         new(Severity.Warning, "clock", "has a wrong clock", "have wrong clocks", static node => node.Vitals is { ClockErrorMs: not 0 },
             static found => string.Create(CultureInfo.InvariantCulture,
                 $"The clock differs by {found.Max(static node => Math.Abs(node.Vitals!.ClockErrorMs)) / 1000.0:0.0} s "
-                + $"from the other nodes, which coordinate its writes instead."),
+                + $"from the time that the nodes agree on."),
             "Correct the clock, and run NTP."),
+        new(Severity.Warning, "clock-tie", "finds no majority of clocks that agree",
+            "find no majority of clocks that agree", static node => node.Vitals is { IsTimeDisputed: true },
+            static _ => "No key expires early, but keys may expire late, by as much as the clocks differ.",
+            WithDownNodes(cluster, "Correct the wrong clocks, and run NTP.", "more clocks can be compared")),
+        new(Severity.Warning, "clock-unknown", "does not know the cluster's time", "do not know the cluster's time",
+            static node => node.Vitals is { IsTimeUnknown: true },
+            static _ => "Until a node has compared its clock with those of most nodes, it expires no keys.",
+            "Start the nodes that are down, or remove them.") { ExplainsProblem = false },
         new(Severity.Warning, "disk-low", "is running out of disk space", "are running out of disk space", IsDiskLow,
             static found => $"Only {ByteSize.Format(found.Min(static node => node.Vitals!.DiskFreeBytes))} is free.",
                 "Free space, enlarge the disk, or add nodes.") { ExplainsProblem = false },
@@ -109,12 +117,13 @@ internal static class NodeFindings
     ];
 
     /// <summary>
-    /// Prepends advice about nodes that are down, because they block tombstone collection, and tombstones may be what
-    /// fills the space.
+    /// Prepends advice about nodes that are down. By default, the reason is that they block tombstone collection, and
+    /// tombstones may be what fills the space.
     /// </summary>
-    private static string WithDownNodes(ClusterStatus cluster, string advice) =>
+    private static string WithDownNodes(
+        ClusterStatus cluster, string advice, string reason = "tombstones can be collected") =>
         cluster.Outlook is { } summary && ClusterFindings.DownMembers(cluster, summary) is { Length: > 0 } down
-            ? $"Start or remove {HealthText.Nodes(down, "node")} first, so that tombstones can be collected. {advice}"
+            ? $"Start or remove {HealthText.Nodes(down, "node")} first, so that {reason}. {advice}"
             : advice;
 
     /// <summary>

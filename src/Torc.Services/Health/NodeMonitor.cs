@@ -3,6 +3,7 @@ using Torc.Commands;
 using Torc.Commands.Administration;
 using Torc.Core.Healing;
 using Torc.Core.Maps;
+using Torc.Core.Membership;
 using Torc.Hosting.Shards;
 using Torc.Node;
 using Torc.Node.Cluster.Control;
@@ -92,6 +93,8 @@ internal sealed class NodeMonitor(TorcNode node, string? directory)
             IsDiskFull = totals.IsDiskFull,
             IsMemoryFull = totals.IsMemoryFull,
             ClockErrorMs = node.View.Clock.ErrorMsOf(HostClock.Now),
+            IsTimeDisputed = node.View.Clock.Basis == ClockBasis.Disputed,
+            IsTimeUnknown = node.View.Clock.Basis == ClockBasis.Unknown,
             DamagedSegments = totals.Sum(static shard => shard.SegmentsDamaged),
             HintBytes = totals.HintBytes.Values.Sum(),
             Tombstones = totals.Tombstones,

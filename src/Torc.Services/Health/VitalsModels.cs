@@ -57,6 +57,12 @@ public sealed record NodeVitals
     /// <summary>How far the node's clock is ahead of its peers' clocks, or 0 if the skew is within the limit.</summary>
     public long ClockErrorMs { get; init; }
 
+    /// <summary>Whether the node has heard from most nodes, but no majority of the clocks agrees.</summary>
+    public bool IsTimeDisputed { get; init; }
+
+    /// <summary>Whether the node has not learned the cluster's time since it started, and so expires no keys.</summary>
+    public bool IsTimeUnknown { get; init; }
+
     public long DamagedSegments { get; init; }
 
     /// <summary>The size of the hints that the node stores for replicas that are down.</summary>

@@ -1,7 +1,6 @@
 using Torc.Base;
 using Torc.Commands.Migration;
 using Torc.Commands.Restore.Reading;
-using Torc.Platform.Runtime;
 using Torc.Protocols.Resp;
 
 namespace Torc.Services.Migration;
@@ -11,7 +10,8 @@ namespace Torc.Services.Migration;
 /// deletes them only if they are unchanged, so a concurrent write is never lost: the keys are sent again.
 /// </summary>
 internal sealed class KeyMigration(
-    MigrateOptions options, int database, ICommandChannel cluster, Func<ICommandChannel> connect) : IDisposable
+    MigrateOptions options, int database, ICommandChannel cluster, Func<ICommandChannel> connect,
+    Func<long> clusterMs) : IDisposable
 {
     private const int AttemptsMax = 10, BatchBytes = 4 << 20;
 
@@ -85,7 +85,7 @@ internal sealed class KeyMigration(
 
     private object[] RestoreCommandOf(SavedValue value)
     {
-        long ttlMs = value.Head.ExpiryMs == 0 ? 0 : Math.Max(1, value.Head.ExpiryMs - HostClock.Now.WallMs);
+        long ttlMs = value.Head.ExpiryMs == 0 ? 0 : Math.Max(1, value.Head.ExpiryMs - clusterMs());
         object[] command = ["RESTORE", value.Key, ttlMs, RdbValues.Dump(Exporter.RequireSingleValue(value, database))];
         return options.Replaces || _sent.Contains(value.Key) ? [.. command, "REPLACE"] : command;
     }

@@ -16,9 +16,11 @@ namespace Torc.Services.Migration;
 /// <param name="clients">The registry in which the internal connections are listed.</param>
 /// <param name="open">Opens an internal connection.</param>
 /// <param name="connect">Connects to another server, with a timeout in milliseconds.</param>
+/// <param name="clusterMs">Returns the time that the nodes agree on.</param>
 /// <param name="log">Receives the reason why a snapshot failed, which the protocol cannot carry.</param>
 internal sealed partial class TransferRunner(
-    ClientRegistry clients, ClientOpener open, Func<HostAndPort, int, ICommandChannel> connect, ILogger log)
+    ClientRegistry clients, ClientOpener open, Func<HostAndPort, int, ICommandChannel> connect, Func<long> clusterMs,
+    ILogger log)
     : ITransferRunner
 {
     private const int TransfersMax = 32, EndMarkLength = 40, UnsentBytesMax = 4 << 20;
@@ -74,7 +76,8 @@ internal sealed partial class TransferRunner(
     private string Migrate(ICommandChannel cluster, MigrateOptions options, int database)
     {
         var target = new HostAndPort(options.Host, options.Port);
-        using var migration = new KeyMigration(options, database, cluster, () => connect(target, options.TimeoutMs));
+        using var migration = new KeyMigration(
+            options, database, cluster, () => connect(target, options.TimeoutMs), clusterMs);
         return migration.Run();
     }
 

@@ -2,6 +2,7 @@ using Torc.Commands;
 using Torc.Commands.Administration;
 using Torc.Commands.Search.Indexes;
 using Torc.Core.Maps;
+using Torc.Core.Membership;
 using Torc.Hosting;
 using Torc.Hosting.Peers;
 using Torc.Hosting.Shards;
@@ -198,7 +199,9 @@ internal static class NodeMetricsPage
                 "Partitions with too few replicas up and in sync for the default consistency levels.",
                 summary.PartitionsShort);
         }
-        to.WriteMetric("torc_clock_trusted", MetricType.Gauge, "1 when this node's clock agrees with its peers'.", view.ClockIsTrusted ? 1 : 0);
+        to.WriteMetric(
+            "torc_clock_trusted", MetricType.Gauge, "1 when this node's clock agrees with a majority of the clocks.",
+            view.IsClockConfirmed && view.Clock.Basis != ClockBasis.Disputed ? 1 : 0);
         to.Family("torc_peer_up", MetricType.Gauge, "1 for each peer that this node considers up.");
         foreach (PeerState peer in view.Peers.Where(peer => peer.Node.Id != view.Self))
             to.Sample(peer.IsUp ? 1 : 0, ("peer", $"{peer.Node.Id}"));

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Torc.Core.Maps;
+using Torc.Core.Membership;
 using Torc.Hosting;
 using Torc.Hosting.Clients;
 using Torc.Hosting.Shards;
@@ -104,12 +105,14 @@ internal sealed class NodeReport(SettingValues settings, RespListener listener, 
             return host.Parts.Node.IsPersistent
                 ? "the disk is full: writes are refused"
                 : "memory is full: writes that need more are refused (OOM), but reads and deletes still work";
+        if (host.View.Clock.Basis == ClockBasis.Disputed)
+            return "no majority of the nodes' clocks agrees, so keys may expire late; correct the clocks";
         long aheadMs = host.View.Clock.ErrorMsOf(HostClock.Now);
         return aheadMs == 0
             ? null
             : string.Create(CultureInfo.InvariantCulture,
                 $"its clock is {Math.Abs(aheadMs) / 1000.0:0.0} s {(aheadMs > 0 ? "ahead of" : "behind")} the other "
-                + $"nodes', so it uses their time and forwards client writes to them; correct the clock");
+                + $"nodes', so it uses their time; correct the clock");
     }
 
     private static string Joining(NodeHost host)

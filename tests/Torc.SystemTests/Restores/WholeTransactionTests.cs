@@ -48,20 +48,11 @@ public sealed class WholeTransactionTests(ITestOutputHelper output)
 
     private static TorcCluster StartSkewed(string destination)
     {
-        string library = Directory.GetDirectories("/usr/lib")
-            .Select(static folder => Path.Combine(folder, "faketime", "libfaketimeMT.so.1"))
-            .FirstOrDefault(File.Exists).ShouldNotBeNull("libfaketime is missing; run .ci/setup");
         TorcCluster cluster = TorcCluster.Prepare(
             SkewSeconds.Length,
             [$"--backup-place={destination}", "--durability=everysec", "--sloppy-quorum=off", .. BackupClient.FastOptions]);
         foreach ((TorcNode node, string skew) in cluster.Nodes.Zip(SkewSeconds))
-        {
-            node.Variables =
-            [
-                $"LD_PRELOAD={library}", $"FAKETIME={skew}", "FAKETIME_DONT_FAKE_MONOTONIC=1",
-                "FAKETIME_FORCE_MONOTONIC_FIX=0",
-            ];
-        }
+            node.Variables = FakeClock.VariablesFor(skew);
         return TorcCluster.StartPrepared(cluster);
     }
 

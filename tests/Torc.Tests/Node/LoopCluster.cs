@@ -48,11 +48,15 @@ internal sealed class LoopCluster
     /// Which of a connection's pipelined commands other clients see in order, for all databases.
     /// </param>
     /// <param name="factor">Overrides <paramref name="replicas"/>.</param>
+    /// <param name="correctsSkew">
+    /// Whether nodes also correct a clock that is within the tolerated skew, as real ones do. By default they do not, so
+    /// that a test can give them different times.
+    /// </param>
     public LoopCluster(
         int nodes, int? partitions = 8, int shards = 2, CommandTable? commands = null, INodeHost? nodeHost = null,
         int dataCenters = 1, bool sloppy = true, NodeOptions? options = null, byte levelMax = ClusterLevel.Newest,
         StorageOptions? storage = null, string host = "127.0.0.1", int replicas = 3,
-        PipelineOrder order = PipelineOrder.Bulk, ReplicationFactor? factor = null)
+        PipelineOrder order = PipelineOrder.Bulk, ReplicationFactor? factor = null, bool correctsSkew = false)
     {
         _factor = factor;
         _order = order;
@@ -61,7 +65,8 @@ internal sealed class LoopCluster
         LevelMax = levelMax;
         Storage = storage ?? new StorageOptions { SegmentBytes = 1 << 20, Mode = StorageMode.Memory };
         Sloppy = sloppy;
-        Options = options ?? new NodeOptions();
+        options ??= new NodeOptions();
+        Options = correctsSkew ? options : options with { ClockUncorrectedMsMax = options.ClockSkewMsMax };
         DataCenters = dataCenters;
         _addresses = [.. Enumerable.Range(0, nodes).Select(i => $"127.0.0.1:{7001 + i}")];
         PartitionsSetting = partitions;

@@ -87,7 +87,7 @@ internal sealed class LoopNode
     /// <summary>How far this node's wall clock is ahead of the cluster's.</summary>
     public long ClockErrorMs { get; set; }
 
-    private Instant Now => _cluster.Now with { WallMs = _cluster.WallMs + ClockErrorMs };
+    private Instant Now => new(_cluster.Now.MonotonicMicros, _cluster.WallMs + ClockErrorMs);
 
     public TorcNode Node { get; }
 

@@ -90,9 +90,9 @@ internal sealed class IndexJob(IndexQueryParser parse, bool filtersDocuments) : 
         if (_index.UnbuiltPartitions > 0)
             refused.AddRange(Partitions.Where(partition => _index.StateOf(partition) != BuildState.Built));
         // A stale key still has to be reindexed, so its partition cannot be queried yet.
-        if (Indexes.Stale.IsAnyDue(Shard.Now.WallMs))
+        if (Indexes.Stale.IsAnyDue(Shard.Now.EarliestMs))
         {
-            refused.AddRange(Indexes.Stale.Due(Shard.Now.WallMs).Where(stale => stale.Error is null || Covers(stale))
+            refused.AddRange(Indexes.Stale.Due(Shard.Now.EarliestMs).Where(stale => stale.Error is null || Covers(stale))
                 .Select(static stale => stale.Partition).Intersect(Partitions));
         }
         return refused.Count > 0 ? "LOADING the index is being built; check its progress with FT.INFO" : null;
@@ -181,9 +181,9 @@ internal sealed class IndexJob(IndexQueryParser parse, bool filtersDocuments) : 
     /// <summary>The query fails if it needs a key that cannot be indexed, because it could miss that key.</summary>
     private void FailForUnreadableKey()
     {
-        if (AllowsUnbuilt || !Indexes.Stale.IsAnyDue(Shard.Now.WallMs))
+        if (AllowsUnbuilt || !Indexes.Stale.IsAnyDue(Shard.Now.EarliestMs))
             return;
-        StaleKey? unreadable = Indexes.Stale.Due(Shard.Now.WallMs)
+        StaleKey? unreadable = Indexes.Stale.Due(Shard.Now.EarliestMs)
             .FirstOrDefault(stale => stale.Error is not null && Covers(stale) && Partitions.Contains(stale.Partition));
         if (unreadable is not null)
             Fail(unreadable.Error!);

@@ -82,9 +82,9 @@ internal sealed class IndexUpkeep(Shard shard, ShardIndexes indexes) : PendingIo
 
     private IEnumerable<PendingIoWait> RefreshStale()
     {
-        if (!indexes.Stale.IsAnyDue(shard.Now.WallMs))
+        if (!indexes.Stale.IsAnyDue(shard.Now.EarliestMs))
             yield break;
-        foreach (StaleKey stale in indexes.Stale.Due(shard.Now.WallMs).Take(StalePerTickMax).ToArray())
+        foreach (StaleKey stale in indexes.Stale.Due(shard.Now.EarliestMs).Take(StalePerTickMax).ToArray())
         {
             int bytes = indexes.Refresh(stale, null, out ColdRead? cold);
             while (cold is not null)

@@ -44,7 +44,7 @@ public sealed class ShardIndexes : IRowObserver
     public SearchIndexStats Stats => Volatile.Read(ref _stats);
 
     /// <summary>Whether all indexes are built and no key is due for reindexing. Used by consistency checkers.</summary>
-    public bool IsUpToDate => !Stale.IsAnyDue(_shard.Now.WallMs) && Array.TrueForAll(_all, static index => index.UnbuiltPartitions == 0);
+    public bool IsUpToDate => !Stale.IsAnyDue(_shard.Now.EarliestMs) && Array.TrueForAll(_all, static index => index.UnbuiltPartitions == 0);
 
     /// <summary>The storage keyspace that currently holds database 0, the only indexed database.</summary>
     internal byte Keyspace { get; private set; }
@@ -185,7 +185,7 @@ public sealed class ShardIndexes : IRowObserver
     {
         bool isAccepted = false;
         DocumentVersion? version = null;
-        long wallMs = _shard.Now.WallMs;
+        long wallMs = _shard.Now.EarliestMs;
         foreach (ShardIndex index in _all)
         {
             if (!index.Tracks(key, partition) || (isBuildScan && index.StateOf(partition) == BuildState.Built))
@@ -209,10 +209,10 @@ public sealed class ShardIndexes : IRowObserver
     /// <summary>Reindexes a limited number of due stale keys, if their rows are in memory.</summary>
     internal void RefreshSomeStaleKeys()
     {
-        if (!Stale.IsAnyDue(_shard.Now.WallMs))
+        if (!Stale.IsAnyDue(_shard.Now.EarliestMs))
             return;
         long stepsEnd = PathSteps + PathStepsPerSliceMax;
-        foreach (StaleKey stale in Stale.Due(_shard.Now.WallMs).Take(RefreshedAtOnceMax).ToArray())
+        foreach (StaleKey stale in Stale.Due(_shard.Now.EarliestMs).Take(RefreshedAtOnceMax).ToArray())
         {
             if (PathSteps < stepsEnd)
                 Refresh(stale, null, out _);

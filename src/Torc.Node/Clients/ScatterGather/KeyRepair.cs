@@ -110,7 +110,7 @@ internal sealed class KeyRepair(ShardJob job, ConsistencyLevel level, IResumable
         if (Shard.Rows.Read(key, job.CompletedRead, Shard.Outbox, out RowView row, out ColdRead? diskRead) == FindOutcome.Cold)
             return diskRead;
         // LacksValue means that the replica has a TTL change, but not the write that created the value.
-        if (found.IsNone ? row.IsLive(Shard.Now.WallMs) : row.MaxVersion < found || row.LacksValue)
+        if (found.IsNone ? row.IsLive(Shard.Now.EarliestMs) : row.MaxVersion < found || row.LacksValue)
             Refusal ??= "UNAVAILABLE an out-of-date replica could not be repaired; try again later";
         return null;
     }

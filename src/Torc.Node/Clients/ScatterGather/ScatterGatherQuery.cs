@@ -31,7 +31,7 @@ internal sealed class ScatterGatherQuery(PlanContext context, GatherOptions opti
     private readonly List<ushort> _unassigned = [];
     private readonly ConsistencyLevel _level = options.Level ?? context.Call.ReadLevel;
     private readonly long _deadlineMicros = context.Session.Now.MonotonicMicros + (options.TimeoutMs * Instant.MicrosPerMs);
-    private readonly long _wallMs = context.Session.View.Clock.Correct(context.Session.Now).WallMs;
+    private readonly long _wallMs = context.Session.View.Clock.Correct(context.Session.Now).EarliestMs;
     private AvoidedReplicas? _refusals;
     private string? _lastRefusal; // the error text of the last refused task
     // The number of the pending request that waits for the next timer tick, or -1.

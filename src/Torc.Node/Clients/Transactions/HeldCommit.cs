@@ -29,7 +29,7 @@ internal sealed class HeldCommit : IShardWork
         using var scratch = new ByteWriter();
         TransactionRow[] rows = [.. transaction.Rows.Held.OrderBy(static row => row.LastCommandNumber)];
         ChunkedRows chunks = transaction.Context.Session.Node.Shards[0].Chunks;
-        BatchKey[] keys = Array.ConvertAll(rows, row => row.ToBatchKey(chunks, transaction.Now.WallMs, scratch));
+        BatchKey[] keys = Array.ConvertAll(rows, row => row.ToBatchKey(chunks, transaction.Now.EarliestMs, scratch));
         _captures = Array.ConvertAll(rows, static row => row.FeedCapture);
         _proposal = new BatchProposal(keys, transaction.WriteLevel, OnEnded)
         {

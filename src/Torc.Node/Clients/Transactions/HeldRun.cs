@@ -396,7 +396,8 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
         foreach (TransactionRow row in _asked)
         {
             Request request = NewRequest(row, RemoteRunCommand.Name);
-            row.Remote!.AddArguments(request.Arguments, transaction.Now, fetchesRow: hasFlushed);
+            row.Remote!.AddArguments(
+                request.Arguments, transaction.Now, transaction.Context.Session.View.Map!.Level, fetchesRow: hasFlushed);
             _context.Issue(request);
         }
         return _asked.Count > 0;
@@ -441,7 +442,7 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
     {
         for (int index = 0; index < _rows.Count; index++)
         {
-            if (_rows[index].IsHeld && _rows[index].HasUnreportedExpiry(transaction.Now.WallMs))
+            if (_rows[index].IsHeld && _rows[index].HasUnreportedExpiry(transaction.Now.EarliestMs))
                 new TransactionExecutor(transaction).Expire(_rows[index]);
         }
     }
@@ -526,7 +527,7 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
 
     private void WriteAfterFlush()
     {
-        var rows = new RowsAfterFlush(_rows.Held, transaction.Now.WallMs, EndAfterFlush, body);
+        var rows = new RowsAfterFlush(_rows.Held, transaction.Now.EarliestMs, EndAfterFlush, body);
         Release(_rows.Held.Where(static row => row.IsFlushed));
         _phase = Phase.WritingAfterFlush;
         // Presetting the outcome makes the second transaction skip the optimistic run.

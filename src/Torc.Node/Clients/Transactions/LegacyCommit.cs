@@ -145,7 +145,7 @@ internal sealed class LegacyCommit(PlanContext context, Instant now)
     private Request KeyRequest(TransactionRow row)
     {
         Request request = HoldRequest(CommitKeyCommand.Name, row);
-        CommitKeyCommand.Add(request.Arguments, row.ValueAt(now.WallMs), row.Version, row.Stamp);
+        CommitKeyCommand.Add(request.Arguments, row.ValueAt(now.EarliestMs), row.Version, row.Stamp);
         return request;
     }
 
@@ -157,7 +157,7 @@ internal sealed class LegacyCommit(PlanContext context, Instant now)
         request.WriteLevel = Levels.AtLeastGlobalQuorum(request.WriteLevel);
         foreach (TransactionRow row in rows)
         {
-            TransactionValue value = row.ValueAt(now.WallMs);
+            TransactionValue value = row.ValueAt(now.EarliestMs);
             CommitBatchCommand.Add(request.Arguments, row.StorageKeyspace, row.Key, row.HoldId, value, row.Stamp);
         }
         return request;

@@ -59,7 +59,7 @@ internal readonly struct TransactionContext(
         if (executor.Transaction.Workspace is not { } workspace)
             return false;
         TransactionRow row = RowOf(keyAt);
-        if (!row.TryPop(atHead, workspace.Shard.Now.WallMs, out ReadOnlySpan<byte> element))
+        if (!row.TryPop(atHead, workspace.Shard.Now.EarliestMs, out ReadOnlySpan<byte> element))
             return false;
         reply.Bulk(element);
         workspace.CountCommand(row, element.Length, mayHaveChanged: true);
@@ -73,7 +73,7 @@ internal readonly struct TransactionContext(
         if (executor.Transaction.Workspace is not { } workspace)
             return false;
         TransactionRow row = RowOf(keyAt);
-        if (!row.TryPush(atHead, workspace.Shard.Now.WallMs, element, workspace.Shard))
+        if (!row.TryPush(atHead, workspace.Shard.Now.EarliestMs, element, workspace.Shard))
             return false;
         workspace.CountCommand(row, element.Length, mayHaveChanged: true);
         executor.Notify(keyEvent, call.Keyspace, Arguments[keyAt]);

@@ -151,7 +151,7 @@ internal sealed class TransactionRows(PlanContext context)
         byte[]? later = null;
         foreach ((_, TransactionRow row) in _all)
         {
-            if (!row.RemovesExpiredAt(transaction.Now.WallMs))
+            if (!row.RemovesExpiredAt(transaction.Now.EarliestMs))
                 continue;
             if (later is null)
             {

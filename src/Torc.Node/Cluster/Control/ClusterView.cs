@@ -13,8 +13,7 @@ namespace Torc.Node.Cluster.Control;
 /// One flag per partition, set if the member reported that its replica may lack acknowledged writes.
 /// </param>
 /// <param name="LatencyMicros">Recent round trip; 0 for this node.</param>
-/// <param name="ClockOffsetMs">The peer's wall clock minus ours, as last measured.</param>
-public sealed record PeerState(NodeInfo Node, bool IsUp, ImmutableArray<bool> CatchingUp, long LatencyMicros, long ClockOffsetMs)
+public sealed record PeerState(NodeInfo Node, bool IsUp, ImmutableArray<bool> CatchingUp, long LatencyMicros)
 {
     /// <summary>
     /// Whether the member is alive according to this node or any other. A live member may still be unreachable from
@@ -139,17 +138,20 @@ public sealed class ClusterView(
     public bool HasStalledPeer { get; } =
         peers.Any(static peer => peer is { IsUp: true, Responsiveness: Responsiveness.Stalled });
 
-    /// <summary>
-    /// The time according to most members' clocks. If this node's own clock is wrong, expiry times are set and checked
-    /// with this one.
-    /// </summary>
+    /// <summary>The cluster's time, by which deadlines are set and judged.</summary>
     public AgreedClock Clock { get; init; }
 
-    /// <summary>
-    /// False if this node's clock differs from its peers' by more than the allowed skew. The node must then not assign
-    /// timestamps to client writes.
-    /// </summary>
+    /// <summary>False if this node's clock differs from the cluster's time by more than the allowed skew.</summary>
     public bool ClockIsTrusted { get; } = clockIsTrusted;
+
+    /// <summary>Whether other clocks confirm this node's, so that it may delete backups by their age.</summary>
+    public bool IsClockConfirmed => ClockIsTrusted && Clock.IsPrecise;
+
+    /// <summary>
+    /// Whether this node may assign timestamps to client writes. A node that a majority contradicts leaves that to its
+    /// peers. Without such a majority it writes with the agreed time, because a whole site could otherwise stop.
+    /// </summary>
+    internal bool MayAssignTimestamps => ClockIsTrusted || Clock.Basis != ClockBasis.Majority;
 
     /// <summary>The nodes that have asked this node to join the cluster. Their IDs are not assigned yet.</summary>
     public ImmutableArray<NodeInfo> Candidates { get; init; } = [];
@@ -257,7 +259,7 @@ public sealed class ClusterView(
     /// Whether both views give every key the same coordinator for read-modify-writes and transactions.
     /// </summary>
     internal bool HasSameCoordinators(ClusterView other) =>
-        Map == other.Map && ClockIsTrusted == other.ClockIsTrusted && Peers.Length == other.Peers.Length
+        Map == other.Map && MayAssignTimestamps == other.MayAssignTimestamps && Peers.Length == other.Peers.Length
         && Peers.Zip(other.Peers).All(static pair => pair.First.IsUp == pair.Second.IsUp
             && pair.First.LocallyInSync == pair.Second.LocallyInSync
             && pair.First.RoutingPenalty == pair.Second.RoutingPenalty && pair.First.CatchingUp == pair.Second.CatchingUp);
@@ -285,13 +287,7 @@ public sealed class ClusterView(
         && a.IsAlive == b.IsAlive && a.HasSlowDisk == b.HasSlowDisk && a.HasFullDisk == b.HasFullDisk
         && a.IsStopping == b.IsStopping && a.HasHints == b.HasHints && a.Node == b.Node && a.MapEpoch == b.MapEpoch
         && a.LocallyInSync == b.LocallyInSync
-        && a.CatchingUp == b.CatchingUp && a.IsRelayed == b.IsRelayed && !HasOffsetChanged(a, b) && !HasLatencyChanged(a, b);
-
-    /// <summary>
-    /// Whether the clock offset has changed by enough to display. An offset is the difference of two readings in whole
-    /// milliseconds, so it jitters by one.
-    /// </summary>
-    private static bool HasOffsetChanged(PeerState a, PeerState b) => Math.Abs(a.ClockOffsetMs - b.ClockOffsetMs) >= 5;
+        && a.CatchingUp == b.CatchingUp && a.IsRelayed == b.IsRelayed && !HasLatencyChanged(a, b);
 
     /// <summary>
     /// Whether the latency has changed significantly. Latencies only rank replicas, so small changes do not justify a

@@ -49,6 +49,7 @@ public sealed class ControlPlane
     private ChangeCoordinator _changes;
     private readonly PeerReports _reports;
     private readonly Heartbeats _heartbeats;
+    private readonly ClusterClock _clock;
     private readonly Joiner _joiner;
     private readonly HashSet<ushort> _linked = [];
     private readonly PartialMesh _mesh;
@@ -73,7 +74,8 @@ public sealed class ControlPlane
         ClosingLinks = new ClosingLinks(() => node.Broker.HasAnnouncedTopics);
         _mesh = new PartialMesh(node, _reports, _linked, ClosingLinks, (peer, now) => _health!.IsUp(peer, now));
         SettingsDigest = settings.Digest();
-        _heartbeats = new Heartbeats(node, settings.LevelMax, _reports);
+        _clock = new ClusterClock(node);
+        _heartbeats = new Heartbeats(node, settings.LevelMax, _reports, _clock);
         _joiner = new Joiner(settings);
         // A node's birth is the random ID of its data directory.
         bool isRemoved = persisted is not null
@@ -443,8 +445,7 @@ public sealed class ControlPlane
         _health.ObserveLatency(from, roundTrip);
         Stalls.OnRoundTrip(from, roundTrip, now);
         _mesh.Links.OnEcho(from, echo.SentMicros);
-        if (HasRegularHeartbeats(from))
-            _health.ObserveClock(from, echo.WallMs, roundTrip, now);
+        _clock.OnEcho(from, echo, now);
         return true;
     }
 
@@ -539,6 +540,7 @@ public sealed class ControlPlane
         _mesh.Links.OnNewMap(map, _self.Id, _linked, now, outbox);
         _roundsPerRotation = Math.Max(1, (map.Nodes.Count - 2 + _options.HeartbeatPeersMax) / _options.HeartbeatPeersMax);
         _health.IntervalFactor = _mesh.IsEnabled ? 1 : _roundsPerRotation;
+        _clock.OnNewMap(map, _mesh.IsEnabled, LinkSilenceMs);
         if (_mesh.IsEnabled)
             return;
         _gossip.UseMap(map, now);
@@ -734,7 +736,8 @@ public sealed class ControlPlane
                 Logs = _heartbeats.Positions.Reported,
                 Runs = _heartbeats.Positions.Runs
             };
-        bool isIncremental = _mesh.IsEnabled && View is { UsesLinksOnDemand: true } && View.Map == _mapInUse;
+        bool isIncremental = _mesh.IsEnabled && View is { UsesLinksOnDemand: true, Clock.Basis: not ClockBasis.Unknown }
+            && View.Map == _mapInUse;
         ClusterView next = isIncremental ? UpdateView(View!, now) : MakeView(now);
         _mesh.Changed.Clear();
         if (View is not null && (View == next || View.IsSameForDecisions(next)))
@@ -762,16 +765,17 @@ public sealed class ControlPlane
             {
                 LogRolledBack = _heartbeats.Positions.WasRolledBack
             };
+        AgreedClock clock = _clock.Measure(now);
         var peers = ImmutableArray.CreateBuilder<PeerState>(map.Nodes.Count);
         foreach (NodeInfo listed in map.Nodes)
             peers.Add(StateOf(listed, now));
-        return ViewOf(peers.DrainToImmutable(), MeasureClock(now), now);
+        return ViewOf(peers.DrainToImmutable(), clock, now);
     }
 
     /// <summary>Recomputes only the members that may have changed, and returns the same view if nothing has.</summary>
     private ClusterView UpdateView(ClusterView view, Instant now)
     {
-        AgreedClock clock = _mesh.Changed.Count > 0 ? MeasureClock(now) : view.Clock;
+        AgreedClock clock = _mesh.Changed.Count > 0 ? _clock.Measure(now) : view.Clock;
         ImmutableArray<PeerState>.Builder? peers = null;
         _mesh.Changed.Add(_self.Id);
         foreach (ushort id in _mesh.Changed)
@@ -788,8 +792,6 @@ public sealed class ControlPlane
         return isSame ? view : ViewOf(peers?.DrainToImmutable() ?? view.Peers, clock, now);
     }
 
-    private AgreedClock MeasureClock(Instant now) => _health.AgreedClock(_node.Options.ClockSkewMsMax, now, _mapInUse);
-
     private ClusterView ViewOf(ImmutableArray<PeerState> peers, AgreedClock clock, Instant now) =>
         new(_self.Id, _mapInUse, peers, clockIsTrusted: clock.ErrorMsOf(now) == 0, _membership)
         {
@@ -801,11 +803,12 @@ public sealed class ControlPlane
 
     private PeerState StateOf(NodeInfo listed, Instant now)
     {
-        if (_mesh.IsEnabled && listed.Id != _self.Id && _mesh.RelayedStateOf(listed, now) is { } relayed)
+        bool mayUse = _clock.MayUse(listed.Id);
+        if (_mesh.IsEnabled && listed.Id != _self.Id && mayUse && _mesh.RelayedStateOf(listed, now) is { } relayed)
             return relayed;
         return new PeerState(
-            _reports.NewestInfoOf(listed), _health.IsUp(listed.Id, now), _reports.CatchingUpOf(listed.Id),
-            _health.LatencyMicros(listed.Id), _health.ClockOffsetMs(listed.Id, now))
+            _reports.NewestInfoOf(listed), mayUse && _health.IsUp(listed.Id, now), _reports.CatchingUpOf(listed.Id),
+            _health.LatencyMicros(listed.Id))
         {
             IsAlive = _mesh.IsEnabled ? _mesh.IsAlive(listed.Id, now) : _gossip.IsLive(listed.Id),
             Responsiveness = Stalls.Of(listed.Id),

@@ -8,7 +8,7 @@ namespace Torc.Node.Cluster.Control;
 /// assessment of itself, such as a slow disk or an imminent stop, so all nodes act on the same assessment.
 /// <see cref="PeerReports"/> and <see cref="LogPositions"/> store what the peers report.
 /// </summary>
-internal sealed class Heartbeats(TorcNode node, byte levelMax, PeerReports reports)
+internal sealed class Heartbeats(TorcNode node, byte levelMax, PeerReports reports, ClusterClock clock)
 {
     private readonly int _intervalMs = node.Options.HeartbeatIntervalMs;
     private readonly SlowDisks _slowDisks = new();
@@ -130,8 +130,13 @@ internal sealed class Heartbeats(TorcNode node, byte levelMax, PeerReports repor
 
     private void Write(ushort to, PeerMessageKind kind, long sentMicros, Instant now, Outbox outbox)
     {
-        HeartbeatMessage message =
-            Status() with { SentMicros = sentMicros, WallMs = now.WallMs, Outages = _outages.GetValueOrDefault(to) };
+        HeartbeatMessage message = Status() with
+        {
+            SentMicros = sentMicros,
+            WallMs = now.WallMs,
+            AgreedOffsets = kind == PeerMessageKind.HeartbeatEcho ? clock.OffsetsToReport(now) : null,
+            Outages = _outages.GetValueOrDefault(to),
+        };
         message.Write(outbox.Immediate(to), kind);
         _sentStatuses[to] = DigestOf(message);
     }

@@ -133,7 +133,7 @@ internal sealed class PartialMesh(
         if (_statuses.Of(member.Id) is not { } status || reports.ReportedMapEpochOf(member.Id) > 0
             || !IsUp(member.Id, now))
             return null;
-        return new PeerState(member, IsUp: true, status.CatchingUp, LatencyMicros: 0, ClockOffsetMs: 0)
+        return new PeerState(member, IsUp: true, status.CatchingUp, LatencyMicros: 0)
         {
             IsAlive = true,
             IsRelayed = true,

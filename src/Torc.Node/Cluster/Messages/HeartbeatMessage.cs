@@ -1,3 +1,4 @@
+using Torc.Core.Membership;
 using Torc.Node.Cluster.Links;
 
 namespace Torc.Node.Cluster.Messages;
@@ -11,7 +12,7 @@ namespace Torc.Node.Cluster.Messages;
 /// (microseconds, recent mean) | flags u8 (1: slow disk, 2: has hints, 4: stopping, 8: full disk, upper four bits:
 /// outages) | newest level u8 | log position | catching-up bits blob | behind bits blob</c>. See
 /// <see cref="LogPosition"/> for the log position. From cluster level 9 on, a blob of <see cref="LocallyInSyncBits"/> follows
-/// unless it is empty.
+/// unless it is empty and last. From level 10 on, an echo may end with <see cref="AgreedOffsets"/>, as two i64.
 /// </remarks>
 public readonly ref struct HeartbeatMessage
 {
@@ -24,6 +25,9 @@ public readonly ref struct HeartbeatMessage
     public long SentMicros { get; init; }
 
     public long WallMs { get; init; }
+
+    /// <summary>How far the cluster's time is ahead of <see cref="WallMs"/>, if the sender knows that.</summary>
+    public EpochRange? AgreedOffsets { get; init; }
 
     /// <summary>The epoch of the newest map that all shards of the sender have adopted.</summary>
     public ulong MapEpoch { get; init; }
@@ -93,8 +97,13 @@ public readonly ref struct HeartbeatMessage
         Log.Encode(body);
         body.WriteBlob(CatchingUpBits);
         body.WriteBlob(BehindBits);
-        if (!LocallyInSyncBits.IsEmpty)
+        if (!LocallyInSyncBits.IsEmpty || AgreedOffsets is not null)
             body.WriteBlob(LocallyInSyncBits);
+        if (AgreedOffsets is { } offsets)
+        {
+            body.WriteInt64(offsets.EarliestMs);
+            body.WriteInt64(offsets.LatestMs);
+        }
         to.End();
     }
 
@@ -121,7 +130,8 @@ public readonly ref struct HeartbeatMessage
             CatchingUpBits = reader.ReadBlob(),
             BehindBits = reader.ReadBlob(),
             LocallyInSyncBits = reader.IsFullyRead ? default : reader.ReadBlob(),
+            AgreedOffsets = reader.IsFullyRead ? null : new EpochRange(reader.ReadInt64(), reader.ReadInt64()),
         };
-        return reader.IsFullyRead;
+        return reader.IsFullyRead && message.AgreedOffsets is not { WidthMs: < 0 };
     }
 }

@@ -182,7 +182,7 @@ public static class InternalCommands
 
     private static void OnExpire(ref WriteContext context)
     {
-        bool expired = context.Row.IsFullyExpired(context.Now.WallMs);
+        bool expired = context.Row.IsFullyExpired(context.Now.EarliestMs);
         if (expired)
             context.ReplaceExpiredWithTombstone();
         context.Reply.Integer(expired ? 1 : 0);

@@ -83,7 +83,7 @@ public ref struct ReadContext(Request request, Instant now, ByteWriter reply)
         bool isWrongType = IsLive && _row.Kind != kind;
         if (isWrongType)
             Reply.Error(CommandErrors.WrongType);
-        elements = IsLive && !isWrongType ? new ElementReader(_row, Now.WallMs) : new ElementReader(kind, default, Now.WallMs);
+        elements = IsLive && !isWrongType ? new ElementReader(_row, Now.EarliestMs) : new ElementReader(kind, default, Now.EarliestMs);
         return !isWrongType;
     }
 
@@ -93,7 +93,7 @@ public ref struct ReadContext(Request request, Instant now, ByteWriter reply)
     public readonly bool TryElements(RowKind kind, out ElementTable elements)
     {
         bool isRightType = TryElements(kind, out ElementReader _);
-        elements = isRightType ? new ElementTable(kind, IsLive ? _row.Value : default, Now.WallMs) : default;
+        elements = isRightType ? new ElementTable(kind, IsLive ? _row.Value : default, Now.EarliestMs) : default;
         return isRightType;
     }
 
@@ -136,5 +136,5 @@ public ref struct ReadContext(Request request, Instant now, ByteWriter reply)
     }
 
     /// <summary>Sets <see cref="IsLive"/> after the row has been filled in.</summary>
-    internal void EvaluateLiveness() => IsLive = _row.IsLive(Now.WallMs);
+    internal void EvaluateLiveness() => IsLive = _row.IsLive(Now.EarliestMs);
 }

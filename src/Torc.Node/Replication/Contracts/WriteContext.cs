@@ -40,6 +40,7 @@ public ref struct WriteContext
     private readonly WriteMode _mode;
     private RowView _row;
     private Version _stamp;
+    private bool _startsTtl;
 
     internal WriteContext(
         ShardForHandlers shard, Request request, WriteMode mode, Instant now, ByteWriter delta, ByteWriter reply)
@@ -160,8 +161,9 @@ public ref struct WriteContext
     internal WriteResult Run(Version stamp, scoped in PageFaults faults = default)
     {
         _stamp = stamp;
-        IsLive = _row.IsLive(Now.WallMs);
+        IsLive = _row.IsLive(Now.EarliestMs);
         WriteResult result = default;
+        int replyStart = Reply.Length;
         // Only transactions record changes for a change feed, so any other write of a key that a feed covers fails.
         if (_mode != WriteMode.Transaction && _shard.DivertedWrites.IsCoveredByFeed(Request))
             Reply.Error(Request.Kind == CommandKind.Write ? DivertedWrites.UnknownOutcomeError : DivertedWrites.RefusedError);
@@ -169,6 +171,8 @@ public ref struct WriteContext
             result.Fault = RunOn(paged, faults);
         else
             Request.Spec.OnWrite!(ref this);
+        if (_startsTtl && Changed && !Now.IsTimeKnown && !UnknownTime.MayStartTtl(Request))
+            RefuseTtl(replyStart);
         result.Statistics = new WriteStatistics(CountsHitOrMiss ? IsLive : null, Changed && !IsBookkeeping, Expired);
         result.DependsOnOldValue = DependsOnOldValue;
         if (!Changed)
@@ -184,6 +188,13 @@ public ref struct WriteContext
         if (_mode == WriteMode.Transaction || _shard.WantedEvents != KeyEventKinds.None)
             result.Events = KeyEvents.Of(this, result.Delta);
         return result;
+    }
+
+    /// <summary>Returns the deadline for a TTL that starts now. It has passed if the TTL is not positive.</summary>
+    public long DeadlineAfter(long ttlMs)
+    {
+        _startsTtl |= ttlMs > 0;
+        return (ttlMs > 0 ? Now.LatestMs : Now.EarliestMs) + ttlMs;
     }
 
     /// <summary>
@@ -376,7 +387,7 @@ public ref struct WriteContext
     public readonly bool TryElements(RowKind kind, out ElementTable elements)
     {
         bool isRightType = TryElements(kind, out ReadOnlySpan<byte> packed);
-        elements = isRightType ? new ElementTable(kind, packed, Now.WallMs) : default;
+        elements = isRightType ? new ElementTable(kind, packed, Now.EarliestMs) : default;
         return isRightType;
     }
 
@@ -499,7 +510,7 @@ public ref struct WriteContext
     /// </summary>
     public void ReplaceExpiredWithTombstone()
     {
-        Check.That(!Changed && Row.IsFullyExpired(Now.WallMs));
+        Check.That(!Changed && Row.IsFullyExpired(Now.EarliestMs));
         DeltaVersion = RowWriter.ExpiredTombstone(_delta, Row);
         Changed = true;
     }
@@ -520,11 +531,23 @@ public ref struct WriteContext
         }
         catch (PageFaultException fault)
         {
-            Changed = DependsOnOldValue = CountsHitOrMiss = false;
-            Edit = null;
-            Expired = default;
+            DiscardChange();
             return scope.Abandon(fault);
         }
+    }
+
+    private void RefuseTtl(int replyStart)
+    {
+        DiscardChange();
+        Reply.Truncate(replyStart);
+        Reply.Error(UnknownTime.ErrorFor(Request));
+    }
+
+    private void DiscardChange()
+    {
+        Changed = DependsOnOldValue = CountsHitOrMiss = false;
+        Edit = null;
+        Expired = default;
     }
 
     [DoesNotReturn]

@@ -87,7 +87,7 @@ public sealed class ShardEviction : IKeyOwner
         if (map.PolicyAt(key.Keyspace) == KeyspacePolicy.Linearizable
             || !_shard.Rows.TryFindValue(key, _shard.Outbox, out RowView row, out RecordLocation place))
             return false;
-        bool isExpired = row.IsExpired(_shard.Now.WallMs);
+        bool isExpired = row.IsExpired(_shard.Now.EarliestMs);
         _delete.Clear();
         Version version = RowWriter.ExpiredTombstone(_delete, row);
         if (!RowView.TryDecode(version, _delete.Written, out RowView delete))

@@ -53,7 +53,7 @@ internal static class CaptureCommands
     /// </summary>
     private static void OnWrite(ref WriteContext context)
     {
-        long wallMs = context.Now.WallMs;
+        long wallMs = context.Now.EarliestMs;
         // A transaction presents an expired value as missing, but the value must still be deleted and reported.
         if (context.HidesExpiredValue || context.Row.IsFullyExpired(wallMs))
             context.Delete();

@@ -35,10 +35,10 @@ internal sealed class ColdExpirySweep(ShardCore shard, ExpirySweep sweep) : ISca
             _dueMs.Clear();
         _feeds = shard.View.Map.Feeds;
         (byte, ushort) target = (keyspace, partition);
-        if (!HasFeeds(keyspace) || _dueMs.GetValueOrDefault(target) > shard.Now.WallMs || !_queued.Add(target))
+        if (!HasFeeds(keyspace) || _dueMs.GetValueOrDefault(target) > shard.Now.EarliestMs || !_queued.Add(target))
             return;
         _partitions.Enqueue(target);
-        _dueMs[target] = shard.Now.WallMs + PauseMsMax;
+        _dueMs[target] = shard.Now.EarliestMs + PauseMsMax;
         shard.Rows.ColdExpiries = this; // makes later writes call OnRow
     }
 
@@ -83,7 +83,7 @@ internal sealed class ColdExpirySweep(ShardCore shard, ExpirySweep sweep) : ISca
             || !ExpirySweep.TryReadExpiring(record, out RowView row))
             return;
         OnRow(new RecordKey(keyspace, partition, record.Hash, record.Key), row);
-        if (Expirations.Find(row, shard.Now.WallMs) is { IsNone: false } parts)
+        if (Expirations.Find(row, shard.Now.EarliestMs) is { IsNone: false } parts)
             sweep.DeleteWithFeedEntry(keyspace, record.Key.ToArray(), parts);
     }
 

@@ -63,9 +63,9 @@ internal sealed class RowFeedCapture(FeedDefinition[] feeds, FeedValues values)
     public static CapturedChange DescribeExpiredRow(ShardForFeeds shard, in RowView row)
     {
         if (row.Large is not LargeRow { Paged: { } paged })
-            return DescribeExpiry(shard, row, shard.Now.WallMs);
+            return DescribeExpiry(shard, row, shard.Now.EarliestMs);
         using PageFaults.Scope scope = PageFaults.Blocking.Enter(paged.Cache, reply: null);
-        return DescribeExpiry(shard, row, shard.Now.WallMs);
+        return DescribeExpiry(shard, row, shard.Now.EarliestMs);
     }
 
     /// <summary>
@@ -75,7 +75,7 @@ internal sealed class RowFeedCapture(FeedDefinition[] feeds, FeedValues values)
     public PageFaultException? Record(
         ShardForFeeds shard, in WriteContext context, in WriteResult write, bool isFirstChange)
     {
-        long wallMs = context.Now.WallMs;
+        long wallMs = context.Now.EarliestMs;
         try
         {
             if (write.IsChanged && isFirstChange && (Expired is not null || Expirations.HasExpiredData(context.Row, wallMs)))
@@ -130,7 +130,7 @@ internal sealed class RowFeedCapture(FeedDefinition[] feeds, FeedValues values)
 
     private void RecordChange(ShardForFeeds shard, in WriteContext context, in RowView delta)
     {
-        long wallMs = context.Now.WallMs;
+        long wallMs = context.Now.EarliestMs;
         bool isLive = delta.IsLive(wallMs);
         if (!isLive && !context.IsLive)
             return;

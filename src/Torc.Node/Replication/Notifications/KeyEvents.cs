@@ -238,7 +238,7 @@ internal static class KeyEvents
     /// </summary>
     private static KeyEventList OfExpiry(in WriteContext context, byte commandEvent) =>
         !context.IsLive || commandEvent == Expired || KindOf(commandEvent) == KeyEventKinds.Hash
-            ? Of(Expirations.Find(context.Row, context.Now.WallMs))
+            ? Of(Expirations.Find(context.Row, context.Now.EarliestMs))
             : default;
 
     private static int IndexOf(string name) => Array.FindIndex(Table, entry => entry.Name == name);

@@ -82,7 +82,7 @@ internal sealed class BatchedUpdates(ReadModifyWriteOperation first)
     /// data, which a batched command would not do.
     /// </summary>
     private bool HasExpirations(in RowView row) =>
-        first.Request.IsLinearizable && Expirations.HasExpiredData(row, first.Shard.Now.WallMs);
+        first.Request.IsLinearizable && Expirations.HasExpiredData(row, first.Shard.Now.EarliestMs);
 
     private static void Decode(Version stamp, ByteWriter row, out RowView newRow)
     {

@@ -38,7 +38,7 @@ internal sealed class ChosenVersions
     public static LargeEdit? Rewrite(
         KeyOperation operation, ByteWriter to, Version stamp, in RowView row, out ExpiredParts expired)
     {
-        long wallMs = operation.Shard.Now.WallMs;
+        long wallMs = operation.Shard.Now.EarliestMs;
         bool drops = MustRemoveExpiredData(operation, row);
         expired = drops ? Expirations.Find(row, wallMs) : default;
         if (!drops)
@@ -105,5 +105,5 @@ internal sealed class ChosenVersions
     /// </summary>
     public static bool MustRemoveExpiredData(KeyOperation operation, in RowView row) =>
         (operation.Request.IsLinearizable || (operation.Request.Owner is ExpirySweep && row.HasFieldExpiries))
-            && Expirations.HasExpiredData(row, operation.Shard.Now.WallMs);
+            && Expirations.HasExpiredData(row, operation.Shard.Now.EarliestMs);
 }

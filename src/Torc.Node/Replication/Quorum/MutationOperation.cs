@@ -52,7 +52,7 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
     {
         if (request.Policy != KeyspacePolicy.Lww || shard.View.Map!.ReplicasPerPartition > 1
             || shard.View.Map!.IsMoving(request.Partition) || !shard.IsInSync(request.Partition)
-            || !shard.View.ClockIsTrusted)
+            || !shard.View.MayAssignTimestamps)
             return false;
         var key = new RecordKey(request.Keyspace, request.Partition, request.KeyHash, request.Key);
         ByteWriter reply = shard.Replies.Begin(request);
@@ -244,7 +244,7 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
                 Refuse(UnavailableError());
             return false;
         }
-        if (!Shard.View.ClockIsTrusted)
+        if (!Shard.View.MayAssignTimestamps)
         {
             Refuse("UNAVAILABLE this node's clock is too far from the other nodes' clocks (the limit is "
                 + $"{Shard.Options.ClockSkewMsMax} ms); synchronize the machine's clock, or use another node");

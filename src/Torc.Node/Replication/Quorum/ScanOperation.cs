@@ -296,8 +296,8 @@ internal sealed class ScanOperation : Operation, IResumable
         RowView row = outcome == MergeOutcome.KeptLeft ? entry.Row : other;
         if (outcome == MergeOutcome.Combined && !RowView.TryDecode(max, merged.Written, out row))
             throw new InvariantException("a merge of two rows does not decode");
-        if (_listsAnyReplica && !row.IsLive(Shard.Now.WallMs))
-            row = other.IsLive(Shard.Now.WallMs) ? other : entry.Row;
+        if (_listsAnyReplica && !row.IsLive(Shard.Now.EarliestMs))
+            row = other.IsLive(Shard.Now.EarliestMs) ? other : entry.Row;
         ScanReply.WriteEntry(_next, entry.Hash, entry.Key, row);
     }
 
@@ -326,6 +326,6 @@ internal sealed class ScanOperation : Operation, IResumable
     }
 
     private bool IsWanted(in ScanEntry entry) =>
-        entry.Row.BaseVersion > _flushWatermark && entry.Row.IsLive(Shard.Now.WallMs)
+        entry.Row.BaseVersion > _flushWatermark && entry.Row.IsLive(Shard.Now.EarliestMs)
         && (_kind is not { } kind || (int)entry.Row.Kind == kind);
 }

@@ -289,5 +289,5 @@ internal sealed class RequestRouting(ShardForRouting shard, Action<Request> runT
     /// </summary>
     private bool CanRunForwarded(Request request) =>
         shard.View.Map!.IsReplica(request.Partition, shard.View.Self) && shard.CanServe(request)
-        && (shard.View.ClockIsTrusted || !request.Spec.IsWrite);
+        && (shard.View.MayAssignTimestamps || !request.Spec.IsWrite);
 }

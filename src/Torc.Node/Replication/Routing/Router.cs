@@ -43,7 +43,7 @@ public static class Router
         {
             if (map.DataCenterOf(node) != map.DataCenterOf(member) || !view.IsUp(node) || view.RoutingPenaltyOf(node) > 0)
                 continue;
-            if (node == view.Self ? isSelfInSync && view.ClockIsTrusted : view.IsPeerInSync(node, partition))
+            if (node == view.Self ? isSelfInSync && view.MayAssignTimestamps : view.IsPeerInSync(node, partition))
                 return node;
         }
         return None;
@@ -85,7 +85,7 @@ public static class Router
             if (excluded.Contains(node) || (isLocal && !isNear))
                 continue;
             bool qualifies = node == view.Self
-                ? isSelfInSync && (view.ClockIsTrusted
+                ? isSelfInSync && (view.MayAssignTimestamps
                     || kind is CommandKind.Read or CommandKind.PartitionCount or CommandKind.PartitionScan)
                 : view.IsUp(node) && view.CanPeerServe(node, partition, isLocal);
             if (!qualifies)

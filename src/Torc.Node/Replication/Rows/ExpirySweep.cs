@@ -104,7 +104,7 @@ internal sealed class ExpirySweep(ShardForRows shard) : IScanVisitor, IRequestOw
         _visited++;
         if (!TryReadExpiring(record, out RowView row))
             return;
-        ExpiredParts parts = Expirations.Find(row, shard.Now.WallMs);
+        ExpiredParts parts = Expirations.Find(row, shard.Now.EarliestMs);
         if (parts != default)
             _expired.Add((record.Key.ToArray(), MayHaveCounterTotals(shard, row), parts));
         else if (row.HasExpiry && _keyspace < KeyspaceSettings.UserKeyspacesMax)

@@ -318,8 +318,7 @@ public sealed class Shard
     public SyncTime SyncTime { get; } = new();
 
     /// <summary>
-    /// The time at which the turn began. It is corrected to the time that most nodes agree on, so a wrong local clock
-    /// neither expires keys nor sets expiry times.
+    /// The cluster's time at which the turn began, so a wrong local clock neither expires keys nor sets expiry times.
     /// </summary>
     internal Instant Now { get; private set; }
 

@@ -42,7 +42,7 @@ internal sealed class BackupScheduler(BackupCatalogReader reader, Action<Manifes
     /// </summary>
     internal async Task RemoveExpired(BackupCatalog catalog, ClusterView view, long nowMs)
     {
-        _expiredPolls = view.ClockIsTrusted && catalog.Expired(nowMs).Any() ? _expiredPolls + 1 : 0;
+        _expiredPolls = view.IsClockConfirmed && catalog.Expired(nowMs).Any() ? _expiredPolls + 1 : 0;
         if (_expiredPolls <= PollsPerRank * RankIn(view))
             return;
         if ((await reader.Read()).Expired(nowMs).Select(static backup => backup.Id).ToArray() is [_, ..] expired)

@@ -66,6 +66,6 @@ public sealed class RackCorrectionTests
         IEnumerable<MemberSnapshot> members = map.Nodes
             .Select(static node => new MemberSnapshot(node.Id, new NodeLoad(), true, true, HasProvisioner: false))
             .Select(alter ?? (static member => member));
-        return RackCorrection.Plan(new ClusterSnapshot(map, [.. members], [], new Instant(0, WallMs: 0)), Moved);
+        return RackCorrection.Plan(new ClusterSnapshot(map, [.. members], [], new Instant(0, wallMs: 0)), Moved);
     }
 }

@@ -179,7 +179,7 @@ public sealed class SelfHealerTests : IMachineCheck
     {
         for (long end = _seconds + seconds; _seconds < end;)
         {
-            var now = new Instant(++_seconds * 1_000_000, WallMs: 0);
+            var now = new Instant(++_seconds * 1_000_000, wallMs: 0);
             var cluster = new ClusterSnapshot(_map, [.. _map.Nodes.Select(SnapshotOf).Select(_alter)], _spares, now);
             _healer.Observe(_map, node => !_down.Contains(node), now);
             if (_healer.HasOutage && _healer.Decide(cluster, DelaySeconds * 1_000_000L, this) is { } next)

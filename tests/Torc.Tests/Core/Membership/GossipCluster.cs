@@ -62,7 +62,7 @@ internal sealed class GossipCluster
         _dead.Remove(node);
         _nodes[node] = new Gossip((ushort)node, (ulong)(node + 1) << 16 | (uint)_runs[node], _tunables,
             _random.Fork($"node {node} run {_runs[node]}"));
-        _nodes[node].UseMap(Map, Now with { WallMs = Now.WallMs + clockErrorMs });
+        _nodes[node].UseMap(Map, new Instant(Now.MonotonicMicros, Now.WallMs + clockErrorMs));
     }
 
     public void Kill(int node) => _dead.Add(node);

@@ -220,7 +220,7 @@ public sealed class BackupEvaluatorTests
     private static ClusterView View(ClusterMap map, params int[] down) =>
         new(0, map,
             [.. map.Nodes.Select(node =>
-            new PeerState(node, !down.Contains(node.Id), [], 0, 0) { IsAlive = !down.Contains(node.Id) })],
+            new PeerState(node, !down.Contains(node.Id), [], 0) { IsAlive = !down.Contains(node.Id) })],
             clockIsTrusted: true, MembershipState.Member);
 
     /// <summary>

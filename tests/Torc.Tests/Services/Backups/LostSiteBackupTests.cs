@@ -92,7 +92,7 @@ public sealed class LostSiteBackupTests : IDisposable
     private Task<Manifest?> EvaluateOnLostNode()
     {
         IEnumerable<PeerState> peers = Before.Nodes.Select(static node =>
-            new PeerState(node, node.Id == Lost.Id, [], 0, 0) { IsAlive = node.Id == Lost.Id });
+            new PeerState(node, node.Id == Lost.Id, [], 0) { IsAlive = node.Id == Lost.Id });
         var view = new ClusterView(Lost.Id, Before, [.. peers], clockIsTrusted: true, MembershipState.Member);
         return new BackupEvaluator(Folder, Request).Evaluate(view, elapsedMs: 1_000, nowMs: 5);
     }

@@ -28,6 +28,12 @@ public sealed class VerdictTests
         ["clock"] = (
             static node => node with { Problem = "its clock", Vitals = new() { ClockErrorMs = -2_000 } },
             Severity.Warning, "Node 1 has a wrong clock"),
+        ["clock-tie"] = (
+            static node => node with { Problem = "no majority", Vitals = new() { IsTimeDisputed = true } },
+            Severity.Warning, "Node 1 finds no majority of clocks that agree"),
+        ["clock-unknown"] = (
+            static node => node with { Vitals = new() { IsTimeUnknown = true } },
+            Severity.Warning, "Node 1 does not know the cluster's time"),
         ["damage"] = (
             static node => node with { Problem = "1 damaged segments", Vitals = new() { DamagedSegments = 1 } },
             Severity.Warning, "Node 1 has damaged files"),
@@ -289,7 +295,7 @@ public sealed class VerdictTests
     {
         ClusterMap map = Map(nodes, level);
         var view = new ClusterView(
-            0, map, [.. map.Nodes.Select(node => new PeerState(node, down?.Contains(node.Id) != true, [], 0, 0))],
+            0, map, [.. map.Nodes.Select(node => new PeerState(node, down?.Contains(node.Id) != true, [], 0))],
             clockIsTrusted: true, MembershipState.Member);
         return new ClusterStatus
         {

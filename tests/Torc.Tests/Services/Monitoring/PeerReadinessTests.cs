@@ -73,7 +73,7 @@ public class PeerReadinessTests
     {
         ClusterMap map = Torc.Tests.Services.Health.VerdictTests.Map(nodes);
         ushort[] dead = map.ReplicasOf(0)[1..].ToArray();
-        PeerState[] peers = [.. map.Nodes.Select(node => new PeerState(node, !dead.Contains(node.Id), [], 0, 0))];
+        PeerState[] peers = [.. map.Nodes.Select(node => new PeerState(node, !dead.Contains(node.Id), [], 0))];
         return map.Nodes.Where(self => !dead.Contains(self.Id))
             .Select(self => new ClusterView(self.Id, map, [.. peers], clockIsTrusted: true, MembershipState.Member));
     }
@@ -86,5 +86,5 @@ public class PeerReadinessTests
         MembershipState.Member);
 
     private static PeerState Peer(int node, bool catchesUp, bool isUp) =>
-        new(Map.Nodes[node], isUp, [.. Enumerable.Repeat(catchesUp, Map.PartitionCount)], 10, 0);
+        new(Map.Nodes[node], isUp, [.. Enumerable.Repeat(catchesUp, Map.PartitionCount)], 10);
 }

@@ -24,6 +24,18 @@ public class ExpiryCheckerTests
         ViolatedInvariants.ShouldBe([6]);
     }
 
+    [Theory]
+    [InlineData(50, false, true)]
+    [InlineData(20, false, false)]
+    [InlineData(50, true, false)]
+    public void A_value_may_outlive_its_TTL_by_the_doubt_of_a_node_that_could_have_served_it(
+        long doubtMs, bool isAlone, bool isValid)
+    {
+        _scenario.History.TimeDoubts.Record(node: 1, atMicros: 0, doubtMs, lagMs: 1_000, isAlone);
+        _scenario.Read(130, 140, _scenario.Write(0, 1, expiry: Scenario.Epoch + 100));
+        ViolatedInvariants.ShouldBe(isValid ? [] : [6]);
+    }
+
     [Fact]
     public void A_value_may_outlive_its_TTL_if_the_TTL_may_have_been_extended()
     {

@@ -1,11 +1,12 @@
 using Torc.Simulator.Clients;
+using Torc.Simulator.Leases;
 using Torc.Simulator.Runs;
 
 namespace Torc.Tests.Simulator.Runs;
 
 /// <summary>
-/// One of three nodes has a clock that is an hour off, and clients set TTLs through every node. Keys must expire as if
-/// all clocks were correct.
+/// A minority of the nodes has wrong clocks, and clients set TTLs through every node. Keys must expire as if all clocks
+/// were correct.
 /// </summary>
 public sealed class WrongClockRunTests
 {
@@ -24,5 +25,16 @@ public sealed class WrongClockRunTests
         RunResult result = SimulationRun.Run(RunPlan.Of(7, settings, DurationMicros) with { Faults = [] });
         result.Violations.ShouldBeEmpty(RunReport.Violations(result));
         result.Latencies.Count.ShouldBeGreaterThan(500);
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(3)]
+    public void No_key_or_lock_ends_early_while_nodes_restart_with_wrong_clocks(ulong seed)
+    {
+        RunResult result = SimulationRun.Run(RunPlan.Of(seed, ClockRuns.Draw(seed), 2 * DurationMicros));
+        result.Violations.ShouldBeEmpty(RunReport.Violations(result));
+        result.Leases.ShouldBeGreaterThan(10);
     }
 }

@@ -71,7 +71,7 @@ internal sealed class RelayDraft(ShardForFeeds shard)
             return null;
         // Moving entries does not count as a change in the keyspace statistics.
         BatchKey[] keys = [.. _workspace.Rows.Select(
-            row => row.ToBatchKey(shard.Rows.Chunks, shard.Now.WallMs, shard.ScratchRow) with { Changes = 0 })];
+            row => row.ToBatchKey(shard.Rows.Chunks, shard.Now.EarliestMs, shard.ScratchRow) with { Changes = 0 })];
         Array.Reverse(keys); // put the stream first, because a batch's outcome is recorded in its first key's partition
         return keys;
     }

@@ -53,7 +53,7 @@ internal sealed class StreamRelay(ShardForFeeds shard, FeedDefinition feed, byte
     /// Whether this shard may move entries. Any in-sync replica of the stream may, not only its coordinator, because
     /// the node that reported an outbox may be unable to reach another replica.
     /// </summary>
-    public bool CanRun => !_isStopped && shard.View is { NotMemberError: null, ClockIsTrusted: true }
+    public bool CanRun => !_isStopped && shard.View is { NotMemberError: null, MayAssignTimestamps: true }
         && shard.IsReplicaOf(Id.Partition) && shard.IsInSync(Id.Partition);
 
     private RelayFallback Fallback => field ??= new RelayFallback(shard, this);

@@ -65,7 +65,7 @@ public static class HotKeyReadCommand
         }
         bool hasChanged = row.Digest != new ByteReader(context.Arguments[2]).ReadUInt64();
         Span<byte> answer = context.Reply.ReserveBulk(sizeof(long) + (hasChanged ? VersionBytes + row.Length : 0));
-        BinaryPrimitives.WriteInt64LittleEndian(answer, context.Now.WallMs);
+        BinaryPrimitives.WriteInt64LittleEndian(answer, context.Now.EarliestMs);
         if (!hasChanged)
             return;
         BinaryPrimitives.WriteUInt64LittleEndian(answer[sizeof(long)..], row.MaxVersion.Stamp);

@@ -156,12 +156,12 @@ internal sealed class SharedReads(CoalescedKey key)
                 Shard.Replies.Send(_waiting.Dequeue(), round.Reply, refused: false, round.IsReady);
             }
         }
-        else if (round.TryRow(out RowView row, out long wallMs))
+        else if (round.TryRow(out RowView row, out long reachedMs))
         {
             key.ObserveWriters(row);
             long doneMax = Math.Max(ReadsPerRoundMin, key.Registry.SharedBytesMax / Math.Max(row.Length, 1));
             for (; Answered < round.CoveredReads && done < doneMax && Shard.Outbox.ReplyBytes.Length <= fullAt; done++)
-                Answer(_waiting.Dequeue(), row, Shard.Now with { WallMs = wallMs }, round.IsReady);
+                Answer(_waiting.Dequeue(), row, Shard.Now with { EarliestMs = reachedMs }, round.IsReady);
         }
         else
         {

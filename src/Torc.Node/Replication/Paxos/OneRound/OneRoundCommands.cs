@@ -274,7 +274,7 @@ internal sealed class OneRoundCommands(ShardForPaxos shard)
         && (shard.View.IsMultiSite
             ? map.ReplicasOf(partition).Length > 1 && SiteProposerOf(partition) == shard.View.Self
             : map.ReplicasOf(partition).Length == ReplicaCount && map.IsReplica(partition, shard.View.Self))
-        && shard.View.ClockIsTrusted
+        && shard.View.MayAssignTimestamps
         && shard.View.RoutingPenaltyOf(shard.View.Self) == 0 // the router has no reason to avoid this node
         && !shard.IsStorageFull()
         && !shard.Operations.IsFull

@@ -49,7 +49,7 @@ internal sealed class SingleKeyCommit(ShardForExecution shard, TransactionSeries
         // Route is set if the series was sent to a shard that handles its contended keys. FeedCapture is set if the
         // write must also add a change feed entry.
         series is { Client: not null, Route: null, Priority.IsNone: true } && row is { IsChanged: true, IsSmall: true }
-        && !(row.Version.IsNone && row.ValueAt(shard.Now.WallMs).Kind == RowKind.None)
+        && !(row.Version.IsNone && row.ValueAt(shard.Now.EarliestMs).Kind == RowKind.None)
         && shard.IsReplicaOf(row.Partition) && shard.View.Map!.Level >= ClusterLevel.SingleKeyCommits
         && !shard.View.IsMultiSite && row.FeedCapture is null;
 
@@ -67,7 +67,7 @@ internal sealed class SingleKeyCommit(ShardForExecution shard, TransactionSeries
         request.Arguments.Add(row.Key);
         NumberArgument.Add(request.Arguments, row.Base!.Value.Digest);
         NumberArgument.Add(request.Arguments, row.Version.IsNone ? 0UL : 1);
-        row.ValueAt(shard.Now.WallMs).AddTo(request.Arguments);
+        row.ValueAt(shard.Now.EarliestMs).AddTo(request.Arguments);
         request.RouteByKey(1, shard.View.Map!);
         request.Coordinator = shard.View.Self;
         if (shard.OneRound.TryStart(request))

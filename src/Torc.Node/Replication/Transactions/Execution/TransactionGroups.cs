@@ -151,7 +151,7 @@ internal sealed class TransactionGroups
                 _changed.Add(row);
             changes += row.IsToBeWritten ? row.Changes : 0;
         }
-        if (_changed.Count > 0 && !(_shard.View.ClockIsTrusted && _shard.TurnLog.TryWrite(_changed)))
+        if (_changed.Count > 0 && !(_shard.View.MayAssignTimestamps && _shard.TurnLog.TryWrite(_changed)))
             return false;
         _shard.KeyStats.CountChanges(changes);
         return true;
@@ -195,7 +195,7 @@ internal sealed class TransactionGroups
         // Committing batches lock the keys that they have read. With distant data centers, waiting for those locks is
         // expensive, so a first attempt assumes that it will not write those keys.
         _workspace.IgnoresReadLocks = _shard.View.IsMultiSite && waiter.Aborts == 0 && series.Route is null;
-        if (_shard.View is not { NotMemberError: null, ClockIsTrusted: true } || series.IsAbandoned)
+        if (_shard.View is not { NotMemberError: null, MayAssignTimestamps: true } || series.IsAbandoned)
         {
             End(waiter);
             return;
@@ -320,7 +320,7 @@ internal sealed class TransactionGroups
             return;
         }
         List<BatchKey> rows =
-            _workspace.Rows.ConvertAll(row => row.ToBatchKey(_shard.Chunks, _shard.Now.WallMs, _shard.ScratchRow));
+            _workspace.Rows.ConvertAll(row => row.ToBatchKey(_shard.Chunks, _shard.Now.EarliestMs, _shard.ScratchRow));
         BatchKey[] keysOfFirst = [.. rows.Where((_, index) => _workspace.Rows[index].Number < _group.FirstTransactionRows)];
         int aborts = 0, slowAborts = 0;
         foreach ((WaitingSeries waiter, int count) in members)

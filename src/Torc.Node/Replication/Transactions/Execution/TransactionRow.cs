@@ -499,12 +499,12 @@ internal sealed class TransactionRow : ITurnRow
         Request request, Instant now, ShardForExecution shard, ByteWriter reply, in PageFaults faults)
     {
         WasFound = request.Kind == CommandKind.Read ? true : null;
-        if (IsLinearizable && !_isPatch && _draft is null && Expirations.HasExpiredData(Head, now.WallMs))
+        if (IsLinearizable && !_isPatch && _draft is null && Expirations.HasExpiredData(Head, now.EarliestMs))
             _isOnQuorum = false; // makes the commit write the row, which removes the expired data
         bool skipsOldValue = IsRemote && Remote!.IsUnused && InternalCommands.OverwritesKey(request)
             && (FeedCapture is null
                 || (request.Arguments.ArgumentBytes > OutboxLimits.BackpressureBytes(shard.RecordBytesMax)
-                    && !Head.IsExpired(now.WallMs)));
+                    && !Head.IsExpired(now.EarliestMs)));
         if (skipsOldValue)
             // Run the command locally: it ignores the old value, and its new value would otherwise be sent twice.
             _isPatch = false;

@@ -167,7 +167,7 @@ internal sealed class TurnLog(ShardForExecution shard) : IResumable
 
     private bool TryWrite(ITurnRow row)
     {
-        TransactionValue value = row.ValueAt(shard.Now.WallMs);
+        TransactionValue value = row.ValueAt(shard.Now.EarliestMs);
         if (value.IsPatch)
             return EntryOf(row).Apply(shard.ForCommits, (ushort)row.Partition, null, isReplicated: false).Outcome
                 == ApplyOutcome.Applied;
@@ -186,7 +186,7 @@ internal sealed class TurnLog(ShardForExecution shard) : IResumable
             ITurnRow row = rows[index];
             _record.WriteUInt16((ushort)row.Partition);
             EntryList.WriteHeader(_record, RequestIdOf(row), entries: 1);
-            TransactionValue value = row.ValueAt(shard.Now.WallMs);
+            TransactionValue value = row.ValueAt(shard.Now.EarliestMs);
             EntryList.WriteEntry(_record, row.Keyspace, row.Stamp, row.Key, Encode(row, value).Encoded, value.Base);
         }
         if (!TryFindRecord() || shard.Store.Put(Key, RecordFlags.None, Unsigned128.One, _record.Written) != PutOutcome.Done)
@@ -244,7 +244,7 @@ internal sealed class TurnLog(ShardForExecution shard) : IResumable
 
     private BatchEntry EntryOf(ITurnRow row)
     {
-        TransactionValue value = row.ValueAt(shard.Now.WallMs);
+        TransactionValue value = row.ValueAt(shard.Now.EarliestMs);
         return new BatchEntry(
             row.Keyspace, row.Key.ToArray(), row.Stamp, Encode(row, value).Encoded.ToArray(), value.Base);
     }

@@ -397,7 +397,7 @@ internal sealed class Workspace(ShardForExecution shard, FetchedRows fetched)
 
     private TransactionRow Draft(in RecordKey key, in RowView found, in RowBounds bounds)
     {
-        bool isLive = found.IsLive(shard.Now.WallMs);
+        bool isLive = found.IsLive(shard.Now.EarliestMs);
         TransactionRow row = TransactionRow.Rent(key.Keyspace, key.Keyspace, key.Key, key.Partition);
         Version stamp = shard.Clock.Stamp(shard.Now, bounds.LowerBound);
         if (shard.ShardOf(key.Partition) != shard.Index)

@@ -37,7 +37,7 @@ internal struct FeedHold
     {
         bool isCovered = hold.Map.Feeds.Covers(hold.Request.Keyspace, hold.Request.Key);
         expired = null;
-        if (!row.IsFullyExpired(hold.Shard.Now.WallMs))
+        if (!row.IsFullyExpired(hold.Shard.Now.EarliestMs))
             return isCovered && row.HasFieldExpiries ? new TransactionValue(row.Kind, row.Value, row.ExpiryMs) : hold.Value;
         if (isCovered)
             expired = CapturedChange.Encode([RowFeedCapture.DescribeExpiredRow(hold.Shard.ForFeeds, row)]);

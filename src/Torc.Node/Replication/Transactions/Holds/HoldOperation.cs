@@ -109,7 +109,7 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
     }
 
     /// <summary>The key's value, in the form that is sent to the transaction.</summary>
-    public TransactionValue Value => _isLarge ? TransactionValue.Unchanged(Row, Shard.Now.WallMs) : TransactionValue.Of(Row, Shard.Now.WallMs);
+    public TransactionValue Value => _isLarge ? TransactionValue.Unchanged(Row, Shard.Now.EarliestMs) : TransactionValue.Of(Row, Shard.Now.EarliestMs);
 
     /// <summary>
     /// Commits a write to a held key. Returns false if the hold is lost and an earlier attempt may have been applied,
@@ -302,7 +302,7 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
             base.OnReady(row, stamp);
         else if (Shard.BlockedClients.IsCancelled(DbKeyHash, HoldId))
             GiveUp();
-        else if (_awaited.IsMetBy(row, row.IsLive(Shard.Now.WallMs)) && !WouldOvertake())
+        else if (_awaited.IsMetBy(row, row.IsLive(Shard.Now.EarliestMs)) && !WouldOvertake())
             Grant(row, stamp);
         else
             Wait();
@@ -344,7 +344,7 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
             && Shard.ChosenVersions.MayShowToTransaction(this, row);
         // If the replicas disagree, the row may have to be written back, which requires its value.
         bool omitsValue = HoldCommands.IsNoValue(holdRequest) && isAgreed && Request.Policy == KeyspacePolicy.Lww
-            && TransactionValue.HasUsableHeader(row, Shard.Now.WallMs);
+            && TransactionValue.HasUsableHeader(row, Shard.Now.EarliestMs);
         _version = omitsValue
             ? TransactionValue.HeaderOf(row).WriteRow(_row, row.MaxVersion)
             : RowWriter.Copy(_row, _isLarge ? row.WithoutElements : row);

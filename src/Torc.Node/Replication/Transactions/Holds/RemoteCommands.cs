@@ -103,13 +103,12 @@ internal sealed class RemoteCommands(int rowBytes, RowFeedCapture? capture = nul
     /// Appends the arguments of <see cref="RemoteRunCommand"/> that follow the hold ID: the time and the commands to
     /// evaluate.
     /// </summary>
-    public void AddArguments(CommandBuffer arguments, Instant now, bool fetchesRow)
+    public void AddArguments(CommandBuffer arguments, Instant now, int level, bool fetchesRow)
     {
         if (++_rounds > RoundsAllowed || fetchesRow)
             _next = 0;
         DiscardLaterCommands();
-        NumberArgument.Add(arguments, (ulong)now.MonotonicMicros);
-        NumberArgument.Add(arguments, (ulong)now.WallMs);
+        RemoteRunCommand.AddTime(arguments, now, level);
         // The last command is always sent, because a request without any asks for the whole row.
         _skipped = Math.Min(Math.Min(_leadingReads, _answers.Count), Math.Max(_commands.Count - 1, 0));
         if (capture is not null && _commands.Count > 0)

@@ -1,3 +1,4 @@
+using System.Text;
 using Torc.Core.Feeds;
 using Torc.Core.Maps;
 using Torc.Core.Rows;
@@ -49,6 +50,31 @@ internal static class RemoteRunCommand
     public static bool Is(CommandSpec spec) => ReferenceEquals(spec.Name, Name);
 
     /// <summary>
+    /// Appends the monotonic time and the wall time. If the time is uncertain, the second argument continues with the
+    /// earliest and the latest time, separated by spaces.
+    /// </summary>
+    public static void AddTime(CommandBuffer arguments, Instant now, int level)
+    {
+        NumberArgument.Add(arguments, (ulong)now.MonotonicMicros);
+        if (now.EarliestMs == now.LatestMs || level < ClusterLevel.AgreedTime)
+            NumberArgument.Add(arguments, (ulong)now.WallMs);
+        else
+            arguments.Add(Encoding.ASCII.GetBytes($"{now.WallMs} {now.EarliestMs} {now.LatestMs}"));
+    }
+
+    private static Instant TimeOf(CommandBuffer arguments)
+    {
+        long micros = (long)NumberArgument.At(arguments, TimeIndex);
+        ReadOnlySpan<byte> times = arguments[TimeIndex + 1];
+        int first = times.IndexOf((byte)' '), last = times.LastIndexOf((byte)' ');
+        return first < 0
+            ? new Instant(micros, (long)NumberArgument.At(arguments, TimeIndex + 1))
+            : new Instant(
+                micros, ArgumentText.Integer(times[..first]), ArgumentText.Integer(times[(first + 1)..last]),
+                ArgumentText.Integer(times[(last + 1)..]));
+    }
+
+    /// <summary>
     /// Runs the commands and writes the reply. If they must be retried, for example because a page is not in memory,
     /// returns the page fault and writes no reply.
     /// </summary>
@@ -72,7 +98,7 @@ internal static class RemoteRunCommand
         ShardForHolds shard, Request request, in RowView held, ByteWriter reply, in PageFaults faults)
     {
         CommandBuffer arguments = request.Arguments;
-        var now = new Instant((long)NumberArgument.At(arguments, TimeIndex), (long)NumberArgument.At(arguments, TimeIndex + 1));
+        Instant now = TimeOf(arguments);
         if (arguments.Count == FirstCommandIndex && !FullValueLimit.Fits(held, reply))
             return null;
         RowFeedCapture? capture = arguments.Count > FirstCommandIndex && arguments[FirstCommandIndex] is [byte values]
@@ -114,7 +140,7 @@ internal static class RemoteRunCommand
             if (shard.View.Map!.Level < ClusterLevel.Redis8)
                 events = KeyEvents.ForOlderNodes(events);
             reply.BulkInteger((long)events.Numbers); // the event codes, packed into one number
-            reply.BulkInteger((int)row.KindsAt(now.WallMs).Now);
+            reply.BulkInteger((int)row.KindsAt(now.EarliestMs).Now);
             if (capture is not null)
                 reply.Bulk(CapturedChange.Encode(capture.Pending));
             capture?.Pending.Clear();
@@ -123,7 +149,7 @@ internal static class RemoteRunCommand
         FreeList<Request>.Return(command);
         row.EndDraft(); // turns the commands' edits into a patch, and restores the stored row
         reply.BulkInteger(row.IsToBeWritten ? 1 : 0);
-        row.ValueAt(now.WallMs).WriteReply(reply);
+        row.ValueAt(now.EarliestMs).WriteReply(reply);
         PageFaultException? fault = row.Fault is { Fault: PageFault.TooLarge } ? null : row.Fault;
         row.Return();
         return fault;

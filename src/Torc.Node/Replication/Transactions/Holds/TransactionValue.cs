@@ -120,7 +120,7 @@ internal readonly ref struct TransactionValue(RowKind kind, ReadOnlySpan<byte> v
         else if (Kind != RowKind.None)
             context.SetValue(Kind, DeadlineMs).Write(Value);
         // an expired row is deleted too, because the transaction publishes its "expired" notification
-        else if (context.IsLive || context.Row.IsFullyExpired(context.Now.WallMs))
+        else if (context.IsLive || context.Row.IsFullyExpired(context.Now.EarliestMs))
             context.Delete();
     }
 

@@ -117,7 +117,7 @@ public class LinkPolicyTests
         Map.IndexOf(4).ShouldBe(-1);
         Map.IndexOf(NodeInfo.NoId).ShouldBe(-1);
         Map.NextNodeId().ShouldBe(1024);
-        var peers = Map.Nodes.Select(node => new PeerState(node, IsUp: node.Id != 5, [], 10, 0)).ToList();
+        var peers = Map.Nodes.Select(node => new PeerState(node, IsUp: node.Id != 5, [], 10)).ToList();
         var view = new ClusterView(0, Map, [.. peers], clockIsTrusted: true, MembershipState.Member);
         view.PeerOf(1023)!.Node.Id.ShouldBe((ushort)1023);
         view.PeerOf(4).ShouldBeNull();

@@ -45,7 +45,8 @@ public sealed class StallDetectorTests
     [Fact]
     public void An_idle_cluster_sends_no_pings()
     {
-        IdleBytes(_cluster).ShouldBe(IdleBytes(new LoopCluster(3, levelMax: ClusterLevel.StallDetection - 1)));
+        IdleBytes(new LoopCluster(3, levelMax: ClusterLevel.StallDetection))
+            .ShouldBe(IdleBytes(new LoopCluster(3, levelMax: ClusterLevel.StallDetection - 1)));
 
         static long IdleBytes(LoopCluster cluster)
         {
