@@ -85,6 +85,7 @@ internal sealed class ExchangeOperation(
         _peerProven; // the timestamp up to which the current peer is known to have missed no delete
     private bool _wantsWatermarks, _wantsPromises, _isRecheckingWatermark;
     private bool _waitsForLog; // the log had no room, so the exchange restarts on the next tick
+    private bool _foundNoPeer; // all peers that it needs were down, so it restarts as soon as one is up
     private bool _isEnded;
 
     public ShardForRepair Shard { get; } = shard;
@@ -166,6 +167,7 @@ internal sealed class ExchangeOperation(
             _proposedWatermark = Shard.Tombstones.Participant.ProposedWatermarkOf(partition);
             break;
         }
+        _foundNoPeer = _exchange is null;
         if (_exchange is not null)
             Advance();
         else if (RunsUntilCaughtUp && !isComplete)
@@ -310,7 +312,7 @@ internal sealed class ExchangeOperation(
     public override void OnTick()
     {
         _fetchedInTick = 0;
-        if (_waitsForLog)
+        if (_waitsForLog || (_foundNoPeer && UnaskedSources.Any(Shard.View.IsUp)))
             StartOver();
         if (_exchange is not { Step: ExchangeStep.FetchRows })
             return;
