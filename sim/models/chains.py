@@ -68,7 +68,7 @@ class ChainedProposal:
             self.answer(peer, replica.store(self.row) is True)
         else:
             if peer is self.node or peer.follows(Rule.CHAIN_PROMISE):
-                replica.promise(self.row.version, False)
+                peer.promise(self.key, self.row.version)
             following = chain[chain.index(peer.id) + 1]
             peer.when_durable(lambda: peer.send("propose", following, self.key, partial(self.visit, chain)))
 

@@ -9,7 +9,7 @@ from .network import Network, Process
 from .node import Memory, Node, Placement
 from .recovery import watch_lock
 from .repair import catch_up
-from .replica import Replica
+from .replica import ZERO, Replica
 from .settings import Rule, Settings
 from .transactions import enqueue
 
@@ -91,6 +91,7 @@ class Cluster:
         for key, replica in node.replicas.items():
             replica.in_sync &= clean
             replica.floor = max(each.floor for each in node.replicas.values())  # the log holds one bound for all keys
+            replica.unexpired = ZERO
             if not node.follows(Rule.DURABLE):
                 replica.lock = None
             node.spawn(watch_lock(node, key))

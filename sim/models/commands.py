@@ -8,6 +8,7 @@ from .network import Process
 from .node import Node
 from .quorum import Round, granted
 from .replica import Reading, Row, Version
+from .retries import run_update
 
 PROMISE_ATTEMPTS = 3
 
@@ -21,7 +22,7 @@ def newest(readings: Collection[Reading]) -> Reading:
 def write(node: Node, request: Request, base: Row, version: Version) -> Process[None]:
     key = request.steps[0].key
     reply = request.execute({key: base.value})
-    row = Row(version, reply[0])
+    row = Row(version, reply[0], is_blind=request.steps[0].command == "SET", applied=base.applied)
     request.attempts += 1
     stores: Round[bool] = Round(node, "store", key, lambda peer: peer.replicas[key].store(row))
     if (yield from granted(stores)):
@@ -31,13 +32,16 @@ def write(node: Node, request: Request, base: Row, version: Version) -> Process[
 def read_modify_write(node: Node, request: Request) -> Process[None]:
     key = request.steps[0].key
     version = node.new_version()
-    promises: Round[Reading] = Round(node, "promise", key, lambda peer: peer.replicas[key].promise(version, False))
+    promises: Round[Reading] = Round(node, "promise", key, lambda peer: peer.promise(key, version))
     if (yield from granted(promises)):
         yield from write(node, request, max(promises.answers.values()).row, version)
 
 
 def run_command(node: Node, request: Request) -> Process[None]:
     command, key, _ = request.steps[0]
+    if command != "GET" and node.settings.retries:
+        yield from run_update(node, request)
+        return
     if command == "SET":
         yield from write(node, request, Row(), node.new_version())
         return
@@ -45,6 +49,8 @@ def run_command(node: Node, request: Request) -> Process[None]:
         reads: Round[Reading] = Round(node, "read", key, lambda peer: peer.replicas[key].read())
         if (yield from granted(reads)) and (reading := newest(reads.answers.values())).is_accepted:
             request.answer((reading.row.value,), node.network.now)
+            if node.is_member(key):
+                node.replicas[key].store(reading.row, is_chosen=True)
             return
     elif node.settings.sites:
         yield from ChainedProposal(node, request).run()

@@ -24,6 +24,10 @@ class Request:
     applied_by: set[object] = field(default_factory=set)  # the batches that have applied its writes on any replica
 
     @property
+    def id(self) -> int:
+        return self.steps[0].argument  # each request has another
+
+    @property
     def writes(self) -> bool:
         return any(step.command != "GET" for step in self.steps)
 

@@ -5,7 +5,7 @@ from .commands import newest
 from .network import Process, wait
 from .node import Node
 from .quorum import Round, granted
-from .replica import Blocked, Reading, Refusal, Version
+from .replica import Reading, Version
 
 
 class Holds:
@@ -38,11 +38,6 @@ class Holds:
         if not (yield from wait(lambda: queue[:1] == [self.id], lease)):
             return
         version = coordinator.new_version()
-
-        def promise(peer: Node) -> Reading | Refusal | Blocked:
-            peer.network.later(lease, partial(peer.replicas[key].holds.discard, version))
-            return peer.replicas[key].promise(version, for_hold=True)
-
-        promises: Round[Reading] = Round(coordinator, "promise", key, promise)
+        promises: Round[Reading] = Round(coordinator, "promise", key, lambda peer: peer.promise(key, version, True))
         reply = (version, newest(promises.answers.values())) if (yield from granted(promises)) else None
         coordinator.send("reply", self.node.id, key, lambda _: self.replies.setdefault(key, reply))

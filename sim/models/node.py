@@ -4,12 +4,13 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from collections.abc import Callable
 from dataclasses import dataclass, field
+from functools import partial
 from typing import NamedTuple
 
 from .history import Request
 from .log import Log
 from .network import Action, Message, Network, Process
-from .replica import Batch, Record, Replica, Version
+from .replica import Batch, Blocked, Reading, Record, Refusal, Replica, Version
 from .settings import Settings
 
 
@@ -35,6 +36,8 @@ class Memory:
     free_records: dict[str, list[tuple[Record, int]]] = field(default_factory=lambda: defaultdict(list))
     records_created: int = 0
     free_request_records: list[str] = field(default_factory=list)
+    last_written: dict[str, Version] = field(default_factory=dict)  # by an update that this run coordinated
+    answered: set[Request] = field(default_factory=set)
     queue: list[Request] = field(default_factory=list)
     is_working: bool = False
     forward_to: int = 0
@@ -94,6 +97,10 @@ class Node:
         """Exceeds every version that this node has seen, because messages carry the sender's clock."""
         self.clock = max(self.clock + 1, self.network.now)
         return self.clock, self.id
+
+    def promise(self, key: str, version: Version, for_hold: bool = False) -> Reading | Refusal | Blocked:
+        self.network.later(self.settings.lease_ticks, partial(self.replicas[key].expire_promise, version))
+        return self.replicas[key].promise(version, for_hold)
 
     def spawn(self, process: Process[object]) -> None:
         run = self.run

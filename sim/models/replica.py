@@ -10,7 +10,7 @@ from typing import NamedTuple
 from .history import Request
 from .settings import Rule, Settings
 
-Version = tuple[int, int]  # time, node
+Version = tuple[int, ...]  # time, node, and a 0 for each update that has skipped the read since
 Ballot = tuple[int, Version]  # the record's sequence, and the Paxos ballot within that sequence
 Replies = tuple[tuple[int, ...], ...]  # one for each request that ran
 ZERO: Version = (0, 0)
@@ -27,6 +27,8 @@ class Row(NamedTuple):
     version: Version = ZERO
     value: int = 0
     receipt: Receipt = Receipt()
+    is_blind: bool = False  # written by SET, which does not read
+    applied: tuple[tuple[int, int], ...] = ()  # the request IDs of the updates that made the value, and their replies
 
 
 class Reading(NamedTuple):
@@ -81,8 +83,9 @@ class Replica:
         self.row = Row()
         self.unaccepted: Row | None = None
         self.lock: Batch | None = None
-        self.floor = ZERO  # the highest promise ever; blind writes and repair ignore it
+        self.floor = ZERO  # the highest promise ever; blind writes ignore it
         self.promised = ZERO  # the highest promise to a single-key command
+        self.unexpired = ZERO  # the same promise, until it expires or the node restarts
         self.holds: set[Version] = set()  # unexpired promises to holds
         self.record_promised: dict[Record, Ballot] = defaultdict(lambda: (0, ZERO))
         self.record_accepted: dict[Record, Accepted] = defaultdict(Accepted)
@@ -109,10 +112,17 @@ class Replica:
             return reading
         return True if reading == Reading(base, True) else Refusal()
 
-    def store(self, row: Row) -> bool | Refusal | Blocked:
+    def store(self, row: Row, is_chosen: bool = False) -> bool | Refusal | Blocked:
+        """Takes a row from its writer or from repair. A chosen row is one that a quorum has accepted."""
         if self.lock and (self.follows(Rule.SET_WAITS) or row.version < self.lock.entries[self.key].version):
             return Blocked.BY_LOCK
-        if row.version < max(self.row.version, self.promised, *self.holds):
+        if row.is_blind:
+            promised = self.promised
+        elif is_chosen or not self.follows(Rule.EXPIRED_PROMISES):
+            promised = self.unexpired
+        else:
+            promised = self.floor
+        if row.version < max(self.row.version, promised, *self.holds):
             return Refusal()
         self.row = row
         return True
@@ -126,8 +136,13 @@ class Replica:
         if for_hold:
             self.holds.add(version)
         else:
-            self.promised = version
+            self.promised = self.unexpired = version
         return self.reading()
+
+    def expire_promise(self, version: Version) -> None:
+        self.holds.discard(version)
+        if self.unexpired == version:
+            self.unexpired = ZERO
 
     def prepare(self, batch: Batch) -> Refusal | None:
         base, version, value, receipt = batch.entries[self.key]
@@ -154,9 +169,10 @@ class Replica:
         """The message carries no rows, so only a replica that holds the lock can apply the batch."""
         if self.lock is batch:
             self.lock = None
-            _, version, value, receipt = batch.entries[self.key]
+            base, version, value, receipt = batch.entries[self.key]
             if commit and value is not None and (self.follows(Rule.FORCE_APPLY) or version >= self.floor):
-                self.row = max(self.row, Row(version, value, receipt))
+                applied = base.applied if self.follows(Rule.BATCHES_KEEP_IDS) else ()
+                self.row = max(self.row, Row(version, value, receipt, applied=applied))
                 for request in batch.writers:
                     request.applied_by.add(batch)
         return True

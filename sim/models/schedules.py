@@ -5,6 +5,7 @@ from functools import partial
 from .cluster import APART, SAME
 from .envelope_schedules import ENVELOPE_SCHEDULES
 from .repair import repair
+from .retry_schedules import RETRY_SCHEDULES
 from .settings import Rule
 from .site_schedules import SITE_SCHEDULES
 from .stage import Stage
@@ -32,6 +33,22 @@ def ignored_promise(without: Rule | None) -> Stage:
     stage.submit(0, "ADD a, ADD b")
     stage.submit(1, "ADD a")
     stage.release(prepare)
+    return stage
+
+
+def repair_after_expiry(without: Rule | None) -> Stage:
+    """Repair copies an unfinished update past an expired promise. It is read, and then lost to one that missed it."""
+    stage = Stage(without, SAME)
+    first = stage.block("store", by=[0], to=[1, 2])
+    stage.submit(0, "ADD a")
+    stage.lose(first)
+    stage.block("store", by=[2], to=[1])
+    stage.submit(2, "ADD a", avoiding=[0])
+    stage.step()
+    repair(stage.cluster.nodes[0], 1, "a")
+    stage.step()
+    stage.submit(0, "GET a", avoiding=[2])
+    stage.submit(1, "GET a", avoiding=[0])
     return stage
 
 
@@ -309,6 +326,7 @@ SCHEDULES: dict[Rule, Callable[[Rule | None], Stage]] = {
     Rule.READ_EQUAL: partial(minority_read, 0),
     Rule.HELD_EQUAL: partial(minority_read, 3),
     Rule.PROMISES: ignored_promise,
+    Rule.EXPIRED_PROMISES: repair_after_expiry,
     Rule.HELD_BASE: expired_hold,
     Rule.COPIED_ACCEPT: copied_accept,
     Rule.REUSE: early_reuse,
@@ -341,5 +359,6 @@ SCHEDULES: dict[Rule, Callable[[Rule | None], Stage]] = {
     Rule.EARLY_MAJORITY: single_acceptance,
     Rule.EARLY_STALE: wiped_early_acceptor,
     **ENVELOPE_SCHEDULES,
+    **RETRY_SCHEDULES,
     **SITE_SCHEDULES,
 }

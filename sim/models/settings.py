@@ -7,6 +7,7 @@ class Rule(Enum):
     """README.md states each rule."""
     BASE = auto()
     PROMISES = auto()
+    EXPIRED_PROMISES = auto()
     READ_EQUAL = auto()
     READ_LOCKS = auto()
     GET_WAITS = auto()
@@ -58,6 +59,11 @@ class Rule(Enum):
     CHAIN_BASE = auto()
     CHAIN_PROMISE = auto()
     CHAIN_RUN = auto()
+    REQUEST_IDS = auto()
+    UPDATES_KEEP_IDS = auto()
+    BATCHES_KEEP_IDS = auto()
+    WRITE_BACK = auto()
+    NEXT_VERSION = auto()
 
 
 class Policy(Flag):
@@ -77,12 +83,13 @@ class Settings:
     round_ticks: int = 15
     recovery_ticks: int = 20
     recovery_doublings: int = 0  # how many aborts of a group may double recovery_ticks for its next batch
-    lease_ticks: int = 30  # the lifetime of a claim, a hold and a hold's promise
+    lease_ticks: int = 30  # the lifetime of a claim, a hold and a promise
     request_ticks: int = 100
     syncs: bool = False  # `durability always`
     sites: bool = False  # the nodes are in three sites
+    retries: bool = False  # every single-key write is an update with a request ID
     shares_records: bool = False  # a commit record may live in another partition that has the same replicas
-    stall_ticks: int = 60  # how long an origin waits for the home
+    stall_ticks: int = 60  # how long an origin waits for the home, or before it hedges an update
     record_ticks: int = 300  # how long a request record keeps its value
 
     def follows(self, rule: Rule) -> bool:
