@@ -6,13 +6,17 @@ using Torc.Simulator.Clients;
 namespace Torc.Simulator.Caches;
 
 /// <summary>
-/// A client that keeps creating keys, with a TTL that outlasts the run, and rereads and overwrites recent keys. It is
-/// the only writer of its keys, so it knows their possible values.
+/// A client that keeps creating keys, with a TTL that outlasts the run, and rereads, overwrites and deletes recent
+/// keys. It is the only writer of its keys, so it knows their possible values.
 /// It checks invariant 16: a read returns the last acknowledged value or nil, and after a nil, the key stays absent
-/// until it is written again.
+/// until it is written again. It records such keys for the <see cref="CacheScanner"/>.
 /// </summary>
-internal sealed class CacheClient(CallerContext context, CacheWorkload workload, int index, SeededRandom random, Action<string, string> reportViolation)
+internal sealed class CacheClient(
+    CallerContext context, CacheWorkload workload, int index, SeededRandom random,
+    Dictionary<string, long> absentSinceMicros, Action<string, string> reportViolation)
 {
+    public const string KeyPrefix = "cached:";
+
     private const long TimeoutMicros = 8_000_000;
     private const int Pipeline = 6;
 
@@ -55,7 +59,7 @@ internal sealed class CacheClient(CallerContext context, CacheWorkload workload,
     {
         if (_keys.Count > 0 && random.Chance(0.7))
             return _keys[^(1 + random.Below(Math.Min(_keys.Count, RecentKeys)))];
-        _keys.Add(new Key(string.Create(CultureInfo.InvariantCulture, $"cached:{index}:{_keys.Count}")));
+        _keys.Add(new Key(string.Create(CultureInfo.InvariantCulture, $"{KeyPrefix}{index}:{_keys.Count}")));
         return _keys[^1];
     }
 
@@ -66,7 +70,10 @@ internal sealed class CacheClient(CallerContext context, CacheWorkload workload,
     {
         if (key.WasWritten && random.Chance(0.6))
             return ["GET", key.Name];
+        if (key.WasWritten && random.Chance(0.4))
+            return ["DEL", key.Name];
         key.WasWritten = true;
+        absentSinceMicros.Remove(key.Name);
         string value = (++_writes).ToString(CultureInfo.InvariantCulture).PadRight(workload.ValueBytes, '.');
         return random.Chance(0.3) ? ["SET", key.Name, value, "EX", "1000000", "GET"] : ["SET", key.Name, value, "EX", "1000000"];
     }
@@ -76,8 +83,14 @@ internal sealed class CacheClient(CallerContext context, CacheWorkload workload,
         bool isAnswered = reply is { IsError: false };
         if (isAnswered && command.Contains("GET"))
             CheckRead(key, reply!);
-        if (command[0] == "GET")
+        if (command[0] is "GET" or "DEL")
+        {
+            if (isAnswered && command[0] == "DEL")
+                key.Value = null;
+            if (isAnswered && key is { Value: null, Unknown.Count: 0 })
+                absentSinceMicros.TryAdd(key.Name, context.Queue.NowMicros);
             return;
+        }
         if (isAnswered)
             key.Value = command[2];
         else if (reply is null || !ReplyReading.IsRefused(reply))
@@ -94,7 +107,7 @@ internal sealed class CacheClient(CallerContext context, CacheWorkload workload,
         else if (reply.Text != key.Value && !key.Unknown.Contains(reply.Text))
         {
             reportViolation(key.Name, $"at {context.Queue.NowMicros} us {key.Name} returned {reply.Text.TrimEnd('.')}, "
-                + $"but its last known state is {key.Value?.TrimEnd('.') ?? "evicted"}");
+                + $"but its last known state is {key.Value?.TrimEnd('.') ?? "absent"}");
         }
     }
 
@@ -105,7 +118,7 @@ internal sealed class CacheClient(CallerContext context, CacheWorkload workload,
         public bool WasWritten { get; set; }
 
         /// <summary>
-        /// The last acknowledged value, or null if there is none or a read has found the key evicted.
+        /// The last acknowledged value, or null if there is none, or the key was deleted or found evicted.
         /// </summary>
         public string? Value { get; set; }
 

@@ -1,6 +1,8 @@
 using Torc.Base;
+using Torc.Core.Maps;
 using Torc.Simulator.Checkers;
 using Torc.Simulator.Clients;
+using Torc.Simulator.Runs;
 
 namespace Torc.Simulator.Caches;
 
@@ -13,21 +15,41 @@ internal sealed class CacheClients
     private const int Invariant = 16, FirstClient = 600;
 
     private readonly List<CacheClient> _clients = [];
+    private readonly List<CacheScanner> _scanners = [];
     private readonly List<(long AtMicros, Violation Violation)> _violations = [];
 
-    public CacheClients(CacheWorkload workload, CallerContext context, SeededRandom random)
+    public CacheClients(RunSettings settings, CallerContext context, SeededRandom random)
     {
+        CacheWorkload workload = settings.Cache;
+        Dictionary<string, long> absentSinceMicros = [];
+        // Below this level, a scan can list the keys of a replica that was left out of tombstone collection.
+        bool checksScans = !settings.IsUpgraded && settings.LevelMax >= ClusterLevel.FencedScans;
         for (int client = FirstClient; client < FirstClient + workload.Clients; client++)
-            _clients.Add(new CacheClient(context, workload, client, random.Fork($"client {client}"),
-                (key, what) => _violations.Add((context.Queue.NowMicros, new Violation(Invariant, what, key)))));
+        {
+            _clients.Add(new(context, workload, client, random.Fork($"client {client}"), absentSinceMicros, Report));
+            int scanner = client + workload.Clients;
+            if (checksScans)
+                _scanners.Add(new(context, scanner, random.Fork($"scanner {scanner}"), absentSinceMicros, Report));
+        }
+
+        void Report(string key, string what) =>
+            _violations.Add((context.Queue.NowMicros, new Violation(Invariant, what, key)));
     }
 
     /// <summary>The number of evictions that the clients have observed.</summary>
     public long Missed => _clients.Sum(static client => client.Missed);
 
-    public void Start() => _clients.ForEach(static client => client.Start());
+    public void Start()
+    {
+        _clients.ForEach(static client => client.Start());
+        _scanners.ForEach(static scanner => scanner.Start());
+    }
 
-    public void Stop() => _clients.ForEach(static client => client.Stop());
+    public void Stop()
+    {
+        _clients.ForEach(static client => client.Stop());
+        _scanners.ForEach(static scanner => scanner.Stop());
+    }
 
     /// <summary>Returns the violations that injected data loss does not explain.</summary>
     /// <param name="checkUntilMicros">

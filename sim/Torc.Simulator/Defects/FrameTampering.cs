@@ -46,6 +46,7 @@ internal abstract class FrameTampering
         Defect.NoEffectNotConfirmed => new EchoedDigests(host, PeerMessageKind.Read) { OnlyOneRound = true },
         Defect.StaleIndexEntryKept => new StaleIndexEntries(host),
         Defect.QueryDigestsAlwaysMatch => new EchoedQueryRoots(host),
+        Defect.ScanNotFenced => new UnfencedScans(),
         Defect.SharedReadJoinedLate => new LateSharedReads(host),
         Defect.BulkLoadOvertaken or Defect.PipelineOutlivesTimeout => new BrokenPipelines(defect),
         Defect.MultiKeyReadNotValidated => new BrokenPrepares(Defect.ReadsNotValidated),

@@ -171,6 +171,9 @@ public enum Defect
     /// <summary>Reads of a hot key join a shared quorum read that began before they arrived.</summary>
     SharedReadJoinedLate,
 
+    /// <summary>A scan merges the rows of a replica that was left out of tombstone collection.</summary>
+    ScanNotFenced,
+
     /// <summary>A prefix watcher is not notified of deleted keys.</summary>
     WatchOmitsDeletes,
 

@@ -2,6 +2,7 @@ using Torc.Base;
 using Torc.Core.Maps;
 using Torc.Core.Replication;
 using Torc.Simulator.BlockingPops;
+using Torc.Simulator.Caches;
 using Torc.Simulator.Clients;
 using Torc.Simulator.Counters;
 using Torc.Simulator.Faults;
@@ -66,6 +67,7 @@ internal static class Provocation
         Defect.StaleIndexEntryKept => Queries(drawn, FaultKind.Pause),
         Defect.QueryDigestsAlwaysMatch => Queries(drawn, FaultKind.CutBothWays, FaultKind.Isolate, FaultKind.CutOneWay),
         Defect.SharedReadJoinedLate => HotReads(drawn),
+        Defect.ScanNotFenced => LeftOutReplicas(drawn),
         Defect.WatchOmitsDeletes or Defect.WatchOmitsValues => Watched(Queries(drawn, FaultKind.Pause)),
         Defect.ProposalToFiveReplicas => Proposals(drawn) with { Nodes = 5, Replicas = 5 },
         >= Defect.ProposalStoredFirst and <= Defect.NoEffectNotConfirmed => Proposals(drawn),
@@ -284,6 +286,29 @@ internal static class Provocation
     {
         RunSettings settings = SingleNode(StrictQuorums(drawn, FaultKind.Kill));
         return settings with { Storage = settings.Storage with { Durability = Durability.OperatingSystem } };
+    }
+
+    /// <summary>
+    /// The nodes of a busy cache are cut off for so long that tombstones are collected without them. Repair is slow to
+    /// reach all partitions after they return.
+    /// </summary>
+    private static RunSettings LeftOutReplicas(RunSettings drawn)
+    {
+        RunSettings cache = CacheWorkload.Into(StrictQuorums(drawn, FaultKind.Isolate), new SeededRandom(1));
+        return cache with
+        {
+            IsUpgraded = false,
+            Shards = 1,
+            Partitions = 64,
+            Faults = cache.Faults with { IntervalMeanMicros = 8 * SecondMicros, DurationMicrosMax = 12 * SecondMicros },
+            Node = cache.Node with { PeerSilenceMs = 1_000, ExchangesMax = 1 },
+            Network = new NetworkOptions { DelayMinMicros = 500, DelayMeanMicros = 1_000, SpikeChance = 0 },
+            Workload = cache.Workload with { Clients = 0 },
+            Ordered = OrderedCommands.None,
+            Cache = new CacheWorkload { Clients = 6, ShardBytes = 32 << 10, PauseMeanMicros = 100_000 },
+            DiskMicrosMin = 100,
+            DiskMicrosMean = 500,
+        };
     }
 
     private static RunSettings Queries(RunSettings drawn, params FaultKind[] kinds) =>

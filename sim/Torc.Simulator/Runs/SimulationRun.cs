@@ -128,7 +128,7 @@ public sealed class SimulationRun
         _jobs = new QueueClients(settings.HasLedger ? settings.Queues : QueueWorkload.None, callers, random.Fork("jobs"));
         _lists = new ListClients(plan, callers, random.Fork("lists"));
         _counts = new CountClients(plan, callers, random.Fork("counts"));
-        _caches = new CacheClients(settings.Cache, callers, random.Fork("caches"));
+        _caches = new CacheClients(settings, callers, random.Fork("caches"));
         _indexes = new IndexClients(settings.Indexes, callers, random.Fork("indexes"));
         _siblings = new SiblingClients(plan, callers, random.Fork("siblings"));
         _leases = new LeaseClients(settings.LeaseClients, callers, random.Fork("leases"));

@@ -15,6 +15,7 @@ internal sealed class WatermarkModel
 {
     private const int Keys = 6;
     private const int MessagesMax = 15;
+    private const double ScanRate = 0.03;
 
     private readonly SeededRandom _random;
     private readonly Replica[] _replicas;
@@ -58,6 +59,12 @@ internal sealed class WatermarkModel
     /// <summary>A deliberate defect: an agreement continues after a replica accepted a write below its fence.</summary>
     public bool IgnoresLateWrites { get; init; }
 
+    /// <summary>A deliberate defect: a scan merges two replicas' rows without comparing their watermarks.</summary>
+    public bool ScansWithoutFence { get; init; }
+
+    /// <summary>The scans that merged their listings, and those that the fence refused.</summary>
+    public (int Answered, int Refused) Scans { get; private set; }
+
     public int RaisedWithoutGone { get; private set; }
 
     public int Raised { get; private set; }
@@ -92,6 +99,8 @@ internal sealed class WatermarkModel
             Sweep(replica);
         else if (withFaults)
             Fail(replica);
+        if (RemovesReplica && _random.Chance(ScanRate))
+            Scan(replica, other);
         Check();
     }
 
@@ -270,6 +279,38 @@ internal sealed class WatermarkModel
             if (node.Incarnation == incarnation && from.Incarnation == peerIncarnation && from.IsInSync == wasInSync
                 && node.IsInSync != prunes && !hasRisen)
                 FinishPull(node, from, wasInSync, watermark, proven, holding);
+        });
+    }
+
+    /// <summary>
+    /// Lists the keys of a quorum: the coordinator's now, and the peer's when the request arrives. The merge must not
+    /// contain a value whose delete was collected before the scan began.
+    /// </summary>
+    private void Scan(Replica node, Replica peer)
+    {
+        if (!node.IsInSync || !Reaches(node, peer))
+            return;
+        ReplicaWatermark sent = node.Watermark;
+        KeyValuePair<int, Row>[] listed = [.. node.Rows];
+        ulong[] collected = [.. _collected];
+        Send(() =>
+        {
+            if (!peer.IsInSync)
+                return;
+            if (!ScansWithoutFence
+                && !(peer.Watermark.MayRaise(sent.GcWatermark) && sent.MayRaise(peer.Watermark.GcWatermark)))
+            {
+                Scans = (Scans.Answered, Scans.Refused + 1);
+                OnPeerWatermark(peer, sent.GcWatermark);
+                OnPeerWatermark(node, peer.IsInSync ? peer.Watermark.GcWatermark : 0);
+                return;
+            }
+            Scans = (Scans.Answered + 1, Scans.Refused);
+            foreach (IGrouping<int, Row> rows in listed.Concat(peer.Rows).GroupBy(row => row.Key, row => row.Value))
+            {
+                if (rows.MaxBy(row => row.Version) is { IsDelete: false } value && value.Version <= collected[rows.Key])
+                    Violation ??= $"a scan of {node.Id} and {peer.Id} shows key {rows.Key}, which was deleted";
+            }
         });
     }
 

@@ -34,15 +34,24 @@ public sealed class WatermarkModelTests
     [Fact]
     public void Watermarks_agreed_without_a_removed_replica_are_safe_even_if_it_returns()
     {
-        int raised = 0;
+        int raised = 0, answered = 0, refused = 0;
         for (ulong seed = 1; seed <= RemovalSeeds; seed++)
         {
             WatermarkModel model = Run(new WatermarkModel(seed, 3) { RemovesReplica = true });
             model.Violation.ShouldBeNull($"seed {seed}");
             raised += model.RaisedWithoutGone;
+            answered += model.Scans.Answered;
+            refused += model.Scans.Refused;
         }
         raised.ShouldBeGreaterThan(RemovalSeeds / 3);
+        refused.ShouldBeGreaterThan(0);
+        answered.ShouldBeGreaterThan(10 * refused);
     }
+
+    [Fact]
+    public void A_scan_without_the_fence_is_caught() => Enumerable.Range(1, RemovalSeeds)
+        .Select(seed => Run(new WatermarkModel((ulong)seed, 3) { RemovesReplica = true, ScansWithoutFence = true }))
+        .Select(model => model.Violation).FirstOrDefault(violation => violation is not null).ShouldStartWith("a scan");
 
     [Fact]
     public void A_removed_replica_that_returns_without_catching_up_is_caught() => Enumerable.Range(1, 300)
