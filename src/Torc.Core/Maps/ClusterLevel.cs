@@ -27,7 +27,8 @@ namespace Torc.Core.Maps;
 /// <item><term>8</term><description>Transactions on contended keys run at one node. A database has a setting for
 /// the order of pipelined commands.</description></item>
 /// <item><term>9</term><description>Collections are paged, and can be larger than memory.</description></item>
-/// <item><term>10</term><description>Scans carry GC watermarks. Nodes pass on the agreed time.</description></item>
+/// <item><term>10</term><description>Scans carry GC watermarks. Nodes pass on the agreed time. Repair respects expired
+/// Paxos promises.</description></item>
 /// </list>
 /// </remarks>
 public static class ClusterLevel
@@ -251,13 +252,14 @@ public static class ClusterLevel
     /// </summary>
     public const byte RetryEpochs = 9;
 
-    /// <summary>
-    /// From this level on scans and queries carry GC watermarks, which reveal a replica that was left out of one.
-    /// </summary>
+    /// <summary>From this level on scans carry their coordinator's GC watermarks, as reads do.</summary>
     public const byte FencedScans = 10;
 
     /// <summary>From this level on nodes pass on the time that they have agreed on, and its uncertainty.</summary>
     public const byte AgreedTime = 10;
+
+    /// <summary>From this level on a replica rejects an update that is older than an expired Paxos promise.</summary>
+    public const byte ExpiredPromiseFences = 10;
 
     public static bool IsKnown(int level) => level is >= Oldest and <= Newest;
 }

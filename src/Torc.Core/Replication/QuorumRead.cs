@@ -64,10 +64,13 @@ public sealed class QuorumRead
     /// The number of in-sync replicas that have answered or, after the merge, that have the merged row. It is reported
     /// in TIMEOUT errors.
     /// </summary>
-    public int Answered => IsMerged ? _holdsMerged.And(_inSync).Count : _answered.Or(_late).And(_inSync).Count;
+    public int Answered => IsMerged ? Holders.Count : _answered.Or(_late).And(_inSync).Count;
 
     /// <summary>Replicas that cannot count for this read: they failed, or answered while catching up.</summary>
     public ReplicaSet Unusable => _failed.Or(_answered.Or(_late).Except(_inSync));
+
+    /// <summary>The in-sync replicas that are known to have the merged row.</summary>
+    public ReplicaSet Holders => _holdsMerged.And(_inSync);
 
     private bool IsMerged => Decision is ReadDecision.Repair or ReadDecision.Repaired || _holdsMerged.Count > 0;
 
@@ -225,7 +228,7 @@ public sealed class QuorumRead
             if (_digests[replica] == _mergedDigest)
                 _holdsMerged = _holdsMerged.With(replica);
         }
-        ReplicaSet holds = _holdsMerged.And(_inSync);
+        ReplicaSet holds = Holders;
         if (_rule.IsMetBy(holds))
             Decision = ReadDecision.Repaired;
         else if (!_rule.IsMetBy(_all.Except(Unusable).Or(holds)))

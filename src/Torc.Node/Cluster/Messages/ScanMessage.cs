@@ -5,9 +5,11 @@ namespace Torc.Node.Cluster.Messages;
 /// <summary>
 /// Asks a replica for a range of one database's rows in one partition, in hash order and without values: <c>operation
 /// u64 | keyspace u8 | from u64 | budget u32</c>. The budget is the approximate number of rows to examine. The
-/// <see cref="ScanReply"/> covers all key hashes in [from, end).
+/// <see cref="ScanReply"/> covers all key hashes in [from, end). From cluster level 10 on, the sender's
+/// <see cref="RequesterWatermarks"/> follow: <c>GC watermark u64 | proven watermark u64</c>.
 /// </summary>
-public readonly record struct ScanMessage(ulong Operation, byte Keyspace, ulong From, int Budget)
+public readonly record struct ScanMessage(
+    ulong Operation, byte Keyspace, ulong From, int Budget, RequesterWatermarks? Watermarks = null)
 {
     public const int BudgetMax = 10_000;
 
@@ -18,6 +20,11 @@ public readonly record struct ScanMessage(ulong Operation, byte Keyspace, ulong 
         body.WriteByte(Keyspace);
         body.WriteUInt64(From);
         body.WriteUInt32((uint)Budget);
+        if (Watermarks is { } watermarks)
+        {
+            body.WriteUInt64(watermarks.Watermark);
+            body.WriteUInt64(watermarks.Proven);
+        }
         to.End();
     }
 
@@ -25,6 +32,8 @@ public readonly record struct ScanMessage(ulong Operation, byte Keyspace, ulong 
     {
         var reader = new ByteReader(body);
         message = new ScanMessage(reader.ReadUInt64(), reader.ReadByte(), reader.ReadUInt64(), (int)reader.ReadUInt32());
+        if (reader.Remaining > 0)
+            message = message with { Watermarks = new RequesterWatermarks(reader.ReadUInt64(), reader.ReadUInt64()) };
         return reader.IsFullyRead && message.Budget is > 0 and <= BudgetMax;
     }
 }

@@ -132,15 +132,19 @@ public readonly record struct WriteReply(ulong Operation, WriteStatus Status, bo
     private const int StampOffset = 10;
     private const int ActorOffset = 18;
     private const int Bytes = 26;
+    private const int PromiseExpiredFlag = 0x80; // in the status byte, from cluster level 10 on
 
     public bool IsLocallyInSync { get; init; } // the replica is in sync only within its data center
+
+    /// <summary>The status is Promised, but the promise has expired, so waiting for its write does not help.</summary>
+    public bool IsPromiseExpired { get; init; }
 
     public void Write(PeerBuffer to, ushort partition)
     {
         ByteWriter body = to.Begin(PeerMessageKind.WriteReply, partition);
         Span<byte> bytes = body.GetSpan(Bytes);
         BinaryPrimitives.WriteUInt64LittleEndian(bytes, Operation);
-        bytes[StatusOffset] = (byte)Status;
+        bytes[StatusOffset] = (byte)((int)Status | (IsPromiseExpired ? PromiseExpiredFlag : 0));
         bytes[SyncOffset] = SyncByte.Of(IsInSync, IsLocallyInSync);
         BinaryPrimitives.WriteUInt64LittleEndian(bytes[StampOffset..], Winner.Stamp);
         BinaryPrimitives.WriteUInt64LittleEndian(bytes[ActorOffset..], Winner.ActorValue);
@@ -151,16 +155,21 @@ public readonly record struct WriteReply(ulong Operation, WriteStatus Status, bo
     public static bool TryRead(ReadOnlySpan<byte> body, out WriteReply message)
     {
         message = default;
-        if (body.Length != Bytes || body[StatusOffset] > (byte)WriteStatus.MissedByLaterUpdate)
+        if (body.Length != Bytes)
+            return false;
+        bool isPromiseExpired = body[StatusOffset] == ((int)WriteStatus.Promised | PromiseExpiredFlag);
+        WriteStatus status = isPromiseExpired ? WriteStatus.Promised : (WriteStatus)body[StatusOffset];
+        if (status > WriteStatus.MissedByLaterUpdate)
             return false;
         var winner = new Version(
             BinaryPrimitives.ReadUInt64LittleEndian(body[StampOffset..]),
             BinaryPrimitives.ReadUInt64LittleEndian(body[ActorOffset..]));
         ulong operation = BinaryPrimitives.ReadUInt64LittleEndian(body);
         byte sync = body[SyncOffset];
-        message = new WriteReply(operation, (WriteStatus)body[StatusOffset], sync == SyncByte.InSync, winner)
+        message = new WriteReply(operation, status, sync == SyncByte.InSync, winner)
         {
             IsLocallyInSync = sync == SyncByte.LocallyInSync,
+            IsPromiseExpired = isPromiseExpired,
         };
         return true;
     }

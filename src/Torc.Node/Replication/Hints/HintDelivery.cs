@@ -23,6 +23,8 @@ namespace Torc.Node.Replication.Hints;
 /// <para>
 /// The exception is a write that a recipient's <see cref="GcFence"/> rejects. Its hint would block tombstone collection
 /// forever, so it is deleted after a <see cref="RepairRead"/>, which copies the write from a replica that has it.
+/// The hint of an update that an <see cref="ExpiredPromiseFence"/> rejects is deleted too. It has counted toward no
+/// quorum, and the recipient fetches the row from its peers.
 /// </para>
 /// </remarks>
 internal sealed class HintDelivery(
@@ -46,6 +48,10 @@ internal sealed class HintDelivery(
     }
 
     private ShardForHints Shard { get; } = shard;
+
+    private RowView Delta => RowView.TryDecode(version, row, out RowView delta)
+        ? delta
+        : throw new InvariantException("a hint that decoded before does not decode");
 
     public void Begin()
     {
@@ -74,7 +80,8 @@ internal sealed class HintDelivery(
             return;
         }
         // Promised means that a Paxos promise for a newer version made the replica reject the write.
-        if (reply.Status is WriteStatus.Refused or WriteStatus.Promised)
+        if (reply.Status is WriteStatus.Refused or WriteStatus.Promised
+            && !(reply.IsPromiseExpired && Delta.HasRequestIds))
             End();
         else
             OnAcknowledged(owner);
@@ -116,14 +123,17 @@ internal sealed class HintDelivery(
     private void ApplyHere(ColdRead? finished)
     {
         HintStore.TryReadName(name, out _, out byte keyspace, out ReadOnlySpan<byte> key);
-        if (!RowView.TryDecode(version, row, out RowView delta))
-            throw new InvariantException("a hint that decoded before does not decode");
+        var recordKey = new RecordKey(keyspace, partition, key);
+        RowView delta = Delta;
         Shard.Clock.Observe(version);
-        ApplyResult applied = Shard.ApplyReplicated(new RecordKey(keyspace, partition, key), delta, finished);
+        bool isFenced = Shard.PromiseFence.Rejects(recordKey, delta, finished, out Version bound);
+        ApplyResult applied = isFenced
+            ? new ApplyResult(ApplyOutcome.RejectedByPromise, false, bound, false, null)
+            : Shard.ApplyReplicated(recordKey, delta, finished);
         // Wait for a disk read or for log space, after which Resume tries again.
         if (applied.Outcome is ApplyOutcome.Cold or ApplyOutcome.Stalled)
             Shard.Park(this, applied.Cold);
-        else if (applied.Outcome == ApplyOutcome.Applied)
+        else if (applied.Outcome == ApplyOutcome.Applied || (isFenced && delta.HasRequestIds))
             OnAcknowledged(Array.IndexOf(_owners, Shard.View.Self));
         else
             End();

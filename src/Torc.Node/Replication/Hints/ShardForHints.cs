@@ -17,6 +17,7 @@ internal sealed class ShardForHints(Shard shard) : ShardCore(shard)
     // Other components of the shard.
     public CommandTable Commands => Shard.Commands;
     public GcWatermarks GcWatermarks => Shard.GcWatermarks; // the timestamps up to which tombstones may be removed
+    public ExpiredPromiseFence PromiseFence => Shard.ReplicaRequests.PromiseFence; // enforces expired promises
 
     // The shard's state and functions.
     // Stores a write that other replicas already have. If the call needs a disk read, the caller retries it with the

@@ -3,8 +3,8 @@ namespace Torc.Node.Replication.Paxos;
 /// <summary>
 /// Upper bounds on the Paxos promises (commitments to reject older writes of a key) that <see cref="Promises"/> no
 /// longer tracks individually, because they have expired, precede a restart, or were inherited from other replicas. One
-/// bound covers many keys, so it is enforced only against new updates, which can retry with a newer timestamp. Rows
-/// that repair copies from other replicas are accepted even below it.
+/// bound covers many keys, so it is enforced only against updates. A new one retries with a newer timestamp, and the
+/// row of an earlier one is repaired by a read (<see cref="Rows.ExpiredPromiseFence"/>).
 /// </summary>
 internal sealed class ExpiredPromises
 {

@@ -10,7 +10,7 @@
 // A promise ends when a version at least as new is stored. If its command wrote nothing or its coordinator died, the
 // promise expires after a while, which is safe because no operation continues past its deadline. The command's row may
 // still be on some replica and surface later, so no read-modify-write is accepted below an expired promise
-// (ExpiredPromises).
+// (ExpiredPromises), not even through repair (ExpiredPromiseFence).
 //
 // Promises are not logged one by one. The log holds a single timestamp above all of them (the reservation), which is
 // written ahead of need so that few promises have to wait for the disk:

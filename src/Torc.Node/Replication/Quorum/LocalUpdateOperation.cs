@@ -73,16 +73,21 @@ internal sealed class LocalUpdateOperation(ShardForQuorum shard) : ReadThenWrite
     {
         if (!row.IsChunked || Replicas.Length == 1 || Request.Owner is not null)
             return false;
+        Upgrade();
+        return true;
+    }
+
+    private void Upgrade()
+    {
         if (WasSent)
         {
             OnReadLost(RuleOf(Request.WriteLevel).Required);
-            return true;
+            return;
         }
         Request.WriteLevel = Levels.AtLeastGlobalQuorum(Request.WriteLevel);
         Request.Attempt.IsUpgradedToGlobalQuorum = true;
         Shard.Pool.TakeReadModifyWrite().Begin(Request, isNext: true);
         End();
-        return true;
     }
 
     /// <summary>The read failed, but an earlier attempt may have been applied, so the outcome is unknown.</summary>
@@ -91,12 +96,29 @@ internal sealed class LocalUpdateOperation(ShardForQuorum shard) : ReadThenWrite
     public override void OnAlreadyApplied(ReadOnlySpan<byte> answer) =>
         throw new InvariantException("an update without a request ID was reported as applied");
 
-    /// <summary>Restarts on the next tick, because another update of the key has preempted this one.</summary>
+    /// <summary>
+    /// Restarts on the next tick, because another update of the key has preempted this one. If the row has to be
+    /// rewritten through Paxos instead, this operation must release the key.
+    /// </summary>
     public override void OnPreempted(Version promised)
     {
+        bool needsRewrite = ReadPhase.NeedsRewrite;
         EndReading();
         Shard.Clock.Observe(promised);
-        Park(null);
+        if (!needsRewrite)
+        {
+            Park(null);
+        }
+        else if (Request.Owner is null)
+        {
+            Upgrade();
+        }
+        else
+        {
+            // The expiry sweep's delete keeps the row's version, so it cannot be upgraded. The sweep will try again.
+            Shard.RepairByReading(RecordKey);
+            Refuse("TRYAGAIN the key is being repaired");
+        }
     }
 
     private void EndReading()

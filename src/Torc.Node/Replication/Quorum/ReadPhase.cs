@@ -74,6 +74,7 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
     private byte[]? _idsWithRequest;
     private Version _successor; // the version that a SuccessorCheck must confirm, or none
     private SuccessorCheck? _successorCheck;
+    private ReplicaSet _fenced; // the replicas that rejected the repair because of an expired promise
     private bool _hasMerged;
     private bool _isActive;
     private bool _asksAll;
@@ -106,6 +107,9 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
 
     /// <summary>The replicas differed, and a quorum has now received the merged row.</summary>
     public bool IsRepaired => _quorum.Decision == ReadDecision.Repaired;
+
+    /// <summary>An expired promise has rejected the repair, and will do so until the row is rewritten.</summary>
+    public bool NeedsRewrite => !_fenced.IsEmpty;
 
     /// <summary>
     /// Starts the read with the local row as its first answer. The rule must require more than one replica.
@@ -178,7 +182,7 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
         _successorCheck = null;
         _rule = rule;
         _asked = ReplicaSet.Single(localIndex);
-        _skipped = ReplicaSet.Empty;
+        _skipped = _fenced = ReplicaSet.Empty;
         _quorum.Begin(replicas.Length, rule, localIndex);
         for (int i = 0; i < replicas.Length; i++)
         {
@@ -254,7 +258,8 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
             return;
         if (reply.Status is not (WriteStatus.Applied or WriteStatus.Superseded) && TryEndWithoutRepair())
             return;
-        if (reply.Status == WriteStatus.Promised && IsFullAndDispensable(replica))
+        if (reply.Status == WriteStatus.Promised
+            && (IsFullAndDispensable(replica) || (reply.IsPromiseExpired && TryDoWithoutFenced(replica))))
         {
             Fail(replica);
             return;
@@ -302,8 +307,24 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
     {
         ushort node = operation.Replicas[replica];
         bool isFull = node == Shard.View.Self ? Shard.Store.IsDiskFull : Shard.View.PeerOf(node)?.HasFullDisk == true;
-        return isFull && Shard.IsPersistent && _rule.IsMetBy(operation.InSyncReplicas.Except(_skipped).Without(replica));
+        return isFull && Shard.IsPersistent && IsDispensable(replica);
     }
+
+    private bool IsDispensable(int replica) =>
+        _rule.IsMetBy(operation.InSyncReplicas.Except(_skipped).Without(replica));
+
+    /// <summary>
+    /// Returns whether the others can form a quorum without a replica whose <see cref="ExpiredPromiseFence"/> rejects
+    /// the repair. They usually have the row already, which saves rewriting it. If they fail, the read is preempted.
+    /// </summary>
+    private bool TryDoWithoutFenced(int replica)
+    {
+        _fenced = _fenced.With(replica);
+        return IsDispensable(replica);
+    }
+
+    /// <summary>Whether a quorum of all data centers has the merged row, so that every later update sees it.</summary>
+    private bool IsCommitted => operation.RuleOf(ConsistencyLevel.Quorum).IsMetBy(_quorum.Holders);
 
     /// <summary>
     /// Whether the version that superseded a repair may have been built without the merged row. If that row came from a
@@ -421,6 +442,8 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
         _startedMicros = Shard.Now.MonotonicMicros;
         if (AskAnother())
             Shard.Emit(new NodeEvent(NodeEventKind.SpeculativeRead, operation.Request.Partition));
+        else if (NeedsRewrite)
+            owner.OnPreempted(Version.None);
     }
 
     /// <summary>
@@ -593,10 +616,14 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
                     break;
                 case ReadDecision.Repaired:
                     SendRepairs();
+                    if (_fenced.Contains(operation.LocalIndex) && IsCommitted)
+                        RepairHere(View(_mergedVersion, _merged));
                     EndAfterRepair();
                     return;
                 default:
-                    if (_asksAll)
+                    if (NeedsRewrite)
+                        owner.OnPreempted(Version.None);
+                    else if (_asksAll)
                         owner.OnValueOutOfReach();
                     else
                         owner.OnReadFailed(_quorum.Required);
@@ -671,9 +698,18 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
                 continue;
             }
             localChanged = true;
-            Shard.Clock.Observe(_mergedVersion);
-            ApplyResult applied = Shard.ApplyReplicated(operation.RecordKey, merged, operation.CompletedRead);
-            operation.DelayReplyUntilDurable();
+            ExpiredPromiseFence fence = Shard.ReplicaRequests.PromiseFence;
+            if (!IsCommitted && fence.Rejects(operation.RecordKey, merged, operation.CompletedRead, out Version bound))
+            {
+                if (_quorum.Decision == ReadDecision.Repair && !TryDoWithoutFenced(replica))
+                {
+                    owner.OnPreempted(bound);
+                    return false;
+                }
+                Skip(replica);
+                continue;
+            }
+            ApplyResult applied = RepairHere(merged);
             if (applied.Outcome != ApplyOutcome.Applied && TryEndWithoutRepair())
                 return false;
             bool isPreempted = (applied.Outcome == ApplyOutcome.RejectedByPromise && !IsFullAndDispensable(replica))
@@ -701,6 +737,14 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
         if (sent > 0)
             Shard.Emit(new NodeEvent(NodeEventKind.ReadRepaired, operation.Request.Partition, Count: sent));
         return localChanged;
+    }
+
+    private ApplyResult RepairHere(in RowView merged)
+    {
+        Shard.Clock.Observe(_mergedVersion);
+        ApplyResult applied = Shard.ApplyReplicated(operation.RecordKey, merged, operation.CompletedRead);
+        operation.DelayReplyUntilDurable();
+        return applied;
     }
 
     private void MergeRow(in RowView row)

@@ -5,7 +5,8 @@
 //
 // Each replica lists its rows from that position until its budget runs out (RangeScan). The reply covers the shortest
 // of those ranges, and includes a key if the merge of its rows is live. Scanning a single replica would miss keys that
-// a quorum has acknowledged, and would show deleted ones.
+// a quorum has acknowledged, and would show deleted ones. So would merging the rows of a replica that has missed
+// deletes whose tombstones the others have collected, which is why the request carries GC watermarks (GcFence).
 
 using System.Buffers.Text;
 using Torc.Core.Maps;
@@ -36,6 +37,7 @@ internal sealed class ScanOperation : Operation, IResumable
     private readonly bool _listsAnyReplica; // list a key if it is live on any replica, even if the merge is not
     private ulong _end;
     private Version _flushWatermark; // FLUSHDB has deleted everything up to this version
+    private RequesterWatermarks? _watermarks; // this replica's, when the current attempt began
     private bool _hasRange;
     private ReplicaSet _asked, _failed, _answered;
     private bool _isEnded;
@@ -63,13 +65,22 @@ internal sealed class ScanOperation : Operation, IResumable
 
     private ReadOnlySpan<ushort> Replicas => Shard.View.Map!.MembersOf(_request.Partition);
 
+    private RequesterWatermarks? CurrentWatermarks => Shard.View.Map!.Level >= ClusterLevel.FencedScans
+        ? Shard.ReplicaRequests.GcFence.WatermarksToSend(Shard.View.Map, _request.Partition)
+        : null;
+
     private QuorumRule Rule => JointRules.Of(Shard.View.Map!, _request.ReadLevel, _request.Partition, Shard.View.Self);
 
     public override void OnMapChanged(ClusterMap previous, ClusterMap map)
     {
-        if (previous.EpochOf(_request.Partition) == map.EpochOf(_request.Partition))
-            return;
-        if (!map.IsReplica(_request.Partition, Shard.View.Self) || !Shard.CanServe(_request))
+        if (previous.EpochOf(_request.Partition) != map.EpochOf(_request.Partition))
+            Restart();
+    }
+
+    /// <summary>Discards all listings and starts again, on another replica if this one can no longer serve.</summary>
+    private void Restart()
+    {
+        if (!Shard.View.Map!.IsReplica(_request.Partition, Shard.View.Self) || !Shard.CanServe(_request))
         {
             End();
             Shard.Route(_request);
@@ -85,6 +96,7 @@ internal sealed class ScanOperation : Operation, IResumable
 
     public void Begin()
     {
+        _watermarks = CurrentWatermarks;
         _asked = _asked.With(Replicas.IndexOf(Shard.View.Self));
         while (!Rule.IsMetBy(_asked))
         {
@@ -101,6 +113,12 @@ internal sealed class ScanOperation : Operation, IResumable
     {
         if (_isEnded)
             return;
+        // While this replica waited for the disk, it may have collected tombstones that the peers were not told about.
+        if (_asked.Count > 1 && CurrentWatermarks?.Watermark > _watermarks?.Watermark)
+        {
+            Restart();
+            return;
+        }
         ScanOutcome outcome = _scan.Run(_request.Keyspace, _request.Partition, _from, _budget, finished, out ColdRead? cold);
         if (outcome == ScanOutcome.Cold)
         {
@@ -129,6 +147,13 @@ internal sealed class ScanOperation : Operation, IResumable
         int replica = Replicas.IndexOf(from);
         if (replica < 0 || _answered.Contains(replica))
             return;
+        // The peer may have refused because this replica was left out of a watermark, which it has just learned, or
+        // because the request was overtaken by a new watermark.
+        if (reply.Status == ReadStatus.Refused && (!Shard.CanServe(_request) || CurrentWatermarks != _watermarks))
+        {
+            Restart();
+            return;
+        }
         bool canServe = reply.IsInSync || (reply.IsLocallyInSync && _request.HasLocalLevel);
         if (reply.Status != ReadStatus.Answered || !Counts(replica, canServe))
         {
@@ -205,7 +230,8 @@ internal sealed class ScanOperation : Operation, IResumable
                 continue;
             _asked = _asked.With(replica);
             _askedMicros = Shard.Now.MonotonicMicros;
-            new ScanMessage(Id, _request.Keyspace, _from, _budget).Write(Shard.Outbox.Immediate(node), _request.Partition);
+            new ScanMessage(Id, _request.Keyspace, _from, _budget, _watermarks)
+                .Write(Shard.Outbox.Immediate(node), _request.Partition);
             return true;
         }
         return false;

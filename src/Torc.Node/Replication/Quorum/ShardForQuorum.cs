@@ -80,6 +80,7 @@ internal sealed class ShardForQuorum(Shard shard) : ShardCore(shard)
         Shard.Notify(keyspace, key, events);
     public void OnDamagedRecord(ushort partition) => Shard.OnDamagedRecord(partition);
     public void ReleaseAfterTurn(ColdRead read) => Shard.ReleaseAfterTurn(read); // frees a disk read's buffers
+    public void RepairByReading(in RecordKey key) => Shard.RepairByReading(key); // starts an internal read
     // Runs the request here, or forwards it to its coordinator.
     public void Route(Request request, int coordinator = Router.None) => Shard.Route(request, coordinator);
     public void RunReadModifyWrite(Request request) => Shard.RunReadModifyWrite(request);

@@ -19,6 +19,7 @@ internal sealed class FetchOperation(ExchangeOperation owner, PartitionExchange 
     private readonly ByteWriter _row = new();
     private Version _version;
     private ChunkFetch? _transfer; // the download of a large value's chunks, which the merge waits for
+    private bool _wasRejected; // by a promise, so the merge waits for the read that repairs the key instead
 
     private ShardForRepair Shard { get; } = owner.Shard;
 
@@ -51,7 +52,8 @@ internal sealed class FetchOperation(ExchangeOperation owner, PartitionExchange 
 
     public void Resume(ColdRead? finished)
     {
-        if (_transfer is { IsTransferring: true })
+        var key = new RecordKey(_keyspace, owner.Partition, _key);
+        if (_transfer is { IsTransferring: true } || (_wasRejected && Shard.IsBeingRepairedByRead(key)))
         {
             owner.OnRowInTransfer(exchange);
             Shard.Park(this, null);
@@ -71,12 +73,14 @@ internal sealed class FetchOperation(ExchangeOperation owner, PartitionExchange 
         }
         if (!Torc.Core.Rows.RowView.TryDecode(_version, _row.Written, out Torc.Core.Rows.RowView row))
             throw new InvariantException("a fetched row does not decode");
-        var key = new RecordKey(_keyspace, owner.Partition, _key);
         // The peer may have missed deletes up to the timestamp UntrustedBelow. A row that old is stored only if this
         // replica has the key, so that a deleted key cannot come back.
         ApplyResult applied = Shard.ApplyRepaired(key, row, owner.UntrustedBelow(exchange), finished);
         _transfer = applied.Outcome == ApplyOutcome.Stalled ? Shard.Chunks.TransferOf(key) : null;
-        if (applied.Outcome is ApplyOutcome.Cold or ApplyOutcome.Stalled) // waits for a disk read, log space or chunks
+        bool isFirstRejection = applied.Outcome == ApplyOutcome.RejectedByPromise && !_wasRejected;
+        _wasRejected |= isFirstRejection;
+        // Cold and Stalled wait for a disk read, log space or chunks.
+        if (isFirstRejection || applied.Outcome is ApplyOutcome.Cold or ApplyOutcome.Stalled)
             Shard.Park(this, applied.Cold);
         else
             Finish(applied.Outcome == ApplyOutcome.Applied);

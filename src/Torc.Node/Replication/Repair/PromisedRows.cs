@@ -12,7 +12,8 @@
 //   bypasses a promise.
 // - An in-sync replica must keep its promise, so it starts a quorum read of the key instead. When the promise blocks
 //   the read repair too, that read rewrites the row with a timestamp above the promise, which every replica accepts.
-//   If the row is too large to be rewritten, the reads pause until their own promises have expired.
+//   If the row is too large to be rewritten, the reads pause until their own promises have expired. The same read
+//   repairs a row that is older than an expired promise (ExpiredPromiseFence).
 
 using Torc.Core.Rows;
 using Torc.Node.Replication.Contracts;
@@ -34,7 +35,9 @@ internal sealed class PromisedRows(ShardForRepair shard) : IRequestOwner
     /// </summary>
     public ApplyResult ApplyRepaired(in RecordKey key, in RowView fetched, ulong untrustedBelow, ColdRead? finished)
     {
-        ApplyResult applied = shard.Rows.Restore(key, fetched, untrustedBelow, finished, shard.Outbox);
+        ApplyResult applied = shard.PromiseFence.Rejects(key, fetched, finished, out Version bound)
+            ? new ApplyResult(ApplyOutcome.RejectedByPromise, false, bound, false, null)
+            : shard.Rows.Restore(key, fetched, untrustedBelow, finished, shard.Outbox);
         if (applied.Outcome != ApplyOutcome.RejectedByPromise)
             return applied;
         if (shard.IsInSync(key.Partition))
@@ -51,6 +54,9 @@ internal sealed class PromisedRows(ShardForRepair shard) : IRequestOwner
         return applied;
     }
 
+    /// <summary>Returns whether a read is repairing the key, because a promise has rejected a fetched row.</summary>
+    public bool IsBeingRead(in RecordKey key) => _beingRead.Contains(Promises.DbKeyHashOf(key));
+
     public void OnEnded(Request request, ReadOnlySpan<byte> reply)
     {
         _beingRead.Remove(request.DbKeyHash);
@@ -64,7 +70,8 @@ internal sealed class PromisedRows(ShardForRepair shard) : IRequestOwner
     private bool IsPaused(ulong dbKeyHash) =>
         _pausedUntilMicros.TryGetValue(dbKeyHash, out long untilMicros) && shard.Now.MonotonicMicros < untilMicros;
 
-    private void RepairByReading(in RecordKey key)
+    /// <summary>Starts a read that repairs or rewrites the key, unless one is running.</summary>
+    public void RepairByReading(in RecordKey key)
     {
         ulong dbKeyHash = Promises.DbKeyHashOf(key);
         if (RepairRead.Supports(key.Keyspace) && !IsPaused(dbKeyHash) && _beingRead.Add(dbKeyHash))

@@ -21,6 +21,7 @@ internal sealed class ShardForRepair(Shard shard) : ShardCore(shard)
     public CommandTable Commands => Shard.Commands;
     public FlushWatermarks FlushWatermarks => Shard.FlushWatermarks; // versions up to which FLUSHDB has deleted data
     public GcWatermarks GcWatermarks => Shard.GcWatermarks; // timestamps up to which tombstones may be collected
+    public ExpiredPromiseFence PromiseFence => Shard.ReplicaRequests.PromiseFence; // enforces expired promises
     public Promises Promises => Shard.Promises; // Paxos promises to reject older writes of a key
     public Tombstones Tombstones => Shard.Tombstones; // tombstone garbage collection
     public RowTrees Trees => Shard.Trees; // Merkle trees
@@ -28,6 +29,7 @@ internal sealed class ShardForRepair(Shard shard) : ShardCore(shard)
     // The shard's state and functions.
     // Whether an in-sync replica must still pull the writes that it missed, because its replica set is shrinking.
     public bool IsBehind(int partition) => Shard.IsBehind(partition);
+    public bool IsBeingRepairedByRead(in RecordKey key) => Shard.IsBeingRepairedByRead(key);
     public bool IsLocallyInSync(int partition) => Shard.IsLocallyInSync(partition); // within this data center
     public bool IsLogDurableUpTo(long offset) => Shard.IsLogDurableUpTo(offset);
     // Both report an unreadable record. The second also discards the partition's Merkle trees.

@@ -49,6 +49,8 @@ internal sealed class ReplicaRequests(ShardForRows shard)
 
     public GcFence GcFence { get; } = new(shard.ForTombstoneGc);
 
+    public ExpiredPromiseFence PromiseFence { get; } = new(shard);
+
     /// <summary>The number of parked and deferred messages.</summary>
     public int ParkedCount { get; set; }
 
@@ -215,6 +217,11 @@ internal sealed class ReplicaRequests(ShardForRows shard)
                 new ApplyResult(ApplyOutcome.RejectedByPromise, false, promised, false, null));
             return true;
         }
+        if (PromiseFence.Rejects(key, write.Delta, finished, out Version bound))
+        {
+            AnswerPromiseExpired(from, message, write.Operation, bound);
+            return true;
+        }
         // A local Paxos proposal for the same key must learn of this write.
         OneRoundOperation? proposer = shard.OneRound.ProposerOf(key);
         ApplyResult applied = shard.ApplyReplicated(key, write.Delta, finished);
@@ -234,8 +241,8 @@ internal sealed class ReplicaRequests(ShardForRows shard)
     /// <summary>
     /// The lowest version that a write may have. Current promises are checked separately, when the write is applied.
     /// Linearizable keys also honor expired promises, so that their safety does not depend on timing.
-    /// For other keys, that would block read repairs, which arrive as ordinary writes. Their limit is the restart
-    /// bound, a version above all promises that a recent restart has erased.
+    /// For other keys, only updates do (<see cref="ExpiredPromiseFence"/>). The limit for all their writes is the
+    /// restart bound, a version above all promises that a recent restart has erased.
     /// Databases that keep concurrent values as siblings have no promises.
     /// </summary>
     private Version MinWriteVersion(in RecordKey key) => shard.View.Map!.PolicyAt(key.Keyspace) switch
@@ -307,6 +314,8 @@ internal sealed class ReplicaRequests(ShardForRows shard)
         else if (row.Large is not null && row.MaxVersion == edit.Version)
             // A repair has already delivered this version.
             AnswerWrite(from, message, edit.Operation, new ApplyResult(ApplyOutcome.Applied, true, row.MaxVersion, false, null));
+        else if (row.MaxVersion < edit.Version && PromiseFence.IsBelowBound(key, edit.Version, out Version bound))
+            AnswerPromiseExpired(from, message, edit.Operation, bound);
         else if (edit.TryApplyTo(row, _edited, out RowView delta))
             AnswerApplied(
                 from, message, edit.Operation,
@@ -399,6 +408,10 @@ internal sealed class ReplicaRequests(ShardForRows shard)
             : WriteStatus.Superseded;
         Answer(from, message, ReplyTo(message, operation, status, applied.Winner));
     }
+
+    private void AnswerPromiseExpired(ushort from, in PeerMessage message, ulong operation, Version bound) =>
+        Answer(
+            from, message, ReplyTo(message, operation, WriteStatus.Promised, bound) with { IsPromiseExpired = true });
 
     private void Answer(ushort from, in PeerMessage message, in WriteReply reply)
     {
@@ -543,13 +556,18 @@ internal sealed class ReplicaRequests(ShardForRows shard)
     {
         if (!ScanMessage.TryRead(message.Body, out ScanMessage scan) || !IsReplicated(scan.Keyspace))
             return false;
+        // A listing also says which keys are missing, so it is fenced like the read of a key without a record.
+        if (scan.Watermarks is { } requester
+            && !GcFence.MayAnswer(from, message.Partition, requester, hasRecord: false))
+        {
+            RefuseScan(from, message.Partition, scan.Operation);
+            return true;
+        }
         ScanOutcome outcome = _scan.Run(scan.Keyspace, message.Partition, scan.From, scan.Budget, finished, out ColdRead? cold);
         if (outcome == ScanOutcome.Cold)
         {
             if (!TryPark(from, message, cold))
-                ScanReply.Write(
-                    shard.Outbox.WhenDurable(from), message.Partition, scan.Operation, ReadStatus.Refused,
-                    isInSync: false, 0, Version.None, 0, default);
+                RefuseScan(from, message.Partition, scan.Operation);
             return true;
         }
         ScanReply.Write(
@@ -559,6 +577,10 @@ internal sealed class ReplicaRequests(ShardForRows shard)
             shard.IsLocallyInSync(message.Partition));
         return true;
     }
+
+    private void RefuseScan(ushort to, ushort partition, ulong operation) => ScanReply.Write(
+        shard.Outbox.WhenDurable(to), partition, operation, ReadStatus.Refused, isInSync: false, 0, Version.None, 0,
+        default);
 
     private bool TryList(ushort from, in PeerMessage message, ColdRead? finished)
     {

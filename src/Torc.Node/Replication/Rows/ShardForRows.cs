@@ -49,6 +49,7 @@ internal sealed class ShardForRows(Shard shard) : ShardCore(shard)
     // Merges a write that other replicas already have, and that may therefore use the store's reserved space.
     public ApplyResult ApplyReplicated(in RecordKey key, in RowView delta, ColdRead? finished) =>
         Shard.ApplyReplicated(key, delta, finished);
+    public bool IsBehind(int partition) => Shard.IsBehind(partition); // it catches up because its replica set shrinks
     public bool IsLocallyInSync(int partition) => Shard.IsLocallyInSync(partition); // within this data center
     public void OnDamagedRecord(ushort partition) => Shard.OnDamagedRecord(partition);
     public void OnWriteDropped(ushort partition) => Shard.OnWriteDropped(partition); // schedules a repair

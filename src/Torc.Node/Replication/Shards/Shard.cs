@@ -621,8 +621,10 @@ public sealed class Shard
         {
             bool wasCutOff = !previous.IsUp(peer.Node.Id)
                 || previous.PeerOf(peer.Node.Id)?.ReportedOutages != peer.ReportedOutages;
-            if (peer.IsUp && previous.IsFormed && wasCutOff)
-                _repair.CatchUp.OnOutageEnded(peer.Node.Id);
+            if (!peer.IsUp || !previous.IsFormed || !wasCutOff)
+                continue;
+            ReplicaRequests.GcFence.OnOutageEnded(peer.Node.Id);
+            _repair.CatchUp.OnOutageEnded(peer.Node.Id);
         }
     }
 
@@ -785,6 +787,12 @@ public sealed class Shard
     /// </summary>
     internal ApplyResult ApplyRepaired(in RecordKey key, in RowView fetched, ulong untrustedBelow, ColdRead? finished) =>
         NoteDamage(key.Partition, _repair.PromisedRows.ApplyRepaired(key, fetched, untrustedBelow, finished));
+
+    /// <inheritdoc cref="PromisedRows.IsBeingRead"/>
+    internal bool IsBeingRepairedByRead(in RecordKey key) => _repair.PromisedRows.IsBeingRead(key);
+
+    /// <inheritdoc cref="PromisedRows.RepairByReading"/>
+    internal void RepairByReading(in RecordKey key) => _repair.PromisedRows.RepairByReading(key);
 
     private ApplyResult NoteDamage(ushort partition, in ApplyResult applied)
     {

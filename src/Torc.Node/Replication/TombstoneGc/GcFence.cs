@@ -11,7 +11,7 @@ namespace Torc.Node.Replication.TombstoneGc;
 /// Protects a partition from a replica that was left out when the others agreed on a GC watermark, the timestamp up to
 /// which tombstones may be collected (<see cref="LeftOutRule"/>), and that does not know it yet. Such a replica may
 /// have rows whose tombstones the others have collected, and may still issue timestamps below the watermark.
-/// <see cref="ReplicaRequests"/> consults the fence before it applies a write or answers a read.
+/// <see cref="ReplicaRequests"/> consults the fence before it applies a write, or answers a read or a scan.
 /// </summary>
 /// <remarks>
 /// The fence rises at an agreement's Close step, but rejects a <see cref="WriteMessage"/> only after this replica's
@@ -124,12 +124,33 @@ internal sealed class GcFence(ShardForTombstoneGc shard)
         }
         if (own.GcWatermark <= requester.Proven)
             return true;
-        shard.Outbox.RequireDurable(shard.GcWatermarks.EndOffset);
-        new WatermarkMessage(HintMessage.NoReplyWanted, WatermarkStep.Raise, own.GcWatermark)
-            .Write(shard.Outbox.WhenDurable(from), partition);
+        SendWatermark(from, partition);
         // Without a record, this replica may have collected the key's tombstone. Answering "not found" would then let
         // the requester's stale row win the merge.
         return hasRecord;
+    }
+
+    /// <summary>
+    /// Tells a peer that has returned about the watermarks that may have left it out. Otherwise it would answer the
+    /// requests that ask only one replica, such as DBSIZE, until repair has reached each of its partitions.
+    /// </summary>
+    public void OnOutageEnded(ushort peer)
+    {
+        ClusterMap map = shard.View.Map!;
+        foreach (ushort partition in map.PartitionsOf(peer))
+        {
+            if (shard.IsReplicaOf(partition) && shard.OwnsPartition(partition) && shard.IsInSync(partition)
+                && shard.GcWatermarks.Of(partition).GcWatermark > 0 && !Of(partition).IsNone)
+                SendWatermark(peer, partition);
+        }
+    }
+
+    private void SendWatermark(ushort peer, ushort partition)
+    {
+        shard.Outbox.RequireDurable(shard.GcWatermarks.EndOffset);
+        ulong watermark = shard.GcWatermarks.Of(partition).GcWatermark;
+        new WatermarkMessage(HintMessage.NoReplyWanted, WatermarkStep.Raise, watermark)
+            .Write(shard.Outbox.WhenDurable(peer), partition);
     }
 
     /// <summary>
