@@ -23,8 +23,7 @@ namespace Torc.Node.Replication.Hints;
 /// <para>
 /// The exception is a write that a recipient's <see cref="GcFence"/> rejects. Its hint would block tombstone collection
 /// forever, so it is deleted after a <see cref="RepairRead"/>, which copies the write from a replica that has it.
-/// The hint of an update that an <see cref="ExpiredPromiseFence"/> rejects is deleted too. It has counted toward no
-/// quorum, and the recipient fetches the row from its peers.
+/// The hint of a write that an <see cref="ExpiredPromiseFence"/> rejects is deleted too.
 /// </para>
 /// </remarks>
 internal sealed class HintDelivery(
@@ -75,13 +74,13 @@ internal sealed class HintDelivery(
             return;
         if (GcFence.HasRejected(Shard.View.Map!, reply))
         {
-            _fenced = _fenced.With(owner);
-            Decide();
+            OnFenced(owner);
             return;
         }
         // Promised means that a Paxos promise for a newer version made the replica reject the write.
-        if (reply.Status is WriteStatus.Refused or WriteStatus.Promised
-            && !(reply.IsPromiseExpired && Delta.HasRequestIds))
+        if (reply.IsPromiseExpired)
+            OnPromiseExpired(owner);
+        else if (reply.Status is WriteStatus.Refused or WriteStatus.Promised)
             End();
         else
             OnAcknowledged(owner);
@@ -126,17 +125,37 @@ internal sealed class HintDelivery(
         var recordKey = new RecordKey(keyspace, partition, key);
         RowView delta = Delta;
         Shard.Clock.Observe(version);
-        bool isFenced = Shard.PromiseFence.Rejects(recordKey, delta, finished, out Version bound);
-        ApplyResult applied = isFenced
-            ? new ApplyResult(ApplyOutcome.RejectedByPromise, false, bound, false, null)
-            : Shard.ApplyReplicated(recordKey, delta, finished);
+        if (Shard.PromiseFence.Rejects(recordKey, delta, finished, out _))
+        {
+            OnPromiseExpired(Array.IndexOf(_owners, Shard.View.Self));
+            return;
+        }
+        ApplyResult applied = Shard.ApplyReplicated(recordKey, delta, finished);
         // Wait for a disk read or for log space, after which Resume tries again.
         if (applied.Outcome is ApplyOutcome.Cold or ApplyOutcome.Stalled)
             Shard.Park(this, applied.Cold);
-        else if (applied.Outcome == ApplyOutcome.Applied || (isFenced && delta.HasRequestIds))
+        else if (applied.Outcome == ApplyOutcome.Applied)
             OnAcknowledged(Array.IndexOf(_owners, Shard.View.Self));
         else
             End();
+    }
+
+    /// <summary>
+    /// An update's hint has counted toward no quorum, and the recipient fetches the row from its peers, so the hint is
+    /// no longer needed. A tombstone without request IDs may come from a sloppy write.
+    /// </summary>
+    private void OnPromiseExpired(int owner)
+    {
+        if (Delta.HasRequestIds)
+            OnAcknowledged(owner);
+        else
+            OnFenced(owner);
+    }
+
+    private void OnFenced(int owner)
+    {
+        _fenced = _fenced.With(owner);
+        Decide();
     }
 
     private void OnAcknowledged(int owner)

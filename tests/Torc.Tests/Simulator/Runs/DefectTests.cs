@@ -70,7 +70,7 @@ public class DefectTests
         [Defect.StaleIndexEntryKept] = ([17], 1),
         [Defect.QueryDigestsAlwaysMatch] = ([18], 3),
         [Defect.SharedReadJoinedLate] = ([1, 4], 10),
-        [Defect.ScanNotFenced] = ([16], 1),
+        [Defect.ScanNotFenced] = ([16], 5),
         [Defect.WatchOmitsDeletes] = ([19], 2),
         [Defect.WatchOmitsValues] = ([19], 2),
         [Defect.ProposalStoredFirst] = ([5], 1),

@@ -98,12 +98,12 @@ public sealed class ExpiredPromiseRaceTests
     {
         _cluster = new LoopCluster(6, partitions: 1, shards: 1, dataCenters: 2, options: LoopCluster.TwoRounds);
         int first = _cluster[0].ReplicasOf("k")[0];
-        Filter(MessageFilter.Only(PeerMessageKind.Promise, PeerMessageKind.ReadReply), nodes: 6);
+        Filter(MessageFilter.Only(PeerMessageKind.Promise, PeerMessageKind.ReadReply));
         Ask(first, "INCR k").ShouldStartWith("-TIMEOUT");
-        Filter(MessageFilter.Only(PeerMessageKind.Promise), nodes: 6);
+        Filter(MessageFilter.Only(PeerMessageKind.Promise));
         Ask(first, "SET k 2 NX").ShouldStartWith("-TIMEOUT");
         _cluster.Elapse(PromiseLifetimeMs);
-        Filter(MessageFilter.Without(PeerMessageKind.TreeRoots), nodes: 6);
+        Filter(MessageFilter.Without(PeerMessageKind.TreeRoots));
         for (int node = 1 - (first % 2); isCutOff && node < 6; node += 2)
             _cluster.Kill(node);
 
@@ -140,6 +140,32 @@ public sealed class ExpiredPromiseRaceTests
 
         LocalValue(_b).ShouldBe("$1 1");
         _cluster[_a].Node.Shards[0].Store.AppendedOffset.ShouldBe(appended);
+    }
+
+    [Fact]
+    public void A_hint_below_an_expired_promise_is_dropped_and_the_replica_fetches_the_row()
+    {
+        Start(LoopCluster.TwoRounds, nodes: 4);
+        _cluster.Kill(_b);
+        _cluster.Elapse(100);
+        Ask(_a, "INCR k").ShouldBe(":1");
+        _cluster.Elapse(100);
+        long HintBytes() => Enumerable.Range(0, 4).Sum(node => _cluster[node].HintBytesFor(_b));
+        Filter(MessageFilter.Only(PeerMessageKind.Promise));
+        _cluster.RestartLinks(_b);
+        _cluster.Elapse(100);
+        Ask(_a, "SET k 2 NX").ShouldStartWith("-TIMEOUT");
+        _cluster.Elapse(PromiseLifetimeMs);
+        HintBytes().ShouldBeGreaterThan(0);
+
+        Filter(MessageFilter.Without(PeerMessageKind.TreeRoots));
+        _cluster.Elapse(20_000);
+        HintBytes().ShouldBe(0);
+        LocalValue(_b).ShouldBe("$1 0");
+
+        Filter(null);
+        _cluster.Elapse(20_000);
+        LocalValue(_b).ShouldBe("$1 1");
     }
 
     /// <summary>B has missed updates of many or of large keys, and has an expired promise for each.</summary>
@@ -188,10 +214,10 @@ public sealed class ExpiredPromiseRaceTests
         (_cluster[_a].ReadsReceived + _cluster[_c].ReadsReceived).ShouldBe(before + 1);
     }
 
-    private void Start(NodeOptions options)
+    private void Start(NodeOptions options, int nodes = 3)
     {
         _cluster = new LoopCluster(
-            3, partitions: 1, shards: 1, options: options,
+            nodes, partitions: 1, shards: 1, options: options,
             storage: new StorageOptions
             {
                 SegmentBytes = 1 << 18,
@@ -218,9 +244,9 @@ public sealed class ExpiredPromiseRaceTests
         Filter(MessageFilter.Only());
     }
 
-    private void Filter(MessageFilter? filter, int nodes = 3)
+    private void Filter(MessageFilter? filter)
     {
-        for (int node = 0; node < nodes; node++)
+        for (int node = 0; node < _cluster[0].Node.View.Map!.Nodes.Count; node++)
             _cluster[node].Interceptor = filter;
     }
 
