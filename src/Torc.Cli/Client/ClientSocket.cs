@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
+using Torc.Platform.Sockets;
 using Torc.Platform.Tls;
 
 namespace Torc.Cli.Client;
@@ -93,7 +94,7 @@ internal static class ClientSocket
             TimeSpan limit = timeoutMs == 0 ? Timeout.InfiniteTimeSpan : TimeSpan.FromMilliseconds(timeoutMs);
             // On Windows, a socket that failed to connect does not become writable.
             List<Socket> writable = [socket], failed = [socket];
-            Socket.Select(null, writable, failed, limit);
+            SocketSelect.Wait(null, writable, failed, limit);
             int result = writable.Count + failed.Count > 0
                 ? (int)socket.GetSocketOption(SocketOptionLevel.Socket, SocketOptionName.Error)!
                 : (int)SocketError.TimedOut;

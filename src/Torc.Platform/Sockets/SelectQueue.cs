@@ -21,7 +21,7 @@ internal sealed class SelectQueue(EventLoop loop, Socket wakeUp) : ISocketQueue
         _readable.Add(wakeUp);
         _readable.AddRange(_readers.Keys);
         _writable.AddRange(_writers.Keys);
-        Socket.Select(_readable, _writable, null, Timeout.Infinite);
+        SocketSelect.Wait(_readable, _writable, null, Timeout.InfiniteTimeSpan);
         loop.BeginRound();
         foreach (Socket socket in _readable)
         {

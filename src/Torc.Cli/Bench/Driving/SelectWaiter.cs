@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using Torc.Platform.Sockets;
 
 namespace Torc.Cli.Bench.Driving;
 
@@ -32,7 +33,7 @@ internal sealed class SelectWaiter : SocketWaiter
         if (_unreported.Count == 0)
         {
             List<Socket> readable = [.. _indexes.Keys], writable = [.. _writers];
-            Socket.Select(readable, writable, null, TimeSpan.FromTicks(nanoseconds / TimeSpan.NanosecondsPerTick));
+            SocketSelect.Wait(readable, writable, null, TimeSpan.FromTicks(nanoseconds / TimeSpan.NanosecondsPerTick));
             _unreported = new Queue<Socket>(readable.Union(writable));
         }
         int count = 0;
