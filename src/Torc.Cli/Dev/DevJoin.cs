@@ -64,7 +64,8 @@ internal sealed class DevJoin
     {
         int[] numbers = [.. Enumerable.Range(first, count)];
         IReadOnlyList<BindAddress> bind = options.Settings.BindAddresses;
-        return DevPlanner.PlanJoin(options, seeds, numbers, DevPorts.Requested(numbers, options.Settings).WithFreePorts(port => ListeningPorts.IsFree(bind, port), out _));
+        return DevPlanner.PlanJoin(options, seeds, numbers, DevPorts.Requested(numbers, options.Settings)
+            .WithFreePorts(port => PortProbe.Local.IsFree(bind, port), out _));
     }
 
     /// <summary>

@@ -51,7 +51,7 @@ internal static class DevStart
         IReadOnlyList<BindAddress> bind = options.Settings.BindAddresses;
         var known = new Dictionary<int, bool>();
         return port =>
-            known.TryGetValue(port, out bool isFree) ? isFree : known[port] = ListeningPorts.IsFree(bind, port);
+            known.TryGetValue(port, out bool isFree) ? isFree : known[port] = PortProbe.Local.IsFree(bind, port);
     }
 
     private static void RefuseOtherCluster(DevOptions options, IEnumerable<int> taken)

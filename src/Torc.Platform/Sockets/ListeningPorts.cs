@@ -15,8 +15,13 @@ internal sealed class ListeningPorts : IDisposable
     private readonly List<BindAddress> _addresses = [];
     private readonly List<BindAddress> _skipped = [];
     private readonly SettingValues _settings;
+    private readonly PortProbe _probe;
 
-    private ListeningPorts(SettingValues settings) => _settings = settings;
+    private ListeningPorts(SettingValues settings, PortProbe probe)
+    {
+        _settings = settings;
+        _probe = probe;
+    }
 
     /// <summary>The port for cluster clients, or 0 if there is none.</summary>
     internal int ClusterPort { get; private set; }
@@ -27,9 +32,9 @@ internal sealed class ListeningPorts : IDisposable
     /// <summary>The optional bind addresses that this machine does not have.</summary>
     internal IReadOnlyList<BindAddress> SkippedAddresses => _skipped;
 
-    internal static ListeningPorts OpenAll(SettingValues settings)
+    internal static ListeningPorts OpenAll(SettingValues settings, PortProbe? probe = null)
     {
-        var ports = new ListeningPorts(settings);
+        var ports = new ListeningPorts(settings, probe ?? PortProbe.Local);
         try
         {
             ports.ChooseAddresses();
@@ -64,10 +69,6 @@ internal sealed class ListeningPorts : IDisposable
     internal IEnumerable<HttpEndPoint> HttpEndPoints() => _sockets[SettingTable.HttpPort.Name]
         .Select(static socket => new HttpEndPoint((IPEndPoint)socket.LocalEndPoint!, socket));
 
-    /// <summary>Whether a port is unused on all addresses. Other problems are left for the node to report.</summary>
-    internal static bool IsFree(IEnumerable<BindAddress> addresses, int port) =>
-        addresses.All(address => Probe(address, port) != SocketError.AddressAlreadyInUse);
-
     public void Dispose()
     {
         foreach (Socket socket in _sockets.Values.SelectMany(static sockets => sockets))
@@ -78,7 +79,7 @@ internal sealed class ListeningPorts : IDisposable
     {
         foreach (BindAddress address in BindAddress.WithoutOverlaps(_settings.BindAddresses))
         {
-            bool isMissing = Probe(address, 0) is SocketError.AddressNotAvailable
+            bool isMissing = PortProbe.TryBind(address, 0) is SocketError.AddressNotAvailable
                 or SocketError.AddressFamilyNotSupported or SocketError.ProtocolNotSupported;
             (isMissing ? _skipped : _addresses).Add(address);
         }
@@ -117,57 +118,32 @@ internal sealed class ListeningPorts : IDisposable
     /// <summary>Opens a port on all addresses or on none.</summary>
     private void Open(Setting setting, int port)
     {
+        if (_probe.HasHiddenListener(port))
+            throw Failure(setting, $"{port}", SocketError.AddressAlreadyInUse);
         var sockets = new List<Socket>();
         foreach (BindAddress address in _addresses)
         {
             try
             {
-                sockets.Add(Listen(address, port));
+                sockets.Add(PortProbe.Bind(address, port));
+                sockets[^1].Listen(Backlog);
             }
             catch (SocketException error)
             {
                 sockets.ForEach(static socket => socket.Dispose());
                 string endpoint = _addresses.Count == 1 ? $"{port}" : $"{new HostAndPort(address.Host, port)}";
-                string problem = Explain(setting, endpoint, error.SocketErrorCode);
-                throw new SettingException($"{setting.Name} ({_settings.SourceOf(setting)}): {problem}")
-                {
-                    IsTransient = error.SocketErrorCode != SocketError.AccessDenied,
-                };
+                bool isInUse = _probe.MeansInUse(error.SocketErrorCode);
+                throw Failure(setting, endpoint, isInUse ? SocketError.AddressAlreadyInUse : error.SocketErrorCode);
             }
         }
         _sockets[setting.Name] = sockets;
     }
 
-    private static SocketError Probe(BindAddress address, int port)
-    {
-        try
+    private SettingException Failure(Setting setting, string endpoint, SocketError error) =>
+        new($"{setting.Name} ({_settings.SourceOf(setting)}): {Explain(setting, endpoint, error)}")
         {
-            Listen(address, port).Dispose();
-            return SocketError.Success;
-        }
-        catch (SocketException error)
-        {
-            return error.SocketErrorCode;
-        }
-    }
-
-    private static Socket Listen(BindAddress address, int port)
-    {
-        var socket = new Socket(address.Address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
-        try
-        {
-            if (address.IsDualStack)
-                socket.DualMode = true;
-            socket.Bind(new IPEndPoint(address.Address, port));
-            socket.Listen(Backlog);
-            return socket;
-        }
-        catch (SocketException)
-        {
-            socket.Dispose();
-            throw;
-        }
-    }
+            IsTransient = error != SocketError.AccessDenied,
+        };
 
     private static string Explain(Setting setting, string endpoint, SocketError error) => error switch
     {

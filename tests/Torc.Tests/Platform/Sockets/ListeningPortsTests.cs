@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using System.Runtime.InteropServices;
 using Torc.Platform.Settings;
 using Torc.Platform.Sockets;
 
@@ -19,6 +20,32 @@ public sealed class ListeningPortsTests
                 .Message.ShouldContain($"{settings.Get(SettingTable.Port)} is in use by another process");
         ListeningPorts.OpenAll(settings).Dispose();
     }
+
+    [Theory]
+    [InlineData("OSX", "0.0.0.0", SocketError.AddressAlreadyInUse)]
+    [InlineData("OSX", "::", SocketError.AddressAlreadyInUse)]
+    [InlineData("WINDOWS", "0.0.0.0", SocketError.AddressAlreadyInUse)]
+    [InlineData("WINDOWS", "0.0.0.0", SocketError.AccessDenied)]
+    public void A_node_does_not_take_over_a_listener_on_all_addresses(string system, string wildcard, SocketError error)
+    {
+        SettingValues settings = OnFreePorts();
+        int taken = settings.Get(SettingTable.Port);
+        var probe = new PortProbe(OSPlatform.Create(system),
+            (address, port) => address.Host == wildcard && port == taken ? error : SocketError.Success);
+
+        probe.IsFree(settings.BindAddresses, taken).ShouldBeFalse();
+        probe.IsFree(settings.BindAddresses, taken + 1).ShouldBeTrue();
+        Should.Throw<SettingException>(() => ListeningPorts.OpenAll(settings, probe))
+            .Message.ShouldContain($"{taken} is in use by another process");
+    }
+
+    [Theory]
+    [InlineData("WINDOWS", false)]
+    [InlineData("OSX", true)]
+    [InlineData("LINUX", true)]
+    public void Denied_access_means_a_port_in_use_only_on_Windows(string system, bool isFree) =>
+        new PortProbe(OSPlatform.Create(system), static (_, _) => SocketError.AccessDenied)
+            .IsFree(BindAddress.ParseList("127.0.0.1")!, 6379).ShouldBe(isFree);
 
     [Fact]
     public void A_cluster_port_in_use_is_an_error_only_if_it_was_set_explicitly()
