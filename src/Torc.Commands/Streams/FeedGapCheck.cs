@@ -8,8 +8,8 @@ using Torc.Protocols.Resp;
 namespace Torc.Commands.Streams;
 
 /// <summary>
-/// Replies with FEEDGAP where the reader of a change feed's stream would otherwise skip entries silently. Each method
-/// returns true if it has written an error, and never does so for an ordinary stream.
+/// Replies with FEEDGAP where the reader of a change feed's stream would otherwise skip entries silently. Each Refuses
+/// method returns true if it has written an error, and never does so for an ordinary stream.
 /// </summary>
 internal readonly struct FeedGapCheck
 {
@@ -45,6 +45,13 @@ internal readonly struct FeedGapCheck
 
     public static FeedGapCheck Of(in WriteContext context) =>
         new(context.Feeds, context.Request, context.IsLive, context.Reply);
+
+    /// <summary>
+    /// The position of a group that is created at an ID or moved to it. As in Redis, 0 stands for the oldest retained
+    /// entry. It is resolved now, so that the group gets an error if a later trim removes entries that it has not read.
+    /// </summary>
+    public StreamId GroupPosition(StreamId id, in StreamView stream) =>
+        id == StreamId.Zero && HasGapAfter(id, stream) ? FeedStream.OldestGaplessPosition(_feed!, stream) : id;
 
     public bool RefusesDroppedFeed() => _isDropped && Refuse(FeedStreamGuard.DroppedError(_request.Key));
 

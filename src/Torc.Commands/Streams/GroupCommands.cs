@@ -146,6 +146,7 @@ internal static class GroupCommands
             context.Reply.Error("BUSYGROUP Consumer Group name already exists"u8);
             return;
         }
+        last = FeedGapCheck.Of(context).GroupPosition(last, stream);
         using StreamGroup group = StreamGroup.Create(last, Math.Min(options.EntriesRead, stream.EntriesAdded));
         GroupAccess.Store(ref context, stream, name, group);
         context.Reply.Ok();
@@ -161,7 +162,7 @@ internal static class GroupCommands
         StreamId last = text is [(byte)'+'] ? StreamId.Max : StreamId.Zero;
         if (isMinOrMax || TryParseLastId(text, stream.LastId, context.Reply, out last))
         {
-            group.LastId = last;
+            group.LastId = FeedGapCheck.Of(context).GroupPosition(last, stream);
             group.EntriesRead = Math.Min(options.EntriesRead, stream.EntriesAdded);
             GroupAccess.Store(ref context, stream, context.Arguments[GroupAt], group);
             context.Reply.Ok();

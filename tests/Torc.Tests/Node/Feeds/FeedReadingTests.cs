@@ -1,6 +1,7 @@
 using System.Globalization;
 using Torc.Node;
 using Torc.Node.Replication.Paging;
+using Torc.Tests.Architecture;
 using Torc.Tests.Node.Replication.Paging;
 using static Torc.Tests.Node.Feeds.RelayedFeed;
 
@@ -93,6 +94,28 @@ public sealed class FeedReadingTests
     }
 
     [Theory]
+    [InlineData("XGROUP CREATE @ g 0 MKSTREAM")]
+    [InlineData("XGROUP CREATE @ g 0-0")]
+    [InlineData("XGROUP CREATE @ g $", "XGROUP SETID @ g 0")]
+    public void A_group_at_0_starts_at_the_oldest_retained_entry_and_still_notices_later_gaps(params string[] commands)
+    {
+        LoopCluster cluster = new LoopCluster(3).WithFeed("MAXAGE 1");
+        cluster.Await($"XGROUP CREATE {StreamKey} early 0").ShouldBe("+OK");
+        Write(cluster, "k1");
+        cluster.Elapse(2_500);
+        Write(cluster, "k2");
+        foreach (string command in commands)
+            cluster.Await(command.Replace("@", StreamKey, StringComparison.Ordinal)).ShouldBe("+OK");
+        cluster.Await($"XGROUP CREATE {StreamKey} idle 0").ShouldBe("+OK");
+
+        cluster.Await($"{GroupRead} >").ShouldContain("k2");
+        cluster.Await($"XGROUP CREATE {StreamKey} early 0").ShouldStartWith("-BUSYGROUP");
+        cluster.Await($"XREADGROUP GROUP early c STREAMS {StreamKey} >").ShouldStartWith(Gap);
+        cluster.Elapse(2_500);
+        cluster.Await($"XREADGROUP GROUP idle c STREAMS {StreamKey} >").ShouldStartWith(Gap);
+    }
+
+    [Theory]
     [InlineData(5_000, int.MaxValue)]
     [InlineData(100_000, int.MaxValue)]
     [InlineData(100_000, 64 << 10)]
@@ -173,6 +196,32 @@ public sealed class FeedReadingTests
         ];
         foreach (string read in reads)
             cluster.Await(read).Contains("permissions", StringComparison.Ordinal).ShouldBe(!mayRead, read);
+    }
+
+    /// <summary>Frameworks send PING and XGROUP CREATE at every start, and claim the entries of dead consumers.</summary>
+    [Fact]
+    public void The_ACL_rule_of_the_guide_allows_what_group_consumers_send_and_no_other_write()
+    {
+        const string stream = "__feed__:users:0";
+        string rule = Repository.Read("docs/guides/change-feed.md").Split('\n')
+            .Single(static line => line.StartsWith("ACL SETUSER mailer ", StringComparison.Ordinal));
+        var cluster = new LoopCluster(1, replicas: 1);
+        foreach (string command in (string[])["TORC.FEED CREATE users PREFIX user:", "SET user:1 v", rule])
+        {
+            cluster.Await(command).ShouldBe("+OK");
+            cluster.Elapse(100);
+        }
+        cluster.Await("AUTH mailer PASSWORD").ShouldBe("+OK");
+        string[] allowed =
+        [
+            "PING", "SELECT 0", $"XGROUP CREATE {stream} g 0 MKSTREAM", $"XREADGROUP GROUP g c STREAMS {stream} >",
+            $"XPENDING {stream} g", $"XINFO CONSUMERS {stream} g", $"XCLAIM {stream} g d 0 1-1",
+            $"XAUTOCLAIM {stream} g d 0 0", $"XACK {stream} g 1-1", $"XGROUP DELCONSUMER {stream} g c",
+        ];
+        foreach (string command in allowed)
+            cluster.Await(command).ShouldNotStartWith("-", customMessage: command);
+        foreach (string command in (string[])["SET user:1 w", $"XGROUP DESTROY {stream} g", "GET other"])
+            cluster.Await(command).ShouldStartWith("-NOPERM", customMessage: command);
     }
 
     /// <summary>Returns the ID of the write's entry.</summary>
