@@ -11,8 +11,8 @@ internal static class SelfInvocation
 {
     private const string Library = "torc.dll";
 
-    /// <summary>The script at the root of a source checkout that runs the local build.</summary>
-    private static readonly string Launcher = OperatingSystem.IsWindows() ? "torc.cmd" : "torc";
+    /// <summary>The file at the root of a source checkout that runs the local build.</summary>
+    private static readonly string Launcher = OperatingSystem.IsWindows() ? "torc.exe" : "torc";
 
     private const string CommandLineFile = "/proc/self/cmdline";
 
