@@ -69,8 +69,8 @@ internal static class ServerProcess
             Environment.ProcessId, storage.Name);
         storage.BeginStart(); // persists a new incarnation number for this run
         reloader.LogStartupWarnings(storage);
-        if (storage.Directory is { } directory && DataDirectory.FindRedisData(directory.Path) is { } redisData)
-            log.RedisDataIgnored(redisData);
+        if (storage.Directory is { } directory)
+            WarnOfDataDirectory(directory.Path, log);
         foreach (BindAddress skipped in ports.SkippedAddresses)
             log.BindAddressSkipped(skipped.Host);
         if (ports.ClusterPortProblem.Length > 0)
@@ -146,6 +146,14 @@ internal static class ServerProcess
             scaling.Sample(host.Totals(), monitor.DiskSpace() is (long free, > 0) ? free : null);
         };
         return monitor;
+    }
+
+    private static void WarnOfDataDirectory(string path, ILogger log)
+    {
+        if (DataDirectory.FindRedisData(path) is { } redisData)
+            log.RedisDataIgnored(redisData);
+        if (!PortableMode.IsOn && FileSystem.FormatOf(path) is { } format && !SpaceReserve.IsReliableOn(format))
+            log.CopyOnWriteFileSystem(format);
     }
 
     private static void WarnOfShortSecret(SettingValues settings, ILogger log)
@@ -285,7 +293,13 @@ internal static class ServerProcess
         void Listen(Setting setting, Func<ConnectionContext, Task> serve)
         {
             foreach (LoopEndPoint endpoint in ports.EventLoopEndPoints(setting, listener.Limit))
-                kestrel.Listen(endpoint, options => options.Run(serve));
+                kestrel.Listen(endpoint, options => options.Run(ServeWithKeepAlive));
+
+            Task ServeWithKeepAlive(ConnectionContext connection)
+            {
+                TcpKeepAlive.Apply(connection, host.Settings.Current.Get(SettingTable.KeepAliveSeconds));
+                return serve(connection);
+            }
         }
     }
 

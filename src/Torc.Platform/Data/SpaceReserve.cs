@@ -3,7 +3,7 @@ using Torc.Storage.Disk;
 namespace Torc.Platform.Data;
 
 /// <summary>
-/// A file of zeros that reserves disk space for a data directory's small metadata files. When a write finds the disk
+/// A file that reserves disk space for a data directory's small metadata files. When a write finds the disk
 /// full, the reserve shrinks by the size of the write, and it grows back as soon as space is free. Without it, a member
 /// with a full disk could not save a cluster map, and would block every cluster change.
 /// </summary>
@@ -20,7 +20,7 @@ internal sealed class SpaceReserve : IDisposable
     /// <summary>The unit in which the reserve shrinks and grows.</summary>
     private const int PieceBytes = 64 << 10;
 
-    private static readonly byte[] Zeros = new byte[PieceBytes];
+    private readonly byte[] _piece = new byte[PieceBytes];
     private readonly Lock _gate = new();
     private readonly IDisk _disk;
     private IDiskFile? _file;
@@ -36,6 +36,12 @@ internal sealed class SpaceReserve : IDisposable
 
     /// <summary>Whether the reserve has its full size.</summary>
     public bool IsFullyReserved => _file is { Length: >= Bytes };
+
+    /// <summary>
+    /// Whether allocated space is guaranteed on a type of file system. Those that copy on write need free blocks even
+    /// to overwrite a file.
+    /// </summary>
+    public static bool IsReliableOn(string format) => format is not ("zfs" or "btrfs" or "bcachefs");
 
     /// <summary>
     /// Replaces a file like <see cref="ReplacedFile.Write"/>, but uses reserved space if the disk is full.
@@ -93,8 +99,10 @@ internal sealed class SpaceReserve : IDisposable
             return;
         while (_file!.Length < Bytes)
         {
-            int piece = (int)Math.Min(PieceBytes, Bytes - _file.Length);
-            if (_file.Write(_file.Length, Zeros.AsSpan(0, piece)) != DiskOutcome.Done)
+            // Random bytes, because a file system that compresses would store zeros in no space at all.
+            Span<byte> piece = _piece.AsSpan(0, (int)Math.Min(PieceBytes, Bytes - _file.Length));
+            Random.Shared.NextBytes(piece);
+            if (_file.Write(_file.Length, piece) != DiskOutcome.Done)
                 return;
         }
     }

@@ -16,6 +16,19 @@ internal static class FileSystem
             : new DriveInfo(path);
     }
 
+    /// <summary>The type of a directory's file system, such as <c>xfs</c>, or null if it is unknown.</summary>
+    internal static string? FormatOf(string directory)
+    {
+        try
+        {
+            return DriveOf(directory).DriveFormat;
+        }
+        catch (Exception error) when (FileErrors.IsFileError(error))
+        {
+            return null;
+        }
+    }
+
     /// <summary>Whether a path is a Unix socket. A symbolic link is not followed.</summary>
     internal static bool IsSocket(string path)
     {

@@ -162,6 +162,11 @@ internal static partial class LogMessages
         + "it. Set a longer one on every node")]
     internal static partial void ShortClusterSecret(this ILogger log, int advised);
 
+    [LoggerMessage(39, LogLevel.Warning,
+        "the data directory is on {Format}, a copy-on-write file system on which space cannot be reserved. If it fills "
+        + "up, writes and deletes on this node stall until you free space. Use ext4 or XFS, or keep free space")]
+    internal static partial void CopyOnWriteFileSystem(this ILogger log, string format);
+
     [LoggerMessage(40, LogLevel.Information, "a shard has delivered all of its hints for node {Node}")]
     internal static partial void HintsDelivered(this ILogger log, int node);
 

@@ -76,7 +76,6 @@ internal static class RedisDirectives
         new(Review, "hide-user-data-from-log", "Torc has no such filter, so restrict access to its log."),
         new(Review, "lua-enable-*", "The Lua environment is not configurable."),
         new(Review, "maxmemory-clients", "Clients are never evicted. Limit them with client-output-buffer-limit."),
-        new(Review, "tcp-keepalive", "Torc sends no keepalive probes to clients. Set timeout to close idle ones."),
         new(Review, "oom-score-adj *-cpulist", "Set this in your service manager."),
 
         new(Unneeded, "dbfilename rdb* stop-writes-on-bgsave-error", "Torc writes no snapshots; see 'torc backup'."),

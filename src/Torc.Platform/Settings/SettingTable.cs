@@ -267,6 +267,12 @@ public static class SettingTable
         " seconds; 0: never", "Idle time after which a client connection is closed.")
         with
     { IsRuntimeMutable = true };
+    public static readonly Setting<int> KeepAliveSeconds = Number(ClientsGroup, "tcp-keepalive", 300, 0, 32_767,
+        " seconds; 0: off",
+        "Idle time after which TCP keepalive probes are sent to a client. A client that answers none is disconnected "
+        + "after twice this time. A change applies to new connections.")
+        with
+    { IsRuntimeMutable = true };
     public static readonly Setting<OutputLimits> OutputBufferLimit = Limits(ClientsGroup, "client-output-buffer-limit",
         "256mb",
         "Maximum size of the pending replies of a client that has stopped reading; beyond it, the connection is "
@@ -380,7 +386,8 @@ public static class SettingTable
         EncryptionSettings.KeyFile, EncryptionSettings.KeyCommand,
         CacheSettings.MaxMemory, CacheSettings.Scope, CacheSettings.Policy,
         .. SearchSettings.All,
-        RequirePass, PreviousRequirePass, MaxClients, Timeout, OutputBufferLimit, OutputStallSeconds, TrackedKeysMax, QueryBufferLimit, BulkLengthMax,
+        RequirePass, PreviousRequirePass, MaxClients, Timeout, KeepAliveSeconds,
+        OutputBufferLimit, OutputStallSeconds, TrackedKeysMax, QueryBufferLimit, BulkLengthMax,
         PipelinedCommandsMax,
         .. UserSettings.All,
         .. ValkeySettings.All,

@@ -1,3 +1,4 @@
+using System.IO.Compression;
 using Torc.Platform.Data;
 using Torc.Simulator.Disks;
 using Torc.Storage.Disk;
@@ -41,6 +42,19 @@ public sealed class SpaceReserveTests
         later.IsFullyReserved.ShouldBeTrue();
         FillDisk();
         Replace(later, 2).ShouldBe(DiskOutcome.Done);
+    }
+
+    [Fact]
+    public void The_reserve_takes_its_full_size_on_a_file_system_that_compresses()
+    {
+        using (var reserve = new SpaceReserve(_disk))
+            reserve.TryFill();
+        byte[] content = new byte[SpaceReserve.Bytes], compressed = new byte[2 * SpaceReserve.Bytes];
+        using IDiskFile file = _disk.Open(SpaceReserve.FileName);
+        file.Read(0, content).ShouldBe(DiskOutcome.Done);
+
+        BrotliEncoder.TryCompress(content, compressed, out int compressedBytes, quality: 5, window: 22).ShouldBeTrue();
+        compressedBytes.ShouldBeGreaterThanOrEqualTo(SpaceReserve.Bytes);
     }
 
     private static byte[] Version(byte version) => [.. Enumerable.Repeat(version, FileBytes)];
