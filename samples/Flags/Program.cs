@@ -2,7 +2,7 @@ using Microsoft.FeatureManagement;
 using Torc.Extensions;
 
 WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
-string nodes = builder.Configuration.GetConnectionString("torc") ?? "localhost:6379,localhost:6380,localhost:6381";
+string nodes = builder.Configuration.GetConnectionString("torc") ?? "127.0.0.1:6379,127.0.0.1:6380,127.0.0.1:6381";
 builder.Configuration.AddTorc(nodes, "shop:").AddTorcFeatureFlags(nodes, "flags:");
 builder.Services.AddFeatureManagement();
 builder.Services.AddHealthChecks().AddTorc();

@@ -2,7 +2,7 @@
 """Keeps a PostgreSQL table equal to the hashes that a change feed covers. docs/guides/change-feed.md explains it.
 
     torc feed create users --prefix user: --values new --snapshot
-    python3 samples/Mirror/mirror.py users postgresql:///shop redis://localhost:6379 redis://localhost:6380
+    python3 samples/Mirror/mirror.py users postgresql:///shop redis://127.0.0.1:6379 redis://127.0.0.1:6380
 
 The table has the feed's name. The hashes must contain UTF-8 text without NUL characters, as jsonb requires.
 """

@@ -3,7 +3,7 @@
 docs/guides/recipes.md explains them.
 
     torc database --db 1 --policy linearizable
-    python3 samples/Recipes/recipes.py redis://localhost:6379/1
+    python3 samples/Recipes/recipes.py redis://127.0.0.1:6379/1
 """
 import sys
 import time
@@ -90,4 +90,4 @@ def show(torc: Any, run: str) -> None:
 
 
 if __name__ == "__main__":
-    show(redis.Redis.from_url(sys.argv[1] if len(sys.argv) > 1 else "redis://localhost:6379/1", decode_responses=True), uuid.uuid4().hex)
+    show(redis.Redis.from_url(sys.argv[1] if len(sys.argv) > 1 else "redis://127.0.0.1:6379/1", decode_responses=True), uuid.uuid4().hex)
