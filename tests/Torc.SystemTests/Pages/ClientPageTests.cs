@@ -1,74 +1,134 @@
-using System.Text.RegularExpressions;
-using StackExchange.Redis;
 using Torc.SystemTests.Clients.Matrix;
 using Torc.SystemTests.Harness;
 using Torc.SystemTests.Processes;
+using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Pages;
 
 /// <summary>
-/// Runs the Python and Node.js examples of docs/guides/clients.md, and connects with its .NET connection string.
-/// Each client increments a counter before and after its node is killed.
+/// Runs the examples of docs/guides/clients.md against three nodes, which the clients reach through proxies. A call
+/// that hangs fails the test.
 /// </summary>
 [Trait(Nightly.Trait, Nightly.Migration)]
-public sealed class ClientPageTests
+public sealed class ClientPageTests : IDisposable
 {
-    /// <summary>
-    /// Code appended to the Python example. For each input line, it increments a counter and prints it.
-    /// </summary>
-    private const string PythonDriver = """
-        import sys
-        for _ in sys.stdin:
-            print(write_once("INCR", "python"), flush=True)
-        """;
+    /// <summary>A client that needed longer to move on could not retry safely.</summary>
+    private static readonly TimeSpan RequestIdLifetime = TimeSpan.FromMinutes(1);
 
-    /// <summary>
-    /// Code appended to the Node.js example. It increments a counter with each input line as the request ID, and prints
-    /// the reply or error.
-    /// </summary>
-    private const string NodeDriver = """
-        require("node:readline").createInterface({ input: process.stdin }).on("line", async (id) =>
-          console.log(await torc.call("TORC.REQUEST", id, "INCR", "node").catch(String)));
-        """;
+    private readonly int _firstSentinelPort = FreePorts.Take(3);
+    private readonly ReplyDroppingProxy[] _proxies = [new(), new(), new()];
+    private readonly TemporaryDirectory _directory = new();
+
+    public static TheoryData<string> Libraries =>
+        ["redis-py", "ioredis", "node-redis", "StackExchange.Redis", "go-redis"];
+
+    [SystemTheory]
+    [MemberData(nameof(Libraries))]
+    public void A_lost_reply_is_an_error_and_the_write_is_not_sent_again(string library)
+    {
+        using TorcCluster cluster = StartCluster();
+        using IMatrixClient client = Connect(library);
+        ReplyDroppingProxy proxy = _proxies[0];
+
+        proxy.DropReplyTo("counter");
+        Ask(client, "INCR counter").ShouldStartWith("error: ");
+
+        proxy.DroppedReplies.ShouldBe(1);
+        Wait.UntilHolds(() => Ask(client, "TORC.REQUEST second INCR counter").ShouldBe("2"));
+    }
+
+    [SystemTheory]
+    [MemberData(nameof(Libraries))]
+    public void The_client_leaves_a_frozen_node(string library) =>
+        ContinuesAfter(library, static master => master.Process.Signal(Signals.Pause));
+
+    [SystemTheory]
+    [MemberData(nameof(Libraries))]
+    public void The_client_leaves_a_killed_node(string library) =>
+        ContinuesAfter(library, static master => master.Kill());
 
     [SystemFact]
-    public void The_examples_continue_on_another_node_and_count_each_request_once()
+    public void The_Python_function_counts_once_in_one_call_after_a_lost_reply_and_on_a_frozen_node()
     {
-        int firstPort = FreePorts.Take(3);
-        using var cluster = TorcCluster.Start(3, id => [$"--sentinel-port={firstPort + id}"]);
-        using var python = new ScriptClient([Tool.Python, "-c", Example("python", firstPort) + PythonDriver]);
-        using var node = new ScriptClient(
-            ["env", "NODE_PATH=node/node_modules", "node", "-e", Example("js", firstPort) + NodeDriver]);
-        using var dotnet = ConnectionMultiplexer.Connect(Example("csharp", firstPort).Split('"')[1]);
-        IDatabase database = dotnet.GetDatabase();
+        using TorcCluster cluster = StartCluster();
+        using IMatrixClient client = Connect("redis-py");
 
-        IncrementWithEachClient("1");
-        string endpoint = $"{database.IdentifyEndpoint("dotnet")}";
-        cluster.Nodes.Single(member => endpoint.EndsWith($":{member.Port}", StringComparison.Ordinal)).Kill();
-        IncrementWithEachClient("2");
+        _proxies[0].DropReplyTo("counter");
+        Ask(client, "TORC.REQUEST new INCR counter").ShouldBe("1");
+        _proxies[0].DroppedReplies.ShouldBe(1);
+        cluster[0].Process.Signal(Signals.Pause);
+        Ask(client, "TORC.REQUEST new INCR counter").ShouldBe("2");
+    }
 
-        // The surviving nodes recognize the requests that the killed node has answered.
-        node.Ask("1", Wait.Timeout).ShouldBe("1");
-        database.Execute("TORC.REQUEST", "1", "INCR", "dotnet").ToString().ShouldBe("1");
+    public void Dispose()
+    {
+        foreach (ReplyDroppingProxy proxy in _proxies)
+            proxy.Dispose();
+        _directory.Dispose();
+    }
 
-        // The expected count also serves as the request ID.
-        void IncrementWithEachClient(string count)
+    private void ContinuesAfter(string library, Action<TorcNode> failure)
+    {
+        using TorcCluster cluster = StartCluster();
+        using IMatrixClient client = Connect(library);
+        Ask(client, "TORC.REQUEST first INCR counter").ShouldBe("1");
+        _proxies[0].Requests.ShouldContain(static request => request.Contains("counter", StringComparison.Ordinal));
+
+        failure(cluster[0]);
+
+        Wait.UntilHolds(() => Ask(client, "TORC.REQUEST second INCR counter").ShouldBe("2"), RequestIdLifetime);
+        Ask(client, "TORC.REQUEST first INCR counter").ShouldBe("1", "the other nodes know the answered request");
+    }
+
+    /// <summary>Node 0 starts first, so that it becomes the master, and the first Sentinel fails with it.</summary>
+    private TorcCluster StartCluster()
+    {
+        var cluster = TorcCluster.Prepare(
+            3, id => [$"--sentinel-port={_firstSentinelPort + id}", $"--advertise=127.0.0.1:{_proxies[id].Port}"]);
+        try
         {
-            python.Ask(count, Wait.Timeout).ShouldBe(count);
-            Wait.UntilHolds(() => node.Ask(count, Wait.Timeout).ShouldBe(count));
-            Wait.UntilHolds(() => Should.NotThrow(() => database.Execute("TORC.REQUEST", count, "INCR", "dotnet"))
-                .ToString().ShouldBe(count));
+            foreach (TorcNode node in cluster.Nodes)
+            {
+                _proxies[node.Id].Start(node.Port);
+                node.Start();
+                Wait.Until($"node {node.Id} listens", () => node.TryGet("/readyz") is not null);
+            }
+            cluster.WaitUntilReady();
+            foreach (TorcNode node in cluster.Nodes)
+                Wait.UntilHolds(() => MasterPortAt(node).ShouldBe($"{_proxies[0].Port}"));
+            return cluster;
+        }
+        catch
+        {
+            cluster.Dispose();
+            throw;
         }
     }
 
-    /// <summary>Returns the page's code in a language, with the hosts db1 to db3 replaced by local ports.</summary>
-    private static string Example(string language, int firstPort)
+    private string? MasterPortAt(TorcNode node)
     {
-        string page = File.ReadAllText(Checkout.Sub("docs/guides/clients.md"));
-        string code = Regex.Match(page, $"(?s)```{language}\n(.*?)```").Groups[1].Value;
-        var address = new Regex(@"db([123])(\D+)26379");
-        address.Count(code).ShouldBe(3, $"the {language} example must name three Sentinels");
-        return address.Replace(
-            code, found => $"127.0.0.1{found.Groups[2]}{firstPort + int.Parse(found.Groups[1].Value) - 1}");
+        using var sentinel = new RespClient(_firstSentinelPort + node.Id);
+        return sentinel.Call("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster").Items is [_, var port]
+            ? RespClient.TextOf(port)
+            : null;
     }
+
+    private IMatrixClient Connect(string library)
+    {
+        IMatrixClient client = ClientExample.Start(
+            library, (node, port) => port == 26379 ? _firstSentinelPort + node : _proxies[node].Port, _directory);
+        try
+        {
+            Wait.UntilHolds(() => Ask(client, "STRLEN missing").ShouldBe("0"));
+            return client;
+        }
+        catch
+        {
+            client.Dispose();
+            throw;
+        }
+    }
+
+    private static string Ask(IMatrixClient client, string command) =>
+        client.AskAsync(command).WaitAsync(Wait.Timeout).GetAwaiter().GetResult();
 }
