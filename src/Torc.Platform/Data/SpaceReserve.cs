@@ -3,9 +3,9 @@ using Torc.Storage.Disk;
 namespace Torc.Platform.Data;
 
 /// <summary>
-/// A file that reserves disk space for a data directory's small metadata files. When a write finds the disk
-/// full, the reserve shrinks by the size of the write, and it grows back as soon as space is free. Without it, a member
-/// with a full disk could not save a cluster map, and would block every cluster change.
+/// A file that reserves disk space for a data directory's small metadata files. When a write finds the disk full, the
+/// reserve shrinks by the size of the write, and it grows back as soon as space is free. Without it, a member with a
+/// full disk could not save a cluster map, and would block every cluster change.
 /// </summary>
 /// <remarks>
 /// Replacing a file needs space for both versions only briefly, and the reserve then immediately reclaims the old

@@ -17,7 +17,8 @@ internal sealed class PortProbe(OSPlatform system, Func<BindAddress, int, Socket
     private static readonly IReadOnlyList<BindAddress> Wildcards = BindAddress.ParseList("* ::*")!;
 
     internal static PortProbe Local { get; } = new(
-        OperatingSystem.IsLinux() ? OSPlatform.Linux : OperatingSystem.IsWindows() ? OSPlatform.Windows : OSPlatform.OSX,
+        OperatingSystem.IsLinux() ? OSPlatform.Linux
+            : OperatingSystem.IsWindows() ? OSPlatform.Windows : OSPlatform.OSX,
         TryBind);
 
     /// <summary>Whether a port is unused on all addresses. Other problems are left for the node to report.</summary>

@@ -26,7 +26,7 @@ public sealed class PolicyTests(ITestOutputHelper output)
         RunKeyspaceCommand(cluster[1], "2", "--policy", "siblings").ShouldSucceed();
 
         Tool.Run(Tool.Python, "-B", Checkout.Sub("samples/Recipes/recipes.py"), $"redis://127.0.0.1:{cluster[2].Port}/1").ShouldSucceed().Output
-            .ShouldBe(File.ReadAllText(Checkout.Sub("docs/guides/recipes.md")).Split("redis://localhost:6379/1\n")[1].Split("```")[0]);
+            .ShouldBe(File.ReadAllText(Checkout.Sub("docs/guides/recipes.md")).Split("redis://127.0.0.1:6379/1\n")[1].Split("```")[0]);
         RunKeyspaceCommand(cluster[2], "1", "--policy", "lww").Errors.ShouldContain("only an empty database can change its policy");
         IncrementConcurrently(cluster);
 

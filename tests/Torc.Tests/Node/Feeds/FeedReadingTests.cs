@@ -198,7 +198,7 @@ public sealed class FeedReadingTests
             cluster.Await(read).Contains("permissions", StringComparison.Ordinal).ShouldBe(!mayRead, read);
     }
 
-    /// <summary>Frameworks send PING and XGROUP CREATE at every start, and claim the entries of dead consumers.</summary>
+    /// <summary>Frameworks send PING and XGROUP CREATE at every start, and claim abandoned entries.</summary>
     [Fact]
     public void The_ACL_rule_of_the_guide_allows_what_group_consumers_send_and_no_other_write()
     {
