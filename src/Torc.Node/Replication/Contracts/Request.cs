@@ -120,7 +120,7 @@ public sealed class Request
     /// <summary>Whether this request is a step of a read-only command that cannot block.</summary>
     internal bool IsStepOfRead { get; set; }
 
-    /// <summary>Whether <see cref="NodeOptions.ReadTimeoutMs"/> applies, because a local client waits to read.</summary>
+    /// <summary>Whether <see cref="NodeOptions.ReadTimeoutMs"/> applies, because a local client is reading.</summary>
     internal bool IsClientRead => IsStepOfRead
         ? Kind is CommandKind.Read or CommandKind.Lock or CommandKind.PartitionScan or CommandKind.PartitionCount
         : Kind == CommandKind.Read && Session is not null && ClientCommand is null;

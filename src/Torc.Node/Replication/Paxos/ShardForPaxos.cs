@@ -73,6 +73,7 @@ internal sealed class ShardForPaxos(Shard shard) : ShardCore(shard)
     // Runs the request here, or forwards it to its coordinator.
     public void Route(Request request, int coordinator = Router.None) => Shard.Route(request, coordinator);
     public void RunReadModifyWrite(Request request) => Shard.RunReadModifyWrite(request);
+    public void OnWriteRefused(in RecordKey key, Version expected) => Shard.OnWriteRefused(key, expected);
     // Reports to the simulator's checkers that a write has met its consistency level.
     public void TraceLevelMet(
         Request request, ClusterMap map, Version written, ReplicaSet counted, int required, ReplicaSet hinted = default,

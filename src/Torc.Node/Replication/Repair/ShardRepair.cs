@@ -25,6 +25,7 @@ internal sealed class ShardRepair
         _shard = shard;
         CatchUp = new CatchUp(shard);
         PromisedRows = new PromisedRows(shard);
+        RefusedWrites = new RefusedWrites(shard, CatchUp);
         _antiEntropy = new AntiEntropy(shard, CatchUp);
         _builder = new TreeBuilder(shard);
     }
@@ -34,6 +35,8 @@ internal sealed class ShardRepair
 
     public CatchUp CatchUp { get; }
 
+    public RefusedWrites RefusedWrites { get; }
+
     public RepairProgress Progress => _antiEntropy.Progress;
 
     /// <summary>Called on each tick once the cluster has formed.</summary>
@@ -42,6 +45,7 @@ internal sealed class ShardRepair
         _shard.Trees.SetEnabled(_shard.View.Map!.ReplicasPerPartition > 1);
         int scale = _shard.View.Map.PartitionLimitMultiplier; // above 1 if nodes have many partitions
         _startsBetweenTicksLeft = (scale - 1) * _shard.Options.ExchangesMax;
+        RefusedWrites.Run();
         StartExchanges();
         _builder.PriorityPartition = CatchUp.PartitionAwaitingTrees;
         _builder.Run();

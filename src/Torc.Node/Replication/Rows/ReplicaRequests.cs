@@ -273,14 +273,20 @@ internal sealed class ReplicaRequests(ShardForRows shard)
         else if (found == FindOutcome.Damaged)
             AnswerApplied(from, message, follow.Write.Operation, shard.ApplyReplicated(key, delta, finished));
         else if (newest > follow.BaseVersion && row.MaxVersion != delta.MaxVersion)
-            AnswerWrite(
-                from, message, follow.Write.Operation,
-                new ApplyResult(ApplyOutcome.RejectedByPromise, false, newest, false, null));
+            RefuseOutdated(from, message, follow.Write.Operation, key, delta.MaxVersion, newest);
         else
             AnswerApplied(
                 from, message, follow.Write.Operation,
                 shard.Rows.ApplyReplicated(key, delta, row, record.Location, shard.Outbox));
         return true;
+    }
+
+    /// <summary>Refuses a write because this replica has a newer row or promise than the write builds on.</summary>
+    private void RefuseOutdated(
+        ushort from, in PeerMessage message, ulong operation, in RecordKey key, Version written, Version newest)
+    {
+        shard.OnWriteRefused(key, Version.Max(written, newest));
+        Answer(from, message, ReplyTo(message, operation, WriteStatus.Promised, newest));
     }
 
     /// <summary>
@@ -308,9 +314,7 @@ internal sealed class ReplicaRequests(ShardForRows shard)
         if (found == FindOutcome.Cold)
             AnswerApplied(from, message, edit.Operation, new ApplyResult(ApplyOutcome.Cold, false, Version.None, false, cold));
         else if (newest > (edit.IsPromised ? edit.Version : edit.BaseVersion) && row.MaxVersion != edit.Version)
-            AnswerWrite(
-                from, message, edit.Operation,
-                new ApplyResult(ApplyOutcome.RejectedByPromise, false, newest, false, null));
+            RefuseOutdated(from, message, edit.Operation, key, edit.Version, newest);
         else if (row.Large is not null && row.MaxVersion == edit.Version)
             // A repair has already delivered this version.
             AnswerWrite(from, message, edit.Operation, new ApplyResult(ApplyOutcome.Applied, true, row.MaxVersion, false, null));
@@ -343,6 +347,7 @@ internal sealed class ReplicaRequests(ShardForRows shard)
     {
         Answer(from, message, ReplyTo(message, edit.Operation, WriteStatus.NeedsFullRow, localVersion));
         var key = new RecordKey(edit.Keyspace, message.Partition, edit.Key);
+        shard.OnWriteRefused(key, edit.Version);
         if (!edit.IsLarge || shard.Chunks.IsFetching(key, from))
             return;
         if (shard.Now.MonotonicMicros >= _nextRowRequestMicros)
@@ -406,6 +411,8 @@ internal sealed class ReplicaRequests(ShardForRows shard)
             : applied.Outcome != ApplyOutcome.Applied ? WriteStatus.Refused
             : applied.IncludesWrite ? WriteStatus.Applied
             : WriteStatus.Superseded;
+        if (status == WriteStatus.Promised && TryKeyOf(message, out RecordKey key, out _))
+            shard.OnWriteRefused(key, applied.Winner);
         Answer(from, message, ReplyTo(message, operation, status, applied.Winner));
     }
 

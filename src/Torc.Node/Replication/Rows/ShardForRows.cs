@@ -53,6 +53,7 @@ internal sealed class ShardForRows(Shard shard) : ShardCore(shard)
     public bool IsLocallyInSync(int partition) => Shard.IsLocallyInSync(partition); // within this data center
     public void OnDamagedRecord(ushort partition) => Shard.OnDamagedRecord(partition);
     public void OnWriteDropped(ushort partition) => Shard.OnWriteDropped(partition); // schedules a repair
+    public void OnWriteRefused(in RecordKey key, Version expected) => Shard.OnWriteRefused(key, expected);
     public void RunHere(Request request) => Shard.RunHere(request); // with this node as the coordinator
 
     // Shared by all shards of the node.

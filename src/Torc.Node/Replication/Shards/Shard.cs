@@ -752,6 +752,9 @@ public sealed class Shard
     /// <inheritdoc cref="CatchUp.OnWriteDropped"/>
     internal void OnWriteDropped(ushort partition) => _repair.CatchUp.OnWriteDropped(partition);
 
+    /// <inheritdoc cref="RefusedWrites.Add"/>
+    internal void OnWriteRefused(in RecordKey key, Version expected) => _repair.RefusedWrites.Add(key, expected);
+
     /// <inheritdoc cref="Absence.Of"/>
     internal Absence AbsenceOf(byte keyspace, ushort partition, in RowView row) =>
         Absence.Of(FlushWatermarks, GcWatermarks, keyspace, partition, row);

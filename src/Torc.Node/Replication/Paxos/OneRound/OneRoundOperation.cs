@@ -541,6 +541,8 @@ internal sealed class OneRoundOperation(ShardForPaxos shard) : KeyOperation(shar
             Park(applied.Cold);
             return;
         }
+        if (applied.Outcome == ApplyOutcome.RejectedByPromise)
+            Shard.OnWriteRefused(RecordKey, _version);
         bool counts = applied.Outcome == ApplyOutcome.Applied && (applied.IncludesWrite || _wasOverwritten);
         if (!counts || !Shard.IsInSync(Request.Partition))
             return;

@@ -330,6 +330,8 @@ internal sealed class PreparedPart(ShardForCommits shard, PrepareMessage prepare
         shard.Rows.WriterClientId = _confirmation?.WriterClientId ?? 0;
         ApplyResult applied = key.Entry.Apply(shard, key.Partition, _read);
         shard.Rows.WriterClientId = 0;
+        if (applied.Outcome is ApplyOutcome.RejectedByPromise or ApplyOutcome.LacksBase)
+            shard.OnWriteRefused(key.RecordKey, key.Entry.Stamp);
         // A linearizable read must write a row back to a quorum unless its version is known to be final (chosen). A
         // committed row is final, so record that.
         if (shard.View.Map!.PolicyAt(key.Entry.Keyspace) == KeyspacePolicy.Linearizable)

@@ -58,6 +58,7 @@ internal sealed class ShardForCommits(Shard shard) : ShardCore(shard)
     public bool IsRemote(ClusterMap map, ushort node) => Shard.IsRemote(map, node); // in another data center
     public void OnDamagedRecord(ushort partition) => Shard.OnDamagedRecord(partition);
     public void OnWriteDropped(ushort partition) => Shard.OnWriteDropped(partition); // schedules a repair
+    public void OnWriteRefused(in RecordKey key, Version expected) => Shard.OnWriteRefused(key, expected);
     // Sends a request to the given coordinator, or by default to the one that the router chooses.
     public void Route(Request request, int coordinator = Router.None) => Shard.Route(request, coordinator);
 

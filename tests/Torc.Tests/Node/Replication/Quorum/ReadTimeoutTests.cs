@@ -2,7 +2,7 @@ using Torc.Node;
 
 namespace Torc.Tests.Node.Replication.Quorum;
 
-/// <summary>Tests <c>read-timeout-ms</c> on a node whose peers have gone silent, but do not count as down yet.</summary>
+/// <summary>Tests <c>read-timeout-ms</c> on a node whose peers are silent, but do not count as down yet.</summary>
 public sealed class ReadTimeoutTests
 {
     private const int TimeoutMs = 200, SlackMs = 60;

@@ -1,3 +1,4 @@
+using Torc.Core.Rows;
 using Torc.Node;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Shards;
@@ -52,6 +53,30 @@ public sealed class DroppedWriteTests
 
         _cluster.Heal(0, 2);
         _cluster.Elapse(2_000);
+
+        ReadOnNode2("a").ShouldBe("$1 2");
+    }
+
+    [Theory]
+    [InlineData("SET a 2")]
+    [InlineData("INCR a")]
+    [InlineData("MSET a 2 c 3")]
+    public void A_replica_gets_a_write_that_it_refused_for_an_update_that_never_wrote(string command)
+    {
+        _cluster[0].Call("SET", "a", "1").ShouldBe("+OK");
+        _cluster.Elapse(20);
+        _cluster.Cut(0, 2);
+        _cluster[0].CallAndWait(command.Split(' ')).ShouldNotStartWith("-");
+        _cluster.Elapse(20);
+        _cluster[1].ShardTurn(0, shard => PromiseMessage.Write(
+            shard.Outbox.Immediate(2), (ushort)_cluster[1].PartitionOf("a"), HintMessage.NoReplyWanted, keyspace: 0,
+            wantsData: false, "a"u8, shard.Clock.Stamp(shard.Now, default), RequestId.None, checksFlush: false));
+        _cluster.Run();
+
+        _cluster.Heal(0, 2);
+        _cluster.Elapse(200);
+        ReadOnNode2("a").ShouldBe("$1 1");
+        _cluster.Elapse(3_000);
 
         ReadOnNode2("a").ShouldBe("$1 2");
     }
