@@ -24,7 +24,7 @@ namespace Torc.Commands.Search;
 /// </remarks>
 internal abstract class IndexChange() : MapPlan("the indexes")
 {
-    private volatile string? _error; // also written by the control plane's thread
+    private volatile Refusal? _refusal; // also written by the control plane's thread
     private NodeIndexes _indexes = null!;
 
     public sealed override void Start(PlanContext context)
@@ -36,7 +36,7 @@ internal abstract class IndexChange() : MapPlan("the indexes")
             Submit(context, new OperatorRequest.ChangeIndexes(EncodeNextCatalog));
             return;
         }
-        if (_error is not null)
+        if (_refusal is not null)
             OnRefused(context, "");
         context.Finish();
     }
@@ -64,16 +64,16 @@ internal abstract class IndexChange() : MapPlan("the indexes")
     protected static IEnumerable<PrefixRight> RightsToChange(IndexDefinition? index) =>
         RightsToRead(index).Concat(RightsToRead(index).Select(static right => right with { Needed = KeyRights.Write }));
 
-    protected IndexCatalog? Refuse(string error)
+    protected IndexCatalog? Refuse(string error, bool isLimit = false)
     {
-        _error = error;
+        _refusal = new Refusal(error, isLimit);
         return null;
     }
 
     protected sealed override void OnRefused(PlanContext context, string reason)
     {
-        if (_error is { } error)
-            context.Reply.Error(error);
+        if (_refusal is { } refusal)
+            context.Reply.Error(refusal.Error, refusal.IsLimit);
         else
             base.OnRefused(context, reason);
     }
@@ -83,13 +83,15 @@ internal abstract class IndexChange() : MapPlan("the indexes")
 
     private byte[]? EncodeNextCatalog(ClusterMap map)
     {
-        _error = null;
+        _refusal = null;
         byte[]? bytes = Apply(_indexes.CatalogOf(map), map.Epoch + 1)?.Encode();
         if (bytes is { Length: > ClusterMap.IndexesBytesMax })
             Refuse($"ERR index definitions are limited to {ClusterMap.IndexesBytesMax} bytes in total; drop an index "
-                + "first");
-        return _error is null ? bytes : null;
+                + "first", isLimit: true);
+        return _refusal is null ? bytes : null;
     }
+
+    private sealed record Refusal(string Error, bool IsLimit);
 }
 
 /// <summary>FT.CREATE.</summary>
@@ -104,7 +106,7 @@ internal sealed class CreateIndex : IndexChange
         if (context.Call.Keyspace != IndexCatalog.Keyspace)
             context.Reply.Error("Cannot create index on db != 0");
         else if (!IndexDefinition.TryParse(context.Arguments, out _definition, out string? error))
-            context.Reply.Error(error);
+            context.Reply.Error(error, isLimit: error == IndexDefinition.TooLongError);
         else
             // Some options can be parsed only by nodes with feature level 7 (Redis 8 support).
             return _definition.OptionNeedingClusterLevel7 is not { } name || Redis8Options.CheckClusterLevel(context.Call, name, context.Reply);
@@ -127,7 +129,7 @@ internal sealed class CreateIndex : IndexChange
     protected override IndexCatalog? Apply(IndexCatalog catalog, ulong epoch) =>
         catalog.Find(_definition!.Name) is not null ? Refuse("Index already exists")
         : catalog.Indexes.Count == IndexCatalog.IndexesMax ? Refuse(
-            $"ERR a cluster can have at most {IndexCatalog.IndexesMax} indexes; drop an index first")
+            $"ERR a cluster can have at most {IndexCatalog.IndexesMax} indexes; drop an index first", isLimit: true)
         : catalog.With(new IndexEntry(_definition, epoch, epoch, _createdMs));
 }
 
@@ -182,7 +184,7 @@ internal sealed class RedefineIndex(Redefinition redefine) : NamedIndexChange
         Array.ForEach(_command, argument => command.Add(argument));
         return redefine(index.Definition, command, out IndexDefinition? after, out string? error)
             ? catalog.With(index with { Definition = after, Revision = epoch })
-            : Refuse(error);
+            : Refuse(error, isLimit: error == IndexDefinition.TooLongError);
     }
 }
 
@@ -221,7 +223,7 @@ internal sealed class SetAlias(bool replaces) : NamedIndexChange(at: 2)
         catalog.Indexes.ContainsKey(_alias) ? Refuse("Alias conflicts with an existing index name")
         : catalog.Aliases.ContainsKey(_alias) && !replaces ? Refuse("Alias already exists")
         : !catalog.Aliases.ContainsKey(_alias) && catalog.Aliases.Count == IndexCatalog.AliasesMax ? Refuse(
-            $"ERR a cluster can have at most {IndexCatalog.AliasesMax} aliases; delete an alias first")
+            $"ERR a cluster can have at most {IndexCatalog.AliasesMax} aliases; delete an alias first", isLimit: true)
         : catalog with { Aliases = catalog.Aliases.SetItem(_alias, index.CreatedEpoch) };
 }
 

@@ -28,6 +28,10 @@ public sealed class IndexDefinition
     public const int FieldsMax = 1024;
     public const int EncodedBytesMax = 256 * 1024;
 
+    /// <summary>The error for a limit that Redis does not have.</summary>
+    public static readonly string TooLongError =
+        $"ERR The definition of an index, including its synonyms, is limited to {EncodedBytesMax} bytes";
+
     private const byte Format = 1;
 
     private readonly byte[][] _arguments;
@@ -41,8 +45,7 @@ public sealed class IndexDefinition
     {
         (_arguments, Synonyms) = (arguments, synonyms);
         if (arguments.Sum(argument => 4L + argument.Length) + synonyms.Bytes > EncodedBytesMax)
-            throw new SearchException(
-                $"ERR The definition of an index, including its synonyms, is limited to {EncodedBytesMax} bytes");
+            throw new SearchException(TooLongError);
         using var command = new CommandBuffer();
         command.Add("FT.CREATE"u8);
         foreach (byte[] argument in arguments)
@@ -189,7 +192,7 @@ public sealed class IndexDefinition
 
     private static byte[][] Rest(CommandBuffer command, int first) =>
         command.BytesWithOverhead > EncodedBytesMax
-            ? throw new SearchException($"ERR The definition of an index is limited to {EncodedBytesMax} bytes")
+            ? throw new SearchException(TooLongError)
             : [.. Enumerable.Range(first, Math.Max(0, command.Count - first)).Select(index => command[index].ToArray())];
 
     private IndexDefinition Altered(CommandBuffer command)

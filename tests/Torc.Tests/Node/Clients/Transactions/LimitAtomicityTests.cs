@@ -1,5 +1,6 @@
 using System.Text;
 using Torc.Commands;
+using Torc.Commands.Search.Indexes;
 using Torc.Core.Feeds;
 using Torc.Core.Maps;
 using Torc.Node;
@@ -7,6 +8,7 @@ using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
 using Torc.Scripts;
 using Torc.Storage;
+using Torc.Tests.Commands.Indexes;
 using Torc.Tests.Node.Feeds;
 using Torc.Tests.Node.Replication.Chunks;
 
@@ -151,6 +153,32 @@ public sealed class LimitAtomicityTests
         Exec(cluster, "SWAPDB 0 1", "DEL live").ShouldContain("-ERR this command did not run");
 
         cluster.Ask(0, "GET", "live").ShouldBe("$3 old");
+    }
+
+    [Theory]
+    [InlineData(IndexCatalog.IndexesMax, 1, "FT.CREATE new SCHEMA", "a cluster can have at most")]
+    [InlineData(0, 270_000, "FT.CREATE new SCHEMA", "The definition of an index")]
+    public void An_index_change_over_a_limit_stops_the_commands_after_it(
+        int indexes, int prefixBytes, string change, string error)
+    {
+        var cluster = new IndexedCluster(1);
+        cluster.Ask(0, "SET live old").ShouldBe("+OK");
+        string prefix = Repeat("p", prefixBytes);
+        for (int index = 0; index < indexes; index++)
+            cluster.Ask(0, $"FT.CREATE index{index} PREFIX 1 {prefix} SCHEMA f TAG").ShouldBe("+OK");
+
+        string reply = Exec(cluster.Loop, $"{change} {prefix}x TAG", "DEL live");
+
+        reply.ShouldStartWith($"*2 -ERR {error}");
+        cluster.Ask(0, "GET live").ShouldBe("$3 old");
+    }
+
+    [Fact]
+    public void An_index_that_exists_already_fails_only_its_command()
+    {
+        var cluster = new IndexedCluster(1);
+        cluster.Ask(0, IndexedCluster.Create).ShouldBe("+OK");
+        Exec(cluster.Loop, IndexedCluster.Create, "INCR n").ShouldBe("*2 -Index already exists :1");
     }
 
     [Fact]
