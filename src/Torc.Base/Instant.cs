@@ -37,6 +37,9 @@ public readonly record struct Instant(long MonotonicMicros, long WallMs, long Ea
     /// <summary>Milliseconds from <paramref name="earlier"/> to this instant, by the monotonic clock.</summary>
     public long MsSince(Instant earlier) => (MonotonicMicros - earlier.MonotonicMicros) / MicrosPerMs;
 
-    /// <summary>The TTL that is certainly left until a deadline.</summary>
-    public long MsUntil(long deadlineMs) => Math.Max(deadlineMs - LatestMs, 0);
+    /// <summary>
+    /// The TTL that is certainly left until a deadline. It is at least 1 until the deadline has passed, because clients
+    /// pass it to RESTORE, for which 0 means no expiry.
+    /// </summary>
+    public long MsUntil(long deadlineMs) => deadlineMs > EarliestMs ? Math.Max(deadlineMs - LatestMs, 1) : 0;
 }

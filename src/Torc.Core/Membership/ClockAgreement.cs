@@ -87,7 +87,7 @@ public sealed class ClockAgreement
         int majority = (nodes.Count / 2) + 1;
         if (_clocks.Count < majority)
         {
-            _agreed ??= reported;
+            _agreed ??= reported ?? ReportedByAnyPeer(ownMs);
             return _agreed is { } last
                 ? new AgreedClock(ClockBasis.Extrapolated, last, skewMsMax)
                 : new AgreedClock(ClockBasis.Unknown, CoverClocks(own), skewMsMax);
@@ -96,6 +96,15 @@ public sealed class ClockAgreement
         _agreed = EpochRange.Cover(_agreed, reported) is { } before ? Narrow(bounds, before, skewMsMax) : bounds;
         ClockBasis basis = bounds.WidthMs <= skewMsMax ? ClockBasis.Majority : ClockBasis.Disputed;
         return new AgreedClock(basis, _agreed.Value, skewMsMax);
+    }
+
+    /// <summary>Includes the peers whose clocks do not count, such as the non-voters of a large cluster.</summary>
+    private EpochRange? ReportedByAnyPeer(long ownMs)
+    {
+        EpochRange? reported = null;
+        foreach (PeerClock peer in _peers.Values)
+            reported = EpochRange.Cover(reported, peer.EstimateAgreed(ownMs));
+        return reported;
     }
 
     private EpochRange CoverClocks(EpochRange own) =>

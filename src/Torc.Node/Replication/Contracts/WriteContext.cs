@@ -171,7 +171,8 @@ public ref struct WriteContext
             result.Fault = RunOn(paged, faults);
         else
             Request.Spec.OnWrite!(ref this);
-        if (_startsTtl && Changed && !Now.IsTimeKnown && !UnknownTime.MayStartTtl(Request))
+        result.IsTtlRefused = _startsTtl && Changed && !Now.IsTimeKnown && !UnknownTime.MayStartTtl(Request);
+        if (result.IsTtlRefused)
             RefuseTtl(replyStart);
         result.Statistics = new WriteStatistics(CountsHitOrMiss ? IsLive : null, Changed && !IsBookkeeping, Expired);
         result.DependsOnOldValue = DependsOnOldValue;
@@ -548,6 +549,7 @@ public ref struct WriteContext
         Changed = DependsOnOldValue = CountsHitOrMiss = false;
         Edit = null;
         Expired = default;
+        _delta.Clear(); // the caller may write the unchanged row into the same buffer
     }
 
     [DoesNotReturn]

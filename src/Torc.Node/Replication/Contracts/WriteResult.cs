@@ -34,6 +34,9 @@ internal ref struct WriteResult
 {
     public bool IsChanged;
 
+    /// <summary>The change was discarded, and the reply is the error of <see cref="UnknownTime"/>.</summary>
+    public bool IsTtlRefused;
+
     /// <summary>
     /// Set if the handler needs a page of a large value that is only on disk. It has written no reply, and must run
     /// again once the page has been read.

@@ -62,6 +62,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     private Version _promise;
     private bool _maySkipRead;
     private bool _hasCheckedOutcome;
+    private bool _isTtlRefused; // by the latest run of the handler
     private bool _isCounted; // the command is already in the keyspace statistics
     private ExpiredParts _expired; // what the latest write removes because it has expired
     private EarlierOutcome _earlier;
@@ -612,11 +613,8 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
             return;
         bool isAgreed = IsSettled(row, hasRead: last.IsNone, isApplied);
         bool changes = !isApplied && TryRunHandler(row, stamp, out isUnconditionalUpdate);
-        if (_fault is not null)
-        {
-            RunAgainWithPage(_fault, maySkipRead: !last.IsNone);
+        if (TryHandleAbandonedRun(maySkipRead: !last.IsNone))
             return;
-        }
         if (!IsRead && IsResultLost(row, isApplied, answer, changes))
         {
             AnswerResultLost();
@@ -677,6 +675,18 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
             _batch.TakeAsEdits(WritePhase, skippedRead: !last.IsNone, ref stamp, ref applied, ref previous);
         _batch.OnSent();
         Send(stamp, _row, applied, previous);
+    }
+
+    /// <summary>Returns true if the handler lacked a page, or its TTL was refused.</summary>
+    private bool TryHandleAbandonedRun(bool maySkipRead)
+    {
+        if (_fault is not null)
+            RunAgainWithPage(_fault, maySkipRead);
+        else if (_isTtlRefused && !MayBeApplied)
+            Refuse(UnknownTime.ErrorFor(Request)); // unrecorded, so that a retry with the same ID runs again
+        else
+            return false;
+        return true;
     }
 
     /// <summary>
@@ -748,6 +758,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         Reply.Clear();
         _edit = null;
         _fault = null;
+        _isTtlRefused = false;
         bool isApplied = AppliedRequests.TryFind(row.RequestIds, Request.RequestId, out answer);
         answer = RecordedReply.ReplyOf(answer);
         Reply.Write(answer);
@@ -796,6 +807,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         context.MutableRow = row;
         WriteResult result = context.Run(stamp, Faults);
         _fault = result.Fault;
+        _isTtlRefused = result.IsTtlRefused;
         if (_fault is not null)
             return false;
         if (!_isCounted)
@@ -876,7 +888,8 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         changes = TryRunHandler(row, stamp, out bool isUnconditionalUpdate);
         // A forwarded command that changes nothing cannot join, because it might go unrecorded and then be retried by
         // its node.
-        if (_fault is not null || (skippedRead && !isUnconditionalUpdate) || (!changes && Request.Session is null))
+        if (_fault is not null || _isTtlRefused || (skippedRead && !isUnconditionalUpdate)
+            || (!changes && Request.Session is null))
             return false;
         if (changes)
             AppliedRequests.WriteBatched(Shard, Request, row, stamp, unrecorded, Reply, _requestIds);

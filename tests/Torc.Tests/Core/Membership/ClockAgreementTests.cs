@@ -50,6 +50,17 @@ public sealed class ClockAgreementTests
         agreed.Correct(At(60_000, HourMs)).ShouldBe(At(60_000));
     }
 
+    /// <summary>In a large cluster only the voters' clocks count, but every member may know the time.</summary>
+    [Fact]
+    public void A_node_that_reaches_no_voter_learns_the_time_from_another_member()
+    {
+        Instant own = At(0, HourMs);
+        _agreement.Observe(peer: 8, EpochMs - HourMs, new EpochRange(HourMs, HourMs), askedMicros: 0, own);
+        AgreedClock agreed = _agreement.Agree(self: 9, [0, 1, 2], SkewMs, own);
+        agreed.Basis.ShouldBe(ClockBasis.Extrapolated);
+        agreed.Correct(own).ShouldBe(At(0));
+    }
+
     [Fact]
     public void The_time_follows_a_majority_that_is_corrected()
     {

@@ -76,6 +76,22 @@ public sealed class DeadlineTests
         ExpectKeys(cluster, "$1 v", 0, 1, 2);
     }
 
+    /// <summary>Tools pass the reply of PTTL to RESTORE, for which 0 means that the key never expires.</summary>
+    [Fact]
+    public void A_key_that_expires_late_does_not_report_a_ttl_of_zero()
+    {
+        var cluster = new LoopCluster(3, storage: OnDisk, correctsSkew: true);
+        cluster[0].CallPipelined("SET key v EX 600", "HSETEX hash EX 600 FIELDS 1 f v").ShouldBe("+OK :1");
+        cluster.Kill(2);
+        Restart(cluster, 0, 0);
+        Restart(cluster, 1, HourMs);
+        Link(cluster, 0, 1);
+        cluster.Elapse(2_000);
+
+        cluster[0].CallAndWait("PTTL", "key").ShouldBe(":1");
+        cluster[0].CallAndWait("HPTTL", "hash", "FIELDS", "1", "f").ShouldBe("*1 :1");
+    }
+
     [Fact]
     public void A_node_that_has_heard_no_other_clock_expires_nothing()
     {
@@ -103,13 +119,26 @@ public sealed class DeadlineTests
         cluster.Elapse(5_000);
 
         cluster[0].CallAndWait("SET", key, "v").ShouldBe("+OK");
-        string[] commands = [$"SET {key} w EX 600", $"SET {key} w XX PX 600", $"EXPIRE {key} 600", $"GETEX {key} EX 9"];
+        string[] commands =
+        [
+            $"SET {key} w EX 600", $"SET {key} w XX PX 600", $"EXPIRE {key} 600", $"GETEX {key} EX 9",
+            $"MSETEX 1 {key} w EX 9", $"TORC.REQUEST id SETEX {key} 9 w",
+            $"EVAL redis.call('DEL',KEYS[1])redis.pcall('HSETEX',KEYS[1],'EX',9,'FIELDS',1,'f','v') 1 {key}",
+        ];
         foreach (string command in commands)
             cluster[0].CallAndWait(command.Split(' ')).ShouldStartWith("-UNAVAILABLE this node cannot start a TTL");
         cluster[0].CallPipelined("MULTI", $"APPEND {key} w", $"EXPIRE {key} 600", "EXEC")
             .ShouldContain("-UNAVAILABLE this node cannot start a TTL");
 
         cluster[0].CallPipelined($"GET {key}", $"TTL {key}").ShouldBe("$1 v :-1");
+
+        for (int peer = 2; peer < 5; peer++)
+        {
+            Link(cluster, 0, peer);
+            Link(cluster, 1, peer);
+        }
+        cluster.Elapse(5_000);
+        cluster[0].CallAndWait("TORC.REQUEST", "id", "SETEX", key, "9", "w").ShouldBe("+OK", "the retry runs again");
     }
 
     [Theory]
