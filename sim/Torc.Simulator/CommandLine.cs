@@ -50,8 +50,8 @@ public sealed record CommandLine
           --paging            page collections in every run, instead of in seven out of ten
           --no-paging         page them in no run, which is several times faster
           --policies          add a linearizable database and one with siblings; 15 seeds cover all pairs of six fault types
-          --order-writes      check SET and DEL for linearizability too, along with GET, INCR, APPEND, SET NX and GETDEL;
-                              a SET may take effect twice
+          --order-writes      check SET and DEL for linearizability too, along with GET, INCR, APPEND, SET NX and
+                              GETDEL; a SET may take effect twice
           --day               instead: run the autoscaler for 24 hours of rising and falling load, with node kills
           --active-active     instead: sites write an active-active database for 10 s, under cuts and node faults
           --failover          instead: lose one of two data centers under load, fail over, and fail back
@@ -215,7 +215,7 @@ public sealed record CommandLine
             };
         }
         if (Upgrade)
-            settings = settings with { IsUpgraded = true, OldLevel = Upgrades.LastReleaseLevel, RestartsEachNode = true };
+            settings = Upgrades.FromLastRelease(settings);
         return RunPlan.Of(seed, settings, micros) with { Defect = Defect };
     }
 

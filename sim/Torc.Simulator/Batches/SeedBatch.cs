@@ -25,7 +25,7 @@ public sealed class SeedBatch(CommandLine line, TextWriter output)
     private int _failures;
     private int _finishedUpgrades;
 
-    /// <summary>Returns whether all runs passed, and with <c>--every-route</c>, whether they took every route.</summary>
+    /// <summary>Returns whether all runs passed and, if that is required, took every route.</summary>
     public bool Run()
     {
         // Without buffering, a worker takes one seed at a time, so that all workers finish at about the same time.

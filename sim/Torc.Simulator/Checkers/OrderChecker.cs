@@ -27,7 +27,8 @@ public static class OrderChecker
         {
             Operation[] all = [.. key.Concat(key.Where(static write => write.ExpiryMs != 0
                 && write.Outcome is not (OperationOutcome.Refused or OperationOutcome.NotApplied)).Select(ExpiryOf))
-                .Concat(key.Where(write => options.MayRepeatWrites && write.Kind == OperationKind.Write).Select(RepeatOf))
+                .Concat(key.Where(write => options.MayRepeatWrites && write.Kind == OperationKind.Write)
+                    .Select(RepeatOf))
                 .OrderBy(static operation => operation.InvokedMicros).ThenBy(static operation => operation.Id)];
             bool isChecked = options.WithPlainWrites || !all.Any(static operation => operation.Kind is OperationKind.Write or OperationKind.Delete);
             if (isChecked && CheckKey(all, options) is { } violation)

@@ -269,7 +269,7 @@ internal sealed class SimulatedMachine
         NodeInfo self = Describe(Id, _context.Settings.DataCenters, _birth) with { Id = FindNodeId(), Weight = _context.Settings.Weight };
         var identity = new NodeIdentity(self, incarnation, PersistedMap, Disks.Count, _context.Defect == Defect.VoteForgotten ? null : SavedVote);
         bool isOld = _context.Settings.IsUpgraded && !_hasStarted && Id < _context.Formation.FirstNodes.Count;
-        LevelMax = isOld ? Math.Min(_context.Settings.OldLevel, _context.Settings.LevelMax) : _context.Settings.LevelMax;
+        LevelMax = Math.Min(isOld ? _context.Settings.OldLevel : ClusterLevel.Newest, _context.Settings.LevelMax);
         _hasStarted = true;
         Host = NodeHost.TryStart(this, _context, identity, _context.FormationOf(this));
         if (Host is not { } host)

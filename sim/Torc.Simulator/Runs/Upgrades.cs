@@ -25,6 +25,9 @@ public static class Upgrades
         ? LastReleaseLevel
         : OlderReleaseLevels[random.Below(OlderReleaseLevels.Length)];
 
+    public static RunSettings FromLastRelease(RunSettings settings) =>
+        settings with { IsUpgraded = true, OldLevel = LastReleaseLevel, RestartsEachNode = true };
+
     /// <summary>
     /// Adds a graceful restart of each initial node, because random faults often leave a node running, and the level
     /// then never rises.
