@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using Torc.Base;
 using Torc.Storage.Disk;
 using Torc.Storage.Log;
@@ -196,58 +195,32 @@ public sealed class ColdRead
         }
     }
 
-    /// <summary>
-    /// The first read goes to the stack, because a scan would otherwise allocate 4 kB for each small record.
-    /// </summary>
-    [SkipLocalsInit]
     private void ReadOnce(ColdRecord record, bool mayWait)
     {
         Segment segment = record.Segment;
         int room = segment.End - record.Offset;
-        Span<byte> first = stackalloc byte[Math.Min(mayWait ? FirstReadBytes : FirstInlineReadBytes, room)];
+        byte[] bytes = new byte[Math.Min(mayWait ? FirstReadBytes : FirstInlineReadBytes, room)];
         record.State = ColdState.Damaged;
-        if (!TryFill(first, record, mayWait))
+        if (!TryFill(bytes, record, mayWait))
             return;
-        record.IsPooled = false;
-        if (!RecordCodec.TryReadHeader(first, room, out RecordHeader header))
-        {
-            record.Bytes = first.ToArray();
-            return;
-        }
-        record.Header = header;
-        uint seed = RecordCodec.ChecksumSeed(_logId, segment.Sequence, record.Offset);
-        bool isIntact;
-        if (header.Size <= first.Length)
-        {
-            isIntact = RecordCodec.IsIntact(first[..header.Size], seed);
-            // The size of a damaged record may be wrong, so all bytes are kept.
-            record.Bytes = (isIntact ? first[..header.Size] : first).ToArray();
-        }
-        else if (TryReadLong(record, mayWait))
-        {
-            isIntact = RecordCodec.IsIntact(record.Record, seed);
-        }
-        else
-        {
-            record.Bytes = first.ToArray();
-            return;
-        }
-        if (isIntact)
-            record.State = ColdState.Intact;
-    }
-
-    private bool TryReadLong(ColdRecord record, bool mayWait)
-    {
-        int size = record.Header.Size;
-        if (!mayWait && size > InlineBytesMax)
-            return false;
-        bool isPooled = UsesPool && size > FirstReadBytes;
-        byte[] bytes = isPooled ? BytePool.Rent(size) : GC.AllocateUninitializedArray<byte>(size);
-        if (!TryFill(bytes.AsSpan(0, size), record, mayWait))
-            return false;
         record.Bytes = bytes;
-        record.IsPooled = isPooled;
-        return true;
+        record.IsPooled = false;
+        if (!RecordCodec.TryReadHeader(bytes, room, out RecordHeader header))
+            return;
+        record.Header = header;
+        if (header.Size > bytes.Length)
+        {
+            if (!mayWait && header.Size > InlineBytesMax)
+                return;
+            bool isPooled = UsesPool && header.Size > FirstReadBytes;
+            bytes = isPooled ? BytePool.Rent(header.Size) : GC.AllocateUninitializedArray<byte>(header.Size);
+            if (!TryFill(bytes.AsSpan(0, header.Size), record, mayWait))
+                return;
+            record.IsPooled = isPooled;
+        }
+        record.Bytes = bytes;
+        if (RecordCodec.IsIntact(record.Record, RecordCodec.ChecksumSeed(_logId, segment.Sequence, record.Offset)))
+            record.State = ColdState.Intact;
     }
 
     private static bool TryFill(Span<byte> bytes, ColdRecord record, bool mayWait)
