@@ -140,12 +140,14 @@ public class DefectTests
     [MemberData(nameof(Defects))]
     public void The_scenario_that_triggers_a_defect_passes_without_the_defect(Defect defect)
     {
-        RunResult result = SimulationRun.Run(RunPlan.Draw(1, HarmlessMicros, defect) with { Defect = Defect.None });
+        // Where faults are rare, the first seed may have none in so short a run.
+        RunPlan plan = Enumerable.Range(1, SeedsMax).Select(seed => RunPlan.Draw((ulong)seed, HarmlessMicros, defect))
+            .First(static plan => plan.Faults.Length > 0 || plan.Settings.Ledger.ReplyMicrosMax is not null);
+
+        RunResult result = SimulationRun.Run(plan with { Defect = Defect.None });
 
         result.Violations.ShouldBeEmpty(RunReport.Violations(result));
-        if (result.Plan.Settings.Ledger.ReplyMicrosMax is null)
-            result.Plan.Faults.Length.ShouldBeGreaterThan(0);
-        else
+        if (plan.Settings.Ledger.ReplyMicrosMax is not null)
             result.LedgerCalls.ShouldBeGreaterThan(0);
     }
 }
