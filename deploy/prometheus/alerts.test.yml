@@ -34,7 +34,7 @@ tests:
       - {series: 'torc_backup_problem{job="torc", instance="a"}', values: 0x30 1 0x30}
       - {series: 'torc_backup_archive_gaps_total{job="torc", instance="a"}', values: 1x60}
       - {series: 'torc_feed_lag_seconds{job="torc", instance="a", feed="f", group="g"}', values: 2x60}
-      - {series: 'torc_feed_gap{job="torc", instance="a", feed="f", group="h"}', values: 1x60}
+      - {series: 'torc_feed_gap{job="torc", instance="a", feed="f", group="h"}', values: 0x60}
       - {series: 'torc_feed_broken{job="torc", instance="a", feed="f"}', values: 0x60}
     promql_expr_test:
       - {expr: 'count_over_time(ALERTS{alertstate="firing"}[1h])', eval_time: 1h, exp_samples: []}
@@ -70,6 +70,7 @@ tests:
       - {series: 'torc_backup_problem{job="torc", instance="a"}', values: 1x60}
       - {series: 'torc_backup_archive_gaps_total{job="torc", instance="a"}', values: 0x30 1x30}
       - {series: 'torc_feed_lag_seconds{job="torc", instance="a", feed="f", group="g"}', values: 0+60x60}
+      - {series: 'torc_feed_gap{job="torc", instance="a", feed="f", group="h"}', values: 1x60}
       - {series: 'torc_feed_broken{job="torc", instance="a", feed="f"}', values: 1x60}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
