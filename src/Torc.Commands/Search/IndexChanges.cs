@@ -105,8 +105,8 @@ internal sealed class CreateIndex : IndexChange
         _createdMs = context.Session.View.Clock.Correct(context.Session.Now).WallMs;
         if (context.Call.Keyspace != IndexCatalog.Keyspace)
             context.Reply.Error("Cannot create index on db != 0");
-        else if (!IndexDefinition.TryParse(context.Arguments, out _definition, out string? error))
-            context.Reply.Error(error, isLimit: error == IndexDefinition.TooLongError);
+        else if (!IndexDefinition.TryParse(context.Arguments, out _definition, out SearchException? error))
+            context.Reply.Error(error.Message, error.IsLimit);
         else
             // Some options can be parsed only by nodes with feature level 7 (Redis 8 support).
             return _definition.OptionNeedingClusterLevel7 is not { } name || Redis8Options.CheckClusterLevel(context.Call, name, context.Reply);
@@ -162,7 +162,7 @@ internal abstract class NamedIndexChange(int at = 1) : IndexChange
 
 internal delegate bool Redefinition(
     IndexDefinition before, CommandBuffer command,
-    [NotNullWhen(true)] out IndexDefinition? after, [NotNullWhen(false)] out string? error);
+    [NotNullWhen(true)] out IndexDefinition? after, [NotNullWhen(false)] out SearchException? error);
 
 /// <summary>FT.ALTER and FT.SYNUPDATE.</summary>
 internal sealed class RedefineIndex(Redefinition redefine) : NamedIndexChange
@@ -182,9 +182,9 @@ internal sealed class RedefineIndex(Redefinition redefine) : NamedIndexChange
     {
         using var command = new CommandBuffer();
         Array.ForEach(_command, argument => command.Add(argument));
-        return redefine(index.Definition, command, out IndexDefinition? after, out string? error)
+        return redefine(index.Definition, command, out IndexDefinition? after, out SearchException? error)
             ? catalog.With(index with { Definition = after, Revision = epoch })
-            : Refuse(error, isLimit: error == IndexDefinition.TooLongError);
+            : Refuse(error.Message, error.IsLimit);
     }
 }
 

@@ -37,8 +37,9 @@ internal sealed class ArgumentReader(CommandBuffer command, int first)
     public ReadOnlySpan<byte> Bytes(string description) => AtEnd ? throw Expected(description) : command[Position++];
 
     /// <summary>Reads a name or another short string.</summary>
-    public string Text(string description) =>
-        Peek.Length > TextBytesMax ? throw Expected($"{description} of at most {TextBytesMax} bytes") : Encoding.UTF8.GetString(Bytes(description));
+    public string Text(string description) => Peek.Length > TextBytesMax
+        ? throw new SearchException(Expected($"{description} of at most {TextBytesMax} bytes").Message) { IsLimit = true }
+        : Encoding.UTF8.GetString(Bytes(description));
 
     public long Integer(string description, long min, long max)
     {

@@ -28,10 +28,6 @@ public sealed class IndexDefinition
     public const int FieldsMax = 1024;
     public const int EncodedBytesMax = 256 * 1024;
 
-    /// <summary>The error for a limit that Redis does not have.</summary>
-    public static readonly string TooLongError =
-        $"ERR The definition of an index, including its synonyms, is limited to {EncodedBytesMax} bytes";
-
     private const byte Format = 1;
 
     private readonly byte[][] _arguments;
@@ -45,7 +41,7 @@ public sealed class IndexDefinition
     {
         (_arguments, Synonyms) = (arguments, synonyms);
         if (arguments.Sum(argument => 4L + argument.Length) + synonyms.Bytes > EncodedBytesMax)
-            throw new SearchException(TooLongError);
+            throw TooLong();
         using var command = new CommandBuffer();
         command.Add("FT.CREATE"u8);
         foreach (byte[] argument in arguments)
@@ -115,8 +111,10 @@ public sealed class IndexDefinition
     internal Synonyms Synonyms { get; }
 
     /// <summary>Parses an FT.CREATE command.</summary>
-    public static bool TryParse(CommandBuffer command, [NotNullWhen(true)] out IndexDefinition? definition, [NotNullWhen(false)] out string? error) =>
-        SearchException.Try(
+    public static bool TryParse(
+        CommandBuffer command, [NotNullWhen(true)] out IndexDefinition? definition,
+        [NotNullWhen(false)] out SearchException? error) =>
+        SearchException.TryCatch(
             () => new IndexDefinition(Rest(command, 1), Synonyms.None).CheckPaths(0), out definition, out error);
 
     /// <summary>Decodes a stored definition. Returns null if the bytes are invalid.</summary>
@@ -155,15 +153,19 @@ public sealed class IndexDefinition
             .Prepend(["FT.CREATE"u8.ToArray(), .. _arguments]);
 
     /// <summary>Parses an FT.ALTER command, and creates the altered definition.</summary>
-    public bool TryAlter(CommandBuffer command, [NotNullWhen(true)] out IndexDefinition? next, [NotNullWhen(false)] out string? error) =>
-        SearchException.Try(() => Altered(command), out next, out error);
+    public bool TryAlter(
+        CommandBuffer command, [NotNullWhen(true)] out IndexDefinition? next,
+        [NotNullWhen(false)] out SearchException? error) =>
+        SearchException.TryCatch(() => Altered(command), out next, out error);
 
     /// <summary>
     /// Parses an FT.SYNUPDATE command, and creates the updated definition. Synonyms are expanded at query time, so they
     /// also apply to existing documents.
     /// </summary>
-    public bool TryUpdateSynonyms(CommandBuffer command, [NotNullWhen(true)] out IndexDefinition? next, [NotNullWhen(false)] out string? error) =>
-        SearchException.Try(() => WithSynonyms(command), out next, out error);
+    public bool TryUpdateSynonyms(
+        CommandBuffer command, [NotNullWhen(true)] out IndexDefinition? next,
+        [NotNullWhen(false)] out SearchException? error) =>
+        SearchException.TryCatch(() => WithSynonyms(command), out next, out error);
 
     /// <summary>Writes the reply of FT.SYNDUMP.</summary>
     public void WriteSynonyms(ByteWriter to, RespProtocol protocol) => Synonyms.WriteReply(to, protocol);
@@ -190,9 +192,15 @@ public sealed class IndexDefinition
     internal bool Extends(IndexDefinition earlier) =>
         _arguments.Length >= earlier._arguments.Length && earlier._arguments.Index().All(old => old.Item.AsSpan().SequenceEqual(_arguments[old.Index]));
 
+    private static SearchException TooLong() =>
+        new($"ERR The definition of an index, including its synonyms, is limited to {EncodedBytesMax} bytes")
+        {
+            IsLimit = true,
+        };
+
     private static byte[][] Rest(CommandBuffer command, int first) =>
         command.BytesWithOverhead > EncodedBytesMax
-            ? throw new SearchException(TooLongError)
+            ? throw TooLong()
             : [.. Enumerable.Range(first, Math.Max(0, command.Count - first)).Select(index => command[index].ToArray())];
 
     private IndexDefinition Altered(CommandBuffer command)

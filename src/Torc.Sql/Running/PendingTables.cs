@@ -60,8 +60,8 @@ internal sealed class PendingTables(SqlSession session)
     public void Create(byte[][] arguments)
     {
         using CommandBuffer command = CommandOf("FT.CREATE", arguments);
-        if (!IndexDefinition.TryParse(command, out IndexDefinition? index, out string? error))
-            throw Store.ErrorOf(error);
+        if (!IndexDefinition.TryParse(command, out IndexDefinition? index, out SearchException? error))
+            throw Store.ErrorOf(error.Message);
         Store.RequirePermission("FT.CREATE", arguments);
         Table table = Table.Of(index, FirstIndexId + _createdCount++, isUncommitted: true);
         table.MayBeReadByOldRelease = !Store.SupportsTypeChecks;
@@ -72,8 +72,8 @@ internal sealed class PendingTables(SqlSession session)
     public void Alter(Table table, byte[][] arguments)
     {
         using CommandBuffer command = CommandOf("FT.ALTER", arguments);
-        if (!table.Index!.TryAlter(command, out IndexDefinition? index, out string? error))
-            throw Store.ErrorOf(error);
+        if (!table.Index!.TryAlter(command, out IndexDefinition? index, out SearchException? error))
+            throw Store.ErrorOf(error.Message);
         if (!table.IsUncommitted)
             Store.RequirePermission("FT.ALTER", arguments);
         TableChange change = Take(table);

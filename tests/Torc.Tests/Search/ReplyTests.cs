@@ -97,7 +97,7 @@ public sealed class ReplyTests
         object[] words = [.. Enumerable.Range(0, command.Count).Select(index => command[index].ToArray())];
         string Word(int index) => Encoding.UTF8.GetString(command[index]);
         IndexDefinition? next;
-        string? error;
+        SearchException? error;
         switch (Word(0))
         {
             case "FT.CREATE" when IndexDefinition.TryParse(command, out next, out _):
@@ -105,12 +105,12 @@ public sealed class ReplyTests
                 return null;
             case "FT.CREATE":
                 IndexDefinition.TryParse(command, out _, out error);
-                return $"(error) {error}";
+                return $"(error) {error!.Message}";
             case "FT.ALTER" or "FT.SYNUPDATE":
                 if (Word(0) == "FT.ALTER"
                     ? !_index!.Definition.TryAlter(command, out next, out error)
                     : !_index!.Definition.TryUpdateSynonyms(command, out next, out error))
-                    return $"(error) {error}";
+                    return $"(error) {error.Message}";
                 _index.Redefine(next);
                 return null;
             case "HSET" or "SET":

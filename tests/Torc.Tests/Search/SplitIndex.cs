@@ -22,9 +22,9 @@ internal sealed class SplitIndex : IDocumentSource
     private ulong _version;
 
     public SplitIndex(string create)
-        : this(IndexDefinition.TryParse(Line(create), out IndexDefinition? definition, out string? error)
+        : this(IndexDefinition.TryParse(Line(create), out IndexDefinition? definition, out SearchException? error)
             ? definition
-            : throw new ArgumentException(error))
+            : throw error)
     {
     }
 

@@ -25,8 +25,8 @@ internal sealed class AggregateBench : IDocumentSource
     public AggregateBench(string schema, int parts = 3)
     {
         IndexDefinition.TryParse(
-            Command(["FT.CREATE", "i", .. schema.Split(' ')]), out IndexDefinition? definition, out string? error)
-            .ShouldBeTrue(error);
+            Command(["FT.CREATE", "i", .. schema.Split(' ')]), out IndexDefinition? definition,
+            out SearchException? error).ShouldBeTrue(error?.Message);
         _definition = definition!;
         Parts = [.. Enumerable.Range(0, parts).Select(part => new IndexPart(_definition, (ulong)part))];
     }

@@ -157,6 +157,7 @@ public sealed class LimitAtomicityTests
 
     [Theory]
     [InlineData(IndexCatalog.IndexesMax, 1, "FT.CREATE new SCHEMA", "a cluster can have at most")]
+    [InlineData(0, 70_000, "FT.CREATE new SCHEMA", "Bad arguments at position")]
     [InlineData(0, 270_000, "FT.CREATE new SCHEMA", "The definition of an index")]
     public void An_index_change_over_a_limit_stops_the_commands_after_it(
         int indexes, int prefixBytes, string change, string error)
