@@ -19,6 +19,7 @@ internal sealed class CommandReplay : IDisposable
     private const int TransactionBatchesMax = TransactionLimits.ArgumentsMax / BatchArguments;
 
     private readonly IRetryingChannel _cluster;
+    private readonly Func<long> _clusterMs;
     private readonly int _argumentBytes;
     private readonly CheckpointWriter _checkpoints;
     private readonly PrimarySlots _primarySlots;
@@ -40,10 +41,11 @@ internal sealed class CommandReplay : IDisposable
     /// keys cannot be read.
     /// </summary>
     internal CommandReplay(
-        IRetryingChannel cluster, int argumentBytes, PrimarySlots primarySlots, Checkpoint start, ImportOptions options,
-        ImportReport report, SourceKeys? source = null)
+        IRetryingChannel cluster, Func<long> clusterMs, int argumentBytes, PrimarySlots primarySlots, Checkpoint start,
+        ImportOptions options, ImportReport report, SourceKeys? source = null)
     {
         _cluster = cluster;
+        _clusterMs = clusterMs;
         _argumentBytes = argumentBytes;
         _checkpoints = new CheckpointWriter(_cluster, primarySlots.FirstSlot, start);
         _primarySlots = primarySlots;
@@ -137,7 +139,7 @@ internal sealed class CommandReplay : IDisposable
         bool isInexact = needsKeepRef && _runner.RejectsXClaimKeepRef;
         if (needsKeepRef && !isInexact)
             arguments = [.. arguments, [.. "KEEPREF"u8]];
-        PreparedWrite? write = ReplayRules.Prepare(name, new(_database, arguments), _options);
+        PreparedWrite? write = ReplayRules.Prepare(name, new(_database, arguments), _options, _clusterMs());
         if (write is null or { Kind: WriteKind.Skipped }
             || (write.Kind == WriteKind.FromUnsupportedDatabase && _source is null))
         {

@@ -85,7 +85,7 @@ internal sealed class OneTimeImport(
             if (name == "select")
                 database = ReplayRules.DatabaseOf(arguments);
             else if (!ReplayRules.IsControl(name)
-                && ReplayRules.Prepare(name, new ReplayedCommand(database, arguments), options) is { } write)
+                && ReplayRules.Prepare(name, new(database, arguments), options, target.NowMs) is { } write)
                 _commands.Add(write.Spec.Name);
         }
     }
@@ -154,7 +154,8 @@ internal sealed class OneTimeImport(
         _evictions.Start(resumes: false);
         using var loader = new SnapshotLoader(target, options, LoadMode.BeforeReplay, _report);
         using var replay = new CommandReplay(
-            new FailoverChannel(target), target.ArgumentBytesMax, PrimarySlots.Everything, start, options, _report);
+            new FailoverChannel(target), () => target.NowMs, target.ArgumentBytesMax, PrimarySlots.Everything, start,
+            options, _report);
         long commands = 0;
         source.Read("importing", Add, loader.Spool, cancelled);
         replay.Flush();

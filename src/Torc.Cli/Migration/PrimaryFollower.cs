@@ -18,8 +18,9 @@ internal sealed class PrimaryFollower(
     private const int ReconnectPauseMs = 500, FailuresMax = 1_200, FullSyncsMax = 3, CaughtUpBytes = 1 << 20;
 
     private readonly CommandReplay _replay = new(
-        new FailoverChannel(target), target.ArgumentBytesMax, primarySlots, resumed ?? new Checkpoint(source.Name), options,
-        report, new SourceKeys(() => source.Connect(primarySlots), target.Limits));
+        new FailoverChannel(target), () => target.NowMs, target.ArgumentBytesMax, primarySlots,
+        resumed ?? new Checkpoint(source.Name), options, report,
+        new SourceKeys(() => source.Connect(primarySlots), target.Limits));
 
     private bool _hasKeys = resumed is not null;
     private volatile bool _isStreaming;

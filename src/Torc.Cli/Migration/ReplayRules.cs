@@ -5,7 +5,6 @@ using Torc.Commands.Migration;
 using Torc.Commands.Restore.Reading;
 using Torc.Core.Maps;
 using Torc.Node.Replication.Contracts;
-using Torc.Platform.Runtime;
 
 namespace Torc.Cli.Migration;
 
@@ -29,7 +28,7 @@ internal static class ReplayRules
             : throw new InvalidDataException("SELECT has no database number");
 
     /// <summary>Returns null for an unsupported command that is skipped and affects no key of the cluster.</summary>
-    internal static PreparedWrite? Prepare(string name, ReplayedCommand command, ImportOptions options)
+    internal static PreparedWrite? Prepare(string name, ReplayedCommand command, ImportOptions options, long nowMs)
     {
         if (IndexCommands.IsSearchCommand(name))
         {
@@ -45,7 +44,7 @@ internal static class ReplayRules
         CommandSpec? spec = Table.FindPublic(arguments[0]);
         if (spec is { Subcommands.Count: > 0 } && arguments.Length > 1)
             spec = Table.FindPublic([.. arguments[0], (byte)'|', .. arguments[1]]);
-        SavedValue? restored = name is "restore" or "restore-asking" ? Decode(arguments, out problem) : null;
+        SavedValue? restored = name is "restore" or "restore-asking" ? Decode(arguments, nowMs, out problem) : null;
         (int from, int into) = DatabasesOf(name, command);
         problem = spec is null ? "Torc does not have it"
             : !ChangesData(name, spec) ? "it does not write data"
@@ -56,7 +55,7 @@ internal static class ReplayRules
             return options.SkipsUnsupported ? Substitute(name, arguments, from, into) : throw new InvalidDataException(
                 $"{command} cannot be replayed: {problem}. To leave such commands out, add --skip-unsupported");
         }
-        PostponedExpiry.Postpone(name, arguments, HostClock.Now.WallMs);
+        PostponedExpiry.Postpone(name, arguments, nowMs);
         // Redis replicates some forms of these commands that it refuses from clients.
         if (name is "xadd" or "xtrim" && arguments.Length > 2)
             command = command with { Arguments = [.. arguments[..2], "REPLAY"u8.ToArray(), .. arguments[2..]] };
@@ -99,14 +98,14 @@ internal static class ReplayRules
         (spec.IsWrite || spec.IsScript || name is "script" or "pfcount") && name != "migrate"
         && !name.StartsWith("torc.", StringComparison.Ordinal);
 
-    private static SavedValue? Decode(byte[][] restore, out string problem)
+    private static SavedValue? Decode(byte[][] restore, long nowMs, out string problem)
     {
         problem = "it is malformed";
         if (restore is not [_, var key, var ttl, var dump, .. var options]
             || !long.TryParse(ttl, out long expiresAtMs) || expiresAtMs < 0)
             return null;
         if (expiresAtMs > 0 && !options.Any(static option => Ascii.EqualsIgnoreCase(option, "ABSTTL"u8)))
-            expiresAtMs += HostClock.Now.WallMs;
+            expiresAtMs += nowMs;
         return RdbValues.TryRestore(key, expiresAtMs, dump, out problem) is { } value ? PostponedExpiry.Postpone(value) : null;
     }
 }

@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text;
 using System.Text.RegularExpressions;
 using Torc.Cli.Migration.Sources;
@@ -6,7 +5,6 @@ using Torc.Cli.Migration.Target;
 using Torc.Commands.Migration;
 using Torc.Commands.Restore.Reading;
 using Torc.Core.Maps;
-using Torc.Platform.Runtime;
 using Torc.Protocols.Resp;
 using Torc.Services.Migration;
 
@@ -33,11 +31,11 @@ internal sealed class SnapshotLoader : IDisposable
     private readonly LoadMode _mode;
     private readonly ExistingKeys _existing;
     private readonly ImportReport _report;
+    private readonly TargetCluster _target;
     private readonly FailoverChannel _cluster;
     private readonly KeyLoader _loader;
     private readonly KeyBatcher _batcher;
     private readonly bool?[] _wasEmpty = new bool?[KeyspaceSettings.UserKeyspacesMax];
-    private long? _clusterEpochMs;
 
     internal SnapshotLoader(TargetCluster cluster, ImportOptions options, LoadMode mode, ImportReport report)
     {
@@ -46,6 +44,7 @@ internal sealed class SnapshotLoader : IDisposable
             ? ExistingKeys.Replace
             : options.Existing;
         _report = report;
+        _target = cluster;
         _cluster = new FailoverChannel(cluster);
         _loader = new KeyLoader(cluster);
         _batcher = new KeyBatcher(options, cluster.Limits, OnBatch, OnSkipped);
@@ -57,11 +56,6 @@ internal sealed class SnapshotLoader : IDisposable
     /// collections, and so accepts each value only in one piece.
     /// </summary>
     internal SpoolOptions? Spool { get; }
-
-    /// <summary>The cluster's time, so that a wrong clock on this machine does not drop keys as expired.</summary>
-    private long ClusterMs => (_clusterEpochMs ??= ReadClusterEpochMs()) + MonotonicMs;
-
-    private static long MonotonicMs => HostClock.MonotonicMicros / 1_000;
 
     internal void Add(SourceRecord record)
     {
@@ -124,7 +118,7 @@ internal sealed class SnapshotLoader : IDisposable
 
     private void OnBatch(int database, List<SavedValue> values)
     {
-        long nowMs = ClusterMs;
+        long nowMs = _target.NowMs;
         int expired = values.RemoveAll(value => KeyBatcher.HasExpired(value, nowMs));
         List<SavedValue> written = MayConflict(database) ? WithoutExisting(database, values) : values;
         if (_mode == LoadMode.DryRun)
@@ -133,15 +127,6 @@ internal sealed class SnapshotLoader : IDisposable
         _report.Add(ImportReport.Counter.Keys, written.Count);
         _report.Add(ImportReport.Counter.Expired, expired);
         _report.Add(ImportReport.Counter.Existing, values.Count - written.Count);
-    }
-
-    /// <summary>Returns 0 if the user may not call TIME. The cluster then drops the expired keys itself.</summary>
-    private long ReadClusterEpochMs()
-    {
-        using CommandBatch time = new CommandBatch().Add("TIME");
-        return _cluster.Call(time)[0].Items is [{ } seconds, _]
-            ? (long.Parse(seconds.Text, CultureInfo.InvariantCulture) * 1_000) - MonotonicMs
-            : 0;
     }
 
     private bool MayConflict(int database) =>

@@ -32,7 +32,8 @@ internal static class ItemChanges
         var options = ItemOptions.Of(context.Arguments, ItemCommands.OptionsAfterValue);
         bool isConcat = options.Has(ItemOption.Append | ItemOption.Prepend);
         var attributes = new ItemAttributes(ItemCas.ForWrite(context, options), options.Flags, ItemMarks.None);
-        long expiryMs = ItemOptions.ExpiryOf(isConcat ? options.Vivify : options.Ttl, ref context);
+        long ttl = !isConcat ? options.Ttl : context.IsLive ? 0 : options.Vivify;
+        long expiryMs = ItemOptions.ExpiryOf(ttl, ref context);
         if (options.Has(ItemOption.Modes | ItemOption.Cas) && !MayStore(ref context, options, ref attributes, ref expiryMs))
             return;
         scoped ReadOnlySpan<byte> value = context.Arguments[2], old = default;
@@ -70,7 +71,8 @@ internal static class ItemChanges
             return;
         ItemAttributes before = context.Row.Attributes with { Cas = ItemCas.Of(context.Row) };
         bool needsRecache = (options.Has(ItemOption.Claim) && before.Marks == ItemMarks.Stale)
-            || (options.Has(ItemOption.Recache) && context.Row.HasExpiry && context.Row.ExpiryMs < ItemOptions.ExpiryOf(options.Recache, ref context));
+            || (options.Has(ItemOption.Recache) && context.Row.HasExpiry
+                && context.Row.ExpiryMs < ItemOptions.ExpiryOf(options.Recache, ref context));
         bool wins = needsRecache && (before.Marks & ItemMarks.Claimed) == 0;
         long expiryMs = options.Has(ItemOption.Ttl) ? ItemOptions.ExpiryOf(options.Ttl, ref context) : context.Row.ExpiryMs;
         ItemReply item = Describe(context, before, expiryMs, context.Row.ValueLength, wins);

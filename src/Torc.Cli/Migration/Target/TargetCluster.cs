@@ -2,6 +2,7 @@ using Torc.Cli.Client;
 using Torc.Cli.Restore;
 using Torc.Commands.Migration;
 using Torc.Core.Maps;
+using Torc.Platform.Runtime;
 using Torc.Platform.Settings;
 using Torc.Protocols.Resp;
 using Torc.Services.Migration;
@@ -16,6 +17,7 @@ internal sealed class TargetCluster
 
     private readonly NodeAccess _access;
     private readonly RespValue _info;
+    private readonly long _answeredMicros;
 
     internal TargetCluster(string address, NodeAccess access)
     {
@@ -24,6 +26,7 @@ internal sealed class TargetCluster
         try
         {
             _info = node.Call("TORC.RESTORE", "TARGET");
+            _answeredMicros = HostClock.MonotonicMicros;
         }
         catch (RefusedException error)
         {
@@ -46,6 +49,9 @@ internal sealed class TargetCluster
     /// The address that the user specified, followed by the members' addresses when this object was created.
     /// </summary>
     internal HostAndPort[] Addresses { get; }
+
+    /// <summary>The cluster's time, so that a wrong clock on this machine ends no TTL early.</summary>
+    internal long NowMs => _info["time"]!.Integer + ((HostClock.MonotonicMicros - _answeredMicros) / 1_000);
 
     internal int ArgumentBytesMax { get; }
 

@@ -396,8 +396,7 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
         foreach (TransactionRow row in _asked)
         {
             Request request = NewRequest(row, RemoteRunCommand.Name);
-            row.Remote!.AddArguments(
-                request.Arguments, transaction.Now, transaction.Context.Session.View.Map!.Level, fetchesRow: hasFlushed);
+            row.Remote!.AddArguments(request.Arguments, transaction.Now, _context.Session.View, fetchesRow: hasFlushed);
             _context.Issue(request);
         }
         return _asked.Count > 0;

@@ -21,7 +21,8 @@ internal sealed class ClusterClock(TorcNode node)
     public void OnNewMap(ClusterMap map, bool usesLinksOnDemand, long linkSilenceMs)
     {
         _counted = [.. map.Nodes
-            .Where(member => member.State != NodeState.Gone && (!usesLinksOnDemand || map.Voters.Contains(member.Id)))
+            .Where(static member => member.State is NodeState.Normal or NodeState.Leaving)
+            .Where(member => !usesLinksOnDemand || map.Voters.Contains(member.Id))
             .Select(static member => member.Id)];
         _keptMicros = SilencesKept * linkSilenceMs * Instant.MicrosPerMs;
         _reportsAgreedTime = map.Level >= ClusterLevel.AgreedTime;

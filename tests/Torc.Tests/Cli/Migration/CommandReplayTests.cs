@@ -85,7 +85,9 @@ public sealed class CommandReplayTests
     {
         Checkpoint start = new BulkKeyOperations(cluster).BeginReplay(Source, flushes: false);
         var options = new ImportOptions(ExistingKeys.Refuse, SkipsUnsupported: false, OnlyDatabase: null);
-        var replay = new CommandReplay(cluster, 1 << 18, PrimarySlots.Everything, start, options, new ImportReport());
+        var replay = new CommandReplay(
+            cluster, static () => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), 1 << 18, PrimarySlots.Everything,
+            start, options, new ImportReport());
         replay.StartAt(start with { ReplicationId = "id" });
         return replay;
     }

@@ -123,7 +123,8 @@ internal sealed class ReplayHarness : IDisposable
             + ValueFingerprint.Of(entry.Value, nowMs: 0)).Order(StringComparer.Ordinal)];
 
     private CommandReplay NewReplay(Checkpoint start) => new(
-        Target, ArgumentBytes, PrimarySlots.Everything, start, _options, Report,
+        Target, static () => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(),
+        ArgumentBytes, PrimarySlots.Everything, start, _options, Report,
         _isFile ? null : new SourceKeys(() => new Primary(this), new ValueLimits(ArgumentBytes, 1 << 26, 1 << 30)));
 
     /// <summary>

@@ -1,8 +1,5 @@
 using Torc.Base;
-using Torc.Core.Maps;
 using Torc.Core.Membership;
-using Torc.Core.Placement;
-using Torc.Tests.Core.Placement;
 
 namespace Torc.Tests.Core.Membership;
 

@@ -12,7 +12,6 @@ using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
 using Torc.Node.Replication.Transactions.Commits;
 using Torc.Node.Replication.Transactions.Holds;
-using Torc.Protocols.Resp;
 
 namespace Torc.Node.Replication.Transactions.Execution;
 

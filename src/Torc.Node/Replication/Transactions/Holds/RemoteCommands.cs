@@ -1,4 +1,6 @@
+using Torc.Core.Maps;
 using Torc.Core.Rows;
+using Torc.Node.Cluster.Control;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Feeds;
 using Torc.Node.Replication.Notifications;
@@ -103,12 +105,14 @@ internal sealed class RemoteCommands(int rowBytes, RowFeedCapture? capture = nul
     /// Appends the arguments of <see cref="RemoteRunCommand"/> that follow the hold ID: the time and the commands to
     /// evaluate.
     /// </summary>
-    public void AddArguments(CommandBuffer arguments, Instant now, int level, bool fetchesRow)
+    public void AddArguments(CommandBuffer arguments, Instant now, ClusterView view, bool fetchesRow)
     {
-        if (++_rounds > RoundsAllowed || fetchesRow)
+        // Below this level the coordinator can be sent only one time, which must not decide a deadline if it is in doubt.
+        bool sendsDoubt = view.Map!.Level >= ClusterLevel.AgreedTime;
+        if (++_rounds > RoundsAllowed || fetchesRow || !(sendsDoubt || view.Clock.IsPrecise))
             _next = 0;
         DiscardLaterCommands();
-        RemoteRunCommand.AddTime(arguments, now, level);
+        RemoteRunCommand.AddTime(arguments, now, sendsDoubt);
         // The last command is always sent, because a request without any asks for the whole row.
         _skipped = Math.Min(Math.Min(_leadingReads, _answers.Count), Math.Max(_commands.Count - 1, 0));
         if (capture is not null && _commands.Count > 0)

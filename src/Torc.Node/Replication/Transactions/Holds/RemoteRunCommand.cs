@@ -53,10 +53,10 @@ internal static class RemoteRunCommand
     /// Appends the monotonic time and the wall time. If the time is uncertain, the second argument continues with the
     /// earliest and the latest time, separated by spaces.
     /// </summary>
-    public static void AddTime(CommandBuffer arguments, Instant now, int level)
+    public static void AddTime(CommandBuffer arguments, Instant now, bool sendsDoubt)
     {
         NumberArgument.Add(arguments, (ulong)now.MonotonicMicros);
-        if (now.EarliestMs == now.LatestMs || level < ClusterLevel.AgreedTime)
+        if (now.EarliestMs == now.LatestMs || !sendsDoubt)
             NumberArgument.Add(arguments, (ulong)now.WallMs);
         else
             arguments.Add(Encoding.ASCII.GetBytes($"{now.WallMs} {now.EarliestMs} {now.LatestMs}"));

@@ -92,6 +92,31 @@ public sealed class DeadlineTests
         cluster[0].CallAndWait("HPTTL", "hash", "FIELDS", "1", "f").ShouldBe("*1 :1");
     }
 
+    /// <summary>The commands of a transaction on a large value run at the value's coordinator.</summary>
+    [Theory]
+    [InlineData(ClusterLevel.Feeds)]
+    [InlineData(ClusterLevel.Newest)]
+    public void A_transaction_on_a_large_value_ends_no_key_early_during_a_dispute(byte level)
+    {
+        var cluster = new LoopCluster(3, storage: OnDisk, levelMax: level, correctsSkew: true);
+        string[] fields = [.. Enumerable.Range(0, 400).SelectMany(static n => new[] { $"f{n}", new string('v', 500) })];
+        cluster[0].CallAndWait(["HSET", "large", .. fields]).ShouldBe(":400");
+        cluster[0].CallAndWait("EXPIRE", "large", "600").ShouldBe(":1");
+        cluster.Elapse(1_000);
+        cluster.Kill(2);
+        Restart(cluster, 0, 0);
+        Restart(cluster, 1, HourMs);
+        Link(cluster, 0, 1);
+        cluster.Elapse(2_000);
+
+        // A client that tracks keys makes its transactions hold them.
+        cluster[1].Call("HELLO", "3");
+        cluster[1].Call("CLIENT", "TRACKING", "ON").ShouldBe("+OK");
+        cluster[1].SendPipelined("MULTI", "HLEN large", "INCR other", "EXEC");
+        cluster.Elapse(1_000);
+        cluster[1].TakeOutput().ShouldContain("*2 :400 :1");
+    }
+
     [Fact]
     public void A_node_that_has_heard_no_other_clock_expires_nothing()
     {
