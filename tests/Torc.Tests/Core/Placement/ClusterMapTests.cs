@@ -49,7 +49,7 @@ public sealed class ClusterMapTests
         ReplicationFactor factor = ReplicationFactor.Of([new("d", 3), new("a", 2)], out _)!;
         ClusterMap map = Planner.Create([node], 1, factor, SampleCluster.Keyspaces, out _);
         string hex = Convert.ToHexString(map.Bytes());
-        hex[..2].ShouldBe("09");
+        hex[..2].ShouldBe("0A");
         hex[18..].ShouldStartWith(
             "0100000000000000" + "01000000" + "05" + "02" + "0100000061" + "02" + "0100000064" + "03"
             + "0100" + "0300" + "0807060504030201");

@@ -129,7 +129,8 @@ public sealed class FrozenReplicaTests
             stage.Delay(static (_, to, _) => to == A);
             stage.Call(B, "SET a 7").ShouldBe("+OK");
             stage.LoseDelayed();
-            stage.Delay(static (_, to, kind) => to == F && kind == Kind.Proposal);
+            // Anti-entropy must not run, because a message from F would show that it had not stalled yet.
+            stage.Delay(static (_, to, kind) => (to == F && kind == Kind.Proposal) || kind == Kind.TreeRoots);
             stage.Cluster.WallMs++;
             stage.Call(A, "INCR a").ShouldBeEmpty();
             stage.Await(A, 60).ShouldBeEmpty();
