@@ -337,6 +337,18 @@ internal sealed class ExchangeOperation(
         Advance();
     }
 
+    /// <summary>
+    /// Returns whether the exchange can continue without a row, so that the row does not hold up all the others. That
+    /// is so if nothing relies on the exchange being complete.
+    /// </summary>
+    public bool TrySkipRow()
+    {
+        if (purpose is not (ExchangePurpose.Refresh or ExchangePurpose.Compare))
+            return false;
+        ComparedEverything = false;
+        return true;
+    }
+
     /// <summary>The chunks of a row are arriving, so the exchange has not stalled.</summary>
     public void OnRowInTransfer(PartitionExchange exchange)
     {

@@ -77,11 +77,15 @@ internal sealed class FetchOperation(ExchangeOperation owner, PartitionExchange 
         // replica has the key, so that a deleted key cannot come back.
         ApplyResult applied = Shard.ApplyRepaired(key, row, owner.UntrustedBelow(exchange), finished);
         _transfer = applied.Outcome == ApplyOutcome.Stalled ? Shard.Chunks.TransferOf(key) : null;
-        bool isFirstRejection = applied.Outcome == ApplyOutcome.RejectedByPromise && !_wasRejected;
-        _wasRejected |= isFirstRejection;
+        bool isRejected = applied.Outcome == ApplyOutcome.RejectedByPromise;
+        bool isFirstRejection = isRejected && !_wasRejected;
+        _wasRejected |= isRejected;
         // Cold and Stalled wait for a disk read, log space or chunks.
         if (isFirstRejection || applied.Outcome is ApplyOutcome.Cold or ApplyOutcome.Stalled)
             Shard.Park(this, applied.Cold);
+        // The read has not found the row, which happens while a replica is down. The fence schedules another pull.
+        else if (isRejected && Shard.PromiseFence.Rejects(key, row, finished, out _))
+            Finish(merged: owner.TrySkipRow());
         else
             Finish(applied.Outcome == ApplyOutcome.Applied);
     }

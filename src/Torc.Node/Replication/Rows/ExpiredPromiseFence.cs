@@ -11,6 +11,7 @@
 // version.
 
 using Torc.Core.Maps;
+using Torc.Core.Replication;
 using Torc.Core.Rows;
 using Torc.Storage;
 
@@ -64,8 +65,8 @@ internal sealed class ExpiredPromiseFence(ShardForRows shard)
         (row.HasRequestIds || LocalRows.IsTombstone(row)) && !row.HasCounterTotals;
 
     /// <summary>
-    /// The other conflict policies have rules of their own. A replica that is catching up has to copy rows of any age,
-    /// and so does a data center that is cut off, because it cannot rewrite a row and must keep serving local reads.
+    /// The other conflict policies have rules of their own, and a replica that is catching up has to copy rows of any
+    /// age.
     /// </summary>
     private bool Applies(in RecordKey key)
     {
@@ -73,14 +74,28 @@ internal sealed class ExpiredPromiseFence(ShardForRows shard)
         return map.Level >= ClusterLevel.ExpiredPromiseFences && key.Keyspace < KeyspaceSettings.DataKeyspacesMax
             && map.PolicyAt(key.Keyspace) == KeyspacePolicy.Lww
             && shard.IsReplicaOf(key.Partition) && shard.IsInSync(key.Partition) && !shard.IsBehind(key.Partition)
-            && (map.DataCenterCount == 1 || ReachesMajority(map.ReplicasOf(key.Partition)));
+            && !YieldsToSplit(map, key);
     }
 
-    private bool ReachesMajority(ReadOnlySpan<ushort> replicas)
+    /// <summary>
+    /// Whether this side of a split has to store old rows as they are. That is so if the other side can acknowledge
+    /// writes, which a rewrite would replace, and in a data center that is cut off, which must keep serving local reads.
+    /// </summary>
+    private bool YieldsToSplit(ClusterMap map, in RecordKey key)
     {
-        int reached = 0;
-        foreach (ushort node in replicas)
-            reached += node == shard.View.Self || shard.View.IsUp(node) ? 1 : 0;
-        return reached > replicas.Length / 2;
+        ushort[] replicas = map.ReplicasOf(key.Partition).ToArray();
+        int down = replicas.Count(IsDown);
+        if (down == 0)
+            return false;
+        if (map.DataCenterCount > 1
+            && replicas.GroupBy(map.DataCenterOf).Any(site => 2 * site.Count(IsDown) >= site.Count()))
+            return true;
+        if (2 * down >= replicas.Length)
+            return false; // a minority cannot rewrite a row
+        KeyspaceSettings? database = map.KeyspaceOf(map.StorageIds.DatabaseOf(key.Keyspace));
+        int required = Levels.Required(database?.Write ?? ConsistencyLevel.Quorum, replicas.Length);
+        return (database is { Sloppy: true } ? map.Nodes.Count(node => IsDown(node.Id)) : down) >= required;
     }
+
+    private bool IsDown(ushort node) => !shard.View.IsUp(node);
 }

@@ -1,5 +1,6 @@
 using System.Text;
 using Torc.Base;
+using Torc.Core.Rows;
 using Torc.Node;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Rows;
@@ -109,6 +110,84 @@ public sealed class ExpiredPromiseRaceTests
 
         Ask(first, "TORC.CONSISTENCY READ LOCAL_QUORUM WRITE LOCAL_QUORUM").ShouldBe("+OK");
         Ask(first, command).ShouldBe(reply);
+    }
+
+    /// <summary>
+    /// B has missed an update, and has an expired promise. Rewriting that update with a new version would replace the
+    /// SET that the other side of the split has acknowledged, by a sloppy quorum or at a local level.
+    /// </summary>
+    [Theory]
+    [InlineData(4, 1, "QUORUM")]
+    [InlineData(5, 2, "LOCAL_QUORUM")]
+    public void Repair_does_not_replace_a_write_that_unreachable_nodes_acknowledged(int nodes, int sites, string level)
+    {
+        _cluster = new LoopCluster(
+            nodes, partitions: 1, shards: 1, dataCenters: sites, options: LoopCluster.TwoRounds,
+            factor: sites == 1 ? 3 : 5);
+        ushort[] replicas = _cluster[0].ReplicasOf("k");
+        int[] near = sites == 1 ? [replicas[0], replicas[1]] : [0, 2, 4];
+        (_b, _c) = (near.Last(node => node != replicas[0]), sites == 1 ? replicas[2] : 1);
+        _a = near.First(node => node != _b);
+        Filter(MessageFilter.Without(PeerMessageKind.TreeRoots));
+        _cluster[_b].Interceptor = MessageFilter.Only();
+        Ask(replicas[0], "INCR k").ShouldBe(":1");
+        Filter(MessageFilter.Without(PeerMessageKind.TreeRoots));
+        GiveExpiredPromises(_a, _b);
+
+        foreach (int far in Enumerable.Range(0, nodes).Except(near))
+            Array.ForEach(near, node => _cluster.EndLink(node, (ushort)far));
+        _cluster.Elapse(100);
+        Ask(_c, $"TORC.CONSISTENCY WRITE {level}").ShouldBe("+OK");
+        Ask(_c, "SET k new").ShouldBe("+OK");
+        Filter(null);
+        _cluster.Elapse(5_000);
+        Ask(_b, "GET k").ShouldBe("$1 1");
+
+        for (int node = 0; node < nodes; node++)
+            _cluster.RestartLinks(node);
+        _cluster.Elapse(10_000);
+        Ask(_a, "GET k").ShouldBe("$3 new");
+    }
+
+    /// <summary>With a node down, the read that repairs a refused row asks only the nearest quorum, which lacks it.</summary>
+    [Fact]
+    public void A_refused_row_does_not_hold_up_the_other_missed_writes()
+    {
+        int[] far = [2, 5, 8], near = [0, 1, 3, 4, 6, 7];
+        _cluster = new LoopCluster(9, partitions: 1, shards: 1, dataCenters: 3, options: LoopCluster.TwoRounds)
+        {
+            Distances = new(3, FirstToSecond: 20_000, FirstToThird: 80_000, SecondToThird: 80_000),
+        };
+        Ask(0, "SET k 0").ShouldBe("+OK");
+        _cluster.Elapse(500);
+        foreach (int node in far)
+            Array.ForEach(near, other => _cluster.EndLink(other, (ushort)node));
+        _cluster.Elapse(100);
+        Ask(2, "TORC.CONSISTENCY READ LOCAL_QUORUM WRITE LOCAL_QUORUM").ShouldBe("+OK");
+        Ask(2, "DEL k").ShouldBe(":1");
+        for (int key = 0; key < 2_000; key++)
+            Ask(2, $"SET other{key} v").ShouldBe("+OK");
+        GiveExpiredPromises(0, near[1..]);
+        GiveExpiredPromises(3, 0);
+
+        _cluster.Kill(6);
+        Filter(MessageFilter.Only());
+        foreach (int node in far)
+        {
+            foreach (int other in near.Where(static other => other != 6))
+            {
+                _cluster.Link(node, other);
+                _cluster.Link(other, node);
+            }
+        }
+        _cluster.Elapse(2_000); // the nodes measure their distances
+        Filter(MessageFilter.Without(PeerMessageKind.Hint));
+        _cluster.Elapse(20_000);
+        _cluster[0].LiveRecords().ShouldBeGreaterThanOrEqualTo(2_000);
+
+        _cluster.RestartLinks(6);
+        _cluster.Elapse(10_000);
+        LocalValue(0).ShouldBe("$-1");
     }
 
     /// <summary>B has missed a committed update, and its promise to a command that wrote nothing has expired.</summary>
@@ -242,6 +321,19 @@ public sealed class ExpiredPromiseRaceTests
         LocalValue(holder).ShouldNotBe("$1 0");
         LocalValue(_b).ShouldBe("$1 0");
         Filter(MessageFilter.Only());
+    }
+
+    /// <summary>Obtains promises for an update of k that never writes, and waits until they have expired.</summary>
+    private void GiveExpiredPromises(int from, params int[] replicas)
+    {
+        _cluster.Elapse(100);
+        foreach (int replica in replicas)
+        {
+            _cluster[from].ShardTurn(0, shard => PromiseMessage.Write(
+                shard.Outbox.Immediate((ushort)replica), partition: 0, HintMessage.NoReplyWanted, keyspace: 0,
+                wantsData: false, "k"u8, shard.Clock.Stamp(shard.Now, default), RequestId.None, checksFlush: false));
+        }
+        _cluster.Elapse(PromiseLifetimeMs);
     }
 
     private void Filter(MessageFilter? filter)
