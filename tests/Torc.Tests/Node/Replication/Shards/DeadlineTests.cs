@@ -1,6 +1,7 @@
 using Torc.Base;
 using Torc.Core.Maps;
 using Torc.Core.Membership;
+using Torc.Node.Replication.Rows;
 using Torc.Simulator.Disks;
 using Torc.Storage;
 
@@ -98,7 +99,8 @@ public sealed class DeadlineTests
     [InlineData(ClusterLevel.Newest)]
     public void A_transaction_on_a_large_value_ends_no_key_early_during_a_dispute(byte level)
     {
-        var cluster = new LoopCluster(3, storage: OnDisk, levelMax: level, correctsSkew: true);
+        StorageOptions storage = OnDisk with { LargeRows = new LargeCollections(500) };
+        var cluster = new LoopCluster(3, storage: storage, levelMax: level, correctsSkew: true);
         string[] fields = [.. Enumerable.Range(0, 400).SelectMany(static n => new[] { $"f{n}", new string('v', 500) })];
         cluster[0].CallAndWait(["HSET", "large", .. fields]).ShouldBe(":400");
         cluster[0].CallAndWait("EXPIRE", "large", "600").ShouldBe(":1");
