@@ -19,7 +19,9 @@ public readonly record struct Instant(long MonotonicMicros, long WallMs, long Ea
 {
     public const long MicrosPerMs = 1_000;
 
-    /// <summary>The value of <see cref="EarliestMs"/> if the time is not known, so that no deadline has passed.</summary>
+    /// <summary>
+    /// The value of <see cref="EarliestMs"/> if the time is not known, so that no deadline has passed.
+    /// </summary>
     public const long UnknownMs = 1;
 
     /// <summary>A reading of one machine's clocks.</summary>

@@ -13,7 +13,8 @@ public sealed class TimeDoubts
     /// <param name="node">The node.</param>
     /// <param name="atMicros">The true time.</param>
     /// <param name="doubtMs">
-    /// The width of the range in which the node knows the time to be, or <see cref="int.MaxValue"/> if it does not know.
+    /// The width of the range in which the node knows the time to be, or <see cref="int.MaxValue"/> if it does not
+    /// know.
     /// </param>
     /// <param name="lagMs">How far the start of that range is behind the true time.</param>
     /// <param name="isAlone">Whether the node has no peer, and so can only serve reads of a single replica.</param>

@@ -53,7 +53,8 @@ internal sealed class LeaseClients(int count, CallerContext context, SeededRando
 
     private void TakeLock(Caller caller)
     {
-        (string key, long ttlMs, long sentMicros) = ($"lock{random.Below(Locks)}", random.Between(500, 4_000), NowMicros);
+        (string key, long ttlMs, long sentMicros) =
+            ($"lock{random.Below(Locks)}", random.Between(500, 4_000), NowMicros);
         Send(caller, ["SET", key, "v", "NX", "PX", TextOf(ttlMs)], reply =>
         {
             if (!reply.IsNull)

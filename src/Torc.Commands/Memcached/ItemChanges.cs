@@ -74,7 +74,8 @@ internal static class ItemChanges
             || (options.Has(ItemOption.Recache) && context.Row.HasExpiry
                 && context.Row.ExpiryMs < ItemOptions.ExpiryOf(options.Recache, ref context));
         bool wins = needsRecache && (before.Marks & ItemMarks.Claimed) == 0;
-        long expiryMs = options.Has(ItemOption.Ttl) ? ItemOptions.ExpiryOf(options.Ttl, ref context) : context.Row.ExpiryMs;
+        long expiryMs =
+            options.Has(ItemOption.Ttl) ? ItemOptions.ExpiryOf(options.Ttl, ref context) : context.Row.ExpiryMs;
         ItemReply item = Describe(context, before, expiryMs, context.Row.ValueLength, wins);
         if (!ItemCommands.TryAnswer(context.Row, item, options, context.Request, context.Reply) || (!wins && expiryMs == context.Row.ExpiryMs))
             return;
@@ -110,7 +111,8 @@ internal static class ItemChanges
         _ = MemcachedWords.TryParseUInt64(context.Arguments[2], out ulong delta);
         ReadOnlySpan<byte> value = Format(options.Has(ItemOption.Decr) ? number - Math.Min(number, delta) : unchecked(number + delta), text);
         ItemAttributes attributes = context.Row.Attributes with { Cas = ItemCas.ForWrite(context, options) };
-        long expiryMs = options.Has(ItemOption.Ttl) ? ItemOptions.ExpiryOf(options.Ttl, ref context) : context.Row.ExpiryMs;
+        long expiryMs =
+            options.Has(ItemOption.Ttl) ? ItemOptions.ExpiryOf(options.Ttl, ref context) : context.Row.ExpiryMs;
         context.Event = Incremented;
         Begin(ref context, attributes, expiryMs, isRelative: !options.Has(ItemOption.Cas))?.Write(value);
         Answer(context, Describe(context, attributes, expiryMs, value.Length), options, value);
@@ -133,7 +135,8 @@ internal static class ItemChanges
         var attributes = new ItemAttributes(
             ItemCas.ForWrite(context, options), isEmptied ? 0 : context.Row.Attributes.Flags,
             isStale ? ItemMarks.Stale : ItemMarks.None);
-        long expiryMs = options.Has(ItemOption.Ttl) ? ItemOptions.ExpiryOf(options.Ttl, ref context) : context.Row.ExpiryMs;
+        long expiryMs =
+            options.Has(ItemOption.Ttl) ? ItemOptions.ExpiryOf(options.Ttl, ref context) : context.Row.ExpiryMs;
         context.Event = Stored;
         Begin(ref context, attributes, expiryMs, isRelative: false)?.Write(isEmptied ? default : context.Row.Value);
         Answer(context, ItemOutcome.Done);
@@ -215,7 +218,8 @@ internal static class ItemChanges
         return null;
     }
 
-    private static bool HasPassed(in WriteContext context, long expiryMs) => expiryMs != 0 && expiryMs <= context.Now.EarliestMs;
+    private static bool HasPassed(in WriteContext context, long expiryMs) =>
+        expiryMs != 0 && expiryMs <= context.Now.EarliestMs;
 
     private static ItemReply Describe(in WriteContext context, ItemAttributes attributes, long expiryMs, int bytes, bool wins = false) =>
         new(attributes.Flags, attributes.Cas, ItemReply.TtlOf(expiryMs, context.Now), bytes,

@@ -164,7 +164,7 @@ internal sealed class ScriptRun : IDisposable
                 CountError(commands.WillBeRepeated); // a trial run will be repeated, so its errors are not counted
             else if (!TryRun(commands))
                 return commands.IsMissingRows ? ScriptWait.None : ScriptWait.Command;
-            // The script must not see a limit error, because it could catch it and go on.
+            // The script must not see a limit error, because it could catch it and continue.
             commands.FailIfLimitError(Request, _reply, 0);
             if (commands.HasExceededLimit)
                 return ScriptWait.None;

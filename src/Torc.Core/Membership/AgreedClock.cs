@@ -15,13 +15,15 @@ public enum ClockBasis
     /// <summary>Too few nodes are reachable, so the node counts on from the time that was last agreed.</summary>
     Extrapolated,
 
-    /// <summary>Since it started, the node has heard neither from a majority nor from a node that knows the time.</summary>
+    /// <summary>
+    /// Since it started, the node has heard neither from a majority nor from a node that knows the time.
+    /// </summary>
     Unknown,
 }
 
 /// <summary>
-/// The cluster's time as <see cref="ClockAgreement"/> found it. It is relative to this node's monotonic clock, so a jump
-/// of the local wall clock has no effect, even before a peer has been asked.
+/// The cluster's time as <see cref="ClockAgreement"/> found it. It is relative to this node's monotonic clock, so a
+/// jump of the local wall clock has no effect, even before a peer has been asked.
 /// </summary>
 /// <param name="Basis">What the result rests on.</param>
 /// <param name="Epoch">The range in which the time lies. If that is unknown, the range of the known clocks.</param>

@@ -38,7 +38,10 @@ internal sealed class ArgumentReader(CommandBuffer command, int first)
 
     /// <summary>Reads a name or another short string.</summary>
     public string Text(string description) => Peek.Length > TextBytesMax
-        ? throw new SearchException(Expected($"{description} of at most {TextBytesMax} bytes").Message) { IsLimit = true }
+        ? throw new SearchException(Expected($"{description} of at most {TextBytesMax} bytes").Message)
+        {
+            IsLimit = true,
+        }
         : Encoding.UTF8.GetString(Bytes(description));
 
     public long Integer(string description, long min, long max)

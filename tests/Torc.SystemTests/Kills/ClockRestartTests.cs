@@ -4,7 +4,9 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Kills;
 
-/// <summary>Kills a node and restarts it with a wrong clock, while a client tries to take held locks through it.</summary>
+/// <summary>
+/// Kills a node and restarts it with a wrong clock, while a client tries to take held locks through it.
+/// </summary>
 public sealed class ClockRestartTests
 {
     private const int Sessions = 1_000, Locks = 20;

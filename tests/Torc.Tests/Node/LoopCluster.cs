@@ -49,8 +49,8 @@ internal sealed class LoopCluster
     /// </param>
     /// <param name="factor">Overrides <paramref name="replicas"/>.</param>
     /// <param name="correctsSkew">
-    /// Whether nodes also correct a clock that is within the tolerated skew, as real ones do. By default they do not, so
-    /// that a test can give them different times.
+    /// Whether nodes also correct a clock that is within the tolerated skew, as real ones do. By default they do not,
+    /// so that a test can give them different times.
     /// </param>
     public LoopCluster(
         int nodes, int? partitions = 8, int shards = 2, CommandTable? commands = null, INodeHost? nodeHost = null,

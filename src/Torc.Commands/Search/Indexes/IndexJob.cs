@@ -92,7 +92,8 @@ internal sealed class IndexJob(IndexQueryParser parse, bool filtersDocuments) : 
         // A stale key still has to be reindexed, so its partition cannot be queried yet.
         if (Indexes.Stale.IsAnyDue(Shard.Now.EarliestMs))
         {
-            refused.AddRange(Indexes.Stale.Due(Shard.Now.EarliestMs).Where(stale => stale.Error is null || Covers(stale))
+            refused.AddRange(Indexes.Stale.Due(Shard.Now.EarliestMs)
+                .Where(stale => stale.Error is null || Covers(stale))
                 .Select(static stale => stale.Partition).Intersect(Partitions));
         }
         return refused.Count > 0 ? "LOADING the index is being built; check its progress with FT.INFO" : null;

@@ -44,7 +44,8 @@ public sealed class ShardIndexes : IRowObserver
     public SearchIndexStats Stats => Volatile.Read(ref _stats);
 
     /// <summary>Whether all indexes are built and no key is due for reindexing. Used by consistency checkers.</summary>
-    public bool IsUpToDate => !Stale.IsAnyDue(_shard.Now.EarliestMs) && Array.TrueForAll(_all, static index => index.UnbuiltPartitions == 0);
+    public bool IsUpToDate =>
+        !Stale.IsAnyDue(_shard.Now.EarliestMs) && Array.TrueForAll(_all, static index => index.UnbuiltPartitions == 0);
 
     /// <summary>The storage keyspace that currently holds database 0, the only indexed database.</summary>
     internal byte Keyspace { get; private set; }

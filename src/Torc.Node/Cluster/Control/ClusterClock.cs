@@ -35,8 +35,8 @@ internal sealed class ClusterClock(TorcNode node)
     public EpochRange? OffsetsToReport(Instant now) => _reportsAgreedTime ? _agreement.AgreedOffsets(now) : null;
 
     /// <summary>
-    /// Whether requests may use a member. Until this node knows the time, it first waits for the member's clock, so that
-    /// a quorum never runs on this node's clock alone. In a large cluster, any voter's clock will do.
+    /// Whether requests may use a member. Until this node knows the time, it first waits for the member's clock, so
+    /// that a quorum never runs on this node's clock alone. In a large cluster, any voter's clock will do.
     /// </summary>
     public bool MayUse(ushort member) => _agreement.IsTimeKnown || member == node.Identity.Self.Id
         || _agreement.HasMeasured(member) || (!_counted.Contains(member) && _agreement.HasMeasuredAny);

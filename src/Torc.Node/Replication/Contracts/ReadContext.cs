@@ -83,7 +83,8 @@ public ref struct ReadContext(Request request, Instant now, ByteWriter reply)
         bool isWrongType = IsLive && _row.Kind != kind;
         if (isWrongType)
             Reply.Error(CommandErrors.WrongType);
-        elements = IsLive && !isWrongType ? new ElementReader(_row, Now.EarliestMs) : new ElementReader(kind, default, Now.EarliestMs);
+        elements = IsLive && !isWrongType ? new ElementReader(_row, Now.EarliestMs)
+            : new ElementReader(kind, default, Now.EarliestMs);
         return !isWrongType;
     }
 

@@ -8,7 +8,8 @@ namespace Torc.Node.Replication.Contracts;
 /// </summary>
 internal static class UnknownTime
 {
-    private const string Reason = "this node cannot start a TTL before it has compared its clock with those of most nodes";
+    private const string Reason =
+        "this node cannot start a TTL before it has compared its clock with those of most nodes";
 
     /// <summary>The levels that ask to be served without a majority use the latest clock that is reachable.</summary>
     public static bool MayStartTtl(Request request) =>

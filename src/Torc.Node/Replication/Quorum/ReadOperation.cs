@@ -89,7 +89,8 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
         FindOutcome outcome = shard.Rows.Read(key, null, shard.Outbox, out context.MutableRow, out RecordView record, out _);
         if (outcome is not (FindOutcome.Found or FindOutcome.NotFound) || context.Row.LacksValue || !context.Row.IsLoaded)
             return false;
-        if (request.Owner is ExpirySweep || (request.IsLinearizable && Expirations.HasExpiredData(context.Row, shard.Now.EarliestMs)))
+        if (request.Owner is ExpirySweep
+            || (request.IsLinearizable && Expirations.HasExpiredData(context.Row, shard.Now.EarliestMs)))
             return false;
         context.EvaluateLiveness();
         if (KeyAccessTracker.IsAccess(request))

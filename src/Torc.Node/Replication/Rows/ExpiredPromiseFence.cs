@@ -79,7 +79,8 @@ internal sealed class ExpiredPromiseFence(ShardForRows shard)
 
     /// <summary>
     /// Whether this side of a split has to store old rows as they are. That is so if the other side can acknowledge
-    /// writes, which a rewrite would replace, and in a data center that is cut off, which must keep serving local reads.
+    /// writes, which a rewrite would replace, and in a data center that is cut off, which must keep serving local
+    /// reads.
     /// </summary>
     private bool YieldsToSplit(ClusterMap map, in RecordKey key)
     {

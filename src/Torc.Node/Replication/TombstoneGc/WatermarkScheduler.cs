@@ -118,7 +118,8 @@ internal sealed class WatermarkScheduler(ShardForTombstoneGc shard)
     public void Run()
     {
         ClusterMap map = shard.View.Map!;
-        if (map.Level < ClusterLevel.GcWatermarks || shard.Options.TombstoneAgeMs <= 0 || !shard.View.MayAssignTimestamps)
+        if (map.Level < ClusterLevel.GcWatermarks || shard.Options.TombstoneAgeMs <= 0
+            || !shard.View.MayAssignTimestamps)
             return;
         if (_notBeforeMicros.Length == 0)
             (_notBeforeMicros, _seenCleanMs) = (new long[map.PartitionCount], new long[map.PartitionCount]);

@@ -109,7 +109,8 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
     }
 
     /// <summary>The key's value, in the form that is sent to the transaction.</summary>
-    public TransactionValue Value => _isLarge ? TransactionValue.Unchanged(Row, Shard.Now.EarliestMs) : TransactionValue.Of(Row, Shard.Now.EarliestMs);
+    public TransactionValue Value => _isLarge ? TransactionValue.Unchanged(Row, Shard.Now.EarliestMs)
+        : TransactionValue.Of(Row, Shard.Now.EarliestMs);
 
     /// <summary>
     /// Commits a write to a held key. Returns false if the hold is lost and an earlier attempt may have been applied,

@@ -107,7 +107,8 @@ internal sealed class RemoteCommands(int rowBytes, RowFeedCapture? capture = nul
     /// </summary>
     public void AddArguments(CommandBuffer arguments, Instant now, ClusterView view, bool fetchesRow)
     {
-        // Below this level the coordinator can be sent only one time, which must not decide a deadline if it is in doubt.
+        // Below this level the coordinator can be sent only one time, which must not decide a deadline if it is in
+        // doubt.
         bool sendsDoubt = view.Map!.Level >= ClusterLevel.AgreedTime;
         if (++_rounds > RoundsAllowed || fetchesRow || !(sendsDoubt || view.Clock.IsPrecise))
             _next = 0;

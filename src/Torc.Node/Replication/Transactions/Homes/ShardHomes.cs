@@ -55,7 +55,8 @@ internal sealed class ShardHomes(ShardForHomes shard)
     public ushort? RemoteHomeOf(TransactionSeries series)
     {
         if (series.HomePartition is not { } partition || shard.IsStorageFull()
-            || shard.View is not { NotMemberError: null, MayAssignTimestamps: true, Map.Level: >= ClusterLevel.TransactionHomes })
+            || shard.View is not { NotMemberError: null, MayAssignTimestamps: true }
+            || shard.View.Map is not { Level: >= ClusterLevel.TransactionHomes })
             return null;
         int node = HomeOf(partition, series.Route);
         return node == Router.None || IsThisShard(node, partition) || shard.View.IsStalled((ushort)node)

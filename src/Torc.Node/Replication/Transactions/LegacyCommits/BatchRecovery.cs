@@ -70,7 +70,8 @@ internal sealed class BatchRecovery(ShardForLegacyCommits shard, LegacyBatch bat
     {
         foreach (BatchEntry entry in batch.Entries)
             CommitBatchCommand.Add(
-                request.Arguments, entry.Keyspace, entry.Key, hold: 0, entry.ValueAt(shard.Now.EarliestMs), entry.Stamp);
+                request.Arguments, entry.Keyspace, entry.Key, hold: 0, entry.ValueAt(shard.Now.EarliestMs),
+                entry.Stamp);
         (request.RequestId, request.MayBeApplied) = (batch.Id, true);
         request.RouteByKey(1, shard.View.Map!);
     }
@@ -125,7 +126,8 @@ internal sealed class BatchRecovery(ShardForLegacyCommits shard, LegacyBatch bat
             if (isWritten)
                 CommitBatchCommand.Add(
                     commit.Arguments, entry.Keyspace, entry.Key, _holdId,
-                    found[index] == RowState.Applied ? held[index]!.Value : entry.ValueAt(shard.Now.EarliestMs), entry.Stamp);
+                    found[index] == RowState.Applied ? held[index]!.Value : entry.ValueAt(shard.Now.EarliestMs),
+                    entry.Stamp);
             else
                 held[index]?.Unlock();
         }

@@ -149,7 +149,9 @@ public sealed class ExpiredPromiseRaceTests
         Ask(_a, "GET k").ShouldBe("$3 new");
     }
 
-    /// <summary>With a node down, the read that repairs a refused row asks only the nearest quorum, which lacks it.</summary>
+    /// <summary>
+    /// With a node down, the read that repairs a refused row asks only the nearest quorum, which lacks it.
+    /// </summary>
     [Fact]
     public void A_refused_row_does_not_hold_up_the_other_missed_writes()
     {
