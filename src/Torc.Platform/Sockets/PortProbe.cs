@@ -6,7 +6,7 @@ using Torc.Platform.Settings;
 namespace Torc.Platform.Sockets;
 
 /// <summary>
-/// Finds out whether another program uses a port. On Linux, binding the port is enough. macOS and Windows let a socket
+/// Finds out whether another program uses a port. On Linux, one address is enough to try. macOS and Windows let a socket
 /// bind one address while another program listens on all addresses, and then send that program's new connections to the
 /// more specific socket, so the wildcard addresses are probed as well.
 /// </summary>
@@ -36,12 +36,17 @@ internal sealed class PortProbe(OSPlatform system, Func<BindAddress, int, Socket
     internal bool MeansInUse(SocketError error) =>
         error == SocketError.AddressAlreadyInUse || (error == SocketError.AccessDenied && system == OSPlatform.Windows);
 
-    /// <summary>The socket never listens, so it accepts no connection and causes no firewall prompt.</summary>
+    /// <summary>
+    /// Linux may report a conflict, such as with an outgoing connection, only when the socket listens. Other systems
+    /// report it at once, and listening could cause a firewall prompt there.
+    /// </summary>
     internal static SocketError TryBind(BindAddress address, int port)
     {
         try
         {
-            Bind(address, port).Dispose();
+            using Socket socket = Bind(address, port);
+            if (OperatingSystem.IsLinux())
+                socket.Listen();
             return SocketError.Success;
         }
         catch (SocketException error)
