@@ -6,9 +6,9 @@ using Torc.Platform.Settings;
 namespace Torc.Platform.Sockets;
 
 /// <summary>
-/// Finds out whether another program uses a port. On Linux, one address is enough to try. macOS and Windows let a socket
-/// bind one address while another program listens on all addresses, and then send that program's new connections to the
-/// more specific socket, so the wildcard addresses are probed as well.
+/// Finds out whether another program uses a port. On Linux, trying one address is enough. macOS and Windows let a
+/// socket bind one address while another program listens on all addresses, and then send that program's new connections
+/// to the more specific socket, so the wildcard addresses are probed as well.
 /// </summary>
 /// <param name="system">The operating system whose rules apply.</param>
 /// <param name="bind">Binds a socket and closes it again.</param>
