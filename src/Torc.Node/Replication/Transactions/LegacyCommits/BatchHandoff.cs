@@ -19,8 +19,8 @@ internal sealed class BatchHandoff(ShardForLegacyCommits shard, LegacyBatch batc
     public void OnEnded(Request request, ReadOnlySpan<byte> reply)
     {
         if (reply.StartsWith("+OK"u8))
-            shard.LegacyBatches.Forget(batch.Id);
+            shard.LegacyBatches.Forget(batch.Key);
         else
-            shard.LegacyBatches.OnAttemptEnded(batch.Id);
+            shard.LegacyBatches.OnAttemptEnded(batch.Key);
     }
 }

@@ -181,7 +181,7 @@ internal sealed class BatchRecovery(ShardForLegacyCommits shard, LegacyBatch bat
     /// <summary>Discards the batch on all replicas, so that none of them tries to recover it again.</summary>
     private void Drop()
     {
-        shard.LegacyBatches.Forget(batch.Id);
+        shard.LegacyBatches.Forget(batch.Key);
         Send(shard, BatchStep.Drop, batch);
         // The request may come from a former replica that still stores the batch, which Send does not reach. Unless it
         // drops the batch too, it requests recovery forever, and each attempt locks the keys again.
@@ -201,7 +201,7 @@ internal sealed class BatchRecovery(ShardForLegacyCommits shard, LegacyBatch bat
 
     private void End(bool isDone)
     {
-        shard.LegacyBatches.OnAttemptEnded(batch.Id);
+        shard.LegacyBatches.OnAttemptEnded(batch.Key);
         if (client is null)
             return;
         if (isDone)

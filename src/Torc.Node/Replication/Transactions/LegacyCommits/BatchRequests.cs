@@ -17,6 +17,7 @@ internal sealed class BatchRequests(ShardForLegacyCommits shard)
         if (!LegacyBatchMessage.TryRead(message, out LegacyBatchMessage step))
             return false;
         PendingBatches batches = shard.LegacyBatches;
+        var key = new LegacyBatchKey(message.Partition, step.BatchId);
         switch (step.Step)
         {
             case BatchStep.Store:
@@ -25,23 +26,23 @@ internal sealed class BatchRequests(ShardForLegacyCommits shard)
                 Answer(from, message, step, batches.Accept(step.Batch, from, isLocal: false, finished));
                 break;
             case BatchStep.Apply or BatchStep.ApplyFull:
-                if ((step.Batch ?? batches.Find(step.BatchId)) is { } batch)
+                if ((step.Batch ?? batches.Find(key)) is { } batch)
                     Answer(from, message, step, batches.Apply(batch, finished));
                 else
                     // Ask the sender for the entire batch.
                     Answer(from, message, step.Operation, WriteStatus.NeedsFullRow, Version.None);
                 break;
-            case BatchStep.End when batches.Find(step.BatchId) is { } ended:
+            case BatchStep.End when batches.Find(key) is { } ended:
                 ApplyResult applied = batches.Apply(ended, finished);
                 if (applied.Outcome == ApplyOutcome.Applied)
-                    batches.Forget(step.BatchId);
+                    batches.Forget(key);
                 else
                     // Queue the message to be handled again. If that is refused, the batch stays stored, and
                     // BatchRecovery applies it after a timeout.
                     shard.ReplicaRequests.TryPark(from, message, applied.Cold);
                 break;
             case BatchStep.Drop:
-                batches.Forget(step.BatchId);
+                batches.Forget(key);
                 break;
         }
         return true;

@@ -176,7 +176,7 @@ internal sealed class CommitBatchOperation : BatchOperation, IResumable
     private void EndBatch()
     {
         BatchRecovery.Send(Shard, BatchStep.End, Batch);
-        Shard.LegacyBatches.Forget(Batch.Id);
+        Shard.LegacyBatches.Forget(Batch.Key);
         End();
     }
 
@@ -185,7 +185,7 @@ internal sealed class CommitBatchOperation : BatchOperation, IResumable
     /// </summary>
     private void GiveUp()
     {
-        Shard.LegacyBatches.Abandon(Batch.Id);
+        Shard.LegacyBatches.Abandon(Batch.Key);
         End();
         if (_isCommitted)
             return;

@@ -17,6 +17,8 @@ internal sealed record LegacyBatch(RequestId Id, ushort Partition, BatchEntry[] 
     /// </summary>
     public static RequestId RecoveryIdOf(RequestId id) => id with { Number = id.Number | 1UL << 63 };
 
+    public LegacyBatchKey Key => new(Partition, Id);
+
     /// <summary>The highest version that the batch writes.</summary>
     public Version Newest => Entries.Max(static entry => entry.Stamp);
 

@@ -53,7 +53,7 @@ internal sealed class PendingBatches(ShardForLegacyCommits shard)
     /// </summary>
     private const int FinishAfterMs = 1_000, FinishAfterDownMs = 100, StaggerMs = 300, AttemptsShiftMax = 4;
 
-    private readonly Dictionary<RequestId, PendingBatch> _batches = [];
+    private readonly Dictionary<LegacyBatchKey, PendingBatch> _batches = [];
     private readonly Dictionary<ulong, PendingBatch> _byKey = [];
     private readonly Stack<int> _free = new(Enumerable.Range(0, SlotsMax).Reverse());
     private readonly List<int> _toForget = []; // slots still to be deleted, because the log refused the delete
@@ -162,7 +162,7 @@ internal sealed class PendingBatches(ShardForLegacyCommits shard)
             // The GC fence rejects writes that could undo a delete whose tombstone has been collected.
             Version promised = Version.Max(
                 shard.Promises.MinUpdateVersion(key), shard.ReplicaRequests.GcFence.Of(batch.Partition));
-            if (_byKey.TryGetValue(entry.DbKeyHash, out PendingBatch? other) && other.Batch.Id != batch.Id)
+            if (_byKey.TryGetValue(entry.DbKeyHash, out PendingBatch? other) && other.Batch.Key != batch.Key)
                 promised = Version.Max(promised, StampOf(other, entry.DbKeyHash));
             if (promised <= entry.Stamp)
             {
@@ -208,7 +208,7 @@ internal sealed class PendingBatches(ShardForLegacyCommits shard)
     /// </param>
     public ApplyResult Apply(LegacyBatch batch, ColdRead? finished)
     {
-        PendingBatch pending = _batches.GetValueOrDefault(batch.Id) ?? new PendingBatch(batch, slot: -1);
+        PendingBatch pending = _batches.GetValueOrDefault(batch.Key) ?? new PendingBatch(batch, slot: -1);
         while (pending.Next is { } entry)
         {
             shard.Store.ReservedSpace.IsUsingReservation = true;
@@ -225,10 +225,10 @@ internal sealed class PendingBatches(ShardForLegacyCommits shard)
         return new ApplyResult(ApplyOutcome.Applied, true, Version.None, false, null);
     }
 
-    public LegacyBatch? Find(RequestId id) => _batches.GetValueOrDefault(id)?.Batch;
+    public LegacyBatch? Find(LegacyBatchKey id) => _batches.GetValueOrDefault(id)?.Batch;
 
     /// <summary>Records that the local coordinator has given up, so that recovery may finish the batch.</summary>
-    public void Abandon(RequestId id)
+    public void Abandon(LegacyBatchKey id)
     {
         if (!_batches.TryGetValue(id, out PendingBatch? pending))
             return;
@@ -237,7 +237,7 @@ internal sealed class PendingBatches(ShardForLegacyCommits shard)
     }
 
     /// <summary>Removes a batch that has finished or never committed, and resumes its waiters.</summary>
-    public void Forget(RequestId id)
+    public void Forget(LegacyBatchKey id)
     {
         if (!_batches.Remove(id, out PendingBatch? pending))
             return;
@@ -251,7 +251,7 @@ internal sealed class PendingBatches(ShardForLegacyCommits shard)
     }
 
     /// <summary>Records the end of an attempt to finish a batch.</summary>
-    public void OnAttemptEnded(RequestId id)
+    public void OnAttemptEnded(LegacyBatchKey id)
     {
         if (!_batches.TryGetValue(id, out PendingBatch? pending))
             return;
@@ -298,7 +298,7 @@ internal sealed class PendingBatches(ShardForLegacyCommits shard)
 
     private ApplyResult Store(LegacyBatch batch, ushort from, bool isLocal, ColdRead? finished)
     {
-        _batches.TryGetValue(batch.Id, out PendingBatch? pending);
+        _batches.TryGetValue(batch.Key, out PendingBatch? pending);
         if (pending is null && _free.Count == 0)
             return WaitResult(null);
         int slot = pending?.Slot ?? _free.Peek();
@@ -334,7 +334,7 @@ internal sealed class PendingBatches(ShardForLegacyCommits shard)
     private void Track(PendingBatch pending)
     {
         pending.SinceMicros = shard.Now.MonotonicMicros;
-        _batches[pending.Batch.Id] = pending;
+        _batches[pending.Batch.Key] = pending;
         ForgetOlder(pending.Batch);
         foreach (BatchEntry entry in pending.Batch.Entries)
         {
@@ -355,9 +355,9 @@ internal sealed class PendingBatches(ShardForLegacyCommits shard)
     {
         foreach (BatchEntry entry in batch.Entries)
         {
-            if (_byKey.TryGetValue(entry.DbKeyHash, out PendingBatch? other) && other.Batch.Id != batch.Id
+            if (_byKey.TryGetValue(entry.DbKeyHash, out PendingBatch? other) && other.Batch.Key != batch.Key
                 && StampOf(other, entry.DbKeyHash) <= entry.Stamp)
-                Forget(other.Batch.Id);
+                Forget(other.Batch.Key);
         }
     }
 
