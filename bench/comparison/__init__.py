@@ -10,6 +10,9 @@
     applications the loads that applications send, on three nodes against Redis with replicas
     strings      GET and SET on one node in memory, against Redis and Garnet in the same run
     paged        every type with more data than memory, against Kvrocks
+    steady       loads whose data soon goes away: whether memory, disk and latency level off
+    clusters     three nodes that can be killed and started again
+    client       a RESP connection that parses its replies
     bulk         loads gigabytes of incompressible data
     imports      torc import against redis-cli --pipe
     overload     more load than three nodes can serve, and rate limits

@@ -16,6 +16,7 @@ from comparison.applications import scenario as applications
 from comparison.deployed import feeds, scenario as deployed
 from comparison.paged import catalog as paged_catalog, scenario as paged
 from comparison.processes import Trouble
+from comparison.steady import catalog as steady_catalog, scenario as steady
 
 ABOUT = """Torc beside redis-server, Garnet, etcd and memcached on this machine, under the same load over loopback.
 
@@ -58,6 +59,7 @@ scenarios:
   backup      the rate of a full load while a backup is taken, and while the logs are archived, beside the rate without
   cold        latencies of reads in memory beside reads from disk, with a data set of four times the resident budget
   paged       random reads and writes of every type, with 1 GB of data in 400 MB of memory, against Kvrocks 2.14
+  steady      memory, disk, keys and p99 over ten minutes of loads whose data soon goes away; runs only if named
   cache       hit ratios beside redis-server's LRU and LFU, resident memory against maxmemory, and latencies beside eviction
   search      indexes on three nodes: look-ups beside MGET, the cost of a write, sums beside PostgreSQL's, latencies beside scans
   sql         a join of a million rows with a thousand, grouped sums and a top ten on three nodes, beside PostgreSQL
@@ -74,6 +76,8 @@ EXAMPLES = """examples:
   bench/compare large --large hset-new sadd-new --against HEAD~1
   bench/compare paged --load strings hashes --restart
   bench/compare paged --load streams --scale 10 --no-peer
+  bench/compare steady --load limiter --condition healthy --against HEAD~1 --json limiter.json
+  bench/compare steady --combine limiter.json others.json --plots docs/images
   bench/compare size --keys 5000000 --overwrites 5
   bench/compare cache --cache memory --cache-minutes 60
   bench/compare --against HEAD~1 memory quorum            this build beside another one of Torc
@@ -81,26 +85,30 @@ EXAMPLES = """examples:
 SCENARIOS_OF_OPTION = {
     "pipeline": list(scenarios.SCENARIOS),
     "entry_nodes": [scenarios.APPLICATIONS],
-    "load": [scenarios.APPLICATIONS, scenarios.DEPLOYED, scenarios.PAGED, scenarios.SITES, scenarios.FEED],
+    "load": [scenarios.APPLICATIONS, scenarios.DEPLOYED, scenarios.PAGED, scenarios.SITES, scenarios.FEED,
+             scenarios.STEADY],
+    **dict.fromkeys(steady.OPTIONS, [scenarios.STEADY]),
     **dict.fromkeys(("maxmemory_mb", "data_mb", "scale", "restart", "no_peer", "kvrocks"), [scenarios.PAGED]),
     **dict.fromkeys(("configuration", "round_trip_ms"), [scenarios.DEPLOYED, scenarios.FEED]),
     **dict.fromkeys(("tags", "resume"), [scenarios.DEPLOYED]),
-    "setting": [scenarios.APPLICATIONS, scenarios.STRINGS, scenarios.DEPLOYED, scenarios.PAGED, scenarios.FEED],
-    "redis_server": [scenarios.APPLICATIONS, scenarios.STRINGS, scenarios.DEPLOYED],
+    "setting": [scenarios.APPLICATIONS, scenarios.STRINGS, scenarios.DEPLOYED, scenarios.PAGED, scenarios.FEED,
+                scenarios.STEADY],
+    "redis_server": [scenarios.APPLICATIONS, scenarios.STRINGS, scenarios.DEPLOYED, scenarios.STEADY],
     "warm_up": [scenarios.APPLICATIONS, scenarios.STRINGS, scenarios.LOOPS, scenarios.DEPLOYED, scenarios.PAGED,
                 scenarios.FEED],
     **dict.fromkeys(("garnet_server", "release"), [scenarios.STRINGS])}
 LOADS_OF_SCENARIO = {scenarios.APPLICATIONS: applications.LOADS, scenarios.DEPLOYED: deployed.STEPS,
-                     scenarios.PAGED: paged_catalog.LOADS, scenarios.SITES: sites.LAYOUTS, scenarios.FEED: feeds.LOADS}
-WITH_OWN_LOADS = (scenarios.DEPLOYED, scenarios.PAGED, scenarios.SITES, scenarios.FEED)
-WITH_OTHER_BUILD = (*builds.SETUPS, scenarios.FEED)
+                     scenarios.PAGED: paged_catalog.LOADS, scenarios.SITES: sites.LAYOUTS, scenarios.FEED: feeds.LOADS,
+                     scenarios.STEADY: steady_catalog.LOADS}
+WITH_OWN_LOADS = (scenarios.DEPLOYED, scenarios.PAGED, scenarios.SITES, scenarios.FEED, scenarios.STEADY)
+WITH_OTHER_BUILD = (*builds.SETUPS, scenarios.FEED, scenarios.STEADY)
 ROUNDS = 5
 
 
 def parse(arguments):
     parser = argparse.ArgumentParser(
         prog="bench/compare", description=ABOUT, epilog=EXAMPLES, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("scenarios", nargs="*", metavar="SCENARIO", help="by default all")
+    parser.add_argument("scenarios", nargs="*", metavar="SCENARIO", help="by default all but steady")
     parser.add_argument("--torc", default=contenders.TORC, type=contenders.find_torc,
                         help="torc.dll, its directory, a built checkout or an executable; default: this tree's Release build")
     parser.add_argument("--against", metavar="BUILD",
@@ -120,6 +128,7 @@ def parse(arguments):
     deployed.add_options(parser)
     strings.add_options(parser)
     paged.add_options(parser)
+    steady.add_options(parser)
     larges.add_options(parser)
     backups.add_options(parser)
     caches.add_options(parser)
@@ -166,7 +175,8 @@ def initial_facts(options: argparse.Namespace) -> dict[str, Any]:
 
 
 def run(options):
-    contenders.check_built(options.torc, "src/Torc.Server")
+    if not options.combine:
+        contenders.check_built(options.torc, "src/Torc.Server")
     tempfile.tempdir = options.directory
     settings = contests.Settings(
         torc=options.torc, rounds=options.rounds, seconds=options.seconds, wait_s=options.quiet_wait,
@@ -175,7 +185,7 @@ def run(options):
     quiet = options.json == "-"
     if not quiet:
         report.print_header(facts, has_own_loads=" ".join(options.scenarios) in WITH_OWN_LOADS)
-    for name in options.scenarios or (builds.SETUPS if options.against else scenarios.NAMES):
+    for name in options.scenarios or (builds.SETUPS if options.against else scenarios.DEFAULT_NAMES):
         if options.against and name in builds.SETUPS:
             hold_builds(name, options, settings, facts, quiet)
             continue
@@ -187,6 +197,8 @@ def run(options):
                 report.print_sizes(facts["size"], options.keys, options.overwrites)
         elif name == scenarios.DEPLOYED:
             hold_deployed(options, settings, facts, quiet)
+        elif name == scenarios.STEADY:
+            hold_steady(options, facts, quiet)
         elif name == scenarios.APPLICATIONS:
             hold_loads(name, applications.measure, options, settings, facts, quiet)
         elif name == scenarios.STRINGS:
@@ -262,6 +274,16 @@ def hold_deployed(options: argparse.Namespace, settings: contests.Settings, fact
         failures = {scenarios.DEPLOYED: str(trouble)}
     for name, failure in failures.items():
         skip(name, failure, facts)
+
+
+def hold_steady(options: argparse.Namespace, facts: dict[str, Any], quiet: bool) -> None:
+    def save(runs: list[dict[str, Any]]) -> None:
+        facts[scenarios.STEADY] = runs
+        save_json(options, facts)
+
+    facts["failed"] = steady.measure(options, save, quiet)
+    for name, failure in facts["failed"].items():
+        print(f"!!! {name} FAILED: {failure}", file=sys.stderr, flush=True)
 
 
 def save_json(options: argparse.Namespace, facts: dict[str, Any]) -> None:
@@ -349,3 +371,5 @@ def main(arguments=None):
     save_json(options, facts)
     if facts["skipped"]:
         sys.exit(f"left out: {', '.join(skipped['name'] for skipped in facts['skipped'])}")
+    if facts.get("failed"):
+        sys.exit(f"failed: {'; '.join(facts['failed'])}")

@@ -6,5 +6,4 @@
     cluster    the nodes, their state and their memory
     contents   what the two keys hold, how they are loaded, and how they are verified
     writer     the writes that continue throughout
-    client     a connection that parses replies
 """

@@ -9,9 +9,9 @@ from collections.abc import Callable, Iterator
 from typing import Any
 
 from comparison import bulk
+from comparison.client import Client, Command, Error
 from comparison.processes import Trouble
 from comparison.units import command
-from large_keys.client import Client, Command, Error
 
 TAG = b"large"  # Both keys have the same replicas, so every step affects both.
 STREAM = b"{%b}:stream" % TAG

@@ -6,9 +6,9 @@ import time
 from collections.abc import Callable
 
 from comparison import bulk, machine
+from comparison.clusters import NODES
 from comparison.contenders import torc_command
 from comparison.processes import Trouble, ask, end_with_parent, peak_bytes_of
-from large_keys.cluster import NODES
 from large_keys.trial import MB, Trial
 
 LOADING_TIMEOUT_MS = "60000"  # Three nodes that share a few CPUs cannot always answer a bulk load in the default time.

@@ -7,8 +7,8 @@ from collections.abc import Callable, Iterator
 from contextlib import closing
 
 from comparison import bulk, machine
+from comparison.client import Client
 from comparison.processes import Trouble
-from large_keys.client import Client
 from large_keys.cluster import Cluster
 from large_keys.contents import Contents
 from large_keys.writer import Writer

@@ -4,7 +4,7 @@ import threading
 import time
 from contextlib import closing
 
-from large_keys.client import Client, Command, Error
+from comparison.client import Client, Command, Error
 from large_keys.contents import Contents
 
 PAUSE_S = 0.1

@@ -3,8 +3,8 @@ import unittest
 from collections.abc import Sequence
 from typing import Any
 
+from comparison.client import Client, Command
 from comparison.processes import Trouble
-from large_keys.client import Client, Command
 from large_keys.contents import Contents, entry_id, field
 
 LOADED = 50
