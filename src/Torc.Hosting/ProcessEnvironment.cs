@@ -145,6 +145,7 @@ internal sealed class ProcessEnvironment(LiveSettings settings, int clusterPort,
                 totals.IsDiskFull, (int)totals.Sum(static shard => shard.SegmentsDamaged), totals.HintBytes.Values.Sum(),
                 totals.Tombstones, totals.TombstonesCollected)
             {
+                CompactionBacklogBytes = totals.Sum(static shard => shard.CompactionBacklogBytes),
                 UnflushedBytes = totals.Sum(static shard => shard.UnflushedBytes),
                 MemoryBytesMax = showsLimit ? totals.Sum(static shard => shard.MemoryBytesMax) : 0,
                 Paging = totals.Paging,

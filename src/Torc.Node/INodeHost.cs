@@ -149,6 +149,9 @@ public sealed record StorageDescription(
     /// </summary>
     public long MemoryBytesMax { get; init; }
 
+    /// <summary>The bytes by which the logs exceed the size that compaction aims for.</summary>
+    public long CompactionBacklogBytes { get; init; }
+
     /// <summary>How far other data centers are behind; empty when there are none.</summary>
     public IReadOnlyList<DataCenterLag> RemoteDataCenters { get; init; } = [];
 

@@ -488,7 +488,7 @@ public sealed class TorcNode
         {
             foreach (Shard? shard in _shards)
             {
-                if (shard is { Store: { IsDiskFull: true } or { IsMemoryFull: true } })
+                if (shard is { Store: { IsDiskFullOfData: true } or { IsMemoryFull: true } })
                     return true;
             }
             return false;

@@ -28,8 +28,8 @@ public enum PutOutcome
     TooLarge,
 
     /// <summary>
-    /// The next segment is not ready, or too much data is unflushed. Retry after a flush or a maintenance task has
-    /// ended.
+    /// The next segment is not ready, too much data is unflushed, or compaction has to catch up. Retry after a flush or
+    /// a maintenance task has ended, and on each tick.
     /// </summary>
     Stalled,
 

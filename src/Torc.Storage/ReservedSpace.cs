@@ -39,7 +39,8 @@ public sealed class ReservedSpace
     /// <param name="bytes">Total size of the records.</param>
     /// <param name="grows">False if they only delete or shrink values, and so may use the reserve for deletes.</param>
     /// <param name="addsKeys">Whether some of them have new keys.</param>
-    public PutOutcome Admit(long bytes, bool grows, bool addsKeys)
+    /// <param name="shrinks">Whether some of them shrink a value, which may use less of a disk's reserve.</param>
+    public PutOutcome Admit(long bytes, bool grows, bool addsKeys, bool shrinks = false)
     {
         if (addsKeys && !_limit.CanAdmitNewKey)
             return PutOutcome.MemoryFull;
@@ -50,7 +51,10 @@ public sealed class ReservedSpace
         AppendPriority priority = grows ? AppendPriority.Put : AppendPriority.Delete;
         if (_memoryOnlyBudget is not null)
             return _memoryOnlyBudget.Admits((int)Math.Min(bytes, int.MaxValue), priority) ? PutOutcome.Done : _memoryOnlyBudget.RefusalOutcome;
-        return AdmitOnDisk(bytes, priority);
+        if (shrinks && !grows)
+            priority = AppendPriority.Removal;
+        return AdmitOnDisk(bytes, priority) is not PutOutcome.Done and var refusal ? refusal
+            : _log.IsThrottled(priority) ? PutOutcome.Stalled : PutOutcome.Done;
     }
 
     /// <summary>Reserves bytes that <see cref="Admit"/> has admitted since the shard's lock was taken.</summary>
@@ -78,6 +82,6 @@ public sealed class ReservedSpace
         if (missingBytes <= 0)
             return PutOutcome.Done;
         bool mayGrow = _supply.TryRequestSpares((int)(missingBytes / _segmentBytes) + 1);
-        return mayGrow ? PutOutcome.Stalled : PutOutcome.DiskFull;
+        return mayGrow ? PutOutcome.Stalled : _supply.RefusalOf(priority);
     }
 }

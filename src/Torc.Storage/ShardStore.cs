@@ -34,6 +34,9 @@ namespace Torc.Storage;
 /// </summary>
 public sealed unsafe class ShardStore : IDisposable
 {
+    /// <summary>A store counts on only 1/4 of the disk's free space, because other shards use the disk too.</summary>
+    private const int FreeSpaceDivisor = 4;
+
     private readonly SegmentTable _segments;
     private readonly SegmentSupply _supply; // the next segment and the preallocated files
     private readonly MemoryBudget? _memoryOnlyBudget; // null in a store with files
@@ -95,8 +98,25 @@ public sealed unsafe class ShardStore : IDisposable
     /// <summary>Whether the last attempt to allocate disk space failed. Any thread may read this.</summary>
     public bool IsDiskFull => _supply.IsDiskFull;
 
+    /// <summary>Whether the disk is full, and not just of garbage that is being freed. Any thread may read this.</summary>
+    public bool IsDiskFullOfData => _supply.IsDiskFull && !_supply.ExpectsFreeSegment;
+
     /// <summary>Whether a memory-only store refuses writes that need more memory. Any thread may read this.</summary>
     public bool IsMemoryFull => _memoryOnlyBudget is { IsFull: true };
+
+    /// <summary>Whether space is about to be freed, by compaction or by the removal of released records.</summary>
+    public bool IsFreeingSpace => _supply.IsCompacting || _supply.HasReleasedRecords;
+
+    /// <summary>The space that a checkpoint can count on (<see cref="WritePurpose.Checkpoint"/>).</summary>
+    public long CheckpointRoomBytes =>
+        _log.RoomFor(AppendPriority.Checkpoint) + (IsDiskFull ? 0 : _supply.DiskFreeBytes / FreeSpaceDivisor);
+
+    /// <summary>The live records that hold no current data, which the layer above should report regularly.</summary>
+    public RetainedGarbage RetainedGarbage
+    {
+        get => _maintainer.Backlog.Retained;
+        set => _maintainer.Backlog.Retained = value;
+    }
 
     /// <summary>Space that is held back for writes that must not be refused.</summary>
     public ReservedSpace ReservedSpace => _log.ReservedSpace;
@@ -295,13 +315,12 @@ public sealed unsafe class ShardStore : IDisposable
         key, default, RecordFlags.None, Unsigned128.One, row,
         _memoryOnlyBudget is null ? AppendPriority.Delete : AppendPriority.Compaction);
 
-    /// <summary>
-    /// Inserts or replaces the record at the location that Find returned for the same key. A record that other replicas
-    /// already have may use half of the memory reserved for deletes, because refusing it could keep it from ever
-    /// reaching a quorum.
-    /// </summary>
-    public PutOutcome Put(in RecordKey key, in RecordLocation found, RecordFlags flags, Unsigned128 version, ReadOnlySpan<byte> row, bool isReplicated = false) =>
-        Put(key, found, flags, version, row, (flags & RecordFlags.Tombstone) != 0 || (isReplicated && _memoryOnlyBudget != null) ? AppendPriority.Delete : AppendPriority.Put);
+    /// <summary>Inserts or replaces the record at the location that Find returned for the same key.</summary>
+    public PutOutcome Put(
+        in RecordKey key, in RecordLocation found, RecordFlags flags, Unsigned128 version, ReadOnlySpan<byte> row,
+        WritePurpose purpose = WritePurpose.Ordinary) => Put(
+        key, found, flags, version, row,
+        (flags & RecordFlags.Tombstone) != 0 ? AppendPriority.Delete : _log.PriorityOf(purpose));
 
     [MethodImpl(MethodImplOptions.NoInlining)]
     private PutOutcome Put(in RecordKey key, in RecordLocation found, RecordFlags flags, Unsigned128 version, ReadOnlySpan<byte> row, AppendPriority purpose)
@@ -414,16 +433,19 @@ public sealed unsafe class ShardStore : IDisposable
             : null;
 
     /// <summary>Applies a delta to the large row at a location.</summary>
-    public PutOutcome Edit(in RecordLocation found, RecordFlags flags, Unsigned128 version, ReadOnlySpan<byte> difference, bool isReplicated)
+    public PutOutcome Edit(
+        in RecordLocation found, RecordFlags flags, Unsigned128 version, ReadOnlySpan<byte> difference,
+        WritePurpose purpose)
     {
         _changeCount++;
-        return CountIfStalled(_editedRows.LargeRows.Edit(_log, found, flags, version, difference, isReplicated));
+        return CountIfStalled(_editedRows.LargeRows.Edit(_log, found, flags, version, difference, purpose));
     }
 
     /// <summary>
     /// Logs a large row in full and recounts its memory, after its representation has changed but its content has not.
     /// </summary>
-    public PutOutcome Rewrite(in RecordLocation found) => _editedRows.LargeRows.Rewrite(_log, found.Segment!.LargeRecord!, AppendPriority.Put);
+    public PutOutcome Rewrite(in RecordLocation found) =>
+        _editedRows.LargeRows.Rewrite(_log, found.Segment!.LargeRecord!, _log.PriorityOf(WritePurpose.Checkpoint));
 
     /// <summary>
     /// Permanently removes a record, such as a collected tombstone or a moved key, and logs the removal. Also returns

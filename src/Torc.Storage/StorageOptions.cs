@@ -85,6 +85,15 @@ public sealed record StorageOptions
     /// </summary>
     public double CompactionLiveRatioWhenFullMax { get; init; } = 0.9;
 
+    /// <summary>
+    /// How far writers may make the log exceed its target size, in addition to a quarter of the data. They are slowed
+    /// down more and more as they approach this limit.
+    /// </summary>
+    public long CompactionBacklogBytesMax { get; init; } = 384L << 20;
+
+    /// <summary>The rate at which clients may always append to the log while they are slowed down.</summary>
+    public long ThrottledBytesPerSecondMin { get; init; } = 256 << 10;
+
     /// <summary>The rate at which compaction reads segments while space is not short.</summary>
     public long CompactionBytesPerSecondMax { get; init; } = 128L << 20;
 

@@ -42,6 +42,9 @@ public readonly record struct StoreStatistics
     public long DamagedReadsTotal { get; init; }
     public long CompactedSegmentsTotal { get; init; }
     public long CompactedBytesTotal { get; init; }
+
+    /// <summary>The bytes by which the log exceeds the size that compaction aims for.</summary>
+    public long CompactionBacklogBytes { get; init; }
     /// <summary>The number of recently read records that were copied to the log's tail to be in memory.</summary>
     public long PromotedRecordsTotal { get; init; }
     public long EvictedSegmentsTotal { get; init; }

@@ -189,6 +189,7 @@ internal static class InfoSections
         Line(text, "torc_live_keys_here", storage.LiveKeys);
         Line(text, "torc_syncs", storage.Syncs);
         Line(text, "torc_compacted_bytes", storage.CompactedBytes);
+        Line(text, "torc_compaction_backlog_bytes", storage.CompactionBacklogBytes);
         Line(text, "torc_damages", storage.DamagesFound);
         Line(text, "torc_hint_bytes", storage.HintBytes);
         Line(text, "torc_tombstones", storage.Tombstones);

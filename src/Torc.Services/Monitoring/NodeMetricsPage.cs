@@ -150,6 +150,8 @@ internal static class NodeMetricsPage
             shard.DamagedReadsTotal);
         Counter("torc_compacted_segments_total", "Segments compacted.", static shard => shard.CompactedSegmentsTotal);
         Counter("torc_compacted_bytes_total", "Live bytes that compaction copied.", static shard => shard.CompactedBytesTotal);
+        Gauge("torc_compaction_backlog_bytes", "Bytes by which the log exceeds the size that compaction aims for.",
+            static shard => shard.CompactionBacklogBytes);
         Counter("torc_evicted_segments_total", "Segments that were dropped from memory and remain on disk.",
             static shard => shard.EvictedSegmentsTotal);
         Counter("torc_eviction_copied_bytes_total", "Bytes of records that were copied to keep them in memory.",

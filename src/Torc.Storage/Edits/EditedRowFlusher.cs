@@ -23,6 +23,8 @@ internal sealed class EditedRowFlusher(StorageOptions options, EditedRows rows, 
     {
         if (isIdle || segmentSupply.IsDiskFull)
             rows.CloseCurrentBuffer();
+        else if (log.ActiveSegment is { } active)
+            rows.CloseCurrentBufferIfOld(active);
         if (Oldest is not { } buffer)
             return null;
         // The offset is negative until all of the buffer's rows have been rewritten.

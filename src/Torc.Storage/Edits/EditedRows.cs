@@ -21,11 +21,6 @@ internal sealed class EditedRows(StorageOptions options, SegmentTable segments, 
     /// <summary>An edit is used only if it is at most 1/4 of the size of the row.</summary>
     private const int EditSizeDivisor = 4;
 
-    /// <summary>
-    /// The maximum number of segments that edits retain. It can double while rows are being rewritten.
-    /// </summary>
-    private const int SegmentsMax = 4;
-
     private readonly ByteWriter _edit = new();
     private EditedRowBuffer? _current;
 
@@ -80,6 +75,8 @@ internal sealed class EditedRows(StorageOptions options, SegmentTable segments, 
         if (row.Length < options.EditedRowBytesMin || old.Segment is not { IsResident: true, LargeRecord: null } segment
             || log.ActiveSegment is not { SupportsEdits: true } || !IsRecent(segment, log.ActiveSegment))
             return false;
+        if (log.IsDiskFull)
+            return false; // the row would be rewritten in full at once, from the space reserved for compaction
         if (options.LargeRows?.IsManifest(row) == true || !segment.HasInMemory(segments.OffsetOf(old.Address)))
             // A manifest (the list of a value's chunks) is written in full, because recovery would apply its edit to
             // the assembled value instead.
@@ -133,6 +130,16 @@ internal sealed class EditedRows(StorageOptions options, SegmentTable segments, 
         _current = null;
     }
 
+    /// <summary>
+    /// Closes the current buffer if it pins too many segments. Their number can double while its rows are rewritten.
+    /// </summary>
+    public void CloseCurrentBufferIfOld(Segment active)
+    {
+        if (_current is { } buffer
+            && active.Sequence - buffer.OldestSequence > PinLimit.SegmentsFor(buffer.Segment.End, options.SegmentBytes))
+            CloseCurrentBuffer();
+    }
+
     public void Dispose()
     {
         _current?.Dispose();
@@ -147,8 +154,7 @@ internal sealed class EditedRows(StorageOptions options, SegmentTable segments, 
     /// <summary>Whether the segment is recent enough for its records to be the base of an edit.</summary>
     private bool IsRecent(Segment segment, Segment active)
     {
-        if (_current != null && active.Sequence - _current.OldestSequence >= SegmentsMax)
-            CloseCurrentBuffer();
+        CloseCurrentBufferIfOld(active);
         if (_current == null)
             return segment == active && ClosedBuffers.Count == 0 && segments.HasFreeSlot;
         return segment == _current.Segment || (!segment.IsOutsideLog && segment.Sequence >= _current.OldestSequence);

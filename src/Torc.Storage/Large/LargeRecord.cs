@@ -31,6 +31,7 @@ internal sealed unsafe class LargeRecord : IDisposable
     {
         _segments = segments;
         Row = row;
+        KeyLength = key.Length;
         OldestSequence = oldestSequence;
         _memory = new NativeBuffer(Offset + header.Size + SpareBytes);
         Segment = segments.AddPseudoSegment(_memory.Pointer);
@@ -39,6 +40,8 @@ internal sealed unsafe class LargeRecord : IDisposable
     }
 
     public ILargeRow Row { get; }
+
+    public int KeyLength { get; }
 
     public Segment Segment { get; }
 
@@ -61,6 +64,9 @@ internal sealed unsafe class LargeRecord : IDisposable
 
     /// <summary>The row's memory usage when it was last measured.</summary>
     public long AccountedMemoryBytes { get; set; }
+
+    /// <summary>The size of a full copy of the row when it was last measured.</summary>
+    public long AccountedLogBytes { get; set; }
 
     /// <summary>The log offset after the last record of the key.</summary>
     public long LogEnd => BinaryPrimitives.ReadInt64LittleEndian(_memory.Span[(Offset - EditedRowBuffer.SlotHeaderBytes)..]);

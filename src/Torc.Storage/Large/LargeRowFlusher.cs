@@ -25,7 +25,6 @@ internal sealed class LargeRowFlusher(
 
     private int _next; // the clock hand of the search for an unused row
     private long _editsSeen = -1; // the edit count when an idle check last found nothing to rewrite
-    private long _fullSince; // the active segment when the disk became full
 
     /// <summary>
     /// Returns the next task, if any. It also frees the rows of dropped partitions, so call it only after their key
@@ -40,42 +39,33 @@ internal sealed class LargeRowFlusher(
             rows.TrimNextRowBuffers();
         heap.CanUnloadRows =
             !heap.IsFull || (!supply.IsDiskFull && rows.All.Exists(static record => !record.Row.MustStayLoaded));
-        if (options.Mode == StorageMode.Memory || supply.IsDiskFull || log.ActiveSegment is not { } active)
+        if (options.Mode == StorageMode.Memory || log.ActiveSegment is not { } active)
             return null;
+        if (supply.IsDiskFull)
+            return NextUnload(AppendPriority.Checkpoint);
         long oldestAllowedSequence = Math.Max(active.Sequence - rows.PinnedSegmentsMax, outdated + 1);
         bool isBehind = rows.OldestSequence < oldestAllowedSequence;
         if ((isBehind || (isIdle && rows.EditsTotal != _editsSeen)) && FirstDue(oldestAllowedSequence, isIdle) is { } due)
-            return HasRoom(due) ? new FlushTask(this, due, unload: false) : null;
+            return TaskFor(due, AppendPriority.Compaction, unload: false);
         if (isIdle)
             _editsSeen = rows.EditsTotal;
+        return NextUnload(AppendPriority.Compaction);
+    }
+
+    /// <summary>Returns a task that rewrites one of the rows that pin the oldest segment.</summary>
+    public MaintenanceTask? NextOldest() => TaskFor(
+        rows.All.Find(record => record.OldestSequence == rows.OldestSequence)!, AppendPriority.Compaction,
+        unload: false);
+
+    private FlushTask? NextUnload(AppendPriority priority)
+    {
         long bytesMax = rows.BytesMax + (rows.IsPagingOut ? rows.BytesMax / HeadroomDivisor : 0);
         bool mustUnload = rows.Bytes > bytesMax || (heap.IsFull && heap.CanUnloadRows);
-        return mustUnload && LeastUsed() is { } unused && HasRoom(unused)
-            ? new FlushTask(this, unused, unload: true)
-            : null;
+        return mustUnload && LeastUsed() is { } unused ? TaskFor(unused, priority, unload: true) : null;
     }
 
     private LargeRecord? FirstDue(long oldestAllowedSequence, bool isIdle) =>
         rows.All.Find(record => record.OldestSequence < oldestAllowedSequence || (isIdle && record.EditedBytes > record.Row.Length / EditSizeDivisor));
-
-    /// <summary>
-    /// Called when the disk is full and compaction has nothing to do. Rewrites the rows that pin the oldest segment, so
-    /// that it can be removed. Each row is rewritten only once, because together they may exceed the remaining space.
-    /// </summary>
-    public MaintenanceTask? NextWhenDiskFull()
-    {
-        if (!supply.IsDiskFull || log.ActiveSegment is not { } active)
-        {
-            _fullSince = 0;
-            return null;
-        }
-        if (_fullSince == 0)
-            _fullSince = active.Sequence;
-        if (rows.OldestSequence >= _fullSince)
-            return null;
-        LargeRecord oldest = rows.All.Find(record => record.OldestSequence == rows.OldestSequence)!;
-        return HasRoom(oldest) ? new FlushTask(this, oldest, unload: false) : null;
-    }
 
     /// <summary>Finds a row that was not accessed since the previous pass, using the clock algorithm.</summary>
     private LargeRecord? LeastUsed()
@@ -90,25 +80,27 @@ internal sealed class LargeRowFlusher(
         return null;
     }
 
-    private bool HasRoom(LargeRecord record) => rows.Reserve(log, record, AppendPriority.Compaction) == PutOutcome.Done;
+    private FlushTask? TaskFor(LargeRecord record, AppendPriority priority, bool unload) =>
+        rows.Reserve(log, record, priority) == PutOutcome.Done ? new FlushTask(this, record, priority, unload) : null;
 
-    private void Flush(LargeRecord record, bool unload)
+    private void Flush(LargeRecord record, AppendPriority priority, bool unload)
     {
-        if (!rows.Has(record) || !HasRoom(record))
+        if (!rows.Has(record) || rows.Reserve(log, record, priority) != PutOutcome.Done)
             return;
         if (unload)
             rows.Unload(log, record);
         else
-            rows.Rewrite(log, record, AppendPriority.Compaction);
+            rows.Rewrite(log, record, priority);
     }
 
-    private sealed class FlushTask(LargeRowFlusher flusher, LargeRecord record, bool unload) : MaintenanceTask
+    private sealed class FlushTask(LargeRowFlusher flusher, LargeRecord record, AppendPriority priority, bool unload)
+        : MaintenanceTask
     {
         public override void Run(IDisk disk)
         {
             // The row can change, so it is only read under the lock, in End.
         }
 
-        internal override void End(Instant now) => flusher.Flush(record, unload);
+        internal override void End(Instant now) => flusher.Flush(record, priority, unload);
     }
 }

@@ -74,7 +74,7 @@ public sealed class LargeRowMemory
     public bool TryUnload(int index)
     {
         LargeRecord record = _rows.All[index];
-        if (_rows.Reserve(_log, record, AppendPriority.Put) != PutOutcome.Done)
+        if (_rows.Reserve(_log, record, _log.PriorityOf(WritePurpose.Checkpoint)) != PutOutcome.Done)
             return false;
         _rows.Unload(_log, record);
         _onMoved();

@@ -21,11 +21,6 @@ namespace Torc.Storage.Large;
 /// </remarks>
 internal sealed class LargeRows(StorageOptions options, SegmentTable segments, PartitionTable partitions, MemoryLimit limit) : IDisposable
 {
-    /// <summary>The minimum number of segments by which the log may advance before a row is rewritten.</summary>
-    private const int PinnedSegmentsMin = 4;
-
-    private const int LogBytesPerRowByte = 4;
-
     /// <summary>An edit is used only if it is less than 1/4 of the size of the row.</summary>
     private const int EditSizeDivisor = 4;
 
@@ -56,12 +51,11 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
     /// <summary>The number of edits written since the store was opened.</summary>
     public long EditsTotal { get; private set; }
 
-    /// <summary>
-    /// The number of segments by which the log may advance before a row is rewritten. Rewriting all rows takes up to
-    /// 1.5 times their size, because segments are not filled completely, so a lower limit would cause endless
-    /// rewriting. The limit is well above that, to keep rewrites a small share of the log.
-    /// </summary>
-    public long PinnedSegmentsMax => Math.Max(PinnedSegmentsMin, LogBytesPerRowByte * Bytes / options.SegmentBytes);
+    /// <summary>The log space that full copies of all rows take. That of a manifest is far below its memory.</summary>
+    public long LoggedBytes { get; private set; }
+
+    /// <summary>The number of segments by which the log may advance before a row is rewritten.</summary>
+    public long PinnedSegmentsMax => PinLimit.SegmentsFor(LoggedBytes, options.SegmentBytes);
 
     private bool IsMemoryOnly => options.Mode == StorageMode.Memory;
 
@@ -138,12 +132,10 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
     /// <param name="flags">The flags of the new row.</param>
     /// <param name="version">The version of the new row.</param>
     /// <param name="difference">The difference between the old and new rows.</param>
-    /// <param name="isReplicated">
-    /// Whether another replica already has the update, which may then use the memory that is reserved for deletes.
-    /// </param>
+    /// <param name="purpose">Decides how much of the reserve the update may use.</param>
     public PutOutcome Edit(
         LogTail log, in RecordLocation location, RecordFlags flags, Unsigned128 version, ReadOnlySpan<byte> difference,
-        bool isReplicated)
+        WritePurpose purpose)
     {
         LargeRecord record = location.Segment!.LargeRecord!;
         ReadOnlySpan<byte> old = record.ReadRecord(out RecordHeader header);
@@ -153,10 +145,11 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
         long size = RecordCodec.SizeOf(key.Length, length);
         if (size > options.RecordBytesMax)
             return PutOutcome.TooLarge;
-        bool lacksHeap = isReplicated ? limit.Heap.IsOverHardLimit : limit.Heap.IsFull;
+        bool lacksHeap = purpose == WritePurpose.Ordinary ? limit.Heap.IsFull : limit.Heap.IsOverHardLimit;
         if (lacksHeap && length > record.Row.Length && !log.ReservedSpace.IsUsingReservation)
             return limit.HeapFullOutcome;
-        AppendPriority priority = IsMemoryOnly && (isReplicated || length <= record.Row.Length) ? AppendPriority.Delete : AppendPriority.Put;
+        AppendPriority priority =
+            IsMemoryOnly && length <= record.Row.Length ? AppendPriority.Delete : log.PriorityOf(purpose);
         header = header with { Flags = flags, Version = version, RowLength = EditCodec.HeaderBytes + difference.Length };
         bool isEdit = !IsMemoryOnly && (record.Row.IsManifest || difference.Length < length / EditSizeDivisor);
         PutOutcome outcome = log.Reserve(IsMemoryOnly ? difference.Length : isEdit ? header.Size : (int)size, priority);
@@ -246,6 +239,7 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
     {
         RemoveFromList(record);
         Bytes -= record.AccountedMemoryBytes;
+        LoggedBytes -= record.AccountedLogBytes;
         segments.AddLargeRowBytes(-record.AccountedMemoryBytes);
         record.Dispose();
     }
@@ -335,5 +329,8 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
         segments.AddLargeRowBytes(bytes - record.AccountedMemoryBytes);
         Bytes += bytes - record.AccountedMemoryBytes;
         record.AccountedMemoryBytes = bytes;
+        long logBytes = RecordCodec.SizeOf(record.KeyLength, record.Row.Length);
+        LoggedBytes += logBytes - record.AccountedLogBytes;
+        record.AccountedLogBytes = logBytes;
     }
 }

@@ -8,6 +8,14 @@ internal enum AppendPriority
     /// <summary>Ordinary puts may not use the reserve.</summary>
     Put,
 
+    /// <summary>Writes that remove elements may use a quarter of the reserve on disk.</summary>
+    Removal,
+
+    /// <summary>
+    /// Checkpoints may use a little less than deletes, so that a key can be deleted even if its checkpoint did not fit.
+    /// </summary>
+    Checkpoint,
+
     /// <summary>Deletes free space eventually, and may use half of the reserve.</summary>
     Delete,
 

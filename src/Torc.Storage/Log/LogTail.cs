@@ -66,6 +66,14 @@ internal sealed class LogTail : IDisposable
     /// <summary>Space that is held back for admitted writes, which must not be refused later.</summary>
     public ReservedSpace ReservedSpace { get; }
 
+    /// <summary>Slows clients down while compaction is behind.</summary>
+    public WriteThrottle BacklogThrottle { get; } = new();
+
+    /// <summary>Makes the reserve of a full disk last until the first removals have freed space.</summary>
+    public WriteThrottle RemovalThrottle { get; } = new();
+
+    public bool IsDiskFull => _supply.IsDiskFull;
+
     public ulong LogId { get; }
 
     /// <summary>The sequence number of this run's first segment.</summary>
@@ -100,30 +108,36 @@ internal sealed class LogTail : IDisposable
 
     /// <summary>The bytes that can be appended without allocating more disk space.</summary>
     public long RoomBytes =>
-        (ActiveSegment == null ? 0 : ActiveSegment.SegmentBytes - ActiveSegment.End) + ((_supply.SpareCount + (_supply.NextSegment == null ? 0 : 1)) * (long)_options.SegmentBytes);
+        (ActiveSegment == null ? 0 : ActiveSegment.SegmentBytes - ActiveSegment.End)
+        + (_supply.UnusedSegments * (long)_options.SegmentBytes);
 
     /// <summary>Whether the log can accept optional background appends without delaying clients' writes.</summary>
     public bool HasSpareCapacity => !_isStopped && UnwrittenBytes <= _options.UnflushedBytesMax / 4 && ActiveSegment != null && _supply.NextSegment != null && _supply.IsReserveFull;
 
     private bool IsMemoryOnly => _options.Mode == StorageMode.Memory;
 
+    private int ActiveRoomBytes => ActiveSegment is { } active ? active.SegmentBytes - MarkBytes - active.End : 0;
+
     /// <summary>
     /// Returns the record bytes that can be appended at a priority without allocating more disk space.
     /// </summary>
-    public long RoomFor(AppendPriority priority)
+    public long RoomFor(AppendPriority priority) => Math.Max(0, ActiveRoomBytes + RoomAfterActive(priority));
+
+    public AppendPriority PriorityOf(WritePurpose purpose) => purpose switch
     {
-        bool mayUseActive = ActiveSegment != null && (priority >= _supply.MinPriority || priority >= ActiveSegment.MinPriority);
-        long activeBytes = mayUseActive ? ActiveSegment!.SegmentBytes - MarkBytes - ActiveSegment.End : 0;
-        long segmentBytes = _options.SegmentBytes - SegmentHeader.Bytes - MarkBytes;
-        return activeBytes + (_supply.SegmentsFor(priority) * segmentBytes);
-    }
+        WritePurpose.Replicated or WritePurpose.Removal when _budget != null => AppendPriority.Delete,
+        WritePurpose.Removal => AppendPriority.Removal,
+        WritePurpose.Checkpoint when _budget == null => AppendPriority.Checkpoint,
+        _ => AppendPriority.Put,
+    };
+
+    /// <summary>Whether a client's append has to wait, because space is freed more slowly than it is used.</summary>
+    public bool IsThrottled(AppendPriority priority) => priority == AppendPriority.Put
+        ? BacklogThrottle.MustWait
+        : priority == AppendPriority.Removal && RemovalThrottle.MustWait;
 
     /// <summary>Activates the first segment of the run, if it has been prepared.</summary>
-    public void Start()
-    {
-        if (_supply.NextSegment != null)
-            Rotate();
-    }
+    public void Start() => TryActivateNext();
 
     /// <summary>
     /// Ensures that the active segment has room for a record, switching to the next segment if needed.
@@ -133,35 +147,31 @@ internal sealed class LogTail : IDisposable
         Check.That(!_isStopped);
         if (ReservedSpace.IsUsingReservation)
             priority = AppendPriority.Compaction;
-        if (UnwrittenBytes > _options.UnflushedBytesMax || (_budget == null && priority == AppendPriority.Put && _limit.IsEvictionBehind))
+        if (UnwrittenBytes > _options.UnflushedBytesMax
+            || (_budget == null && priority < AppendPriority.Delete && _limit.IsEvictionBehind))
             return PutOutcome.Stalled;
         if (_budget != null && !_budget.Admits(bytes, priority))
             return _budget.RefusalOutcome;
         if (_budget == null && ReservedSpace.AdmitAppend(bytes, priority) is not PutOutcome.Done and var refusal)
             return refusal;
-        bool mayRotate = priority >= _supply.MinPriority;
         bool fits = ActiveSegment != null && Fits(ActiveSegment, bytes);
-        if (fits && (mayRotate || priority >= ActiveSegment!.MinPriority))
-            return PutOutcome.Done;
-        if (!mayRotate || _supply.NextSegment == null)
+        bool isAboveReserve = fits && _supply.UnusedSegments >= _options.ReservedSegments;
+        if (!isAboveReserve && (fits ? ActiveRoomBytes : 0) + RoomAfterActive(priority) < bytes)
+            return IsDiskFull && !ReservedSpace.IsUsingReservation ? _supply.RefusalOf(priority) : PutOutcome.Stalled;
+        if (IsThrottled(priority) || (!fits && !TryActivateNext()))
+            return PutOutcome.Stalled;
+        if (priority <= AppendPriority.Removal || ReservedSpace.IsUsingReservation)
         {
-            bool isFull = _supply.IsDiskFull && (!mayRotate || _supply.SpareCount == 0);
-            return isFull && !ReservedSpace.IsUsingReservation ? PutOutcome.DiskFull : PutOutcome.Stalled;
+            BacklogThrottle.Charge(bytes);
+            RemovalThrottle.Charge(bytes);
         }
-        Rotate();
         return PutOutcome.Done;
     }
 
     /// <summary>
     /// Seals the active segment early, so that it can be compacted. Returns false if no next segment is ready.
     /// </summary>
-    public bool TryRotate()
-    {
-        if (ActiveSegment == null || _supply.NextSegment == null)
-            return false;
-        Rotate();
-        return true;
-    }
+    public bool TryRotate() => ActiveSegment != null && TryActivateNext();
 
     /// <summary>Appends a record for which <see cref="Reserve"/> has made room, and returns its address.</summary>
     public long Append(in RecordHeader header, ReadOnlySpan<byte> key, ReadOnlySpan<byte> row)
@@ -394,6 +404,19 @@ internal sealed class LogTail : IDisposable
         }
     }
 
+    /// <summary>The room in the unused segments, which is negative if they lack some of the reserve.</summary>
+    private long RoomAfterActive(AppendPriority priority) =>
+        (long)((_supply.UnusedSegments - _supply.SegmentsKeptFrom(priority))
+            * (_options.SegmentBytes - SegmentHeader.Bytes - MarkBytes));
+
+    private bool TryActivateNext()
+    {
+        if (_supply.NextSegment == null)
+            return false;
+        Rotate();
+        return true;
+    }
+
     private void Rotate()
     {
         bool isFirst = ActiveSegment == null;
@@ -409,7 +432,6 @@ internal sealed class LogTail : IDisposable
         }
         ActiveSegment = _supply.NextSegment!;
         _supply.NextSegment = null;
-        ActiveSegment.MinPriority = _supply.MinPriority;
         if (!IsMemoryOnly)
             _unwritten.Add(ActiveSegment);
         AppendedOffset = ActiveSegment.EndOffset;

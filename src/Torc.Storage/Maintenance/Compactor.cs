@@ -37,7 +37,9 @@ internal enum CompactionPace
 /// segment's swept part is the prefix that eviction or compaction has already processed. A removed segment's file may
 /// be kept as a spare for a future segment, and its hint file (its index) is deleted.
 /// </summary>
-internal sealed class Compactor(StorageOptions options, SegmentTable segments, SegmentSupply supply, LogTail log, RecordMover mover, EditedRows editedRows)
+internal sealed class Compactor(
+    StorageOptions options, SegmentTable segments, SegmentSupply supply, LogTail log, RecordMover mover,
+    EditedRows editedRows, CompactionBacklog backlog)
 {
     /// <summary>Control records may take up to 1/8 of the log.</summary>
     private const int ControlShareDivisor = 8;
@@ -92,6 +94,9 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
             return false;
         }
     }
+
+    /// <summary>Whether a segment is being compacted or removed, and there is room to finish.</summary>
+    public bool IsBusy => _awaitingRemoval.Count > 0 || _source?.LiveBytes < log.RoomBytes;
 
     private bool IsMemoryOnly => options.Mode == StorageMode.Memory;
 
@@ -189,38 +194,20 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
         || (ignoreOldestControls && segment == segments.InLogOrder[0] && !segment.HasLiveRecords && !segment.IsDamaged);
 
     /// <summary>Returns the highest live ratio at which a segment is compacted at this pace.</summary>
-    public double LiveRatioMax(CompactionPace pace)
+    private double LiveRatioMax(CompactionPace pace)
     {
         if (supply.IsDiskFull || (IsMemoryOnly && pace == CompactionPace.Urgent))
             return options.CompactionLiveRatioWhenFullMax;
-        if (pace != CompactionPace.Lazy)
-            return options.CompactionLiveRatioMax;
-        return LiveRatio() <= options.CompactionLiveRatioMax ? options.CompactionLiveRatioWhenFullMax : 0;
+        if (backlog.LiveRatio <= options.CompactionLiveRatioMax)
+            return Math.Max(options.CompactionLiveRatioMax, options.CompactionLiveRatioWhenFullMax);
+        return pace != CompactionPace.Lazy || backlog.Bytes > 0 ? options.CompactionLiveRatioMax : 0;
     }
 
     /// <summary>
     /// Whether writes create garbage faster than the rate limit can remove it. The limit is then ignored.
     /// </summary>
-    private bool IsFarBehind() => LiveRatio() <= options.CompactionLiveRatioMax * FarBehindShare;
-
-    /// <summary>Returns the fraction of live bytes in the sealed segments that can be compacted.</summary>
-    private double LiveRatio()
-    {
-        long live = 0, bytes = 0;
-        foreach (Segment segment in segments.InLogOrder)
-        {
-            if (!segment.IsSealed || segment.IsCompacted || editedRows.PinsSegment(segment))
-                continue;
-            live += segment.LiveBytes;
-            bytes += ReclaimableBytes(segment);
-        }
-        return bytes == 0 ? 1 : live / (double)bytes;
-    }
-
-    /// <summary>
-    /// Returns the space that removing a segment would free. Without files, its swept part is already free.
-    /// </summary>
-    private int ReclaimableBytes(Segment segment) => Math.Max(1, IsMemoryOnly ? segment.End - segment.SweptOffset : segment.End);
+    private bool IsFarBehind() =>
+        backlog.LiveRatio <= options.CompactionLiveRatioMax * FarBehindShare || log.BacklogThrottle.IsLimited;
 
     private bool TryChoose(double liveRatioMax)
     {
@@ -261,8 +248,8 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
     /// </summary>
     private bool TryChooseActive()
     {
-        if (!IsMemoryOnly || log.ActiveSegment is not { } active || ReclaimableBytes(active) < options.MaintenanceStepBytes
-            || active.LiveBytes > ReclaimableBytes(active) * options.CompactionLiveRatioWhenFullMax || !log.TryRotate())
+        if (!IsMemoryOnly || log.ActiveSegment is not { } active || active.ReclaimableBytes < options.MaintenanceStepBytes
+            || active.LiveBytes > active.ReclaimableBytes * options.CompactionLiveRatioWhenFullMax || !log.TryRotate())
             return false;
         _source = active;
         return true;
@@ -275,7 +262,7 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
         bool isOldest = true;
         foreach (Segment segment in segments.InLogOrder)
         {
-            double ratio = (segment.LiveBytes + (isOldest ? 0 : segment.ControlBytes)) / (double)ReclaimableBytes(segment);
+            double ratio = (segment.LiveBytes + (isOldest ? 0 : segment.ControlBytes)) / (double)segment.ReclaimableBytes;
             isOldest = false;
             if (!IsCandidate(segment) || !(segment.IsDamaged ? IsProvablyDead(segment) : ratio <= liveRatioMax)
                 || ratio >= bestRatio || (SkipsResident && segment.IsResident))

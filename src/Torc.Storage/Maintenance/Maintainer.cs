@@ -39,6 +39,12 @@ internal sealed class Maintainer : IDisposable
     /// <summary>Under an explicit memory limit, a segment is loaded only if 1/16 of the limit remains free.</summary>
     private const int FreeMemoryDivisor = 16;
 
+    /// <summary>
+    /// Writes to a full disk are slowed down so that their room lasts this long, because the layer above keeps the
+    /// replaced chunks of a value for some seconds.
+    /// </summary>
+    private const int FullDiskRoomSeconds = 8;
+
     private readonly StorageOptions _options;
     private readonly SegmentTable _segments;
     private readonly SegmentSupply _supply; // the next segment and the spares
@@ -53,6 +59,7 @@ internal sealed class Maintainer : IDisposable
     private readonly EditedRows _editedRows;
     private readonly EditedRowFlusher _editFlusher;
     private readonly LargeRowFlusher _largeFlusher;
+    private readonly PinnedGarbage _pinnedGarbage;
     private readonly IdleMemory _idleMemory; // returns unused memory slots to the OS
     private readonly UnreadMemory _unreadMemory; // frees the memory of records that only recovery reads
     private readonly int _memorySlots;
@@ -75,12 +82,16 @@ internal sealed class Maintainer : IDisposable
         _log = log;
         _memorySlots = MemorySlots(options);
         _droppedPartitions = new DroppedPartitions(segments);
-        _compactor = new Compactor(options, segments, supply, log, mover, edited);
+        Backlog = new CompactionBacklog(options, segments, edited);
+        _compactor = new Compactor(options, segments, supply, log, mover, edited, Backlog);
+        _pinnedGarbage = new PinnedGarbage(options, segments, supply, log, edited.LargeRows, _largeFlusher);
         _salvager = new Salvager(options, segments, log, _compactor, edited);
         _evictor = new Evictor(options, segments, mover);
         _idleMemory = new IdleMemory(segments);
         _unreadMemory = new UnreadMemory(segments, supply, log, _idleMemory, limit);
     }
+
+    public CompactionBacklog Backlog { get; }
 
     /// <summary>
     /// Whether memory is low enough to make tracking reads worthwhile. Records that were read stay in memory when their
@@ -122,7 +133,8 @@ internal sealed class Maintainer : IDisposable
     public bool WaitsForSync => _compactor.WaitsForSync || _editFlusher.WaitsForSync;
 
     /// <summary>The live ratio up to which a segment is compacted while memory is low.</summary>
-    public double CompactionLiveRatioMax => _compactor.LiveRatioMax(CompactionPace.Eager);
+    public double CompactionLiveRatioMax =>
+        _supply.IsDiskFull ? _options.CompactionLiveRatioWhenFullMax : _options.CompactionLiveRatioMax;
 
     private bool IsMemoryOnly => _options.Mode == StorageMode.Memory;
 
@@ -138,9 +150,13 @@ internal sealed class Maintainer : IDisposable
             return null;
         NoteIdleness(now);
         _idleMemory.Observe(now);
-        _compactor.SkipsResident = !IsMemoryOnly && _limit.IsExplicit && !_supply.IsDiskFull
+        bool isMemoryShort = !IsMemoryOnly && _limit.IsExplicit && !_supply.IsDiskFull
             && _limit.UsedBytes + (_options.SegmentBytes / 2) > _limit.BytesMax - (_limit.BytesMax / FreeMemoryDivisor);
-        return _running = Choose(now);
+        Backlog.Measure(_log.PutBytesTotal, ignoresResident: isMemoryShort && _limit.Evicts);
+        _compactor.SkipsResident = isMemoryShort && (_limit.Evicts || Backlog.Bytes == 0);
+        _running = Choose(now);
+        PaceWriters(now);
+        return _running;
     }
 
     public void End(MaintenanceTask task, Instant now)
@@ -175,10 +191,11 @@ internal sealed class Maintainer : IDisposable
             ResidentBytes = IsMemoryOnly || _limit.IsExplicit ? _segments.ResidentBytes : (long)_segments.MemorySlotsInUse * _options.SegmentBytes,
             MemoryBytesMax = IsMemoryOnly || _limit.IsExplicit ? _limit.BytesMax : 0,
             IsMemoryFull = _memoryOnlyBudget is { IsFull: true } || (IsMemoryOnly && _limit.Heap.IsFull && !_limit.CanFreeMemory),
-            IsDiskFull = _supply.IsDiskFull,
+            IsDiskFull = _supply.IsDiskFull && !_supply.ExpectsFreeSegment,
             EditsTotal = _editedRows.EditsTotal + _editedRows.LargeRows.EditsTotal,
             CompactedSegmentsTotal = _compactor.SegmentsTotal,
             CompactedBytesTotal = _compactor.BytesTotal,
+            CompactionBacklogBytes = Backlog.Bytes,
             PromotedRecordsTotal = statistics.PromotedRecordsTotal + _evictor.PromotedTotal,
             EvictedSegmentsTotal = _evictor.SegmentsTotal,
         };
@@ -206,13 +223,40 @@ internal sealed class Maintainer : IDisposable
         ?? _largeFlusher.Next(IsIdle(now), _compactor.Outdated.NewestSequence)
         ?? NextUrgentCompaction(now)
         ?? NextManifest(now)
-        ?? NextHint(now)
         ?? NextSpare(now)
+        ?? NextOverdueCompaction(now)
+        ?? NextHint(now, onlyOverdue: false)
         ?? _salvager.Next(now)
         ?? _compactor.Next(now, Pace(now))
-        ?? _largeFlusher.NextWhenDiskFull()
+        ?? _pinnedGarbage.Next()
         ?? NextLoad()
         ?? (!IsMemoryOnly && IsIdle(now) && now.MsSince(_appendedSince) >= IdleAfterMs / 2 ? _unreadMemory.NextWhenIdle() : null);
+
+    /// <summary>
+    /// Compacts before hint files are written if the log is too long, because many of them would be deleted unread.
+    /// </summary>
+    private MaintenanceTask? NextOverdueCompaction(Instant now) =>
+        Backlog.Bytes > 0 ? NextHint(now, onlyOverdue: true) ?? _compactor.Next(now, Pace(now)) : null;
+
+    private void PaceWriters(Instant now)
+    {
+        _supply.IsCompacting = _compactor.IsBusy || _running is not (null or PrepareTask or SpareTask or ManifestTask);
+        _supply.HasReleasedRecords = Backlog.Retained.ReleasedBytes > 0;
+        _supply.ExpectsFreeSegment = Backlog.FreeableBytes >= _options.SegmentBytes
+            && (_supply.IsCompacting || Backlog.Retained.ReleasedBytes >= _options.SegmentBytes);
+        long putRate = _supply.ExpectsFreeSegment ? FullDiskRateFor(AppendPriority.Put) : WriteThrottle.Unlimited;
+        _log.BacklogThrottle.Refill(Math.Min(Backlog.WriteBytesPerSecondMax, putRate), now);
+        _log.RemovalThrottle.Refill(FullDiskRateFor(AppendPriority.Removal), now);
+    }
+
+    private long FullDiskRateFor(AppendPriority priority)
+    {
+        if (!_supply.IsDiskFull)
+            return WriteThrottle.Unlimited;
+        // Compaction will return the room that it is using.
+        long roomBytes = Math.Max(_log.RoomFor(priority), _compactor.IsBusy ? _options.SegmentBytes / 2 : 0);
+        return Math.Max(_options.ThrottledBytesPerSecondMin, roomBytes / FullDiskRoomSeconds);
+    }
 
     private CompactionPace Pace(Instant now)
     {
@@ -276,7 +320,7 @@ internal sealed class Maintainer : IDisposable
     /// Returns a task that writes a hint file. Under write load it waits, because a newly sealed segment may soon be
     /// dead or compacted, and its hint file would be wasted.
     /// </summary>
-    private HintTask? NextHint(Instant now)
+    private HintTask? NextHint(Instant now, bool onlyOverdue)
     {
         if (IsMemoryOnly)
             return null;
@@ -288,7 +332,8 @@ internal sealed class Maintainer : IDisposable
                 continue;
             segment.SealedSince ??= now;
             long delayMs = segment.LiveBytes > segment.End * _options.CompactionLiveRatioMax ? HintDelayMs : HalfDeadHintDelayMs;
-            if (isEager || now.MsSince(segment.SealedSince.Value) >= delayMs)
+            long ageMs = now.MsSince(segment.SealedSince.Value);
+            if (onlyOverdue ? ageMs >= HalfDeadHintDelayMs : isEager || ageMs >= delayMs)
                 return new HintTask(_log.LogId, segment);
         }
         return null;

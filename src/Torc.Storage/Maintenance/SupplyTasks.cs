@@ -19,6 +19,7 @@ internal sealed class PrepareTask : MaintenanceTask
     private readonly long[] _manifest;
     private DiskOutcome _outcome;
     private IDiskFile? _file;
+    private long _diskFreeBytes;
 
     public PrepareTask(StorageOptions options, SegmentTable segments, SegmentSupply supply, LogTail log, long sequence, int memorySlot)
     {
@@ -41,10 +42,12 @@ internal sealed class PrepareTask : MaintenanceTask
         _outcome = SegmentFile.Prepare(disk, _spare, _header, out _file);
         if (_outcome == DiskOutcome.Done)
             SegmentManifest.Write(disk, _header.LogId, _manifest);
+        _diskFreeBytes = disk.FreeBytes;
     }
 
     internal override void End(Instant now)
     {
+        _supply.DiskFreeBytes = _diskFreeBytes;
         if (_outcome != DiskOutcome.Done)
         {
             _segments.ReturnMemory(_memorySlot);

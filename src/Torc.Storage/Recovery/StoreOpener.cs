@@ -148,7 +148,7 @@ internal static class StoreOpener
             }
             bool isFullSize = segment.File.Length == options.SegmentBytes;
             segment.File.Dispose();
-            Discard(disk, segment, isFullSize && supply.WantsSpare ? supply : null);
+            Discard(disk, segment, isFullSize && supply.CanRecycle ? supply : null);
         }
         var kept = new HashSet<long>();
         foreach (FoundSegment segment in cut.Kept)

@@ -2,7 +2,6 @@ using System.Runtime.Intrinsics.X86;
 using Torc.Base;
 using Torc.Storage.Disk;
 using Torc.Storage.Large;
-using Torc.Storage.Log;
 
 namespace Torc.Storage.Segments;
 
@@ -106,11 +105,8 @@ internal sealed unsafe class Segment(long sequence, int segmentBytes, int slot)
     /// <summary>Whether the readable live records of this damaged segment have been copied out.</summary>
     public bool IsSalvaged { get; set; }
 
-    /// <summary>
-    /// The lowest-priority kind of append that may use the segment. If the segment came from the files reserved for
-    /// deletes and compaction, appends of lower priority are refused until space is available.
-    /// </summary>
-    public AppendPriority MinPriority { get; set; }
+    /// <summary>The space that removing the segment would free. Without a file, its swept part is already free.</summary>
+    public int ReclaimableBytes => Math.Max(1, File is null ? End - SweptOffset : End);
 
     public long LiveBytes { get; private set; }
 

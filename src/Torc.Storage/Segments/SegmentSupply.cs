@@ -3,12 +3,15 @@ using Torc.Storage.Log;
 namespace Torc.Storage.Segments;
 
 /// <summary>
-/// Holds the segments that are not in use yet: the next active segment, and a reserve of spare files. Ordinary puts may
-/// take the next segment only while the reserve is full, and deletes while it is at least half full, so that compaction
-/// always has space.
+/// Holds the segments that are not in use yet: the next active segment, and spare files. Some of their space is a
+/// reserve, of which each kind of append must leave a part (<see cref="SegmentsKeptFrom"/>), so that compaction always
+/// has space.
 /// </summary>
 internal sealed class SegmentSupply(int reservedSegments)
 {
+    /// <summary>The shares of the reserve for deletes that these appends must leave.</summary>
+    private const double KeptFromRemovals = 1 / 2.0, KeptFromCheckpoints = 1 / 16.0;
+
     private readonly SortedSet<long> _spares = [];
     private int _requestedSpares; // for a reservation that needs more than the usual supply
     private bool _wasRequestRefused;
@@ -26,33 +29,56 @@ internal sealed class SegmentSupply(int reservedSegments)
 
     public bool IsReserveFull => _spares.Count >= reservedSegments;
 
-    /// <summary>The lowest-priority kind of append that may take the next segment now.</summary>
-    public AppendPriority MinPriority =>
-        IsReserveFull ? AppendPriority.Put : _spares.Count >= reservedSegments / 2 ? AppendPriority.Delete : AppendPriority.Compaction;
+    /// <summary>The number of files that hold no records yet.</summary>
+    public int UnusedSegments => _spares.Count + (NextSegment is null ? 0 : 1);
+
+    /// <summary>The disk's free space when the last segment was prepared.</summary>
+    public long DiskFreeBytes { get; set; }
+
+    /// <summary>Whether compaction is freeing space, so that an append that uses the reserve should wait for it.</summary>
+    public bool IsCompacting { get; set; }
+
+    /// <summary>Whether the layer above is about to remove records (<see cref="RetainedGarbage"/>).</summary>
+    public bool HasReleasedRecords { get; set; }
 
     /// <summary>
-    /// Whether another spare file should be created. The supply keeps one more than the reserve, so that the next
-    /// segment rarely has to wait for a file to be filled with zeros.
+    /// Whether at least a segment of garbage is being freed, so that ordinary puts wait instead of being refused.
     /// </summary>
-    public bool WantsSpare => _spares.Count <= reservedSegments || _spares.Count < _requestedSpares;
+    public bool ExpectsFreeSegment { get; set; }
+
+    public bool WantsSpare => !IsReserveFull || _spares.Count < _requestedSpares;
 
     /// <summary>
     /// Whether the file of a removed segment should become a spare. In a steady state, each new segment then reuses the
     /// last removed file, which is still in the page cache, and no file is created, zeroed or deleted.
     /// </summary>
-    public bool CanRecycle => _spares.Count <= reservedSegments + 1;
+    public bool CanRecycle => _spares.Count <= reservedSegments;
 
-    /// <summary>The number of segments that this kind of append may still take without allocating disk space.</summary>
-    public int SegmentsFor(AppendPriority priority)
+    /// <summary>The room, in segments, that this kind of append must leave for those of a higher priority.</summary>
+    public double SegmentsKeptFrom(AppendPriority priority)
     {
-        int kept = priority switch
+        int forCompaction = reservedSegments / 2, forDeletes = reservedSegments - forCompaction;
+        return priority switch
         {
             AppendPriority.Put => reservedSegments,
-            AppendPriority.Delete => reservedSegments / 2,
+            AppendPriority.Removal => forCompaction + (forDeletes * KeptFromRemovals),
+            AppendPriority.Checkpoint => forCompaction + (forDeletes * KeptFromCheckpoints),
+            AppendPriority.Delete => forCompaction,
             _ => 0,
         };
-        return Math.Max(0, _spares.Count + (NextSegment is null ? 0 : 1) - kept);
     }
+
+    /// <summary>
+    /// The answer to an append for which the disk has no room. A checkpoint does not wait for released records, because
+    /// their removal may wait for the checkpoint.
+    /// </summary>
+    public PutOutcome RefusalOf(AppendPriority priority) => priority switch
+    {
+        AppendPriority.Put when ExpectsFreeSegment => PutOutcome.Stalled,
+        AppendPriority.Removal when IsCompacting || HasReleasedRecords => PutOutcome.Stalled,
+        AppendPriority.Checkpoint or AppendPriority.Delete when IsCompacting => PutOutcome.Stalled,
+        _ => PutOutcome.DiskFull,
+    };
 
     /// <summary>Asks maintenance for more spare files. Returns false if the disk had no space for them.</summary>
     public bool TryRequestSpares(int count)
@@ -70,7 +96,7 @@ internal sealed class SegmentSupply(int reservedSegments)
     /// </summary>
     public void OnSpareRefused()
     {
-        IsDiskFull |= _spares.Count <= reservedSegments;
+        IsDiskFull |= !IsReserveFull;
         _wasRequestRefused = _requestedSpares > 0;
         _requestedSpares = 0;
     }

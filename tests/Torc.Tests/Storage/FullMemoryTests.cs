@@ -79,7 +79,8 @@ public sealed class FullMemoryTests
         Fill(harness, "key", row);
         var key = new RecordKey(0, 0, "another"u8);
         harness.Store.Put(key, default, RecordFlags.None, 1, new byte[100]).ShouldBe(PutOutcome.MemoryFull);
-        harness.Store.Put(key, default, RecordFlags.None, 1, new byte[100], isReplicated: true).ShouldBe(PutOutcome.Done);
+        harness.Store.Put(key, default, RecordFlags.None, 1, new byte[100], WritePurpose.Replicated)
+            .ShouldBe(PutOutcome.Done);
     }
 
     /// <summary>

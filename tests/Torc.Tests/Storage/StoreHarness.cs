@@ -166,7 +166,7 @@ internal sealed class StoreHarness : IDisposable
         {
             using var difference = new ByteWriter();
             Difference.TryWrite(Bytes(old.Bytes), Bytes(row.Bytes), int.MaxValue, difference).ShouldBeTrue();
-            return Store.Edit(place, row.Flags, row.Version, difference.Written, isReplicated: false);
+            return Store.Edit(place, row.Flags, row.Version, difference.Written, WritePurpose.Ordinary);
         }
         return Store.Put(key, place, row.Flags, row.Version, Bytes(row.Bytes));
     }

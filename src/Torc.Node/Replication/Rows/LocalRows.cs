@@ -51,6 +51,8 @@ internal sealed class LocalRows(
 
     public ChunkedRows Chunks => chunks;
 
+    private WritePurpose Purpose => _isReplicated ? WritePurpose.Replicated : WritePurpose.Ordinary;
+
     /// <summary>Null unless a client tracks keys.</summary>
     public IKeyListener? Listener { get; set; }
 
@@ -722,7 +724,7 @@ internal sealed class LocalRows(
     {
         RecordFlags flags = row.IsPlainString ? RecordFlags.None : FlagsOf(row);
         ReadOnlySpan<byte> encoded = row.Encoded;
-        PutOutcome outcome = store.Put(key, place, flags, row.MaxVersion.ToNumber(), encoded, _isReplicated);
+        PutOutcome outcome = store.Put(key, place, flags, row.MaxVersion.ToNumber(), encoded, Purpose);
         if (encoded.Length >= store.LargeBytesMin && outcome == PutOutcome.Done && IsDataKeyspace(key.Keyspace))
             chunks.OnWrittenAsOneRecord(key, row);
         return ApplyOutcomes.Of(outcome);
@@ -740,7 +742,7 @@ internal sealed class LocalRows(
             return ApplyOutcome.TooLarge;
         if (!_isReplicated && chunks.MustWaitForMemory(edit))
             return ApplyOutcome.Stalled;
-        PutOutcome put = store.Edit(place, FlagsOf(row), row.MaxVersion.ToNumber(), edit.Difference, _isReplicated);
+        PutOutcome put = store.Edit(place, FlagsOf(row), row.MaxVersion.ToNumber(), edit.Difference, Purpose);
         chunks.OnEdited(key, edit, put == PutOutcome.Done);
         return put == PutOutcome.TooLarge ? chunks.MakeRoom(key, edit.Row) : ApplyOutcomes.Of(put);
     }
