@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using Torc.Scripts;
@@ -12,13 +11,18 @@ namespace Torc.Commands.Scripts;
 /// </summary>
 public sealed class ScriptCache
 {
-    /// <summary>Bounds the cache, because a client may send a different script with every EVAL.</summary>
-    private const int ScriptsMax = 2_000;
+    /// <summary>How many scripts from EVAL are kept, as in Redis. A client may send a new one each time.</summary>
+    public const int EvaluatedMax = 500;
+
+    /// <summary>How many stored scripts are kept compiled. The others are read from the store again.</summary>
+    public const int StoredMax = 2_000;
 
     private const int HashLength = 40;
 
-    private readonly ConcurrentDictionary<string, CompiledScript> _scripts = new(StringComparer.Ordinal);
-    private readonly ConcurrentQueue<string> _order = new();
+    /// <summary>Longer scripts are always hashed, so that <see cref="_recent"/> keeps little alive.</summary>
+    private const int ComparedBytesMax = 64 << 10;
+
+    private readonly RecentScripts _evaluated = new(EvaluatedMax), _stored = new(StoredMax);
     // Indexed by the length of the source, modulo the array's size.
     private readonly CompiledScript?[] _recent = new CompiledScript?[64];
 
@@ -27,7 +31,7 @@ public sealed class ScriptCache
 
     internal RunningScripts Running { get; } = new();
 
-    public int Count => _scripts.Count;
+    public int Count => _evaluated.Count + _stored.Count;
 
     /// <summary>Finds the script that an argument of EVALSHA names.</summary>
     public bool TryFind(ReadOnlySpan<byte> hash, [NotNullWhen(true)] out CompiledScript? script)
@@ -35,10 +39,11 @@ public sealed class ScriptCache
         Span<char> name = stackalloc char[HashLength];
         script = null;
         return hash.Length == HashLength && Ascii.ToLower(hash, name, out _) == OperationStatus.Done
-            && _scripts.GetAlternateLookup<ReadOnlySpan<char>>().TryGetValue(name, out script);
+            && TryFind(name, out script);
     }
 
-    public bool TryFind(string hash, [NotNullWhen(true)] out CompiledScript? script) => _scripts.TryGetValue(hash, out script);
+    public bool TryFind(ReadOnlySpan<char> hash, [NotNullWhen(true)] out CompiledScript? script) =>
+        _stored.TryFind(hash, out script) || _evaluated.TryFind(hash, out script);
 
     /// <summary>
     /// Finds a script by its source. It first compares the source with a recent script of that length, which is cheaper
@@ -47,22 +52,30 @@ public sealed class ScriptCache
     public bool TryFindText(ReadOnlySpan<byte> source, [NotNullWhen(true)] out CompiledScript? script)
     {
         script = Volatile.Read(ref _recent[source.Length % _recent.Length]);
-        return (script is not null && script.Source.Span.SequenceEqual(source)) || TryFind(ScriptHash.Compute(source), out script);
+        return (script is not null && script.Source.Span.SequenceEqual(source))
+            || TryFind(ScriptHash.Compute(source), out script);
     }
 
-    public void Add(CompiledScript script)
+    /// <summary>Records a use of a script that came with EVAL.</summary>
+    public void AddEvaluated(CompiledScript script)
     {
-        Volatile.Write(ref _recent[script.Source.Length % _recent.Length], script);
-        if (!_scripts.TryAdd(script.Hash, script))
-            return;
-        _order.Enqueue(script.Hash);
-        if (_scripts.Count > ScriptsMax && _order.TryDequeue(out string? oldest))
-            _scripts.TryRemove(oldest, out _);
+        if (script.Source.Length <= ComparedBytesMax)
+            Volatile.Write(ref _recent[script.Source.Length % _recent.Length], script);
+        if (!TryFind(script.Hash, out _))
+            _evaluated.Add(script);
+    }
+
+    /// <summary>Adds a script of the store, which scripts from EVAL cannot evict.</summary>
+    public void AddStored(CompiledScript script)
+    {
+        _stored.Add(script);
+        _evaluated.Remove(script.Hash);
     }
 
     public void Clear()
     {
-        _scripts.Clear();
-        _order.Clear();
+        _evaluated.Clear();
+        _stored.Clear();
+        Array.Clear(_recent);
     }
 }

@@ -79,7 +79,7 @@ internal sealed class ScriptCall
             return false;
         }
         if (!isByHash)
-            cache.Add(script!);
+            cache.AddEvaluated(script!);
         if (isReadOnly && script!.HasHeader && (script.Flags & ScriptFlags.NoWrites) == 0)
         {
             reply.Error("ERR Can not execute a script with write flag using *_ro command."u8);

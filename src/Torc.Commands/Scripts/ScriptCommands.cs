@@ -179,7 +179,7 @@ internal static class ScriptCommands
                 context.Finish();
                 return;
             }
-            context.Session.Node.Scripts.Add(script);
+            context.Session.Node.Scripts.AddStored(script);
             byte[] hash = ScriptStore.Bytes(script.Hash);
             context.Reply.Bulk(hash);
             ScriptStore.Issue(context, "hsetnx", ScriptStore.ScriptsKey, hash, context.Arguments[2].ToArray());

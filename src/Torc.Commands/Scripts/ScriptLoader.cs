@@ -51,7 +51,7 @@ internal sealed class ScriptLoader : IScriptLoader
             Functions = ScriptStore.CacheFunctions(cache, reply);
         else if (!ReplyReader.IsNull(reply)
             && CompiledScript.TryCompile(ReplyReader.BulkOf(reply), out CompiledScript? script, out _))
-            cache.Add(script);
+            cache.AddStored(script);
         LookUpNext();
         return true;
     }
