@@ -56,7 +56,7 @@ internal sealed class NameIndex
     /// <summary>
     /// Performs one step of a scan, which returns the entries that hash to one bucket. Buckets are visited in
     /// reverse-binary order, as in Redis's SCAN. An entry that exists throughout the scan is therefore returned even if
-    /// a segment grows or the scan continues on another replica.
+    /// a segment is resized or the scan continues on another replica.
     /// </summary>
     /// <param name="cursor">The cursor from the previous call, or 0 to start.</param>
     /// <param name="found">Receives the entries.</param>
@@ -82,7 +82,7 @@ internal sealed class NameIndex
     {
         int segment = (int)(hash >> (64 - SegmentBits));
         if (IsFull(segment, ++_counts[segment], _segments[segment].Length))
-            Grow(segment);
+            Resize(segment, _segments[segment].Length * 2);
         Put(_segments[segment], Entry(hash, page));
     }
 
@@ -102,6 +102,8 @@ internal sealed class NameIndex
             hole = at;
         }
         entries[hole] = 0;
+        if (entries.Length > EntriesMin && IsSparse(segment, _counts[segment], entries.Length))
+            Resize(segment, entries.Length / 2);
     }
 
     /// <summary>Records that a name has moved to another page.</summary>
@@ -116,6 +118,9 @@ internal sealed class NameIndex
     /// common limit they would all be rehashed during the same few commands.
     /// </summary>
     private static bool IsFull(int segment, int count, int entries) => count > entries * (184L + segment) / 256;
+
+    /// <summary>A segment shrinks at an eighth of its load limit, so that it does not soon grow again.</summary>
+    private static bool IsSparse(int segment, int count, int entries) => !IsFull(segment, count, entries / 8);
 
     private static ulong Entry(ulong hash, int page) => ((ulong)(uint)(page + 1) << 32) | (uint)hash;
 
@@ -140,15 +145,15 @@ internal sealed class NameIndex
         entries[at] = entry;
     }
 
-    private void Grow(int segment)
+    private void Resize(int segment, int entries)
     {
-        ulong[] larger = new ulong[_segments[segment].Length * 2];
+        ulong[] resized = new ulong[entries];
         foreach (ulong entry in _segments[segment])
         {
             if (entry != 0)
-                Put(larger, entry);
+                Put(resized, entry);
         }
-        Bytes += (long)(larger.Length - _segments[segment].Length) * sizeof(ulong);
-        _segments[segment] = larger;
+        Bytes += (long)(resized.Length - _segments[segment].Length) * sizeof(ulong);
+        _segments[segment] = resized;
     }
 }

@@ -40,6 +40,9 @@ internal sealed class ReplacedRequests(GcWatermarks gcWatermarks, long lifeMicro
 
     public bool IsEmpty => _answers.Count == 0;
 
+    /// <summary>The number of entries for which memory is allocated.</summary>
+    public int Capacity => Math.Max(_answers.Capacity, Math.Max(_inOrder.Capacity, _clientIdsInOrder.Capacity));
+
     /// <summary>Remembers the request IDs of a row that has been removed.</summary>
     public void Add(in RecordKey key, ReadOnlySpan<byte> requestIds)
     {
@@ -151,6 +154,9 @@ internal sealed class ReplacedRequests(GcWatermarks gcWatermarks, long lifeMicro
         (_nowMicros, _wallMs) = (now.MonotonicMicros, now.WallMs);
         Forget(_inOrder);
         Forget(_clientIdsInOrder);
+        _answers.TrimIfSparse();
+        _inOrder.TrimIfSparse();
+        _clientIdsInOrder.TrimIfSparse();
     }
 
     /// <summary>Remembers the short replies of the oldest client-supplied IDs, if a write has archived them.</summary>
