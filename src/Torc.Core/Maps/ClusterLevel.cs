@@ -255,6 +255,12 @@ public static class ClusterLevel
     /// <summary>From this level on scans carry their coordinator's GC watermarks, as reads do.</summary>
     public const byte FencedScans = 10;
 
+    /// <summary>From this level on nodes agree to delete the commit records that no batch needs any more.</summary>
+    public const byte CommitRecordSweeps = 10;
+
+    /// <summary>From this level on a counter can hold the totals of a node's earlier runs in one cell.</summary>
+    public const byte ArchivedTotals = 10;
+
     /// <summary>From this level on nodes pass on the time that they have agreed on, and its uncertainty.</summary>
     public const byte AgreedTime = 10;
 

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Torc.Core.Rows.Counters;
 
 namespace Torc.Core.Rows;
 
@@ -123,6 +124,10 @@ public static class RowMerge
         return new RowHead(max, greater.Base, greater.Kind, isKept ? expiry.Expiry : Version.None, isKept ? expiry.ExpiryMs : 0, greater.Attributes);
     }
 
+    private static bool IsDropped(scoped in RowCell cell, in RowHead head, in RowView left, in RowView right) =>
+        head.Supersedes(cell.Version) || (cell.Kind == RowKind.Counter
+            && (ArchivedTotals.Supersedes(left, cell) || ArchivedTotals.Supersedes(right, cell)));
+
     private static void Write(in RowView left, in RowView right, in RowHead head, in MergeAnalysis analysis, ByteWriter into)
     {
         bool isShort = RowCodec.IsShort(head, analysis.CellCount, analysis.ValueVersion == head.Max);
@@ -132,7 +137,7 @@ public static class RowMerge
         var pairs = new CellPairs(left, right);
         while (pairs.MoveNext())
         {
-            if (head.Supersedes(pairs.Greater.Version))
+            if (IsDropped(pairs.Greater, head, left, right))
                 continue;
             if (isShort)
                 into.Write(pairs.Greater.Value);
@@ -157,7 +162,7 @@ public static class RowMerge
             var pairs = new CellPairs(left, right);
             while (pairs.MoveNext())
             {
-                bool isKept = !head.Supersedes(pairs.Greater.Version);
+                bool isKept = !IsDropped(pairs.Greater, head, left, right);
                 IsLeft &= isKept ? pairs.IsLeft : !pairs.InLeft;
                 IsRight &= isKept ? pairs.IsRight : !pairs.InRight;
                 if (!isKept)

@@ -3,7 +3,8 @@
 //
 // Each coordinator (actor) keeps the total of its increments in its own cell, a separately versioned part of the key's
 // row. No other node writes that cell, so a merge takes the latest version of each cell and loses no increment. The
-// counter is the row's value plus all totals. A restarted node has a new actor ID, so its old cell never changes again.
+// counter is the row's value plus all totals. A restarted node has a new actor ID, so its old cell never changes again,
+// and is eventually added to an archive (ArchivedTotals).
 //
 //   cell of kind Counter  | sub-key: actor u64 | value: start timestamp u64, total as text |
 //
@@ -15,6 +16,7 @@
 using System.Buffers.Binary;
 using System.Globalization;
 using System.Text;
+using Torc.Core.Clocks;
 
 namespace Torc.Core.Rows.Counters;
 
@@ -33,7 +35,12 @@ public static class Totals
     /// The minimum base timestamp of a new counter. Older data that is missing from the row was deleted.
     /// </param>
     /// <param name="increment">The increment as decimal text.</param>
-    public static Version Add(ByteWriter to, Version stamp, in RowView row, bool isLive, ulong baseStampMin, ReadOnlySpan<byte> increment)
+    /// <param name="watermark">
+    /// The GC watermark that the local replica had when the row was read, or 0 to archive no totals.
+    /// </param>
+    public static Version Add(
+        ByteWriter to, Version stamp, in RowView row, bool isLive, ulong baseStampMin, ReadOnlySpan<byte> increment,
+        ulong watermark)
     {
         var head = new RowHead(stamp, isLive ? row.BaseVersion : NewBaseVersion(row, baseStampMin, stamp), RowKind.String, Version.None, 0);
         Check.That(head.Base < stamp);
@@ -41,8 +48,9 @@ public static class Totals
         // The row's lineage is a version vector of the writes that its base descends from, and is stored in the cell of
         // its request IDs. It must travel with the base, because the base may win a conflict at another replica.
         bool hasLineage = Lineage.IsIn(row);
-        // The number of cells: the value, the total, and the lineage if there is one.
-        Varint.Write(to, hasLineage ? 3UL : 2UL);
+        ulong archiveStart = isLive && watermark != 0 ? ArchivedTotals.ChooseStart(row, stamp.Actor, watermark) : 0;
+        // The number of cells: the value and the total, and the lineage and a new archive if there are any.
+        Varint.Write(to, 2UL + (hasLineage ? 1UL : 0) + (archiveStart != 0 ? 1UL : 0));
         if (hasLineage)
             RowCodec.WriteCell(to, head, new RowCell(RowKind.None, default, head.Base, false, row.RequestIds));
         ulong startStamp = stamp.Stamp;
@@ -52,7 +60,8 @@ public static class Totals
             {
                 if (cell.IsValueOf(RowKind.String))
                     RowCodec.WriteCell(to, head, cell);
-                if (!IsCounted(cell, head.Base) || ActorOf(cell) != stamp.ActorValue)
+                if (!IsCounted(cell, head.Base) || ActorOf(cell) != stamp.ActorValue
+                    || ArchivedTotals.Includes(row, cell))
                     continue;
                 startStamp = StartStampOf(cell);
                 increment = Sum(cell.Value[StartStampBytes..], increment);
@@ -62,13 +71,20 @@ public static class Totals
         {
             RowCodec.WriteCell(to, head, new RowCell(RowKind.String, default, head.Base, isTombstone: false, "0"u8));
         }
-        Span<byte> actor = stackalloc byte[ActorBytes];
-        BinaryPrimitives.WriteUInt64LittleEndian(actor, stamp.ActorValue);
-        var total = new byte[StartStampBytes + increment.Length];
-        BinaryPrimitives.WriteUInt64LittleEndian(total, startStamp);
-        increment.CopyTo(total.AsSpan(StartStampBytes));
-        RowCodec.WriteCell(to, head, new RowCell(RowKind.Counter, actor, stamp, isTombstone: false, total));
+        WriteTotal(to, head, stamp, startStamp, increment);
+        // The archive's sub-key sorts after those of the node's runs.
+        if (archiveStart != 0)
+            WriteArchive(to, head, row, new Version(archiveStart, ArchivedTotals.ActorOf(stamp.Actor.NodeId)));
         return stamp;
+    }
+
+    /// <summary>Whether the row has totals of several runs of a node, which a higher watermark would archive.</summary>
+    public static bool HasEarlierRuns(in RowView row, ushort node)
+    {
+        int runs = 0;
+        foreach (RowCell cell in row.Cells)
+            runs += ArchivedTotals.IsRunOf(node, row, cell) ? 1 : 0;
+        return runs > 1;
     }
 
     /// <summary>Whether an increment of that version is still part of a total.</summary>
@@ -91,7 +107,8 @@ public static class Totals
         Version baseVersion = row.BaseVersion;
         foreach (RowCell cell in row.Cells)
         {
-            if (IsCounted(cell, baseVersion))
+            // A merge drops an archived total, unless it was changed after the archive's start.
+            if (IsCounted(cell, baseVersion) && !ArchivedTotals.Includes(row, cell))
                 value = Sum(value, cell.Value[StartStampBytes..]);
         }
         return TryInteger(value, out Int128 number) && (number > long.MaxValue || number < long.MinValue)
@@ -110,17 +127,41 @@ public static class Totals
         return (expired < stamp ? Version.Max(known, expired) : known).Next;
     }
 
-    /// <summary>
-    /// Whether a cell holds a total that was started after the base. The length check is needed because a row that was
-    /// copied without its values has empty cells.
-    /// </summary>
+    /// <summary>Whether a cell holds a total that was started after the base.</summary>
     public static bool IsCounted(in RowCell cell, Version baseVersion) =>
-        cell.Kind == RowKind.Counter && cell.SubKey.Length == ActorBytes && cell.Value.Length > StartStampBytes
-            && new Version(StartStampOf(cell), ActorOf(cell)) > baseVersion;
+        IsTotal(cell) && new Version(StartStampOf(cell), ActorOf(cell)) > baseVersion;
 
-    private static ulong ActorOf(in RowCell cell) => BinaryPrimitives.ReadUInt64LittleEndian(cell.SubKey);
+    /// <summary>The length check is needed because a row that was copied without its values has empty cells.</summary>
+    internal static bool IsTotal(in RowCell cell) =>
+        cell.Kind == RowKind.Counter && cell.SubKey.Length == ActorBytes && cell.Value.Length > StartStampBytes;
 
-    private static ulong StartStampOf(in RowCell cell) => BinaryPrimitives.ReadUInt64LittleEndian(cell.Value);
+    internal static ulong ActorOf(in RowCell cell) => BinaryPrimitives.ReadUInt64LittleEndian(cell.SubKey);
+
+    internal static ulong StartStampOf(in RowCell cell) => BinaryPrimitives.ReadUInt64LittleEndian(cell.Value);
+
+    private static void WriteTotal(
+        ByteWriter to, in RowHead head, Version version, ulong startStamp, ReadOnlySpan<byte> text)
+    {
+        Span<byte> actor = stackalloc byte[ActorBytes];
+        BinaryPrimitives.WriteUInt64LittleEndian(actor, version.ActorValue);
+        var total = new byte[StartStampBytes + text.Length];
+        BinaryPrimitives.WriteUInt64LittleEndian(total, startStamp);
+        text.CopyTo(total.AsSpan(StartStampBytes));
+        RowCodec.WriteCell(to, head, new RowCell(RowKind.Counter, actor, version, isTombstone: false, total));
+    }
+
+    /// <summary>Writes the sum of a node's previous archive and the totals that it started earlier.</summary>
+    private static void WriteArchive(ByteWriter to, in RowHead head, in RowView row, Version version)
+    {
+        ReadOnlySpan<byte> sum = "0"u8;
+        foreach (RowCell cell in row.Cells)
+        {
+            if (IsCounted(cell, head.Base) && new Actor(ActorOf(cell)).NodeId == version.Actor.NodeId
+                && StartStampOf(cell) < version.Stamp && !ArchivedTotals.Includes(row, cell))
+                sum = Sum(sum, cell.Value[StartStampBytes..]);
+        }
+        WriteTotal(to, head, version, version.Stamp, sum);
+    }
 
     /// <summary>
     /// Adds two numbers. Returns the left operand unchanged if it is not numeric, which happens when another data

@@ -11,8 +11,11 @@
 // A coordinator that finds no live value in another coordinator's cell deletes that cell with the next higher version,
 // which cannot supersede a later write by its owner. The row's string cell duplicates the newest value, so ordinary
 // string commands read the same value on every replica.
+//
+// Each restart of a coordinator adds a cell and a vector entry. Raising the base removes them (ForgetReplaced).
 
 using System.Buffers.Binary;
+using Torc.Core.Clocks;
 
 namespace Torc.Core.Rows.Siblings;
 
@@ -38,6 +41,10 @@ public sealed class SiblingSet
         .. _cells.Values.SelectMany(static cell => cell.Values).Concat(_plain).Where(IsLive)
             .DistinctBy(static value => value.Dot).OrderBy(static value => value.Dot)
     ];
+
+    /// <summary>Whether the row has cells of several runs of one node.</summary>
+    public bool HasEarlierRuns =>
+        _cells.Keys.DistinctBy(static actor => new Actor(actor).NodeId).Count() < _cells.Count;
 
     /// <param name="row">The row of a string or of a missing key.</param>
     /// <param name="isLive">
@@ -83,6 +90,25 @@ public sealed class SiblingSet
 
     /// <summary>Marks the values that a writer has seen as replaced.</summary>
     public void Replace(CausalContext seen) => _replaced.Add(seen);
+
+    /// <summary>
+    /// Raises the base to just below the oldest live value, which drops the older cells and vector entries.
+    /// </summary>
+    /// <param name="completeUpTo">
+    /// The timestamp up to which the row has every write. The base stops there, because it would otherwise supersede
+    /// values that this replica has not received.
+    /// </param>
+    public void ForgetReplaced(ulong completeUpTo)
+    {
+        ulong stamp = Values is [var oldest, ..] ? Math.Min(completeUpTo, oldest.Dot.Stamp - 1) : completeUpTo;
+        var raised = new Version(stamp, ulong.MaxValue);
+        ulong[] dropped = [.. _cells.Where(cell => cell.Value.Version.Stamp <= stamp).Select(static cell => cell.Key)];
+        if (dropped.Length == 0 || raised <= _head.Base || !_head.Expiry.IsNone)
+            return;
+        _head = _head with { Base = raised, Attributes = default };
+        foreach (ulong actor in dropped)
+            _cells.Remove(actor);
+    }
 
     /// <summary>
     /// Writes the entire row with one more value, so that a replica that receives the value also receives its causal

@@ -125,6 +125,12 @@ public ref struct WriteContext
     /// </summary>
     public ulong CounterStampMin { get; init; }
 
+    /// <summary>The timestamp up to which the totals of this node's earlier runs may be archived, or 0.</summary>
+    internal ulong ArchiveStampMax { get; init; }
+
+    /// <summary>The timestamp up to which the local replica has every write, or 0.</summary>
+    internal readonly ulong CompleteUpTo => _shard.CompleteUpTo(Request.Partition);
+
     /// <summary>The write, if it changes only some elements of a large row.</summary>
     public LargeEdit? Edit { readonly get; private set; }
 
@@ -358,7 +364,7 @@ public ref struct WriteContext
             return;
         }
         Check.That(!Changed);
-        DeltaVersion = Totals.Add(_delta, _stamp, Row, IsLive, CounterStampMin, increment);
+        DeltaVersion = Totals.Add(_delta, _stamp, Row, IsLive, CounterStampMin, increment, ArchiveStampMax);
         Changed = DependsOnOldValue = true;
     }
 

@@ -20,6 +20,8 @@ namespace Torc.Node.Replication.Quorum;
 /// </remarks>
 internal sealed class LocalUpdateOperation(ShardForQuorum shard) : ReadThenWriteOperation(shard)
 {
+    private ulong _completeUpTo; // when the local row was read; a later watermark may cover writes that the row lacks
+
     /// <summary>
     /// The read needs a quorum, which is limited to this data center only if the write's level is also local.
     /// </summary>
@@ -35,6 +37,8 @@ internal sealed class LocalUpdateOperation(ShardForQuorum shard) : ReadThenWrite
     protected override ulong CounterStampMin => Map.Level >= ClusterLevel.CounterTotals && Replicas.Length > 1
         ? Shard.GcWatermarks.Of(Request.Partition).ClosedUpTo + 1
         : 0;
+
+    protected override ulong ArchiveStampMax => Map.Level >= ClusterLevel.ArchivedTotals ? _completeUpTo : 0;
 
     protected override void OnStart()
     {
@@ -134,6 +138,7 @@ internal sealed class LocalUpdateOperation(ShardForQuorum shard) : ReadThenWrite
             return;
         if (!TryRead(finished, out RowView row, out RecordView record) || TryUpgrade(row))
             return;
+        _completeUpTo = Shard.CompleteUpTo(Request.Partition);
         QuorumRule rule = RuleOf(ReadLevel);
         if (rule.Required == 1 && !row.LacksValue)
         {

@@ -279,6 +279,7 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
         var context = new WriteContext(Shard.ForHandlers, Request, mode, Shard.Now, _delta, _reply)
         {
             CounterStampMin = CounterStampMin,
+            ArchiveStampMax = ArchiveStampMax,
         };
         context.MutableRow = row;
         WriteResult result = context.Run(stamp, Faults);
@@ -451,6 +452,9 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
     /// increments instead of the sum. See <see cref="WriteContext.CounterStampMin"/>.
     /// </summary>
     protected virtual ulong CounterStampMin => 0;
+
+    /// <summary>See <see cref="WriteContext.ArchiveStampMax"/>.</summary>
+    protected virtual ulong ArchiveStampMax => 0;
 
     /// <summary>The consistency level that the write phase must meet.</summary>
     protected virtual ConsistencyLevel EffectiveWriteLevel => Request.WriteLevel;

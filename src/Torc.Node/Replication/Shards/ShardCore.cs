@@ -41,6 +41,8 @@ internal class ShardCore(Shard shard)
     // Stored data.
     public LocalRows Rows => Shard.Rows;
     public ShardStore Store => Shard.Store;
+    // The timestamp up to which the replica has every write: its GC watermark if it is in sync, and otherwise 0.
+    public ulong CompleteUpTo(int partition) => IsInSync(partition) ? Shard.GcWatermarks.Of(partition).GcWatermark : 0;
 
     // Effects, and work that waits.
     public Outbox Outbox => Shard.Outbox; // the messages, replies and I/O for the server to carry out

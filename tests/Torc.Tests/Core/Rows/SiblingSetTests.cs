@@ -17,19 +17,33 @@ public sealed class SiblingSetTests
     public void Replicas_converge_to_the_values_that_no_write_has_replaced()
     {
         for (ulong seed = 0; seed < 300; seed++)
-            Run(seed);
+            Run(seed, forgetsTooEarly: false);
     }
 
-    private static void Run(ulong seed)
+    [Fact]
+    public void The_model_catches_the_defect_of_raising_the_base_above_the_watermark() =>
+        Should.Throw<ShouldAssertException>(static () =>
+        {
+            for (ulong seed = 0; seed < 300; seed++)
+                Run(seed, forgetsTooEarly: true);
+        });
+
+    private static void Run(ulong seed, bool forgetsTooEarly)
     {
         var random = new SeededRandom(seed);
         Row[] replicas = [.. Enumerable.Repeat(new Row(Version.None, []), ReplicaCount)];
         List<Row> written = [], read = [replicas[0]];
         var surviving = new SortedSet<ulong>();
+        ulong watermark = 0;
         for (ulong stamp = 1; stamp < 60; stamp++)
         {
             int at = random.Below(ReplicaCount);
-            var version = new Version(stamp, (ulong)(at + 1) << 48);
+            var version = new Version(stamp, ((ulong)(at + 1) << 48) | (stamp / 10 << 16)); // all nodes keep restarting
+            if (random.Chance(0.1))
+            {
+                Array.Fill(replicas, replicas.Aggregate(static (one, other) => one.Merge(other)));
+                watermark = stamp - 1;
+            }
             if (random.Chance(0.4))
             {
                 read.Add(replicas[at] = replicas[at].Merge(replicas[random.Below(ReplicaCount)]));
@@ -37,7 +51,9 @@ public sealed class SiblingSetTests
             }
             Row seen = read[random.Below(read.Count)];
             bool deletes = random.Chance(0.05);
-            written.Add(deletes ? new Row(version, RowView.Tombstone(version).Encoded.ToArray()) : replicas[at].Put(version, seen));
+            written.Add(deletes
+                ? new Row(version, RowView.Tombstone(version).Encoded.ToArray())
+                : replicas[at].Put(version, seen, forgetsTooEarly ? stamp - 1 : watermark));
             replicas[at] = replicas[at].Merge(written[^1]);
             surviving.ExceptWith(deletes ? [.. surviving] : seen.Stamps);
             surviving.UnionWith(deletes ? [] : [stamp]);
@@ -62,7 +78,7 @@ public sealed class SiblingSetTests
             return row;
         }
 
-        public Row Put(Version version, Row seen)
+        public Row Put(Version version, Row seen, ulong completeUpTo)
         {
             using ByteWriter encodedContext = new(), row = new();
             seen.Siblings.WriteContext(encodedContext);
@@ -71,6 +87,7 @@ public sealed class SiblingSetTests
             context.Read(ref from);
             SiblingSet siblings = Siblings;
             siblings.Replace(context);
+            siblings.ForgetReplaced(completeUpTo);
             siblings.WriteWith(row, new Sibling(version, [(byte)version.Stamp]));
             return new Row(version, row.Written.ToArray());
         }
