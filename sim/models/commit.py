@@ -63,6 +63,8 @@ class Commit:
 
     def vote(self, key: str, peer: Node) -> bool | Refusal:
         """Runs on a replica. A vote says whether the replica has also accepted the commit."""
+        if self.batch.record.series in peer.memory.ended_series and peer.follows(Rule.SWEEP_REFUSES):
+            return Refusal()
         if not self.batch.is_held and has_older_claim(peer, key, self.batch.age):
             return Refusal()
         if refusal := peer.replicas[key].prepare(self.batch):

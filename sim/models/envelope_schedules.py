@@ -5,6 +5,8 @@ Node 1 is the origin and node 0 the home. A record's value expires 300 to 375 ti
 from collections.abc import Callable
 
 from .cluster import SAME
+from .history import KEYS
+from .replica import Row
 from .settings import Rule
 from .stage import Stage
 
@@ -47,6 +49,16 @@ def expired_cancellation(without: Rule | None) -> Stage:
     return stage
 
 
+def removed_origin(without: Rule | None) -> Stage:
+    """The envelope arrives when the record of its cancellation has been deleted, because its origin has left."""
+    stage = overtaken_envelope(without)
+    for node in stage.cluster.nodes:
+        for key in node.replicas.keys() - KEYS:
+            node.replicas[key].is_origin_removed = True
+            node.replicas[key].row = Row()
+    return stage
+
+
 def undecided_batch(without: Rule | None) -> Stage:
     """The home cannot learn the outcome of a batch that commits, and reports that the commands did not run."""
     stage = Stage(without, SAME, early_commit=True, round_ticks=10, stall_ticks=200)
@@ -85,4 +97,5 @@ ENVELOPE_SCHEDULES: dict[Rule, Callable[[Rule | None], Stage]] = {
     Rule.OWN_RESULTS: reused_record,
     Rule.NO_VALUE_NO_PROOF: expired_replies,
     Rule.KEEP_TOMBSTONE: expired_cancellation,
+    Rule.REMOVED_ORIGIN: removed_origin,
 }

@@ -10,7 +10,7 @@ from typing import NamedTuple
 from .history import Request
 from .log import Log
 from .network import Action, Message, Network, Process
-from .replica import Batch, Blocked, Reading, Record, Refusal, Replica, Version
+from .replica import Batch, Blocked, Reading, Record, Refusal, Replica, Series, Version
 from .settings import Settings
 
 
@@ -35,6 +35,7 @@ class Memory:
     holders: dict[str, list[Version]] = field(default_factory=lambda: defaultdict(list))
     free_records: dict[str, list[tuple[Record, int]]] = field(default_factory=lambda: defaultdict(list))
     records_created: int = 0
+    ended_series: set[Series] = field(default_factory=set)
     free_request_records: list[str] = field(default_factory=list)
     last_written: dict[str, Version] = field(default_factory=dict)  # by an update that this run coordinated
     answered: set[Request] = field(default_factory=set)
@@ -62,6 +63,7 @@ class Node:
         self.split_parts: dict[Batch, str] = {}  # the key whose shard gets the coordinator's outcome
         self.outcomes: Counter[bool | None] = Counter()
         self.log = Log()
+        self.forced_syncs = 0  # the log cannot lose anything from before the last of these
         self.sync_now()
 
     def is_member(self, key: str) -> bool:

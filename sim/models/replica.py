@@ -13,6 +13,7 @@ from .settings import Rule, Settings
 Version = tuple[int, ...]  # time, node, and a 0 for each update that has skipped the read since
 Ballot = tuple[int, Version]  # the record's sequence, and the Paxos ballot within that sequence
 Replies = tuple[tuple[int, ...], ...]  # one for each request that ran
+Series = tuple[int, int]  # the node and the run that created some commit records
 ZERO: Version = (0, 0)
 LIVE, EXPIRED = 1, 2  # the values of request records
 
@@ -49,6 +50,10 @@ class Record(NamedTuple):
     run: int
     number: int
 
+    @property
+    def series(self) -> Series:
+        return self.node, self.run
+
 
 class Accepted(NamedTuple):
     ballot: Ballot = (0, ZERO)
@@ -83,6 +88,7 @@ class Replica:
         self.row = Row()
         self.unaccepted: Row | None = None
         self.lock: Batch | None = None
+        self.is_origin_removed = False  # only for a request record
         self.floor = ZERO  # the highest promise ever; blind writes ignore it
         self.promised = ZERO  # the highest promise to a single-key command
         self.unexpired = ZERO  # the same promise, until it expires or the node restarts
@@ -151,6 +157,8 @@ class Replica:
         if receipt.envelope != ZERO:
             if self.row.version >= receipt.envelope and self.follows(Rule.OLDER_RECORD):
                 return Refusal(row=self.row)
+            if self.is_origin_removed and self.follows(Rule.REMOVED_ORIGIN):
+                return Refusal(row=self.row)
             self.lock = batch
             return None
         checks_base = self.follows(Rule.HELD_BASE if batch.is_held else Rule.BASE)
@@ -202,6 +210,11 @@ class Replica:
             return Refusal()
         self.record_accepted[record] = proposal
         return True
+
+    def delete_records(self, series: Series) -> None:
+        for record in [each for each in (*self.record_promised, *self.record_accepted) if each.series == series]:
+            self.record_promised.pop(record, None)
+            self.record_accepted.pop(record, None)
 
     def merge_records(self, promised: dict[Record, Ballot], accepted: dict[Record, Accepted]) -> None:
         if self.follows(Rule.COPY_PROMISED):

@@ -9,6 +9,7 @@ from .retry_schedules import RETRY_SCHEDULES
 from .settings import Rule
 from .site_schedules import SITE_SCHEDULES
 from .stage import Stage
+from .sweep_schedules import SWEEP_SCHEDULES
 
 
 def no_common_snapshot(transaction: str, without: Rule | None) -> Stage:
@@ -361,4 +362,5 @@ SCHEDULES: dict[Rule, Callable[[Rule | None], Stage]] = {
     **ENVELOPE_SCHEDULES,
     **RETRY_SCHEDULES,
     **SITE_SCHEDULES,
+    **SWEEP_SCHEDULES,
 }

@@ -5,6 +5,7 @@ from .network import Message, Network, Process, sleep, wait
 from .node import Node
 from .repair import repair
 from .settings import Policy, Rule, Settings
+from .sweeps import sweep
 
 CLIENTS = 3
 REQUESTS_PER_CLIENT = 4
@@ -31,6 +32,7 @@ class RandomHistory(Network):
         self.lateness = choice([0.03, 0.1, 0.3])
         self.slow_kind = choice(["", "prepare", "accept", "resolve", "store", "sync", "envelope", "result"])
         self.cut: list[int] = []
+        self.sweeps = seed % 4 == 3
         for node in self.cluster.nodes:
             node.clock = self.random.randrange(30)
 
@@ -83,6 +85,8 @@ class RandomHistory(Network):
             node, other = self.random.sample(cluster.live_members(key), 2)
             if self.chance(repairs):
                 repair(node, other.id, key)
+            if self.sweeps and self.chance(0.2):
+                node.spawn(sweep(node, (other.id, self.random.randint(0, other.run))))
             if self.chance(cuts):
                 self.cut = self.random.choice([[], [node.id, other.id]])
             if self.chance(restarts):
@@ -111,9 +115,10 @@ class RandomHistory(Network):
     def lose_log_tail(self, node: Node) -> Process[None]:
         """Rolls one node back by a few ticks, which can also bring back a lock that it had released."""
         view = dict(node.view)
+        forced_syncs = node.forced_syncs
         synced = {key: replica.snapshot() for key, replica in node.replicas.items()}
         yield from sleep(self.random.randint(1, 15))
-        if self.cluster.is_in_sync() and node.view == view:
+        if self.cluster.is_in_sync() and node.view == view and node.forced_syncs == forced_syncs:
             node.replicas = synced
             self.cluster.restart(node.id)
 

@@ -121,6 +121,9 @@ public sealed record NodeOptions
     /// </summary>
     public long RepairBytesPerSecondMax { get; init; } = 64L << 20;
 
+    /// <summary>How often a shard looks for commit records that it can delete. A deletion takes two sweeps.</summary>
+    public int CommitRecordSweepMs { get; init; } = 60_000;
+
     /// <summary>How often a shard starts an anti-entropy comparison of one partition with one other replica.</summary>
     public int RepairIntervalMs { get; init; } = 100;
 

@@ -23,6 +23,7 @@ internal sealed class BrokenCommitRecords(Defect defect) : FrameTampering
             return;
         Actor anyRun = Actor.Of(shard.Clock.Actor.NodeId, incarnation: 0);
         uint record = ((uint)shard.Index << BatchId.ShardShift) | 1;
+        shard.Commits.Ids.BeginSeries(anyRun.Value);
         shard.Commits.Ids.Release(new BatchId(anyRun.Value, record, RecordPartition: (ushort)shard.Index, Sequence: 0));
     }
 

@@ -74,6 +74,7 @@ internal abstract class FrameTampering
         Defect.PromisedBallotNotCopied or Defect.AcceptedBallotNotCopied => new UncopiedBallots(defect),
         >= Defect.BaseUnchecked and <= Defect.CommittedKeyDropped => new BrokenPrepares(defect),
         >= Defect.ReadKeyNotLocked and <= Defect.LocksNotLogged => new IgnoredLocks(defect),
+        Defect.UsedRecordsDeleted or Defect.AwaitedRecordsDeleted => new FalseSurveyReplies(defect),
         >= Defect.CommitNotFenced and <= Defect.RecoveryNeedsSyncedReplicas => new BrokenCommitRecords(defect),
         _ => null,
     };

@@ -35,6 +35,8 @@ internal static class CommitProvocation
         Defect.LocksNotLogged => On(Accounts, FaultKind.PowerLossEverywhere, FaultKind.CutBothWays),
         Defect.RecoveryNeedsSyncedReplicas => On(Accounts, FaultKind.Wipe, FaultKind.PowerLossEverywhere),
         Defect.FinishedBatchKept or Defect.RecordReusedAfterRestart => On(Accounts, FaultKind.Kill),
+        Defect.UsedRecordsDeleted or Defect.AwaitedRecordsDeleted =>
+            On(Accounts, FaultKind.Kill, FaultKind.CutBothWays),
         _ => On(Accounts, FaultKind.CutBothWays, FaultKind.Pause),
     };
 

@@ -347,6 +347,12 @@ public enum Defect
     /// <summary>After a restart, a node reuses the same commit record and starts its sequence numbers over.</summary>
     RecordReusedAfterRestart,
 
+    /// <summary>Commit records are deleted although their coordinator still uses them.</summary>
+    UsedRecordsDeleted,
+
+    /// <summary>Commit records are deleted although a replica still waits for the outcome of a batch.</summary>
+    AwaitedRecordsDeleted,
+
     /// <summary>An acceptor ignores its promise if repair has already brought it the proposal.</summary>
     CopiedAcceptCounts,
 

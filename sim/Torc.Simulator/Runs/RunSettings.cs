@@ -375,6 +375,7 @@ public sealed record RunSettings
         WatermarkTimeoutMs = (int)random.Between(8_000, 30_000),
         EditedRowBytesMin = (int)random.Between(32, 1 << 10),
         OneRoundBytesMax = (int)Math.Max(0, random.Fork("one round").Between(-500, 3_000)),
+        CommitRecordSweepMs = (int)random.Fork("record sweep").Between(200, 4_000),
     };
 
     private static StorageOptions DrawStorage(SeededRandom random) => new()

@@ -36,6 +36,7 @@ internal sealed class PeerInputs(Shard shard, RequestRouting routing)
                 shard.FeedLifecycle.Handle(from, message);
                 break;
             // The commit protocol for transactions.
+            case PeerMessageKind.SeriesSurvey or PeerMessageKind.SeriesSurveyReply: // deletes commit records
             case PeerMessageKind.SiteVote: // a vote that is passed on within a data center
             case >= PeerMessageKind.Prepare and <= PeerMessageKind.Wake: // a range of message kinds
                 if (message.Kind is PeerMessageKind.Vote or PeerMessageKind.FetchReply)

@@ -439,5 +439,7 @@ internal sealed class BatchCommit
         _shard.Commits.Remove(this);
         if (reusesRecord)
             _shard.Commits.Ids.Release(Id);
+        else if (_mode != PrepareMode.Validate)
+            _shard.Commits.Ids.Abandon(Id);
     }
 }

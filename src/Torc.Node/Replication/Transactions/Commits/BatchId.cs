@@ -6,7 +6,7 @@ namespace Torc.Node.Replication.Transactions.Commits;
 /// Identifies a write batch and its commit record, the replicated row that decides whether the batch commits: <c>actor
 /// u64 | record u32 | record partition u16 | sequence u64</c>.
 /// </summary>
-/// <param name="Actor">Identifies the coordinator's node and its current process start.</param>
+/// <param name="Actor">Identifies the coordinator's node and its <see cref="RecordSeries"/>.</param>
 /// <param name="Record">The coordinator's shard in the high 10 bits, and the number of one of its records.</param>
 /// <param name="RecordPartition">The partition that stores the commit record.</param>
 /// <param name="Sequence">Rises with each batch of the coordinator's shard.</param>
@@ -21,6 +21,8 @@ internal readonly record struct BatchId(ulong Actor, uint Record, ushort RecordP
     /// number also serves as the shard's address.
     /// </summary>
     public ushort Shard => (ushort)(Record >> ShardShift);
+
+    public RecordSeries Series => new(Actor, Shard);
 
     public static BatchId Read(ref ByteReader from) =>
         new(from.ReadUInt64(), from.ReadUInt32(), from.ReadUInt16(), from.ReadUInt64());

@@ -29,6 +29,17 @@ internal sealed class CommitRecords(ShardForCommits shard)
     /// <summary>The name of the row that holds a record's accepted proposal.</summary>
     public static byte[] AcceptedNameOf(BatchId batch) => KeyOf(batch, Accepted, new byte[NameBytes]).Key.ToArray();
 
+    /// <summary>Returns false if a system row is not part of a commit record.</summary>
+    public static bool TryParseName(ReadOnlySpan<byte> name, out RecordSeries series)
+    {
+        series = default;
+        if (name is not [0, Promised or Accepted, ..] || name.Length != NameBytes)
+            return false;
+        var from = new ByteReader(name[2..]);
+        series = new BatchId(from.ReadUInt64(), from.ReadUInt32(), RecordPartition: 0, Sequence: 0).Series;
+        return true;
+    }
+
     public void OnBallot(ushort from, in BallotMessage request) => new Acceptor(shard, from, request).Resume(null);
 
     /// <summary>Accepts the coordinator's commit, if that is possible without waiting.</summary>
@@ -74,6 +85,12 @@ internal sealed class CommitRecords(ShardForCommits shard)
             cold = null;
             if (!shard.Placement.HasSameEpoch(from, partition, request.Epoch) || !shard.IsMemberOf(partition))
                 return true;
+            if (shard.Commits.Ended.IsFinished(request.Batch.Series))
+            {
+                // Answer as if a later batch had reused the record, instead of creating its rows again.
+                reply = reply with { Promised = new Version(request.Batch.Sequence + 1, 0) };
+                return true;
+            }
             if (!TryRead(Promised, ref _promisedRead, out Version promised, out cold)
                 || !TryRead(Accepted, ref _acceptedRead, out Version accepted, out cold))
                 return false;

@@ -4,6 +4,7 @@ using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Routing;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.TombstoneGc;
+using Torc.Node.Replication.Transactions.Homes;
 using Torc.Storage;
 
 namespace Torc.Node.Replication.Transactions.Commits;
@@ -82,7 +83,12 @@ internal sealed class KeyValidation(ShardForCommits shard)
     public KeyVote CheckRow(PrepareMessage prepare, in BatchKey key, in RowView row)
     {
         if (key.IsRequestRecord) // an internal row that stores transactions' replies, validated only by version
-            return row.MaxVersion < key.ValidBelow ? KeyVote.Prepared : KeyVote.Newer;
+        {
+            // The record of a removed node may have been deleted.
+            bool isOpen = row.MaxVersion < key.ValidBelow
+                && !RequestRecord.HasRemovedOrigin(key.RecordKey.Key, shard.View.Map!, out _);
+            return isOpen ? KeyVote.Prepared : KeyVote.Newer;
+        }
         // A missing row may be a collected tombstone, of any version up to the watermark.
         Version version = row.IsDeleted ? Version.Max(row.MaxVersion, WatermarkOf(key.Partition)) : row.MaxVersion;
         // An older row is normally valid, because this replica may just be lagging. A sole replica never lags, and may

@@ -66,6 +66,8 @@ internal sealed class PreparedParts(ShardForCommits shard)
 
     public void Prepare(PrepareMessage message)
     {
+        if (shard.Commits.Ended.Contains(message.Batch))
+            return; // no coordinator waits for the vote, and the commit record may be gone
         var part = new PreparedPart(shard, message);
         if (message.Mode == PrepareMode.Validate || _parts.TryAdd((message.Batch, message.Part), part))
             part.Resume(null);
@@ -97,6 +99,8 @@ internal sealed class PreparedParts(ShardForCommits shard)
     }
 
     public bool IsWaitingFor(BatchId batch) => _parts.Values.Any(part => part.Batch == batch && part.IsUndecided);
+
+    public bool HasPartOf(RecordSeries series) => _parts.Keys.Any(part => part.Batch.Series == series);
 
     /// <summary>Whether any locked key matches.</summary>
     public bool HasLock(Func<BatchKey, bool> matches) => _parts.Values.Any(part => part.LockedKeys.Any(matches));

@@ -28,6 +28,10 @@ internal sealed class ShardCommits(ShardForCommits shard)
 
     public CommitRecords Records { get; } = new(shard);
 
+    public RecordSweep Sweep { get; } = new(shard); // deletes the commit records that are no longer needed
+
+    public EndedSeries Ended { get; } = new(shard);
+
     /// <summary>Counts the votes within this data center for batches that are coordinated in another.</summary>
     public SiteVotes SiteVotes { get; } = new(shard);
 
@@ -56,6 +60,9 @@ internal sealed class ShardCommits(ShardForCommits shard)
     }
 
     public bool Coordinates(BatchId batch) => _commits.ContainsKey(batch);
+
+    /// <summary>Whether this shard coordinates a batch of the series, or may begin one.</summary>
+    public bool Uses(RecordSeries series) => series == Ids.Series || _commits.Keys.Any(batch => batch.Series == series);
 
     public void Remove(BatchCommit commit) => _commits.Remove(commit.Id);
 
@@ -150,6 +157,7 @@ internal sealed class ShardCommits(ShardForCommits shard)
                 _decisions.Remove(batch);
         }
         Parts.OnTick();
+        Sweep.OnTick();
         SiteVotes.OnTick();
         ServedCatchUps.OnTick();
         Claims.OnTick();
@@ -189,6 +197,13 @@ internal sealed class ShardCommits(ShardForCommits shard)
             case PeerMessageKind.SiteVote when SiteVoteMessage.Read(ref body) is var report && body.IsFullyRead
                 && IsValid(report.Batch) && shard.OwnsPartition(report.Batch.RecordPartition):
                 SiteVotes.OnReport(report);
+                return true;
+            case PeerMessageKind.SeriesSurvey when SeriesSurvey.Read(message.Body) is { } survey
+                && survey.Shard < shard.ClusterPartitionCount:
+                Ended.OnSurvey(survey);
+                return true;
+            case PeerMessageKind.SeriesSurveyReply when SeriesSurvey.Read(message.Body) is { } confirmed:
+                Sweep.OnReply(from, confirmed);
                 return true;
             case PeerMessageKind.Fetch or PeerMessageKind.FetchReply:
                 return shard.Transactions.Fetched.TryHandle(from, message);

@@ -55,6 +55,7 @@ internal sealed class ShardForCommits(Shard shard) : ShardCore(shard)
         Shard.ApplyReplicated(key, delta, finished);
     // Whether the replica counts toward a consistency level.
     public bool CanServe(Request request) => Shard.CanServe(request);
+    public bool IsOnDisk(long offset) => Shard.IsOnDisk(offset); // the log survives a power loss up to there
     public bool IsRemote(ClusterMap map, ushort node) => Shard.IsRemote(map, node); // in another data center
     public void OnDamagedRecord(ushort partition) => Shard.OnDamagedRecord(partition);
     public void OnWriteDropped(ushort partition) => Shard.OnWriteDropped(partition); // schedules a repair

@@ -9,10 +9,12 @@
 // cancels with a later one. Either write is valid only on a row that is older than the ID. So the replicas let at most
 // one of the two commit, and neither after a later envelope has used the record. Nobody has to read the record first.
 //
-// The value expires, so that replies are not stored for long. Its tombstone keeps the version and is never collected,
+// The value expires, so that replies are not stored for long. Its tombstone keeps the version and is not collected,
 // so these rules do not depend on clocks. An origin has a few records in each partition, and reuses them after a
-// restart.
+// restart. Once the origin has been removed from the cluster, replicas refuse all writes of its records, which makes
+// the rows unnecessary (RecordSweep).
 
+using System.Buffers.Text;
 using System.Globalization;
 using System.Text;
 using Torc.Core.Maps;
@@ -49,6 +51,15 @@ internal sealed record RequestRecord(ushort Partition, byte[] Name, Version Id)
 
     public static byte[] NameOf(int tag, ushort node, int shard, int number) => Encoding.ASCII.GetBytes(
         string.Create(CultureInfo.InvariantCulture, $"{Prefix}{{{tag}}}:{node}:{shard}:{number}"));
+
+    /// <summary>Whether a system row is a request record of a node that has left the cluster for good.</summary>
+    public static bool HasRemovedOrigin(ReadOnlySpan<byte> name, ClusterMap map, out ushort origin)
+    {
+        origin = 0;
+        int tagEnd = map.Removed.Count > 0 && name.StartsWith("request:{"u8) ? name.IndexOf("}:"u8) : -1;
+        return tagEnd >= 0 && Utf8Parser.TryParse(name[(tagEnd + 2)..], out origin, out _)
+            && map.NodeOf(origin) is null && map.IsRemoved(origin);
+    }
 
     /// <summary>Whether a record from a peer's message can be written.</summary>
     public bool IsValid(ClusterMap map) => Id.IsValid && map.PartitionOf(Slots.Of(Name)) == Partition

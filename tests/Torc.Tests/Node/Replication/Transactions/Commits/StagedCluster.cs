@@ -19,6 +19,8 @@ namespace Torc.Tests.Node.Replication.Transactions.Commits;
 /// </summary>
 internal sealed class StagedCluster
 {
+    public const int RecordSweepMs = 2_000;
+
     private readonly List<(int From, int To, PeerMessageKind Kind, Action<Shard> Deliver)> _delayed = [];
     private readonly int[] _nodes;
     private readonly Defect _defect;
@@ -31,7 +33,7 @@ internal sealed class StagedCluster
         StorageOptions? storage = hasDisks ? new() { SegmentBytes = 1 << 18, Durability = Durability.Always } : null;
         Cluster = new LoopCluster(
             nodes.Length, partitions: 4, shards: 1, storage: storage, dataCenters: sites,
-            factor: nodes.Length == 5 ? 5 : 3);
+            factor: nodes.Length == 5 ? 5 : 3, options: new() { CommitRecordSweepMs = RecordSweepMs });
         // Commits can take an extra round trip for UpdateLifetimeMs after startup, so skip that period.
         Cluster.Elapse(int.CreateChecked(Cluster.Options.UpdateLifetimeMs));
         foreach (string key in (string[])["a", "b", "c"])

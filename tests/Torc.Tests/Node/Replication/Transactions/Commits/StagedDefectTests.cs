@@ -54,6 +54,8 @@ public sealed class StagedDefectTests
         [Defect.EarlyCommitDuringMove] = (4, CommitsWithoutNewReplicas),
         [Defect.EarlyCommitAfterWipe] = (3, CommitsForWipedCoordinator),
         [Defect.RecordReusedAfterRestart] = (5, AdoptsCommitOfEarlierRun),
+        [Defect.UsedRecordsDeleted] = (3, StallsAfterSweep),
+        [Defect.AwaitedRecordsDeleted] = (3, DiscardsCommitAfterSweep),
         [Defect.CopiedAcceptCounts] = (5, CommitsWithCopiedAccepts),
         [Defect.PromisedBallotNotCopied] = (3, CommitsBelowForgottenPromise),
         [Defect.AcceptedBallotNotCopied] = (5, AbortsForgottenCommit),
@@ -536,6 +538,36 @@ public sealed class StagedDefectTests
         stage.Cluster.Elapse(40);
         stage.Call(0, "MSET c 1 d 1").ShouldBe(Ok);
         return IsLostWithFirstNode(stage);
+    }
+
+    /// <summary>Node 0 has records of two runs, and the sweep must spare those of the second.</summary>
+    private static bool StallsAfterSweep(StagedCluster stage)
+    {
+        stage.Call(0, "MSET c 1 d 1").ShouldBe(Ok);
+        stage.Wipe(0);
+        stage.Cluster.Elapse(TimeoutMs);
+        stage.Call(0, "MSET c 2 d 2").ShouldBe(Ok);
+        stage.Cluster.Elapse(4 * StagedCluster.RecordSweepMs);
+        return stage.Call(0, SetBoth) != Ok;
+    }
+
+    /// <summary>Only node 1's lock is left of an acknowledged batch, and node 1 cannot learn the outcome yet.</summary>
+    private static bool DiscardsCommitAfterSweep(StagedCluster stage)
+    {
+        stage.Delay(static (_, to, kind) => (to, kind) is (2, Kind.Prepare) or (1, Kind.Resolve));
+        stage.Call(0, SetBoth).ShouldBe(Ok);
+        stage.LoseDelayed();
+        stage.Delay(static (from, _, kind) => from == 1 && kind == Kind.Ballot);
+        stage.Wipe(0);
+        stage.Cluster.Elapse(TimeoutMs);
+        // A record of the new run makes the other nodes look into the old one.
+        BatchId next = stage.ShardOf(0).Commits.Ids.Next((ushort)stage[0].PartitionOf("a"), needsRecord: true);
+        ulong epoch = stage[0].Node.View.Map!.EpochOf(next.RecordPartition);
+        stage[2].ShardTurn(0, shard => shard.Commits.Records.TryCommit(next, epoch).ShouldBeTrue());
+        stage.Cluster.Elapse(4 * StagedCluster.RecordSweepMs);
+        stage.Heal();
+        stage.Cluster.Elapse(2 * TimeoutMs);
+        return Read(stage, 2, "b") == Zero;
     }
 
     private static bool KeepsStaleLock(StagedCluster stage)
