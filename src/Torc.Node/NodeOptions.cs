@@ -189,11 +189,11 @@ public sealed record NodeOptions
     /// <summary>An anti-entropy exchange repeats its request if it gets no reply within this time.</summary>
     public int ExchangeTimeoutMs { get; init; } = 3_000;
 
-    /// <summary>The most records that a shard checks for expiry per tick.</summary>
-    public int ExpiryRecordsPerTickMax { get; init; } = 512;
+    /// <summary>The most expired keys that a shard examines per tick, besides those that writes pay for.</summary>
+    public int ExpiryRecordsPerTickMax { get; init; } = 2_048;
 
-    /// <summary>Expired rows being deleted at once by one shard.</summary>
-    public int ExpiriesOutstandingMax { get; init; } = 64;
+    /// <summary>The most expired keys that a shard deletes through a quorum at once, in one data center.</summary>
+    public int ExpiriesOutstandingMax { get; init; } = 128;
 
     /// <summary>
     /// The bytes of hints (writes to deliver later) that this node keeps for one replica that is down, divided evenly

@@ -33,6 +33,7 @@ using Torc.Node.Cluster.Control;
 using Torc.Node.Cluster.Links;
 using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Expiry;
 using Torc.Node.Replication.HotKeys;
 using Torc.Node.Replication.Routing;
 using Torc.Node.Replication.Rows;
@@ -145,6 +146,14 @@ public sealed class TorcNode
 
     /// <summary>Whether expired keys are deleted in the background (DEBUG SET-ACTIVE-EXPIRE). Thread-safe.</summary>
     public bool DeletesExpired { get; set; } = true;
+
+    /// <summary>How long the oldest expired key has been waiting for its removal. Thread-safe.</summary>
+    public long ExpiryLagMs => Shards.Max(static shard => shard.Expiry.LagMs);
+
+    internal TtlPause TtlPause { get; } = new();
+
+    /// <summary>The number of keys in the shards' deadline queues. Thread-safe.</summary>
+    public long ExpiryQueueLength => Shards.Sum(static shard => shard.Expiry.QueueLength);
 
     /// <summary>The state of CLIENT PAUSE.</summary>
     public ClientPause Pause { get; } = new();

@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using Torc.Base;
 using Torc.Storage.Copying;
+using Torc.Storage.Deadlines;
 using Torc.Storage.Directory;
 using Torc.Storage.Disk;
 using Torc.Storage.Edits;
@@ -61,6 +62,7 @@ public sealed unsafe class ShardStore : IDisposable
     {
         (_options, _segments, _supply, _memoryOnlyBudget, _partitions, _log, _editedRows) = (options, segments, supply, budget, partitions, log, edited);
         LargeBytesMin = options.LargeRows?.BytesMin ?? int.MaxValue;
+        Deadlines = limit.Deadlines;
         _suspects = new Suspects(segments, partitions);
         _lookup = new RecordLookup(segments, _suspects);
         _immediate = new ImmediateReader(segments, log.LogId);
@@ -79,6 +81,9 @@ public sealed unsafe class ShardStore : IDisposable
     public StoreCache Cache { get; }
 
     public LargeRowMemory LargeRows { get; }
+
+    /// <summary>The keys that have a deadline. The store's owner keeps it up to date.</summary>
+    public DeadlineQueue Deadlines { get; }
 
     /// <summary>The log offset after the last appended record.</summary>
     public long AppendedOffset => _log.AppendedOffset;
@@ -196,6 +201,27 @@ public sealed unsafe class ShardStore : IDisposable
         view.FoundAt.Size = record.Length;
         view.FoundAt.Flags = RecordCodec.Flags(record);
         return FindOutcome.Found;
+    }
+
+    /// <summary>
+    /// Finds the key of the record that has this hash and a deadline. If this returns a cold read, run it and pass it
+    /// to the next call. The key is valid until the store changes.
+    /// </summary>
+    public FindOutcome FindExpiringKey(
+        byte keyspace, ushort partition, ulong hash, ColdRead? completedRead, out ReadOnlySpan<byte> key,
+        out ColdRead? cold)
+    {
+        key = default;
+        cold = null;
+        if (_partitions.Get(keyspace, partition) is not { } state)
+            return FindOutcome.NotFound;
+        FindOutcome outcome = _lookup.FindExpiringKey(state, hash, completedRead, out key, out long missing);
+        if (outcome == FindOutcome.Cold)
+        {
+            cold = new ColdRead(_log.LogId, completedRead);
+            cold.Add(missing, _segments.SegmentAt(missing, out int offset), offset);
+        }
+        return outcome;
     }
 
     /// <summary>
@@ -587,6 +613,7 @@ public sealed unsafe class ShardStore : IDisposable
     public void Dispose()
     {
         Cache.Dispose();
+        Deadlines.Dispose();
         _maintainer.Dispose();
         _partitions.Dispose();
         _segments.Dispose();

@@ -378,6 +378,8 @@ internal sealed class NodeHost
         ControlTurn((control, outbox) => control.Tick(Now, outbox));
         foreach (ShardHost shard in _shards)
         {
+            if (_context.Defect == Defect.ExpiryCoversMissedWrites)
+                shard.Turn(RestampedExpiries.Run);
             shard.Turn(target => target.Tick());
             BrokenSweeps.OnTick(_context.Defect, shard.Shard, _machine.Disks[shard.Shard.Index]);
             shard.StartMaintenance();

@@ -63,6 +63,9 @@ public enum Defect
     /// <summary>A replica gives each expiry time that it receives a new version.</summary>
     ExpiryGetsNewVersion,
 
+    /// <summary>The tombstone with which a replica replaces an expired row gets a new version.</summary>
+    ExpiryCoversMissedWrites,
+
     /// <summary>
     /// A late acknowledgment for a finished operation counts for the operation that has reused its slot.
     /// </summary>

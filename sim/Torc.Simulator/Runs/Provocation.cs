@@ -42,7 +42,7 @@ internal static class Provocation
         Defect.RepairAssignsNewVersion => DivergingReplicas(drawn),
         Defect.LateAckCounts => LateAcks(drawn),
         Defect.RepairNotStored => ReadRepairs(drawn),
-        Defect.ExpiryGetsNewVersion => Expiries(drawn),
+        Defect.ExpiryGetsNewVersion or Defect.ExpiryCoversMissedWrites => Expiries(drawn),
         Defect.UnreadableIsNotFound => ShortTimeouts(Unreadable(drawn)),
         Defect.ActorReused => Restarts(drawn),
         Defect.TombstoneDroppedEarly => Deletes(drawn),

@@ -107,7 +107,7 @@ internal static class InfoCommand
         }
 
         /// <summary>
-        /// Estimates a database's average TTL from this node's shards. Returns 0 if they have no samples yet.
+        /// Estimates a database's average TTL from this node's shards. Returns 0 if they have no key with a TTL.
         /// </summary>
         private static long MeanMsToLive(Session session, int keyspace)
         {

@@ -51,6 +51,8 @@ internal static class InfoCounts
         InfoSections.Line(text, "expired_fields", keys.ExpiredFields); // Valkey's name
         InfoSections.Line(text, "expired_keys", keys.Expired);
         InfoSections.Line(text, "expired_keys_active", keys.ExpiredBySweep);
+        InfoSections.Line(text, "torc_expiry_queue_length", session.Node.ExpiryQueueLength);
+        InfoSections.Line(text, "torc_expiry_lag_seconds", InfoSections.Decimal(session.Node.ExpiryLagMs / 1e3, "F3"));
         InfoSections.Line(text, "evicted_keys", keys.Evicted);
         InfoSections.Line(text, "torc_conflict_lost_writes", keys.LostWrites);
         InfoSections.Line(text, "keyspace_hits", keys.Hits);

@@ -40,6 +40,7 @@ internal static class DumpCommands
         OnWrite = OnRestore,
         Check = Check,
         Event = "restore",
+        TtlArgumentsMin = 4,
         MinClusterLevel = name == "restore" ? ClusterLevel.Collections : ClusterLevel.Redis8,
         Flags = CommandFlags.Write | CommandFlags.DenyOutOfMemory | (name == "restore" ? 0 : CommandFlags.Asking),
         Keys = KeyPositions.One,

@@ -22,14 +22,14 @@ internal static class FieldValueCommands
         HashCommands.Family.Update("hgetex", -5, "8.0.0", $"key [{Units} | PERSIST] FIELDS numfields field [field ...]", OnGetExpire, "RW access update",
             "Reads hash fields, and optionally sets or clears their TTL.",
             check: static (request, reply) => FieldOptions.Check(request, reply, FieldCommand.Get))
-            with { Event = "hexpire" },
+            with { Event = "hexpire", TtlArgumentsMin = 7 },
         HashCommands.Family.Update("hsetex", -6, "8.0.0",
             $"key [NX | XX] [FNX | FXX] [{Units} | KEEPTTL] FIELDS numfields field value [field value ...]",
             OnSetExpire, "RW update",
             "Writes hash fields with an optional TTL. FNX requires that none of the fields exists, and FXX that all "
                 + "do. NX and XX require the same of the key.",
             check: static (request, reply) => FieldOptions.Check(request, reply, FieldCommand.Set))
-            with { Event = "hset" },
+            with { Event = "hset", TtlArgumentsMin = 8 },
     ];
 
     private static void OnGetDelete(ref WriteContext context)

@@ -51,6 +51,7 @@ internal static class ExpiryCommands
         Name = name,
         Arity = -3,
         Kind = CommandKind.ReadModifyWrite,
+        TtlArgumentsMin = 3,
         Check = (request, reply) => CheckExpire(request, unit, reply),
         OnWrite = (ref WriteContext context) => OnExpire(ref context, unit),
         Flags = CommandFlags.Write | CommandFlags.Fast,

@@ -139,6 +139,7 @@ internal static class ScanCommand
         private int _windowSize = 1;
         private int _firstPart;
         private int _budget;
+        private bool _sendsPattern; // the replicas filter the keys, and say how many they have examined
 
         /// <summary>The number of records examined, estimated from the replies.</summary>
         private int _visited;
@@ -150,6 +151,8 @@ internal static class ScanCommand
             TryParse(context.Arguments, out Options options);
             _budget = options.Count;
             _filter = FilterOf(context.Arguments);
+            _sendsPattern = context.Session.View.Map!.Level >= ClusterLevel.ScanPatterns
+                && ScanRequests.CanSend(options.Pattern) && !options.Pattern.SequenceEqual("*"u8);
             _partitions = options.IsClusterScan ? context.Session.Node.AllPartitions : context.Partitions;
             if (options.Slot is { } slot)
                 _partitions = [(ushort)context.Session.View.Map!.PartitionOf(slot)];
@@ -208,7 +211,9 @@ internal static class ScanCommand
             _window = new PartReplies(count);
             for (int i = 0; i < count; i++)
             {
-                int part = ScanRequests.Issue(context, _partitions[_index + i], i == 0 ? _hash : 0, _budget, options.Kind);
+                int part = ScanRequests.Issue(
+                    context, _partitions[_index + i], i == 0 ? _hash : 0, _budget, options.Kind,
+                    _sendsPattern ? options.Pattern : default, countsKeys: _sendsPattern);
                 if (i == 0)
                     _firstPart = part;
             }
@@ -242,8 +247,9 @@ internal static class ScanCommand
         private bool Take(PlanContext context, ReadOnlySpan<byte> reply, in Options options)
         {
             var reader = new ReplyReader(reply);
-            int keys = reader.ArrayHeader() - 1;
+            int keys = reader.ArrayHeader() - (_sendsPattern ? 2 : 1);
             ulong end = reader.BulkNumber(); // the key hash at which to continue, or 0 at the end of the partition
+            int examined = _sendsPattern ? (int)Math.Min(reader.BulkNumber(), ScanRequests.BudgetMax) : keys;
             ulong aligned = ScanCursor.Align(end, context.Session.Node.PartitionCount);
             if (end != 0 && aligned <= _hash)
             {
@@ -258,7 +264,7 @@ internal static class ScanCommand
             }
             _partitionsDone += end == 0 ? 1 : 0;
             // A range that stops before the end of its partition has used up the budget, on live keys or tombstones.
-            _visited = end == 0 ? _visited + keys : Math.Max(_visited, options.Count);
+            _visited = end == 0 ? _visited + examined : Math.Max(_visited, options.Count);
             _index += end == 0 ? 1 : 0;
             _hash = end == 0 ? 0 : aligned;
             return end == 0;

@@ -54,6 +54,7 @@ internal static class ItemCommands
             ? CommandKind.ReadModifyWrite
             : CommandKind.Write,
         OnWrite = ItemChanges.OnSet,
+        TtlArgumentsMin = OptionsAfterValue + 2,
         KeySpecFlags = ["RW update"],
     };
 
@@ -64,6 +65,7 @@ internal static class ItemCommands
             + "returns the item.") with
     {
         OnWrite = ItemChanges.OnTouch,
+        TtlArgumentsMin = OptionsAfterKey + 2,
         Flags = NotInTransactions | CommandFlags.Write | CommandFlags.Fast,
         KeySpecFlags = ["RW access update"],
     };

@@ -21,6 +21,7 @@ internal static class BoundedIncrementCommand
     public static CommandSpec Spec => new()
     {
         Name = "increx",
+        TtlArgumentsMin = 4,
         Arity = -2,
         Kind = CommandKind.ReadModifyWrite,
         OnWrite = OnIncrement,

@@ -17,7 +17,7 @@ internal static class SetCommands
         new()
         {
             Name = "set", Arity = -3, Kind = CommandKind.Write, KindFor = SetKind, Check = CheckSet, OnWrite = OnSet,
-            SetForm = new(ValueAt: 2),
+            SetForm = new(ValueAt: 2), TtlArgumentsMin = 5,
             Flags = CommandFlags.Write | CommandFlags.DenyOutOfMemory, Keys = KeyPositions.One, Categories = CategoryNames.StringWriteSlow,
             KeySpecFlags = ["RW access update variable_flags"], KeyFlagsForArguments = KeyFlagsOfSet,
             Group = "string", Since = "1.0.0",
@@ -39,7 +39,7 @@ internal static class SetCommands
         new()
         {
             Name = "setex", Arity = 4, Kind = CommandKind.Write, OnWrite = OnSetEx,
-            Event = "set", SetForm = new(ValueAt: 3, "EX"),
+            Event = "set", SetForm = new(ValueAt: 3, "EX"), TtlArgumentsMin = 4,
             Check = static (request, reply) => ExpiryOption.CheckPositive(request, 2, ExpiryUnit.Seconds, reply),
             Flags = CommandFlags.Write | CommandFlags.DenyOutOfMemory, Keys = KeyPositions.One, Categories = CategoryNames.StringWriteSlow,
             Group = "string", Since = "2.0.0", Syntax = "key seconds value",
@@ -48,7 +48,7 @@ internal static class SetCommands
         new()
         {
             Name = "psetex", Arity = 4, Kind = CommandKind.Write, OnWrite = OnPsetEx,
-            Event = "set", SetForm = new(ValueAt: 3, "PX"),
+            Event = "set", SetForm = new(ValueAt: 3, "PX"), TtlArgumentsMin = 4,
             Check = static (request, reply) => ExpiryOption.CheckPositive(request, 2, ExpiryUnit.Milliseconds, reply),
             Flags = CommandFlags.Write | CommandFlags.DenyOutOfMemory, Keys = KeyPositions.One, Categories = CategoryNames.StringWriteSlow,
             Group = "string", Since = "2.6.0", Syntax = "key milliseconds value",

@@ -24,6 +24,7 @@ internal static class SetTogetherCommands
         new()
         {
             Name = "msetex", Arity = -4, Kind = CommandKind.Plan, MakePlan = static () => new Plan(2), IsTransaction = static _ => true, Check = CheckMsetEx,
+            TtlArgumentsMin = 6,
             Flags = CommandFlags.Write | CommandFlags.DenyOutOfMemory | CommandFlags.MovableKeys, Keys = new KeyPositions(0, 0, 2, NumKeysAt: 1),
             Categories = CategoryNames.StringWriteSlow, KeySpecFlags = ["OW update"], Tips = CommandTips.EachKeySucceeds, MinClusterLevel = ClusterLevel.Collections,
             Group = "string", Since = "8.4.0",

@@ -267,5 +267,11 @@ public static class ClusterLevel
     /// <summary>From this level on a replica rejects an update that is older than an expired Paxos promise.</summary>
     public const byte ExpiredPromiseFences = 10;
 
+    /// <summary>From this level on every replica removes its own expired keys, so most need no message.</summary>
+    public const byte LocalExpiry = 10;
+
+    /// <summary>From this level on a scan sends its pattern to the other replicas.</summary>
+    public const byte ScanPatterns = 10;
+
     public static bool IsKnown(int level) => level is >= Oldest and <= Newest;
 }

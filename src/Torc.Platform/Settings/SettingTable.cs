@@ -362,7 +362,7 @@ public static class SettingTable
     public static readonly Setting<int> LatencyMonitorThreshold = Number(Operation, "latency-monitor-threshold", 0, 0,
         HourMs, " ms; 0: off",
         "Events that take at least this long are recorded for LATENCY LATEST and LATENCY HISTORY: commands, log "
-        + "writes, log syncs and scans for expired keys.")
+        + "writes, log syncs and the removal of expired keys.")
         with
     { IsRuntimeMutable = true };
 

@@ -1,3 +1,4 @@
+using Torc.Storage.Deadlines;
 using Torc.Storage.Directory;
 using Torc.Storage.Log;
 
@@ -23,6 +24,9 @@ internal sealed class MemoryLimit(StorageOptions options, SegmentTable segments,
 
     private long _explicitBytes;
     private long _ceilingBytes; // the write ceiling: writes may exceed this usage only by the headroom
+
+    /// <summary>The queue of keys with a deadline, which counts like the key directories.</summary>
+    public DeadlineQueue Deadlines { get; } = new();
 
     /// <summary>The separate limit for large rows, which are objects on the managed heap.</summary>
     public HeapLimit Heap { get; } = new(segments);
@@ -104,8 +108,12 @@ internal sealed class MemoryLimit(StorageOptions options, SegmentTable segments,
     public long TotalExcessBytes =>
         Math.Max(UsedBytes - TargetBytes, StalledWriteBytes == 0 ? long.MinValue : UsedBytes + StalledWriteBytes - _ceilingBytes);
 
-    /// <summary>The memory of the key directories, excluding the first huge page, which is always mapped.</summary>
-    private long DirectoryBytes => Math.Max(0, directories.MappedBytes - Memory.NativeArena.HugePageBytes);
+    /// <summary>
+    /// The memory of the deadline queue and the key directories, excluding their first huge page, which is always
+    /// mapped.
+    /// </summary>
+    private long DirectoryBytes =>
+        Math.Max(0, directories.MappedBytes - Memory.NativeArena.HugePageBytes) + Deadlines.Bytes;
 
     public void Set(long explicitBytes, bool evicts)
     {

@@ -49,6 +49,19 @@ public class AllocationTests
         Allocations.MinBytes(() => Repeat(cluster, loneGet)).ShouldBe(0, "bytes for lone GETs");
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public void Sets_that_renew_a_TTL_allocate_nothing(int nodes)
+    {
+        var cluster = new SteadyCluster(nodes);
+        byte[] shorter = Batch(static key => ["SET", $"key:{key}", "a value", "EX", "100"]);
+        byte[] sets = [.. shorter, .. Batch(static key => ["SET", $"key:{key}", "a value", "EX", "200"])];
+        Repeat(cluster, sets);
+
+        Allocations.MinBytes(() => Repeat(cluster, sets)).ShouldBe(0);
+    }
+
     [Fact]
     public void Commands_in_the_slow_log_allocate_nothing()
     {

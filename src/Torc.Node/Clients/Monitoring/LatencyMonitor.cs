@@ -11,7 +11,7 @@ public enum LatencyEvent
     /// <summary>Like <see cref="Command"/>, for a command that has the "fast" flag in COMMAND INFO.</summary>
     FastCommand,
 
-    /// <summary>One scan for expired keys.</summary>
+    /// <summary>The removal of expired keys in one tick.</summary>
     ExpireCycle,
 
     /// <summary>A write of the append-only data log into the OS page cache.</summary>

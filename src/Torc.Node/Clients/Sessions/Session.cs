@@ -53,6 +53,7 @@ public sealed class Session
     private ulong _uniqueIdCount;
     private readonly CommandLookup _lookup;
     private Instant _now;
+    private TtlWritePause _ttlPause;
 
     internal Session(TorcNode node, long id, string address, string localAddress, bool isClusterClient)
     {
@@ -213,7 +214,7 @@ public sealed class Session
     /// Whether <see cref="Receive"/> would accept a command. When this becomes true again, the host offers the
     /// remaining input.
     /// </summary>
-    public bool TakesCommands => HasRoom && Login.Throttle is not { IsPaused: true };
+    public bool TakesCommands => HasRoom && Login.Throttle is not { IsPaused: true } && !_ttlPause.IsPaused;
 
     private bool HasRoom => !CloseAfterOutput && _queue.Count < _pipeline.Commands
         && !_scheduler.IsStalled && ReadsInWindow < _window.Reads
@@ -251,10 +252,12 @@ public sealed class Session
     public void LimitPipelinedReads() => _window.LimitAllReads();
 
     /// <summary>
-    /// Returns the microseconds for which the connection takes no input because its user is far over a rate limit, and
-    /// ends a pause that is over. Call it before offering input, and set a timer, because no reply ends such a pause.
+    /// Returns the microseconds for which the connection takes no input because its user is far over a rate limit or
+    /// expiry is behind, and ends a pause that is over. Call it before offering input, and set a timer, because no
+    /// reply ends such a pause.
     /// </summary>
-    public long UpdateThrottlePause(Instant now) => Login.Throttle?.UpdatePause(now) ?? 0;
+    public long UpdateThrottlePause(Instant now) =>
+        Math.Max(Login.Throttle?.UpdatePause(now) ?? 0, _ttlPause.Update(now));
 
     /// <summary>
     /// Consumes commands from the front of <paramref name="input"/> until it is empty, <see cref="TakesCommands"/> is
@@ -351,6 +354,7 @@ public sealed class Session
         }
         if (_scheduler.TryDeferAdmitted(request))
             return false;
+        _ttlPause.OnAdmitted(this, request);
         if (Login.Throttle?.TryAdmit(request, MultiQueue, _now, _scratch) == false)
             Refuse(request);
         else if (!_node.Pause.MayDelay || !_scheduler.TryPause(request))

@@ -6,12 +6,17 @@ namespace Torc.Node.Cluster.Messages;
 /// Asks a replica for a range of one database's rows in one partition, in hash order and without values: <c>operation
 /// u64 | keyspace u8 | from u64 | budget u32</c>. The budget is the approximate number of rows to examine. The
 /// <see cref="ScanReply"/> covers all key hashes in [from, end). From cluster level 10 on, the sender's
-/// <see cref="RequesterWatermarks"/> follow: <c>GC watermark u64 | proven watermark u64</c>.
+/// <see cref="RequesterWatermarks"/> follow: <c>GC watermark u64 | proven watermark u64</c>. The rest of the
+/// message is then a glob pattern, if the sender wants only the keys that match it.
 /// </summary>
 public readonly record struct ScanMessage(
-    ulong Operation, byte Keyspace, ulong From, int Budget, RequesterWatermarks? Watermarks = null)
+    ulong Operation, byte Keyspace, ulong From, int Budget, RequesterWatermarks? Watermarks = null,
+    byte[]? Pattern = null)
 {
     public const int BudgetMax = 10_000;
+
+    /// <summary>A longer glob pattern is not sent, because every request would have to copy and parse it.</summary>
+    public const int PatternBytesMax = 4 << 10;
 
     public void Write(PeerBuffer to, ushort partition)
     {
@@ -24,6 +29,7 @@ public readonly record struct ScanMessage(
         {
             body.WriteUInt64(watermarks.Watermark);
             body.WriteUInt64(watermarks.Proven);
+            body.Write(Pattern);
         }
         to.End();
     }
@@ -34,6 +40,8 @@ public readonly record struct ScanMessage(
         message = new ScanMessage(reader.ReadUInt64(), reader.ReadByte(), reader.ReadUInt64(), (int)reader.ReadUInt32());
         if (reader.Remaining > 0)
             message = message with { Watermarks = new RequesterWatermarks(reader.ReadUInt64(), reader.ReadUInt64()) };
+        if (reader.Remaining is > 0 and <= PatternBytesMax)
+            message = message with { Pattern = reader.TakeRest().ToArray() };
         return reader.IsFullyRead && message.Budget is > 0 and <= BudgetMax;
     }
 }

@@ -133,6 +133,12 @@ public sealed record CommandSpec
     internal SetForm? SetForm { get; init; }
 
     /// <summary>
+    /// The number of arguments, including the name, from which a call may set a TTL. Such calls are slowed down while
+    /// expiry is behind.
+    /// </summary>
+    internal int TtlArgumentsMin { get; init; } = int.MaxValue;
+
+    /// <summary>
     /// 1 for INCR and INCRBY, -1 for DECR and DECRBY, otherwise 0. Such commands on a hot key are coalesced into one
     /// sum.
     /// </summary>

@@ -8,9 +8,9 @@
 using Torc.Core.Maps;
 using Torc.Core.Rows;
 using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.Expiry;
 using Torc.Node.Replication.Notifications;
 using Torc.Node.Replication.Paxos;
-using Torc.Node.Replication.Rows;
 using Torc.Storage;
 using Torc.Storage.Eviction;
 
@@ -66,7 +66,7 @@ public sealed class ShardEviction : IKeyOwner
         // just removed or extended its TTL. That newer write would win over the eviction, but does not contain the
         // totals, so the key would survive without its count.
         if (!RowView.TryDecode(Version.FromNumber(version), row, out RowView view) || !view.HasExpiry
-            || (_needsExpiry && ExpirySweep.MayHaveCounterTotals(_shard, view)))
+            || (_needsExpiry && ExpiryRules.MayHaveCounterTotals(_shard, view)))
             return long.MaxValue;
         return Math.Max(0, view.ExpiryMs - _shard.Now.WallMs);
     }
@@ -85,7 +85,8 @@ public sealed class ShardEviction : IKeyOwner
             || _shard.KeyGate.HolderOf(Promises.DbKeyHashOf(key)) is not null)
             return false;
         if (map.PolicyAt(key.Keyspace) == KeyspacePolicy.Linearizable
-            || !_shard.Rows.TryFindValue(key, _shard.Outbox, out RowView row, out RecordLocation place))
+            || _shard.Rows.FindValue(key, null, _shard.Outbox, out RowView row, out RecordLocation place)
+                != FindOutcome.Found)
             return false;
         bool isExpired = row.IsExpired(_shard.Now.EarliestMs);
         _delete.Clear();

@@ -11,9 +11,9 @@
 using Torc.Core.Rows;
 using Torc.Core.Rows.Large;
 using Torc.Node.Cluster.Control;
+using Torc.Node.Replication.Expiry;
 using Torc.Node.Replication.Notifications;
 using Torc.Node.Replication.Quorum;
-using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Paxos;
@@ -50,7 +50,7 @@ internal sealed class ChosenVersions
     /// <summary>Counts and publishes the expiry that a rewrite has made final.</summary>
     public static void OnExpired(KeyOperation operation, ExpiredParts expired)
     {
-        operation.Shard.KeyStats.CountExpiry(expired, isBySweep: operation.Request.Owner is ExpirySweep);
+        operation.Shard.KeyStats.CountExpiry(expired, isBySweep: operation.Request.Owner is QuorumDeletes);
         operation.Shard.Notify(operation.Request.Keyspace, operation.Request.Key, KeyEvents.Of(expired));
     }
 
@@ -100,10 +100,10 @@ internal sealed class ChosenVersions
     }
 
     /// <summary>
-    /// Returns whether the row must be rewritten without its expired data. Outside linearizable databases, only the
-    /// background expiry scan does this, for hash fields, so that clients that watch the key are notified.
+    /// Returns whether the row must be rewritten without its expired data. Outside linearizable databases, only
+    /// background expiry does this, for hash fields, so that clients that watch the key are notified.
     /// </summary>
     public static bool MustRemoveExpiredData(KeyOperation operation, in RowView row) =>
-        (operation.Request.IsLinearizable || (operation.Request.Owner is ExpirySweep && row.HasFieldExpiries))
+        (operation.Request.IsLinearizable || (operation.Request.Owner is QuorumDeletes && row.HasFieldExpiries))
             && Expirations.HasExpiredData(row, operation.Shard.Now.EarliestMs);
 }

@@ -119,7 +119,7 @@ internal sealed class LocalUpdateOperation(ShardForQuorum shard) : ReadThenWrite
         }
         else
         {
-            // The expiry sweep's delete keeps the row's version, so it cannot be upgraded. The sweep will try again.
+            // The delete of an expired key keeps the row's version, so it cannot be upgraded. It is tried again later.
             Shard.RepairByReading(RecordKey);
             Refuse("TRYAGAIN the key is being repaired");
         }

@@ -7,6 +7,7 @@ using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Eviction;
+using Torc.Node.Replication.Expiry;
 using Torc.Node.Replication.Notifications;
 using Torc.Node.Replication.Paging;
 using Torc.Node.Replication.Paxos;
@@ -89,7 +90,7 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
         FindOutcome outcome = shard.Rows.Read(key, null, shard.Outbox, out context.MutableRow, out RecordView record, out _);
         if (outcome is not (FindOutcome.Found or FindOutcome.NotFound) || context.Row.LacksValue || !context.Row.IsLoaded)
             return false;
-        if (request.Owner is ExpirySweep
+        if (request.Owner is QuorumDeletes
             || (request.IsLinearizable && Expirations.HasExpiredData(context.Row, shard.Now.EarliestMs)))
             return false;
         context.EvaluateLiveness();

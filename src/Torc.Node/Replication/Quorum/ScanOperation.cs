@@ -1,7 +1,8 @@
 // Lists a range of one partition's live keys from a read quorum. SCAN, KEYS and RANDOMKEY are built on it.
 //
-// The request is `torc.scan from budget [kind [pattern]]`, where a non-numeric kind means any kind. The reply is an
-// array of the next position ("0" at the end of the partition) and the keys.
+// The request is `torc.scan from budget [kind [pattern [count]]]`, where a non-numeric kind means any kind. The reply
+// is an array of the next position ("0" at the end of the partition) and the keys. With `count` (cluster level 10), an
+// estimate of the keys from the position to the end of the partition, whether they match or not, precedes the keys.
 //
 // Each replica lists its rows from that position until its budget runs out (RangeScan). The reply covers the shortest
 // of those ranges, and includes a key if the merge of its rows is live. Scanning a single replica would miss keys that
@@ -27,6 +28,7 @@ internal sealed class ScanOperation : Operation, IResumable
 {
     private readonly Request _request;
     private readonly RangeScan _scan;
+    private readonly byte[]? _pattern;
     private readonly ByteWriter _joined = new(); // the merge of the listings so far
     private readonly ByteWriter _next = new();
     private readonly ulong _from; // a position is a key hash
@@ -48,10 +50,8 @@ internal sealed class ScanOperation : Operation, IResumable
     {
         Shard = shard;
         _request = request;
-        _scan = new RangeScan(shard.ForRows)
-        {
-            Pattern = request.Arguments.Count > 4 ? new GlobPattern(request.Arguments[4]) : null,
-        };
+        _pattern = request.Arguments.Count > 4 ? request.Arguments[4].ToArray() : null;
+        _scan = new RangeScan(shard.ForRows) { Pattern = _pattern is null ? null : new GlobPattern(_pattern) };
         bool valid = Utf8Parser.TryParse(request.Arguments[1], out _from, out _);
         valid &= Utf8Parser.TryParse(request.Arguments[2], out _budget, out _);
         if (!valid || _budget is < 1 or > ScanMessage.BudgetMax)
@@ -230,7 +230,8 @@ internal sealed class ScanOperation : Operation, IResumable
                 continue;
             _asked = _asked.With(replica);
             _askedMicros = Shard.Now.MonotonicMicros;
-            new ScanMessage(Id, _request.Keyspace, _from, _budget, _watermarks)
+            byte[]? pattern = Shard.View.Map!.Level >= ClusterLevel.ScanPatterns ? _pattern : null;
+            new ScanMessage(Id, _request.Keyspace, _from, _budget, _watermarks, pattern)
                 .Write(Shard.Outbox.Immediate(node), _request.Partition);
             return true;
         }
@@ -304,12 +305,12 @@ internal sealed class ScanOperation : Operation, IResumable
         _hasRange = true;
     }
 
-    /// <summary>Reads the next entry that matches the pattern. Peers send their keys unfiltered.</summary>
+    /// <summary>Reads the next entry that matches the pattern. Older peers send their keys unfiltered.</summary>
     private bool TryReadWanted(ref ByteReader entries, out ScanEntry entry)
     {
         while (ScanEntry.TryRead(ref entries, out entry))
         {
-            if (!_scan.HasPattern || _scan.Wants(entry.Key))
+            if (_scan.Wants(entry.Key))
                 return true;
         }
         return false;
@@ -340,8 +341,14 @@ internal sealed class ScanOperation : Operation, IResumable
         while (ScanEntry.TryRead(ref counting, out ScanEntry entry))
             live += IsWanted(entry) ? 1 : 0;
         ByteWriter reply = Shard.Replies.Begin(_request);
-        reply.ArrayHeader(live + 1);
+        bool countsKeys = _request.Arguments.Count > 5;
+        reply.ArrayHeader(live + (countsKeys ? 2 : 1));
         reply.Bulk(_end.ToString(System.Globalization.CultureInfo.InvariantCulture));
+        if (countsKeys)
+        {
+            double share = 1 - (_from / (double)ulong.MaxValue);
+            reply.BulkInteger((long)(share * Shard.Store.Counts(_request.Keyspace, _request.Partition).Live));
+        }
         var reader = new ByteReader(_joined.Written);
         while (ScanEntry.TryRead(ref reader, out ScanEntry entry))
         {

@@ -134,7 +134,7 @@ internal sealed class RequestRouting(ShardForRouting shard, Action<Request> runT
         if (ReferenceEquals(request.Spec.Name, InternalCommands.Expire) && (forwarded || !runsHere))
         {
             // This delete keeps the row's timestamp, so it cannot run as a forwarded update. The new coordinator's own
-            // sweep finds the expired key.
+            // deadline queue has the expired key.
             shard.Replies.Error(request, NotCoordinatorError, refused: true);
             return;
         }

@@ -12,8 +12,8 @@
 //
 //   - Callers see every row merged with a delete at its partition's flush watermark (FlushWatermarks), so FLUSHDB
 //     does not have to visit each key. A row that the watermark covers is never stored.
-//   - A row, its hash in the Merkle tree (RowTrees) and its index entries (RowObservers) change in one step. No other
-//     code writes replicated rows.
+//   - A row, its hash in the Merkle tree (RowTrees), its index entries (RowObservers) and its entry in the
+//     DeadlineQueue change in one step. No other code writes replicated rows.
 //   - A key without a record is treated as deleted at the GC watermark (GcWatermarks) when a write arrives, so a
 //     delayed old write cannot bring back a key whose tombstone was collected.
 //
@@ -28,12 +28,13 @@ using Torc.Core.Rows.Chunks;
 using Torc.Core.Rows.Large;
 using Torc.Node.Replication.ActiveActive;
 using Torc.Node.Replication.Chunks;
-using Torc.Node.Replication.Feeds;
+using Torc.Node.Replication.Expiry;
 using Torc.Node.Replication.Feeds.Relay;
 using Torc.Node.Replication.Paxos;
 using Torc.Node.Replication.TombstoneGc;
 using Torc.Node.Replication.Transactions.Commits;
 using Torc.Storage;
+using Torc.Storage.Deadlines;
 
 namespace Torc.Node.Replication.Rows;
 
@@ -66,8 +67,8 @@ internal sealed class LocalRows(
     /// <summary>Tracks the rows of undelivered change feed entries, which are unrelated to the turn's outbox.</summary>
     public required OutboxTracker Outboxes { get; init; }
 
-    /// <summary>Finds expired keys on disk for change feeds. Null until there are such keys to track.</summary>
-    public ColdExpirySweep? ColdExpiries { private get; set; }
+    /// <summary>Removes the queued deadlines of keys that are flushed or dropped.</summary>
+    public required DeadlinePurge DeadlinePurge { private get; init; }
 
     /// <summary>Is notified of writes, for the keys that clients WATCH.</summary>
     public required WatchedWrites Watched { get; init; }
@@ -107,6 +108,7 @@ internal sealed class LocalRows(
                 return false;
             trees.OnDropped(keyspace, partition);
             Observers.OnEmptied(keyspace, partition);
+            DeadlinePurge.OnEmptied(keyspace, partition);
         }
         chunks.OnEmptied(partition);
         return true;
@@ -434,8 +436,10 @@ internal sealed class LocalRows(
             return false;
         trees.ReadHash(key, row, out RowHashInput before);
         replaced.AddIfRecent(key, row);
+        long deadlineMs = Expirations.EarliestMs(row);
         if (store.Forget(key) != PutOutcome.Done)
             return false;
+        store.Deadlines.Change(key, deadlineMs, DeadlineQueue.None);
         outbox.RequireDurable(store.AppendedOffset);
         trees.OnRowRemoved(key, before);
         chunks.OnReplaced(key, row.Large);
@@ -443,20 +447,25 @@ internal sealed class LocalRows(
         return true;
     }
 
-    /// <summary>Finds a row that has a value and is in memory, without converting it to a large row.</summary>
-    public bool TryFindValue(scoped in RecordKey key, Outbox outbox, out RowView row, out RecordLocation place)
+    /// <summary>
+    /// Finds a row without converting it to a large row or starting a disk read. A deleted row counts as not found.
+    /// </summary>
+    public FindOutcome FindValue(
+        scoped in RecordKey key, ColdRead? finished, Outbox outbox, out RowView row, out RecordLocation place)
     {
         row = default;
-        bool isFound = store.Find(key, null, out RecordView record, out _) == FindOutcome.Found
-            && TryDecode(record, out row) && !IsDamaged(key, ref row);
+        FindOutcome found = store.Find(key, finished, out RecordView record, out _);
         place = record.Location;
-        if (isFound)
-            ApplyFlushWatermark(key, ref row, outbox);
-        return isFound && row.Kind != RowKind.None;
+        if (found != FindOutcome.Found)
+            return found;
+        if (!TryDecode(record, out row) || IsDamaged(key, ref row))
+            return FindOutcome.Damaged;
+        ApplyFlushWatermark(key, ref row, outbox);
+        return row.Kind == RowKind.None ? FindOutcome.NotFound : FindOutcome.Found;
     }
 
     /// <summary>
-    /// Replaces the row from <see cref="TryFindValue"/> with a tombstone of the same version, so that any newer write
+    /// Replaces the row from <see cref="FindValue"/> with a tombstone of the same version, so that any newer write
     /// survives the eviction. A single-node cluster stores no tombstone. Returns false if the key cannot be evicted
     /// now.
     /// </summary>
@@ -652,6 +661,7 @@ internal sealed class LocalRows(
             return;
         trees.OnFlushWatermarkRaised(keyspace, partition);
         Observers.OnEmptied(keyspace, partition);
+        DeadlinePurge.OnEmptied(keyspace, partition);
         chunks.OnEmptied(partition);
     }
 
@@ -670,6 +680,8 @@ internal sealed class LocalRows(
             replaced.Add(key, current.RequestIds);
         if (forgets || current.HasRequestIds)
             RememberRequests(key, current, row, forgets);
+        long oldDeadlineMs = Expirations.EarliestMs(current);
+        long newDeadlineMs = forgets ? DeadlineQueue.None : Expirations.EarliestMs(row);
         ApplyOutcome outcome = forgets ? ApplyOutcomes.Of(store.Forget(key))
             : row.Large is null ? Put(key, place, row)
             : StoreLarge(key, place, current, row);
@@ -682,7 +694,7 @@ internal sealed class LocalRows(
                 Observers.OnStored(key, row, hasSameContent);
             if (key.Keyspace == KeyspaceSettings.OutboxId)
                 Outboxes.OnRow(key, row);
-            ColdExpiries?.OnRow(key, row);
+            store.Deadlines.Change(key, oldDeadlineMs, newDeadlineMs);
             // Release the old row's chunks, unless this write edited that same row in place.
             if (row.Large is not LargeEdit edit || edit.Row != current.Large)
                 chunks.OnReplaced(key, current.Large);

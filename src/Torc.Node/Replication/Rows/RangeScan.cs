@@ -37,9 +37,9 @@ internal sealed class RangeScan(ShardForRows shard) : IScanVisitor
     public bool FoundDamage { get; private set; }
 
     /// <summary>An optional pattern that keys must match to be listed.</summary>
-    public GlobPattern? Pattern { get; init; }
+    public GlobPattern? Pattern { get; set; }
 
-    public bool HasPattern => Pattern is not null;
+    public bool FiltersKeys => Pattern is not null;
 
     public bool Wants(ReadOnlySpan<byte> key) => Pattern?.Matches(key) ?? true;
 

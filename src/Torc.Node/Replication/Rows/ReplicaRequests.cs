@@ -570,7 +570,9 @@ internal sealed class ReplicaRequests(ShardForRows shard)
             RefuseScan(from, message.Partition, scan.Operation);
             return true;
         }
+        _scan.Pattern = scan.Pattern is null ? null : new GlobPattern(scan.Pattern);
         ScanOutcome outcome = _scan.Run(scan.Keyspace, message.Partition, scan.From, scan.Budget, finished, out ColdRead? cold);
+        _scan.Pattern = null; // repair shares the object
         if (outcome == ScanOutcome.Cold)
         {
             if (!TryPark(from, message, cold))

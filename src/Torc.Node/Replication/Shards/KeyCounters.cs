@@ -12,7 +12,7 @@ namespace Torc.Node.Replication.Shards;
 /// <param name="ExpiredFields">
 /// Hash fields that were removed by background expiration, or by setting an expiry time in the past.
 /// </param>
-/// <param name="ExpiredBySweep">The expired keys that the background sweep found.</param>
+/// <param name="ExpiredBySweep">The expired keys that were removed in the background.</param>
 /// <param name="Flushed">
 /// Keys that a flush has removed from this node's replicas. Compaction frees their space later.
 /// </param>
@@ -50,10 +50,7 @@ public sealed class KeyCounters
         Volatile.Read(ref _changes), Volatile.Read(ref _evicted), Volatile.Read(ref _expiredFields),
         Volatile.Read(ref _expiredBySweep), Volatile.Read(ref _flushed), Volatile.Read(ref _lostWrites));
 
-    /// <summary>
-    /// Returns the approximate mean TTL, in milliseconds, of the keys with a TTL that the expiry sweep has recently
-    /// sampled, or 0 if it has sampled none.
-    /// </summary>
+    /// <summary>Returns the mean TTL of the keys that have one, in milliseconds, or 0 if there are none.</summary>
     public double MeanMsToLive(int keyspace) => Volatile.Read(ref _meanMsToLive[keyspace]);
 
     internal void CountLookup(bool found)
@@ -97,10 +94,5 @@ public sealed class KeyCounters
 
     internal void CountChanges(int count = 1) => _changes += count;
 
-    internal void SampleTtl(byte keyspace, long msToLive)
-    {
-        const double weight = 1.0 / 64;
-        double mean = _meanMsToLive[keyspace];
-        Volatile.Write(ref _meanMsToLive[keyspace], mean == 0 ? msToLive : mean + weight * (msToLive - mean));
-    }
+    internal void SetMeanTtl(byte keyspace, double msToLive) => Volatile.Write(ref _meanMsToLive[keyspace], msToLive);
 }

@@ -58,7 +58,7 @@
 // the limits of the durability setting.
 //
 // BACKGROUND WORK runs in Tick: catching up and anti-entropy (ShardRepair), hinted handoff (HintReplay), tombstone
-// collection (Tombstones), expiry (ExpirySweep) and the upkeep of large values (ChunkedRows). A replica counts toward a
+// collection (Tombstones), expiry (ShardExpiry) and the upkeep of large values (ChunkedRows). A replica counts toward a
 // consistency level only while it is in sync (SyncState).
 
 using Torc.Core.Clocks;
@@ -72,6 +72,7 @@ using Torc.Node.Replication.ActiveActive;
 using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Eviction;
+using Torc.Node.Replication.Expiry;
 using Torc.Node.Replication.Feeds;
 using Torc.Node.Replication.Feeds.Lifecycle;
 using Torc.Node.Replication.Feeds.Relay;
@@ -110,7 +111,6 @@ public sealed class Shard
     private readonly PeerInputs _peerInputs;
     private readonly MapChange _mapChange;
     private readonly ShardRepair _repair;
-    private readonly ExpirySweep _expiry;
     private readonly FlushSweep _flushSweep;
     private readonly TrackingNotifier _trackingNotifier;
     private readonly MovedPartitionCleanup _movedPartitions;
@@ -138,8 +138,7 @@ public sealed class Shard
         ReplacedRequests = new ReplacedRequests(
             GcWatermarks, node.Options.UpdateLifetimeMs * Instant.MicrosPerMs,
             InDoubtRequests.ClientIdLifetimeMs * Instant.MicrosPerMs);
-        IEnumerable<IRowObserver> observers =
-            node.Commands.Families.Select(family => family.CreateObserver?.Invoke(this)).OfType<IRowObserver>();
+        Expiry = new ShardExpiry(For.Expiry);
         Conflicts = new ConflictDetector(For.ActiveActive);
         FeedRelays = new ShardRelays(For.Feeds);
         Rows = new LocalRows(
@@ -147,10 +146,11 @@ public sealed class Shard
             new ChunkedRows(For.Chunks), Locks)
         {
             YoungTombstones = Tombstones.YoungTombstones,
+            DeadlinePurge = Expiry.Purge,
             Conflicts = Conflicts,
             Outboxes = FeedRelays.Outboxes,
             Watched = node.WatchedWrites,
-            Observers = new([.. observers]),
+            Observers = new([.. CreateObservers()]),
         };
         Paging = new PagedRows(For.Chunks, node.Options.Paging, isLogDamaged: report.Damages.Count > 0);
         Eviction = new ShardEviction(For.Eviction);
@@ -188,7 +188,6 @@ public sealed class Shard
         Homes = new ShardHomes(For.Homes);
         Background = TorcNode.NewBackgroundCommands(this);
         _repair = new ShardRepair(For.Repair);
-        _expiry = new ExpirySweep(For.Rows);
         DivertedWrites = new DivertedWrites(For.Feeds);
         _flushSweep = new FlushSweep(For.Rows);
         _movedPartitions = new MovedPartitionCleanup(For.Rows);
@@ -197,6 +196,9 @@ public sealed class Shard
         TurnLog = new TurnLog(For.Execution);
         Recover(disk);
     }
+
+    private IEnumerable<IRowObserver> CreateObservers() =>
+        Commands.Families.Select(family => family.CreateObserver?.Invoke(this)).OfType<IRowObserver>();
 
     /// <summary>
     /// Restores the protocols' state from the log. If a prepared transaction is lost, no replica counts as in sync.
@@ -306,6 +308,8 @@ public sealed class Shard
     public Tombstones Tombstones { get; }
 
     public ShardEviction Eviction { get; }
+
+    public ShardExpiry Expiry { get; }
 
     /// <summary>Statistics for the requests that this shard has coordinated. Any thread may read them.</summary>
     public KeyCounters KeyStats { get; } = new();
@@ -485,6 +489,7 @@ public sealed class Shard
     public void EndTurn()
     {
         _repair.OnTurnEnding();
+        Expiry.OnTurnEnding();
         RunWaitingWork();
         Paging.OnTurnEnded();
         Eviction.OnTurnEnded();
@@ -511,7 +516,8 @@ public sealed class Shard
             FeedRelays.Advance();
         }
         while (_behindHolds.Advance() || Locks.ShouldWakeWaiters || Transactions.Advance() || Homes.Advance()
-            || Commits.HasWork || DivertedWrites.Advance() || Background.Advance() || FeedRelays.Outboxes.HasChanges);
+            || Commits.HasWork || DivertedWrites.Advance() || Background.Advance() || FeedRelays.Outboxes.HasChanges
+            || Expiry.Advance());
     }
 
     private void OnKeysReleased()
@@ -638,12 +644,8 @@ public sealed class Shard
         SweepExpired();
     }
 
-    /// <summary>Checks some keys, and deletes the expired ones. It is separate so that the host can time it.</summary>
-    public void SweepExpired()
-    {
-        if (View.NotMemberError is null && Node.DeletesExpired)
-            _expiry.Run();
-    }
+    /// <summary>Deletes some expired keys. It is separate so that the host can time it.</summary>
+    public void SweepExpired() => Expiry.OnTick();
 
     /// <summary>Does all the work of a tick except deleting expired keys.</summary>
     public void TickWithoutExpiry()

@@ -2,6 +2,7 @@ using Torc.Node.Replication.ActiveActive;
 using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Eviction;
+using Torc.Node.Replication.Expiry;
 using Torc.Node.Replication.Feeds;
 using Torc.Node.Replication.Hints;
 using Torc.Node.Replication.HotKeys;
@@ -29,6 +30,7 @@ internal sealed class ShardInterfaces(Shard shard)
     public ShardForCommits Commits { get; } = new(shard); // the atomic commit of transactions
     public ShardForEviction Eviction { get; } = new(shard);
     public ShardForExecution Execution { get; } = new(shard); // running transactions
+    public ShardForExpiry Expiry { get; } = new(shard); // removing expired keys
     public ShardForFeeds Feeds { get; } = new(shard); // change feeds
     public ShardForHandlers Handlers { get; } = new(shard); // command handlers
     public ShardForHints Hints { get; } = new(shard); // hinted handoff

@@ -37,6 +37,7 @@ public class DefectTests
         [Defect.RepairAssignsNewVersion] = ([1, 4], 1),
         [Defect.RepairNotStored] = ([4], 18),
         [Defect.ExpiryGetsNewVersion] = ([1, 6], 27),
+        [Defect.ExpiryCoversMissedWrites] = ([1, 6], 1),
         [Defect.LateAckCounts] = ([3], 1),
         [Defect.DigestAlwaysMatches] = ([1, 4], 5),
         [Defect.RootsAlwaysMatch] = ([1, 4], 1),

@@ -4,7 +4,7 @@ using Torc.Protocols.Resp;
 
 namespace Torc.Tests.Node.Replication.Shards;
 
-/// <summary>The expiry sweep has begun to delete a key, and another node has since become its coordinator.</summary>
+/// <summary>A shard has begun to delete a key, and another node has since become its coordinator.</summary>
 public sealed class ReroutedExpiryTests
 {
     [Theory]
