@@ -33,6 +33,13 @@ internal static class NodeConfiguration
         HintLifetimeMs = settings.Get(SettingTable.HintLifetimeMinutes) * 60_000L,
         RepairBytesPerSecondMax = settings.Get(SettingTable.RepairBytesPerSecondMax),
         TombstoneAgeMs = settings.Get(SettingTable.TombstoneAgeMinutes) * 60_000L,
+        AbsentNodes = settings.Get(SettingTable.TombstoneAbsentNodes) switch
+        {
+            AbsentNodesChoice.Wait => AbsentNodePolicy.Wait,
+            AbsentNodesChoice.SkipIfSafe => AbsentNodePolicy.SkipIfSafe,
+            AbsentNodesChoice.Skip => AbsentNodePolicy.Skip,
+            _ => AbsentNodePolicy.Auto,
+        },
         SelfHealAfterMs = settings.Get(HealingSettings.AfterSeconds) * 1_000L,
         MovesOnRackChange = settings.Get(HealingSettings.MoveOnRackChange) == SwitchChoice.On,
         Eviction = settings.Get(CacheSettings.Policy),

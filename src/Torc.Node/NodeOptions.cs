@@ -128,11 +128,24 @@ public sealed record NodeOptions
     public int RepairIntervalMs { get; init; } = 100;
 
     /// <summary>
-    /// Tombstones older than this are collected once every replica has them; 0 means never. Safety does not depend on
-    /// the age, which only keeps the GC watermark (the timestamp up to which they are collected) clear of writes in
-    /// flight.
+    /// How long a few tombstones wait for more to share an agreement on a GC watermark (the timestamp up to which they
+    /// are collected). 0 turns collection off. Safety does not depend on it.
     /// </summary>
-    public long TombstoneAgeMs { get; init; } = 3_600_000;
+    public long TombstoneAgeMs { get; init; } = 600_000;
+
+    /// <summary>The tombstones that make a partition due, in a cluster of three nodes and 1,024 partitions.</summary>
+    public int TombstonesPerRound { get; init; } = 256;
+
+    /// <summary>The most tombstones that a shard lists in memory. A scan finds the others later.</summary>
+    public int ListedTombstonesMax { get; init; } = 2 << 20;
+
+    public AbsentNodePolicy AbsentNodes { get; init; }
+
+    /// <summary>How long tombstone collection waits at least for a node that is down or catching up.</summary>
+    public int AbsenceMs { get; init; } = 30_000;
+
+    /// <summary>Collection waits for absent nodes while a shard's tombstones take less than this.</summary>
+    public long LeaveOutBytesMin { get; init; } = 32 << 20;
 
     /// <summary>
     /// How long a member must be down before self-healing may treat it as lost. 0 turns self-healing off.

@@ -47,6 +47,7 @@ public sealed unsafe class ShardStore : IDisposable
     private readonly RecordLookup _lookup;
     private readonly ImmediateReader _immediate;
     private readonly HashScan _scan;
+    private readonly HashLookup _hashLookup;
     private readonly Maintainer _maintainer;
     private readonly ColdPromotion _promotion; // brings repeatedly read records back into memory
     private readonly StorageOptions _options;
@@ -68,6 +69,7 @@ public sealed unsafe class ShardStore : IDisposable
         _immediate = new ImmediateReader(segments, log.LogId);
         LargeRows = new LargeRowMemory(edited.LargeRows, segments, log, () => _changeCount++);
         _scan = new HashScan(segments, log.LogId);
+        _hashLookup = new HashLookup(segments, log.LogId);
         var mover = new RecordMover(segments, partitions, _suspects, log);
         _maintainer = new Maintainer(options, segments, supply, limit, budget, mover, _suspects, log, edited);
         _promotion = new ColdPromotion(options, limit, mover, log);
@@ -222,6 +224,20 @@ public sealed unsafe class ShardStore : IDisposable
             cold.Add(missing, _segments.SegmentAt(missing, out int offset), offset);
         }
         return outcome;
+    }
+
+    /// <summary>
+    /// Finds the key with a hash, which is valid until the next change of the store. If the outcome is Cold, the
+    /// records to read are added to <paramref name="cold"/>, so that many lookups can share one read.
+    /// </summary>
+    public FindOutcome FindKey(
+        byte keyspace, ushort partition, ulong hash, ColdRead? completedRead, scoped ref ColdRead? cold,
+        out ReadOnlySpan<byte> key)
+    {
+        key = default;
+        return _partitions.Get(keyspace, partition) is { } state
+            ? _hashLookup.Find(state, hash, completedRead, ref cold, out key)
+            : FindOutcome.NotFound;
     }
 
     /// <summary>
@@ -553,6 +569,9 @@ public sealed unsafe class ShardStore : IDisposable
     public LogExtent[] ListSegments() => [.. _segments.InLogOrder.Select(static segment => new LogExtent(segment.Sequence, segment.End, segment.IsCompacted))];
 
     public PartitionCounts Counts(byte keyspace, ushort partition) => _partitions.Get(keyspace, partition)?.Counts ?? default;
+
+    /// <inheritdoc cref="PartitionTable.Sum"/>
+    public PartitionCounts SumCounts(int keyspaces) => _partitions.Sum(keyspaces);
 
     /// <summary>False if the keyspace has had no record since the store was opened.</summary>
     public bool HasUsedKeyspace(byte keyspace) => _partitions.HasUsed(keyspace);

@@ -273,5 +273,8 @@ public static class ClusterLevel
     /// <summary>From this level on a scan sends its pattern to the other replicas.</summary>
     public const byte ScanPatterns = 10;
 
+    /// <summary>From this level on any cluster can collect tombstones without the nodes that are absent.</summary>
+    public const byte WatermarksWithoutAbsentNodes = 10;
+
     public static bool IsKnown(int level) => level is >= Oldest and <= Newest;
 }

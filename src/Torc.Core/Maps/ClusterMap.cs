@@ -41,6 +41,7 @@ public sealed class ClusterMap
         ClusterId = draft.ClusterId;
         Epoch = draft.Epoch;
         WantedReplicas = draft.WantedReplicas;
+        SkipsAbsentNodes = draft.SkipsAbsentNodes;
         Nodes = draft.Nodes;
         Removed = draft.Removed;
         Voters = draft.Voters;
@@ -92,6 +93,12 @@ public sealed class ClusterMap
     public ulong Epoch { get; }
 
     public int PartitionCount => _partitionEpochs.Length;
+
+    /// <summary>
+    /// Whether tombstones are collected without absent nodes by default. That can drop a write whose connection lowered
+    /// its own level, so an upgrade does not turn it on.
+    /// </summary>
+    public bool SkipsAbsentNodes { get; }
 
     /// <summary>The members.</summary>
     public IReadOnlyList<NodeInfo> Nodes { get; }

@@ -11,6 +11,7 @@ namespace Torc.Core.Maps;
 /// bytes. Integers are little-endian, and a string is a 32-bit length followed by UTF-8.
 /// <code>
 ///  header:         cluster level 1, cluster ID 8, epoch 8, partition count 4, replication factor 1
+///                  (+ 128 if the cluster was created at level 10 or later)
 ///  data centers:   count 1, then for each: name, replica count 1                              from level 3 on
 ///  nodes:          count 2, then for each: ID 2, birth (data directory ID) 8, peer address, host, RESP port 2,
 ///                  HTTP port 2, data center, rack, weight 4, state 1
@@ -25,7 +26,7 @@ namespace Torc.Core.Maps;
 /// </summary>
 internal static class ClusterMapCodec
 {
-    private const int FencedBit = 0x80, OrderBits = 0x60, OrderShift = 5;
+    private const int FencedBit = 0x80, OrderBits = 0x60, OrderShift = 5, SkipsAbsentBit = 0x80;
 
     public static void Write(ByteWriter to, ClusterMap map)
     {
@@ -33,7 +34,7 @@ internal static class ClusterMapCodec
         to.WriteUInt64(map.ClusterId);
         to.WriteUInt64(map.Epoch);
         to.WriteUInt32((uint)map.PartitionCount);
-        to.WriteByte((byte)map.ReplicationFactor);
+        to.WriteByte((byte)(map.ReplicationFactor | (map.SkipsAbsentNodes ? SkipsAbsentBit : 0)));
         if (map.Level >= ClusterLevel.ReplicasByDataCenter)
             WriteByDataCenter(to, map.WantedReplicas);
         to.WriteUInt16((ushort)map.Nodes.Count);
@@ -113,7 +114,8 @@ internal static class ClusterMapCodec
             return false;
         ulong clusterId = from.ReadUInt64(), epoch = from.ReadUInt64();
         uint partitionCount = from.ReadUInt32();
-        ReplicationFactor? factor = ReadFactor(ref from, level);
+        int replicas = from.ReadByte();
+        ReplicationFactor? factor = ReadFactor(ref from, level, replicas & ~SkipsAbsentBit);
         int nodeCount = from.ReadUInt16();
         if (from.Failed || factor is null || partitionCount is 0 or > ClusterMap.PartitionsMax || nodeCount is 0 or > ClusterMap.NodesMax)
             return false;
@@ -124,6 +126,7 @@ internal static class ClusterMapCodec
             ClusterId = clusterId,
             Epoch = epoch,
             WantedReplicas = factor,
+            SkipsAbsentNodes = (replicas & SkipsAbsentBit) != 0,
             Nodes = new NodeInfo[nodeCount],
             Removed = [],
             Voters = [],
@@ -193,9 +196,9 @@ internal static class ClusterMapCodec
     }
 
     /// <summary>Reads the replication factor. Returns null if it is invalid or not in canonical form.</summary>
-    private static ReplicationFactor? ReadFactor(ref ByteReader from, byte level)
+    private static ReplicationFactor? ReadFactor(ref ByteReader from, byte level, int total)
     {
-        int total = from.ReadByte(), dataCenters = level >= ClusterLevel.ReplicasByDataCenter ? from.ReadByte() : 0;
+        int dataCenters = level >= ClusterLevel.ReplicasByDataCenter ? from.ReadByte() : 0;
         if (dataCenters == 0)
             return total is > 0 and <= ReplicaSet.ReplicasMax ? ReplicationFactor.ClusterWide(total) : null;
         var listed = new List<DataCenterReplicas>();

@@ -14,6 +14,8 @@ internal sealed class ClusterMapDraft
 
     public required ReplicationFactor WantedReplicas { get; set; }
 
+    public bool SkipsAbsentNodes { get; set; }
+
     public required NodeInfo[] Nodes { get; set; }
 
     public required RemovedNode[] Removed { get; set; }
@@ -52,6 +54,7 @@ internal sealed class ClusterMapDraft
             ClusterId = map.ClusterId,
             Epoch = map.Epoch + 1,
             WantedReplicas = map.WantedReplicas,
+            SkipsAbsentNodes = map.SkipsAbsentNodes,
             Nodes = [.. map.Nodes],
             Removed = [.. map.Removed],
             Voters = [.. map.Voters],

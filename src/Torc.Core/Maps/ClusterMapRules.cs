@@ -17,6 +17,8 @@ internal static class ClusterMapRules
             return "the cluster level does not support a replication factor per data center";
         if (!map.StorageIds.IsIdentity && map.Level < ClusterLevel.SwappedDatabases)
             return "the cluster level does not support swapped databases";
+        if (map.SkipsAbsentNodes && map.Level < ClusterLevel.WatermarksWithoutAbsentNodes)
+            return "the cluster level does not support tombstone collection without absent nodes";
         if (map.Users.Length > (map.Level < ClusterLevel.Users ? 0 : ClusterMap.UsersBytesMax))
             return "the users exceed the size limit of the cluster level";
         if (map.Indexes.Length > (map.Level < ClusterLevel.Indexes ? 0 : ClusterMap.IndexesBytesMax))

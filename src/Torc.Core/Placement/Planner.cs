@@ -37,6 +37,7 @@ public static class Planner
             ClusterId = 0,
             Epoch = FirstEpoch,
             WantedReplicas = factor,
+            SkipsAbsentNodes = level >= ClusterLevel.WatermarksWithoutAbsentNodes,
             Nodes = sorted,
             Removed = [],
             Voters = VoterChoice.Choose(sorted, [], level),

@@ -37,6 +37,16 @@ public static class CompletionRule
     /// <param name="inSync">The number of in-sync peers that the replica pulled from.</param>
     public static bool HasCaughtUp(int replicas, int inSync) => inSync >= Levels.LeftOutByQuorum(replicas);
 
+    /// <summary>
+    /// Whether a replica that was only left out of GC watermarks is in sync again. It still has every write that it
+    /// acknowledged, and merely has to drop what the others have deleted, for which one in-sync peer is enough. That
+    /// peer needs the highest watermark, because the replica may already have dropped tombstones below it.
+    /// </summary>
+    /// <param name="missedWatermark">The highest watermark seen, or 0 if the replica may have lost data.</param>
+    /// <param name="pulledWatermark">The highest watermark of the in-sync peers that it has pulled from.</param>
+    public static bool HasRejoined(ulong missedWatermark, ulong pulledWatermark) =>
+        missedWatermark > 0 && pulledWatermark >= missedWatermark;
+
     /// <param name="replicas">The size of the partition's replica set, which determines the quorum size.</param>
     /// <param name="others">
     /// The number of replicas that can be pulled from. This excludes the pulling replica, unless the partition is

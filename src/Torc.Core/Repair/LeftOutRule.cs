@@ -5,30 +5,22 @@ namespace Torc.Core.Repair;
 
 /// <summary>
 /// Decides which nodes may be left out of the agreement on a GC watermark, the timestamp up to which tombstones may be
-/// collected. These are nodes that the operator has declared gone (permanently lost), and any unavailable node of a
-/// cache that would otherwise fill up with the tombstones of evicted keys.
-/// When a replica that was left out learns of the watermark, it stops counting toward quorums until it has caught up,
-/// and drops the data below the watermark that no other replica has.
+/// collected. When a replica that was left out learns of the watermark, it stops counting toward quorums until it has
+/// caught up, and drops the data below the watermark that no other replica has.
 /// </summary>
 public static class LeftOutRule
 {
     /// <summary>
-    /// The bits of a timestamp's logical counter that mark a watermark as agreed without the gone nodes. The log stores
+    /// The bits of a timestamp's logical counter that mark a watermark as agreed without some nodes. The log stores
     /// only timestamps, so after a restart the mark is the only sign that some node never promised to issue timestamps
     /// above the watermark. The value is persisted.
     /// </summary>
-    private const ulong WithoutGoneMark = 0xFF00;
+    private const ulong LeftOutMark = 0xFF00;
 
-    /// <summary>Returns the highest unmarked timestamp within a millisecond.</summary>
-    public static ulong LastUnmarked(long wallMs) =>
-        ((ulong)wallMs << Clocks.Version.CounterBits) + WithoutGoneMark - 1;
+    /// <summary>Marks a timestamp whose counter is a replica's index.</summary>
+    public static ulong Mark(ulong stamp) => stamp | LeftOutMark;
 
-    /// <summary>
-    /// Returns a marked timestamp after <see cref="LastUnmarked"/> that is unique to the replica with the given index.
-    /// </summary>
-    public static ulong MarkedAfter(ulong lastUnmarked, int replica) => lastUnmarked + 1 + (ulong)replica;
-
-    public static bool WasAgreedWithoutGoneNodes(ulong stamp) => (stamp & WithoutGoneMark) == WithoutGoneMark;
+    public static bool IsMarked(ulong stamp) => (stamp & LeftOutMark) == LeftOutMark;
 
     /// <summary>
     /// Whether a majority of the replicas still takes part, so that the agreement shares a replica with every other
@@ -36,34 +28,24 @@ public static class LeftOutRule
     /// </summary>
     public static bool LeavesMajority(ClusterMap map, int partition, ReadOnlySpan<ushort> leftOut) =>
         map.Level >= ClusterLevel.MajorityWatermarks
-            && Count(map, partition, leftOut, dataCenter: null)
-            <= Levels.LeftOutByQuorum(map.ReplicasOf(partition).Length);
+        && ReplicasAmong(map, partition, leftOut).Count <= Levels.LeftOutByQuorum(map.ReplicasOf(partition).Length);
 
     /// <summary>
     /// Whether every write that was acknowledged at its database's consistency level also exists outside the nodes that
-    /// are left out. A cache needs this if some of its keys must not be lost. If all levels require two
-    /// acknowledgments, a write is either on two replicas, or on its coordinator and in a hint (a copy kept for a
-    /// replica that is down). The agreement waits for hints, so in both cases one node may be left out.
+    /// are left out, on a replica or in a hint. The agreement waits for those hints.
     /// </summary>
-    public static bool KeepsAllWrites(ClusterMap map, int partition, ReadOnlySpan<ushort> leftOut)
-    {
-        if (leftOut.Length != 1 || !map.IsReplica(partition, leftOut[0]))
-            return leftOut.Length <= 1;
-        ReadOnlySpan<ushort> replicas = map.ReplicasOf(partition);
-        int localReplicas = Count(map, partition, replicas, map.DataCenterOf(leftOut[0]));
-        foreach (KeyspaceSettings keyspace in map.Keyspaces)
-        {
-            if (Levels.Required(keyspace.Write, Levels.IsLocal(keyspace.Write) ? localReplicas : replicas.Length) < 2)
-                return false;
-        }
-        return true;
-    }
+    public static bool KeepsPromisedWrites(ClusterMap map, int partition, ReadOnlySpan<ushort> leftOut) =>
+        !WriteCoverage.MayMissWrites(
+            map, partition, ReplicasAmong(map, partition, leftOut), leftOut.ToArray().Select(node => map.NodeOf(node)!));
 
-    private static int Count(ClusterMap map, int partition, ReadOnlySpan<ushort> nodes, int? dataCenter)
+    private static ReplicaSet ReplicasAmong(ClusterMap map, int partition, ReadOnlySpan<ushort> nodes)
     {
-        int count = 0;
+        ReplicaSet replicas = ReplicaSet.Empty;
         foreach (ushort node in nodes)
-            count += map.IsReplica(partition, node) && (dataCenter is null || map.DataCenterOf(node) == dataCenter) ? 1 : 0;
-        return count;
+        {
+            if (map.ReplicasOf(partition).IndexOf(node) is >= 0 and int index)
+                replicas = replicas.With(index);
+        }
+        return replicas;
     }
 }

@@ -72,12 +72,7 @@ public sealed class WatermarkAgreement
 
     public WatermarkStep Step { get; private set; } = WatermarkStep.Close;
 
-    /// <summary>The attempt finishes after this step.</summary>
-    public WatermarkStep LastStep { get; init; } = WatermarkStep.Raise;
-
-    /// <summary>
-    /// Whether the last step is done. After <see cref="WatermarkStep.Raise"/>, the new watermark is in effect.
-    /// </summary>
+    /// <summary>Whether the last step is done, so that the new watermark is in effect.</summary>
     public bool IsFinished { get; private set; }
 
     public bool HasFailed { get; private set; }
@@ -106,7 +101,7 @@ public sealed class WatermarkAgreement
         if (_done.Count < Participants.Count)
             return false;
         _done.Clear();
-        IsFinished = Step == LastStep;
+        IsFinished = Step == WatermarkStep.Raise;
         if (!IsFinished)
             Step++;
         return !IsFinished;

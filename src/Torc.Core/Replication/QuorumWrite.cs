@@ -46,6 +46,8 @@ public sealed class QuorumWrite
 
     public int Required => _rule.Required;
 
+    public bool IsMetBy(ReplicaSet replicas) => _rule.IsMetBy(replicas);
+
     /// <summary>The replicas that have stored the write, whether or not they are in sync.</summary>
     public ReplicaSet Stored { get; private set; }
 

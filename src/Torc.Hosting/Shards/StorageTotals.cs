@@ -27,6 +27,9 @@ internal sealed record StorageTotals
 
     internal long TombstonesCollected { get; init; }
 
+    /// <summary>How long collection has been overdue in a shard that has too many tombstones.</summary>
+    internal long TombstoneCollectionLagMs { get; init; }
+
     /// <summary>
     /// The lowest GC watermark, the time up to which tombstones have been collected, in Unix milliseconds. Only
     /// partitions with tombstones count, and it is null if there are none.
@@ -52,6 +55,7 @@ internal sealed record StorageTotals
         var hintBytes = new SortedDictionary<ushort, long>();
         var remoteLags = new SortedDictionary<ushort, long>();
         long live = 0, withExpiry = 0, tombstones = 0, collected = 0;
+        long collectionLagMs = 0;
         long? watermarkMs = null;
         PagingFigures paging = PagingFigures.None;
         foreach (ShardHost shard in shards)
@@ -63,6 +67,7 @@ internal sealed record StorageTotals
                 foreach ((ushort target, long bytes) in shard.HintBytes)
                     hintBytes[target] = hintBytes.GetValueOrDefault(target) + bytes;
                 collected += shard.Tombstones.Collected;
+                collectionLagMs = Math.Max(collectionLagMs, shard.Tombstones.OverdueMs);
                 paging = paging.Plus(shard.Paging);
                 for (int partition = shard.Index; partition < partitions; partition += shards.Count)
                 {
@@ -89,6 +94,7 @@ internal sealed record StorageTotals
             RemoteLagMicros = remoteLags,
             Tombstones = tombstones,
             TombstonesCollected = collected,
+            TombstoneCollectionLagMs = collectionLagMs,
             GcWatermarkMs = watermarkMs,
             Paging = paging,
         };

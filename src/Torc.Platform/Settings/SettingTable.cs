@@ -17,6 +17,8 @@ public enum SwitchChoice { On, Off }
 
 public enum CpuPolicyChoice { Batch, Normal }
 
+public enum AbsentNodesChoice { Auto, Wait, SkipIfSafe, Skip }
+
 public enum StorageChoice { Log, Memory }
 
 public enum ConsistencyChoice { One, Two, Quorum, All, LocalOne, LocalQuorum, EachQuorum }
@@ -209,11 +211,22 @@ public static class SettingTable
         with
     { IsRuntimeMutable = true };
 
-    public static readonly Setting<int> TombstoneAgeMinutes = Number(StorageGroup, "tombstone-age-minutes", 60, 0,
+    public static readonly Setting<int> TombstoneAgeMinutes = Number(StorageGroup, "tombstone-age-minutes", 10, 0,
         1_000_000, " minutes; 0: never",
-        "Minimum age at which a tombstone is collected and its space reclaimed. Collection waits until every replica "
-        + "has the tombstone, so all nodes must be up. A node that evicts keys collects tombstones earlier if they use "
-        + "too much memory.")
+        "How long a partition with only a few tombstones waits before it collects them. Larger amounts are collected "
+        + "within seconds. 0 turns collection off.")
+        with
+    { IsRuntimeMutable = true };
+
+    public static readonly Setting<AbsentNodesChoice> TombstoneAbsentNodes = Choice(StorageGroup,
+        "tombstone-absent-nodes", AbsentNodesChoice.Auto,
+        "Whether tombstones that pile up during an outage are collected without the absent nodes: never (wait), if "
+        + "those nodes alone cannot meet any database's write level (skip-if-safe), or whenever a majority of the "
+        + "replicas remains (skip). Writes that only the absent nodes have are then dropped. auto is wait in a cluster "
+        + "that was created by version 0.2 or earlier and does not evict keys, and otherwise skip-if-safe. Use the "
+        + "same value on all nodes.",
+        ("auto", AbsentNodesChoice.Auto), ("wait", AbsentNodesChoice.Wait),
+        ("skip-if-safe", AbsentNodesChoice.SkipIfSafe), ("skip", AbsentNodesChoice.Skip))
         with
     { IsRuntimeMutable = true };
 
@@ -383,6 +396,7 @@ public static class SettingTable
         ReadConsistency, WriteConsistency, DefaultPipelineOrder, ReadTimeoutMs, WriteTimeoutMs,
         SpeculativeRetryMs, SloppyQuorum, HintBytesMax, HintLifetimeMinutes, RepairBytesPerSecondMax,
         Data, Durability, Storage, Shards, SegmentBytes, ResidentBytesMax, CompactionLivePercentMax, UnflushedBytesMax, TombstoneAgeMinutes,
+        TombstoneAbsentNodes,
         EncryptionSettings.KeyFile, EncryptionSettings.KeyCommand,
         CacheSettings.MaxMemory, CacheSettings.Scope, CacheSettings.Policy,
         .. SearchSettings.All,

@@ -131,6 +131,9 @@ internal static class NodeMetricsPage
             totals.Tombstones);
         to.WriteMetric("torc_tombstones_collected_total", MetricType.Counter,
             "Tombstones collected after every replica had received them.", totals.TombstonesCollected);
+        to.WriteMetric("torc_tombstone_collection_lag_seconds", MetricType.Gauge,
+            "How long a partition has been waiting to collect its tombstones while its shard has too many.",
+            totals.TombstoneCollectionLagMs / 1000);
         to.WriteMetric("torc_garbage_floor_timestamp_seconds", MetricType.Gauge,
             "Tombstone GC watermark: older tombstones have been collected in every partition that has any; 0 if none "
             + "has been collected or there are none.", (totals.GcWatermarkMs ?? 0) / 1000);

@@ -90,9 +90,6 @@ public sealed class StoreCache : IDisposable
 
     public long BytesMax => _limit.BytesMax;
 
-    /// <summary>The number of tombstones as of the last <see cref="Configure"/>.</summary>
-    public long Tombstones { get; private set; }
-
     /// <summary>The bytes copied to the tail of the log to keep them in memory, since the store was opened.</summary>
     public long CopiedBytesTotal => _hand.CopiedTotal;
 
@@ -117,7 +114,6 @@ public sealed class StoreCache : IDisposable
             _segments.KeepDeadMarksOnlyIfResident(_limit.IsExplicit);
         _segments.MinimizesPrefault = _limit.IsExplicit;
         PartitionCounts counts = _limit.IsSweepEnabled ? _partitions.Sum(rule.EvictableKeyspaceCount) : default;
-        Tombstones = counts.Records - counts.Live;
         _evictable = rule.RequiresExpiry ? counts.WithExpiry : counts.Live;
         long meanBytes = Math.Max(RecordCodec.HeaderBytes, (counts.Bytes + _segments.LargeRowBytes) / Math.Max(1, counts.Records));
         long deadBytes = _limit.IsSweepEnabled ? _segments.CountDeadBytes() : 0;
@@ -159,24 +155,6 @@ public sealed class StoreCache : IDisposable
         if (_limit.ExcessBytes <= 0)
             _limit.StalledWriteBytes = 0;
         return _usedBefore < used;
-    }
-
-    /// <summary>
-    /// Finds the key with a hash, if its record is in memory. It is valid until the next call to the store.
-    /// </summary>
-    public bool TryKeyOf(byte keyspace, ushort partition, ulong hash, out ReadOnlySpan<byte> key)
-    {
-        key = default;
-        if (_partitions.Get(keyspace, partition) is not { } state)
-            return false;
-        foreach (long address in state.Directory.Candidates(hash))
-        {
-            if (!_segments.TryHashOf(address, out ulong found) || found != hash)
-                continue;
-            key = RecordCodec.Key(SegmentTable.RecordAt(_segments.SegmentAt(address, out int offset), offset, out _));
-            return true;
-        }
-        return false;
     }
 
     public void Dispose() => _history?.Dispose();

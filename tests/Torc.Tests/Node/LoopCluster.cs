@@ -109,7 +109,8 @@ internal sealed class LoopCluster
     public int DataCenters { get; }
     public bool Sloppy { get; }
     public NodeOptions Options { get; }
-    public byte LevelMax { get; }
+    /// <summary>The highest cluster level of nodes that start from now on.</summary>
+    public byte LevelMax { get; set; }
     public StorageOptions Storage { get; }
     /// <summary>The number of bytes sent between data centers.</summary>
     public long CrossSiteBytes { get; private set; }

@@ -135,7 +135,7 @@ public sealed class ShardEviction : IKeyOwner
         StoreCache cache = _shard.Store.Cache;
         if (!_isConfigured)
             OnTick(); // apply the memory limit before the store's background work first loads log segments
-        _shard.Tombstones.YoungTombstones.OnTurnEnded(); // maintains the list of recent tombstones to collect
+        _shard.Tombstones.Collector.OnTurnEnded(); // frees memory before any key is evicted
         if (!cache.IsSweepDisabled && cache.MakeRoom(this) && _shard.IsWaitingForLogSpace)
             _shard.OnStorageProgress();
         Volatile.Write(ref _usedBytes, cache.UsedBytes);

@@ -12,6 +12,8 @@ internal sealed class HintCounts
 
     public IReadOnlyDictionary<ushort, long> ByTarget => _byTarget;
 
+    public ICollection<ushort>? TargetsIn(ushort partition) => _byPartition.GetValueOrDefault(partition)?.Keys;
+
     public void Add(ushort partition, ushort target, long bytes)
     {
         if (!_byPartition.TryGetValue(partition, out SortedDictionary<ushort, long>? targets))

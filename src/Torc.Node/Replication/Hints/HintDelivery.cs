@@ -54,7 +54,7 @@ internal sealed class HintDelivery(
 
     public void Begin()
     {
-        (_owners, _required) = HintOwners.Of(Shard.View.Map!, partition, target);
+        (_owners, _required) = Shard.HintReplay.OwnersOf(partition, target);
         _asked = _owners.Count(owner => owner == Shard.View.Self || Shard.View.IsUp(owner));
         // A hint is stored under a name that encodes its target, database and key.
         HintStore.TryReadName(name, out _, out byte keyspace, out ReadOnlySpan<byte> key);

@@ -26,6 +26,7 @@ internal sealed class HintReplay(ShardForHints shard) : IScanVisitor, IResumable
     private const int UnreadableRetryMs = 30_000;
 
     private readonly List<HintDelivery> _found = [];
+    private readonly Dictionary<ushort, ushort[]> _leftOut = []; // by partition; see Redirect
     private ColdRead? _finished; // the completed disk read for the next scan step
     private ulong _from;
     private ulong _resumeHash;
@@ -52,6 +53,25 @@ internal sealed class HintReplay(ShardForHints shard) : IScanVisitor, IResumable
         for (int scans = 0; scans < scansMax && _isWalking && !_isParked && HasRoom; scans++)
             ScanNext();
     }
+
+    /// <summary>
+    /// Sends a partition's hints for these nodes to the other replicas, for as long as the nodes are down. Tombstone
+    /// collection goes on without them, but not without their hints.
+    /// </summary>
+    public void Redirect(ushort partition, ushort[] leftOut)
+    {
+        if (leftOut is [])
+        {
+            _leftOut.Remove(partition);
+            return;
+        }
+        _leftOut[partition] = leftOut;
+        _walkedEpoch = 0;
+    }
+
+    /// <inheritdoc cref="HintOwners.Of"/>
+    public (ushort[] Owners, int Required) OwnersOf(ushort partition, ushort target) => HintOwners.Of(
+        Map, partition, target, Array.FindAll(_leftOut.GetValueOrDefault(partition, []), node => !shard.View.IsUp(node)));
 
     public void OnEnded(bool delivered)
     {
@@ -112,7 +132,7 @@ internal sealed class HintReplay(ShardForHints shard) : IScanVisitor, IResumable
 
     private void ScanNext()
     {
-        while (_partition < Map.PartitionCount && shard.Store.Counts(KeyspaceSettings.HintsId, (ushort)_partition).Records == 0)
+        while (_partition < Map.PartitionCount && !MayHaveDeliverable((ushort)_partition))
         {
             _partition++;
             _from = 0;
@@ -150,6 +170,11 @@ internal sealed class HintReplay(ShardForHints shard) : IScanVisitor, IResumable
         _found.Clear();
     }
 
+    private bool MayHaveDeliverable(ushort partition) =>
+        shard.Store.Counts(KeyspaceSettings.HintsId, partition).Records > 0
+        && (shard.Hints.HasUnreadable || shard.Hints.TargetsIn(partition) is not { Count: > 0 } targets
+            || targets.Any(IsDeliverable));
+
     private void EndPartition()
     {
         if (_mayHaveIntact)
@@ -161,10 +186,11 @@ internal sealed class HintReplay(ShardForHints shard) : IScanVisitor, IResumable
 
     private bool IsDeliverable(ushort target)
     {
-        bool isReplica = Map.IsReplica(_partition, target) && Map.NodeOf(target)!.State != NodeState.Gone;
+        bool isReplica = Map.IsReplica(_partition, target) && Map.NodeOf(target)!.State != NodeState.Gone
+            && !_leftOut.GetValueOrDefault((ushort)_partition, []).Contains(target);
         if (isReplica && Map.MoveTargetsOf(_partition).IsEmpty)
             return shard.View.IsUp(target);
-        (ushort[] owners, int required) = HintOwners.Of(Map, _partition, target);
+        (ushort[] owners, int required) = OwnersOf((ushort)_partition, target);
         int up = 0;
         foreach (ushort owner in owners)
             up += shard.View.IsUp(owner) ? 1 : 0;

@@ -66,6 +66,9 @@ internal sealed class HintStore(ShardForHints shard) : IScanVisitor
     /// <summary>The stored bytes for each target that has hints.</summary>
     public IReadOnlyDictionary<ushort, long> WaitingBytes => _counts.ByTarget;
 
+    /// <summary>Returns the targets of a partition's hints, as far as they were readable.</summary>
+    public ICollection<ushort>? TargetsIn(ushort partition) => _counts.TargetsIn(partition);
+
     /// <summary>Some hints could not be read, so <see cref="WaitingBytes"/> may lack their targets.</summary>
     public bool HasUnreadable => _failedScans.Count > 0;
 

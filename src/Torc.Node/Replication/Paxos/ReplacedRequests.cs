@@ -85,13 +85,17 @@ internal sealed class ReplacedRequests(GcWatermarks gcWatermarks, long lifeMicro
     }
 
     /// <summary>
-    /// Remembers the request IDs of a garbage-collected row, only if it is recent. There may be millions of such rows,
-    /// and most are far too old for their requests to be retried.
+    /// Remembers the request IDs of a garbage-collected row that may still be retried. A tombstone normally stays until
+    /// there are none, but not where space is short.
     /// </summary>
-    public void AddIfRecent(in RecordKey key, in RowView row)
+    public void AddUnexpired(in RecordKey key, ReadOnlySpan<byte> requestIds)
     {
-        if (_wallMs - row.MaxVersion.WallMs < Math.Max(lifeMicros, clientIdLifeMicros) / Instant.MicrosPerMs)
-            Add(key, row.RequestIds);
+        while (RowRequestIds.TryRead(ref requestIds, out RowRequestEntry entry))
+        {
+            long lifetimeMicros = entry.Id.Node == RequestId.ClientSuppliedNode ? clientIdLifeMicros : lifeMicros;
+            if (_wallMs - entry.WrittenMs < lifetimeMicros / Instant.MicrosPerMs)
+                Add(key, entry);
+        }
     }
 
     /// <summary>Finds the <see cref="RecordedReply"/> of a request, unless the key's current row has its ID.</summary>

@@ -42,6 +42,7 @@ internal sealed class ShardForQuorum(Shard shard) : ShardCore(shard)
     public FlushWatermarks FlushWatermarks => Shard.FlushWatermarks; // versions up to which FLUSHDB has deleted data
     public KeyGate KeyGate => Shard.KeyGate; // queues the started operations of each key
     public GcWatermarks GcWatermarks => Shard.GcWatermarks; // timestamps up to which tombstones may be collected
+    public Tombstones Tombstones => Shard.Tombstones; // tombstone garbage collection
     public HintStore Hints => Shard.Hints; // writes kept for replicas that are down
     public InDoubtRequests InDoubt => Shard.InDoubt; // assigns request IDs and tracks those that may still run
     public KeyCounters KeyStats => Shard.KeyStats; // hits, misses, expirations and so on

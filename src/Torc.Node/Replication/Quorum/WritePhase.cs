@@ -269,7 +269,9 @@ internal sealed class WritePhase(KeyOperation operation, IWritePhaseOwner owner)
         }
         ushort target = operation.Replicas[replica];
         ushort partition = operation.Request.Partition;
-        int fallback = Shard.Fallbacks.Choose(operation.Map, partition, target, _fallbacks);
+        // A replica that tombstone collection has left out will catch up anyway, so its hints would only pile up.
+        bool isUseless = Shard.Tombstones.Participant.LeavesOut(partition, target) && !MayNeedHint();
+        int fallback = isUseless ? Fallbacks.None : Shard.Fallbacks.Choose(operation.Map, partition, target, _fallbacks);
         _fallbacks[replica] = fallback == Fallbacks.None ? Fallbacks.NoNode : (ushort)fallback;
         if (fallback == Fallbacks.None)
             return false;
@@ -281,6 +283,15 @@ internal sealed class WritePhase(KeyOperation operation, IWritePhaseOwner owner)
         if (counts)
             _quorum.AwaitHint(replica);
         return true;
+    }
+
+    /// <summary>Returns whether hints count toward the level, and the replicas that are up cannot meet it.</summary>
+    private bool MayNeedHint()
+    {
+        ReplicaSet up = ReplicaSet.Empty;
+        for (int replica = 0; replica < operation.Replicas.Length; replica++)
+            up = Shard.View.IsUp(operation.Replicas[replica]) ? up.With(replica) : up;
+        return operation.HintsCountTowardQuorum && !_quorum.IsMetBy(up);
     }
 
     private void Decide()

@@ -37,6 +37,8 @@ internal sealed class CatchUp(ShardForRepair shard)
     private const int SmallPartitionBytes = 1 << 20;
     private const int ScaleMax = 4;
 
+    private const int WanPullFactor = 16;
+
     /// <summary>A small transaction may take one operation timeout to prepare, and another to commit.</summary>
     private const int TimeoutsPerWrite = 2;
 
@@ -57,10 +59,18 @@ internal sealed class CatchUp(ShardForRepair shard)
     private readonly LocalCatchUp _local = new(shard);
     private long _outageWritesEndMicros; // when the writes that began during the last outage should have ended
     private long _droppedWritesDueMicros;
-    private int _refreshes, _localExchanges;
+    private int _refreshes, _localExchanges, _watermarkPulls;
     private int _concurrencyMultiplier = 1;
 
     private int ExchangesMax => shard.Options.ExchangesMax * _concurrencyMultiplier;
+
+    private bool HasFreeSlot => _inProgress.Count - _watermarkPulls < ExchangesMax;
+
+    /// <summary>
+    /// Pulls for tombstone collection have a limit of their own, so that neither they nor other repairs can starve.
+    /// They find few differences, and between data centers they mostly wait for the network.
+    /// </summary>
+    private int WatermarkPullsMax => shard.Options.ExchangesMax * (shard.View.SiteRoundTripMs > 0 ? WanPullFactor : 1);
 
     private bool MayOutageWritesCommit => shard.Now.MonotonicMicros < _outageWritesEndMicros;
 
@@ -139,7 +149,7 @@ internal sealed class CatchUp(ShardForRepair shard)
     /// </summary>
     public bool TryCompare(ushort partition, ushort peer, bool onlyTrees)
     {
-        if (_inProgress.ContainsKey(partition) || _inProgress.Count >= ExchangesMax)
+        if (_inProgress.ContainsKey(partition) || !HasFreeSlot)
             return false;
         Start(partition, [peer], onlyTrees ? ExchangePurpose.CompareTrees : ExchangePurpose.Compare);
         return true;
@@ -151,8 +161,9 @@ internal sealed class CatchUp(ShardForRepair shard)
     /// </summary>
     public bool TryPullForWatermark(ushort partition, ushort peer)
     {
-        if (_inProgress.ContainsKey(partition) || _inProgress.Count >= ExchangesMax)
+        if (_inProgress.ContainsKey(partition) || _watermarkPulls >= WatermarkPullsMax)
             return false;
+        _watermarkPulls++;
         Start(partition, [peer], ExchangePurpose.Watermark);
         return true;
     }
@@ -183,7 +194,7 @@ internal sealed class CatchUp(ShardForRepair shard)
             StartLocalExchanges();
         foreach (ushort partition in Map.PartitionsOf(shard.View.Self))
         {
-            if (_inProgress.Count >= ExchangesMax)
+            if (!HasFreeSlot)
                 break;
             bool isWanted = shard.OwnsPartition(partition) && (!shard.IsInSync(partition) || shard.IsBehind(partition));
             isWanted = isWanted && !(_local.IsEnabled && _local.IsDue(partition))
@@ -199,7 +210,7 @@ internal sealed class CatchUp(ShardForRepair shard)
         // An active-active database reads only within one data center, so clients do not see missed writes of other
         // data centers until a refresh. Run more refreshes at once.
         int refreshesMax = Map.HasActiveActive ? Math.Max(RefreshesMax, shard.Options.ExchangesMax - 1) : RefreshesMax;
-        while (_toRefresh.Count > 0 && _refreshes < refreshesMax * _concurrencyMultiplier && _inProgress.Count < ExchangesMax)
+        while (_toRefresh.Count > 0 && _refreshes < refreshesMax * _concurrencyMultiplier && HasFreeSlot)
         {
             (ushort partition, SortedSet<ushort> peers) = _toRefresh.First();
             if (shard.IsInSync(partition) && !_inProgress.ContainsKey(partition) && !IsReady(partition))
@@ -332,6 +343,7 @@ internal sealed class CatchUp(ShardForRepair shard)
         bool wasDamaged = _damagedDuringExchange.Remove(partition);
         bool isLocal = exchange.Purpose == ExchangePurpose.RestoreLocalSync;
         _localExchanges -= isLocal ? 1 : 0;
+        _watermarkPulls -= exchange.Purpose == ExchangePurpose.Watermark ? 1 : 0;
         if (!exchange.RunsUntilCaughtUp && !(isLocal && exchange.IsLocallyComplete))
         {
             _refreshes -= exchange.Purpose == ExchangePurpose.Refresh ? 1 : 0;

@@ -191,6 +191,9 @@ internal sealed class ExchangeOperation(
         // A current replica may get back in sync without the retiring data centers, and pulls from them afterward.
         if (IsForMove && !HasPulledFromRetiringDataCenters)
             return false;
+        if (purpose == ExchangePurpose.RestoreSync
+            && CompletionRule.HasRejoined(Shard.Tombstones.Rejoins.MissedWatermarkOf(partition), PeerWatermarkMax))
+            return true;
         int complete = _finished.And(_inSyncAtStart).Count, own = map.DataCenterOf(Shard.View.Self);
         return purpose == ExchangePurpose.CatchUp
             ? CompletionRule.HasCaughtUp(replicas, complete) && IsMetInDataCenter(own, CompletionRule.HasCaughtUp)
@@ -484,7 +487,7 @@ internal sealed class ExchangeOperation(
     }
 
     /// <summary>
-    /// Lists the local rows of the current range. Returns false if it waits for the disk or has restarted.
+    /// Lists the local rows of the current range. Returns false if it waits for the disk or for log space.
     /// </summary>
     private bool ScanLocal(ColdRead? finished)
     {
@@ -503,7 +506,7 @@ internal sealed class ExchangeOperation(
         exchange.LocalListed(_scan.End, _local);
         if (TryPrune(exchange, keyspace, finished))
             return true;
-        StartOver();
+        _waitsForLog = true; // an immediate retry would fail again, in a busy loop with the peer
         return false;
     }
 

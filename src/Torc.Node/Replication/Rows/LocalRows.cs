@@ -58,7 +58,7 @@ internal sealed class LocalRows(
     public IKeyListener? Listener { get; set; }
 
     /// <summary>Tracks newly stored tombstones for garbage collection.</summary>
-    public required YoungTombstones YoungTombstones { private get; init; }
+    public required TombstoneLists TombstoneLists { private get; init; }
 
     public required RowObservers Observers { get; init; }
 
@@ -417,10 +417,19 @@ internal sealed class LocalRows(
         if (found == FindOutcome.NotFound || row.BaseVersion.Stamp > below)
             return true;
         changed = true;
-        return row.MaxVersion.Stamp <= below
+        RowView deleted = RowView.Tombstone(GcWatermarks.VersionOf(below));
+        return row.MaxVersion.Stamp <= below || !KeepsValue(row, deleted)
             ? TryForget(key, row.MaxVersion, row.Digest, finished, outbox)
-            : Apply(key, RowView.Tombstone(GcWatermarks.VersionOf(below)), row, record.Location, outbox).Outcome
-                == ApplyOutcome.Applied;
+            : Apply(key, deleted, row, record.Location, outbox).Outcome == ApplyOutcome.Applied;
+    }
+
+    private bool KeepsValue(in RowView row, in RowView delete)
+    {
+        _merged.Clear();
+        MergeOutcome outcome = RowMerge.Merge(row, delete, _merged, out Version max);
+        return outcome == MergeOutcome.Combined
+            ? RowView.TryDecode(max, _merged.Written, out RowView merged) && merged.HasValue
+            : outcome == MergeOutcome.KeptLeft;
     }
 
     /// <summary>
@@ -435,7 +444,7 @@ internal sealed class LocalRows(
         if (found != FindOutcome.Found)
             return false;
         trees.ReadHash(key, row, out RowHashInput before);
-        replaced.AddIfRecent(key, row);
+        replaced.AddUnexpired(key, row.RequestIds);
         long deadlineMs = Expirations.EarliestMs(row);
         if (store.Forget(key) != PutOutcome.Done)
             return false;
@@ -556,6 +565,10 @@ internal sealed class LocalRows(
             return StoreMerged(key, place, counted, delta, isReflected: true, newest, outbox);
         if (!RowView.TryDecode(max, _merged.Written, out RowView merged))
             throw new InvariantException("a merge of two rows does not decode");
+        // Never store the implied delete alone. It would spread to replicas on which the key is alive, because they got
+        // its old value from a node that was left out of the watermark.
+        if (counted.IsAbsent && !current.IsAbsent && !merged.HasValue)
+            return new ApplyResult(ApplyOutcome.Applied, false, current.MaxVersion, false, null);
         return StoreMerged(key, place, counted, merged, RowMerge.ContainsWrite(merged, delta), newest, outbox);
     }
 
@@ -705,7 +718,7 @@ internal sealed class LocalRows(
             if (isData && !isTombstone)
                 store.Cache.CountUse(key.Hash);
             else if (isData && !forgets)
-                YoungTombstones.OnStored(key, row.MaxVersion);
+                TombstoneLists.OnStored(key, row);
             if (Listener is { } listener && key.Keyspace < KeyspaceSettings.UserKeyspacesMax)
                 listener.OnStored(key.Key, WriterClientId, outbox);
         }

@@ -595,6 +595,7 @@ internal sealed class ReplicaRequests(ShardForRows shard)
     {
         if (!ListMessage.TryRead(message.Body, out ListMessage list) || !IsReplicated(list.Keyspace))
             return false;
+        shard.Tombstones.Rejoins.OnPeerListing(message.Partition, from);
         ScanOutcome outcome = _scan.Run(
             list.Keyspace, message.Partition, list.From, list.To, list.Budget, finished, out ColdRead? cold);
         if (outcome == ScanOutcome.Cold)

@@ -145,7 +145,7 @@ public sealed class Shard
             store, FlushWatermarks, Trees, GcWatermarks, _syncState, Promises, ReplacedRequests, AwaitedKeys,
             new ChunkedRows(For.Chunks), Locks)
         {
-            YoungTombstones = Tombstones.YoungTombstones,
+            TombstoneLists = Tombstones.Lists,
             DeadlinePurge = Expiry.Purge,
             Conflicts = Conflicts,
             Outboxes = FeedRelays.Outboxes,
@@ -741,6 +741,7 @@ public sealed class Shard
     internal void SetInSync(ushort partition, bool isInSync)
     {
         SetLocallyInSync(partition, false);
+        Tombstones.Rejoins.Forget(partition);
         if (_syncState.IsInSync(partition) == isInSync)
             return;
         _syncState.SetInSync(partition, isInSync);

@@ -59,7 +59,7 @@ internal sealed class GcFence(ShardForTombstoneGc shard)
     public void Raise(ushort partition, ulong stamp) => _stamps[partition] = Math.Max(_stamps[partition], stamp);
 
     /// <summary>
-    /// Raises the fence to each of this replica's watermarks that was agreed without permanently failed ("gone") nodes.
+    /// Raises the fence to each of this replica's watermarks that was agreed without some node.
     /// The fence is not logged, so this is needed after a restart, and after adopting the watermarks of peers.
     /// </summary>
     public void Restore(ushort partition)
@@ -68,7 +68,7 @@ internal sealed class GcFence(ShardForTombstoneGc shard)
         // Check the watermark in effect, and the two timestamps that record progress toward the next one.
         foreach (ulong stamp in (ReadOnlySpan<ulong>)[own.GcWatermark, own.MergedUpTo, own.ClosedUpTo])
         {
-            if (LeftOutRule.WasAgreedWithoutGoneNodes(stamp))
+            if (LeftOutRule.IsMarked(stamp))
                 Raise(partition, stamp);
         }
     }
@@ -93,6 +93,7 @@ internal sealed class GcFence(ShardForTombstoneGc shard)
     /// </summary>
     public void OnPeerCatchUp(ushort partition, ushort peer)
     {
+        shard.Tombstones.Rejoins.OnPeerCatchUp(partition, peer);
         if (!shard.Tombstones.Participant.LeavesOut(partition, peer))
             Cancel(partition, _stamps[partition]);
     }
@@ -174,9 +175,9 @@ internal sealed class GcFence(ShardForTombstoneGc shard)
         _canceledUpTo[partition] = Math.Max(_canceledUpTo[partition], stamp);
 
     /// <summary>
-    /// Restores all fences after a restart. With eviction enabled, every agreement raises the fence, because the log
-    /// does not record whether it left out any node. Nor does it record cancellations, so all earlier agreements count
-    /// as canceled.
+    /// Restores all fences after a restart. With eviction enabled, every agreement raises the fence, because older
+    /// releases do not mark the timestamps of caches. The log does not record cancellations, so all earlier agreements
+    /// count as canceled.
     /// </summary>
     private void RestoreAll()
     {

@@ -1,7 +1,7 @@
 // The tombstone GC watermark of each of a shard's partitions (docs/internals/tombstones.md).
 //
 // Any data at or below the watermark that this replica does not have counts as deleted. So tombstones of that age can
-// be collected (TombstoneSweep), and a write of that age to a key without a record is rejected (LocalRows). A fixed
+// be collected (TombstoneCollector), and a write of that age to a key without a record is rejected (LocalRows). A fixed
 // grace period would make this depend on time; instead the nodes agree on the watermark (WatermarkOperation).
 //
 // ReplicaWatermark has the rules for changing it. This class logs each change before any node acts on it:

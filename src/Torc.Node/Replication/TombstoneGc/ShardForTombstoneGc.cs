@@ -16,7 +16,7 @@ internal sealed class ShardForTombstoneGc(Shard shard) : ShardCore(shard)
 
     // Other components of the shard.
     public ShardCommits Commits => Shard.Commits; // the commit protocol for transactions' write batches
-    public HintStore Hints => Shard.Hints; // writes kept for replicas that are down
+    public HintReplay HintReplay => Shard.HintReplay; // delivers the writes kept for replicas that were down
     public PendingBatches LegacyBatches => Shard.LegacyBatches; // unfinished batches of the older commit protocol
     public Relays Relays => Shard.Relays; // sends writes to other data centers through one replica in each
     public ReplicaRequests ReplicaRequests => Shard.ReplicaRequests; // serves other coordinators' reads and writes
@@ -29,5 +29,6 @@ internal sealed class ShardForTombstoneGc(Shard shard) : ShardCore(shard)
     public void SetInSync(ushort partition, bool isInSync) => Shard.SetInSync(partition, isInSync);
 
     // Shared by all shards of the node.
+    public int PartitionsMax => Shard.Node.PartitionCount; // known before the cluster has formed
     public bool HasFullDisk => Shard.Node.HasFullDisk;
 }

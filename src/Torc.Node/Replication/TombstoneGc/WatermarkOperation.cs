@@ -5,21 +5,6 @@ using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.TombstoneGc;
 
-internal enum WatermarkAttemptKind
-{
-    Ordinary,
-
-    /// <summary>Started by <see cref="CacheWatermarks"/>, to free the tombstones of evicted keys quickly.</summary>
-    Cache,
-
-    /// <summary>
-    /// A preliminary attempt, which only waits until all old hints (writes kept for an unreachable replica) are
-    /// delivered. It precedes an attempt that leaves out permanently failed nodes. That attempt does not wait for
-    /// hints addressed to those nodes, and replicas of older releases reject all old hints as soon as it begins.
-    /// </summary>
-    DrainHints,
-}
-
 /// <summary>
 /// One attempt to raise a partition's GC watermark, started by <see cref="WatermarkScheduler"/>.
 /// <see cref="WatermarkAgreement"/> decides on the steps, and this class sends them to each node's
@@ -30,37 +15,24 @@ internal enum WatermarkAttemptKind
 /// </summary>
 internal sealed class WatermarkOperation : Operation
 {
-    private const int AskAgainMs = 100, CacheAsksAgainMs = 30;
+    private const int AskAgainMs = 100, AskAgainWhenEvictingMs = 30;
 
     private readonly WatermarkAgreement _agreement;
     private readonly ushort _partition;
     private readonly ushort[] _leftOut;
-    private readonly WatermarkAttemptKind _kind;
     private long _askAgainMicros;
 
-    public WatermarkOperation(
-        ShardForTombstoneGc shard, ushort partition, ulong stamp, ClusterMap map, ushort[] leftOut,
-        WatermarkAttemptKind kind)
+    public WatermarkOperation(ShardForTombstoneGc shard, ushort partition, ulong stamp, ClusterMap map, ushort[] leftOut)
         : base(shard)
     {
         Shard = shard;
         _partition = partition;
         _leftOut = leftOut;
-        _kind = kind;
         ushort[] replicas = [.. map.ReplicasOf(partition).ToArray().Except(leftOut)];
-        _agreement = new WatermarkAgreement(stamp, map.Nodes.Select(node => node.Id).Except(leftOut), replicas)
-        {
-            LastStep = kind == WatermarkAttemptKind.DrainHints ? WatermarkStep.Close : WatermarkStep.Raise,
-        };
+        _agreement = new WatermarkAgreement(stamp, map.Nodes.Select(node => node.Id).Except(leftOut), replicas);
     }
 
     private ShardForTombstoneGc Shard { get; }
-
-    /// <summary>
-    /// The excluded nodes to list in messages. Listing any makes the replicas raise their fences, so the list stays
-    /// empty until the hints are drained.
-    /// </summary>
-    private ushort[] AnnouncedLeftOut => _kind == WatermarkAttemptKind.DrainHints ? [] : _leftOut;
 
     public void Begin() => Ask();
 
@@ -95,14 +67,14 @@ internal sealed class WatermarkOperation : Operation
     /// </summary>
     private void Ask()
     {
-        _askAgainMicros = Shard.Deadline(_kind == WatermarkAttemptKind.Cache ? CacheAsksAgainMs : AskAgainMs);
+        _askAgainMicros = Shard.Deadline(Shard.Store.Cache.Evicts ? AskAgainWhenEvictingMs : AskAgainMs);
         bool hasNext = true;
         while (hasNext)
         {
             hasNext = _agreement.Awaits(Shard.View.Self)
                 && _agreement.Answered(
                     Shard.View.Self, _agreement.Step,
-                    Shard.Tombstones.Participant.Answer(_agreement.Step, _partition, _agreement.Stamp, AnnouncedLeftOut));
+                    Shard.Tombstones.Participant.Answer(_agreement.Step, _partition, _agreement.Stamp, _leftOut));
         }
         if (_agreement.HasFailed || _agreement.IsFinished)
         {
@@ -117,7 +89,7 @@ internal sealed class WatermarkOperation : Operation
         foreach (ushort node in _agreement.Participants)
         {
             if (node != Shard.View.Self && (asksAll || _agreement.Awaits(node)))
-                new WatermarkMessage(Id, _agreement.Step, _agreement.Stamp, AnnouncedLeftOut)
+                new WatermarkMessage(Id, _agreement.Step, _agreement.Stamp, _leftOut)
                     .Write(Shard.Outbox.WhenDurable(node), _partition);
         }
     }
@@ -125,10 +97,6 @@ internal sealed class WatermarkOperation : Operation
     private void End()
     {
         Unregister();
-        WatermarkScheduler attempts = Shard.Tombstones.Scheduler;
-        if (_kind == WatermarkAttemptKind.DrainHints && _agreement.IsFinished)
-            attempts.OnHintsDrained(_partition, _agreement.Stamp, _leftOut);
-        else
-            attempts.OnEnded(_partition, _kind == WatermarkAttemptKind.Cache, _agreement.IsFinished);
+        Shard.Tombstones.Scheduler.OnEnded(_partition, _agreement.IsFinished);
     }
 }

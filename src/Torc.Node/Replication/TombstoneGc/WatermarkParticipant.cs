@@ -85,15 +85,21 @@ internal sealed class WatermarkParticipant(ShardForTombstoneGc shard)
     /// <summary>Handles a watermark that an in-sync peer has already put into effect.</summary>
     public void OnPeerWatermark(ushort partition, ulong watermark)
     {
+        shard.Tombstones.Rejoins.OnPeerWatermark(partition, watermark);
         ReplicaWatermark own = shard.GcWatermarks.Of(partition);
         if (watermark <= own.GcWatermark || !shard.CanServe(partition, isLocal: true) || !shard.IsReplicaOf(partition))
             return;
         if (own.MayRaise(watermark))
+        {
             PutIntoEffect(partition, watermark);
-        else
-            // The watermark was agreed without this replica, which may still have rows whose tombstones the others have
-            // collected. Catching up drops those rows.
-            shard.SetInSync(partition, false);
+            return;
+        }
+        // The watermark was agreed without this replica, which may still have rows whose tombstones the others have
+        // collected. Catching up drops those rows.
+        bool hasLostNothing = shard.IsInSync(partition);
+        shard.SetInSync(partition, false);
+        if (hasLostNothing)
+            shard.Tombstones.Rejoins.OnLeftOut(partition, watermark);
     }
 
     /// <summary>
@@ -129,9 +135,10 @@ internal sealed class WatermarkParticipant(ShardForTombstoneGc shard)
 
     private WatermarkAnswer Close(ushort partition, ulong stamp, bool isReplica, ushort[] leftOut)
     {
-        if (IsTooFarAhead(partition, stamp) || (isReplica && WasAbandoned(partition, stamp)))
+        if (IsTooFarAhead(partition, stamp) || (isReplica && WasAbandoned(partition, stamp))
+            || shard.Tombstones.Rejoins.IsPausedFor(partition, leftOut))
             return WatermarkAnswer.Refused;
-        if (HasHints(partition, leftOut) || shard.LegacyBatches.HasWritesUpTo(partition, stamp)
+        if (AwaitsHints(partition, leftOut) || shard.LegacyBatches.HasWritesUpTo(partition, stamp)
             || (!isReplica && MayStillSend(partition, stamp)))
             return WatermarkAnswer.NotYet;
         // A prepared transaction may still write at or below the timestamp.
@@ -144,13 +151,11 @@ internal sealed class WatermarkParticipant(ShardForTombstoneGc shard)
             return WatermarkAnswer.NotYet;
         if (leftOut.Length > 0)
             shard.ReplicaRequests.GcFence.Raise(partition, stamp); // guards against old writes from those nodes
-        YoungTombstones young = shard.Tombstones.YoungTombstones;
         // A higher attempt normally takes precedence, but not one from before the clock was set back.
         if (_closed.TryGetValue(partition, out Closing? earlier) && IsInFuture(earlier.Stamp) && !IsInFuture(stamp))
             Abandon(partition);
         if (isReplica && !(_closed.GetValueOrDefault(partition)?.Stamp >= stamp))
-            _closed[partition] = new Closing(
-                stamp, young.EndPositionOf(partition), young.ListsAll ? long.MaxValue : shard.Store.AppendedOffset, leftOut);
+            _closed[partition] = new Closing(stamp, shard.Tombstones.Lists.EndOf(partition), leftOut);
         return WatermarkAnswer.Done;
     }
 
@@ -172,13 +177,15 @@ internal sealed class WatermarkParticipant(ShardForTombstoneGc shard)
     private bool IsInFuture(ulong stamp) => (long)(stamp >> Version.CounterBits) > shard.Now.WallMs;
 
     /// <summary>
-    /// Returns whether hints (writes kept for an unreachable replica) must be delivered before the Close step. Hints
-    /// for a node that is left out of the agreement may stay, because the coordinators of those writes have stored them
-    /// too, and that node will adopt the watermark.
+    /// Returns whether hints (writes kept for an unreachable replica) must be delivered before the Close step. A hint
+    /// for a node that is left out may be the only copy of its write on this side, so it goes to the other replicas.
     /// </summary>
-    private bool HasHints(ushort partition, ushort[] leftOut) =>
-        shard.Store.Counts(KeyspaceSettings.HintsId, partition).Records > 0
-            && (leftOut.Length == 0 || shard.Hints.WaitingBytes.Keys.Except(leftOut).Any());
+    private bool AwaitsHints(ushort partition, ushort[] leftOut)
+    {
+        bool hasHints = shard.Store.Counts(KeyspaceSettings.HintsId, partition).Records > 0;
+        shard.HintReplay.Redirect(partition, hasHints ? leftOut : []);
+        return hasHints;
+    }
 
     private WatermarkAnswer RunHold(ushort partition, ulong stamp)
     {
@@ -259,15 +266,17 @@ internal sealed class WatermarkParticipant(ShardForTombstoneGc shard)
         // Only the tombstones that this replica had when it closed the timestamp are certain to be on all other
         // replicas.
         if (_holds.TryGetValue(partition, out Hold? hold) && hold.Stamp == stamp)
-            shard.Tombstones.YoungTombstones.OnRaised(partition, stamp, hold.Closed.Mark, hold.Closed.Offset);
+            shard.Tombstones.Collector.OnRaised(partition, stamp, hold.Closed.ListEnd);
+        else
+            shard.Tombstones.Lists.Find(partition)?.MarkStragglers();
+        shard.Tombstones.Scheduler.OnRaised(partition);
         return true;
     }
 
     /// <summary>
-    /// The state at the Close step. Mark is the end of the list of recent tombstones, and Offset is the end of the log
-    /// (unlimited if the list has all tombstones). Later tombstones must wait for the next watermark.
+    /// The state at the Close step. Tombstones that are listed after ListEnd must wait for the next watermark.
     /// </summary>
-    private sealed record Closing(ulong Stamp, long Mark, long Offset, ushort[] LeftOut);
+    private sealed record Closing(ulong Stamp, long ListEnd, ushort[] LeftOut);
 
     private sealed class Hold(Closing closed, ulong lastOperation)
     {

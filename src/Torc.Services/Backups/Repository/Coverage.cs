@@ -6,15 +6,12 @@ namespace Torc.Services.Backups.Repository;
 
 /// <summary>
 /// Decides whether the backed-up logs of some nodes cover a partition, that is, contain all of its acknowledged writes.
-/// They do if the replicas that are absent or were not in sync could not have acknowledged a write by themselves,
-/// either at QUORUM or at the write consistency level of any database. While a partition moves, a write also meets its
-/// level in the old replica set.
+/// They do if the replicas that are absent or were not in sync could not have acknowledged a write by themselves
+/// (<see cref="WriteCoverage"/>). While a partition moves, a write also meets its level in the old replica set.
 /// </summary>
 /// <remarks>
-/// With sloppy quorums, a hint on a node that is not a replica can stand in for a replica. The logs may lack that hint
-/// if the node is absent, if its log is damaged, or if it delivered and dropped the hint after the target's log was
-/// cut. Each such node counts as one more missing replica in its data center. The coordinator of a write is a replica
-/// and stores the write itself, so a write can be missed only if its coordinator is missing.
+/// The logs may lack a hint if its node is absent, if that node's log is damaged, or if it delivered and dropped the
+/// hint after the target's log was cut.
 /// </remarks>
 internal static class Coverage
 {
@@ -90,32 +87,7 @@ internal static class Coverage
         foreach (SavedNode saved in savedNodes.Where(saved => saved.InSync.Contains(partition)
             && saved.Map.ReplicasOf(partition).ToArray().Order().SequenceEqual(replicas.Order())))
             missing = missing.Without(Array.IndexOf(replicas, saved.Node));
-
-        // While a partition moves, the coordinator may be a node of the new set.
-        ushort[] coordinators = [.. replicas.Where((_, index) => missing.Contains(index) || map.IsMoving(partition))];
-        if (map.Keyspaces.Any(static keyspace => keyspace.Sloppy))
-            missing = WithHinted(missing, map, replicas, mayLackHints);
-        return !map.Keyspaces.Select(static keyspace => keyspace.Write).Append(ConsistencyLevel.Quorum).Distinct()
-            .Any(level => coordinators.Any(node => LevelRules.Of(map, level, partition, node).IsMetBy(missing)));
-    }
-
-    /// <summary>
-    /// Adds the replicas for which a missing hint could have stood in. A fallback node stores at most one hint per
-    /// write, which counts only in its own data center.
-    /// </summary>
-    private static ReplicaSet WithHinted(ReplicaSet missing, ClusterMap map, ushort[] replicas, NodeInfo[] mayLackHints)
-    {
-        foreach (NodeInfo fallback in mayLackHints.Where(node => !replicas.Contains(node.Id)))
-        {
-            foreach (int replica in ReplicaSet.FirstN(replicas.Length).Except(missing))
-            {
-                if (map.NodeOf(replicas[replica])!.DataCenter != fallback.DataCenter)
-                    continue;
-                missing = missing.With(replica);
-                break;
-            }
-        }
-        return missing;
+        return !WriteCoverage.MayMissWrites(map, partition, missing, mayLackHints);
     }
 
     private sealed record SavedNode(ushort Node, ClusterMap Map, HashSet<int> InSync);

@@ -51,10 +51,13 @@ public sealed class ClusterMapTests
         string hex = Convert.ToHexString(map.Bytes());
         hex[..2].ShouldBe("0A");
         hex[18..].ShouldStartWith(
-            "0100000000000000" + "01000000" + "05" + "02" + "0100000061" + "02" + "0100000064" + "03"
+            "0100000000000000" + "01000000" + "85" + "02" + "0100000061" + "02" + "0100000064" + "03"
             + "0100" + "0300" + "0807060504030201");
         ClusterMap.TryDecode(map.Bytes(), out ClusterMap? read).ShouldBeTrue();
         read!.WantedReplicas.ShouldBe(factor);
+        read.SkipsAbsentNodes.ShouldBeTrue();
+        Convert.ToHexString(Planner.Create([node], 1, factor, SampleCluster.Keyspaces, out _, level: 9).Bytes())[18..]
+            .ShouldStartWith("0100000000000000" + "01000000" + "05" + "02");
         read.Bytes().ShouldBe(map.Bytes());
         byte[] bytes = map.Bytes();
         foreach ((int at, byte wrong) in new (int, byte)[] { (21, 4), (22, 0), (22, 1), (27, (byte)'e'), (28, 0), (28, 3) })

@@ -30,6 +30,9 @@ public sealed class RemovalWhenFullTests
         MaintenanceStepBytes = 1 << 12,
     };
 
+    /// <summary>Otherwise the tombstones would be collected before they fill anything.</summary>
+    private static readonly NodeOptions Waiting = new() { AbsentNodes = AbsentNodePolicy.Wait };
+
     private long _requests;
 
     [Theory]
@@ -37,7 +40,9 @@ public sealed class RemovalWhenFullTests
     [InlineData(5, 32, 1_000, ClusterLevel.RingPlacement - 1)]
     [InlineData(4, 16, 100, ClusterLevel.Newest)] // short keys, so many small tombstones fill the memory
     public void Removing_the_dead_node_frees_the_memory(int nodes, int partitions, int keyBytes, byte level) =>
-        FillRemoveAndWrite(new LoopCluster(nodes, partitions, shards: 1, storage: InMemory, levelMax: level), keyBytes);
+        FillRemoveAndWrite(
+            new LoopCluster(nodes, partitions, shards: 1, options: Waiting, storage: InMemory, levelMax: level),
+            keyBytes);
 
     /// <summary>
     /// Uses ring placement, in which neighboring nodes share partitions, and nodes may fill up at different times.
@@ -52,7 +57,7 @@ public sealed class RemovalWhenFullTests
         int nodes, int partitions)
     {
         const int keyBytes = 1_000;
-        var cluster = new LoopCluster(nodes, partitions, shards: 1, storage: InMemory);
+        var cluster = new LoopCluster(nodes, partitions, shards: 1, options: Waiting, storage: InMemory);
         int written = Fill(cluster, keyBytes);
 
         RemoveDeadNode(cluster);
@@ -68,7 +73,7 @@ public sealed class RemovalWhenFullTests
     public void Removing_the_dead_node_frees_the_disk()
     {
         var storage = new StorageOptions { SegmentBytes = SegmentBytes, ReservedSegments = 2 };
-        var cluster = new LoopCluster(4, partitions: 4, shards: 1, storage: storage);
+        var cluster = new LoopCluster(4, partitions: 4, shards: 1, options: Waiting, storage: storage);
         for (int node = 0; node < 4; node++)
             cluster[node].Disks[0].CapacityBytes = CapacityBytes;
         FillRemoveAndWrite(cluster, keyBytes: 1_000);
@@ -194,6 +199,7 @@ public sealed class RemovalWhenFullTests
         int written = Fill(cluster, keyBytes);
         cluster[0].Call("DBSIZE").ShouldBe(":1");
         RemoveDeadNode(cluster);
+        cluster.Elapse(1_000); // partitions that were moving are collected last
         ShouldAcceptWrites(cluster, written, keyBytes);
     }
 

@@ -2,6 +2,7 @@ using Torc.Base;
 using Torc.Core.Maps;
 using Torc.Storage;
 using static Torc.Tests.Node.Replication.Eviction.Caches;
+using Torc.Tests.Node.Replication.TombstoneGc;
 
 namespace Torc.Tests.Node.Replication.Eviction;
 
@@ -28,7 +29,7 @@ public sealed class ReplicatedEvictionTests
         for (int round = 0; round < 12; round++)
         {
             cluster.Write($"round{round}-", KeyCapacity, LongTtl);
-            cluster[0].FirstShard().Store.Cache.Tombstones.ShouldBeLessThan(KeyCapacity);
+            cluster[0].TombstoneCount().ShouldBeLessThan(KeyCapacity);
         }
         cluster[0].LiveRecords().ShouldBeGreaterThan(KeyCapacity / 2);
         if (isOneDown)
@@ -57,7 +58,7 @@ public sealed class ReplicatedEvictionTests
         }
         cluster.Elapse(15_000);
         for (int node = 0; node < 3; node++)
-            cluster[node].FirstShard().Store.Cache.Tombstones.ShouldBe(0);
+            cluster[node].TombstoneCount().ShouldBe(0);
     }
 
     /// <summary>

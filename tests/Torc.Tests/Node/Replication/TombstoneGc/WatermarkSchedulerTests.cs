@@ -1,6 +1,6 @@
 using Torc.Node.Replication.TombstoneGc;
 
-namespace Torc.Tests.Node.Replication.Repair;
+namespace Torc.Tests.Node.Replication.TombstoneGc;
 
 /// <summary>Tests when replicas agree on a GC watermark, the timestamp up to which they collect tombstones.</summary>
 public sealed class WatermarkSchedulerTests
@@ -42,20 +42,14 @@ public sealed class WatermarkSchedulerTests
     }
 
     [Fact]
-    public void A_sweep_that_was_missed_while_the_clocks_were_ahead_is_repeated_after_they_are_set_back()
+    public void A_collection_that_was_missed_while_the_clocks_were_ahead_is_repeated_after_they_are_set_back()
     {
         var cluster = new LoopCluster(3, partitions: 1, shards: 1, options: new() { TombstoneAgeMs = AgeMs });
         Tombstones tombstones = cluster[2].Node.Shards[0].Tombstones;
         cluster[0].Call("SET", "k", "v");
         cluster[0].Call("DEL", "k").ShouldBe(":1");
-        cluster.WallMs += HourMs;
-        for (int ms = 0; ms < 2 * AgeMs && tombstones.WatermarkMs(0) == 0; ms += 20)
-            cluster.Elapse(20);
-        tombstones.Abandon(0); // as a restart would
-        cluster.WallMs -= HourMs;
-        tombstones.WatermarkMs(0).ShouldBeGreaterThan(cluster.WallMs);
-        tombstones.Collected.ShouldBe(0);
-        long watermarkMs = tombstones.WatermarkMs(0);
+        long watermarkMs = cluster.WallMs + HourMs;
+        cluster.RaiseWithoutCollecting(watermarkMs);
 
         cluster.Elapse(4 * AgeMs);
 

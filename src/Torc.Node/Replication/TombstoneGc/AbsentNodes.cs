@@ -1,0 +1,117 @@
+using System.Runtime.InteropServices;
+using Torc.Core.Maps;
+using Torc.Core.Repair;
+using Torc.Node.Cluster.Control;
+
+namespace Torc.Node.Replication.TombstoneGc;
+
+/// <summary>
+/// Chooses the nodes that an agreement on a GC watermark leaves out. Waiting is preferred, because a replica that was
+/// left out has to catch up before it counts again. <see cref="LeftOutRule"/> says what is safe.
+/// </summary>
+internal sealed class AbsentNodes(ShardForTombstoneGc shard)
+{
+    /// <summary>Since when each peer has been down, or has had a replica that is catching up.</summary>
+    private readonly Dictionary<ushort, long> _absentSinceMicros = [];
+    private readonly List<ushort> _leftOut = [];
+    private ClusterView? _seen;
+
+    private TombstonePressure Pressure => shard.Tombstones.Pressure;
+
+    public void OnTick()
+    {
+        ClusterView view = shard.View;
+        if (view == _seen)
+            return;
+        if (view.Map != _seen?.Map)
+        {
+            foreach (ushort node in _absentSinceMicros.Keys.Where(node => view.PeerOf(node) is null).ToArray())
+                _absentSinceMicros.Remove(node);
+        }
+        _seen = view;
+        foreach (PeerState peer in view.Peers)
+        {
+            if (peer.IsUp && !HasReplicaCatchingUp(view.Map!, peer))
+                _absentSinceMicros.Remove(peer.Node.Id);
+            else
+                _absentSinceMicros.TryAdd(peer.Node.Id, shard.Now.MonotonicMicros);
+        }
+    }
+
+    /// <summary>Returns the nodes to leave out, or null if the partition has to wait for some node.</summary>
+    public ushort[]? Choose(ClusterMap map, ushort partition)
+    {
+        _leftOut.Clear();
+        bool areAllGone = true;
+        foreach (PeerState peer in shard.View.Peers)
+        {
+            if (peer.Node.Id == shard.View.Self || CanTakePart(map, partition, peer))
+                continue;
+            bool isGone = map.NodeOf(peer.Node.Id)!.State == NodeState.Gone && MayLeaveOutGoneNodes(map);
+            if (!isGone && !IsOverdue(map, peer))
+                return null;
+            areAllGone &= isGone;
+            _leftOut.Add(peer.Node.Id);
+        }
+        ReadOnlySpan<ushort> leftOut = CollectionsMarshal.AsSpan(_leftOut);
+        return leftOut.IsEmpty
+            || (LeftOutRule.LeavesMajority(map, partition, leftOut) && (areAllGone || Allows(map, partition, leftOut)))
+            ? leftOut.ToArray()
+            : null;
+    }
+
+    /// <summary>A node also reports the partitions that it does not store as catching up.</summary>
+    private static bool HasReplicaCatchingUp(ClusterMap map, PeerState peer)
+    {
+        for (int partition = 0; partition < Math.Min(peer.CatchingUp.Length, map.PartitionCount); partition++)
+        {
+            if (peer.CatchingUp[partition] && map.IsReplica(partition, peer.Node.Id))
+                return true;
+        }
+        return false;
+    }
+
+    /// <summary>
+    /// The node needs the current map. With an older map, it could still accept writes from a removed node, which is
+    /// not part of the agreement.
+    /// </summary>
+    private static bool CanTakePart(ClusterMap map, ushort partition, PeerState peer) =>
+        peer.IsUp && peer.MapEpoch == map.Epoch
+        && (!map.IsReplica(partition, peer.Node.Id) || peer.IsInSync(partition));
+
+    /// <summary>Older releases reject hints as soon as such an agreement begins, so they must have none left.</summary>
+    private bool MayLeaveOutGoneNodes(ClusterMap map) => map.Level >= ClusterLevel.FinalFenceRejections
+        || (map.Level >= ClusterLevel.WatermarksWithoutGoneNodes
+            && !shard.View.Peers.Any(static peer => peer is { IsUp: true, HasHints: true }));
+
+    /// <summary>Returns whether collection has waited long enough for a node that cannot take part.</summary>
+    private bool IsOverdue(ClusterMap map, PeerState peer)
+    {
+        if (!Pressure.IsExcessive || (peer.IsUp && peer.MapEpoch != map.Epoch))
+            return false;
+        // Without files, or with eviction, tombstones take the place of keys, and memory can fill within seconds.
+        if (shard.Store.Cache.Evicts)
+            return !peer.IsUp || Pressure.IsCritical;
+        if (!shard.IsPersistent && Pressure.IsCritical)
+            return true;
+        // Two nodes that merely cannot reach each other would take turns in putting each other out of sync.
+        return (peer.IsUp || !peer.IsAlive) && _absentSinceMicros.TryGetValue(peer.Node.Id, out long sinceMicros)
+            && sinceMicros <= shard.Deadline(-shard.Options.AbsenceMs);
+    }
+
+    private bool Allows(ClusterMap map, ushort partition, ReadOnlySpan<ushort> leftOut)
+    {
+        AbsentNodePolicy policy = shard.Options.AbsentNodes;
+        bool evicts = shard.Store.Cache.Evicts;
+        if (policy == AbsentNodePolicy.Wait || (policy == AbsentNodePolicy.Auto && !evicts && !map.SkipsAbsentNodes))
+            return false;
+        // If any key may be evicted, a lost write is only another eviction.
+        if (evicts && !shard.Options.Eviction.OnlyKeysWithTtl && map.LinearizableMask == 0)
+            return true;
+        // Older releases do not fence scans, and keep their hints for the nodes that are left out. With a single such
+        // node, each of those writes is also on its coordinator.
+        if (map.Level < ClusterLevel.WatermarksWithoutAbsentNodes && (!evicts || leftOut.Length > 1))
+            return false;
+        return policy == AbsentNodePolicy.Skip || LeftOutRule.KeepsPromisedWrites(map, partition, leftOut);
+    }
+}

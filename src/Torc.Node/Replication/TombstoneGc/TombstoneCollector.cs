@@ -1,0 +1,228 @@
+using Torc.Core.Rows;
+using Torc.Node.Replication.Rows;
+using Torc.Node.Replication.Shards;
+using Torc.Storage;
+
+namespace Torc.Node.Replication.TombstoneGc;
+
+/// <summary>
+/// Removes the listed tombstones that a new GC watermark has made unnecessary. Each leaves the key directory, the
+/// Merkle tree and the log in one step, and compaction frees its space.
+/// </summary>
+/// <remarks>
+/// The work is spread over turns. Each turn may remove two tombstones for every one that it has added, so writers
+/// cannot outrun the collector. Tombstones that are only on disk are read in batches.
+/// </remarks>
+internal sealed class TombstoneCollector(ShardForTombstoneGc shard)
+{
+    private const int LookupsPerTurn = 8, LookupsPerTick = 512, LookupsPerArrival = 2;
+
+    /// <summary>Putting back an entry that is too young needs no lookup, so this many cost as much as one.</summary>
+    private const int SkipsPerLookup = 16;
+
+    /// <summary>The same tombstone may have arrived this much earlier on another replica.</summary>
+    private const int ArrivalSpreadMs = 2_000;
+
+    private const int ColdBatchSize = 64, ColdBatchesMax = 4;
+
+    private readonly Queue<Collection> _queue = new();
+    private readonly Dictionary<ushort, Collection> _latest = []; // each partition's last collection in the queue
+    private long _collected, _addedBefore;
+    private int _extraLookups, _coldBatches;
+    private ColdBatch? _cold; // the batch that is being filled
+
+    /// <summary>The number of tombstones collected since the process started. Thread-safe.</summary>
+    public long Collected => Volatile.Read(ref _collected);
+
+    private TombstoneLists Lists => shard.Tombstones.Lists;
+
+    public bool IsCollecting(ushort partition) => _latest.ContainsKey(partition);
+
+    /// <summary>Schedules the collection for a new watermark, which this replica closed at a list position.</summary>
+    public void OnRaised(ushort partition, ulong watermark, long end)
+    {
+        if (Lists.Find(partition) is not { } list)
+            return;
+        Abandon(partition); // the new collection covers the rest of an earlier one
+        _queue.Enqueue(_latest[partition] = new Collection(partition, list, watermark, end));
+        list.BeginCollection(shard.Now.MonotonicMicros);
+        _extraLookups = Math.Max(_extraLookups, LookupsPerTick);
+    }
+
+    /// <summary>Cancels a partition's collection, because the replica's state has changed since the agreement.</summary>
+    public void Abandon(ushort partition)
+    {
+        if (_latest.Remove(partition, out Collection? collection))
+            collection.IsAbandoned = true;
+    }
+
+    public void OnTick() => _extraLookups = Math.Max(_extraLookups, LookupsPerTick);
+
+    public void OnTurnEnded()
+    {
+        long lookups = LookupsPerTurn + _extraLookups + (LookupsPerArrival * (Lists.Added - _addedBefore));
+        _addedBefore = Lists.Added;
+        _extraLookups = 0;
+        if (_queue.Count > 0)
+            Run(lookups * SkipsPerLookup);
+    }
+
+    private void Run(long budget)
+    {
+        while (budget > 0 && _coldBatches < ColdBatchesMax && _queue.TryPeek(out Collection? collection))
+        {
+            if (!collection.IsAbandoned && collection.List.Start < collection.End)
+            {
+                budget -= Examine(collection, Lists.Take(collection.List));
+                continue;
+            }
+            _queue.Dequeue();
+            StartColdBatch();
+            collection.IsTaken = true;
+            EndIfDone(collection);
+        }
+        StartColdBatch();
+    }
+
+    /// <summary>Returns the cost, in skipped entries.</summary>
+    private int Examine(Collection collection, in ListedTombstone entry)
+    {
+        // Where space is short, request IDs are kept in memory instead (ReplacedRequests), and a key that is lost to a
+        // race with its expiry could have been evicted just as well.
+        bool isUrgent = shard.Tombstones.Pressure.IsSpaceShort && (entry.HasRequestIds || shard.Store.Cache.Evicts);
+        if (entry.CollectableAtMs > collection.WatermarkMs && !isUrgent)
+        {
+            Lists.Keep(collection.List, entry);
+            if (!entry.HasRequestIds && entry.CollectableAtMs - collection.WatermarkMs < ArrivalSpreadMs)
+                collection.List.MarkStragglers();
+            return 1;
+        }
+        ColdRead? read = _cold?.Read;
+        if (!TryCollect(collection, entry, null, ref read))
+        {
+            (_cold ??= new ColdBatch(this, collection, read!)).Entries.Add(entry);
+            if (_cold.Entries.Count == ColdBatchSize)
+                StartColdBatch();
+        }
+        return SkipsPerLookup;
+    }
+
+    /// <summary>Returns false if the record must first be read from disk, and adds it to that read.</summary>
+    private bool TryCollect(Collection collection, in ListedTombstone entry, ColdRead? finished, ref ColdRead? read)
+    {
+        ushort partition = collection.Partition;
+        FindOutcome outcome = shard.Store.FindKey(
+            entry.Keyspace, partition, entry.KeyHash, finished, ref read, out ReadOnlySpan<byte> name);
+        if (outcome != FindOutcome.Found)
+            return outcome != FindOutcome.Cold;
+        var key = new RecordKey(entry.Keyspace, partition, entry.KeyHash, name);
+        if (shard.Store.Find(key, finished, out RecordView record, out _) != FindOutcome.Found
+            || (record.Flags & RecordFlags.Tombstone) == 0 || !LocalRows.TryDecode(record, out RowView row)
+            || !LocalRows.IsTombstone(row) || !entry.HasVersion(row.MaxVersion))
+            return true; // the row has changed, and a newer tombstone has its own entry
+        shard.Rows.ApplyFlushWatermark(entry.Keyspace, partition, ref row, shard.Outbox);
+        if (row.MaxVersion.Stamp > collection.Watermark)
+        {
+            Retry(collection, entry, row.MaxVersion.WallMs + 1);
+        }
+        else if (!HasRecentClientId(row.RequestIds)
+            && shard.Rows.TryForget(key, row.MaxVersion, row.Digest, finished, shard.Outbox))
+        {
+            collection.Collected++;
+            Volatile.Write(ref _collected, _collected + 1);
+        }
+        else
+        {
+            Retry(collection, entry); // the log may be full
+        }
+        return true;
+    }
+
+    /// <summary>Whether a client may still repeat a TORC.REQUEST, whose ID has to survive a restart.</summary>
+    private bool HasRecentClientId(ReadOnlySpan<byte> ids)
+    {
+        while (RowRequestIds.TryRead(ref ids, out RowRequestEntry entry))
+        {
+            if (entry.Id.Node == RequestId.ClientSuppliedNode
+                && Math.Abs(shard.Now.WallMs - entry.WrittenMs) < Lists.LifetimeMsOf(entry.Id))
+                return true;
+        }
+        return false;
+    }
+
+    /// <summary>Puts back an entry that was due, and asks for another watermark.</summary>
+    private void Retry(Collection collection, in ListedTombstone entry, long atMs = 0)
+    {
+        Lists.Keep(collection.List, entry with { CollectableAtMs = atMs });
+        collection.List.MarkStragglers();
+    }
+
+    private void StartColdBatch()
+    {
+        if (_cold is not { } batch)
+            return;
+        _cold = null;
+        _coldBatches++;
+        batch.Collection.ColdBatches++;
+        shard.Park(batch, batch.Read);
+    }
+
+    private void OnRead(ColdBatch batch, ColdRead? finished)
+    {
+        _coldBatches--;
+        batch.Collection.ColdBatches--;
+        foreach (ListedTombstone entry in batch.Entries)
+        {
+            ColdRead? again = null; // compaction may have moved the record during the read
+            if (batch.Collection.IsAbandoned || !TryCollect(batch.Collection, entry, finished, ref again))
+                Retry(batch.Collection, entry);
+        }
+        _extraLookups += batch.Entries.Count;
+        EndIfDone(batch.Collection);
+    }
+
+    private void EndIfDone(Collection collection)
+    {
+        if (!collection.IsTaken || collection.ColdBatches > 0)
+            return;
+        collection.List.Trim();
+        if (!collection.IsAbandoned)
+            _latest.Remove(collection.Partition);
+        if (collection.Collected > 0)
+            shard.Emit(new NodeEvent(NodeEventKind.TombstonesCollected, collection.Partition, Count: collection.Collected));
+    }
+
+    /// <summary>The work for one watermark: the entries of a partition's list up to a position.</summary>
+    private sealed class Collection(ushort partition, TombstoneList list, ulong watermark, long end)
+    {
+        public ushort Partition => partition;
+
+        public TombstoneList List => list;
+
+        public ulong Watermark => watermark;
+
+        public long WatermarkMs => (long)(watermark >> Version.CounterBits);
+
+        public long End => end;
+
+        public int Collected { get; set; }
+
+        public int ColdBatches { get; set; }
+
+        /// <summary>It takes no more entries from the list, but may still wait for the disk.</summary>
+        public bool IsTaken { get; set; }
+
+        public bool IsAbandoned { get; set; }
+    }
+
+    private sealed class ColdBatch(TombstoneCollector collector, Collection collection, ColdRead read) : IResumable
+    {
+        public Collection Collection => collection;
+
+        public ColdRead Read => read;
+
+        public List<ListedTombstone> Entries { get; } = [];
+
+        public void Resume(ColdRead? finished) => collector.OnRead(this, finished);
+    }
+}

@@ -1,0 +1,70 @@
+namespace Torc.Node.Replication.TombstoneGc;
+
+/// <summary>
+/// One partition's tombstones, in order of arrival. An entry stays when its key is written again, and is dropped when
+/// its turn comes. A position counts all entries that have ever been added.
+/// </summary>
+internal sealed class TombstoneList
+{
+    private readonly Queue<ListedTombstone> _entries = new();
+    private long _stragglersEnd; // the position after the last straggler
+    private int _kept;
+    private long _keptUntilMs;
+
+    public int Count => _entries.Count;
+
+    /// <summary>The position of the first entry.</summary>
+    public long Start { get; private set; }
+
+    public long End => Start + _entries.Count;
+
+    /// <summary>When the oldest entry arrived, or was kept by the last collection.</summary>
+    public long WaitingSinceMicros { get; private set; }
+
+    public long LastArrivalMicros { get; private set; }
+
+    /// <summary>Whether the list has tombstones that the other replicas may have collected already.</summary>
+    public bool HasStragglers => Start < _stragglersEnd;
+
+    /// <summary>Counts the entries, except those of which it is known that this watermark is too early.</summary>
+    public int CountCollectableAt(long watermarkMs) => watermarkMs >= _keptUntilMs ? Count : Count - _kept;
+
+    public void Add(in ListedTombstone entry, long nowMicros)
+    {
+        if (_entries.Count == 0)
+            WaitingSinceMicros = nowMicros;
+        LastArrivalMicros = nowMicros;
+        _entries.Enqueue(entry);
+    }
+
+    /// <summary>Asks for one more watermark, to collect all entries so far.</summary>
+    public void MarkStragglers() => _stragglersEnd = End;
+
+    public void BeginCollection(long nowMicros)
+    {
+        _kept = 0;
+        _keptUntilMs = 0;
+        WaitingSinceMicros = nowMicros;
+    }
+
+    public ListedTombstone Take()
+    {
+        Start++;
+        return _entries.Dequeue();
+    }
+
+    /// <summary>Puts back an entry that the current collection cannot remove.</summary>
+    public void Keep(in ListedTombstone entry)
+    {
+        _entries.Enqueue(entry);
+        _kept++;
+        _keptUntilMs = Math.Max(_keptUntilMs, entry.CollectableAtMs);
+    }
+
+    /// <summary>Gives back the memory that a burst has left unused.</summary>
+    public void Trim()
+    {
+        if (_entries.Capacity > Math.Max(TombstoneLists.EntriesPerPartitionMin / 2, 4 * _entries.Count))
+            _entries.TrimExcess(2 * _entries.Count);
+    }
+}

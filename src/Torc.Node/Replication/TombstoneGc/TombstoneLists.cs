@@ -1,0 +1,123 @@
+using Torc.Core.Rows;
+using Torc.Node.Replication.Paxos;
+using Torc.Storage;
+
+namespace Torc.Node.Replication.TombstoneGc;
+
+/// <summary>
+/// Lists each partition's tombstones as they are stored. Only tombstones that a replica had when it closed a timestamp
+/// are certain to reach all replicas, so only those may be collected under that watermark. A tombstone's version does
+/// not show when it arrived, because an expired or evicted row becomes a delete of its own versions. Its position in
+/// the list does.
+/// </summary>
+/// <remarks>
+/// The lists are in memory only, and their size is limited. <see cref="TombstoneSweep"/> adds the tombstones from
+/// before a restart, and those for which there was no room. Listing a tombstone late, or twice, is always safe.
+/// </remarks>
+internal sealed class TombstoneLists(ShardForTombstoneGc shard)
+{
+    /// <summary>Every partition has room for this many, so that one that cannot collect does not stop others.</summary>
+    public const int EntriesPerPartitionMin = 512;
+
+    /// <summary>Entries take 24 bytes, so all of them take at most a tenth of the shard's memory.</summary>
+    private const int MemoryBytesPerEntry = 256;
+
+    /// <summary>The smoothing window of the moving average of key lengths.</summary>
+    private const int MeanWindow = 64;
+
+    private readonly TombstoneList?[] _lists = new TombstoneList?[shard.PartitionsMax];
+
+    /// <summary>The entries of all partitions.</summary>
+    public long Count { get; private set; }
+
+    /// <summary>The entries that have been added since the process started.</summary>
+    public long Added { get; private set; }
+
+    public double MeanKeyBytes { get; private set; }
+
+    public TombstoneList? Find(ushort partition) => _lists[partition];
+
+    /// <summary>Returns the position after all of the partition's arrivals so far.</summary>
+    public long EndOf(ushort partition) => _lists[partition]?.End ?? 0;
+
+    /// <summary>Whether only the lists below <see cref="EntriesPerPartitionMin"/> still grow.</summary>
+    public bool IsFull =>
+        Count >= Math.Min(shard.Options.ListedTombstonesMax, shard.Store.Cache.BytesMax / MemoryBytesPerEntry);
+
+    public bool HasRoom(ushort partition) => (_lists[partition]?.Count ?? 0) < EntriesPerPartitionMin || !IsFull;
+
+    public void OnStored(in RecordKey key, in RowView tombstone)
+    {
+        if (!HasRoom(key.Partition))
+        {
+            shard.Tombstones.Sweep.Request(key.Partition);
+            return;
+        }
+        TombstoneList list = Add(key, tombstone);
+        // During an agreement, this may be a tombstone that another replica had before it closed the timestamp.
+        if (shard.GcWatermarks.Of(key.Partition) is var own && own.ClosedUpTo > own.GcWatermark
+            && tombstone.MaxVersion.Stamp <= own.ClosedUpTo)
+            list.MarkStragglers();
+    }
+
+    /// <summary>Lists a tombstone that a scan has found.</summary>
+    public void OnFound(in RecordKey key, in RowView tombstone)
+    {
+        TombstoneList list = Add(key, tombstone);
+        if (tombstone.MaxVersion.Stamp <= shard.GcWatermarks.Of(key.Partition).GcWatermark)
+            list.MarkStragglers();
+    }
+
+    public ListedTombstone Take(TombstoneList list)
+    {
+        Count--;
+        return list.Take();
+    }
+
+    /// <inheritdoc cref="TombstoneList.Keep"/>
+    public void Keep(TombstoneList list, in ListedTombstone entry)
+    {
+        Count++;
+        list.Keep(entry);
+    }
+
+    /// <summary>Empties the list of a partition whose rows have left this node.</summary>
+    public void Clear(ushort partition)
+    {
+        if (_lists[partition] is not { Count: > 0 } list)
+            return;
+        while (list.Count > 0)
+            Take(list);
+        list.BeginCollection(shard.Now.MonotonicMicros);
+        list.Trim();
+    }
+
+    /// <summary>Returns how long a tombstone has to record a request ID, because the request may be repeated.</summary>
+    public long LifetimeMsOf(RequestId id) => Math.Min(
+        shard.Options.TombstoneAgeMs,
+        id.Node == RequestId.ClientSuppliedNode ? InDoubtRequests.ClientIdLifetimeMs : shard.Options.UpdateLifetimeMs);
+
+    private TombstoneList Add(in RecordKey key, in RowView tombstone)
+    {
+        TombstoneList list = _lists[key.Partition] ??= new TombstoneList();
+        list.Add(new ListedTombstone(key, tombstone, CollectableAtMs(tombstone)), shard.Now.MonotonicMicros);
+        Count++;
+        Added++;
+        MeanKeyBytes += (key.Key.Length - MeanKeyBytes) / MeanWindow;
+        return list;
+    }
+
+    /// <summary>
+    /// A client's delete waits for its request IDs to expire. The tombstone of an expired key waits until the watermark
+    /// has passed its arrival, although its version is older: a renewal that raced with the expiry builds on that
+    /// version, and a replica that had collected the tombstone would take the renewal for a deleted value.
+    /// </summary>
+    private long CollectableAtMs(in RowView tombstone)
+    {
+        long atMs = Math.Max(tombstone.MaxVersion.WallMs + 1, tombstone.HasRequestIds ? 0 : shard.Now.WallMs);
+        long lagMs = WatermarkScheduler.UsualLagMs(shard.Options);
+        for (ReadOnlySpan<byte> ids = tombstone.RequestIds; RowRequestIds.TryRead(ref ids, out RowRequestEntry entry);)
+            atMs = Math.Max(atMs, entry.WrittenMs + LifetimeMsOf(entry.Id) - lagMs);
+        return atMs;
+    }
+}
