@@ -125,7 +125,10 @@ internal static class SiblingCommands
         else
         {
             if (siblings.HasEarlierRuns)
+            {
                 siblings.ForgetReplaced(context.CompleteUpTo);
+                context.RequestWatermark();
+            }
             siblings.WriteWith(context.SetRow(context.Stamp), new Sibling(context.Stamp, context.Arguments[2].ToArray()));
             context.Reply.Integer(kept.Count + 1);
         }

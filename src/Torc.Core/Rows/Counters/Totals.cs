@@ -78,13 +78,15 @@ public static class Totals
         return stamp;
     }
 
-    /// <summary>Whether the row has totals of several runs of a node, which a higher watermark would archive.</summary>
-    public static bool HasEarlierRuns(in RowView row, ushort node)
+    /// <summary>Whether the row has a total of an earlier run of the writer that is not archived yet.</summary>
+    public static bool HasEarlierRuns(in RowView row, Actor writer)
     {
-        int runs = 0;
         foreach (RowCell cell in row.Cells)
-            runs += ArchivedTotals.IsRunOf(node, row, cell) ? 1 : 0;
-        return runs > 1;
+        {
+            if (cell.Version.Actor != writer && ArchivedTotals.IsRunOf(writer.NodeId, row, cell))
+                return true;
+        }
+        return false;
     }
 
     /// <summary>Whether an increment of that version is still part of a total.</summary>

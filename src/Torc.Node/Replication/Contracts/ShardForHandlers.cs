@@ -18,6 +18,7 @@ internal sealed class ShardForHandlers(Shard shard) : ShardCore(shard)
 
     // The shard's state and functions.
     public KeyEventKinds WantedEvents => Shard.WantedEvents; // the enabled keyspace notifications
+    public void RequestWatermark(ushort partition) => Shard.Tombstones.RequestWatermark(partition);
     // When a missing key was last deleted, so that WATCH can detect a key that was created and deleted again.
     public Absence AbsenceOf(byte keyspace, ushort partition, in RowView row) =>
         Shard.AbsenceOf(keyspace, partition, row);

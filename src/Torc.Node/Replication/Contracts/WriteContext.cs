@@ -197,6 +197,9 @@ public ref struct WriteContext
         return result;
     }
 
+    /// <summary>Makes <see cref="CompleteUpTo"/> rise eventually, even if the partition has no tombstones.</summary>
+    internal readonly void RequestWatermark() => _shard.RequestWatermark(Request.Partition);
+
     /// <summary>Returns the deadline for a TTL that starts now. It has passed if the TTL is not positive.</summary>
     public long DeadlineAfter(long ttlMs)
     {
@@ -364,6 +367,8 @@ public ref struct WriteContext
             return;
         }
         Check.That(!Changed);
+        if (IsLive && Totals.HasEarlierRuns(Row, _stamp.Actor))
+            RequestWatermark();
         DeltaVersion = Totals.Add(_delta, _stamp, Row, IsLive, CounterStampMin, increment, ArchiveStampMax);
         Changed = DependsOnOldValue = true;
     }

@@ -121,7 +121,7 @@ public sealed class GrowthTests
                 Restart(cluster, node);
                 cluster.Await("TORC.CONSISTENCY WRITE LOCAL_QUORUM", node).ShouldBe("+OK");
                 cluster.Await("INCR k", node).ShouldBe($":{(2 * run) + node + 1}");
-                RaiseWatermark(cluster);
+                cluster.Elapse(CollectionMs);
             }
             sizes.Add(RowBytes(cluster[0], "k"));
         }
@@ -142,7 +142,7 @@ public sealed class GrowthTests
             Restart(cluster, node: 0);
             string context = cluster.Await("TORC.GET k").Split(' ').MaxBy(static word => word.Length)!;
             cluster.Await($"TORC.PUT k v CONTEXT {context}").ShouldBe(":1");
-            RaiseWatermark(cluster);
+            cluster.Elapse(CollectionMs);
             sizes.Add(RowBytes(cluster[1], "k"));
         }
 
@@ -171,13 +171,6 @@ public sealed class GrowthTests
     private static LoopCluster Create(int dataCenters = 1) => new(
         dataCenters == 1 ? 3 : dataCenters, partitions: 4, dataCenters: dataCenters, replicas: dataCenters == 1 ? 3 : 1,
         storage: RelayedFeed.OnDisk, options: new() { TombstoneAgeMs = 1_000 });
-
-    private static void RaiseWatermark(LoopCluster cluster)
-    {
-        cluster.Await("SET {k}other v").ShouldBe("+OK");
-        cluster.Await("DEL {k}other").ShouldBe(":1");
-        cluster.Elapse(CollectionMs);
-    }
 
     private static void Restart(LoopCluster cluster, int node)
     {
