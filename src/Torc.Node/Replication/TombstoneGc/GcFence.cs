@@ -155,8 +155,9 @@ internal sealed class GcFence(ShardForTombstoneGc shard)
     }
 
     /// <summary>
-    /// Returns whether a peer's write would add a value at or below the fence. A write that is already stored, or that
-    /// the GC watermark covers, is handled normally.
+    /// Returns whether a peer's write has a value at or below the fence. That includes a write that is already stored,
+    /// because repair may have brought it after the other replicas had pulled. A write that a newer row or the GC
+    /// watermark covers is handled normally.
     /// </summary>
     private bool Covers(in RecordKey key, in RowView delta, ColdRead? finished)
     {
@@ -164,7 +165,7 @@ internal sealed class GcFence(ShardForTombstoneGc shard)
             return false;
         return shard.Rows.Read(key, finished, shard.Outbox, out RowView row, out _) switch
         {
-            FindOutcome.Found => delta.MaxVersion > row.MaxVersion,
+            FindOutcome.Found => delta.MaxVersion >= row.MaxVersion,
             FindOutcome.NotFound => delta.MaxVersion > row.MaxVersion
                 && delta.MaxVersion.Stamp > shard.GcWatermarks.InEffect(key.Partition),
             _ => false,
