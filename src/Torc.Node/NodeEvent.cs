@@ -160,6 +160,9 @@ public enum NodeEventKind
 
     /// <summary>The start, snapshot or drop of a change feed is held up, for the reason in Detail.</summary>
     FeedDelayed,
+
+    /// <summary>This node's replica of Partition has learned that tombstones were collected without it.</summary>
+    LeftOut,
 }
 
 /// <summary>

@@ -25,15 +25,19 @@ internal sealed class EventSink(ILogger log)
     /// </summary>
     internal void Record(List<NodeEvent> events)
     {
-        int catchingUp = 0;
+        int catchingUp = 0, leftOut = 0;
         foreach (NodeEvent nodeEvent in events)
         {
             Interlocked.Increment(ref _counts[(int)nodeEvent.Kind]);
             if (nodeEvent.Kind == NodeEventKind.PartitionIncomplete) // a local replica may lack writes
                 catchingUp++;
+            else if (nodeEvent.Kind == NodeEventKind.LeftOut)
+                leftOut++;
             else
                 Log(nodeEvent);
         }
+        if (leftOut > 0)
+            _log.LeftOut(leftOut);
         if (catchingUp > 0)
             _log.PartitionsIncomplete(string.Join(", ", events
                 .Where(static nodeEvent => nodeEvent.Kind == NodeEventKind.PartitionIncomplete)

@@ -106,6 +106,10 @@ internal static partial class LogMessages
         "this node's replicas of these partitions may lack acknowledged writes and are catching up: {Partitions}")]
     internal static partial void PartitionsIncomplete(this ILogger log, string partitions);
 
+    [LoggerMessage(851, LogLevel.Warning, "the other replicas collected tombstones while this node was away, so it "
+        + "drops the old keys that they no longer have in {Partitions} partitions")]
+    internal static partial void LeftOut(this ILogger log, int partitions);
+
     [LoggerMessage(25, LogLevel.Warning, "this node has lost its data and is catching up on {Behind} of its {Stored} "
         + "partitions from the other replicas. Do not stop another node until it has finished")]
     internal static partial void CatchingUpAfterWipe(this ILogger log, int behind, int stored);

@@ -97,6 +97,7 @@ internal sealed class WatermarkParticipant(ShardForTombstoneGc shard)
         // The watermark was agreed without this replica, which may still have rows whose tombstones the others have
         // collected. Catching up drops those rows.
         bool hasLostNothing = shard.IsInSync(partition);
+        shard.Emit(new NodeEvent(NodeEventKind.LeftOut, partition));
         shard.SetInSync(partition, false);
         if (hasLostNothing)
             shard.Tombstones.Rejoins.OnLeftOut(partition, watermark);

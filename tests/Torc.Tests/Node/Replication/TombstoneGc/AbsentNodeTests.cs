@@ -51,6 +51,31 @@ public sealed class AbsentNodeTests
         cluster[Absent].CallAndWait("DBSIZE").ShouldBe($":{2 * Keys}");
     }
 
+    /// <summary>Each agreement takes many round trips, so many have to run at once.</summary>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Collection_keeps_up_between_distant_sites(bool isSiteAway)
+    {
+        const int partitions = 256;
+        var cluster = new LoopCluster(
+            3, partitions, shards: 1, dataCenters: 3, replicas: 1, options: Impatient with { TombstonesPerRound = 4 })
+        {
+            Distances = new(3, FirstToSecond: 80_000, FirstToThird: 80_000, SecondToThird: 80_000),
+        };
+        cluster.Elapse(5_000);
+        if (isSiteAway)
+            cluster.Kill(Absent);
+        for (int tick = 0; tick < 20 * 10; tick++)
+        {
+            cluster[0].SendPipelined([.. Enumerable.Range(0, 30).Select(key => $"SET {tick}:{key} v PX 500")]);
+            cluster.Elapse(100);
+            cluster[0].TakeOutput().ShouldNotContain("-");
+        }
+
+        cluster[0].Records().ShouldBeLessThan((4 * partitions) + (6 * 300));
+    }
+
     [Fact]
     public void A_short_outage_leaves_no_node_out()
     {
@@ -63,7 +88,7 @@ public sealed class AbsentNodeTests
         cluster.RestartLinks(Absent);
         Churn.Run(cluster, seconds: 10);
 
-        cluster.CountEvents(NodeEventKind.PartitionIncomplete).ShouldBe(0);
+        cluster.CountEvents(NodeEventKind.LeftOut).ShouldBe(0);
         cluster[0].Records().ShouldBeLessThan(RecordsMax);
     }
 
@@ -77,7 +102,7 @@ public sealed class AbsentNodeTests
 
         Churn.Run(cluster, seconds: 20, node: 1);
 
-        cluster.CountEvents(NodeEventKind.PartitionIncomplete).ShouldBe(0);
+        cluster.CountEvents(NodeEventKind.LeftOut).ShouldBe(0);
     }
 
     [Theory]
@@ -162,7 +187,7 @@ public sealed class AbsentNodeTests
         Churn.Run(cluster, Seconds).ShouldBeLessThan(2 * RecordsMax);
 
         Enumerable.Range(0, 4).ShouldAllBe(partition => cluster[Absent].Node.Shards[0].IsInSync(partition));
-        cluster.CountEvents(NodeEventKind.PartitionIncomplete).ShouldBe(4);
+        cluster.CountEvents(NodeEventKind.LeftOut).ShouldBe(4);
     }
 
     [Fact]
