@@ -18,6 +18,11 @@ tests:
       - {series: 'torc_command_seconds_bucket{job="torc", instance="a", command="blpop", le="+Inf"}', values: 0+2000x60}
       - {series: 'torc_disk_full{job="torc", instance="a", shard="0"}', values: 0x60}
       - {series: 'torc_memory_full{job="torc", instance="a", shard="0"}', values: 0x60}
+      - {series: 'torc_failures_total{job="torc", instance="a", error="OOM"}', values: 0x30 1x30}
+      - {series: 'torc_expiry_lag_seconds{job="torc", instance="a"}', values: 0.1x30 90 30 0.1x30}
+      - {series: 'torc_tombstone_collection_lag_seconds{job="torc", instance="a"}', values: 0x30 30 90 0x30}
+      - {series: 'torc_compaction_backlog_bytes{job="torc", instance="a", shard="0"}', values: 1e9x30 5e9x5 1e9x30}
+      - {series: 'torc_live_bytes{job="torc", instance="a", shard="0"}', values: 1e10x60}
       - {series: 'torc_disk_free_bytes{job="torc", instance="a"}', values: 200x60}
       - {series: 'torc_disk_size_bytes{job="torc", instance="a"}', values: 1000x60}
       - {series: 'torc_partitions_incomplete{job="torc", instance="a"}', values: 256-2x60}
@@ -56,6 +61,13 @@ tests:
       - {series: 'torc_disk_full{job="torc", instance="a", shard="0"}', values: 1x60}
       - {series: 'torc_disk_full{job="torc", instance="a", shard="1"}', values: 1x60}
       - {series: 'torc_memory_full{job="torc", instance="a", shard="0"}', values: 1x60}
+      - {series: 'torc_failures_total{job="torc", instance="a", error="OOM"}', values: 0+1x60}
+      - {series: 'torc_expiry_lag_seconds{job="torc", instance="a"}', values: 15x60}
+      - {series: 'torc_tombstone_collection_lag_seconds{job="torc", instance="a"}', values: 0+60x60}
+      - {series: 'torc_compaction_backlog_bytes{job="torc", instance="a", shard="0"}', values: 3e8x60}
+      - {series: 'torc_live_bytes{job="torc", instance="a", shard="0"}', values: 1e9x60}
+      - {series: 'torc_compaction_backlog_bytes{job="torc", instance="a", shard="1"}', values: 3e8x60}
+      - {series: 'torc_live_bytes{job="torc", instance="a", shard="1"}', values: 1e9x60}
       - {series: 'torc_disk_free_bytes{job="torc", instance="b"}', values: 280-2x60}
       - {series: 'torc_disk_size_bytes{job="torc", instance="b"}', values: 1000x60}
       - {series: 'torc_partitions_incomplete{job="torc", instance="a"}', values: 12x60}
@@ -84,6 +96,9 @@ tests:
           - {labels: '{alertname="TorcDiskFull"}', value: 1}
           - {labels: '{alertname="TorcDiskFillsUp"}', value: 1}
           - {labels: '{alertname="TorcMemoryFull"}', value: 1}
+          - {labels: '{alertname="TorcExpiryBehind"}', value: 1}
+          - {labels: '{alertname="TorcTombstoneCollectionBehind"}', value: 1}
+          - {labels: '{alertname="TorcCompactionBehind"}', value: 1}
           - {labels: '{alertname="TorcCatchingUpStalls"}', value: 1}
           - {labels: '{alertname="TorcHintsRefused"}', value: 1}
           - {labels: '{alertname="TorcDiskDamaged"}', value: 1}
@@ -163,6 +178,19 @@ tests:
         exp_samples:
           - {labels: '{alertname="TorcClusterVanished", job="torc"}', value: 1}
           - {labels: '{alertname="TorcClusterVanished", job="torc-pushed"}', value: 1}
+
+  - name: a node that is full only for moments refuses few of its requests
+    interval: 1m
+    input_series:
+      - {series: 'torc_ready{job="torc", instance="a"}', values: 1x30}
+      - {series: 'torc_memory_full{job="torc", instance="a", shard="0"}', values: 0x30}
+      - {series: 'torc_commands_total{job="torc", instance="a", command="get", outcome="ok"}', values: 0+10000x30}
+      - {series: 'torc_failures_total{job="torc", instance="a", error="OOM"}', values: 0+5x30}
+    promql_expr_test:
+      - expr: count by (alertname, error) (ALERTS{alertstate="firing"})
+        eval_time: 25m
+        exp_samples:
+          - {labels: '{alertname="TorcSpaceRefusals", error="OOM"}', value: 1}
 
   - name: no cluster was ever found
     interval: 1m

@@ -110,6 +110,41 @@ groups:
           summary: "{{ $labels.instance }} is out of memory and refuses writes"
           description: Delete keys, raise maxmemory, or add nodes.
 
+      # A node that frees space as fast as it fills is full only for moments, which the two gauges would miss.
+      - alert: TorcSpaceRefusals
+        expr: >-
+          sum by (job, error) (increase(torc_failures_total{error=~"OOM|DISKFULL"}[3m])) > 0
+          unless on (job) (ALERTS{alertname=~"TorcDiskFull|TorcMemoryFull", alertstate="firing"})
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }} keeps refusing requests with {{ $labels.error }}"
+          description: Raise the limit that the error names, free disk space, or add nodes.
+
+      - alert: TorcExpiryBehind
+        expr: torc_expiry_lag_seconds > 10
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} still stores keys that expired {{ $value | humanizeDuration }} ago"
+          description: Start any node that is down. Check the machines' CPUs and disks, and add nodes if they are busy.
+
+      - alert: TorcTombstoneCollectionBehind
+        expr: torc_tombstone_collection_lag_seconds > 60
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Tombstone collection on {{ $labels.instance }} is {{ $value | humanizeDuration }} overdue"
+          description: Start or remove any node that is down, and check that all nodes are connected and in sync.
+
+      - alert: TorcCompactionBehind
+        expr: sum by (job, instance) (torc_compaction_backlog_bytes > 128 * 2^20 + torc_live_bytes / 8)
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Compaction on {{ $labels.instance }} is {{ $value | humanize1024 }}B behind, and may slow writes"
+          description: Check the disk's throughput. Write less, use faster disks, or add nodes.
+
       - alert: TorcCatchingUpStalls
         expr: torc_partitions_incomplete > 0 and delta(torc_partitions_incomplete[15m]) >= 0
         for: 30m

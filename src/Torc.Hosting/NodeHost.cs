@@ -345,6 +345,9 @@ internal sealed class NodeHost : IDisposable
             shard.StopCleanly();
     }
 
+    /// <summary>Whether a shard refused writes for lack of memory at the last check, a second or two ago.</summary>
+    internal bool WasMemoryFull => Volatile.Read(ref _wasMemoryFull);
+
     /// <summary>
     /// Returns the storage statistics. They are cached for a second, because gathering them takes each shard's lock.
     /// </summary>

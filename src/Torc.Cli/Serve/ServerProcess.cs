@@ -142,7 +142,7 @@ internal static class ServerProcess
         host.Ticked += monitor.Tick;
         host.Housekeeping += () =>
         {
-            monitor.Sample();
+            monitor.Sample(host.Totals());
             scaling.Sample(host.Totals(), monitor.DiskSpace() is (long free, > 0) ? free : null);
         };
         return monitor;

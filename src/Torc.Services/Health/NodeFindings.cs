@@ -37,7 +37,7 @@ internal static class NodeFindings
         // If the answering node is not a member, that is reported elsewhere, and its view of the others is unreliable.
         NodeStatus[] nodes = cluster.Outlook is null ? [] : [.. cluster.Nodes.Where(static node => node.State != "down")];
         NodeStatus[] explained = [];
-        foreach (Rule rule in Rules(cluster))
+        foreach (Rule rule in SpaceRules(cluster).Concat(Rules(cluster)))
         {
             if (Array.FindAll(nodes, rule.Applies) is not { Length: > 0 } found)
                 continue;
@@ -60,15 +60,50 @@ internal static class NodeFindings
             yield return finding;
     }
 
-    private static Rule[] Rules(ClusterStatus cluster) =>
+    /// <summary>The rules for a lack of space, and for the background work that frees space.</summary>
+    private static Rule[] SpaceRules(ClusterStatus cluster) =>
     [
         new(Severity.Critical, "disk-full", "has a full disk", "have full disks", static node => node.Vitals is { IsDiskFull: true },
             static _ => "Writes that need disk space are refused with DISKFULL. Reads and deletes still work.",
-            WithDownNodes(cluster, "Free some space or enlarge the disk. The node resumes automatically.")),
+            ForSpace(cluster, "Free some space or enlarge the disk. The node resumes automatically.")),
         new(Severity.Critical, "memory-full", "is out of memory", "are out of memory", static node =>
             node.Vitals is { IsMemoryFull: true },
             static _ => "Writes that need more memory are refused with OOM. Reads and deletes still work.",
-            WithDownNodes(cluster, "Delete keys, raise maxmemory, or add nodes.")),
+            ForSpace(cluster, "Delete keys, raise maxmemory, or add nodes.")),
+
+        // A node that frees space as fast as it fills is full only for moments, which the two rules above would miss.
+        new(Severity.Critical, "no-space", "is refusing requests for lack of space",
+            "are refusing requests for lack of space", node => node.Vitals?.Load is { SpaceRefusals: > 0 }
+                && !cluster.Nodes.Any(static any => any.Vitals is { IsDiskFull: true } or { IsMemoryFull: true }),
+            static _ => "Clients got OOM or DISKFULL in the last ten seconds.",
+            ForSpace(cluster, "Raise the limit that the error names, free disk space, or add nodes."))
+        {
+            ExplainsProblem = false,
+        },
+        new(Severity.Warning, "expiry-behind", "is behind in removing expired keys",
+            "are behind in removing expired keys", static node => node.Vitals?.Behind is { ExpirySeconds: > 0 },
+            static found => $"A key that expired {found.Max(static node => node.Vitals!.Behind!.ExpirySeconds)} s ago "
+                + "is still stored. Expired keys cannot be read, but they use space, and their events are late.",
+            WithDownNodes(cluster, "Check the machines' CPUs and disks. If they are busy, add nodes.",
+                "the keys can be deleted")) { ExplainsProblem = false },
+        new(Severity.Warning, "collection-behind", "is behind in collecting tombstones",
+            "are behind in collecting tombstones", IsCollectionBehind,
+            static found => "Collection has been overdue for "
+                + $"{found.Max(static node => node.Vitals!.Behind!.CollectionSeconds)} s, so deleted and expired keys "
+                + "keep using memory and disk space.",
+            ForSpace(cluster, "Check that all nodes are connected and in sync. If they are busy, add nodes."))
+        {
+            ExplainsProblem = false,
+        },
+        new(Severity.Warning, "compaction-behind", "is behind in compaction", "are behind in compaction",
+            static node => node.Vitals?.Behind is { CompactionBytes: > 0 },
+            static found => $"{ByteSize.Format(found.Max(static node => node.Vitals!.Behind!.CompactionBytes))} of "
+                + "disk space has yet to be freed, and writes may be slowed down.",
+            "Check the disk's throughput. Write less, use faster disks, or add nodes.") { ExplainsProblem = false },
+    ];
+
+    private static Rule[] Rules(ClusterStatus cluster) =>
+    [
         new(Severity.Warning, "replaced", "is running twice", "are running twice", static node =>
             node.State == "replaced",
             static _ => "Two processes use copies of the same data directory.", "Stop the one that you do not want."),
@@ -116,12 +151,18 @@ internal static class NodeFindings
                 "Check the hot keys. If all nodes are busy, add nodes.") { ExplainsProblem = false },
     ];
 
+    private static bool IsCollectionBehind(NodeStatus node) => node.Vitals?.Behind is { CollectionSeconds: > 0 };
+
     /// <summary>
-    /// Prepends advice about nodes that are down. By default, the reason is that they block tombstone collection, and
-    /// tombstones may be what fills the space.
+    /// Prepends advice about nodes that are down if they may block the collection of tombstones, which may be what
+    /// fills the space. A node of an older version reports no backlogs, and always waits for them.
     /// </summary>
-    private static string WithDownNodes(
-        ClusterStatus cluster, string advice, string reason = "tombstones can be collected") =>
+    private static string ForSpace(ClusterStatus cluster, string advice) =>
+        cluster.Nodes.Any(static node => IsCollectionBehind(node) || node.Vitals is { Behind: null })
+            ? WithDownNodes(cluster, advice, "tombstones can be collected")
+            : advice;
+
+    private static string WithDownNodes(ClusterStatus cluster, string advice, string reason) =>
         cluster.Outlook is { } summary && ClusterFindings.DownMembers(cluster, summary) is { Length: > 0 } down
             ? $"Start or remove {HealthText.Nodes(down, "node")} first, so that {reason}. {advice}"
             : advice;

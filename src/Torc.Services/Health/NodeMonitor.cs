@@ -27,6 +27,7 @@ internal sealed class NodeMonitor(TorcNode node, string? directory)
         counts.MemoryBytes = Environment.WorkingSet;
     });
 
+    private readonly BacklogWatch _backlogs = new();
     private ClusterMap? _map;
     private long _repairsEnded;
     private bool _wasRepairRequested;
@@ -49,11 +50,13 @@ internal sealed class NodeMonitor(TorcNode node, string? directory)
     }
 
     /// <summary>
-    /// Samples the load and the repair progress. Called once a second, on the same thread as <see cref="Tick"/>.
+    /// Samples the load, the backlogs and the repair progress. Called once a second, on the same thread as
+    /// <see cref="Tick"/>.
     /// </summary>
-    internal void Sample()
+    internal void Sample(StorageTotals totals)
     {
         _load.Sample(Now);
+        _backlogs.Sample(node.ExpiryLagMs, totals.TombstoneCollectionLagMs, totals.Shards, Now);
         ObserveRepairs();
     }
 
@@ -98,6 +101,7 @@ internal sealed class NodeMonitor(TorcNode node, string? directory)
             DamagedSegments = totals.Sum(static shard => shard.SegmentsDamaged),
             HintBytes = totals.HintBytes.Values.Sum(),
             Tombstones = totals.Tombstones,
+            Behind = _backlogs.Current,
             Paging = totals.Paging,
             PeerDownSeconds = healing.DownSeconds,
             HealingPlan = healing.Plan,

@@ -18,7 +18,6 @@ internal static class OutageImpact
             $"{summary.PartitionsDegraded} of {cluster.Partitions} partitions are missing a replica"
                 + (plan is null ? ", which is not replaced automatically." : "."),
             Risk(cluster, summary),
-            "Tombstones are not collected, so deleted and expired keys keep using memory or disk space.",
             Backlog(vitals),
             plan,
         ];

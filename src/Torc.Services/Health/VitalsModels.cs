@@ -71,6 +71,9 @@ public sealed record NodeVitals
     /// <summary>Tombstones that have not been collected yet.</summary>
     public long Tombstones { get; init; }
 
+    /// <summary>The background work that is falling behind. Older versions leave it null.</summary>
+    public Backlogs? Behind { get; init; }
+
     /// <summary>Statistics of large collections that are paged to disk. Older versions leave it null.</summary>
     public PagingFigures? Paging { get; init; }
 
@@ -97,6 +100,12 @@ public sealed record NodeVitals
     /// <summary>The running operations, followed by the most recently finished ones, newest first.</summary>
     public IReadOnlyList<Work> Work { get; init => field = value ?? []; } = [];
 }
+
+/// <summary>Each value is 0 unless that backlog has exceeded its limit for a minute.</summary>
+/// <param name="ExpirySeconds">How long the oldest expired key has waited for its removal.</param>
+/// <param name="CollectionSeconds">How long tombstone collection has been overdue.</param>
+/// <param name="CompactionBytes">The space that compaction has yet to free.</param>
+public sealed record Backlogs(long ExpirySeconds, long CollectionSeconds, long CompactionBytes);
 
 /// <summary>A node's backup status. Times are in Unix milliseconds, where 0 means none.</summary>
 /// <param name="EveryMs">The interval between scheduled backups.</param>

@@ -137,6 +137,11 @@ internal static class NodeMetricsPage
         to.WriteMetric("torc_garbage_floor_timestamp_seconds", MetricType.Gauge,
             "Tombstone GC watermark: older tombstones have been collected in every partition that has any; 0 if none "
             + "has been collected or there are none.", (totals.GcWatermarkMs ?? 0) / 1000);
+        WriteShards(to, totals);
+    }
+
+    private static void WriteShards(PrometheusWriter to, StorageTotals totals)
+    {
         Gauge("torc_records", "Records in the key directories, tombstones included.", static shard => shard.Records);
         Gauge("torc_live_bytes", "Bytes of live records.", static shard => shard.LiveBytes);
         Gauge("torc_disk_bytes", "Bytes of segment files.", static shard => shard.DiskBytes);

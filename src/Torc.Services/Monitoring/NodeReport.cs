@@ -101,10 +101,10 @@ internal sealed class NodeReport(SettingValues settings, RespListener listener, 
 
     private static string? LimitationOf(NodeHost host)
     {
-        if (host.Parts.Node.HasFullDisk)
-            return host.Parts.Node.IsPersistent
-                ? "the disk is full: writes are refused"
-                : "memory is full: writes that need more are refused (OOM), but reads and deletes still work";
+        if (host.Parts.Node is { HasFullDisk: true, IsPersistent: true })
+            return "the disk is full: writes are refused";
+        if (host.Parts.Node.HasFullDisk || host.WasMemoryFull)
+            return "memory is full: writes that need more are refused (OOM), but reads and deletes still work";
         if (host.View.Clock.Basis == ClockBasis.Disputed)
             return "no majority of the nodes' clocks agrees, so keys may expire late; correct the clocks";
         long aheadMs = host.View.Clock.ErrorMsOf(HostClock.Now);

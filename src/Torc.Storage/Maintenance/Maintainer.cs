@@ -190,7 +190,8 @@ internal sealed class Maintainer : IDisposable
             SegmentsSpare = _supply.SpareCount,
             ResidentBytes = IsMemoryOnly || _limit.IsExplicit ? _segments.ResidentBytes : (long)_segments.MemorySlotsInUse * _options.SegmentBytes,
             MemoryBytesMax = IsMemoryOnly || _limit.IsExplicit ? _limit.BytesMax : 0,
-            IsMemoryFull = _memoryOnlyBudget is { IsFull: true } || (IsMemoryOnly && _limit.Heap.IsFull && !_limit.CanFreeMemory),
+            IsMemoryFull = _memoryOnlyBudget is { IsFull: true } || !_limit.CanAdmitNewKey
+                || (_limit.Heap.IsFull && _limit.HeapFullOutcome == PutOutcome.MemoryFull),
             IsDiskFull = _supply.IsDiskFull && !_supply.ExpectsFreeSegment,
             EditsTotal = _editedRows.EditsTotal + _editedRows.LargeRows.EditsTotal,
             CompactedSegmentsTotal = _compactor.SegmentsTotal,

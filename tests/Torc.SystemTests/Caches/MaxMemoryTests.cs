@@ -47,6 +47,27 @@ public sealed class MaxMemoryTests
     }
 
     [SystemFact]
+    public void A_node_whose_keys_alone_fill_its_memory_reports_that_it_refuses_writes()
+    {
+        using TorcCluster cluster = TorcCluster.Start(
+            1, "--durability=os", "--shards=1", "--segment-bytes=1mb", "--maxmemory=2mb", "--maxmemory-scope=data");
+        using RespClient client = cluster[0].Connect();
+        int written = 0;
+        Wait.Until("a write to be refused", () => Enumerable.Range(0, 100).Any(_ =>
+            client.Text(["MSET", .. Enumerable.Range(0, 500).SelectMany(_ => (string[])[$"{{k}}{written++}", "v"])])!
+                .StartsWith("OOM", StringComparison.Ordinal)));
+
+        Wait.Until("the status to report it", () => cluster[0].Get("/v1/status").Contains("Node 0 is out of memory"));
+        cluster[0].Get("/v1/status").ShouldNotContain("Every key can be read and written");
+        cluster[0].Get("/metrics").ShouldContain("torc_memory_full{shard=\"0\"} 1");
+        Wait.Until("/readyz to report it", () => cluster[0].Get("/readyz").Contains("memory is full"));
+
+        client.Text("CONFIG", "SET", "maxmemory", "64mb").ShouldBe("OK");
+        Wait.Until("the node to recover", () => cluster[0].Get("/v1/status").Contains("All is well"));
+        client.Text("SET", "new", "v").ShouldBe("OK");
+    }
+
+    [SystemFact]
     public void With_data_scope_the_whole_limit_is_available_for_keys()
     {
         const long Small = 40 << 20;

@@ -22,6 +22,8 @@ public sealed class LoadCounts
 
     public long Failures { get; set; }
 
+    public long SpaceRefusals { get; set; }
+
     /// <summary>The latency histogram, in the format of <see cref="CommandCounter.AddLatenciesTo"/>.</summary>
     public long[] Latencies { get; } = new long[CommandCounter.Bins];
 
@@ -43,6 +45,9 @@ public sealed class LoadCounts
         Failures = metrics.Errors.ByCode
             .Where(static errors => ServerErrorCodes.Contains(errors.Word))
             .Sum(static errors => errors.Count);
+        SpaceRefusals = metrics.Errors.ByCode
+            .Where(static errors => errors.Word is "DISKFULL" or "OOM")
+            .Sum(static errors => errors.Count);
     }
 
     /// <summary>Returns the load between an earlier snapshot and this one.</summary>
@@ -58,6 +63,7 @@ public sealed class LoadCounts
             Math.Round((ProcessorMicros - earlier.ProcessorMicros) / micros, 3))
         {
             MemoryBytes = MemoryBytes,
+            SpaceRefusals = Rate(SpaceRefusals - earlier.SpaceRefusals),
         };
 
         double Rate(long count) => Math.Round(Math.Max(count, 0) * 1e6 / micros, 1);

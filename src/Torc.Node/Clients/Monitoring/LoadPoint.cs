@@ -16,4 +16,7 @@ public sealed record LoadPoint(
 {
     /// <summary>Resident memory of the process at the end of the interval; 0 from a node of an older version.</summary>
     public long MemoryBytes { get; init; }
+
+    /// <summary>The failures per second that were <c>OOM</c> or <c>DISKFULL</c>.</summary>
+    public double SpaceRefusals { get; init; }
 }

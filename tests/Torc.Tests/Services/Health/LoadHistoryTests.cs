@@ -68,6 +68,16 @@ public sealed class LoadHistoryTests
         _history.Recent.ShouldBe(new LoadPoint(4_000, 0, 0, 0, 0, 0));
     }
 
+    [Fact]
+    public void Only_OOM_and_DISKFULL_count_as_refusals_for_lack_of_space()
+    {
+        Sample(2);
+        foreach (string code in (string[])["OOM", "DISKFULL", "TIMEOUT", "WRONGTYPE"])
+            _metrics.Errors.Add(System.Text.Encoding.ASCII.GetBytes($"-{code} text\r\n"));
+        Sample(4);
+        (_history.Recent!.SpaceRefusals, _history.Recent.Failures).ShouldBe((1, 1.5));
+    }
+
     private void Complete(string command, long micros, int calls) => _metrics.Completed(Commands.Find(command)!, micros, calls);
 
     private void Sample(int second) => _history.Sample(new Instant(second * 1_000_000L, second * 1_000L));

@@ -25,6 +25,21 @@ public sealed class VerdictTests
         ["memory-full"] = (
             static node => node with { Problem = "memory is full", Vitals = new() { IsMemoryFull = true } },
             Severity.Critical, "Node 1 is out of memory"),
+        ["no-space"] = (
+            static node => node with
+            {
+                Vitals = new() { Processors = 2, Load = new(0, 50_000, 0.1, 0, 0, 0) { SpaceRefusals = 0.1 } },
+            },
+            Severity.Critical, "Node 1 is refusing requests for lack of space"),
+        ["expiry-behind"] = (
+            static node => node with { Vitals = new() { Behind = new(12, 0, 0) } },
+            Severity.Warning, "Node 1 is behind in removing expired keys"),
+        ["collection-behind"] = (
+            static node => node with { Vitals = new() { Behind = new(0, 130, 0) } },
+            Severity.Warning, "Node 1 is behind in collecting tombstones"),
+        ["compaction-behind"] = (
+            static node => node with { Vitals = new() { Behind = new(0, 0, 1 << 30) } },
+            Severity.Warning, "Node 1 is behind in compaction"),
         ["clock"] = (
             static node => node with { Problem = "its clock", Vitals = new() { ClockErrorMs = -2_000 } },
             Severity.Warning, "Node 1 has a wrong clock"),
@@ -93,7 +108,6 @@ public sealed class VerdictTests
         "Needs attention. 2 of 3 nodes are up. Every key can be read and written.",
         "- Node 2 is down. 64 of 64 partitions are missing a replica, which is not replaced automatically.",
         "  If another replica fails, requests for up to 100% of the keys fail with UNAVAILABLE.",
-        "  Tombstones are not collected, so deleted and expired keys keep using memory or disk space.",
         "  Restart it with the same command and data directory, and it will catch up.",
         "  If it is permanently lost, remove or replace it. (torc remove 2)",
     ]);
@@ -147,13 +161,27 @@ public sealed class VerdictTests
             "After 1 h 6 min, the other nodes hold 1,200,000 tombstones and 2.0 MiB of hints. Self-healing is checking.");
     }
 
-    [Fact]
-    public void Deleting_keys_is_not_advised_for_full_memory_while_a_node_is_down()
+    [Theory]
+    [InlineData(0, "Delete keys")]
+    [InlineData(130, "Start or remove node 3 first")]
+    [InlineData(null, "Start or remove node 3 first")] // an older version
+    public void Deleting_keys_is_not_advised_for_full_memory_while_a_down_node_blocks_collection(
+        int? overdueSeconds, string advice)
     {
-        ClusterStatus cluster = With(
-            Cluster(4, down: [3]), 1, static node => node with { Vitals = new() { IsMemoryFull = true } });
+        ClusterStatus cluster = Cluster(4, down: [3]);
+        var vitals = new NodeVitals { Behind = overdueSeconds is { } seconds ? new(0, seconds, 0) : null };
+        for (int id = 0; id < 3; id++)
+            cluster = With(cluster, id, node => node with { Vitals = vitals with { IsMemoryFull = node.Id == 1 } });
         Verdict.Of(cluster).Findings.Single(static finding => finding.Kind == "memory-full").Advice
-            .ShouldStartWith("Start or remove node 3 first");
+            .ShouldStartWith(advice);
+    }
+
+    [Fact]
+    public void Refusals_are_not_blamed_on_the_coordinator_while_another_node_is_full()
+    {
+        ClusterStatus cluster = With(Cluster(3), 1, ProblemsOfNodeOne["disk-full"].Make);
+        cluster = With(cluster, 0, ProblemsOfNodeOne["no-space"].Make);
+        Verdict.Of(cluster).Findings.ShouldHaveSingleItem().Kind.ShouldBe("disk-full");
     }
 
     [Fact]
