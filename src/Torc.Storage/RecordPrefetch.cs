@@ -3,8 +3,8 @@ using Torc.Storage.Directory;
 namespace Torc.Storage;
 
 /// <summary>
-/// The progress of prefetching a key's record into the CPU cache; see <see cref="ShardStore.Prefetch"/>. It has no
-/// managed references, and must be discarded when the store changes.
+/// The progress of prefetching a key's record into the CPU cache; see
+/// <see cref="ShardStore.FinishPrefetch"/>. It has no managed references, and must be discarded when the store changes.
 /// </summary>
 public unsafe struct RecordPrefetch
 {

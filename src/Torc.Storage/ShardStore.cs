@@ -206,27 +206,6 @@ public sealed unsafe class ShardStore : IDisposable
     }
 
     /// <summary>
-    /// Finds the key of the record that has this hash and a deadline. If this returns a cold read, run it and pass it
-    /// to the next call. The key is valid until the store changes.
-    /// </summary>
-    public FindOutcome FindExpiringKey(
-        byte keyspace, ushort partition, ulong hash, ColdRead? completedRead, out ReadOnlySpan<byte> key,
-        out ColdRead? cold)
-    {
-        key = default;
-        cold = null;
-        if (_partitions.Get(keyspace, partition) is not { } state)
-            return FindOutcome.NotFound;
-        FindOutcome outcome = _lookup.FindExpiringKey(state, hash, completedRead, out key, out long missing);
-        if (outcome == FindOutcome.Cold)
-        {
-            cold = new ColdRead(_log.LogId, completedRead);
-            cold.Add(missing, _segments.SegmentAt(missing, out int offset), offset);
-        }
-        return outcome;
-    }
-
-    /// <summary>
     /// Finds the key with a hash, which is valid until the next change of the store. If the outcome is Cold, the
     /// records to read are added to <paramref name="cold"/>, so that many lookups can share one read.
     /// </summary>
@@ -298,15 +277,19 @@ public sealed unsafe class ShardStore : IDisposable
     /// Starts to prefetch a key's record. Call it for each key of a batch, then <see cref="FinishPrefetch"/> for all
     /// of them, and only then the first Find, so that the cache misses overlap.
     /// </summary>
-    public void Prefetch(in RecordKey key, RecordUse purpose, ref RecordPrefetch prefetch)
+    public void Prefetch(in RecordKey key, RecordUse purpose, ref RecordPrefetch prefetch) =>
+        Prefetch(key.Keyspace, key.Partition, key.Hash, purpose, ref prefetch);
+
+    /// <summary>Starts to prefetch the record of a key of which only the hash is known.</summary>
+    public void Prefetch(byte keyspace, ushort partition, ulong hash, RecordUse purpose, ref RecordPrefetch prefetch)
     {
         prefetch.End();
-        if (!_partitions.TryPrefetch(key.Keyspace, key.Partition))
+        if (!_partitions.TryPrefetch(keyspace, partition))
             return;
-        Cache.Prefetch(key.Hash);
-        prefetch.Hash = key.Hash;
-        prefetch.Partition = key.Partition;
-        prefetch.Keyspace = key.Keyspace;
+        Cache.Prefetch(hash);
+        prefetch.Hash = hash;
+        prefetch.Partition = partition;
+        prefetch.Keyspace = keyspace;
         prefetch.WillBeReplaced = purpose == RecordUse.Write && _memoryOnlyBudget == null;
         prefetch.AwaitsDirectory = true;
     }

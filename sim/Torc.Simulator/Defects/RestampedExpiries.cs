@@ -18,8 +18,9 @@ internal static class RestampedExpiries
         QueuedDeadline entry = new(DeadlineLane.Scheduled, 0, 0, 0, 0);
         while (shard.Store.Deadlines.TryFindNext(entry, out entry) && entry.DeadlineMs <= shard.Now.EarliestMs)
         {
-            FindOutcome found = shard.Store.FindExpiringKey(
-                entry.Keyspace, entry.Partition, entry.Hash, null, out ReadOnlySpan<byte> name, out _);
+            ColdRead? unused = null;
+            FindOutcome found = shard.Store.FindKey(
+                entry.Keyspace, entry.Partition, entry.Hash, null, ref unused, out ReadOnlySpan<byte> name);
             if (found != FindOutcome.Found || entry.Keyspace >= KeyspaceSettings.UserKeyspacesMax)
                 continue;
             var key = new RecordKey(entry.Keyspace, entry.Partition, name.ToArray());

@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using Torc.Base;
 using Torc.Storage.Partitions;
 using Torc.Storage.Records;
 using Torc.Storage.Segments;
@@ -98,34 +97,6 @@ internal sealed class RecordLookup(SegmentTable segments, Suspects suspects)
         if (missing >= 0)
             return FindOutcome.Cold;
         return sawDamage ? FindOutcome.Damaged : FindOutcome.NotFound;
-    }
-
-    /// <summary>Like <see cref="Find"/>, for a record with a deadline of which only the key's hash is known.</summary>
-    public FindOutcome FindExpiringKey(
-        PartitionState partition, ulong hash, ColdRead? completedRead, out ReadOnlySpan<byte> key, out long missing)
-    {
-        key = default;
-        missing = -1;
-        bool sawDamage = false;
-        foreach (long address in partition.Directory.Candidates(hash))
-        {
-            Segment segment = segments.SegmentAt(address, out int offset);
-            ReadOnlySpan<byte> record = default;
-            if (segment.HasInMemory(offset))
-                record = SegmentTable.RecordAt(segment, offset, out _);
-            else if (completedRead?.Get(address, segment) is not { } cold)
-                missing = address;
-            else if (cold.State == ColdState.Intact)
-                record = cold.Record;
-            else
-                sawDamage = true;
-            if (record.IsEmpty || (RecordCodec.Flags(record) & RecordFlags.HasDeadline) == 0)
-                continue;
-            key = RecordCodec.Key(record);
-            if (StableHash.Hash64(key) == hash)
-                return FindOutcome.Found;
-        }
-        return missing >= 0 ? FindOutcome.Cold : sawDamage ? FindOutcome.Damaged : FindOutcome.NotFound;
     }
 
     private static void Locate(ref LocatedRecord located, long address, Segment segment, int offset)

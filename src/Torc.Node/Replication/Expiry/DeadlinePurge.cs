@@ -48,8 +48,9 @@ internal sealed class DeadlinePurge(ShardForExpiry shard)
 
     private bool IsObsolete(in QueuedDeadline entry)
     {
-        FindOutcome found = shard.Store.FindExpiringKey(
-            entry.Keyspace, entry.Partition, entry.Hash, null, out ReadOnlySpan<byte> name, out _);
+        ColdRead? unused = null;
+        FindOutcome found = shard.Store.FindKey(
+            entry.Keyspace, entry.Partition, entry.Hash, null, ref unused, out ReadOnlySpan<byte> name);
         if (found != FindOutcome.Found)
             return found == FindOutcome.NotFound;
         var key = new RecordKey(entry.Keyspace, entry.Partition, entry.Hash, name);

@@ -15,7 +15,7 @@ namespace Torc.Node.Replication.Expiry;
 /// Decides whether each replica may remove an expired row by itself, or whether the key's coordinator has to read a
 /// quorum first. docs/internals/expiry.md gives the reasons.
 /// </summary>
-internal sealed class ExpiryRules(ShardForExpiry shard)
+internal sealed class ExpiryRules(ShardForExpiry shard, AbsentSites absentSites)
 {
     /// <summary>The length of the longest 64-bit integer in decimal.</summary>
     private const int NumberBytesMax = 20;
@@ -38,12 +38,13 @@ internal sealed class ExpiryRules(ShardForExpiry shard)
         || (shard.WantedEvents & KeyEventKinds.Expired) != 0;
 
     /// <summary>
-    /// Whether a row may not be removed locally. A tombstone covers the newest version of the row's content. Unless
-    /// that is the base version, it could also cover a change of the TTL that this replica has missed.
+    /// Whether a row may not be removed locally. A change of the TTL may carry the value at the version just above the
+    /// one that its coordinator read. If this row consists of several writes, its content may have that version or a
+    /// higher one, and its tombstone would cover a change that this replica has missed.
     /// </summary>
     public bool NeedsQuorum(in RecordKey key, in RowView row) =>
-        NeedsQuorum(key.Keyspace) || !row.IsExpired(shard.Now.EarliestMs) || row.ContentVersion != row.BaseVersion
-        || row.LacksValue || MayHaveCounterTotals(shard, row) || shard.View.Map!.Feeds.Covers(key.Keyspace, key.Key);
+        NeedsQuorum(key.Keyspace) || !row.IsExpired(shard.Now.EarliestMs) || !row.IsSingleVersion
+        || MayHaveCounterTotals(shard, row) || shard.View.Map!.Feeds.Covers(key.Keyspace, key.Key);
 
     /// <summary>
     /// Whether the cluster map is current enough to remove keys locally. A replica that is cut off may not know that a
@@ -64,10 +65,18 @@ internal sealed class ExpiryRules(ShardForExpiry shard)
     /// The level at which a coordinator deletes a row. Another data center may have extended the TTL, which would make
     /// the delete premature. That is harmless for most keys, because the write that extends a TTL carries the value,
     /// and so restores it. It cannot carry the totals of a CRDT counter, which other coordinators may still be
-    /// incrementing. So a counter is deleted at EACH_QUORUM, which reads every data center first.
+    /// incrementing. So a counter is deleted at EACH_QUORUM, which reads every data center first, unless a data center
+    /// has been down for too long. A key with a change feed is written and deleted by transactions.
     /// </summary>
-    public ConsistencyLevel LevelOf(in RowView row) =>
-        MayHaveCounterTotals(shard, row) ? ConsistencyLevel.EachQuorum : ConsistencyLevel.Quorum;
+    public ConsistencyLevel LevelOf(in RecordKey key, in RowView row)
+    {
+        if (!MayHaveCounterTotals(shard, row) || shard.View.Map!.Feeds.Covers(key.Keyspace, key.Key))
+            return ConsistencyLevel.Quorum;
+        return CanMeet(ConsistencyLevel.EachQuorum, key.Keyspace, key.Partition)
+            || !absentSites.MayLeaveOut(key.Partition)
+            ? ConsistencyLevel.EachQuorum
+            : ConsistencyLevel.Quorum;
+    }
 
     /// <summary>Whether enough replicas are up and in sync for a delete at QUORUM or EACH_QUORUM.</summary>
     public bool CanMeet(ConsistencyLevel level, byte keyspace, ushort partition)

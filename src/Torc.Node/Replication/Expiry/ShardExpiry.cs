@@ -36,13 +36,15 @@ public sealed class ShardExpiry
 
     private readonly ShardForExpiry _shard;
     private readonly DeadlineQueue _queue;
+    private readonly AbsentSites _absentSites;
     private readonly ExpiryRules _rules;
     private readonly QuorumDeletes _deletes;
     private readonly ExpiryBackpressure _backpressure;
     private readonly DeadlineLoader _loader;
+    private readonly DuePrefetcher _prefetcher;
     private readonly RetryCursor _deferred, _blocked;
     private readonly ByteWriter _key = new(), _tombstone = new();
-    private (ulong Epoch, int NodesUp) _cluster;
+    private (ulong Epoch, int NodesUp, bool IsWaitOver) _cluster;
     private long _creditedTotal; // the queue's added entries at the last Advance
     private int _endedInTurn, _credits; // waits that ended, before and after the turn's end began
     private int _diskReads;
@@ -53,10 +55,12 @@ public sealed class ShardExpiry
     {
         _shard = shard;
         _queue = shard.Store.Deadlines;
-        _rules = new ExpiryRules(shard);
+        _absentSites = new AbsentSites(shard);
+        _rules = new ExpiryRules(shard, _absentSites);
         _deletes = new QuorumDeletes(shard, () => _endedInTurn++);
         _backpressure = new ExpiryBackpressure(shard);
         _loader = new DeadlineLoader(shard);
+        _prefetcher = new DuePrefetcher(shard);
         _deferred = new RetryCursor(shard, DeadlineLane.Deferred);
         _blocked = new RetryCursor(shard, DeadlineLane.Blocked);
         Purge = new DeadlinePurge(shard);
@@ -87,6 +91,7 @@ public sealed class ShardExpiry
         }
         if (IsEnabled)
         {
+            _absentSites.OnTick();
             HurryIfClusterChanged();
             Run(_shard.Options.ExpiryRecordsPerTickMax);
             Retry(_deferred, _shard.Options.ExpiryRecordsPerTickMax);
@@ -127,8 +132,14 @@ public sealed class ShardExpiry
         QueuedDeadline entry;
         for (; examined < budget && !_isLogFull && HasRoom && TryPeekDue(DeadlineLane.Backlog, out entry); examined++)
             Examine(entry, null);
-        for (; budget > 0 && !_isLogFull && TryPeekDue(DeadlineLane.Scheduled, out entry); budget--, examined++)
+        for (int prefetched = 0; budget > 0 && !_isLogFull && TryPeekDue(DeadlineLane.Scheduled, out entry); budget--)
+        {
+            if (prefetched == 0)
+                prefetched = _prefetcher.Prefetch(entry, budget);
             Examine(entry, null);
+            prefetched--;
+            examined++;
+        }
         return examined > 0;
     }
 
@@ -154,9 +165,9 @@ public sealed class ShardExpiry
         int nodesUp = 0;
         foreach (PeerState peer in _shard.View.Peers)
             nodesUp += peer.IsUp ? 1 : 0;
-        if (_cluster == (_shard.View.Map!.Epoch, nodesUp))
+        if (_cluster == (_shard.View.Map!.Epoch, nodesUp, _absentSites.IsWaitOver))
             return;
-        _cluster = (_shard.View.Map.Epoch, nodesUp);
+        _cluster = (_shard.View.Map.Epoch, nodesUp, _absentSites.IsWaitOver);
         _deferred.Hurry();
         _blocked.Hurry();
     }
@@ -172,8 +183,9 @@ public sealed class ShardExpiry
         if (entry.Lane == DeadlineLane.Scheduled && _rules.NeedsQuorum(entry.Keyspace)
             && TryPostpone(entry, ConsistencyLevel.Quorum))
             return;
-        FindOutcome found = _shard.Store.FindExpiringKey(
-            entry.Keyspace, entry.Partition, entry.Hash, finished, out ReadOnlySpan<byte> name, out ColdRead? cold);
+        ColdRead? cold = null;
+        FindOutcome found = _shard.Store.FindKey(
+            entry.Keyspace, entry.Partition, entry.Hash, finished, ref cold, out ReadOnlySpan<byte> name);
         if (found == FindOutcome.Found)
         {
             _key.Clear();
@@ -205,7 +217,7 @@ public sealed class ShardExpiry
         {
             RemoveLocally(entry, key, row, place);
         }
-        else if (_rules.LevelOf(row) is var level && !TryPostpone(entry, level))
+        else if (_rules.LevelOf(key, row) is var level && !TryPostpone(entry, level))
         {
             _queue.Move(entry, DeadlineLane.Blocked); // where it stays if the delete fails
             _deletes.Start(key, parts, level);

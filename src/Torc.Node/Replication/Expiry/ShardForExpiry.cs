@@ -4,6 +4,7 @@ using Torc.Node.Replication.Notifications;
 using Torc.Node.Replication.Paxos;
 using Torc.Node.Replication.Queues;
 using Torc.Node.Replication.Shards;
+using Torc.Node.Replication.TombstoneGc;
 using Torc.Node.Replication.Transactions.Commits;
 using Torc.Node.Replication.Transactions.Execution;
 
@@ -20,6 +21,7 @@ internal sealed class ShardForExpiry(Shard shard) : ShardCore(shard)
     public KeyCounters KeyStats => Shard.KeyStats; // hits, misses, expirations and so on
     public KeyLocks Locks => Shard.Locks; // keys locked by prepared transactions
     public Promises Promises => Shard.Promises; // Paxos promises to reject older writes of a key
+    public Tombstones Tombstones => Shard.Tombstones; // tombstone garbage collection
     public TurnLog TurnLog => Shard.TurnLog; // the redo record of the last transaction on unreplicated keys
 
     // The shard's state and functions.
@@ -28,5 +30,6 @@ internal sealed class ShardForExpiry(Shard shard) : ShardCore(shard)
 
     // Shared by all shards of the node.
     public bool DeletesExpired => Shard.Node.DeletesExpired; // false after DEBUG SET-ACTIVE-EXPIRE 0
+    public bool HasFullDisk => Shard.Node.HasFullDisk;
     public TtlPause TtlPause => Shard.Node.TtlPause; // slows down the clients that set TTLs
 }

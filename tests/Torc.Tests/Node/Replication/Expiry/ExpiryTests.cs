@@ -11,6 +11,8 @@ namespace Torc.Tests.Node.Replication.Expiry;
 /// <summary>Expired keys are removed promptly, wherever they are stored and whatever else has failed.</summary>
 public sealed class ExpiryTests
 {
+    private const string Local = "TORC.CONSISTENCY READ LOCAL_QUORUM WRITE LOCAL_QUORUM";
+
     private static readonly string Padding = new('v', 1_000);
 
     [Theory]
@@ -162,6 +164,27 @@ public sealed class ExpiryTests
         cluster.StoredKeys().ShouldAllBe(static keys => keys == 1);
     }
 
+    /// <summary>Both changes of the TTL carry the value at the same version, which a tombstone would cover.</summary>
+    [Fact]
+    public void A_site_with_a_TTL_change_that_the_other_lacks_does_not_undo_a_later_PERSIST()
+    {
+        LoopCluster cluster = ExpiringCluster.Open(6, dataCenters: 2);
+        cluster.Pipeline(0, "SET k value EX 100").ShouldBe("+OK");
+        (int From, int To)[] betweenSites =
+            [.. Enumerable.Range(0, 6).SelectMany(
+                static from => ((int[])[1, 3, 5]).Select(n => (from, (from + n) % 6)))];
+        Array.ForEach(betweenSites, link => cluster.Cut(link.From, link.To));
+        cluster.Pipeline(1, $"{Local}|PEXPIRE k 300").ShouldEndWith(":1");
+        cluster.Elapse(40);
+        cluster.Pipeline(0, $"{Local}|PERSIST k").ShouldEndWith(":1");
+
+        cluster.Elapse(500);
+        Array.ForEach(betweenSites, link => cluster.Heal(link.From, link.To));
+        cluster.Elapse(1_000);
+
+        cluster.Pipeline(0, "TORC.CONSISTENCY READ ALL|GET k").ShouldEndWith("value");
+    }
+
     [Fact]
     public void Counters_that_wait_for_a_site_delay_no_other_key_and_are_removed_when_it_returns()
     {
@@ -179,6 +202,24 @@ public sealed class ExpiryTests
         cluster.RestartLinks(3);
         cluster.Elapse(5_000);
         (cluster[0].LiveRecords(), cluster[0].Node.ExpiryLagMs).ShouldBe((0, 0));
+    }
+
+    [Theory]
+    [InlineData(AbsentNodePolicy.SkipIfSafe, 10_000, 0)]
+    [InlineData(AbsentNodePolicy.SkipIfSafe, 1 << 20, 500)]
+    [InlineData(AbsentNodePolicy.Wait, 10_000, 500)]
+    public void Counters_stop_waiting_for_a_site_when_tombstones_would(AbsentNodePolicy policy, int bytesMin, int left)
+    {
+        var options = new NodeOptions { AbsentNodes = policy, AbsenceMs = 10_000, LeaveOutBytesMin = bytesMin };
+        var cluster = new LoopCluster(3, shards: 1, dataCenters: 3, replicas: 1, options: options, sloppy: false);
+        cluster.Repeat("SET counter:# 1 EX 5", 500);
+        cluster.Kill(2);
+
+        cluster.Elapse(9_000);
+        cluster.StoredKeys()[..2].ShouldBe([500, 500]);
+
+        cluster.Elapse(6_000);
+        cluster.StoredKeys()[..2].ShouldBe([left, left]);
     }
 
     [Fact]
