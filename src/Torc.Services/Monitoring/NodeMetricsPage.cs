@@ -108,11 +108,7 @@ internal static class NodeMetricsPage
         to.WriteMetric("torc_maxmemory_bytes", MetricType.Gauge, "The maxmemory limit; 0 if there is none.",
             host.Parts.Node.Options.MaxMemoryBytes);
         to.WriteMetric("torc_keys_with_deadline", MetricType.Gauge, "Live keys with a TTL.", totals.KeysWithExpiry);
-        to.WriteMetric("torc_expiry_queue_length", MetricType.Gauge, "Keys in this node's expiry queues.",
-            host.Parts.Node.ExpiryQueueLength);
-        to.WriteMetric("torc_expiry_lag_seconds", MetricType.Gauge,
-            "How long the oldest expired key on this node has been waiting for its removal.",
-            host.Parts.Node.ExpiryLagMs / 1e3);
+        WriteExpiry(to, host);
         to.Family("torc_hint_waiting_bytes", MetricType.Gauge,
             "Bytes of hints that this node stores for each replica that is down.");
         foreach ((ushort target, long bytes) in totals.HintBytes)
@@ -138,6 +134,15 @@ internal static class NodeMetricsPage
             "Tombstone GC watermark: older tombstones have been collected in every partition that has any; 0 if none "
             + "has been collected or there are none.", (totals.GcWatermarkMs ?? 0) / 1000);
         WriteShards(to, totals);
+    }
+
+    private static void WriteExpiry(PrometheusWriter to, NodeHost host)
+    {
+        to.WriteMetric("torc_expiry_queue_length", MetricType.Gauge, "Keys in this node's expiry queues.",
+            host.Parts.Node.ExpiryQueueLength);
+        to.WriteMetric("torc_expiry_lag_seconds", MetricType.Gauge,
+            "How long the oldest expired key on this node has been waiting for its removal.",
+            host.Parts.Node.ExpiryLagMs / 1e3);
     }
 
     private static void WriteShards(PrometheusWriter to, StorageTotals totals)
