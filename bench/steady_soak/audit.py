@@ -1,11 +1,12 @@
 """Compares the ledger with what one node returns. Each function describes every difference that it finds."""
 import time
 from collections.abc import Iterator, Sequence
+from contextlib import closing
 from typing import Any
 
 from comparison.client import Client, Command, Error
 from comparison.processes import Trouble
-from steady_soak.ledger import HASH, Entry
+from steady_soak.ledger import HASH, PREFIX, Entry
 
 READ_BATCH = 500
 SCAN_COUNT = b"2000"
@@ -49,16 +50,33 @@ def by_scanning(client: Client, entries: list[Entry], expired_below: dict[bytes,
         listed.update(keys)
         if cursor == b"0":
             break
+    yield from compare_listing("SCAN", listed, entries, began)
+    for key in listed:
+        prefix, separator, number = key.rpartition(b":")
+        if prefix + separator in expired_below and int(number) < expired_below[prefix + separator]:
+            yield f"CAME BACK: SCAN lists {key.decode()}, which expired long ago"
+
+
+def by_listing(client: Client, entries: list[Entry]) -> Iterator[str]:
+    """Unlike a scan, KEYS sees all partitions at almost the same moment, such as the one in which a node returns."""
+    began = time.time()
+    keys, = ask_patiently(client, [(b"KEYS", PREFIX + b"*")])
+    yield from compare_listing("KEYS", set(keys), entries, began)
+
+
+def compare_listing(name: str, listed: set[bytes], entries: list[Entry], began: float) -> Iterator[str]:
     ended = time.time()
     for entry in entries:
         if entry.is_field:
             continue
         allowed = entry.allowed(began, ended)
         if entry.name in listed and allowed == {None}:
-            yield f"CAME BACK: SCAN lists {entry.describe()}"
+            yield f"CAME BACK: {name} lists {entry.describe()}"
         elif entry.name not in listed and None not in allowed:
-            yield f"LOST: SCAN does not list {entry.describe()}"
-    for key in listed:
-        prefix, separator, number = key.rpartition(b":")
-        if prefix + separator in expired_below and int(number) < expired_below[prefix + separator]:
-            yield f"CAME BACK: SCAN lists {key.decode()}, which expired long ago"
+            yield f"LOST: {name} does not list {entry.describe()}"
+
+
+def of_node(port: int, entries: list[Entry], expired_below: dict[bytes, int]) -> list[str]:
+    with closing(Client(port)) as client:
+        return [*by_listing(client, entries), *by_reading(client, entries),
+                *by_scanning(client, entries, expired_below)]

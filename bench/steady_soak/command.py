@@ -17,11 +17,12 @@ from steady_soak.soak import Soak
 
 LEVELING_MINUTES_MIN = 20
 COMPLETED_SHARE_MIN = 0.8
+OUTAGE_SHARE_MIN = 0.3
 ABOUT = f"""Runs the five loads of `bench/compare steady` together on three nodes, at lower rates.
 
 Two of the nodes are killed with SIGKILL and restarted in turn, one of them stays away for a third of the run,
 and at the end all three are killed at once. After each start, a ledger of durable, overwritten, deleted and
-expired keys is compared with GET and SCAN through every node.
+expired keys is compared with GET, KEYS and SCAN through every node.
 
 The test fails if a key is lost or comes back, if an acknowledged job never runs, if a load completes less than
 {COMPLETED_SHARE_MIN:.0%} of its rate, or if memory or disk usage keeps growing. Growth is judged only in runs of
@@ -75,6 +76,8 @@ def judge(soak: Soak, options: argparse.Namespace) -> None:
         soak.problems.append("no key was removed while a node was away, so the run proves nothing about that")
     if options.minutes < LEVELING_MINUTES_MIN:
         print(f"growth is not judged in a run of under {LEVELING_MINUTES_MIN} minutes")
+    elif soak.outage_s < OUTAGE_SHARE_MIN * soak.seconds:
+        soak.problems.append(f"slow audits shortened the outage to {soak.outage_s / 60:.1f} min; use an idle machine")
     for line, found in levels.comparisons(soak.samples, soak.seconds, growth.segment_bytes_of(options.setting)):
         print(line)
         if found.is_too_high and options.minutes >= LEVELING_MINUTES_MIN:

@@ -4,8 +4,8 @@ import threading
 import time
 from collections import Counter
 from contextlib import ExitStack, closing
+from multiprocessing.pool import ThreadPool
 
-from comparison.client import Client
 from comparison.clusters import NODES, KillableCluster
 from comparison.processes import START_TIMEOUT_S, Trouble, ask
 from comparison.steady import samples, traffic
@@ -57,6 +57,7 @@ class Soak:
         self.audits = 0
         self.began = time.monotonic()
         self.left_at = 0.0
+        self.outage_s = 0.0
         self.removed_in_outage = 0
         self.membership = threading.Lock()  # keeps a sample from reading a node that is being killed or started
         self.stopping = threading.Event()
@@ -87,7 +88,7 @@ class Soak:
                 raise Trouble("the ledger's writer ended with the error above")
             for name, each in self.traffic.items():
                 self.problems += [f"{name}: {problem}" for problem in each.finish()]
-        self.audit("at the end", 0)
+        self.audit("at the end")
         self.restart(*range(NODES))
 
     def follow_schedule(self) -> None:
@@ -99,7 +100,8 @@ class Soak:
                 self.left_at = time.time()
             elif event is Event.RETURN:
                 self.removed_in_outage = self.ledger.removed_between(self.left_at, time.time())
-                self.tell(f"node {node} was away for {(time.time() - self.left_at) / 60:.1f} min")
+                self.outage_s = time.time() - self.left_at
+                self.tell(f"node {node} was away for {self.outage_s / 60:.1f} min")
                 self.bring_back(node)
             elif self.elapsed < next_share * self.seconds:
                 self.restart(node)
@@ -132,24 +134,24 @@ class Soak:
                 self.cluster.up.add(node)
         names = ", ".join(map(str, nodes))
         deadline = time.monotonic() + START_TIMEOUT_S
-        self.audit(f"right after the start of node {names}", nodes[0])
+        self.audit(f"right after the start of node {names}")
         while not all(map(self.cluster.is_in_sync, nodes)):
             if time.monotonic() > deadline:
                 raise Trouble(f"node {names} did not catch up within {START_TIMEOUT_S} s")
             time.sleep(CATCH_UP_POLL_S)
-            self.audit(f"while node {names} catches up", nodes[0])
+            self.audit(f"while node {names} catches up")
 
-    def audit(self, when: str, first_node: int) -> None:
-        nodes = sorted(self.cluster.up, key=lambda node: node != first_node)
-        found = []
-        with self.ledger.lock, ExitStack() as stack:
-            entries = self.ledger.entries
-            for node in nodes:
-                client = stack.enter_context(closing(Client(self.cluster.ports[node])))
-                faults = [*audit.by_scanning(client, entries, self.expired_below()), *audit.by_reading(client, entries)]
-                found += [f"{when}, through node {node}: {fault}" for fault in faults]
+    def audit(self, when: str) -> None:
+        nodes = sorted(self.cluster.up)
+        entries = self.ledger.entries
+        began = self.elapsed
+        with self.ledger.lock, ThreadPool(len(nodes)) as threads:
+            faults = threads.starmap(
+                audit.of_node, [(self.cluster.ports[node], entries, self.expired_below()) for node in nodes])
+        found = [f"{when}, through node {node}: {fault}" for node, each in zip(nodes, faults) for fault in each]
         self.audits += 1
-        self.tell(f"audit {when}: {len(entries):,} keys through {len(nodes)} nodes, {len(found)} differences")
+        self.tell(f"audit {when}: {len(entries):,} keys through {len(nodes)} nodes in "
+                  f"{self.elapsed - began:.0f} s, {len(found)} differences")
         for fault in found[:EXAMPLES_MAX]:
             self.tell(f"!!! {fault}")
         if found:
@@ -177,6 +179,8 @@ class Soak:
             tally = each.take()
             self.completed[name] += tally.items
             self.failed[name] += tally.failed
+            if tally.failed:
+                self.tell(f"{name}: {tally.failed:,} errors, such as: {tally.first_error}")
         with self.membership:
             nodes = samples.of_nodes(self.cluster)
         issued = {load.name: load.issued for load in self.loads}

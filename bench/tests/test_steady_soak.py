@@ -17,7 +17,8 @@ class FakeNode(Client):
         self.values = values
 
     def pipeline(self, commands: Sequence[Command]) -> list[Any]:
-        return [[b"0", list(self.values)] if words[0] == b"SCAN" else self.values.get(words[-1]) for words in commands]
+        listings = {b"SCAN": [b"0", list(self.values)], b"KEYS": list(self.values)}
+        return [listings.get(words[0], self.values.get(words[-1])) for words in commands]
 
 
 def written(history: tuple[Step, ...], last_reply: object = 1) -> Entry:
@@ -31,7 +32,7 @@ def written(history: tuple[Step, ...], last_reply: object = 1) -> Entry:
 
 def faults(entry: Entry, value: bytes | None) -> list[str]:
     node = FakeNode({entry.name: value} if value else {})
-    found = [*audit.by_reading(node, [entry]), *audit.by_scanning(node, [entry], {})]
+    found = [*audit.by_reading(node, [entry]), *audit.by_listing(node, [entry]), *audit.by_scanning(node, [entry], {})]
     return [fault.partition(":")[0] for fault in found]
 
 
@@ -40,7 +41,7 @@ class AuditTests(unittest.TestCase):
         for history in HISTORIES:
             with self.subTest(history):
                 entry = written(history)
-                audits = 1 if entry.is_field else 2
+                audits = 1 if entry.is_field else 3
                 if history[-1] in ENDING_WITHOUT_VALUE:
                     self.assertEqual(faults(entry, None), [])
                     self.assertEqual(faults(entry, b"key-0"), ["CAME BACK"] * audits)
