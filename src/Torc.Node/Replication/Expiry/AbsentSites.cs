@@ -23,7 +23,7 @@ internal sealed class AbsentSites(ShardForExpiry shard)
     private ClusterView? _seen;
     private long _overdueMicros; // when the last of the absent nodes will have been away for long enough
 
-    /// <summary>Whether the wait has become too long and too costly. This lasts until the absent nodes change.</summary>
+    /// <summary>Whether the wait has become too long and too costly. It lasts until the absent nodes change.</summary>
     public bool IsWaitOver { get; private set; }
 
     public void OnTick()

@@ -11,7 +11,7 @@ public sealed class DeadlineQueueTests
 
     private static readonly byte[] Keyspaces = [0, 1, 15, 16, 254];
 
-    /// <summary>The queue grows and shrinks several times, so that pages split, merge and move at every level.</summary>
+    /// <summary>The queue grows and shrinks several times, so pages split, merge and move at every level.</summary>
     [Theory]
     [InlineData(1UL, 20)]
     [InlineData(2UL, 5_000)]
