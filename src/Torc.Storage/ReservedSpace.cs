@@ -54,7 +54,7 @@ public sealed class ReservedSpace
         if (shrinks && !grows)
             priority = AppendPriority.Removal;
         return AdmitOnDisk(bytes, priority) is not PutOutcome.Done and var refusal ? refusal
-            : _log.IsThrottled(priority) ? PutOutcome.Stalled : PutOutcome.Done;
+            : grows && _log.Throttle.Delays(AppendPriority.Replicated) ? PutOutcome.Stalled : PutOutcome.Done;
     }
 
     /// <summary>Reserves bytes that <see cref="Admit"/> has admitted since the shard's lock was taken.</summary>

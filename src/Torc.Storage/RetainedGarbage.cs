@@ -2,7 +2,8 @@ namespace Torc.Storage;
 
 /// <summary>
 /// Records that are live for the store, but hold no current data. Only the layer above can tell, because it knows which
-/// chunks a row refers to. Compaction must not count them as data, or the log would be allowed a multiple of their size.
+/// chunks a row refers to. Compaction must not count them as data, or the log would be allowed a multiple of their
+/// size.
 /// </summary>
 /// <param name="JournalBytes">History that rows keep until their next checkpoint.</param>
 /// <param name="ReleasedBytes">Records that no row refers to, and that will be removed within seconds.</param>

@@ -71,7 +71,8 @@ public sealed unsafe class ShardStore : IDisposable
         _scan = new HashScan(segments, log.LogId);
         _hashLookup = new HashLookup(segments, log.LogId);
         var mover = new RecordMover(segments, partitions, _suspects, log);
-        _maintainer = new Maintainer(options, segments, supply, limit, budget, mover, _suspects, log, edited);
+        _maintainer =
+            new Maintainer(options, segments, supply, limit, budget, mover, _suspects, log, edited, partitions);
         _promotion = new ColdPromotion(options, limit, mover, log);
         var evictionPolicy = new EvictionDecider(hasFiles: budget == null);
         Cache = new StoreCache(
@@ -105,11 +106,19 @@ public sealed unsafe class ShardStore : IDisposable
     /// <summary>Whether the last attempt to allocate disk space failed. Any thread may read this.</summary>
     public bool IsDiskFull => _supply.IsDiskFull;
 
-    /// <summary>Whether the disk is full, and not just of garbage that is being freed. Any thread may read this.</summary>
+    /// <summary>
+    /// Whether the disk is full, and not just of garbage that is being freed. Any thread may read this.
+    /// </summary>
     public bool IsDiskFullOfData => _supply.IsDiskFull && !_supply.ExpectsFreeSegment;
 
     /// <summary>Whether a memory-only store refuses writes that need more memory. Any thread may read this.</summary>
     public bool IsMemoryFull => _memoryOnlyBudget is { IsFull: true };
+
+    /// <summary>
+    /// Whether coordinators should delay new writes, because space is used faster than it is freed. That lasts for at
+    /// most half a second at a time.
+    /// </summary>
+    public bool IsThrottling => _log.Throttle.MustWait;
 
     /// <summary>Whether space is about to be freed, by compaction or by the removal of released records.</summary>
     public bool IsFreeingSpace => _supply.IsCompacting || _supply.HasReleasedRecords;

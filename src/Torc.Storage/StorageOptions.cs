@@ -138,6 +138,12 @@ public sealed record StorageOptions
     /// <summary>Recorded in every segment, so that a shard never opens the files of another.</summary>
     public int ShardIndex { get; init; }
 
+    /// <summary>
+    /// The least garbage for which a segment is compacted as a last resort. It is more than the header and the marks of
+    /// a segment that compaction has just written.
+    /// </summary>
+    internal int GarbageBytesMin => Math.Max(SegmentBytes / 64, 256 + (64 * (SegmentBytes / MaintenanceStepBytes)));
+
     /// <summary>The maximum size of a record, including its 32-byte header, key and row.</summary>
     public int RecordBytesMax => SegmentBytes / 2;
 }

@@ -7,14 +7,14 @@ public enum WritePurpose
     Ordinary,
 
     /// <summary>
-    /// Other replicas already have the row. It may use the reserve of a store without files, because refusing it could
-    /// keep it from ever reaching a quorum.
+    /// Other replicas already have the row. It may use some of the reserve, because refusing it could keep it from ever
+    /// reaching a quorum. Its coordinator is expected to heed <see cref="ShardStore.IsThrottling"/>.
     /// </summary>
     Replicated,
 
     /// <summary>
-    /// Like <see cref="Replicated"/>, for a write that adds no data to its key, such as a pop from a queue. It may also
-    /// use a part of the reserve on disk.
+    /// Like <see cref="Replicated"/>, for a write that adds no data to its key, such as a pop from a queue. It may use
+    /// more of the reserve on disk.
     /// </summary>
     Removal,
 

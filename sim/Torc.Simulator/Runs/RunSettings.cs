@@ -388,6 +388,8 @@ public sealed record RunSettings
         UnflushedBytesMax = random.Between(32 << 10, 1 << 20),
         EditedRowBytesMin = (int)random.Between(64, 1 << 10),
         EditedBytesMax = random.Between(1 << 10, 1 << 16),
+        CompactionBacklogBytesMax = 1L << (int)random.Fork("backlog").Between(15, 24),
+        ThrottledBytesPerSecondMin = 1L << (int)random.Fork("throttle").Between(15, 18),
         LargeRows = random.Fork("large rows").Chance(0.8) ? new LargeCollections((int)random.Fork("large row").Between(8, 200)) : null,
     };
 }

@@ -56,6 +56,8 @@ public sealed unsafe class BucketArena : IDisposable
     private byte*[] _chunkStarts = new byte*[4];
     private uint _classesInUse; // a bit for each list that is not empty
     private int _chunkCount;
+    private int _openChunks; // the later chunks are being emptied, and their sheets are in no list
+    private long _shrinkBelowBytes;
     private int _emptySheets;
     private int _directories;
 
@@ -82,7 +84,10 @@ public sealed unsafe class BucketArena : IDisposable
     /// Whether any single insert is guaranteed to fit within <see cref="BytesMax"/>. Check it before
     /// <see cref="KeyDirectory.Insert"/>.
     /// </summary>
-    public bool HasRoom => _emptySheets >= InsertSheetsMax || _chunkCount < _chunks.SlotsMax;
+    public bool HasRoom => _emptySheets >= InsertSheetsMax || _openChunks < _chunks.SlotsMax;
+
+    /// <summary>Whether the directories should move out of the closed chunks (<see cref="TryBeginShrink"/>).</summary>
+    internal bool IsShrinking => _openChunks < _chunkCount;
 
     /// <summary>Incremented whenever entries may have moved or been removed, to invalidate cached pointers.</summary>
     internal long LayoutVersion { get; private set; }
@@ -91,6 +96,38 @@ public sealed unsafe class BucketArena : IDisposable
     internal PrefetchedEntries Prefetched { get; }
 
     public void Dispose() => _chunks.Dispose();
+
+    /// <summary>
+    /// Closes the last chunks to allocations if at least half of the memory can be returned to the OS. The caller then
+    /// moves every run for which <see cref="IsClosed"/> is true, and calls <see cref="EndShrink"/>.
+    /// </summary>
+    internal bool TryBeginShrink()
+    {
+        long keptChunks = ((UsedBytes + (UsedBytes / 2)) / ChunkBytes) + 1;
+        if (UsedBytes >= _shrinkBelowBytes || 2 * keptChunks > _chunkCount)
+            return false;
+        while (_openChunks > keptChunks)
+        {
+            _openChunks--;
+            for (uint sheet = FirstSheetOf(_openChunks); sheet < (_openChunks + 1) * SheetsPerChunk; sheet++)
+                RemoveFromList(Header(sheet));
+        }
+        return true;
+    }
+
+    internal bool IsClosed(uint line) => line >> LinesPerChunkBits >= _openChunks;
+
+    /// <summary>Unmaps the closed chunks that are empty now.</summary>
+    internal void EndShrink()
+    {
+        while (IsShrinking && IsEmpty(_chunkCount - 1))
+            _chunks.Return(--_chunkCount);
+        _chunks.ReleaseFree();
+        while (IsShrinking)
+            OpenChunk();
+        _shrinkBelowBytes = UsedBytes / 2;
+        LayoutVersion++;
+    }
 
     /// <summary>Returns the ID for a new directory. IDs start at 1 and are never reused.</summary>
     internal int NextDirectoryId() => ++_directories;
@@ -104,9 +141,11 @@ public sealed unsafe class BucketArena : IDisposable
         int wanted = ClassOfRun[lines];
         Check.Deep(RunLengths[wanted] == lines);
         uint lists = _classesInUse >> wanted << wanted;
-        if (lists == 0)
+        while (lists == 0)
         {
-            AddChunk();
+            if (!IsShrinking)
+                AddChunk();
+            OpenChunk();
             lists = _classesInUse >> wanted << wanted;
         }
         uint sheet = _firstOfClass[BitOperations.TrailingZeroCount(lists)];
@@ -162,7 +201,7 @@ public sealed unsafe class BucketArena : IDisposable
     {
         header->Free = free;
         int sizeClass = ClassOfRun[LongestRun(free)];
-        if (sizeClass == header->Class)
+        if (sizeClass == header->Class || IsClosed(sheet * RunLinesMax))
             return;
         RemoveFromList(header);
         AddToList(sheet, header, sizeClass);
@@ -209,13 +248,29 @@ public sealed unsafe class BucketArena : IDisposable
             GrowTable();
         _chunkStarts[chunk] = _chunks.Pointer(chunk);
         _chunkCount++;
-        for (uint sheet = SheetsPerChunk - 1; sheet >= HeaderSheets; sheet--)
-        {
-            uint number = (uint)chunk * SheetsPerChunk + sheet;
-            Header(number)->Free = ulong.MaxValue;
-            AddToList(number, Header(number), RunLengths.Length - 1);
-        }
+        _shrinkBelowBytes = UsedBytes / 2;
+        for (uint sheet = FirstSheetOf(chunk); sheet < _chunkCount * SheetsPerChunk; sheet++)
+            Header(sheet)->Free = ulong.MaxValue;
     }
+
+    private void OpenChunk()
+    {
+        int chunk = _openChunks++;
+        for (uint sheet = ((uint)_openChunks * SheetsPerChunk) - 1; sheet >= FirstSheetOf(chunk); sheet--)
+            AddToList(sheet, Header(sheet), ClassOfRun[LongestRun(Header(sheet)->Free)]);
+    }
+
+    private bool IsEmpty(int chunk)
+    {
+        for (uint sheet = FirstSheetOf(chunk); sheet < (chunk + 1) * SheetsPerChunk; sheet++)
+        {
+            if (Header(sheet)->Free != ulong.MaxValue)
+                return false;
+        }
+        return true;
+    }
+
+    private static uint FirstSheetOf(int chunk) => ((uint)chunk * SheetsPerChunk) + HeaderSheets;
 
     private void GrowTable()
     {

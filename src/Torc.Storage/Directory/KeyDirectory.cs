@@ -224,6 +224,32 @@ public sealed unsafe class KeyDirectory : IDisposable
 
     public void Dispose() => Clear();
 
+    /// <summary>
+    /// Moves the regions from a hash on, and their branches, out of the arena's closed chunks. Returns the hash to
+    /// continue at, or 0 at the end of the hash space.
+    /// </summary>
+    /// <param name="fromHash">The first hash to visit.</param>
+    /// <param name="regions">The number of regions that may still be visited, which this method reduces.</param>
+    internal ulong LeaveClosedChunks(ulong fromHash, ref int regions)
+    {
+        ulong at = fromHash;
+        do
+        {
+            var slot = new LinkRun(ref _root, 1);
+            while (slot.Link.IsBranch)
+            {
+                if (_lines.Arena.IsClosed(slot.Link.FirstCacheLine))
+                    slot.SetAll(Move(slot.Link));
+                slot = ChildOf(slot.Link, at);
+            }
+            if (_lines.Arena.IsClosed(slot.Link.FirstCacheLine) || new Region(_lines, slot.Link).CountOverflow() > 0)
+                slot.SetAll(RegionReshape.Resize(_lines, slot.Link, more: 0));
+            at = (at | (ulong.MaxValue >> slot.Link.Depth)) + 1;
+        }
+        while (--regions > 0 && at != 0);
+        return at;
+    }
+
     internal static int CacheLinesOf(int fanoutBits) => 1 << (fanoutBits - FanoutBitsMin);
 
     private bool TryWalk(ulong hash, out ulong* entry, out bool isAbsent)
@@ -266,12 +292,8 @@ public sealed unsafe class KeyDirectory : IDisposable
         var slot = new LinkRun(ref _root, 1);
         while (slot.Link.IsBranch)
         {
-            Link branch = slot.Link;
-            ulong* links = LinksOf(branch);
-            int index = branch.IndexOf(hash);
-            int run = branch.LinkCountTo(new Link(links[index]));
             parent = slot;
-            slot = new LinkRun(ref links[index & -run], run);
+            slot = ChildOf(slot.Link, hash);
         }
         return slot;
     }
@@ -336,6 +358,24 @@ public sealed unsafe class KeyDirectory : IDisposable
             to[2 * index] = to[2 * index + 1] = from[index];
         _lines.Return(branch.FirstCacheLine, CacheLinesOf(branch));
         return larger;
+    }
+
+    private Link Move(Link branch)
+    {
+        var moved = Link.Branch(_lines.RentCleared(CacheLinesOf(branch)), branch.FanoutBits, branch.Depth);
+        int links = 1 << branch.FanoutBits;
+        new Span<ulong>(LinksOf(branch), links).CopyTo(new Span<ulong>(LinksOf(moved), links));
+        _lines.Return(branch.FirstCacheLine, CacheLinesOf(branch));
+        return moved;
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private LinkRun ChildOf(Link branch, ulong hash)
+    {
+        ulong* links = LinksOf(branch);
+        int index = branch.IndexOf(hash);
+        int run = branch.LinkCountTo(new Link(links[index]));
+        return new LinkRun(ref links[index & -run], run);
     }
 
     private static int CacheLinesOf(Link branch) => CacheLinesOf(branch.FanoutBits);

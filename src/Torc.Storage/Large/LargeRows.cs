@@ -174,6 +174,8 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
         location.Partition.Add(flags, header.Size, version);
         record.Segment.RemoveLive(location.Size);
         record.Segment.AddLive(header.Size);
+        if (record.Row.IsManifest) // the next checkpoint has to write the changed pages
+            log.Throttle.Charge(Math.Max(0, record.Row.MemoryBytes - record.AccountedMemoryBytes));
         UpdateMemoryUsage(record);
         return PutOutcome.Done;
     }

@@ -8,6 +8,12 @@ internal enum AppendPriority
     /// <summary>Ordinary puts may not use the reserve.</summary>
     Put,
 
+    /// <summary>
+    /// Writes that other replicas have may use 1/16 of the reserve on disk, while their coordinators learn that it is
+    /// full. A replica that misses an edit of a large value would need the space for a second copy to catch up.
+    /// </summary>
+    Replicated,
+
     /// <summary>Writes that remove elements may use a quarter of the reserve on disk.</summary>
     Removal,
 

@@ -66,11 +66,7 @@ internal sealed class LogTail : IDisposable
     /// <summary>Space that is held back for admitted writes, which must not be refused later.</summary>
     public ReservedSpace ReservedSpace { get; }
 
-    /// <summary>Slows clients down while compaction is behind.</summary>
-    public WriteThrottle BacklogThrottle { get; } = new();
-
-    /// <summary>Makes the reserve of a full disk last until the first removals have freed space.</summary>
-    public WriteThrottle RemovalThrottle { get; } = new();
+    public WriteThrottle Throttle { get; } = new();
 
     public bool IsDiskFull => _supply.IsDiskFull;
 
@@ -126,15 +122,16 @@ internal sealed class LogTail : IDisposable
     public AppendPriority PriorityOf(WritePurpose purpose) => purpose switch
     {
         WritePurpose.Replicated or WritePurpose.Removal when _budget != null => AppendPriority.Delete,
+        WritePurpose.Replicated => AppendPriority.Replicated,
         WritePurpose.Removal => AppendPriority.Removal,
         WritePurpose.Checkpoint when _budget == null => AppendPriority.Checkpoint,
         _ => AppendPriority.Put,
     };
 
-    /// <summary>Whether a client's append has to wait, because space is freed more slowly than it is used.</summary>
-    public bool IsThrottled(AppendPriority priority) => priority == AppendPriority.Put
-        ? BacklogThrottle.MustWait
-        : priority == AppendPriority.Removal && RemovalThrottle.MustWait;
+    /// <summary>
+    /// Whether space is running out even for removals, so that it must be freed at almost any cost.
+    /// </summary>
+    public bool IsNearlyExhausted => IsDiskFull && RoomFor(AppendPriority.Removal) < _options.SegmentBytes / 4;
 
     /// <summary>Activates the first segment of the run, if it has been prepared.</summary>
     public void Start() => TryActivateNext();
@@ -158,20 +155,23 @@ internal sealed class LogTail : IDisposable
         bool isAboveReserve = fits && _supply.UnusedSegments >= _options.ReservedSegments;
         if (!isAboveReserve && (fits ? ActiveRoomBytes : 0) + RoomAfterActive(priority) < bytes)
             return IsDiskFull && !ReservedSpace.IsUsingReservation ? _supply.RefusalOf(priority) : PutOutcome.Stalled;
-        if (IsThrottled(priority) || (!fits && !TryActivateNext()))
+        if (Throttle.Delays(priority) || (!fits && !TryActivateNext()))
             return PutOutcome.Stalled;
         if (priority <= AppendPriority.Removal || ReservedSpace.IsUsingReservation)
-        {
-            BacklogThrottle.Charge(bytes);
-            RemovalThrottle.Charge(bytes);
-        }
+            Throttle.Charge(bytes);
         return PutOutcome.Done;
     }
 
     /// <summary>
     /// Seals the active segment early, so that it can be compacted. Returns false if no next segment is ready.
     /// </summary>
-    public bool TryRotate() => ActiveSegment != null && TryActivateNext();
+    public bool TryRotate()
+    {
+        if (ActiveSegment is not { } active || !TryActivateNext())
+            return false;
+        active.IsSealedEarly = true;
+        return true;
+    }
 
     /// <summary>Appends a record for which <see cref="Reserve"/> has made room, and returns its address.</summary>
     public long Append(in RecordHeader header, ReadOnlySpan<byte> key, ReadOnlySpan<byte> row)

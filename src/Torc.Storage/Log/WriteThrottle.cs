@@ -25,7 +25,17 @@ internal sealed class WriteThrottle
 
     public bool MustWait => IsLimited && _creditBytes <= 0;
 
-    public void Charge(int bytes) => _creditBytes -= bytes;
+    /// <summary>Whether the backlog has reached its limit, although coordinators were told to slow down.</summary>
+    public bool DelaysReplicas { get; set; }
+
+    /// <summary>
+    /// Whether the store itself makes an append wait. Replicated writes wait only as a last resort, because a replica
+    /// that falls behind on a large value has to copy it again, which creates even more garbage.
+    /// </summary>
+    public bool Delays(AppendPriority priority) =>
+        MustWait && (priority == AppendPriority.Put || (priority == AppendPriority.Replicated && DelaysReplicas));
+
+    public void Charge(long bytes) => _creditBytes -= bytes;
 
     /// <summary>Adds the credit for the time since the last call.</summary>
     public void Refill(long bytesPerSecond, Instant now)

@@ -18,7 +18,9 @@ namespace Torc.Storage.Maintenance;
 /// </summary>
 internal sealed class CompactionBacklog(StorageOptions options, SegmentTable segments, EditedRows editedRows)
 {
-    /// <summary>The overrun may also reach 1/4 of the data, because a large value leaves garbage in proportion.</summary>
+    /// <summary>
+    /// The overrun may also reach 1/4 of the data, because a large value leaves garbage in proportion.
+    /// </summary>
     private const int DataDivisor = 4;
 
     /// <summary>Segments are freed one at a time, so the overrun may always reach this many.</summary>
@@ -40,8 +42,10 @@ internal sealed class CompactionBacklog(StorageOptions options, SegmentTable seg
     /// <summary>The bytes by which the log exceeds its target size.</summary>
     public long Bytes { get; private set; }
 
-    /// <summary>The garbage that can be freed soon, whether or not the log exceeds its target size.</summary>
-    public long FreeableBytes { get; private set; }
+    /// <summary>
+    /// The garbage that compaction can free with little copying, whether or not the log exceeds its target size.
+    /// </summary>
+    public long CheapGarbageBytes { get; private set; }
 
     /// <summary>
     /// The fraction of data in the sealed segments that can be compacted, once the released records are gone.
@@ -58,11 +62,11 @@ internal sealed class CompactionBacklog(StorageOptions options, SegmentTable seg
         {
             long limit = Math.Max(options.CompactionBacklogBytesMax, OverrunSegmentsMin * (long)options.SegmentBytes)
                 + (_dataBytes / DataDivisor);
-            long start = limit / ThrottleStartDivisor;
-            if (_overrunBytes <= start)
+            long start = limit / ThrottleStartDivisor, overrun = Math.Min(_overrunBytes, Bytes);
+            if (overrun <= start)
                 return WriteThrottle.Unlimited;
-            double room = Math.Max(0, limit - _overrunBytes) / (double)(limit - start);
-            return Math.Max(options.ThrottledBytesPerSecondMin, (long)(limit * room * room));
+            double room = Math.Max(0, limit - overrun) / (double)(limit - start);
+            return (long)(limit * room * room);
         }
     }
 
@@ -70,20 +74,21 @@ internal sealed class CompactionBacklog(StorageOptions options, SegmentTable seg
     /// <param name="ignoresResident">Whether segments in memory are left to eviction instead of compacted.</param>
     public void Measure(long putBytesTotal, bool ignoresResident)
     {
-        long logBytes = 0, allLive = 0, bytes = 0, live = 0, freeable = 0;
+        long logBytes = 0, allLive = 0, bytes = 0, live = 0, freeable = 0, cheap = 0;
         foreach (Segment segment in segments.InLogOrder)
         {
             if (segment.IsCompacted)
                 continue;
-            logBytes += segment.End;
+            logBytes += segment.ReclaimableBytes;
             allLive += segment.LiveBytes;
             if (!segment.IsSealed || editedRows.PinsSegment(segment) || (ignoresResident && segment.IsResident))
                 continue;
             bytes += segment.ReclaimableBytes;
             live += segment.LiveBytes;
             long kept = segment.LiveBytes + segment.ControlBytes;
-            if (!segment.IsDamaged && kept <= segment.End * options.CompactionLiveRatioWhenFullMax)
-                freeable += segment.End - kept;
+            long garbage = segment.IsDamaged ? 0 : segment.ReclaimableBytes - kept;
+            freeable += kept <= segment.ReclaimableBytes * options.CompactionLiveRatioWhenFullMax ? garbage : 0;
+            cheap += kept <= segment.ReclaimableBytes * options.CompactionLiveRatioMax ? garbage : 0;
         }
 
         // The location of retained garbage is unknown, so assume that it is spread like the other live records.
@@ -95,10 +100,10 @@ internal sealed class CompactionBacklog(StorageOptions options, SegmentTable seg
         if (options.Mode == StorageMode.Memory)
             return; // the memory limit applies instead
         long excess = (long)(remaining + released - (data / options.CompactionLiveRatioMax));
-        FreeableBytes = freeable + released;
-        Bytes = Math.Clamp(excess, 0, FreeableBytes);
+        CheapGarbageBytes = cheap;
+        Bytes = Math.Clamp(excess, 0, freeable + released);
         long growth = logBytes - _logBytes + ((putBytesTotal - _putBytes) / SurchargeDivisor);
-        _overrunBytes = _logBytes == 0 ? 0 : Math.Clamp(_overrunBytes + growth, 0, Bytes);
+        _overrunBytes = _logBytes == 0 ? 0 : Math.Clamp(_overrunBytes + growth, 0, Math.Max(0, excess));
         _logBytes = logBytes;
         _putBytes = putBytesTotal;
     }

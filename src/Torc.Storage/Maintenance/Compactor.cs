@@ -196,6 +196,10 @@ internal sealed class Compactor(
     /// <summary>Returns the highest live ratio at which a segment is compacted at this pace.</summary>
     private double LiveRatioMax(CompactionPace pace)
     {
+        // Scattered removals can use up the reserve before any one segment has much garbage.
+        if (log.IsNearlyExhausted)
+            return Math.Max(
+                options.CompactionLiveRatioWhenFullMax, 1 - (options.GarbageBytesMin / (double)options.SegmentBytes));
         if (supply.IsDiskFull || (IsMemoryOnly && pace == CompactionPace.Urgent))
             return options.CompactionLiveRatioWhenFullMax;
         if (backlog.LiveRatio <= options.CompactionLiveRatioMax)
@@ -207,7 +211,7 @@ internal sealed class Compactor(
     /// Whether writes create garbage faster than the rate limit can remove it. The limit is then ignored.
     /// </summary>
     private bool IsFarBehind() =>
-        backlog.LiveRatio <= options.CompactionLiveRatioMax * FarBehindShare || log.BacklogThrottle.IsLimited;
+        backlog.LiveRatio <= options.CompactionLiveRatioMax * FarBehindShare || log.Throttle.IsLimited;
 
     private bool TryChoose(double liveRatioMax)
     {
@@ -248,7 +252,8 @@ internal sealed class Compactor(
     /// </summary>
     private bool TryChooseActive()
     {
-        if (!IsMemoryOnly || log.ActiveSegment is not { } active || active.ReclaimableBytes < options.MaintenanceStepBytes
+        if (!IsMemoryOnly || log.ActiveSegment is not { } active
+            || active.ReclaimableBytes < options.MaintenanceStepBytes
             || active.LiveBytes > active.ReclaimableBytes * options.CompactionLiveRatioWhenFullMax || !log.TryRotate())
             return false;
         _source = active;
@@ -262,8 +267,12 @@ internal sealed class Compactor(
         bool isOldest = true;
         foreach (Segment segment in segments.InLogOrder)
         {
-            double ratio = (segment.LiveBytes + (isOldest ? 0 : segment.ControlBytes)) / (double)segment.ReclaimableBytes;
+            double ratio =
+                (segment.LiveBytes + (isOldest ? 0 : segment.ControlBytes)) / (double)segment.ReclaimableBytes;
             isOldest = false;
+            if (ratio > options.CompactionLiveRatioWhenFullMax && log.IsNearlyExhausted
+                && (1 - ratio) * segment.ReclaimableBytes < options.GarbageBytesMin)
+                continue; // a short segment's header and marks are a larger share of it
             if (!IsCandidate(segment) || !(segment.IsDamaged ? IsProvablyDead(segment) : ratio <= liveRatioMax)
                 || ratio >= bestRatio || (SkipsResident && segment.IsResident))
                 continue;

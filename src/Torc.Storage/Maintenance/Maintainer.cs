@@ -43,7 +43,7 @@ internal sealed class Maintainer : IDisposable
     /// Writes to a full disk are slowed down so that their room lasts this long, because the layer above keeps the
     /// replaced chunks of a value for some seconds.
     /// </summary>
-    private const int FullDiskRoomSeconds = 8;
+    private const int FullDiskRoomSeconds = 12;
 
     private readonly StorageOptions _options;
     private readonly SegmentTable _segments;
@@ -53,6 +53,7 @@ internal sealed class Maintainer : IDisposable
     private readonly Suspects _suspects; // unreadable records whose key may have been overwritten since
     private readonly LogTail _log;
     private readonly DroppedPartitions _droppedPartitions;
+    private readonly DirectoryShrink _directoryShrink;
     private readonly Compactor _compactor;
     private readonly Salvager _salvager; // copies the readable records out of damaged segments
     private readonly Evictor _evictor;
@@ -69,8 +70,9 @@ internal sealed class Maintainer : IDisposable
 
     public Maintainer(
         StorageOptions options, SegmentTable segments, SegmentSupply supply, MemoryLimit limit, MemoryBudget? budget,
-        RecordMover mover, Suspects suspects, LogTail log, EditedRows edited)
+        RecordMover mover, Suspects suspects, LogTail log, EditedRows edited, PartitionTable partitions)
     {
+        _directoryShrink = new DirectoryShrink(partitions);
         _editedRows = edited;
         _editFlusher = new EditedRowFlusher(options, edited, supply, mover, log);
         _largeFlusher = new LargeRowFlusher(options, edited.LargeRows, supply, log, limit.Heap);
@@ -88,7 +90,7 @@ internal sealed class Maintainer : IDisposable
         _salvager = new Salvager(options, segments, log, _compactor, edited);
         _evictor = new Evictor(options, segments, mover);
         _idleMemory = new IdleMemory(segments);
-        _unreadMemory = new UnreadMemory(segments, supply, log, _idleMemory, limit);
+        _unreadMemory = new UnreadMemory(options, segments, supply, log, _idleMemory, limit);
     }
 
     public CompactionBacklog Backlog { get; }
@@ -220,11 +222,12 @@ internal sealed class Maintainer : IDisposable
         ?? _idleMemory.Next()
         ?? (IsMemoryOnly ? null : _unreadMemory.Next(IsIdle(now)))
         ?? NextPrepare(now)
+        ?? NextSpare(now)
         ?? _editFlusher.Next(IsIdle(now))
         ?? _largeFlusher.Next(IsIdle(now), _compactor.Outdated.NewestSequence)
         ?? NextUrgentCompaction(now)
         ?? NextManifest(now)
-        ?? NextSpare(now)
+        ?? _directoryShrink.Next()
         ?? NextOverdueCompaction(now)
         ?? NextHint(now, onlyOverdue: false)
         ?? _salvager.Next(now)
@@ -235,28 +238,29 @@ internal sealed class Maintainer : IDisposable
 
     /// <summary>
     /// Compacts before hint files are written if the log is too long, because many of them would be deleted unread.
+    /// Compaction needs the next segment, whose memory may have to come from a segment that waits for its hint file.
     /// </summary>
-    private MaintenanceTask? NextOverdueCompaction(Instant now) =>
-        Backlog.Bytes > 0 ? NextHint(now, onlyOverdue: true) ?? _compactor.Next(now, Pace(now)) : null;
+    private MaintenanceTask? NextOverdueCompaction(Instant now) => Backlog.Bytes > 0 && _supply.NextSegment != null
+        ? NextHint(now, onlyOverdue: true) ?? _compactor.Next(now, Pace(now))
+        : null;
 
     private void PaceWriters(Instant now)
     {
-        _supply.IsCompacting = _compactor.IsBusy || _running is not (null or PrepareTask or SpareTask or ManifestTask);
+        // These tasks go first, and are retried while the disk is full, so they say nothing about other work.
+        if (_running is not (PrepareTask or SpareTask or ManifestTask))
+            _supply.IsCompacting = _compactor.IsBusy || _running is not null;
         _supply.HasReleasedRecords = Backlog.Retained.ReleasedBytes > 0;
-        _supply.ExpectsFreeSegment = Backlog.FreeableBytes >= _options.SegmentBytes
-            && (_supply.IsCompacting || Backlog.Retained.ReleasedBytes >= _options.SegmentBytes);
-        long putRate = _supply.ExpectsFreeSegment ? FullDiskRateFor(AppendPriority.Put) : WriteThrottle.Unlimited;
-        _log.BacklogThrottle.Refill(Math.Min(Backlog.WriteBytesPerSecondMax, putRate), now);
-        _log.RemovalThrottle.Refill(FullDiskRateFor(AppendPriority.Removal), now);
-    }
-
-    private long FullDiskRateFor(AppendPriority priority)
-    {
-        if (!_supply.IsDiskFull)
-            return WriteThrottle.Unlimited;
-        // Compaction will return the room that it is using.
-        long roomBytes = Math.Max(_log.RoomFor(priority), _compactor.IsBusy ? _options.SegmentBytes / 2 : 0);
-        return Math.Max(_options.ThrottledBytesPerSecondMin, roomBytes / FullDiskRoomSeconds);
+        _supply.ExpectsFreeSegment = _supply.IsCompacting && Backlog.CheapGarbageBytes >= _options.SegmentBytes / 2;
+        long rate = Backlog.WriteBytesPerSecondMax;
+        _log.Throttle.DelaysReplicas = rate <= _options.ThrottledBytesPerSecondMin;
+        if (_supply.IsDiskFull)
+        {
+            // Compaction will return the room that it is using.
+            long roomBytes =
+                Math.Max(_log.RoomFor(AppendPriority.Removal), _compactor.IsBusy ? _options.SegmentBytes / 4 : 0);
+            rate = Math.Min(rate, roomBytes / FullDiskRoomSeconds);
+        }
+        _log.Throttle.Refill(Math.Max(rate, _options.ThrottledBytesPerSecondMin), now);
     }
 
     private CompactionPace Pace(Instant now)

@@ -27,10 +27,11 @@ internal sealed class PinnedGarbage(
             return null;
         if (rows.OldestSequence < _roundSequence)
             return flusher.NextOldest();
-        long bytesMin = options.SegmentBytes / WorthwhileDivisor;
-        bool isUrgent = log.RoomFor(AppendPriority.Removal) < bytesMin;
-        long garbage = GarbageFrom(Math.Min(rows.OldestSequence, active.Sequence));
-        if (garbage < bytesMin || (!isUrgent && garbage < rows.LoggedBytes / WorthwhileDivisor))
+        bool isUrgent = log.IsNearlyExhausted;
+        long bytesMin = isUrgent
+            ? 2L * options.GarbageBytesMin
+            : Math.Max(options.SegmentBytes, rows.LoggedBytes) / WorthwhileDivisor;
+        if (GarbageFrom(Math.Min(rows.OldestSequence, active.Sequence)) < Math.Max(bytesMin, options.GarbageBytesMin))
             return null;
         if (rows.OldestSequence >= active.Sequence)
             return isUrgent && supply.NextSegment is not null ? new SealTask(log, active) : null;

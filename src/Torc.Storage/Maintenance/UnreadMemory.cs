@@ -14,7 +14,9 @@ namespace Torc.Storage.Maintenance;
 /// A segment's swept offset is the end of the prefix that eviction has already dropped from memory. Its hint file is
 /// its on-disk index, which is cheaper to build while the segment is in memory.
 /// </summary>
-internal sealed class UnreadMemory(SegmentTable segments, SegmentSupply supply, LogTail log, IdleMemory idle, MemoryLimit limit)
+internal sealed class UnreadMemory(
+    StorageOptions options, SegmentTable segments, SegmentSupply supply, LogTail log, IdleMemory idle,
+    MemoryLimit limit)
 {
     private const int BlocksPerSegmentMin = 16;
 
@@ -43,12 +45,14 @@ internal sealed class UnreadMemory(SegmentTable segments, SegmentSupply supply, 
 
     /// <summary>
     /// Called when appends have stopped. Seals the active segment if it is rarely read, because only a sealed segment
-    /// can leave memory. A small segment is left open, because compaction would just copy it again.
+    /// can leave memory. That wastes the rest of the file, so the segment is left open if compaction would copy it
+    /// again: if it has little data, or the disk may become full.
     /// </summary>
     public MaintenanceTask? NextWhenIdle() =>
         log.ActiveSegment is { IsSeldomRead: true } active
             && active.SeldomReadBytes > segments.SegmentBytes / Compactor.SmallSegmentDivisor
-            && supply is { NextSegment: not null, IsDiskFull: false }
+            && active.LiveBytes > segments.SegmentBytes * options.CompactionLiveRatioMax
+        && supply is { NextSegment: not null, IsDiskFull: false } && supply.DiskFreeBytes / 2 > segments.SegmentBytes
             ? new LockedTask(() => SealEarly(active))
             : null;
 

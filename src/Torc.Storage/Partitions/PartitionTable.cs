@@ -54,6 +54,21 @@ internal sealed class PartitionTable(BucketArena buckets, IHashSource hashes) : 
         return state;
     }
 
+    /// <summary>Lists the partitions that exist now.</summary>
+    public Queue<(byte Keyspace, ushort Partition)> ListAll()
+    {
+        var all = new Queue<(byte, ushort)>();
+        for (int keyspace = 0; keyspace < _byKeyspace.Length; keyspace++)
+        {
+            for (int partition = 0; partition < _byKeyspace[keyspace]?.Length; partition++)
+            {
+                if (_byKeyspace[keyspace]![partition] is not null)
+                    all.Enqueue(((byte)keyspace, (ushort)partition));
+            }
+        }
+        return all;
+    }
+
     public long CountRecords()
     {
         long records = 0;

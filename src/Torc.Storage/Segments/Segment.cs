@@ -105,8 +105,14 @@ internal sealed unsafe class Segment(long sequence, int segmentBytes, int slot)
     /// <summary>Whether the readable live records of this damaged segment have been copied out.</summary>
     public bool IsSalvaged { get; set; }
 
-    /// <summary>The space that removing the segment would free. Without a file, its swept part is already free.</summary>
-    public int ReclaimableBytes => Math.Max(1, File is null ? End - SweptOffset : End);
+    /// <summary>Whether the segment was sealed although it had room for more records.</summary>
+    public bool IsSealedEarly { get; set; }
+
+    /// <summary>
+    /// The space that removing the segment would free. Without a file, its swept part is already free. An end that was
+    /// too short for the next record does not count, because a copy would leave such an end too.
+    /// </summary>
+    public long ReclaimableBytes => Math.Max(1, File is null ? End - SweptOffset : IsSealedEarly ? FileBytes : End);
 
     public long LiveBytes { get; private set; }
 

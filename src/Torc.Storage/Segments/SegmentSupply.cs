@@ -10,7 +10,7 @@ namespace Torc.Storage.Segments;
 internal sealed class SegmentSupply(int reservedSegments)
 {
     /// <summary>The shares of the reserve for deletes that these appends must leave.</summary>
-    private const double KeptFromRemovals = 1 / 2.0, KeptFromCheckpoints = 1 / 16.0;
+    private const double KeptFromReplicas = 7 / 8.0, KeptFromRemovals = 1 / 2.0, KeptFromCheckpoints = 1 / 16.0;
 
     private readonly SortedSet<long> _spares = [];
     private int _requestedSpares; // for a reservation that needs more than the usual supply
@@ -35,14 +35,16 @@ internal sealed class SegmentSupply(int reservedSegments)
     /// <summary>The disk's free space when the last segment was prepared.</summary>
     public long DiskFreeBytes { get; set; }
 
-    /// <summary>Whether compaction is freeing space, so that an append that uses the reserve should wait for it.</summary>
+    /// <summary>
+    /// Whether compaction is freeing space, so that an append that uses the reserve should wait for it.
+    /// </summary>
     public bool IsCompacting { get; set; }
 
     /// <summary>Whether the layer above is about to remove records (<see cref="RetainedGarbage"/>).</summary>
     public bool HasReleasedRecords { get; set; }
 
     /// <summary>
-    /// Whether at least a segment of garbage is being freed, so that ordinary puts wait instead of being refused.
+    /// Whether a mostly dead segment is about to be freed, so that ordinary puts wait instead of being refused.
     /// </summary>
     public bool ExpectsFreeSegment { get; set; }
 
@@ -61,6 +63,10 @@ internal sealed class SegmentSupply(int reservedSegments)
         return priority switch
         {
             AppendPriority.Put => reservedSegments,
+
+            // While spare files can be created, these would only take the room that waiting puts need.
+            < AppendPriority.Delete when !IsDiskFull => reservedSegments,
+            AppendPriority.Replicated => forCompaction + (forDeletes * KeptFromReplicas),
             AppendPriority.Removal => forCompaction + (forDeletes * KeptFromRemovals),
             AppendPriority.Checkpoint => forCompaction + (forDeletes * KeptFromCheckpoints),
             AppendPriority.Delete => forCompaction,
@@ -74,7 +80,7 @@ internal sealed class SegmentSupply(int reservedSegments)
     /// </summary>
     public PutOutcome RefusalOf(AppendPriority priority) => priority switch
     {
-        AppendPriority.Put when ExpectsFreeSegment => PutOutcome.Stalled,
+        AppendPriority.Put or AppendPriority.Replicated when ExpectsFreeSegment => PutOutcome.Stalled,
         AppendPriority.Removal when IsCompacting || HasReleasedRecords => PutOutcome.Stalled,
         AppendPriority.Checkpoint or AppendPriority.Delete when IsCompacting => PutOutcome.Stalled,
         _ => PutOutcome.DiskFull,

@@ -145,6 +145,39 @@ public sealed class LevelOffTests : IDisposable
         _harness.Store.Statistics.CompactionBacklogBytes.ShouldBe(0);
     }
 
+    /// <summary>Keys keep coming and going while the directories are being moved.</summary>
+    [Fact]
+    public void The_key_directory_shrinks_after_a_burst()
+    {
+        const int burst = 600_000, keptOneIn = 50;
+        StorageOptions options =
+            StoreHarness.Small(1 << 20) with { Mode = StorageMode.Memory, ResidentBytesMax = 1 << 30 };
+        using var harness = new StoreHarness(_disk, options);
+        var row = new Row(RecordFlags.None, 1, "v");
+        for (int key = 0; key < burst; key++)
+            harness.Put(NameOf(key), row);
+        harness.Store.Statistics.DirectoryBytes.ShouldBeGreaterThan(6 << 20);
+
+        for (int key = 0; key < burst; key++)
+        {
+            if (key % keptOneIn == 0)
+                harness.Put(NameOf(burst + key), row);
+            else
+                harness.Forget(NameOf(key));
+            if (key % 1_000 == 0)
+                harness.Maintain(1);
+        }
+        harness.RunUntilIdle();
+
+        harness.Store.Statistics.DirectoryBytes.ShouldBeLessThanOrEqualTo(4 << 20);
+        harness.ScanAll(1, 8, 100).Keys.ShouldBe(
+            Enumerable.Range(0, 2 * burst / keptOneIn).Select(static kept => NameOf(kept * keptOneIn)).Order());
+        for (int key = 0; key < 2 * burst; key += keptOneIn)
+            harness.Get(NameOf(key)).ShouldBe(row);
+    }
+
+    private static Name NameOf(int key) => new(0, (ushort)(key % 8), $"key{key}");
+
     /// <summary>Writes keys that are soon replaced by a tombstone, which is then forgotten.</summary>
     private void Churn()
     {
@@ -159,8 +192,6 @@ public sealed class LevelOffTests : IDisposable
             if (_keys % 10 == 0)
                 Step(int.MaxValue);
         }
-
-        static Name NameOf(int key) => new(0, (ushort)(key % 8), $"key{key}");
     }
 
     private bool TryPut(string key, int rowBytes)

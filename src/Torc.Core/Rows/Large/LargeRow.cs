@@ -268,7 +268,7 @@ public sealed class LargeRow : LargeValue
     }
 
     /// <summary>Returns the element count that a value's header declares.</summary>
-    internal static int CountOf(RowKind kind, ReadOnlySpan<byte> header) =>
+    public static int CountOf(RowKind kind, ReadOnlySpan<byte> header) =>
         kind is RowKind.String or RowKind.Stream ? 0 : new ElementReader(kind, header, 0).DeclaredCount;
 
     /// <summary>

@@ -103,8 +103,10 @@ internal sealed class ChunkFetch(ChunkOwner owner, ChunkId[] chunks, TreeRoots? 
             foreach (PendingIoWait wait in ReportIfLost(node))
                 yield return wait;
             Refuse(null, trees);
-            // Keep the tree nodes that did arrive, so that the next attempt need not fetch them again.
-            owner.Trees.InUseUntilMicros = Shard.Deadline(ChunkSweep.UnusedGraceMs(Shard));
+            // Keep the tree nodes that did arrive, so that the next attempt need not fetch them again. That stops
+            // the collection of the key's garbage, which a full disk cannot afford.
+            owner.Trees.PartialFetchUntilMicros =
+                Shard.Store.IsDiskFull ? 0 : Shard.Deadline(ChunkSweep.UnusedGraceMs(Shard));
             // The scrub, a background scan, eventually deletes the tree nodes that no row refers to.
             Shard.Paging.Scrub.Request(owner.Key.Partition);
             yield break;
@@ -113,6 +115,7 @@ internal sealed class ChunkFetch(ChunkOwner owner, ChunkId[] chunks, TreeRoots? 
         {
             owner.Trees.AddLease(trees, ChunkSweep.UnusedGraceMs(Shard)); // not deleted before the row is written
             owner.Trees.FailedFetches = 0;
+            owner.Trees.PartialFetchUntilMicros = 0;
         }
         Array.ForEach([.. chunks.Where(owner.Chunks.ContainsKey)], owner.Retain);
         _hasAll = true;

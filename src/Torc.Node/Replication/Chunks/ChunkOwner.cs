@@ -19,9 +19,12 @@ internal sealed class ChunkOwner(ShardForChunks shard, byte keyspace, ushort par
     /// <summary>A special retention time for a chunk that the key's row referred to at the last check.</summary>
     public const long InUse = long.MaxValue;
 
+    private const int RefusedGracePeriods = 3;
+
     private readonly List<PendingIo> _tasks = [];
 
     private OwnedTrees? _trees;
+    private long _refusedUntilMicros;
 
     public ShardForChunks Shard => shard;
 
@@ -29,7 +32,7 @@ internal sealed class ChunkOwner(ShardForChunks shard, byte keyspace, ushort par
 
     /// <summary>Nothing would be lost if this object were dropped.</summary>
     public bool IsIdle => Chunks.Count == 0 && !IsDamaged && _trees is not { IsIdle: false } && !IsRunning<PendingIo>()
-        && shard.Now.MonotonicMicros >= IoDelayUntilMicros;
+        && shard.Now.MonotonicMicros >= IoDelayUntilMicros && !NeedsIdleCheckpoint;
 
     public IEnumerable<PendingIo> Tasks => _tasks.Where(static task => !task.IsOver);
 
@@ -78,8 +81,21 @@ internal sealed class ChunkOwner(ShardForChunks shard, byte keyspace, ushort par
     /// <summary>The row's version at the last <see cref="ChunkSweep"/>.</summary>
     public Version SeenVersion { get; set; }
 
-    /// <summary>Whether a task is storing chunks that no row refers to yet.</summary>
-    public bool IsStoringNewChunks => IsRunning<RowCheckpoint>() || IsRunning<ChunkFetch>();
+    /// <summary>The transaction that had locked the key at the last <see cref="ChunkSweep"/>, if any.</summary>
+    public object? SeenLockHolder { get; set; }
+
+    /// <summary>Whether the last <see cref="ChunkSweep"/> found that a checkpoint would free space.</summary>
+    public bool NeedsIdleCheckpoint { get; set; }
+
+    /// <summary>The chunks that hold no current data.</summary>
+    public GarbageShare Garbage { get; } = new(shard);
+
+    /// <summary>
+    /// Whether a checkpoint or a journal seal has to give up, because the store has just refused one of the key's
+    /// records. Waiting would not help, because the key's garbage may not be collected before the task ends.
+    /// </summary>
+    public bool IsOutOfSpace =>
+        shard.Store.IsMemoryFull || (shard.Store.IsDiskFull && shard.Now.MonotonicMicros < _refusedUntilMicros);
 
     /// <summary>
     /// The key's row if it is stored as a large row, or null. Reading this property briefly pins the row in memory.
@@ -147,7 +163,11 @@ internal sealed class ChunkOwner(ShardForChunks shard, byte keyspace, ushort par
     /// <summary>Appends the record of <see cref="Row"/> to the log again.</summary>
     public bool TryRewrite() =>
         shard.Store.Find(Key, null, out RecordView record, out _) == FindOutcome.Found
-        && shard.Store.Rewrite(record.Location) == PutOutcome.Done;
+        && IsStored(shard.Store.Rewrite(record.Location), WritePurpose.Checkpoint);
+
+    /// <summary>Stores a chunk or a tree node. They never change, so all their records have version 1.</summary>
+    public bool TryStore(PendingIo task, in RecordKey key, ReadOnlySpan<byte> bytes) =>
+        IsStored(shard.Store.Put(key, default, RecordFlags.None, Unsigned128.One, bytes, task.Purpose), task.Purpose);
 
     /// <summary>Updates the store's memory accounting for <see cref="Row"/>.</summary>
     public void UpdateMemoryUsage()
@@ -214,9 +234,10 @@ internal sealed class ChunkOwner(ShardForChunks shard, byte keyspace, ushort par
             RecordKey key = KeyOf(id);
             FindOutcome found = shard.Store.Find(key, task.CompletedRead, out _, out ColdRead? cold);
             wait = new PendingIoWait(cold);
-            // Chunks never change, so all their records have version 1.
-            if (found == FindOutcome.Cold || shard.Store.Put(key, RecordFlags.None, Unsigned128.One, bytes) != PutOutcome.Done)
+            if (found == FindOutcome.Cold || !TryStore(task, key, bytes))
                 return false;
+            if (task.Purpose == WritePurpose.Checkpoint)
+                Garbage.JournalBytes += bytes.Length; // until the next sweep finds out whether the row has grown
         }
         Retain(id);
         return true;
@@ -226,17 +247,30 @@ internal sealed class ChunkOwner(ShardForChunks shard, byte keyspace, ushort par
     public bool TryDeleteChunk(PendingIo task, ChunkId chunk, out PendingIoWait wait)
     {
         RecordKey key = KeyOf(chunk);
-        bool isGone = shard.Store.Find(key, task.CompletedRead, out _, out ColdRead? cold) != FindOutcome.Cold
-            && shard.Store.Forget(key) == PutOutcome.Done;
+        ColdRead? cold = null;
+        bool isGone = shard.Store.TryForgetWithoutBlocking(key, chunk.Length)
+            || (shard.Store.Find(key, task.CompletedRead, out _, out cold) != FindOutcome.Cold
+                && shard.Store.Forget(key) == PutOutcome.Done);
         wait = new PendingIoWait(cold);
-        if (isGone)
-            Chunks.Remove(chunk);
+        if (isGone && Chunks.Remove(chunk))
+            Garbage.ReleasedBytes = Math.Max(0, Garbage.ReleasedBytes - chunk.Length);
         return isGone;
     }
 
     /// <summary>Returns the key of the record that stores a chunk of the given key's value.</summary>
     public static RecordKey KeyOf(ChunkId chunk, scoped in RecordKey key) =>
         new(KeyspaceSettings.ChunksId, key.Partition, (byte[])[.. chunk.ToArray(), key.Keyspace, .. key.Key]);
+
+    /// <summary>
+    /// A refused checkpoint is not repeated until the records that it left behind have been collected, and removals
+    /// have had some time to use that space.
+    /// </summary>
+    private bool IsStored(PutOutcome outcome, WritePurpose purpose)
+    {
+        if (outcome == PutOutcome.DiskFull && purpose == WritePurpose.Checkpoint)
+            _refusedUntilMicros = shard.Deadline(RefusedGracePeriods * ChunkSweep.ReleasedGraceMs(shard));
+        return outcome == PutOutcome.Done;
+    }
 
     private RecordKey KeyOf(ChunkId chunk) => KeyOf(chunk, Key);
 }

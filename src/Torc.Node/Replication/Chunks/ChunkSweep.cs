@@ -20,6 +20,9 @@ internal sealed class ChunkSweep(ShardForChunks shard, bool discovers) : Pending
 
     private const int ChunksPerStep = 16;
 
+    /// <summary>Deletion has to outpace the writers, who may fill many chunks in one turn.</summary>
+    private const int DeletesPerYield = 64;
+
     private ushort _partition;
 
     /// <summary>
@@ -64,7 +67,7 @@ internal sealed class ChunkSweep(ShardForChunks shard, bool discovers) : Pending
         {
             while (IsCollectable(owner, chunk) && !owner.TryDeleteChunk(this, chunk, out PendingIoWait wait))
                 yield return wait;
-            if (++deleted % ChunksPerStep == 0)
+            if (++deleted % DeletesPerYield == 0)
                 yield return PendingIoWait.Yield;
         }
         if (owner.IsIdle)
@@ -89,20 +92,21 @@ internal sealed class ChunkSweep(ShardForChunks shard, bool discovers) : Pending
     private bool TryMark(ChunkOwner owner, out ColdRead? cold)
     {
         FindOutcome found = Shard.Store.Find(owner.Key, CompletedRead, out RecordView record, out cold);
-        if (found is FindOutcome.Cold or FindOutcome.Damaged || owner.IsStoringNewChunks)
+        if (found is FindOutcome.Cold or FindOutcome.Damaged || owner.IsRunning<ChunkFetch>())
             return false;
         LocalRows.TryDecode(record, out RowView view);
         var row = view.Large as LargeRow;
         HashSet<ChunkId> used = [.. row?.Journal?.AllChunks ?? []];
         bool hasAllChunks = used.All(owner.Chunks.ContainsKey);
         bool isUnchanged = view.MaxVersion == owner.SeenVersion;
-        if (IsInTransaction(owner))
+        if (WaitsForTransaction(owner, isIntact: row is not null && hasAllChunks && !owner.IsDamaged))
         {
             // The repair cannot wait, because the transaction may need replicas that must first copy this row.
             if (row is not null && (!hasAllChunks || owner.IsDamaged))
                 Shard.Chunks.Checkpoint(owner, row);
             return false;
         }
+        used.UnionWith(owner.Tasks.OfType<RowCheckpoint>().SelectMany(static checkpoint => checkpoint.Chunks));
         // When space is short, chunks that no row has referred to yet get only the short grace period, because they may
         // be left over from a refused upload.
         bool isOutOfSpace = Shard.Chunks.SpaceError is not null;
@@ -111,25 +115,48 @@ internal sealed class ChunkSweep(ShardForChunks shard, bool discovers) : Pending
         foreach ((ChunkId chunk, long until) in owner.Chunks)
             owner.Chunks[chunk] = used.Contains(chunk) ? ChunkOwner.InUse
                 : until == ChunkOwner.InUse || isOutOfSpace ? Math.Min(until, Shard.Deadline(graceMs)) : until;
+        ReportGarbage(owner, row);
+        owner.NeedsIdleCheckpoint = row is not null && Shard.Chunks.NeedsIdleCheckpoint(row);
         // Whether FLUSHDB or FLUSHALL has deleted the row.
         bool isFlushed = !view.IsAbsent && view.MaxVersion <= Shard.FlushWatermarkOf(owner.Key.Keyspace, owner.Key.Partition);
         if (row is null)
             owner.ClearDamage();
         (owner.SeenVersion, owner.MarkedMicros) = (view.MaxVersion, Shard.Now.MonotonicMicros);
         owner.NextSweepMicros = hasAllChunks && isUnchanged && !isFlushed && used.Count == owner.Chunks.Count
+            && !owner.NeedsIdleCheckpoint && !owner.IsCheckpointing
             ? Shard.Deadline(UnusedGraceMs(Shard))
             : 0;
         // A checkpoint writes the value as chunks again, which restores missing chunks and frees outdated ones.
-        if (row is not null && (!hasAllChunks || owner.IsDamaged || (isUnchanged && Shard.Chunks.NeedsIdleCheckpoint(row))))
+        if (row is not null && (!hasAllChunks || owner.IsDamaged || (isUnchanged && owner.NeedsIdleCheckpoint)))
             Shard.Chunks.Checkpoint(owner, row);
         return true;
     }
 
+    private void ReportGarbage(ChunkOwner owner, LargeRow? row)
+    {
+        long usedBytes = row?.Manifest?.Trees?.Main.Length ?? 0, releasedBytes = 0;
+        long soonMicros = Shard.Deadline(ReleasedGraceMs(Shard));
+        foreach ((ChunkId chunk, long until) in owner.Chunks)
+        {
+            usedBytes += until == ChunkOwner.InUse ? chunk.Length : 0;
+            releasedBytes += until <= soonMicros ? chunk.Length : 0;
+        }
+        owner.Garbage.JournalBytes = Math.Max(0, usedBytes - (row?.ContentLength ?? 0));
+        owner.Garbage.ReleasedBytes = Shard.Now.MonotonicMicros < owner.ReadUntilMicros ? 0 : releasedBytes;
+    }
+
     /// <summary>
-    /// Whether a transaction of either commit protocol is pending on the key. The transaction's row may need chunks
-    /// that the current row does not.
+    /// Whether the sweep must skip a key, because the row of a pending transaction may need chunks that the current row
+    /// does not. A busy key is nearly always locked, so the first sweep that meets a transaction goes ahead. That is
+    /// safe because preparing the transaction has marked its chunks as in use, so this sweep can only start their grace
+    /// period, and no later one deletes them before the transaction has ended.
     /// </summary>
-    private bool IsInTransaction(ChunkOwner owner) =>
-        Shard.LegacyBatches.BlocksPromise(Promises.DbKeyHashOf(owner.Key), RequestId.None)
-        || Shard.Locks.HolderOf(Promises.DbKeyHashOf(owner.Key)) is not null;
+    private bool WaitsForTransaction(ChunkOwner owner, bool isIntact)
+    {
+        ulong dbKeyHash = Promises.DbKeyHashOf(owner.Key);
+        object? holder = Shard.Locks.HolderOf(dbKeyHash), earlier = owner.SeenLockHolder;
+        owner.SeenLockHolder = holder;
+        return Shard.LegacyBatches.BlocksPromise(dbKeyHash, RequestId.None) // the older commit protocol
+            || (holder is not null && (holder == earlier || !isIntact));
+    }
 }

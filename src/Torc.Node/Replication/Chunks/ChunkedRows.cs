@@ -48,7 +48,7 @@ internal sealed class ChunkedRows(ShardForChunks shard)
     private const int KeyBytesMax = ushort.MaxValue - ChunkOwner.KeyOffset;
 
     private readonly Dictionary<ulong, List<ChunkOwner>> _owners = []; // by the hash of the key
-    private PendingIo? _sweep;
+    private PendingIo? _sweep, _lastCheckpoint;
     private long _sweepMicros;
 
     // Each owner tracks one key's stored chunks and running tasks.
@@ -68,6 +68,14 @@ internal sealed class ChunkedRows(ShardForChunks shard)
     /// </summary>
     public ApplyOutcome? SpaceError =>
         shard.Store.IsDiskFull ? ApplyOutcome.DiskFull : shard.Store.IsMemoryFull ? ApplyOutcome.MemoryFull : null;
+
+    /// <summary>
+    /// On a full disk, checkpoints run one at a time, because together they might all run out of room.
+    /// </summary>
+    private bool IsReserveTaken => shard.Store.IsDiskFull && _lastCheckpoint is { IsOver: false };
+
+    /// <summary>A paged row gets a checkpoint while that would still fit if the disk became full.</summary>
+    private long DirtyBytesMax => Math.Max(shard.Store.CheckpointRoomBytes, shard.RecordBytesMax) / 4;
 
     private int ChunkBytes => Math.Min(shard.Options.ChunkBytes, shard.RecordBytesMax / IdSpaceDivisor);
 
@@ -112,6 +120,8 @@ internal sealed class ChunkedRows(ShardForChunks shard)
             return ApplyOutcome.TooLarge;
         if (MustWaitForMemory(edit))
             return ApplyOutcome.Stalled;
+        if (CheckRoomForPages(key, edit.Row) is not ApplyOutcome.Applied and var shortage)
+            return shortage;
         long rowBytes = edit.Manifest is { } manifest
             ? manifest.EncodedBytes + edit.Row.Summary.Length + edit.Difference.Length
             : edit.Length;
@@ -125,6 +135,22 @@ internal sealed class ChunkedRows(ShardForChunks shard)
     /// </summary>
     public bool MustWaitForMemory(LargeEdit edit) =>
         shard.Paging.Memory.IsFull && edit.Row is { IsPaged: false, IsLoaded: true } && edit.Length > edit.Row.Length;
+
+    /// <summary>
+    /// Keeps the changed nodes of a paged row from outgrowing the reserve of a full disk, because only a checkpoint can
+    /// release their memory and the row's garbage. If they already have, edits continue until memory is full too.
+    /// </summary>
+    public ApplyOutcome CheckRoomForPages(in RecordKey key, LargeRow row)
+    {
+        if (!shard.Store.IsDiskFull || shard.Store.ReservedSpace.IsUsingReservation
+            || row.Paged is not { } paged || paged.DirtyBytes <= shard.Store.CheckpointRoomBytes / 2)
+            return ApplyOutcome.Applied;
+        ChunkOwner owner = OwnerOf(key);
+        if (owner.IsCheckpointing || Checkpoint(owner, row) is not null || IsReserveTaken || shard.Store.IsFreeingSpace)
+            return ApplyOutcome.Stalled;
+        bool isMemoryFull = shard.Store.LargeRows.Bytes > shard.Paging.Memory.BytesMax;
+        return isMemoryFull ? ApplyOutcome.DiskFull : ApplyOutcome.Applied;
+    }
 
     /// <summary>Whether the request needs the value of a row that is not loaded.</summary>
     public bool NeedsLoad(Request request, in RowView row) =>
@@ -156,7 +182,7 @@ internal sealed class ChunkedRows(ShardForChunks shard)
     public bool IsBusy(in RecordKey key) => Find(key) is { } owner && owner.IsRunning<PendingIo>();
 
     public bool NeedsIdleCheckpoint(LargeRow row) => row.IsPaged
-        ? row.IsLoaded && TreeCheckpoint.AppliedBytes(row) > ChunkBytes
+        ? row.IsLoaded && TreeCheckpoint.FreedBytes(row) > ChunkBytes
         : RowCheckpoint.IsDueWhenIdle(row);
 
     public void NoteUse(in RecordKey key, LargeCollection large)
@@ -263,12 +289,13 @@ internal sealed class ChunkedRows(ShardForChunks shard)
         if (!row.IsLoaded)
             Load(owner.Key);
         bool canRun = row.IsPaged
-            ? row.Replay is { IsBroken: false } && SpaceError is null && !owner.IsDamaged
-            : row.IsLoaded;
-        if (!canRun || owner.IsCheckpointing)
+            ? row.Replay is { IsBroken: false } && !owner.IsOutOfSpace && !owner.IsDamaged && HasRoomFor(row.Paged)
+            : row.IsLoaded && !(shard.Store.IsDiskFull && (owner.IsOutOfSpace || ShouldWaitForRoom(row)));
+        if (!canRun || owner.IsCheckpointing || IsReserveTaken)
             return null;
         PendingIo checkpoint = row.IsPaged ? new TreeCheckpoint(owner, row) : new RowCheckpoint(owner, row);
         owner.Start(checkpoint);
+        _lastCheckpoint = checkpoint;
         return checkpoint;
     }
 
@@ -305,6 +332,8 @@ internal sealed class ChunkedRows(ShardForChunks shard)
     public void OnTick()
     {
         shard.Paging.OnTick();
+        if (_lastCheckpoint is { IsOver: true })
+            _lastCheckpoint = null; // it refers to its row
         if (_sweep is not null && (!_sweep.IsOver || _owners.Count == 0 || shard.Now.MonotonicMicros < _sweepMicros))
             return;
         _sweepMicros = shard.Deadline(ChunkSweep.IntervalMs);
@@ -324,14 +353,36 @@ internal sealed class ChunkedRows(ShardForChunks shard)
     /// <summary>Stops tracking a key that has no chunks and no running tasks.</summary>
     public void Forget(ChunkOwner owner)
     {
+        owner.Garbage.Clear();
         if (_owners[owner.Key.Hash].Remove(owner) && _owners[owner.Key.Hash].Count == 0)
             _owners.Remove(owner.Key.Hash);
     }
 
     private bool IsCheckpointDue(in RecordKey key, LargeRow row) => row.IsPaged
-        ? row.Paged is not null && TreeCheckpoint.IsDue(row, BytesMin, shard.Paging.Options)
+        ? row.Paged is not null && TreeCheckpoint.IsDue(row, FreedBytesMin(row), DirtyBytesMax, shard.Paging.Options)
         : (row.Journal is not null || (row.Length >= BytesMin && MayChunk(key)))
-            && RowCheckpoint.IsDue(row, BytesMin);
+            && RowCheckpoint.IsDue(row, BytesMin, shard.Store.IsDiskFull);
+
+    /// <summary>The garbage of a small paged row stays in proportion to the row, because there may be many.</summary>
+    private long FreedBytesMin(LargeRow row) =>
+        Math.Min(BytesMin, shard.Store.IsDiskFull ? ChunkBytes : Math.Max(ChunkBytes, row.Length / 2));
+
+    /// <summary>
+    /// Whether the checkpoint of an unpaged row on a full disk should wait. It may have to write the entire value,
+    /// which is likely for a hash or set. It should leave room for removals if earlier garbage is about to be freed,
+    /// and is otherwise tried as a last resort.
+    /// </summary>
+    private bool ShouldWaitForRoom(LargeRow row)
+    {
+        long roomBytes = shard.Store.CheckpointRoomBytes;
+        return shard.Store.IsFreeingSpace
+            ? row.Length > roomBytes - shard.RecordBytesMax
+            : row.Kind is RowKind.Hash or RowKind.Set && row.Length > roomBytes && roomBytes > shard.RecordBytesMax;
+    }
+
+    /// <summary>The records of changed nodes are somewhat larger than the nodes.</summary>
+    private bool HasRoomFor(PagedValue? paged) =>
+        !shard.Store.IsDiskFull || paged?.DirtyBytes * 3 / 2 <= shard.Store.CheckpointRoomBytes;
 
     private ChunkOwner? Find(in RecordKey key)
     {

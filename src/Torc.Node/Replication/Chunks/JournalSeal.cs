@@ -1,5 +1,6 @@
 using Torc.Core.Rows.Chunks;
 using Torc.Core.Rows.Large;
+using Torc.Storage;
 
 namespace Torc.Node.Replication.Chunks;
 
@@ -19,6 +20,8 @@ internal sealed class JournalSeal(ChunkOwner owner, LargeRow row) : PendingIo(ow
 
     private const int ChunksPerStep = 4;
 
+    public override WritePurpose Purpose => WritePurpose.Checkpoint;
+
     protected override IEnumerable<PendingIoWait> Run()
     {
         Chunker splitter = Shard.Chunks.Splitter;
@@ -34,7 +37,7 @@ internal sealed class JournalSeal(ChunkOwner owner, LargeRow row) : PendingIo(ow
             }
             bool isSealed = TrySeal(manifest, splitter.FirstChunk(manifest.Tail), out PendingIoWait wait);
             isRewriteDue |= manifest.Journal.Count % chunksPerRewrite == 0;
-            if (!isSealed && Shard.Chunks.SpaceError is not null)
+            if (!isSealed && owner.IsOutOfSpace)
                 yield break;
             if (!isSealed || manifest.Journal.Count % ChunksPerStep == 0)
                 yield return isSealed ? PendingIoWait.Yield : wait;

@@ -35,6 +35,9 @@ internal abstract class PendingIo(ShardForChunks shard) : IResumable
 
     public bool IsOver { get; private set; }
 
+    /// <summary>The purpose with which the task stores chunks and tree nodes.</summary>
+    public virtual WritePurpose Purpose => WritePurpose.Ordinary;
+
     /// <summary>The completed disk read with which the task was last resumed.</summary>
     public ColdRead? CompletedRead { get; private set; }
 

@@ -1,5 +1,6 @@
 using Torc.Core.Rows.Chunks;
 using Torc.Core.Rows.Large;
+using Torc.Storage;
 
 namespace Torc.Node.Replication.Chunks;
 
@@ -11,37 +12,36 @@ namespace Torc.Node.Replication.Chunks;
 internal sealed class RowCheckpoint(ChunkOwner owner, LargeRow row) : PendingIo(owner.Shard)
 {
     /// <summary>
-    /// The maximum ratio of journal size to checkpoint size. A higher ratio would write less to the log, but make
-    /// loading slower.
+    /// The maximum ratio of journal size to checkpoint size while a row grows. A higher ratio would write less to the
+    /// log, but make loading slower.
     /// </summary>
     private const int JournalRatioMax = 2;
 
-    /// <summary>An idle row gets a checkpoint when that would free more than 1/N of the row's size.</summary>
-    private const int IdleDivisor = 8;
+    /// <summary>A row gets a checkpoint when that would free more than 1/N of the row's size.</summary>
+    private const int BusyDivisor = 2;
 
-    /// <summary>A row gets a checkpoint when it has shrunk below 1/N of its last checkpoint.</summary>
-    private const int ShrinkDivisor = 4;
+    /// <summary>The same for an idle row, and for every row while the disk is full.</summary>
+    private const int EagerDivisor = 8;
+
+    /// <summary>The chunks that have been stored so far, which no row refers to yet.</summary>
+    public List<ChunkId> Chunks { get; } = [];
+
+    public override WritePurpose Purpose => WritePurpose.Checkpoint;
 
     /// <param name="row">A row that is chunked, or is about to be.</param>
     /// <param name="bytesMin">The size from which a row is chunked (<see cref="ChunkedRows.BytesMin"/>).</param>
-    public static bool IsDue(LargeRow row, int bytesMin) =>
+    /// <param name="isDiskFull">Whether space is more important than the cost of the checkpoint.</param>
+    public static bool IsDue(LargeRow row, int bytesMin, bool isDiskFull) =>
         row.Manifest is not { } manifest
-        || row.Length < Math.Max(bytesMin / 2, manifest.CheckpointBytes / ShrinkDivisor)
+        || row.Length < bytesMin / 2
+        || FreedBytes(row, manifest) > row.Length / (isDiskFull ? EagerDivisor : BusyDivisor)
         || manifest.JournalBytes > (JournalRatioMax * manifest.CheckpointBytes) + bytesMin;
 
     /// <summary>
-    /// Whether a checkpoint of an idle row would free enough space to justify hashing the entire row. Journal bytes
-    /// that made the row grow do not count, because they would only move into the checkpoint. A stream that is only
-    /// appended to is therefore not rewritten at every pause.
+    /// Whether a checkpoint of an idle row would free enough space to justify hashing the entire row.
     /// </summary>
-    public static bool IsDueWhenIdle(LargeRow row)
-    {
-        if (row is not { IsLoaded: true, Manifest: { } manifest })
-            return false;
-        long growth = Math.Max(row.Length - manifest.CheckpointBytes, 0);
-        // The skipped bytes are the start of the journal, which the last checkpoint already includes.
-        return manifest.JournalBytes - manifest.SkippedJournalBytes - growth > row.Length / IdleDivisor;
-    }
+    public static bool IsDueWhenIdle(LargeRow row) =>
+        row is { IsLoaded: true, Manifest: { } manifest } && FreedBytes(row, manifest) > row.Length / EagerDivisor;
 
     protected override IEnumerable<PendingIoWait> Run()
     {
@@ -56,7 +56,6 @@ internal sealed class RowCheckpoint(ChunkOwner owner, LargeRow row) : PendingIo(
         using ContentSnapshot snapshot = row.Freeze();
         using IEnumerator<ReadOnlyMemory<byte>> pieces = Shard.Chunks.Splitter.Split(snapshot.Pieces).GetEnumerator();
         (byte[] header, long journalBytes) = (row.Header.ToArray(), row.Journal!.JournalBytes);
-        List<ChunkId> chunks = [];
         ChunkId? next = null;
         while (owner.Row == row)
         {
@@ -65,18 +64,23 @@ internal sealed class RowCheckpoint(ChunkOwner owner, LargeRow row) : PendingIo(
                 break;
             while (!owner.TryPut(this, chunk, pieces.Current.Span, out PendingIoWait wait) && CanContinue)
                 yield return wait;
+            owner.NextSweepMicros = 0;
             if (!owner.Chunks.ContainsKey(chunk))
                 yield break;
-            chunks.Add(chunk);
+            Chunks.Add(chunk);
         }
-        while (CanContinue && !row.TrySwitchManifest(row.Journal.WithCheckpoint(header, chunks, journalBytes), owner.TryRewrite))
+        while (CanContinue
+            && !row.TrySwitchManifest(row.Journal.WithCheckpoint(header, [.. Chunks], journalBytes), owner.TryRewrite))
             yield return PendingIoWait.NextTickOrLogWrite;
         owner.MarkInUse(row.Journal);
     }
 
     /// <summary>
-    /// False if the row was replaced or the log is full. Waiting for space would not help, because the key's unused
-    /// chunks are not collected during a checkpoint.
+    /// The space that a checkpoint would free. Journal bytes that made the row grow do not count, because they would
+    /// only move into the checkpoint. Nor do the skipped bytes, which the last checkpoint already includes.
     /// </summary>
-    private bool CanContinue => Shard.Chunks.SpaceError is null && owner.Row == row;
+    private static long FreedBytes(LargeRow row, ChunkManifest manifest) =>
+        manifest.CheckpointBytes + manifest.JournalBytes - manifest.SkippedJournalBytes - row.Length;
+
+    private bool CanContinue => !owner.IsOutOfSpace && owner.Row == row;
 }

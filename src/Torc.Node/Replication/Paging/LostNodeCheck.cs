@@ -17,7 +17,7 @@ internal sealed class LostNodeCheck(ChunkOwner owner, ChunkId lost) : PendingIo(
         while (Shard.Rows.Read(owner.Key, CompletedRead, Shard.Outbox, out _, out ColdRead? cold) == FindOutcome.Cold)
             yield return new PendingIoWait(cold);
         // Recent edits may have replaced the node. In that case, the trees of a new checkpoint do not need it.
-        if (owner.Row is { IsPaged: true } row && TreeCheckpoint.AppliedBytes(row) > 0)
+        if (owner.Row is { IsPaged: true } row && TreeCheckpoint.FreedBytes(row) > 0)
             Shard.Chunks.Checkpoint(owner, row);
         while (owner.IsCheckpointing)
             yield return PendingIoWait.NextTickOrLogWrite;

@@ -13,7 +13,6 @@ namespace Torc.Node.Replication.Paging;
 /// </summary>
 internal sealed class NodeCollector(ShardForChunks shard)
 {
-    private const int GarbageThresholdDivisor = 8;
     private const int DeletesPerYield = 128;
 
     /// <summary>
@@ -40,6 +39,12 @@ internal sealed class NodeCollector(ShardForChunks shard)
         if (_owners.Count == 0 || _running is { IsOver: false } || shard.Now.MonotonicMicros < _nextMicros)
             return;
         _nextMicros = shard.Deadline(ChunkSweep.IntervalMs);
+        foreach (OwnedTrees trees in _owners.Select(static owner => owner.Trees))
+        {
+            if (trees.Leases.Count == 0)
+                trees.GarbageBytes = 0;
+            trees.ReportGarbage();
+        }
         _owners.RemoveWhere(static owner => owner.Trees.Leases.Count == 0);
         _running = new Sweep(shard, [.. _owners.Where(IsDue)]);
         _running.Resume(null);
@@ -49,9 +54,8 @@ internal sealed class NodeCollector(ShardForChunks shard)
     {
         OwnedTrees trees = owner.Trees;
         long oldest = trees.Leases.Min(static lease => lease.UntilMicros), now = shard.Now.MonotonicMicros;
-        bool isWorthwhile = trees.GarbageBytes >= trees.Leases[^1].Roots.Length / GarbageThresholdDivisor
-            || shard.Chunks.SpaceError is not null;
-        return now >= trees.InUseUntilMicros && oldest < (isWorthwhile ? now : shard.Deadline(-ChunkSweep.UnusedGraceMs(shard)));
+        return !trees.IsInUse
+            && oldest < (trees.IsWorthSweeping ? now : shard.Deadline(-ChunkSweep.UnusedGraceMs(shard)));
     }
 
     private sealed class Sweep(ShardForChunks shard, ChunkOwner[] owners) : PendingIo(shard)
@@ -74,8 +78,8 @@ internal sealed class NodeCollector(ShardForChunks shard)
                 yield break;
             }
             Shard.Paging.Sweeps++;
-            int leases = owner.Trees.Leases.Count;
-            owner.Trees.GarbageBytes = owner.Trees.GarbageBytes * leases / Math.Max(leases + marks.ExpiredLeases.Count, 1);
+            int expired = marks.ExpiredLeases.Count;
+            long expectedBytes = owner.Trees.GarbageBytes * expired / Math.Max(owner.Trees.Leases.Count + expired, 1);
             var reader = new BranchReader(this, owner.Trees);
             var toDelete = new Stack<NodeAddress>(marks.ExpiredLeases.SelectMany(static lease => lease.Roots.Nodes));
             HashSet<ChunkId> visited = [];
@@ -92,9 +96,13 @@ internal sealed class NodeCollector(ShardForChunks shard)
                 while (!marks.MustKeep(node.Id)
                     && !owner.Trees.TryDelete(this, node.Id, out wasStored, out PendingIoWait wait))
                     yield return wait;
+                long freedBytes = wasStored ? Math.Min(node.Id.Length, expectedBytes) : 0;
+                owner.Trees.GarbageBytes -= freedBytes;
+                expectedBytes -= freedBytes;
                 if (ShouldYield(wasStored))
                     yield return PendingIoWait.Yield;
             }
+            owner.Trees.GarbageBytes -= expectedBytes;
             if (marks.HasTooManyClaims) // other work has reserved too many nodes to track, so deletion has stopped
                 Shard.Paging.Scrub.Request(owner.Key.Partition);
         }

@@ -80,7 +80,7 @@ internal sealed class NodeMarks : IDisposable
         FindOutcome found;
         while ((found = ReadRoots(task, out ColdRead? cold)) == FindOutcome.Cold)
             yield return new PendingIoWait(cold);
-        if (found == FindOutcome.Damaged || isBlocked() || Shard.Now.MonotonicMicros < _owner.Trees.InUseUntilMicros)
+        if (found == FindOutcome.Damaged || isBlocked() || _owner.Trees.IsInUse)
             yield break;
         List<OwnedTrees.Lease> leases = _owner.Trees.Leases;
         ExpiredLeases.AddRange(leases.Where(lease => expiresLeases && lease.UntilMicros < _createdMicros));

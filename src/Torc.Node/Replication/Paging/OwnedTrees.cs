@@ -16,10 +16,14 @@ internal sealed class OwnedTrees(ChunkOwner owner) : IChunkStore
     /// <summary>How long a key's only replica treats a node as lost before it searches for the node again.</summary>
     private const int LostMs = 1_000;
 
+    private const int GarbageDivisor = 8;
+
+    private readonly GarbageShare _garbage = new(owner.Shard);
     private readonly NodeSource _source = new(owner.Shard, owner.Key);
     private readonly Dictionary<ChunkId, TreeNodeLoad> _loads = [];
     private readonly Dictionary<ChunkId, long> _lostUntilMicros = [];
     private TreeRoots? _staged;
+    private long _leasedBytes; // the size of the trees that were leased last
 
     /// <summary>
     /// Protects all nodes of some trees until it expires. After that, the nodes that no other tree shares are garbage.
@@ -40,13 +44,30 @@ internal sealed class OwnedTrees(ChunkOwner owner) : IChunkStore
     /// </summary>
     public List<NodeMarks> Marks { get; } = [];
 
-    /// <summary>The estimated size of the garbage, which decides when a sweep is worthwhile.</summary>
-    public long GarbageBytes { get; set; }
+    /// <summary>The estimated size of the nodes that only replaced trees use.</summary>
+    public long GarbageBytes
+    {
+        get;
+        set
+        {
+            field = value;
+            ReportGarbage();
+        }
+    }
+
+    /// <summary>Marking takes time in proportion to the value, so it has to find enough garbage.</summary>
+    public bool IsWorthSweeping => GarbageBytes >= _leasedBytes / GarbageDivisor || Shard.Chunks.SpaceError is not null;
 
     /// <summary>
     /// No tree node is deleted before this time, because a peer is reading or writing a tree piece by piece.
     /// </summary>
     public long InUseUntilMicros { get; set; }
+
+    /// <summary>Nor before this time, because the next fetch will continue with the nodes of a failed one.</summary>
+    public long PartialFetchUntilMicros { get; set; }
+
+    /// <summary>Whether no tree node may be deleted now.</summary>
+    public bool IsInUse => Shard.Now.MonotonicMicros < Math.Max(InUseUntilMicros, PartialFetchUntilMicros);
 
     /// <summary>
     /// The earliest time for the next attempt to convert the row to trees, after an attempt has started or failed.
@@ -67,8 +88,8 @@ internal sealed class OwnedTrees(ChunkOwner owner) : IChunkStore
     public TreeRoots? Staged => Leases.Exists(lease =>
         lease.IsComplete && lease.Roots == _staged && Shard.Now.MonotonicMicros < lease.UntilMicros) ? _staged : null;
 
-    public bool IsIdle => Leases.Count == 0 && Marks.Count == 0
-        && Shard.Now.MonotonicMicros > Math.Max(InUseUntilMicros, NextPagingMicros);
+    public bool IsIdle =>
+        Leases.Count == 0 && Marks.Count == 0 && !IsInUse && Shard.Now.MonotonicMicros > NextPagingMicros;
 
     private ShardForChunks Shard => owner.Shard;
 
@@ -77,6 +98,7 @@ internal sealed class OwnedTrees(ChunkOwner owner) : IChunkStore
     {
         if (Leases.Count == 0)
             Shard.Paging.Collector.Add(owner);
+        _leasedBytes = roots.Length;
         int index = Leases.FindIndex(lease => lease.Roots == roots);
         if (index < 0)
             Leases.Add(new Lease(roots, Shard.Deadline(ms), isComplete));
@@ -96,9 +118,12 @@ internal sealed class OwnedTrees(ChunkOwner owner) : IChunkStore
     /// <summary>Schedules the collection of trees that the row no longer uses.</summary>
     public void Retire(TreeRoots roots, long garbageBytes)
     {
-        GarbageBytes += garbageBytes;
         AddLease(roots, ChunkSweep.ReleasedGraceMs(Shard), isComplete: !owner.IsDamaged);
+        GarbageBytes += garbageBytes;
     }
+
+    /// <summary>Reports the garbage to the store, unless writers would gain nothing by waiting for it.</summary>
+    public void ReportGarbage() => _garbage.ReleasedBytes = IsWorthSweeping && !IsInUse ? GarbageBytes : 0;
 
     public bool HasComplete(TreeRoots roots) => Leases.Exists(lease => lease.IsComplete && lease.Roots == roots);
 
@@ -124,8 +149,8 @@ internal sealed class OwnedTrees(ChunkOwner owner) : IChunkStore
     public bool TryPut(PendingIo task, ChunkId node, ReadOnlySpan<byte> bytes, out PendingIoWait wait)
     {
         Claim(node);
-        return TryView(task, node, out ReadOnlySpan<byte> stored, out wait) && (!stored.IsEmpty
-            || Shard.Store.Put(_source.KeyOf(node), RecordFlags.None, Unsigned128.One, bytes) == PutOutcome.Done);
+        return TryView(task, node, out ReadOnlySpan<byte> stored, out wait)
+            && (!stored.IsEmpty || owner.TryStore(task, _source.KeyOf(node), bytes));
     }
 
     /// <summary>Deletes a node. Returns false if the task has to wait and retry.</summary>

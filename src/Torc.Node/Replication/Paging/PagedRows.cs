@@ -78,6 +78,13 @@ internal sealed class PagedRows
     /// <summary>The number of tree nodes fetched from other replicas.</summary>
     public long FetchedNodes { get; set; }
 
+    /// <summary>
+    /// Rows are paged earlier when disk space is low, because the checkpoint of an unpaged row needs room for all of
+    /// it.
+    /// </summary>
+    private long UnpagedBytesMax =>
+        Math.Min(Options.UnpagedBytesMax, Math.Max(_shard.Store.CheckpointRoomBytes, _shard.RecordBytesMax) / 2);
+
     /// <summary>Returns whether an unpaged row is eligible for paging.</summary>
     public bool MayPage(in RecordKey key, LargeRow row) => MayPage(key, row.Kind, row.Length);
 
@@ -92,7 +99,7 @@ internal sealed class PagedRows
     /// </summary>
     public bool MustPage(in RecordKey key, LargeRow row) =>
         (row.IsOrderedByName || row.Unsorted is not null || (row.Journal is not null
-            && row.Length >= Math.Min(Options.UnpagedBytesMax, _shard.Chunks.BytesMaxOf(key.Key) / 2)))
+            && row.Length >= Math.Min(UnpagedBytesMax, _shard.Chunks.BytesMaxOf(key.Key) / 2)))
         && MayPage(key, row);
 
     /// <summary>Takes the next step to page a row. Returns the work that it has started, if any.</summary>

@@ -1,6 +1,7 @@
 using Torc.Core.Rows.Large;
 using Torc.Core.Rows.Trees;
 using Torc.Node.Replication.Chunks;
+using Torc.Storage;
 
 namespace Torc.Node.Replication.Paging;
 
@@ -25,24 +26,32 @@ internal sealed class TreeCheckpoint(ChunkOwner owner, LargeRow row) : PendingIo
     private long _writtenBytes;
     private bool _isStored;
 
-    private bool MayContinue => Shard.Chunks.SpaceError is null && owner.Row == row && row.Replay == _replay;
+    /// <summary>A conversion frees memory, but not necessarily disk space.</summary>
+    public override WritePurpose Purpose =>
+        _replay is null && Shard.Store.IsDiskFull ? WritePurpose.Ordinary : WritePurpose.Checkpoint;
+
+    private bool MayContinue => !(_replay is null ? Shard.Chunks.SpaceError is not null : owner.IsOutOfSpace)
+        && owner.Row == row && row.Replay == _replay;
 
     /// <param name="row">A paged row that is open.</param>
-    /// <param name="journalBytesMin">Shorter journals are not worth a checkpoint.</param>
+    /// <param name="freedBytesMin">A checkpoint that frees less is not worthwhile.</param>
+    /// <param name="dirtyBytesMax">More changed nodes might not fit on the disk.</param>
     /// <param name="options">
     /// The paging options, which set the size below which the row becomes one record again.
     /// </param>
-    public static bool IsDue(LargeRow row, int journalBytesMin, PagingOptions options) =>
-        AppliedBytes(row) > Math.Max(journalBytesMin, row.Paged!.DirtyBytes / AmplificationMax)
-            || IsTooSmallForPaging(row, options);
+    public static bool IsDue(LargeRow row, long freedBytesMin, long dirtyBytesMax, PagingOptions options) =>
+        FreedBytes(row) > Math.Max(freedBytesMin, row.Paged!.DirtyBytes / AmplificationMax)
+        || row.Paged.DirtyBytes > dirtyBytesMax || IsTooSmallForPaging(row, options);
 
     public static bool CanConvert(LargeRow row) => row.IsLoaded || row.Unsorted?.BelongsTo(row.Manifest) == true;
 
     /// <summary>
-    /// The bytes of journaled edits applied since the last checkpoint. Negative if the row is not open.
+    /// The space that a checkpoint would free: the applied part of the journal, and the elements that have been trimmed
+    /// off. Negative if the row is not open.
     /// </summary>
-    public static long AppliedBytes(LargeRow row) =>
-        row.Manifest!.JournalBytes - row.Manifest.SkippedJournalBytes - (row.Replay?.BacklogBytes ?? long.MaxValue / 2);
+    public static long FreedBytes(LargeRow row) =>
+        row.Manifest!.JournalBytes - row.Manifest.SkippedJournalBytes - (row.Replay?.BacklogBytes ?? long.MaxValue / 2)
+        + (row.IsLoaded ? Math.Max(0, row.Manifest.Trees!.Main.Length - row.ContentLength) : 0);
 
     protected override IEnumerable<PendingIoWait> Run()
     {
@@ -53,7 +62,7 @@ internal sealed class TreeCheckpoint(ChunkOwner owner, LargeRow row) : PendingIo
         foreach (PendingIoWait wait in _replay is null ? Convert() : Update())
             yield return wait;
         if (_isStored && before is not null)
-            owner.Trees.Retire(before, _writtenBytes);
+            owner.Trees.Retire(before, Math.Max(0, before.Length + _writtenBytes - row.Manifest!.Trees!.Length));
         if (!_isStored)
             Abandon();
         owner.NextSweepMicros = 0;

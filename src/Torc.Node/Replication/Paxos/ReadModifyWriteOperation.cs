@@ -782,10 +782,12 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     {
         Shard.Rows.WriterClientId = author;
         // The entire row is rewritten even for a new TTL, which must work when memory is full. So a write that does not
-        // grow the value goes through ApplyReplicated, which may use the memory reserve.
+        // grow the value goes through ApplyReplicated, which may use the memory reserve. On a full disk, every write
+        // takes space, so only the commands that Redis allows when memory is full go that way.
         bool needsMemory = Request.Spec.Has(CommandFlags.DenyOutOfMemory) || _batch.NeedsMemory;
-        ApplyResult applied = needsMemory && IsLonger(newRow, row)
+        ApplyResult applied = needsMemory && (Shard.Store.IsDiskFull || IsLonger(newRow, row))
             ? Shard.Apply(RecordKey, newRow, CompletedRead)
+            : Shard.Store.IsThrottling && newRow.HasValue ? ApplyResult.Stalled
             : Shard.ApplyReplicated(RecordKey, newRow, CompletedRead);
         Shard.Rows.WriterClientId = 0;
         return applied;

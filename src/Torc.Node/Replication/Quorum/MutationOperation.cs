@@ -52,7 +52,7 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
     {
         if (request.Policy != KeyspacePolicy.Lww || shard.View.Map!.ReplicasPerPartition > 1
             || shard.View.Map!.IsMoving(request.Partition) || !shard.IsInSync(request.Partition)
-            || !shard.View.MayAssignTimestamps)
+            || !shard.View.MayAssignTimestamps || shard.Store.IsThrottling)
             return false;
         var key = new RecordKey(request.Keyspace, request.Partition, request.KeyHash, request.Key);
         ByteWriter reply = shard.Replies.Begin(request);
@@ -72,7 +72,7 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
         if (result.IsChanged)
         {
             shard.Rows.WriterClientId = request.WriterClientId;
-            // Commands that Redis allows when memory is full may use the memory reserve.
+            // Commands that Redis allows when memory is full may use the reserve of memory or disk space.
             ApplyResult applied = request.Spec.Has(CommandFlags.DenyOutOfMemory)
                 ? shard.Rows.Apply(key, result.Delta, context.Row, record.Location, shard.Outbox)
                 : shard.Rows.ApplyReplicated(key, result.Delta, context.Row, record.Location, shard.Outbox);
@@ -313,9 +313,14 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
         if (!HasRoom(delta, row))
             return;
         Shard.Rows.WriterClientId = Request.WriterClientId;
-        ApplyResult applied = isLocal
-            ? Shard.Rows.Apply(RecordKey, delta, row, place, Shard.Outbox)
-            : Shard.Apply(RecordKey, delta, CompletedRead);
+        ApplyResult applied = (isLocal, Request.Spec.Has(CommandFlags.DenyOutOfMemory)) switch
+        {
+            (true, true) => Shard.Rows.Apply(RecordKey, delta, row, place, Shard.Outbox),
+            (_, false) when Shard.Store.IsThrottling && delta.HasValue => ApplyResult.Stalled,
+            (true, false) => Shard.Rows.ApplyReplicated(RecordKey, delta, row, place, Shard.Outbox),
+            (false, true) => Shard.Apply(RecordKey, delta, CompletedRead),
+            (false, false) => Shard.ApplyReplicated(RecordKey, delta, CompletedRead),
+        };
         Shard.Rows.WriterClientId = 0;
         if (applied.Outcome != ApplyOutcome.Applied)
         {

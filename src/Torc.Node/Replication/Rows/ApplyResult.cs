@@ -58,4 +58,7 @@ internal static class ApplyOutcomes
 /// <param name="WasDamaged">The old record was unreadable.</param>
 /// <param name="Cold">The disk read to wait for, if the outcome is Cold.</param>
 internal readonly record struct ApplyResult(
-    ApplyOutcome Outcome, bool IncludesWrite, Version Winner, bool WasDamaged, ColdRead? Cold);
+    ApplyOutcome Outcome, bool IncludesWrite, Version Winner, bool WasDamaged, ColdRead? Cold)
+{
+    public static ApplyResult Stalled => new(ApplyOutcome.Stalled, false, Version.None, false, null);
+}

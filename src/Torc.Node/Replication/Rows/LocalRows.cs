@@ -52,8 +52,6 @@ internal sealed class LocalRows(
 
     public ChunkedRows Chunks => chunks;
 
-    private WritePurpose Purpose => _isReplicated ? WritePurpose.Replicated : WritePurpose.Ordinary;
-
     /// <summary>Null unless a client tracks keys.</summary>
     public IKeyListener? Listener { get; set; }
 
@@ -696,7 +694,7 @@ internal sealed class LocalRows(
         long oldDeadlineMs = Expirations.EarliestMs(current);
         long newDeadlineMs = forgets ? DeadlineQueue.None : Expirations.EarliestMs(row);
         ApplyOutcome outcome = forgets ? ApplyOutcomes.Of(store.Forget(key))
-            : row.Large is null ? Put(key, place, row)
+            : row.Large is null ? Put(key, place, row, PurposeOf(current, row))
             : StoreLarge(key, place, current, row);
         outbox.RequireDurable(store.AppendedOffset);
         if (outcome == ApplyOutcome.Applied)
@@ -745,11 +743,14 @@ internal sealed class LocalRows(
             Watched.OnWritten(key, written);
     }
 
-    private ApplyOutcome Put(in RecordKey key, in RecordLocation place, in RowView row)
+    private WritePurpose PurposeOf(in RowView current, in RowView row) => !_isReplicated ? WritePurpose.Ordinary
+        : store.IsDiskFull && Removals.AddsNoData(current, row) ? WritePurpose.Removal : WritePurpose.Replicated;
+
+    private ApplyOutcome Put(in RecordKey key, in RecordLocation place, in RowView row, WritePurpose purpose)
     {
         RecordFlags flags = row.IsPlainString ? RecordFlags.None : FlagsOf(row);
         ReadOnlySpan<byte> encoded = row.Encoded;
-        PutOutcome outcome = store.Put(key, place, flags, row.MaxVersion.ToNumber(), encoded, Purpose);
+        PutOutcome outcome = store.Put(key, place, flags, row.MaxVersion.ToNumber(), encoded, purpose);
         if (encoded.Length >= store.LargeBytesMin && outcome == PutOutcome.Done && IsDataKeyspace(key.Keyspace))
             chunks.OnWrittenAsOneRecord(key, row);
         return ApplyOutcomes.Of(outcome);
@@ -762,12 +763,15 @@ internal sealed class LocalRows(
             return row.Large!.Manifest is { } manifest
                 && chunks.EnsureChunks(key, manifest, current) is var failure and not ApplyOutcome.Applied
                 ? failure
-                : Put(key, place, row);
+                : Put(key, place, row, PurposeOf(current, row));
         if (!chunks.MayGrow(key.Key, edit))
             return ApplyOutcome.TooLarge;
         if (!_isReplicated && chunks.MustWaitForMemory(edit))
             return ApplyOutcome.Stalled;
-        PutOutcome put = store.Edit(place, FlagsOf(row), row.MaxVersion.ToNumber(), edit.Difference, Purpose);
+        if (chunks.CheckRoomForPages(key, edit.Row) is not ApplyOutcome.Applied and var shortage)
+            return shortage;
+        WritePurpose purpose = PurposeOf(current, row);
+        PutOutcome put = store.Edit(place, FlagsOf(row), row.MaxVersion.ToNumber(), edit.Difference, purpose);
         chunks.OnEdited(key, edit, put == PutOutcome.Done);
         return put == PutOutcome.TooLarge ? chunks.MakeRoom(key, edit.Row) : ApplyOutcomes.Of(put);
     }

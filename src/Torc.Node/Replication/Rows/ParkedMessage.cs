@@ -23,12 +23,15 @@ internal sealed class ParkedMessage(ShardForRows shard, ushort from, in PeerMess
     /// </summary>
     public ChunkFetch? Transfer { get; init; }
 
+    /// <summary>The key for which the message counts in <see cref="ReplicaRequests.StalledEdits"/>, if any.</summary>
+    public ulong? StalledKeyHash { get; init; }
+
     private PeerMessage Message => new(_kind, _partition, _epoch, _body);
 
     /// <summary>Drops the message after its wait has timed out. The sender no longer expects an answer.</summary>
     public void GiveUp()
     {
-        shard.ReplicaRequests.ParkedCount--;
+        Unpark();
         shard.ReplicaRequests.OnDropped(Message);
     }
 
@@ -39,8 +42,15 @@ internal sealed class ParkedMessage(ShardForRows shard, ushort from, in PeerMess
             shard.Park(this, null); // until the next tick
             return;
         }
-        shard.ReplicaRequests.ParkedCount--;
+        Unpark();
         shard.ReplicaRequests.Handle(from, Message, finished);
         shard.PeerContacts.OnMessageFrom(from); // records when this peer's last message was handled
+    }
+
+    private void Unpark()
+    {
+        shard.ReplicaRequests.ParkedCount--;
+        if (StalledKeyHash is { } hash && --shard.ReplicaRequests.StalledEdits[hash] == 0)
+            shard.ReplicaRequests.StalledEdits.Remove(hash);
     }
 }

@@ -54,6 +54,9 @@ internal sealed class ReplicaRequests(ShardForRows shard)
     /// <summary>The number of parked and deferred messages.</summary>
     public int ParkedCount { get; set; }
 
+    /// <summary>The number of parked edits that wait for storage, by the hash of their database and key.</summary>
+    public Dictionary<ulong, int> StalledEdits { get; } = [];
+
     public void Handle(ushort from, in PeerMessage message, ColdRead? finished)
     {
         if (message.Partition >= shard.ClusterPartitionCount || !TryHandle(from, message, finished))
@@ -324,17 +327,19 @@ internal sealed class ReplicaRequests(ShardForRows shard)
             AnswerApplied(
                 from, message, edit.Operation,
                 shard.Rows.ApplyReplicated(key, delta, row, record.Location, shard.Outbox));
-        else if (!TryWaitForChunks(from, message, key))
+        else if (!TryWaitForBase(from, message, key))
             AskForFullRow(from, message, edit, row.MaxVersion);
         return true;
     }
 
     /// <summary>
-    /// Parks a message while the chunks of its key's large value are being fetched from the sender. Otherwise edits
-    /// that arrive during the transfer would be lost, and the fetched row would already be stale.
+    /// Parks a message while a newer row of its key is on its way: its chunks are being fetched from the sender, or an
+    /// earlier edit waits for storage. Otherwise later edits would be lost, and the replica would have to fetch the row
+    /// again.
     /// </summary>
-    private bool TryWaitForChunks(ushort from, in PeerMessage message, in RecordKey key) =>
-        shard.Chunks.IsFetching(key, from) && ParkedCount < shard.Options.ParkedMessagesMax / 2
+    private bool TryWaitForBase(ushort from, in PeerMessage message, in RecordKey key) =>
+        (shard.Chunks.IsFetching(key, from) || StalledEdits.ContainsKey(Promises.DbKeyHashOf(key)))
+        && ParkedCount < shard.Options.ParkedMessagesMax / 2
         && TryPark(from, message, null);
 
     /// <summary>
@@ -398,7 +403,7 @@ internal sealed class ReplicaRequests(ShardForRows shard)
     {
         if (applied.Outcome is ApplyOutcome.Cold or ApplyOutcome.Stalled)
         {
-            if (!TryPark(from, message, applied.Cold))
+            if (!TryPark(from, message, applied.Cold, isStalled: applied.Outcome == ApplyOutcome.Stalled))
                 Answer(from, message, new WriteReply(operation, WriteStatus.Refused, IsInSync: false, Version.None));
             return;
         }
@@ -462,7 +467,7 @@ internal sealed class ReplicaRequests(ShardForRows shard)
             return true;
         if (shard.OneRound.ProposerOf(key)?.TryDeferPromise(from, message) == true)
             return true;
-        if (TryWaitForChunks(from, message, key))
+        if (TryWaitForBase(from, message, key))
             return true;
         switch (shard.Promises.Give(key, promise.Stamp, finished, shard.Outbox, out ColdRead? cold))
         {
@@ -677,14 +682,21 @@ internal sealed class ReplicaRequests(ShardForRows shard)
     /// Parks a message until a disk read finishes, or until the next tick if there is none. Returns false if too many
     /// messages are waiting.
     /// </summary>
-    public bool TryPark(ushort from, in PeerMessage message, ColdRead? cold)
+    public bool TryPark(ushort from, in PeerMessage message, ColdRead? cold, bool isStalled = false)
     {
         ChunkFetch? transfer = cold is null && message.Kind is PeerMessageKind.Write or PeerMessageKind.Edit
             && TryKeyOf(message, out RecordKey key, out _) ? shard.Chunks.TransferOf(key, from) : null;
         if (ParkedCount >= shard.Options.ParkedMessagesMax || transfer?.TryAddWaiter(message.Body.Length) == false)
             return false;
         ParkedCount++;
-        shard.Park(new ParkedMessage(shard, from, message) { Transfer = transfer }, cold);
+        ulong? stalledKeyHash = null;
+        if (isStalled && message.Kind == PeerMessageKind.Edit && TryKeyOf(message, out RecordKey edited, out _))
+        {
+            stalledKeyHash = Promises.DbKeyHashOf(edited);
+            StalledEdits[stalledKeyHash.Value] = StalledEdits.GetValueOrDefault(stalledKeyHash.Value) + 1;
+        }
+        var parked = new ParkedMessage(shard, from, message) { Transfer = transfer, StalledKeyHash = stalledKeyHash };
+        shard.Park(parked, cold);
         return true;
     }
 }

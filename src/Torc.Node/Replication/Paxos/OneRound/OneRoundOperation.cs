@@ -281,7 +281,7 @@ internal sealed class OneRoundOperation(ShardForPaxos shard) : KeyOperation(shar
     private bool TryReserveSpace(bool addsKey)
     {
         int bytes = RecordOverheadBytes + Request.Key.Length + (_edit?.Bytes ?? _result.Row.Length);
-        if (Shard.Store.ReservedSpace.Admit(bytes, grows: true, addsKey) != PutOutcome.Done)
+        if (Shard.Store.IsThrottling || Shard.Store.ReservedSpace.Admit(bytes, grows: true, addsKey) != PutOutcome.Done)
             return false;
         Shard.Store.ReservedSpace.Reserve(bytes);
         _reservedBytes = bytes;

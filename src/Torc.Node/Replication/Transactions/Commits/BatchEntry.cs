@@ -106,13 +106,15 @@ internal sealed record BatchEntry(byte Keyspace, byte[] Key, Version Stamp, byte
             return ApplyOutcome.LacksBase;
         RowView result = IsPatchFor(row) ? ResultOn(row) : View();
         bool addsKey = result.HasValue && !row.HasValue;
-        bool grows = addsKey || (result.HasValue && (shard.IsPersistent || result.ValueLength > row.ValueLength));
+        bool grows = addsKey || (result.HasValue && (shard.IsPersistent
+            ? !(shard.Store.IsDiskFull && Removals.AddsNoData(row, result))
+            : result.ValueLength > row.ValueLength));
         int bytes = BytesOf(shard, row, result);
         long freedBytes = grows || !row.HasValue ? 0 : row.ValueLength - (result.HasValue ? result.ValueLength : 0);
         // The outbox keyspace stores undelivered change feed entries, whose space is counted separately.
         need = Keyspace == FeedKeys.OutboxKeyspace
             ? new SpaceNeed(bytes, Grows: false, addsKey) { OutboxBytes = grows ? bytes : 0 }
-            : new SpaceNeed(bytes, grows, addsKey) { FreedBytes = freedBytes };
+            : new SpaceNeed(bytes, grows, addsKey) { FreedBytes = Math.Max(0, freedBytes), Shrinks = result.HasValue };
         return result.Large switch
         {
             LargeEdit edit => shard.Chunks.Admit(KeyIn(partition), edit),

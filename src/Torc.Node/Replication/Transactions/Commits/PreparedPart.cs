@@ -206,6 +206,9 @@ internal sealed class PreparedPart(ShardForCommits shard, PrepareMessage prepare
             locked += IsLocked(index) ? 1 : 0;
         if (!HoldsLocks || locked == 0)
             return true;
+        // One of several replicas would only be left behind, so their batches wait before they start instead.
+        if (shard.Store.IsThrottling && shard.View.Map!.ReplicasPerPartition == 1 && !IsLate)
+            return Wait(null);
         PrepareMessage logged = locked == _votes.Length ? prepare : prepare with { Keys = [.. LockedKeys] };
         ApplyOutcome outcome = shard.Commits.Parts.Log.Add(logged, _need, _read, out _slot, out ColdRead? cold);
         KeyVote? vote = KeyValidation.VoteOf(outcome);

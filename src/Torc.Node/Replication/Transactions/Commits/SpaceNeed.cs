@@ -15,6 +15,9 @@ internal readonly record struct SpaceNeed(long Bytes, bool Grows, bool AddsKey)
     /// </summary>
     public long OutboxBytes { get; init; }
 
+    /// <summary>Unless <see cref="Grows"/> is set, whether some value is shrunk instead of deleted.</summary>
+    public bool Shrinks { get; init; }
+
     /// <summary>How much smaller the values of the keys other than outboxes become.</summary>
     public long FreedBytes { get; init; }
 
@@ -34,5 +37,6 @@ internal readonly record struct SpaceNeed(long Bytes, bool Grows, bool AddsKey)
         {
             OutboxBytes = left.OutboxBytes + right.OutboxBytes,
             FreedBytes = left.FreedBytes + right.FreedBytes,
+            Shrinks = left.Shrinks || right.Shrinks,
         };
 }

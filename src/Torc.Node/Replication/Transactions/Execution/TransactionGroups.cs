@@ -180,12 +180,13 @@ internal sealed class TransactionGroups
     /// <summary>
     /// Whether a series may join the group that is being formed. A writing series may not join a group that starts with
     /// a previously aborted read-only series. The cause of that abort may be a claim by WATCH, which only an entirely
-    /// read-only batch can ignore.
+    /// read-only batch can ignore. It also waits while compaction is behind.
     /// </summary>
     private bool MayJoin(WaitingSeries waiter) =>
         !(_returningClients.AreAwaited && waiter.Series.ClientsOnBusyKeys > 0)
         && !waiter.AwaitsDryRunRows() && (First?.DryRunRows is null || First.DryRunRows == waiter.DryRunRows)
-        && (waiter.Series.IsReadOnly || First is not { Series.IsReadOnly: true, Aborts: > 0 });
+        && (waiter.Series.IsReadOnly
+            || (First is not { Series.IsReadOnly: true, Aborts: > 0 } && !_shard.Store.IsThrottling));
 
     private void Run(WaitingSeries waiter)
     {

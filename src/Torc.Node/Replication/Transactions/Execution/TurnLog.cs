@@ -152,7 +152,8 @@ internal sealed class TurnLog(ShardForExecution shard) : IResumable
                 return false;
             bytes += rowBytes + (shard.IsPersistent ? EntryList.BytesOfEntry(row.Key.Length, row.Bytes) : 0);
         }
-        return shard.Store.ReservedSpace.Admit(bytes, grows: true, addsKeys: true) == PutOutcome.Done;
+        return !shard.Store.IsThrottling
+            && shard.Store.ReservedSpace.Admit(bytes, grows: true, addsKeys: true) == PutOutcome.Done;
     }
 
     private bool TryPreparePatch(ITurnRow row, out long bytes)

@@ -76,7 +76,13 @@ public sealed class RemovalWhenFullTests
         var cluster = new LoopCluster(4, partitions: 4, shards: 1, options: Waiting, storage: storage);
         for (int node = 0; node < 4; node++)
             cluster[node].Disks[0].CapacityBytes = CapacityBytes;
-        FillRemoveAndWrite(cluster, keyBytes: 1_000);
+        const int keyBytes = 1_000;
+        int written = Fill(cluster, keyBytes);
+
+        RemoveDeadNode(cluster);
+        cluster.Elapse(1_000); // collection frees space gradually, and the writes take more than two segments
+
+        ShouldAcceptWrites(cluster, written, keyBytes);
     }
 
     [Fact]
