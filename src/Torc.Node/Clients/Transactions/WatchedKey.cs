@@ -3,6 +3,7 @@ using Torc.Node.Clients.Plans;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Rows;
+using Torc.Node.Replication.TombstoneGc;
 using Torc.Node.Replication.Transactions.Execution;
 
 namespace Torc.Node.Clients.Transactions;
@@ -102,12 +103,17 @@ internal sealed class WatchedKey
 
     /// <summary>
     /// Whether garbage collection, which erases tombstones up to the watermark, may have erased the evidence of a write
-    /// since WATCH. If the key had a tombstone or expired row at WATCH, a later write may have reused that old
-    /// timestamp. Otherwise the write has a recent timestamp, so only a recent watermark can have reached it.
+    /// since WATCH. Usually that takes a watermark that has reached the time of WATCH. Flushes and caches go by the
+    /// write's timestamp, which is recent, unless the key had a tombstone or expired row at WATCH whose old timestamp
+    /// the write has reused.
     /// </summary>
     private bool MayHaveErased(Version watermark, Absence then)
     {
-        long oldestMs = _sinceMs - TimestampLagMsMax - (2 * _node.View.Clock.SkewMsMax);
+        long oldestMs = _sinceMs - (2 * _node.View.Clock.SkewMsMax);
+        if (watermark == GcWatermarks.VersionOf(watermark.Stamp)
+            && GcWatermarks.FollowsArrivals(_node.View.Map, _node.Options))
+            return watermark.WallMs >= oldestMs && watermark > then.Newest;
+        oldestMs -= TimestampLagMsMax;
         return watermark > then.Newest && (!then.LastWrite.IsNone || watermark.WallMs >= oldestMs);
     }
 

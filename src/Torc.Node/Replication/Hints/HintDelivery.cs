@@ -46,6 +46,8 @@ internal sealed class HintDelivery(
         Ended,
     }
 
+    public ushort Partition => partition;
+
     private ShardForHints Shard { get; } = shard;
 
     private RowView Delta => RowView.TryDecode(version, row, out RowView delta)

@@ -43,6 +43,12 @@ internal sealed class ReplacedRequests(GcWatermarks gcWatermarks, long lifeMicro
     /// <summary>The number of entries for which memory is allocated.</summary>
     public int Capacity => Math.Max(_answers.Capacity, Math.Max(_inOrder.Capacity, _clientIdsInOrder.Capacity));
 
+    /// <summary>
+    /// How long before a request's start a GC watermark can lie that has erased its ID, if collection goes by arrival
+    /// (<see cref="GcWatermarks.FollowsArrivals"/>).
+    /// </summary>
+    public long? CollectionMarginMs { private get; set; }
+
     /// <summary>Remembers the request IDs of a row that has been removed.</summary>
     public void Add(in RecordKey key, ReadOnlySpan<byte> requestIds)
     {
@@ -122,7 +128,8 @@ internal sealed class ReplacedRequests(GcWatermarks gcWatermarks, long lifeMicro
     {
         if (id is not { IsNone: false, HasTime: true })
             return false;
-        long lagMs = isRetry ? LastWriter.RowAgeMsMax + (lifeMicros / Instant.MicrosPerMs) : 1;
+        long lagMs = row.IsAbsent && CollectionMarginMs is { } marginMs ? marginMs
+            : isRetry ? LastWriter.RowAgeMsMax + (lifeMicros / Instant.MicrosPerMs) : 1;
         ulong since = id.Number - Math.Min((ulong)lagMs << Version.CounterBits, id.Number - 1);
         return row.IsAbsent
             ? gcWatermarks.InEffect(partition) >= since

@@ -20,7 +20,8 @@ namespace Torc.Node.Replication.Quorum;
 /// </remarks>
 internal sealed class LocalUpdateOperation(ShardForQuorum shard) : ReadThenWriteOperation(shard)
 {
-    private ulong _completeUpTo; // when the local row was read; a later watermark may cover writes that the row lacks
+    // As of the read of the local row, because a later watermark may cover writes that the row lacks.
+    private ulong _completeUpTo, _provenUpTo;
 
     /// <summary>
     /// The read needs a quorum, which is limited to this data center only if the write's level is also local.
@@ -32,10 +33,11 @@ internal sealed class LocalUpdateOperation(ShardForQuorum shard) : ReadThenWrite
     /// <summary>
     /// The lowest timestamp at which INCR may create a mergeable counter, which keeps one total per coordinator so that
     /// concurrent increments add up. It is just above the cutoff of tombstone garbage collection, or 0 if such counters
-    /// are not used.
+    /// are not used. A timestamp that is only closed would not do: the replica may still lack the totals that another
+    /// data center started before it, and a higher base would discard them.
     /// </summary>
     protected override ulong CounterStampMin => Map.Level >= ClusterLevel.CounterTotals && Replicas.Length > 1
-        ? Shard.GcWatermarks.Of(Request.Partition).ClosedUpTo + 1
+        ? _provenUpTo + 1
         : 0;
 
     protected override ulong ArchiveStampMax => Map.Level >= ClusterLevel.ArchivedTotals ? _completeUpTo : 0;
@@ -139,6 +141,7 @@ internal sealed class LocalUpdateOperation(ShardForQuorum shard) : ReadThenWrite
         if (!TryRead(finished, out RowView row, out RecordView record) || TryUpgrade(row))
             return;
         _completeUpTo = Shard.CompleteUpTo(Request.Partition);
+        _provenUpTo = Shard.GcWatermarks.Of(Request.Partition).ProvenLiveUpTo;
         QuorumRule rule = RuleOf(ReadLevel);
         if (rule.Required == 1 && !row.LacksValue)
         {

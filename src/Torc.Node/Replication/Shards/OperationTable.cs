@@ -97,6 +97,27 @@ internal sealed class OperationTable(int operationsMax)
     }
 
     /// <summary>
+    /// Like <see cref="HasKeyOperationUpTo(ulong)"/>, for one partition. Clients that only wait for a key do not count,
+    /// because they read it again when their turn comes.
+    /// </summary>
+    public bool HasKeyOperationUpTo(ulong number, ushort partition)
+    {
+        for (int slot = 0; slot < _used; slot++)
+        {
+            bool counts = _operations[slot] switch
+            {
+                HoldOperation { HoldsKey: false } => false,
+                KeyOperation operation => operation.Request.Partition == partition,
+                HintDelivery delivery => delivery.Partition == partition,
+                _ => false,
+            };
+            if (counts && _operations[slot]!.Number <= number)
+                return true;
+        }
+        return false;
+    }
+
+    /// <summary>
     /// Whether this shard is coordinating a single-key request in the database. Clients that only wait for a key, as in
     /// BLPOP, do not count.
     /// </summary>

@@ -665,6 +665,8 @@ public sealed class Shard
         _syncState.OnTick(View);
         Promises.OnTick(Now);
         ReplacedRequests.OnTick(Now, Clock.Read(Now));
+        ReplacedRequests.CollectionMarginMs =
+            GcWatermarks.FollowsArrivals(View.Map, Options) ? 2L * Options.ClockSkewMsMax : null;
         InDoubt.Clock.OnTick(Now);
         if (View.IsFormed)
             Commits.OnTick();

@@ -80,6 +80,13 @@ internal sealed class GcWatermarks
     /// </summary>
     public static Version VersionOf(ulong stamp) => new(stamp, ulong.MaxValue);
 
+    /// <summary>
+    /// Returns whether a tombstone is collected only under a watermark that has passed its arrival. A watermark then
+    /// cannot hide anything that happened after its own time. Caches and older releases go by the version alone.
+    /// </summary>
+    public static bool FollowsArrivals(ClusterMap? map, NodeOptions options) =>
+        map?.Level >= ClusterLevel.WatermarksWithoutAbsentNodes && options.Eviction == EvictionPolicy.None;
+
     /// <summary>Loads the watermarks from the log. It reads the disk synchronously, during startup.</summary>
     public static GcWatermarks Open(ShardStore store, IDisk disk, HybridClock clock, SyncState syncState)
     {

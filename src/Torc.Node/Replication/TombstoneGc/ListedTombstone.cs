@@ -1,15 +1,13 @@
-using Torc.Core.Rows;
 using Torc.Storage;
 
 namespace Torc.Node.Replication.TombstoneGc;
 
 /// <summary>A tombstone in a <see cref="TombstoneList"/>, identified by hashes of its key and its version.</summary>
-internal readonly struct ListedTombstone(in RecordKey key, in RowView tombstone, long collectableAtMs)
+internal readonly struct ListedTombstone(in RecordKey key, Version version, long collectableAtMs, bool holdsRequestIds)
 {
     private const ulong KeyspaceBits = 0xFF, RequestIdsBit = 0x100, VersionBits = ~(KeyspaceBits | RequestIdsBit);
 
-    private readonly ulong _packed =
-        HashOf(tombstone.MaxVersion) | (tombstone.HasRequestIds ? RequestIdsBit : 0) | key.Keyspace;
+    private readonly ulong _packed = HashOf(version) | (holdsRequestIds ? RequestIdsBit : 0) | key.Keyspace;
 
     public ulong KeyHash { get; } = key.Hash;
 
@@ -18,7 +16,8 @@ internal readonly struct ListedTombstone(in RecordKey key, in RowView tombstone,
 
     public byte Keyspace => (byte)(_packed & KeyspaceBits);
 
-    public bool HasRequestIds => (_packed & RequestIdsBit) != 0;
+    /// <summary>Whether the tombstone had request IDs that were still valid when it arrived.</summary>
+    public bool HoldsRequestIds => (_packed & RequestIdsBit) != 0;
 
     public bool HasVersion(Version version) => (_packed & VersionBits) == HashOf(version);
 

@@ -16,7 +16,8 @@ internal sealed class ShardForTombstoneGc(Shard shard) : ShardCore(shard)
 
     // Other components of the shard.
     public ShardCommits Commits => Shard.Commits; // the commit protocol for transactions' write batches
-    public HintReplay HintReplay => Shard.HintReplay; // delivers the writes kept for replicas that were down
+    public HintStore Hints => Shard.Hints; // writes kept for replicas that are down
+    public HintReplay HintReplay => Shard.HintReplay; // delivers those writes
     public PendingBatches LegacyBatches => Shard.LegacyBatches; // unfinished batches of the older commit protocol
     public Relays Relays => Shard.Relays; // sends writes to other data centers through one replica in each
     public ReplicaRequests ReplicaRequests => Shard.ReplicaRequests; // serves other coordinators' reads and writes

@@ -20,9 +20,6 @@ internal sealed class TombstoneCollector(ShardForTombstoneGc shard)
     /// <summary>Putting back an entry that is too young needs no lookup, so this many cost as much as one.</summary>
     private const int SkipsPerLookup = 16;
 
-    /// <summary>The same tombstone may have arrived this much earlier on another replica.</summary>
-    private const int ArrivalSpreadMs = 2_000;
-
     private const int ColdBatchSize = 64, ColdBatchesMax = 4;
 
     private readonly Queue<Collection> _queue = new();
@@ -87,14 +84,14 @@ internal sealed class TombstoneCollector(ShardForTombstoneGc shard)
     /// <summary>Returns the cost, in skipped entries.</summary>
     private int Examine(Collection collection, in ListedTombstone entry)
     {
+        long earlyMs = entry.CollectableAtMs - collection.WatermarkMs;
         // Where space is short, request IDs are kept in memory instead (ReplacedRequests), and a key that is lost to a
         // race with its expiry could have been evicted just as well.
-        bool isUrgent = shard.Tombstones.Pressure.IsSpaceShort && (entry.HasRequestIds || shard.Store.Cache.Evicts);
-        if (entry.CollectableAtMs > collection.WatermarkMs && !isUrgent)
+        bool isUrgent = shard.Tombstones.Pressure.IsSpaceShort
+            && (shard.Store.Cache.Evicts || (entry.HoldsRequestIds && earlyMs <= Lists.RequestHoldMs));
+        if (earlyMs > 0 && !isUrgent)
         {
             Lists.Keep(collection.List, entry);
-            if (!entry.HasRequestIds && entry.CollectableAtMs - collection.WatermarkMs < ArrivalSpreadMs)
-                collection.List.MarkStragglers();
             return 1;
         }
         ColdRead? read = _cold?.Read;
@@ -150,12 +147,8 @@ internal sealed class TombstoneCollector(ShardForTombstoneGc shard)
         return false;
     }
 
-    /// <summary>Puts back an entry that was due, and asks for another watermark.</summary>
-    private void Retry(Collection collection, in ListedTombstone entry, long atMs = 0)
-    {
+    private void Retry(Collection collection, in ListedTombstone entry, long atMs = 0) =>
         Lists.Keep(collection.List, entry with { CollectableAtMs = atMs });
-        collection.List.MarkStragglers();
-    }
 
     private void StartColdBatch()
     {

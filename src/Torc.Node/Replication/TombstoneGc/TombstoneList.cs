@@ -9,7 +9,7 @@ internal sealed class TombstoneList
     private readonly Queue<ListedTombstone> _entries = new();
     private long _stragglersEnd; // the position after the last straggler
     private int _kept;
-    private long _keptUntilMs;
+    private long _keptUntilMs, _addedUntilMs; // the watermarks that all kept and all added entries need
 
     public int Count => _entries.Count;
 
@@ -23,8 +23,12 @@ internal sealed class TombstoneList
 
     public long LastArrivalMicros { get; private set; }
 
-    /// <summary>Whether the list has tombstones that the other replicas may have collected already.</summary>
-    public bool HasStragglers => Start < _stragglersEnd;
+    /// <summary>
+    /// Returns whether the list has tombstones that the other replicas may have collected already, and this watermark
+    /// would empty it, so that it leaves no new stragglers.
+    /// </summary>
+    public bool CanClearStragglersAt(long watermarkMs) =>
+        Start < _stragglersEnd && watermarkMs >= Math.Max(_keptUntilMs, _addedUntilMs);
 
     /// <summary>Counts the entries, except those of which it is known that this watermark is too early.</summary>
     public int CountCollectableAt(long watermarkMs) => watermarkMs >= _keptUntilMs ? Count : Count - _kept;
@@ -34,6 +38,7 @@ internal sealed class TombstoneList
         if (_entries.Count == 0)
             WaitingSinceMicros = nowMicros;
         LastArrivalMicros = nowMicros;
+        _addedUntilMs = Math.Max(_addedUntilMs, entry.CollectableAtMs);
         _entries.Enqueue(entry);
     }
 
@@ -44,6 +49,7 @@ internal sealed class TombstoneList
     {
         _kept = 0;
         _keptUntilMs = 0;
+        _addedUntilMs = 0;
         WaitingSinceMicros = nowMicros;
     }
 
@@ -53,10 +59,11 @@ internal sealed class TombstoneList
         return _entries.Dequeue();
     }
 
-    /// <summary>Puts back an entry that the current collection cannot remove.</summary>
+    /// <summary>Puts back an entry that the current collection cannot remove, although other replicas may.</summary>
     public void Keep(in ListedTombstone entry)
     {
         _entries.Enqueue(entry);
+        MarkStragglers();
         _kept++;
         _keptUntilMs = Math.Max(_keptUntilMs, entry.CollectableAtMs);
     }

@@ -35,6 +35,9 @@ internal sealed class TombstoneLists(ShardForTombstoneGc shard)
 
     public double MeanKeyBytes { get; private set; }
 
+    /// <summary>How far a watermark has to pass the arrival of a tombstone with request IDs.</summary>
+    public long RequestHoldMs => Math.Max(0, LifetimeMsOf(RequestId.None) - WatermarkScheduler.UsualLagMs(shard.Options));
+
     public TombstoneList? Find(ushort partition) => _lists[partition];
 
     /// <summary>Returns the position after all of the partition's arrivals so far.</summary>
@@ -100,7 +103,7 @@ internal sealed class TombstoneLists(ShardForTombstoneGc shard)
     private TombstoneList Add(in RecordKey key, in RowView tombstone)
     {
         TombstoneList list = _lists[key.Partition] ??= new TombstoneList();
-        list.Add(new ListedTombstone(key, tombstone, CollectableAtMs(tombstone)), shard.Now.MonotonicMicros);
+        list.Add(EntryFor(key, tombstone), shard.Now.MonotonicMicros);
         Count++;
         Added++;
         MeanKeyBytes += (key.Key.Length - MeanKeyBytes) / MeanWindow;
@@ -108,16 +111,19 @@ internal sealed class TombstoneLists(ShardForTombstoneGc shard)
     }
 
     /// <summary>
-    /// A client's delete waits for its request IDs to expire. The tombstone of an expired key waits until the watermark
-    /// has passed its arrival, although its version is older: a renewal that raced with the expiry builds on that
-    /// version, and a replica that had collected the tombstone would take the renewal for a deleted value.
+    /// A tombstone waits until the watermark has passed its arrival, although its version may be much older. A renewal
+    /// that raced with an expiry builds on that version, and a replica that had collected the tombstone would take the
+    /// renewal for a deleted value. A client's delete also waits for its request IDs to expire.
     /// </summary>
-    private long CollectableAtMs(in RowView tombstone)
+    private ListedTombstone EntryFor(in RecordKey key, in RowView tombstone)
     {
-        long atMs = Math.Max(tombstone.MaxVersion.WallMs + 1, tombstone.HasRequestIds ? 0 : shard.Now.WallMs);
-        long lagMs = WatermarkScheduler.UsualLagMs(shard.Options);
+        long arrivalMs = (long)(shard.Clock.Read(shard.Now) >> Version.CounterBits), idsExpireMs = 0;
         for (ReadOnlySpan<byte> ids = tombstone.RequestIds; RowRequestIds.TryRead(ref ids, out RowRequestEntry entry);)
-            atMs = Math.Max(atMs, entry.WrittenMs + LifetimeMsOf(entry.Id) - lagMs);
-        return atMs;
+            idsExpireMs = Math.Max(idsExpireMs, entry.WrittenMs + LifetimeMsOf(entry.Id));
+        bool holdsIds = idsExpireMs > arrivalMs;
+        long atMs = Math.Max(tombstone.MaxVersion.WallMs + 1, arrivalMs);
+        if (holdsIds)
+            atMs = Math.Max(atMs + RequestHoldMs, idsExpireMs - WatermarkScheduler.UsualLagMs(shard.Options));
+        return new ListedTombstone(key, tombstone.MaxVersion, atMs, holdsIds);
     }
 }

@@ -17,6 +17,7 @@ public sealed class Tombstones
         Sweep = new TombstoneSweep(shard);
         Pressure = new TombstonePressure(shard);
         Absent = new AbsentNodes(shard);
+        SlowTransactions = new SlowTransactions(shard);
         Rejoins = new Rejoins(shard);
         Scheduler = new WatermarkScheduler(shard);
         Participant = new WatermarkParticipant(shard);
@@ -45,6 +46,8 @@ public sealed class Tombstones
     internal TombstonePressure Pressure { get; }
 
     internal AbsentNodes Absent { get; }
+
+    internal SlowTransactions SlowTransactions { get; }
 
     internal Rejoins Rejoins { get; }
 

@@ -82,6 +82,10 @@ internal sealed class WatermarkParticipant(ShardForTombstoneGc shard)
     public bool LeavesOut(ushort partition, ushort node) =>
         _closed.TryGetValue(partition, out Closing? closed) && closed.LeftOut.Contains(node);
 
+    /// <summary>Returns whether the node has been down ever since the latest agreement left it out.</summary>
+    public bool HasStayedAway(ushort partition, ushort node) =>
+        LeavesOut(partition, node) && shard.Hints.IsDownSince(node, _closed[partition].Micros + 1);
+
     /// <summary>Handles a watermark that an in-sync peer has already put into effect.</summary>
     public void OnPeerWatermark(ushort partition, ulong watermark)
     {
@@ -140,7 +144,7 @@ internal sealed class WatermarkParticipant(ShardForTombstoneGc shard)
             || shard.Tombstones.Rejoins.IsPausedFor(partition, leftOut))
             return WatermarkAnswer.Refused;
         if (AwaitsHints(partition, leftOut) || shard.LegacyBatches.HasWritesUpTo(partition, stamp)
-            || (!isReplica && MayStillSend(partition, stamp)))
+            || (isReplica ? shard.Tombstones.SlowTransactions.Delays(stamp) : MayStillSend(partition, stamp)))
             return WatermarkAnswer.NotYet;
         // A prepared transaction may still write at or below the timestamp.
         if (shard.Commits.Parts.HasLock(key =>
@@ -156,7 +160,8 @@ internal sealed class WatermarkParticipant(ShardForTombstoneGc shard)
         if (_closed.TryGetValue(partition, out Closing? earlier) && IsInFuture(earlier.Stamp) && !IsInFuture(stamp))
             Abandon(partition);
         if (isReplica && !(_closed.GetValueOrDefault(partition)?.Stamp >= stamp))
-            _closed[partition] = new Closing(stamp, shard.Tombstones.Lists.EndOf(partition), leftOut);
+            _closed[partition] = new Closing(
+                stamp, shard.Tombstones.Lists.EndOf(partition), leftOut, shard.Now.MonotonicMicros);
         return WatermarkAnswer.Done;
     }
 
@@ -225,7 +230,7 @@ internal sealed class WatermarkParticipant(ShardForTombstoneGc shard)
         }
         // Wait for operations that began before the Hold step, because they may still send writes with old timestamps,
         // or repairs based on old reads.
-        if (HasOperationsUpTo(hold.LastOperation)
+        if (HasOperationsUpTo(partition, hold.LastOperation)
             || !shard.GcWatermarks.TrySave(shard, partition, shard.GcWatermarks.Of(partition).Hold(hold.Stamp)))
             return false;
         hold.IsHeld = true;
@@ -242,11 +247,11 @@ internal sealed class WatermarkParticipant(ShardForTombstoneGc shard)
     {
         if (!_asked.TryGetValue(partition, out (ulong Stamp, ulong LastOperation) asked) || asked.Stamp != stamp)
             _asked[partition] = asked = (stamp, shard.Operations.LastSequenceNumber);
-        return HasOperationsUpTo(asked.LastOperation);
+        return HasOperationsUpTo(partition, asked.LastOperation);
     }
 
-    private bool HasOperationsUpTo(ulong lastOperation) =>
-        shard.Operations.HasKeyOperationUpTo(lastOperation) || shard.Relays.HasWriteOf(lastOperation);
+    private bool HasOperationsUpTo(ushort partition, ulong lastOperation) =>
+        shard.Operations.HasKeyOperationUpTo(lastOperation, partition) || shard.Relays.HasWriteOf(lastOperation);
 
     private WatermarkAnswer Raise(ushort partition, ulong stamp)
     {
@@ -277,7 +282,7 @@ internal sealed class WatermarkParticipant(ShardForTombstoneGc shard)
     /// <summary>
     /// The state at the Close step. Tombstones that are listed after ListEnd must wait for the next watermark.
     /// </summary>
-    private sealed record Closing(ulong Stamp, long ListEnd, ushort[] LeftOut);
+    private sealed record Closing(ulong Stamp, long ListEnd, ushort[] LeftOut, long Micros);
 
     private sealed class Hold(Closing closed, ulong lastOperation)
     {

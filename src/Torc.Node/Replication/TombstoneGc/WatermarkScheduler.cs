@@ -138,8 +138,9 @@ internal sealed class WatermarkScheduler(ShardForTombstoneGc shard)
         ReplicaWatermark own = shard.GcWatermarks.Of(partition);
         if (MsOf(own.GcWatermark) > shard.Now.WallMs)
             return MsOf(own.ClosedUpTo) + 1;
-        long lagMs = Math.Min(Pressure.IsSpaceShort ? LagWhenShortMs : LagMs, UsualLagMs(shard.Options));
-        return shard.Now.WallMs - lagMs - _extraLagMs;
+        bool hurries = Pressure.IsCritical || (Pressure.IsSpaceShort && shard.Store.Cache.Evicts);
+        long lagMs = Math.Min(hurries ? LagWhenShortMs : LagMs, UsualLagMs(shard.Options));
+        return shard.Now.WallMs - Math.Max(lagMs, shard.Tombstones.SlowTransactions.LagMs) - _extraLagMs;
     }
 
     private bool IsDue(ClusterMap map, ushort partition, long watermarkMs)
@@ -153,7 +154,7 @@ internal sealed class WatermarkScheduler(ShardForTombstoneGc shard)
         if (Pressure.IsSpaceShort || collectable >= TombstonesPerRound(map))
             return true;
         return collectable > 0 && (list.WaitingSinceMicros <= oldMicros
-            || (list.HasStragglers && list.LastArrivalMicros <= shard.Deadline(-Shorten(QuietMs))));
+            || (list.CanClearStragglersAt(watermarkMs) && list.LastArrivalMicros <= shard.Deadline(-Shorten(QuietMs))));
     }
 
     /// <summary>

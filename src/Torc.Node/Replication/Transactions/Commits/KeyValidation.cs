@@ -75,6 +75,8 @@ internal sealed class KeyValidation(ShardForCommits shard)
         Version bound = (key.IsWrite || key.IsPromised) && !key.IsRequestRecord ? LowerBoundOf(key.RecordKey) : Version.None;
         if (bound <= key.Entry.Stamp)
             return KeyVote.Prepared;
+        if (key.Entry.Stamp.Stamp <= shard.GcWatermarks.Of(key.Partition).ClosedUpTo)
+            shard.Tombstones.SlowTransactions.OnOvertaken(key.Entry.Stamp);
         newest = Version.Max(newest, bound);
         return KeyVote.Conflict;
     }

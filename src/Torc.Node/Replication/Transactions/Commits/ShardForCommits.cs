@@ -28,6 +28,7 @@ internal sealed class ShardForCommits(Shard shard) : ShardCore(shard)
     public KeyAccessTracker Accesses => Shard.Accesses; // tracks key accesses, for idle times and eviction
     public ChunkedRows Chunks => Shard.Chunks; // large values that are stored in pieces
     public KeyGate KeyGate => Shard.KeyGate; // runs the operations on one key one at a time
+    public Tombstones Tombstones => Shard.Tombstones; // tombstone garbage collection
     public GcWatermarks GcWatermarks => Shard.GcWatermarks; // the timestamps up to which tombstones may be collected
     public KeyCounters KeyStats => Shard.KeyStats; // statistics such as hits and changes
     public PendingBatches LegacyBatches => Shard.LegacyBatches; // unfinished batches of the older commit protocol
