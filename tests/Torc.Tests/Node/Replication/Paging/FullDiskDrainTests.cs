@@ -82,17 +82,20 @@ public sealed class FullDiskDrainTests
     [InlineData(3, 300)]
     public void Every_kind_of_removal_works_and_additions_do_not(int nodes, int elements)
     {
-        LoopCluster cluster = Open(nodes, isPaged: true);
+        LoopCluster cluster = ScaledCluster.Of(nodes, isPaged: true);
         string padding = new('p', 150);
         for (int number = 1; number <= 3 * elements; number++)
         {
-            cluster.Await(
+            string replies = cluster.Await(
                 $"RPUSH l {number}{padding}", $"SADD s {number}{padding}", $"HSET h {number} {padding}",
-                $"ZADD z {number} {number}{padding}", $"XADD x {number} f {padding}", $"TS.ADD t {number} 1")
-                .ShouldNotMatch(Error);
+                $"ZADD z {number} {number}{padding}", $"XADD x {number} f {padding}", $"TS.ADD t {number} 1");
+            replies.ShouldNotMatch(Error, $"element {number}: {replies}");
             cluster.Elapse(20);
         }
         cluster.Await("XGROUP CREATE x g 0", "SET text value").ShouldBe("+OK +OK");
+        cluster.Elapse(15_000);
+        for (int node = 0; node < nodes; node++)
+            cluster[node].Disks[0].CapacityBytes = cluster[node].DiskBytes();
         Fill(cluster, number => $"SET filler{number} {Text()}");
 
         string[] removals =
