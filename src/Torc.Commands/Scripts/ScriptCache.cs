@@ -11,8 +11,11 @@ namespace Torc.Commands.Scripts;
 /// </summary>
 public sealed class ScriptCache
 {
-    /// <summary>How many scripts from EVAL are kept, as in Redis. A client may send a new one each time.</summary>
-    public const int EvaluatedMax = 500;
+    /// <summary>
+    /// How many scripts from EVAL are kept, because a client may send a new one each time. Do not lower it, because
+    /// programs may call that many by hash without handling NOSCRIPT.
+    /// </summary>
+    public const int EvaluatedMax = 2_000;
 
     /// <summary>How many stored scripts are kept compiled. The others are read from the store again.</summary>
     public const int StoredMax = 2_000;
@@ -42,8 +45,9 @@ public sealed class ScriptCache
             && TryFind(name, out script);
     }
 
+    /// <summary>Searches in the direction in which <see cref="AddStored"/> may be moving the script.</summary>
     public bool TryFind(ReadOnlySpan<char> hash, [NotNullWhen(true)] out CompiledScript? script) =>
-        _stored.TryFind(hash, out script) || _evaluated.TryFind(hash, out script);
+        _evaluated.TryFind(hash, out script) || _stored.TryFind(hash, out script);
 
     /// <summary>
     /// Finds a script by its source. It first compares the source with a recent script of that length, which is cheaper

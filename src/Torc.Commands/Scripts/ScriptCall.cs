@@ -37,6 +37,17 @@ internal sealed class ScriptCall
     /// <summary>Returns whether the command concerns a function, as FCALL does, rather than a script.</summary>
     public static bool IsFunctionCommand(CommandSpec spec) => spec.Name.StartsWith('f');
 
+    public static bool IsByHash(CommandSpec spec) => spec.Name.StartsWith("evalsha", StringComparison.Ordinal);
+
+    /// <summary>Returns the script that an EVALSHA has pinned, or else the cached one, or null.</summary>
+    public static CompiledScript? FindByHash(Session session, Request call) =>
+        call.PinnedCode as CompiledScript
+        ?? (session.Node.Scripts.TryFind(call.Arguments[1], out CompiledScript? cached) ? cached : null);
+
+    /// <summary>Makes an EVALSHA keep its script for all runs of its transaction, if the node has the script.</summary>
+    public static bool TryPin(Session session, Request call) =>
+        (call.PinnedCode = FindByHash(session, call)) is not null;
+
     /// <summary>Normalizes the SHA-1 argument of EVALSHA to lowercase.</summary>
     public static string HashOf(ReadOnlySpan<byte> argument) => argument.Text().ToLowerInvariant();
 
@@ -69,9 +80,10 @@ internal sealed class ScriptCall
             found = new ScriptCall { _library = library, _function = function.Name, IsReadOnly = !writes };
             return true;
         }
-        bool isByHash = call.Spec.Name.StartsWith("evalsha", StringComparison.Ordinal);
+        bool isByHash = IsByHash(call.Spec);
         string? error = null;
-        if (isByHash ? !cache.TryFind(name, out CompiledScript? script)
+        CompiledScript? script;
+        if (isByHash ? (script = FindByHash(session, call)) is null
             : !cache.TryFindText(name, out script)
                 && !CompiledScript.TryCompile(name, out script, out error, call.Dialect))
         {

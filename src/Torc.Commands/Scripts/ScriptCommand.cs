@@ -16,7 +16,12 @@ internal sealed class ScriptCommand(FunctionTable? functions) : IScriptCommand
 
     public IScriptLoader? Load(PlanContext context, IEnumerable<Request> commands)
     {
-        Request[] calls = [.. commands.Where(command => ScriptLoader.IsNeededFor(context, command))];
+        Request[] calls = [.. commands.Where(command => ScriptLoader.PinOrNeedsLookup(context, command))];
+        if (Array.Exists(calls, static call => ScriptCall.IsByHash(call.Spec)))
+        {
+            PinScriptsOfEarlierCommands(commands);
+            calls = Array.FindAll(calls, static call => call.PinnedCode is null);
+        }
         return calls.Length == 0 ? null : new ScriptLoader(context, calls);
     }
 
@@ -31,7 +36,8 @@ internal sealed class ScriptCommand(FunctionTable? functions) : IScriptCommand
     {
         using var ignored = new ByteWriter();
         return !ScriptCall.IsFunctionCommand(call.Spec) && ScriptTrace.CreateIfEnabled(session) is null
-            && call.Spec.Check!(call, ignored) && ScriptCall.TryFind(session, call, ignored, out _);
+            && call.Spec.Check!(call, ignored) && (!ScriptCall.IsByHash(call.Spec) || ScriptCall.TryPin(session, call))
+            && ScriptCall.TryFind(session, call, ignored, out _);
     }
 
     public ulong LimitsDigestOf(TorcNode node) =>
@@ -40,12 +46,10 @@ internal sealed class ScriptCommand(FunctionTable? functions) : IScriptCommand
     /// <summary>Rewrites EVALSHA as EVAL. Returns null for other commands, or if the script is not cached.</summary>
     public CommandBuffer? WithSource(Session session, Request call)
     {
-        const string byHash = "evalsha";
-        if (!call.Spec.Name.StartsWith(byHash, StringComparison.Ordinal)
-            || !session.Node.Scripts.TryFind(call.Arguments[1], out CompiledScript? script))
+        if (!ScriptCall.IsByHash(call.Spec) || ScriptCall.FindByHash(session, call) is not { } script)
             return null;
         var arguments = new CommandBuffer();
-        arguments.Add(call.Spec.Name == byHash ? "eval"u8 : "eval_ro"u8);
+        arguments.Add(call.Spec.Name == "evalsha" ? "eval"u8 : "eval_ro"u8);
         arguments.Add(script.Source.Span);
         for (int index = 2; index < call.Arguments.Count; index++)
             arguments.Add(call.Arguments[index]);
@@ -61,5 +65,21 @@ internal sealed class ScriptCommand(FunctionTable? functions) : IScriptCommand
             return run;
         run.Dispose();
         return null;
+    }
+
+    /// <summary>Resolves each EVALSHA whose script comes with an earlier EVAL of the same transaction.</summary>
+    private static void PinScriptsOfEarlierCommands(IEnumerable<Request> commands)
+    {
+        Dictionary<string, Request> byHash = [];
+        foreach (Request call in commands)
+        {
+            if (!call.Spec.IsScript || ScriptCall.IsFunctionCommand(call.Spec) || call.PinnedCode is not null)
+                continue;
+            if (!ScriptCall.IsByHash(call.Spec))
+                byHash[ScriptHash.Compute(call.Arguments[1])] = call;
+            else if (byHash.TryGetValue(ScriptCall.HashOf(call.Arguments[1]), out Request? eval)
+                && CompiledScript.TryCompile(eval.Arguments[1], out CompiledScript? script, out _, eval.Dialect))
+                call.PinnedCode = script;
+        }
     }
 }

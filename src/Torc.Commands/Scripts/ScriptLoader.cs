@@ -12,18 +12,17 @@ namespace Torc.Commands.Scripts;
 internal sealed class ScriptLoader : IScriptLoader
 {
     private readonly PlanContext _context;
-    private readonly Queue<string?> _wanted; // script hashes, and null for the libraries
+    private readonly Queue<IGrouping<string?, Request>> _wanted; // calls by script hash, or null for the libraries
     private readonly int _firstPart; // the number of the first request that this loader issues
     private ScriptLookup? _lookup;
 
-    /// <summary>Issues the first lookup. <see cref="IsNeededFor"/> must be true for every call.</summary>
+    /// <summary>Issues the first lookup. <see cref="PinOrNeedsLookup"/> must be true for every call.</summary>
     public ScriptLoader(PlanContext context, params IEnumerable<Request> calls)
     {
         _context = context;
         _firstPart = context.IssuedCount;
-        _wanted = new Queue<string?>(calls
-            .Select(static call => ScriptCall.IsFunctionCommand(call.Spec) ? null : ScriptCall.HashOf(call.Arguments[1]))
-            .Distinct());
+        _wanted = new(calls.GroupBy(
+            static call => ScriptCall.IsFunctionCommand(call.Spec) ? null : ScriptCall.HashOf(call.Arguments[1])));
         LookUpNext();
     }
 
@@ -34,10 +33,10 @@ internal sealed class ScriptLoader : IScriptLoader
 
     public IScriptCommand Command => new ScriptCommand(Functions);
 
-    public static bool IsNeededFor(PlanContext context, Request call) =>
+    /// <summary>Pins the script of an EVALSHA if it is cached, and returns whether the call needs a loader.</summary>
+    public static bool PinOrNeedsLookup(PlanContext context, Request call) =>
         (call.Spec.IsScript && ScriptCall.IsFunctionCommand(call.Spec))
-        || (call.Spec.Name.StartsWith("evalsha", StringComparison.Ordinal)
-            && !context.Session.Node.Scripts.TryFind(call.Arguments[1], out _));
+        || (ScriptCall.IsByHash(call.Spec) && !ScriptCall.TryPin(context.Session, call));
 
     public bool TryAccept(int part, ReadOnlySpan<byte> reply)
     {
@@ -47,20 +46,27 @@ internal sealed class ScriptLoader : IScriptLoader
         if (ReplyReader.IsError(reply))
             return false;
         ScriptCache cache = _context.Session.Node.Scripts;
-        if (_wanted.Dequeue() is null)
+        IGrouping<string?, Request> calls = _wanted.Dequeue();
+        if (calls.Key is null)
+        {
             Functions = ScriptStore.CacheFunctions(cache, reply);
+        }
         else if (!ReplyReader.IsNull(reply)
             && CompiledScript.TryCompile(ReplyReader.BulkOf(reply), out CompiledScript? script, out _))
+        {
             cache.AddStored(script);
+            foreach (Request call in calls)
+                call.PinnedCode = script;
+        }
         LookUpNext();
         return true;
     }
 
     private void LookUpNext()
     {
-        if (!_wanted.TryPeek(out string? hash))
+        if (!_wanted.TryPeek(out IGrouping<string?, Request>? calls))
             return;
-        _lookup = hash is null
+        _lookup = calls.Key is not { } hash
             ? new ScriptLookup(_context, InternalCommands.ReadRow, ScriptStore.FunctionsKey)
             : new ScriptLookup(_context, "hget", ScriptStore.ScriptsKey, ScriptStore.Bytes(hash));
     }

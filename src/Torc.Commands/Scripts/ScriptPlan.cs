@@ -47,7 +47,7 @@ internal sealed class ScriptPlan : CommandPlan, ITransactionBody
             _transaction.Begin();
             return;
         }
-        if (ScriptLoader.IsNeededFor(context, context.Call))
+        if (ScriptLoader.PinOrNeedsLookup(context, context.Call))
             _loader = new ScriptLoader(context, context.Call);
         else
             Begin();

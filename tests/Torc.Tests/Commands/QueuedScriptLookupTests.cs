@@ -1,3 +1,5 @@
+using Torc.Commands.Scripts;
+using Torc.Scripts;
 using Torc.Tests.Node;
 
 namespace Torc.Tests.Commands;
@@ -49,7 +51,38 @@ public sealed class QueuedScriptLookupTests
         Exec("FCALL get 0").ShouldStartWith("-UNAVAILABLE");
     }
 
-    private string LoadScript(int result) => _cluster[0].Call("SCRIPT", "LOAD", $"return {result}")[^40..];
+    [Theory]
+    [InlineData("cache")]
+    [InlineData("transaction")]
+    public void A_transaction_keeps_a_script_that_its_other_scripts_evict(string origin)
+    {
+        string hash = ScriptHash.Compute("return(-1)"u8);
+        string first = origin == "cache" ? "PING" : "EVAL return(-1) 0";
+        if (origin == "cache")
+            _cluster[1].Call("EVAL", "return(-1)", "0").ShouldBe(":-1");
+        IEnumerable<string> others = Enumerable.Range(0, ScriptCache.EvaluatedMax).Select(n => $"EVAL return({n}) 0");
+
+        Exec([first, "SET k 1", .. others, $"EVALSHA {hash} 0"])[^60..].ShouldEndWith(" :-1");
+    }
+
+    [Fact]
+    public void A_transaction_keeps_more_stored_scripts_than_the_cache_holds()
+    {
+        string[] calls =
+            [.. Enumerable.Range(0, ScriptCache.StoredMax + 1).Select(n => $"EVALSHA {LoadScript(n)} 0")];
+
+        Exec(["SET k 1", .. calls]).ShouldNotContain("NOSCRIPT");
+    }
+
+    [Fact]
+    public void SCRIPT_FLUSH_in_a_transaction_removes_the_scripts_of_later_calls()
+    {
+        string call = $"EVALSHA {LoadScript(1)} 0";
+
+        Exec(call, "SCRIPT FLUSH", call).ShouldBe("*3 :1 +OK -NOSCRIPT No matching script. Please use EVAL.");
+    }
+
+    private string LoadScript(int result) => _cluster[0].CallAndWait("SCRIPT", "LOAD", $"return {result}")[^40..];
 
     private void LoadFunction(int result)
     {
@@ -59,7 +92,9 @@ public sealed class QueuedScriptLookupTests
 
     private string Exec(params string[] commands)
     {
-        _cluster[1].CallPipelined(["MULTI", .. commands]).ShouldEndWith("+QUEUED");
-        return _cluster[1].Call("EXEC");
+        _cluster[1].Call("MULTI").ShouldBe("+OK");
+        foreach (string command in commands)
+            _cluster[1].CallPipelined(command).ShouldBe("+QUEUED");
+        return _cluster[1].CallAndWait("EXEC");
     }
 }

@@ -10,7 +10,7 @@ internal interface IScriptCommand
 {
     /// <summary>
     /// Starts loading the scripts and functions that the given commands call. Returns null if the node has them all
-    /// cached.
+    /// cached. Either way, the commands keep their scripts until the transaction ends.
     /// </summary>
     IScriptLoader? Load(PlanContext context, IEnumerable<Request> commands);
 
@@ -19,7 +19,7 @@ internal interface IScriptCommand
 
     /// <summary>
     /// Whether this node has the call's script, and any node that has it would run it identically. That is not true of
-    /// a function, whose library may differ between nodes.
+    /// a function, whose library may differ between nodes. The call keeps its script from then on.
     /// </summary>
     bool CanRunOnAnyNode(Session session, Request call);
 

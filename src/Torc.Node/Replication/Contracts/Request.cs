@@ -45,6 +45,9 @@ public sealed class Request
     /// </summary>
     public byte Keyspace { get; set; }
 
+    /// <summary>The code that <see cref="CommandSpec.Script"/> has found, which stays if the cache evicts it.</summary>
+    internal object? PinnedCode { get; set; }
+
     /// <summary>The RESP version of the reply.</summary>
     public RespProtocol Protocol { get; set; } = RespProtocol.Resp2;
 
@@ -352,6 +355,7 @@ public sealed class Request
         Spec = null!;
         Session = null;
         ClientCommand = null;
+        PinnedCode = null;
         IsStepOfRead = false;
         Owner = null;
         BackgroundWork = null;
