@@ -5,8 +5,8 @@
 //
 //   sub-key: the node's ID with the highest incarnation | version: the start timestamp, and that sub-key
 //
-// The start timestamp is that of a later run's total, at or below the replica's GC watermark. The earlier runs had
-// therefore stopped before the replicas exchanged their rows for that watermark, so the replica has their last
+// The start timestamp is that of a later run's total, at or below a GC watermark that left out no node. The earlier
+// runs had therefore stopped before the replicas exchanged their rows for that watermark, so the replica has their last
 // increments, and every SET or DEL that discards only some of them. Any two archives of a node are thus complete sums,
 // and the one with the later start replaces the other.
 

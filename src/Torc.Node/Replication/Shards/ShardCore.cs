@@ -41,8 +41,9 @@ internal class ShardCore(Shard shard)
     // Stored data.
     public LocalRows Rows => Shard.Rows;
     public ShardStore Store => Shard.Store;
-    // The timestamp up to which the replica has every write: its GC watermark if it is in sync, and otherwise 0.
-    public ulong CompleteUpTo(int partition) => IsInSync(partition) ? Shard.GcWatermarks.Of(partition).GcWatermark : 0;
+    // The timestamp up to which the replica has every write of every node, or 0 if none is known.
+    public ulong CompleteUpTo(int partition) =>
+        IsInSync(partition) ? Shard.ReplicaRequests.GcFence.WatermarkOfAllNodes((ushort)partition) : 0;
 
     // Effects, and work that waits.
     public Outbox Outbox => Shard.Outbox; // the messages, replies and I/O for the server to carry out

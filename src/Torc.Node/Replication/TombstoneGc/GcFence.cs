@@ -35,6 +35,17 @@ internal sealed class GcFence(ShardForTombstoneGc shard)
     }
 
     /// <summary>
+    /// Returns the GC watermark, or 0 if it may have left out a node, which can still return with older writes. The
+    /// fence also covers the watermarks of caches that older releases did not mark.
+    /// </summary>
+    public ulong WatermarkOfAllNodes(ushort partition)
+    {
+        EnsureRestored();
+        ulong watermark = shard.GcWatermarks.Of(partition).GcWatermark;
+        return LeftOutRule.IsMarked(watermark) || watermark <= _stamps[partition] ? 0 : watermark;
+    }
+
+    /// <summary>
     /// Restores the fences from before a restart. Call it before joining a new agreement, which could otherwise be
     /// mistaken for an earlier one that left out some node.
     /// </summary>
