@@ -35,6 +35,8 @@ internal sealed class PromisedRows(ShardForRepair shard) : IRequestOwner
     /// </summary>
     public ApplyResult ApplyRepaired(in RecordKey key, in RowView fetched, ulong untrustedBelow, ColdRead? finished)
     {
+        if (shard.RefusesFetched(key))
+            return new ApplyResult(ApplyOutcome.Applied, false, Version.None, false, null);
         ApplyResult applied = shard.PromiseFence.Rejects(key, fetched, finished, out Version bound)
             ? new ApplyResult(ApplyOutcome.RejectedByPromise, false, bound, false, null)
             : shard.Rows.Restore(key, fetched, untrustedBelow, finished, shard.Outbox);

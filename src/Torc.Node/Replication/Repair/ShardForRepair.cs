@@ -41,6 +41,8 @@ internal sealed class ShardForRepair(Shard shard) : ShardCore(shard)
     // any.
     public ApplyResult ApplyRepaired(in RecordKey key, in RowView fetched, ulong doubtedBelow, ColdRead? finished) =>
         Shard.ApplyRepaired(key, fetched, doubtedBelow, finished);
+    // Whether a fetched row is a commit or request record that the cluster has deleted without a tombstone.
+    public bool RefusesFetched(in RecordKey key) => Shard.Commits.Sweep.RefusesFetched(key);
     public void RunHere(Request request) => Shard.RunHere(request); // with this node as the coordinator
     public void SetBehind(int partition, bool behind) => Shard.SetBehind(partition, behind);
     public void SetInSync(ushort partition, bool isInSync) => Shard.SetInSync(partition, isInSync);

@@ -4,9 +4,9 @@
 // cluster, the shard takes them through the steps of a SeriesSurvey, and every node then drops their rows. The
 // request records of a removed node go the same way, which shows that every node knows of the removal (RequestRecord).
 //
-// The rows need no tombstones, because nobody asks for the outcome of their batches again. If repair copies a row back,
-// or a node misses the last step, a later sweep deletes the row. The GC watermark cannot serve here, because it covers
-// one partition, and a record decides the locks of many.
+// The rows need no tombstones, because nobody asks for the outcome of their batches again. Repair does not copy them
+// back from a node that has missed the last step, and that step is repeated instead. The GC watermark cannot serve
+// here, because it covers one partition, and a record decides the locks of many.
 
 using Torc.Core.Maps;
 using Torc.Core.Rows;
@@ -23,6 +23,7 @@ internal sealed class RecordSweep(ShardForCommits shard) : IScanVisitor, IResuma
     private const int RecordsPerScanMax = 256, ScansPerTickMax = 4;
 
     private readonly HashSet<RecordSeries> _stored = [];
+    private readonly HashSet<RecordSeries> _leftOnPeers = []; // finished series whose rows repair has fetched
     private readonly List<(byte[] Key, Version Version, ulong Digest)> _finishedRows = [];
     private readonly HashSet<ushort> _awaited = [];
     private SeriesSurvey? _survey;
@@ -48,6 +49,20 @@ internal sealed class RecordSweep(ShardForCommits shard) : IScanVisitor, IResuma
     public int StoredSeries => _stored.Count;
 
     public void OnSeriesFinished() => _hasNewlyFinished = true;
+
+    /// <summary>
+    /// Returns whether a row that repair has fetched belongs to a finished series, and must not be stored. The next
+    /// sweep then tells the other nodes again to delete the series.
+    /// </summary>
+    public bool RefusesFetched(in RecordKey key)
+    {
+        if (key.Keyspace != KeyspaceSettings.SystemId || !TryParseName(key.Key, out RecordSeries series)
+            || !shard.Commits.Ended.IsFinished(series))
+            return false;
+        if (_leftOnPeers.Count < SeriesSurvey.SeriesMax)
+            _leftOnPeers.Add(series);
+        return true;
+    }
 
     public void OnTick()
     {
@@ -78,15 +93,28 @@ internal sealed class RecordSweep(ShardForCommits shard) : IScanVisitor, IResuma
 
     public void Visit(in RecordView record)
     {
-        RecordSeries series;
-        if (RequestRecord.HasRemovedOrigin(record.Key, shard.View.Map!, out ushort origin))
-            series = RecordSeries.OfRequestRecords(origin);
-        else if (!CommitRecords.TryParseName(record.Key, out series))
+        if (!TryParseName(record.Key, out RecordSeries series))
             return;
         if (!shard.Commits.Ended.IsFinished(series))
             _stored.Add(series);
         else if (LocalRows.TryDecode(record, out RowView row))
             _finishedRows.Add((record.Key.ToArray(), row.MaxVersion, row.Digest));
+    }
+
+    private bool TryParseName(ReadOnlySpan<byte> name, out RecordSeries series)
+    {
+        if (!RequestRecord.HasRemovedOrigin(name, shard.View.Map!, out ushort origin))
+            return CommitRecords.TryParseName(name, out series);
+        series = RecordSeries.OfRequestRecords(origin);
+        return true;
+    }
+
+    private void RepeatFinishedStep()
+    {
+        RecordSeries[] finished = [.. _leftOnPeers.OrderBy(static series => (series.Actor, series.Shard))];
+        _leftOnPeers.Clear();
+        ulong epoch = shard.View.Map!.Epoch;
+        Ask(new(SurveyStep.Finished, shard.View.Self, (ushort)shard.Index, ++_surveys, epoch, finished));
     }
 
     private long RowsIn(int partition) => shard.Store.Counts(KeyspaceSettings.SystemId, (ushort)partition).Records;
@@ -104,6 +132,8 @@ internal sealed class RecordSweep(ShardForCommits shard) : IScanVisitor, IResuma
         _startsSurvey = shard.Now.MonotonicMicros >= _dueMicros;
         if (_startsSurvey)
             _dueMicros = shard.Deadline(shard.Options.CommitRecordSweepMs);
+        if (_startsSurvey && _leftOnPeers.Count > 0)
+            RepeatFinishedStep();
         (long, ulong) state = CurrentState();
         if (!_hasNewlyFinished && _cleanState == state)
             return;

@@ -4,8 +4,10 @@ using Torc.Core.Replication;
 using Torc.Core.Topology;
 using Torc.Node.Cluster.Control;
 using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.Shards;
 using Torc.Node.Replication.Transactions.Commits;
 using Torc.Node.Replication.Transactions.Homes;
+using Torc.Simulator.Defects;
 using Torc.Storage;
 using Torc.Tests.Node.Feeds;
 using Version = Torc.Core.Clocks.Version;
@@ -53,6 +55,32 @@ public sealed class RecordSweepTests
         cluster.Elapse(10 * SweepMs);
 
         Rows(cluster, nodes: 3).ShouldBeLessThanOrEqualTo(oneRun);
+    }
+
+    /// <summary>A node starts no survey of its own if it stores only one series of the coordinator.</summary>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Repair_does_not_bring_records_back_from_a_node_that_missed_their_deletion(bool completesSurveys)
+    {
+        const int slowSweepMs = 15_000; // much longer than a round of anti-entropy
+        LoopCluster cluster = Create(nodes: 3, sweepMs: slowSweepMs);
+        Restart(cluster, node: 1); // each restart shifts that node's sweeps
+        Transact(cluster, node: 0);
+        long oneRun = Rows(cluster, nodes: 3);
+        Restart(cluster, node: 0);
+        var loss = new LostFinish(losesReplies: !completesSurveys);
+        cluster[2].Interceptor = loss;
+        Transact(cluster, node: 0);
+
+        cluster.Elapse(5 * slowSweepMs);
+
+        loss.HasHappened.ShouldBeTrue();
+        for (int elapsedMs = 0; elapsedMs < slowSweepMs; elapsedMs += 500)
+        {
+            Rows(cluster, nodes: 3).ShouldBeLessThanOrEqualTo(oneRun);
+            cluster.Elapse(500);
+        }
     }
 
     [Fact]
@@ -141,8 +169,8 @@ public sealed class RecordSweepTests
         stage.Call(1, "MGET a b").ShouldBe("*2 $1 0 $1 0");
     }
 
-    private static LoopCluster Create(int nodes, byte levelMax = ClusterLevel.Newest) => new(
-        nodes, storage: RelayedFeed.OnDisk, options: new() { CommitRecordSweepMs = SweepMs }, levelMax: levelMax,
+    private static LoopCluster Create(int nodes, byte levelMax = ClusterLevel.Newest, int sweepMs = SweepMs) => new(
+        nodes, storage: RelayedFeed.OnDisk, options: new() { CommitRecordSweepMs = sweepMs }, levelMax: levelMax,
         replicas: Math.Min(nodes, 3));
 
     private static void Transact(LoopCluster cluster, int node)
@@ -179,4 +207,19 @@ public sealed class RecordSweepTests
     /// <summary>The greatest number of system rows on any of the first nodes.</summary>
     private static long Rows(LoopCluster cluster, int nodes) =>
         Enumerable.Range(0, nodes).Max(node => cluster[node].LiveRecords(KeyspaceSettings.SystemId));
+
+    /// <summary>Drops the first Finished step that a node receives, and optionally the surveys' replies.</summary>
+    private sealed class LostFinish(bool losesReplies) : FrameTampering
+    {
+        public bool HasHappened { get; private set; }
+
+        public override void Deliver(Shard shard, ushort from, in PeerMessage message)
+        {
+            if (!HasHappened && message.Kind == PeerMessageKind.SeriesSurvey
+                && SeriesSurvey.Read(message.Body)!.Step == SurveyStep.Finished)
+                HasHappened = true;
+            else if (!losesReplies || message.Kind != PeerMessageKind.SeriesSurveyReply)
+                shard.OnPeerMessage(from, message);
+        }
+    }
 }
