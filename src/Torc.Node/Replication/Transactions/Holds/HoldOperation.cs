@@ -464,6 +464,7 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
 
     protected override void OnEnded()
     {
+        AbandonConfirming();
         _claim.Withdraw();
         if (_isAwaiting)
             Shard.AwaitedKeys.Remove(DbKeyHash);
@@ -479,8 +480,7 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
             Shard.AwaitedKeys.MarkReady(DbKeyHash, _awaited.Kind);
         if (_state != State.Locked)
             Shard.Replies.Send(Request, HoldCommands.WaitTimedOutReply, refused: false);
-        else if (_confirming is not null)
-            EndConfirming(isHeld: false);
+        AbandonConfirming();
         End();
     }
 
@@ -491,6 +491,7 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
     /// </summary>
     private void Confirm(Request request)
     {
+        AbandonConfirming();
         DeadlineMicros = Shard.Deadline(Shard.Options.OperationTimeoutMs);
         _sinceMicros = Shard.Now.MonotonicMicros;
         _confirming = request;
@@ -514,6 +515,13 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
             return;
         _renewsAllMicros = Shard.Deadline(RenewAllMs);
         ReadPhase.AskRemaining(); // a replica whose promise has lapsed would vote against the commit
+    }
+
+    /// <summary>Answers a request for confirmation that its sender has not waited for.</summary>
+    private void AbandonConfirming()
+    {
+        if (_confirming is not null)
+            EndConfirming(isHeld: false);
     }
 
     private void EndConfirming(bool isHeld)
@@ -561,6 +569,7 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
 
     private void Commit(Request request)
     {
+        AbandonConfirming();
         _state = State.Committing;
         Request = request;
         DeadlineMicros = Shard.Deadline(Shard.Options.OperationTimeoutMs);
