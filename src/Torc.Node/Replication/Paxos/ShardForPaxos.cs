@@ -38,6 +38,8 @@ internal sealed class ShardForPaxos(Shard shard) : ShardCore(shard)
     // Runs writes to keys with a change feed as transactions, which also write the feed entry.
     public DivertedWrites DivertedWrites => Shard.DivertedWrites;
     public Fallbacks Fallbacks => Shard.Fallbacks; // chooses the node that stores a hint for a down replica
+
+    public Tombstones Tombstones => Shard.Tombstones;
     public KeyGate KeyGate => Shard.KeyGate; // queues the started operations of each key
     public GcWatermarks GcWatermarks => Shard.GcWatermarks; // timestamps up to which tombstones may be collected
     public HintStore Hints => Shard.Hints; // writes kept for replicas that are down

@@ -705,7 +705,8 @@ internal sealed class LocalRows(
                 Observers.OnStored(key, row, hasSameContent);
             if (key.Keyspace == KeyspaceSettings.OutboxId)
                 Outboxes.OnRow(key, row);
-            store.Deadlines.Change(key, oldDeadlineMs, newDeadlineMs);
+            if (key.Keyspace != KeyspaceSettings.HintsId) // a hint stays until it is delivered, whatever its TTL
+                store.Deadlines.Change(key, oldDeadlineMs, newDeadlineMs);
             // Release the old row's chunks, unless this write edited that same row in place.
             if (row.Large is not LargeEdit edit || edit.Row != current.Large)
                 chunks.OnReplaced(key, current.Large);

@@ -242,7 +242,10 @@ internal sealed class OneRoundCommands(ShardForPaxos shard)
             shard.ReplicaRequests.SendRow(node, key, row);
     }
 
-    /// <summary>Sends a committed row to a replica that has not accepted it, or a hint if that node is down.</summary>
+    /// <summary>
+    /// Sends a committed row to a replica that has not accepted it, or a hint if that node is down. A replica that
+    /// tombstone collection leaves out gets no hint, because the collection waits until no hint is left.
+    /// </summary>
     public void SendCommitted(ushort node, in RecordKey key, Version version, ReadOnlySpan<byte> row)
     {
         const ulong noReply = HintMessage.NoReplyWanted;
@@ -251,7 +254,8 @@ internal sealed class OneRoundCommands(ShardForPaxos shard)
             PeerBuffer to = shard.Outbox.Immediate(node);
             WriteMessage.Write(to, key.Partition, noReply, key.Keyspace, key.Key, version, row);
         }
-        else if (shard.Fallbacks.Choose(shard.View.Map!, key.Partition, node, []) is not Fallbacks.None and int fallback)
+        else if (!shard.Tombstones.Participant.HasStayedAway(key.Partition, node)
+            && shard.Fallbacks.Choose(shard.View.Map!, key.Partition, node, []) is not Fallbacks.None and int fallback)
         {
             PeerBuffer to = shard.Outbox.Immediate((ushort)fallback);
             HintMessage.Write(to, key.Partition, noReply, node, key.Keyspace, key.Key, version, row);

@@ -224,6 +224,29 @@ public sealed class AbsentNodeTests
         (cluster.CountEvents(NodeEventKind.FloorRaised) > 0).ShouldBe(skips);
     }
 
+    [Fact]
+    public void The_hints_of_updates_neither_block_the_collection_nor_leave_deadlines_behind()
+    {
+        NodeOptions options = Impatient with { HintRetryMs = 5_000, TombstoneAgeMs = 1_000, LeaveOutBytesMin = 0 };
+        var cluster = new LoopCluster(4, partitions: 4, shards: 1, options: options, storage: Churn.OnDisk);
+        cluster.Kill(Absent);
+        cluster.Elapse(4_000);
+
+        for (int key = 0; key < Seconds * 50; key++)
+        {
+            cluster[0].CallAndWait("SET", $"key:{key}", "v", "NX", "EX", "1000").ShouldBe("+OK");
+            cluster[0].CallAndWait("GETDEL", $"key:{key}").ShouldBe("$1 v");
+            cluster.Elapse(20);
+        }
+
+        foreach (LoopNode node in new[] { cluster[0], cluster[1], cluster[3] })
+        {
+            node.TombstoneCount().ShouldBeLessThan(10 * 50);
+            node.HintBytesFor(Absent).ShouldBe(0);
+            node.Node.Shards.Sum(static shard => shard.Store.Deadlines.Count).ShouldBe(0);
+        }
+    }
+
     private static LoopCluster LeaveOut(NodeOptions? options = null)
     {
         var cluster = new LoopCluster(3, partitions: 4, shards: 1, options: options ?? Impatient, storage: Churn.OnDisk);
