@@ -100,11 +100,11 @@ internal sealed class WatermarkParticipant(ShardForTombstoneGc shard)
         }
         // The watermark was agreed without this replica, which may still have rows whose tombstones the others have
         // collected. Catching up drops those rows.
-        bool hasLostNothing = shard.IsInSync(partition);
+        ulong missed = shard.IsInSync(partition) ? watermark : shard.Tombstones.Rejoins.MissedWatermarkOf(partition);
         shard.Emit(new NodeEvent(NodeEventKind.LeftOut, partition));
         shard.SetInSync(partition, false);
-        if (hasLostNothing)
-            shard.Tombstones.Rejoins.OnLeftOut(partition, watermark);
+        if (missed > 0)
+            shard.Tombstones.Rejoins.OnLeftOut(partition, missed);
     }
 
     /// <summary>

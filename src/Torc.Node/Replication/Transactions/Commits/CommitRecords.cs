@@ -102,7 +102,10 @@ internal sealed class CommitRecords(ShardForCommits shard)
             // Nodes that are catching up from this replica may have lost their logs, and with them their promises and
             // acceptances, which the proposer must know.
             ServedCatchUp[] catchUps = shard.Commits.ServedCatchUps.Of([partition]);
-            reply = new BallotReply(request, isGranted, shard.IsInSync(partition), promised, accepted, catchUps);
+            // A replica that was only left out of a GC watermark has all its records. It must count, because its
+            // catch-up may be waiting for a key that this batch has locked.
+            bool counts = shard.IsInSync(partition) || shard.WasOnlyLeftOut(partition);
+            reply = new BallotReply(request, isGranted, counts, promised, accepted, catchUps);
             return true;
         }
 

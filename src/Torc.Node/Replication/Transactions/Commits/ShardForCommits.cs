@@ -70,4 +70,7 @@ internal sealed class ShardForCommits(Shard shard) : ShardCore(shard)
     public IEnumerable<PreparedParts> PartsOfOtherShards =>
         Shard.Node.Shards.Where(other => other != Shard).Select(static other => other.Commits.Parts);
     public int ShardOf(int partition) => Shard.Node.ShardOf(partition);
+
+    /// <summary>Whether the replica is catching up without having lost anything.</summary>
+    public bool WasOnlyLeftOut(ushort partition) => Shard.Tombstones.Rejoins.MissedWatermarkOf(partition) > 0;
 }
