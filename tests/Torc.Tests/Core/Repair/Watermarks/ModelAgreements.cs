@@ -57,7 +57,7 @@ internal sealed class ModelAgreements(ModelCluster cluster, ModelWrites writes)
     public static ulong StampOf(ModelNode leader, long ms, ReplicaSet leftOut)
     {
         ulong stamp = ModelRow.VersionAt(ms, ReplicaSet.ReplicasMax) + (ulong)leader.Id;
-        return leftOut.IsEmpty ? stamp : stamp | 0xFF00;
+        return leftOut.IsEmpty ? stamp : LeftOutRule.Mark(stamp);
     }
 
     public WatermarkAnswer Answer(ModelNode node, WatermarkStep step, ulong stamp, ReplicaSet leftOut) => step switch
@@ -95,27 +95,7 @@ internal sealed class ModelAgreements(ModelCluster cluster, ModelWrites writes)
     }
 
     private bool MayLeaveOut(ushort[] leftOut) => LeftOutRule.LeavesMajority(cluster.Map, 0, leftOut)
-        && (cluster.Defect == ModelDefect.IgnoresCoverage || KeepsPromisedWrites(_coverageMap, leftOut));
-
-    private static bool KeepsPromisedWrites(ClusterMap map, ushort[] leftOut)
-    {
-        ushort[] replicas = map.ReplicasOf(0).ToArray();
-        foreach (ushort coordinator in leftOut.Intersect(replicas))
-        {
-            ReplicaSet acknowledging =
-                leftOut.Intersect(replicas).Aggregate(ReplicaSet.Empty, (set, id) => set.With(id));
-            foreach (ushort fallback in map.Keyspaces[0].Sloppy ? leftOut.Except(replicas) : [])
-            {
-                int target = Array.FindIndex(
-                    replicas, id => !acknowledging.Contains(id) && map.DataCenterOf(id) == map.DataCenterOf(fallback));
-                acknowledging = target < 0 ? acknowledging : acknowledging.With(target);
-            }
-            if (JointRules.Of(map, ConsistencyLevel.Quorum, 0, coordinator).IsMetBy(acknowledging)
-                || JointRules.Of(map, map.Keyspaces[0].Write, 0, coordinator).IsMetBy(acknowledging))
-                return false;
-        }
-        return true;
-    }
+        && (cluster.Defect == ModelDefect.IgnoresCoverage || LeftOutRule.KeepsPromisedWrites(_coverageMap, 0, leftOut));
 
     private WatermarkAnswer Close(ModelNode node, ulong stamp, ReplicaSet leftOut)
     {

@@ -129,7 +129,7 @@ internal sealed class ModelNode(int id)
     {
         foreach (ulong stamp in (ulong[])[Watermark.GcWatermark, Watermark.MergedUpTo, Watermark.ClosedUpTo])
         {
-            if ((stamp & 0xFF00) == 0xFF00)
+            if (LeftOutRule.IsMarked(stamp))
                 Fence = Math.Max(Fence, stamp);
         }
     }

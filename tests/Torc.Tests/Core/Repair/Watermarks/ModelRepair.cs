@@ -151,7 +151,7 @@ internal sealed class ModelRepair(ModelCluster cluster, ModelWrites writes)
     private bool HasRejoined(ModelNode node, ModelCatchUp catchUp)
     {
         bool lostNothing = catchUp.WasOnlyLeftOut || cluster.Defect == ModelDefect.DamagedRejoins;
-        ulong needed = cluster.Defect == ModelDefect.RejoinsFromLowerWatermark ? 0 : node.HighestSeen;
-        return lostNothing && !catchUp.PulledInSync.IsEmpty && catchUp.Watermark >= needed;
+        ulong missed = cluster.Defect == ModelDefect.RejoinsFromLowerWatermark ? 1 : node.HighestSeen;
+        return CompletionRule.HasRejoined(lostNothing ? missed : 0, catchUp.Watermark);
     }
 }
