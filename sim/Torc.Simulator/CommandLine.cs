@@ -37,6 +37,7 @@ public sealed record CommandLine
           --healthy           no faults: transactions compete while nodes join and leave, and none may fail or stall
           --feeds             write keys that change feeds cover, and check the feeds and their consumers
           --clocks            give a minority of the nodes wrong clocks, and check that no key or lock ends early
+          --absence           keep a node or a site away while keys come and go, and kill another when it returns
           --nodes N           start with N nodes in one data center, with up to three replicas and no rolling upgrade
           --sites 2,2,1       use sites with these numbers of replicas, 30 to 150 ms apart; with --healthy: lose each of
                               three sites in turn, and let no command fail in the others
@@ -152,6 +153,9 @@ public sealed record CommandLine
     /// <summary>Every run is one of <see cref="Leases.ClockRuns"/>.</summary>
     public bool Clocks { get; init; }
 
+    /// <summary>Every run is one of <see cref="Absences.AbsenceRuns"/>.</summary>
+    public bool Absence { get; init; }
+
     public int? Nodes { get; init; }
 
     /// <summary>The number of replicas in each site; see <see cref="SiteRuns"/>.</summary>
@@ -176,6 +180,7 @@ public sealed record CommandLine
     {
         long micros = (long)((Minutes ?? (Feeds ? FeedRuns.Minutes : 1)) * TimeSpan.MicrosecondsPerMinute);
         RunSettings drawn = Feeds ? FeedRuns.ForDuration(FeedRuns.Draw(seed, Provoked), micros)
+            : Absence ? Absences.AbsenceRuns.Draw(seed)
             : Clocks ? Leases.ClockRuns.Draw(seed)
             : Healthy ? (SiteReplicas is null ? HealthyRuns.Draw(seed) : SiteRuns.Healthy(seed))
             : RunPlan.Draw(seed, micros, Provoked, Changes, Ordered, Transactions, Cache, Indexes, Policies, Paging).Settings;
@@ -268,6 +273,7 @@ public sealed record CommandLine
         "--reshard" => this with { Reshards = true },
         "--feeds" => this with { Feeds = true },
         "--clocks" => this with { Clocks = true },
+        "--absence" => this with { Absence = true },
         "--healthy" => this with { Healthy = true },
         "--transactions" or "--units" => this with { Transactions = true },
         "--only-transactions" or "--only-units" => this with { Transactions = true, OnlyTransactions = true },

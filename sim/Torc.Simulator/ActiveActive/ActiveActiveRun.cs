@@ -6,6 +6,7 @@ using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Paging;
 using Torc.Node.Replication.Rows;
 using Torc.Protocols.Resp;
+using Torc.Simulator.Bounds;
 using Torc.Simulator.Checkers;
 using Torc.Simulator.Clients;
 using Torc.Simulator.Cluster;
@@ -72,6 +73,8 @@ public sealed class ActiveActiveRun
             HeartbeatIntervalMs = 250,
             RelaysWrites = random.Chance(0.7),
             TombstoneAgeMs = random.Between(500, 10_000),
+            AbsenceMs = (int)random.Fork("absence").Between(100, 2_000),
+            LeaveOutBytesMin = 0,
         };
         var settings = new RunSettings
         {
@@ -120,6 +123,8 @@ public sealed class ActiveActiveRun
             + $"{faults.LocalFaults.Count} other faults, {writes.Length} writes ({writes.Count(checker.IsDuringCut)} "
             + $"during cuts, {writes.Count(static call => call.Action == SiteAction.AddGlobally)} global, "
             + $"{checker.LostWrites} lost), {paging}hash {_cluster.Queue.Hash:x16}";
+        if (new BoundsChecker(_cluster.Queue, _cluster.Machines.All, settings).Run() is { } excess)
+            return new ActiveActiveResult(seed, summary, [.. checker.Violations, excess]);
         return new ActiveActiveResult(seed, summary, checker.Violations);
     }
 

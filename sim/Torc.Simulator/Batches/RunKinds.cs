@@ -32,6 +32,7 @@ public static class RunKinds
         new("transactions", "--healthy --minutes 0.3"),
         new("storage", "--paging --minutes 0.25"),
         new("storage", "--cache --minutes 0.5"),
+        new("storage", "--absence --minutes 0.6"),
         new("storage", "--indexes --minutes 0.5"),
         new("storage", "--feeds --minutes 0.1"),
         new("topology", "--rebalance --no-paging --minutes 0.5"),

@@ -370,7 +370,7 @@ internal sealed class NodeHost
         }
     }
 
-    private long TickMicros => _context.Settings.Node.TickIntervalMs * Instant.MicrosPerMs;
+    private long TickMicros => Node.Options.TickIntervalMs * Instant.MicrosPerMs;
 
     private void Tick()
     {
@@ -382,6 +382,7 @@ internal sealed class NodeHost
                 shard.Turn(RestampedExpiries.Run);
             shard.Turn(target => target.Tick());
             BrokenSweeps.OnTick(_context.Defect, shard.Shard, _machine.Disks[shard.Shard.Index]);
+            BrokenCleanups.OnTick(_context.Defect, shard.Shard);
             shard.StartMaintenance();
         }
         _collection?.Run();

@@ -14,6 +14,7 @@ using Torc.Core.Maps;
 using Torc.Core.Topology;
 using Torc.Node.Cluster.Control;
 using Torc.Protocols.Resp;
+using Torc.Simulator.Bounds;
 using Torc.Simulator.Cluster;
 using Torc.Simulator.Disks;
 using Torc.Simulator.Runs;
@@ -78,6 +79,9 @@ internal sealed class FailoverRun(FailoverPlan plan, TwoSites sites, Defect defe
         if (plan.FailsOverTwice)
             LoseOtherSite();
         AuditAtEnd();
+        SimulatedMachine[] members = [.. sites.Map.Nodes.Select(sites.Cluster.Machines.Of)];
+        if (new BoundsChecker(sites.Cluster.Queue, members, plan.Settings).Run() is { } excess)
+            throw new InvariantException(excess.ToString());
     }
 
     private void RunBetween(long microsMin, long microsMax) => sites.Cluster.Run(_random.Between(microsMin, microsMax));

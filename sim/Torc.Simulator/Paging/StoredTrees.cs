@@ -27,8 +27,6 @@ internal readonly record struct StoredNode(ushort Partition, byte Keyspace, stri
 /// </summary>
 internal sealed class StoredTrees(Shard shard, CrashableDisk disk)
 {
-    private const int RecordsPerScan = 1024;
-
     public HashSet<StoredNode> Reached { get; } = [];
 
     /// <summary>Describes each node that was reached and is not stored.</summary>
@@ -117,28 +115,6 @@ internal sealed class StoredTrees(Shard shard, CrashableDisk disk)
         }
     });
 
-    private void Scan(byte keyspace, ushort partition, RecordAction action)
-    {
-        var visitor = new Visitor(action);
-        ulong from = 0;
-        ColdRead? finished = null;
-        do
-        {
-            ScanOutcome outcome = shard.Store.Scan(
-                keyspace, partition, from, RecordsPerScan, finished, visitor, out ulong end, out ColdRead? cold);
-            finished = outcome == ScanOutcome.Cold ? cold : null;
-            if (finished is null)
-                from = end;
-            else
-                disk.ReadUntracked(() => cold!.Run(disk));
-        }
-        while (from != 0 || finished is not null);
-    }
-
-    private delegate void RecordAction(in RecordView record);
-
-    private sealed class Visitor(RecordAction action) : IScanVisitor
-    {
-        public void Visit(in RecordView record) => action(record);
-    }
+    private void Scan(byte keyspace, ushort partition, RecordAction action) =>
+        StoreScan.Run(shard.Store, disk, keyspace, partition, action);
 }

@@ -451,6 +451,24 @@ public enum Defect
     /// <summary>Trees that no row refers to anymore are never garbage collected.</summary>
     RetiredTreeForgotten,
 
+    /// <summary>A shard loses the entries of its deadline queue, so expired rows stay.</summary>
+    DeadlinesForgotten,
+
+    /// <summary>A shard loses its lists of tombstones, so they are never collected.</summary>
+    TombstonesForgotten,
+
+    /// <summary>The chunks of a value that was replaced are never deleted.</summary>
+    ChunksForgotten,
+
+    /// <summary>Absent nodes are left out of a GC watermark although they can have acknowledged writes.</summary>
+    CoverageIgnored,
+
+    /// <summary>A replica that has lost its data is in sync after pulling from one peer.</summary>
+    WipedReplicaRejoins,
+
+    /// <summary>A replica that was only left out of a GC watermark catches up as if it had lost data.</summary>
+    LeftOutReplicaNeedsAllPeers,
+
     /// <summary>APPEND changes a key that a change feed covers, without adding an entry to its outbox.</summary>
     WriteNotCaptured,
 

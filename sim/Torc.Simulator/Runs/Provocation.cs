@@ -1,6 +1,7 @@
 using Torc.Base;
 using Torc.Core.Maps;
 using Torc.Core.Replication;
+using Torc.Node.Replication.Rows;
 using Torc.Simulator.BlockingPops;
 using Torc.Simulator.Caches;
 using Torc.Simulator.Clients;
@@ -45,7 +46,10 @@ internal static class Provocation
         Defect.ExpiryGetsNewVersion or Defect.ExpiryCoversMissedWrites => Expiries(drawn),
         Defect.UnreadableIsNotFound => ShortTimeouts(Unreadable(drawn)),
         Defect.ActorReused => Restarts(drawn),
-        Defect.TombstoneDroppedEarly => Deletes(drawn),
+        Defect.TombstoneDroppedEarly or Defect.TombstonesForgotten => Deletes(drawn),
+        Defect.DeadlinesForgotten => Expiries(drawn),
+        Defect.ChunksForgotten => ChunkedValues(Deletes(drawn)),
+        Defect.WipedReplicaRejoins => WipedBridgeWithWatermark(drawn),
         Defect.StaleEpochAccepted => Moves(drawn, FaultKind.CutOneWay, FaultKind.Pause, FaultKind.SlowLink),
         Defect.QuorumIgnoresNewReplicas => Moves(drawn, FaultKind.Isolate, FaultKind.CutOneWay),
         Defect.VoteForgotten => Elections(drawn),
@@ -541,6 +545,28 @@ internal static class Provocation
         {
             Faults = strict.Faults with { DurationMicrosMax = 3 * SecondMicros },
             Workload = strict.Workload with { DeleteWeight = 10, WriteWeight = 10, KeyLifeMicros = 20 * SecondMicros },
+        };
+    }
+
+    private static RunSettings ChunkedValues(RunSettings settings) => settings with
+    {
+        Node = settings.Node with { ChunkedRowBytesMin = 64, ChunkBytes = 64 },
+        Storage = settings.Storage with { SegmentBytes = 1 << 17, LargeRows = new LargeCollections(64) },
+    };
+
+    /// <summary>Like <see cref="WipedBridge"/>, but a GC watermark is agreed before the first fault.</summary>
+    private static RunSettings WipedBridgeWithWatermark(RunSettings drawn)
+    {
+        RunSettings strict = StrictQuorums(drawn);
+        return strict with
+        {
+            Partitions = 1,
+            Faults = WipedBridge(drawn).Faults,
+            Node = strict.Node with { TombstoneAgeMs = 50, PeerSilenceMs = 1_000, HeartbeatIntervalMs = 100 },
+            Workload = strict.Workload with { DeleteWeight = 5, Keys = 32 },
+            InitialSkewMsMax = 0,
+            DiskMicrosMin = 100,
+            DiskMicrosMean = 400,
         };
     }
 

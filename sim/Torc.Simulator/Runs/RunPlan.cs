@@ -60,6 +60,8 @@ public sealed record RunPlan
             bool policies = false,
         bool? paging = null)
     {
+        if (Absences.AbsenceRuns.Exercises(defect))
+            return Of(seed, Absences.AbsenceRuns.Draw(seed, defect), durationMicros) with { Defect = defect };
         RunSettings settings = Provocation.Of(defect, RunSettings.Draw(new SeededRandom(seed), changes, transactions, mayHaveHotKeys: defect == Defect.None));
         if (defect == Defect.None)
             settings = WithMixedShardsAndLedger(settings, new SeededRandom(seed)) with { RestartsEachNode = true };
@@ -97,7 +99,8 @@ public sealed record RunPlan
         var random = new SeededRandom(seed);
         IReadOnlyList<Fault> faults = settings.ChecksSiteOutages
             ? [.. Sites.SiteOutages.Plan(settings, random.Fork("site outages"), durationMicros)]
-            : Fault.Plan(settings.Faults, random.Fork("fault plan"), MachinesOf(settings), durationMicros);
+            : settings.Absence?.Plan(settings.Nodes, random.Fork("absence plan"), durationMicros)
+                ?? Fault.Plan(settings.Faults, random.Fork("fault plan"), MachinesOf(settings), durationMicros);
         return new RunPlan
         {
             Seed = seed,

@@ -153,6 +153,17 @@ public sealed record RunSettings
     /// <summary>The change feed workload. It is null except in <see cref="FeedRuns"/>.</summary>
     public FeedWorkload? Feeds { get; init; }
 
+    /// <summary>The nodes that are away for long. It is null except in <see cref="Absences.AbsenceRuns"/>.</summary>
+    public Absences.Absence? Absence { get; init; }
+
+    /// <summary>
+    /// Whether some clients write at a level that neither includes a quorum nor is their database's. Collecting
+    /// tombstones without absent nodes may drop such writes.
+    /// </summary>
+    public bool HasWritesBelowDatabaseLevel => (Workload.Clients > 0 && Workload.OtherLevelShare > 0)
+        || (OrderedClients > 0 && OrderedWorkload.OtherLevelShare > 0) || SiblingClients > 0
+        || Feeds?.OtherLevelShare > 0 || (CountingClients > 0 && WriteLevel != ConsistencyLevel.LocalQuorum);
+
     public FaultOptions Faults { get; init; } = new();
 
     /// <summary>The topology and configuration changes that a simulated operator requests during the run.</summary>
@@ -372,6 +383,11 @@ public sealed record RunSettings
         RelaysWrites = random.Chance(0.85),
         RelayTimeoutMs = (int)random.Between(20, 400),
         TombstoneAgeMs = random.Chance(0.15) ? 3_600_000 : random.Between(100, 10_000),
+        TombstonesPerRound = 1 << random.Fork("tombstones per round").Below(9),
+        ListedTombstonesMax = 1 << (int)random.Fork("listed tombstones").Between(0, 22),
+        AbsenceMs = (int)random.Fork("absence").Between(100, 5_000),
+        LeaveOutBytesMin = Math.Max(0, random.Fork("bytes before leaving out").Between(-4 << 10, 2 << 10)),
+        AbsentNodes = random.Fork("absent nodes").Chance(0.5) ? AbsentNodePolicy.Auto : AbsentNodePolicy.SkipIfSafe,
         WatermarkTimeoutMs = (int)random.Between(8_000, 30_000),
         EditedRowBytesMin = (int)random.Between(32, 1 << 10),
         OneRoundBytesMax = (int)Math.Max(0, random.Fork("one round").Between(-500, 3_000)),

@@ -7,7 +7,9 @@ using Torc.Core.Replication;
 using Torc.Node;
 using Torc.Node.Cluster.Control;
 using Torc.Node.Replication.Contracts;
+using Torc.Simulator.Absences;
 using Torc.Simulator.BlockingPops;
+using Torc.Simulator.Bounds;
 using Torc.Simulator.Caches;
 using Torc.Simulator.Checkers;
 using Torc.Simulator.Clients;
@@ -82,6 +84,7 @@ public sealed class SimulationRun
     private readonly LeaseClients _leases;
     private readonly CollectionClient[] _collections;
     private readonly FeedClients? _feeds;
+    private readonly AbsenceChecker? _absence;
     private readonly NodeChecker _nodes;
     private readonly List<Violation> _violations = [];
     private bool _hasCheckedOrphans;
@@ -133,6 +136,7 @@ public sealed class SimulationRun
         _siblings = new SiblingClients(plan, callers, random.Fork("siblings"));
         _leases = new LeaseClients(settings.LeaseClients, callers, random.Fork("leases"));
         _feeds = settings.Feeds is { } feeds ? new FeedClients(feeds, callers, _machines, random.Fork("feeds")) : null;
+        _absence = settings.Absence is { } away ? new(plan, away, callers, random.Fork("churn")) : null;
         int firstKind = random.Fork("collection kinds").Below(Enum.GetValues<CollectionKind>().Length);
         _collections = [.. Enumerable.Range(0, settings.CollectionClients).Select(client => new CollectionClient(
             client, (CollectionKind)((firstKind + client) % Enum.GetValues<CollectionKind>().Length),
@@ -153,11 +157,20 @@ public sealed class SimulationRun
 
     /// <summary>
     /// Returns the plan's settings. For <see cref="Defect.HintDroppedBeforeAck"/>, fallback nodes get no space for
-    /// hints, and the defect turns their refusals into acknowledgments.
+    /// hints, and the defect turns their refusals into acknowledgments. If clients write below their database's level,
+    /// only a cache leaves out absent nodes.
     /// </summary>
-    private static RunSettings SettingsOf(RunPlan plan) => plan.Defect == Defect.HintDroppedBeforeAck
-        ? plan.Settings with { Node = plan.Settings.Node with { HintBytesPerTargetMax = 0 } }
-        : plan.Settings;
+    private static RunSettings SettingsOf(RunPlan plan)
+    {
+        NodeOptions node = plan.Defect switch
+        {
+            Defect.HintDroppedBeforeAck => plan.Settings.Node with { HintBytesPerTargetMax = 0 },
+            Defect.CoverageIgnored => plan.Settings.Node with { AbsentNodes = AbsentNodePolicy.Skip },
+            _ => plan.Settings.Node,
+        };
+        bool waits = plan.Settings.HasWritesBelowDatabaseLevel && node.Eviction == EvictionPolicy.None;
+        return plan.Settings with { Node = waits ? node with { AbsentNodes = AbsentNodePolicy.Wait } : node };
+    }
 
     public static RunResult Run(RunPlan plan)
     {
@@ -196,6 +209,7 @@ public sealed class SimulationRun
         _siblings.Start();
         _leases.Start();
         _feeds?.Start();
+        _absence?.Start();
         Array.ForEach(_collections, static client => client.Start());
         _injector.Schedule(_plan.Faults);
         _operator.Schedule(_plan.Changes);
@@ -217,6 +231,7 @@ public sealed class SimulationRun
         _siblings.Stop();
         _leases.Stop();
         _feeds?.Stop();
+        _absence?.Stop();
         Array.ForEach(_collections, static client => client.Stop());
         _injector.HealAll();
         _operator.Heal();
@@ -226,6 +241,9 @@ public sealed class SimulationRun
             ReadEverything();
         if (_plan.Settings.Paging.AwaitsCleanup && _violations.Count == 0)
             AwaitCleanup();
+        var bounds = new BoundsChecker(_queue, [.. _machines.Members], _plan.Settings);
+        if (_violations.Count == 0 && bounds.Run() is { } excess)
+            _violations.Add(excess);
         // A node ignores noise both when it publishes the agreed time and when it corrects its clock.
         _history.ClockErrorMsMax = _injector.ClockErrorMsMax + (2 * AgreedClock.NoiseMs);
         _observer.MarkOperations();
@@ -312,6 +330,9 @@ public sealed class SimulationRun
     {
         _history.HintsDeliveredMicros = _queue.NowMicros;
         if (!ReadKeys(_history) || !ReadKeys(_ordered) || !ReadTransactionKeys() || !Converge("clients did not finish", IsQuiet))
+            return;
+        _absence?.Audit();
+        if (!Converge("the keys could not be listed", () => _absence?.IsAudited != false))
             return;
         if (_feeds is not null && !CheckFeeds(_feeds))
             return;
@@ -438,6 +459,7 @@ public sealed class SimulationRun
             _caches.Check(key => HasCountedHints ? -1 : IntactUntil(key, 0)),
             _indexes.Check(key => IntactUntil(key, 0)),
             _collections.SelectMany(client => client.Check(key => IntactUntil(key, 0))),
+            _absence?.Violations ?? [],
             _nodes.Violations,
             _observer.Stamps.Violations,
             _observer.Quorums.Violations,

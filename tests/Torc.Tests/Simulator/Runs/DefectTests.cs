@@ -99,6 +99,12 @@ public class DefectTests
         [Defect.SweepIgnoresLeases] = ([25], 1),
         [Defect.SweepIgnoresClaims] = ([25], 1),
         [Defect.RetiredTreeForgotten] = ([25], 1),
+        [Defect.DeadlinesForgotten] = ([34], 1),
+        [Defect.TombstonesForgotten] = ([34], 1),
+        [Defect.ChunksForgotten] = ([34], 1),
+        [Defect.CoverageIgnored] = ([1], 1),
+        [Defect.WipedReplicaRejoins] = ([1, 4], 1),
+        [Defect.LeftOutReplicaNeedsAllPeers] = ([35], 2),
     };
 
     /// <summary>
