@@ -122,6 +122,8 @@ internal sealed class ColdRecords(ShardForChunks shard, PagedRows paging)
                 yield return new PendingIoWait(cold);
             }
             CompletedRead?.Release();
+            while (owner.IsRunning<RowCheckpoint>()) // a long row is first split into chunks
+                yield return PendingIoWait.NextTickOrLogWrite;
             PagedRows paging = Shard.Paging;
             if (owner.Row is LargeRow { IsPaged: false } row && paging.MayPage(owner.Key, row)
                 && (!mayStayInMemory || paging.Memory.IsUnderPressure))
