@@ -45,6 +45,9 @@ internal sealed class Maintainer : IDisposable
     /// </summary>
     private const int FullDiskRoomSeconds = 12;
 
+    /// <summary>If a segment takes longer than this to fill, getting its pages from the OS costs next to nothing.</summary>
+    private const int SlowSegmentMs = 4_000;
+
     private readonly StorageOptions _options;
     private readonly SegmentTable _segments;
     private readonly SegmentSupply _supply; // the next segment and the spares
@@ -65,7 +68,7 @@ internal sealed class Maintainer : IDisposable
     private readonly UnreadMemory _unreadMemory; // frees the memory of records that only recovery reads
     private readonly int _memorySlots;
     private MaintenanceTask? _running;
-    private Instant _diskFullSince, _appendedSince, _putSince;
+    private Instant _diskFullSince, _appendedSince, _putSince, _preparedAt;
     private long _appendedOffset, _putBytes;
 
     public Maintainer(
@@ -318,7 +321,9 @@ internal sealed class Maintainer : IDisposable
         long newest = _segments.InLogOrder.Count == 0 ? 0 : _segments.InLogOrder[^1].Sequence;
         // This process run's first sequence number is above that of every earlier segment file.
         long sequence = Math.Max(newest + 1, _log.RunFirstSequence);
-        return new PrepareTask(_options, _segments, _supply, _log, sequence, memorySlot);
+        bool isLogSlow = now.MsSince(_preparedAt) > SlowSegmentMs;
+        _preparedAt = now;
+        return new PrepareTask(_options, _segments, _supply, _log, sequence, memorySlot) { DiscardsPages = isLogSlow };
     }
 
     /// <summary>

@@ -34,8 +34,13 @@ internal sealed class PrepareTask : MaintenanceTask
         _spare = supply.TakeSpare() is { } number ? FileNames.Spare(number) : null;
     }
 
+    /// <summary>Whether to release the pages of a reused memory slot, which would stay unused for a long time.</summary>
+    public bool DiscardsPages { get; init; }
+
     public override void Run(IDisk disk)
     {
+        if (DiscardsPages && _populatedBytes < _segments.SegmentBytes)
+            _segments.DiscardPages(_memorySlot, _populatedBytes, _segments.SegmentBytes);
         _segments.PopulateMemory(_memorySlot, 0, _populatedBytes);
         if (_isMemoryOnly)
             return;
