@@ -6,7 +6,6 @@ using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Notifications;
 using Torc.Node.Replication.Routing;
 using Torc.Node.Replication.Shards;
-using Torc.Protocols.Resp;
 using Torc.Storage;
 
 namespace Torc.Node.Replication.Expiry;
