@@ -43,7 +43,7 @@ internal sealed class BoundsChecker(EventQueue queue, IReadOnlyList<SimulatedMac
         static shard => shard.FlushedRows(),
         static shard => shard.ExpiredRows(),
         static shard => shard.Deadlines(),
-        static shard => shard.Tombstones() ?? shard.ListedTombstones(),
+        static shard => shard.Tombstones(),
         static shard => shard.CommitRecordSeries(),
         static shard => shard.Promises() ?? shard.ReplacedRequests(),
         static shard => shard.Chunks(),

@@ -24,6 +24,8 @@ internal sealed class ShardBounds(SimulatedMachine machine, Shard shard, RunSett
     /// <summary>The size of a segment's hint file, as a share of the segment.</summary>
     private const double HintFileShareMax = 1;
 
+    private const long FutureMs = 60_000;
+
     private static readonly byte[] Keyspaces =
         [.. Enumerable.Range(0, KeyspaceSettings.DataKeyspacesMax).Select(id => (byte)id), KeyspaceSettings.SystemId];
 
@@ -58,13 +60,16 @@ internal sealed class ShardBounds(SimulatedMachine machine, Shard shard, RunSett
         return queued == rows ? null : $"{queued} queued deadlines for {rows} rows with a TTL";
     }
 
+    /// <summary>No watermark can pass a version that a wrong clock has put far into the future.</summary>
     public string? Tombstones()
     {
         PartitionCounts counts = shard.Store.SumCounts(KeyspaceSettings.DataKeyspacesMax);
-        return Excess("tombstones", counts.Records - counts.Live);
+        long futureMs = machine.Clock.Now.WallMs + FutureMs;
+        int inFuture = FindRows(_ => !settings.WrongClocksMs.IsEmpty, (in RecordKey key, in RowView row) =>
+            key.Keyspace != KeyspaceSettings.SystemId && row.IsDeleted && row.MaxVersion.WallMs > futureMs).Count;
+        return Excess("tombstones", counts.Records - counts.Live, inFuture)
+            ?? (inFuture > 0 ? null : Excess("listed tombstones", shard.Tombstones.Listed));
     }
-
-    public string? ListedTombstones() => Excess("listed tombstones", shard.Tombstones.Listed);
 
     /// <summary>The records of each coordinator's last series stay, and a coordinator is a shard of a member.</summary>
     public string? CommitRecordSeries()

@@ -68,6 +68,24 @@ internal sealed class TombstoneList
         _keptUntilMs = Math.Max(_keptUntilMs, entry.CollectableAtMs);
     }
 
+    /// <summary>
+    /// Lets the entries that wait beyond <paramref name="limitMs"/> wait only until <paramref name="newMs"/>. They were
+    /// listed by a clock that was ahead, and would otherwise stay until all clocks have reached that time.
+    /// </summary>
+    public void Rewind(long limitMs, long newMs)
+    {
+        if (Math.Max(_keptUntilMs, _addedUntilMs) <= limitMs)
+            return;
+        _keptUntilMs = Math.Min(_keptUntilMs, newMs);
+        _addedUntilMs = Math.Min(_addedUntilMs, newMs);
+        for (int left = _entries.Count; left > 0; left--)
+        {
+            ListedTombstone entry = _entries.Dequeue();
+            _entries.Enqueue(entry.CollectableAtMs > limitMs ? entry with { CollectableAtMs = newMs } : entry);
+        }
+        MarkStragglers();
+    }
+
     /// <summary>Gives back the memory that a burst has left unused.</summary>
     public void Trim()
     {

@@ -84,6 +84,15 @@ internal sealed class TombstoneLists(ShardForTombstoneGc shard)
         list.Keep(entry);
     }
 
+    /// <summary>Treats the entries that wait longer than any request ID lasts as if they had just arrived.</summary>
+    public void RewindWrongTimes(ushort partition)
+    {
+        long nowMs = shard.Now.WallMs;
+        long longestMs = Math.Max(InDoubtRequests.ClientIdLifetimeMs, shard.Options.UpdateLifetimeMs);
+        longestMs = Math.Min(longestMs, shard.Options.TombstoneAgeMs);
+        _lists[partition]?.Rewind(nowMs + longestMs + (2L * shard.Options.ClockSkewMsMax), nowMs + RequestHoldMs);
+    }
+
     /// <summary>Empties the list of a partition whose rows have left this node.</summary>
     public void Clear(ushort partition)
     {
