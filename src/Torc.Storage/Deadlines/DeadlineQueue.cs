@@ -36,7 +36,7 @@ public readonly record struct QueuedDeadline(
 
 /// <summary>What has happened in a <see cref="DeadlineQueue"/> since the store was opened.</summary>
 /// <param name="Added">Entries that writes have added.</param>
-/// <param name="NewKeys">Those among them that did not replace another entry.</param>
+/// <param name="NewKeys">Those among them that did not replace another entry, and did not arrive late.</param>
 /// <param name="RemovedDue">Entries that were removed after they had left their first lane.</param>
 /// <param name="RemovedLate">Those among them below <see cref="DeadlineQueue.LateBeforeMs"/>.</param>
 public record struct DeadlineTotals(long Added, long NewKeys, long RemovedDue, long RemovedLate);
@@ -80,8 +80,11 @@ public sealed class DeadlineQueue : IDisposable
         ? (((double)sum.High * (1 << SumShift)) + sum.Low) / sum.Count
         : null;
 
-    /// <summary>Replaces a key's deadline. Either deadline may be <see cref="None"/>.</summary>
-    public void Change(in RecordKey key, long oldMs, long newMs)
+    /// <summary>
+    /// Replaces a key's deadline. Either deadline may be <see cref="None"/>. <paramref name="isOldWrite"/> says that
+    /// the write arrives long after it was made, for example from a hint or a repair.
+    /// </summary>
+    public void Change(in RecordKey key, long oldMs, long newMs, bool isOldWrite = false)
     {
         if (oldMs == newMs)
             return;
@@ -91,7 +94,7 @@ public sealed class DeadlineQueue : IDisposable
             return;
         Add(EntryOf(key, newMs));
         _totals.Added++;
-        _totals.NewKeys += oldMs == None ? 1 : 0;
+        _totals.NewKeys += oldMs == None && !isOldWrite ? 1 : 0;
     }
 
     /// <summary>Adds the deadline of a key that was stored before the start, unless it is already queued.</summary>

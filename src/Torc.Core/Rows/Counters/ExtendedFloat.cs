@@ -94,6 +94,25 @@ public readonly struct ExtendedFloat
         return value.IsFinite && value._exponent + MantissaBits > UnderflowExponent;
     }
 
+    /// <summary>Whether the text has the form of a finite number, whatever its magnitude. Allocates nothing.</summary>
+    public static bool IsNumeric(ReadOnlySpan<byte> text)
+    {
+        if (text.Length is 0 or >= TextBytesMax)
+            return false;
+        bool hasDigit = false, hasPoint = false;
+        for (int at = text[0] is (byte)'-' or (byte)'+' ? 1 : 0; at < text.Length; at++)
+        {
+            long scale = 0;
+            if (text[at] is >= (byte)'0' and <= (byte)'9')
+                hasDigit = true;
+            else if (text[at] == '.' && !hasPoint)
+                hasPoint = true;
+            else
+                return hasDigit && text[at] is (byte)'e' or (byte)'E' && TryExponent(text[(at + 1)..], ref scale);
+        }
+        return hasDigit;
+    }
+
     /// <summary>Appends the value with up to 17 decimal places and no trailing zeros.</summary>
     public void Format(ByteWriter to)
     {

@@ -62,11 +62,11 @@ public sealed class ShardEviction : IKeyOwner
 
     long IKeyOwner.MsToLive(Unsigned128 version, ReadOnlySpan<byte> row)
     {
-        // Under a volatile-* policy, never evict a counter that keeps a total per node. Another data center may have
+        // Under a volatile-* policy, never evict a counter that keeps a total per node. Another replica may have
         // just removed or extended its TTL. That newer write would win over the eviction, but does not contain the
         // totals, so the key would survive without its count.
         if (!RowView.TryDecode(Version.FromNumber(version), row, out RowView view) || !view.HasExpiry
-            || (_needsExpiry && ExpiryRules.MayHaveCounterTotals(_shard, view)))
+            || (_needsExpiry && ExpiryRules.MayHaveCounterTotals(_shard.View.Map, view, isMoving: false)))
             return long.MaxValue;
         return Math.Max(0, view.ExpiryMs - _shard.Now.WallMs);
     }
@@ -87,6 +87,8 @@ public sealed class ShardEviction : IKeyOwner
         if (map.PolicyAt(key.Keyspace) == KeyspacePolicy.Linearizable
             || _shard.Rows.FindValue(key, null, _shard.Outbox, out RowView row, out RecordLocation place)
                 != FindOutcome.Found)
+            return false;
+        if (_needsExpiry && map.IsMoving(key.Partition) && ExpiryRules.MayHaveCounterTotals(map, row, isMoving: true))
             return false;
         bool isExpired = row.IsExpired(_shard.Now.EarliestMs);
         _delete.Clear();

@@ -1,11 +1,12 @@
 using Torc.Core.Maps;
 using Torc.Core.Replication;
 using Torc.Core.Rows;
+using Torc.Core.Rows.Counters;
 using Torc.Node.Cluster.Control;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Notifications;
+using Torc.Node.Replication.Paxos.OneRound;
 using Torc.Node.Replication.Routing;
-using Torc.Node.Replication.Shards;
 using Torc.Storage;
 
 namespace Torc.Node.Replication.Expiry;
@@ -16,19 +17,18 @@ namespace Torc.Node.Replication.Expiry;
 /// </summary>
 internal sealed class ExpiryRules(ShardForExpiry shard, AbsentSites absentSites)
 {
-    /// <summary>The length of the longest 64-bit integer in decimal.</summary>
-    private const int NumberBytesMax = 20;
-
     private ClusterView? _examinedView; // the view that the next two fields describe
     private bool _areAllUp, _isMapOutdated;
 
     /// <summary>
     /// Returns whether the row may be a CRDT counter, which stores a separate total of each coordinator's increments.
-    /// With several data centers, any integer may be one, because remote increments may not have arrived yet.
+    /// Wherever an increment can run without Paxos, any number may be one, because this replica may have missed the
+    /// totals. <paramref name="isMoving"/> says that its partition has incoming replicas, which can miss them too.
     /// </summary>
-    public static bool MayHaveCounterTotals(ShardCore shard, in RowView row) =>
-        row.HasCounterTotals || (shard.View.Map?.DataCenterCount > 1 && row is { Kind: RowKind.String, IsLoaded: true }
-            && row.ValueLength <= NumberBytesMax && ArgumentText.TryInteger(row.Value, out _));
+    public static bool MayHaveCounterTotals(ClusterMap? map, in RowView row, bool isMoving) =>
+        row.HasCounterTotals || (map is { Level: >= ClusterLevel.CounterTotals } && !OneRoundCommands.AreEnabled(map)
+            && (map.ReplicasPerPartition > 1 || isMoving)
+            && row is { Kind: RowKind.String, IsLoaded: true } && ExtendedFloat.IsNumeric(row.Value));
 
     /// <summary>Whether no key of a keyspace may be removed locally.</summary>
     public bool NeedsQuorum(byte keyspace) =>
@@ -43,7 +43,7 @@ internal sealed class ExpiryRules(ShardForExpiry shard, AbsentSites absentSites)
     /// </summary>
     public bool NeedsQuorum(in RecordKey key, in RowView row) =>
         NeedsQuorum(key.Keyspace) || !row.IsExpired(shard.Now.EarliestMs) || !row.IsSingleVersion
-        || MayHaveCounterTotals(shard, row) || shard.View.Map!.Feeds.Covers(key.Keyspace, key.Key);
+        || MayHaveCounterTotals(key, row) || shard.View.Map!.Feeds.Covers(key.Keyspace, key.Key);
 
     /// <summary>
     /// Whether the cluster map is current enough to remove keys locally. A replica that is cut off may not know that a
@@ -69,7 +69,8 @@ internal sealed class ExpiryRules(ShardForExpiry shard, AbsentSites absentSites)
     /// </summary>
     public ConsistencyLevel LevelOf(in RecordKey key, in RowView row)
     {
-        if (!MayHaveCounterTotals(shard, row) || shard.View.Map!.Feeds.Covers(key.Keyspace, key.Key))
+        if (shard.View.Map!.DataCenterCount == 1 || !MayHaveCounterTotals(key, row)
+            || shard.View.Map.Feeds.Covers(key.Keyspace, key.Key))
             return ConsistencyLevel.Quorum;
         return CanMeet(ConsistencyLevel.EachQuorum, key.Keyspace, key.Partition)
             || !absentSites.MayLeaveOut(key.Partition)
@@ -95,6 +96,9 @@ internal sealed class ExpiryRules(ShardForExpiry shard, AbsentSites absentSites)
     public bool IsCoordinator(ushort partition) => shard.IsReplicaOf(partition) && shard.View.Self
         == Router.Coordinator(
             shard.View, CommandKind.ReadModifyWrite, partition, shard.IsInSync(partition), isLocal: false);
+
+    private bool MayHaveCounterTotals(in RecordKey key, in RowView row) =>
+        MayHaveCounterTotals(shard.View.Map, row, shard.View.Map!.IsMoving(key.Partition));
 
     private bool HasMajority(ushort partition, int? dataCenter, bool mustBeInSync)
     {

@@ -39,6 +39,7 @@ public sealed class ShardExpiry
     private readonly AbsentSites _absentSites;
     private readonly ExpiryRules _rules;
     private readonly QuorumDeletes _deletes;
+    private readonly Reconnection _reconnection;
     private readonly ExpiryBackpressure _backpressure;
     private readonly DeadlineLoader _loader;
     private readonly DuePrefetcher _prefetcher;
@@ -58,7 +59,8 @@ public sealed class ShardExpiry
         _absentSites = new AbsentSites(shard);
         _rules = new ExpiryRules(shard, _absentSites);
         _deletes = new QuorumDeletes(shard, () => _endedInTurn++);
-        _backpressure = new ExpiryBackpressure(shard);
+        _reconnection = new Reconnection(shard);
+        _backpressure = new ExpiryBackpressure(shard, _reconnection);
         _loader = new DeadlineLoader(shard);
         _prefetcher = new DuePrefetcher(shard);
         _deferred = new RetryCursor(shard, DeadlineLane.Deferred);
@@ -74,8 +76,6 @@ public sealed class ShardExpiry
 
     internal DeadlinePurge Purge { get; }
 
-    private bool IsEnabled => _shard.View is { NotMemberError: null, IsFormed: true } && _shard.DeletesExpired;
-
     private int DeletesMax => _shard.Options.ExpiriesOutstandingMax
         * (_shard.View.Map!.DataCenterCount > 1 ? CrossSiteMultiplier : 1);
 
@@ -89,7 +89,7 @@ public sealed class ShardExpiry
             _loader.OnTick();
             Purge.OnTick();
         }
-        if (IsEnabled)
+        if (MayRun())
         {
             _absentSites.OnTick();
             HurryIfClusterChanged();
@@ -123,7 +123,15 @@ public sealed class ShardExpiry
             return false;
         _creditedTotal = _queue.Totals.Added;
         _credits = 0;
-        return IsEnabled && (Run(EntriesPerCredit * (added + ended)) | (ended > 0 && Retry(_blocked, ended)));
+        return MayRun() && (Run(EntriesPerCredit * (added + ended)) | (ended > 0 && Retry(_blocked, ended)));
+    }
+
+    private bool MayRun()
+    {
+        if (_shard.View is not { NotMemberError: null, IsFormed: true })
+            return false;
+        _reconnection.Refresh();
+        return _shard.DeletesExpired && !_reconnection.AwaitsAnnouncements;
     }
 
     private bool Run(long budget)
@@ -244,8 +252,10 @@ public sealed class ShardExpiry
             _queue.Move(entry, DeadlineLane.Blocked);
             return;
         }
+        // A pinned key is the base of a logged patch. Other promises need no wait, because a replica that lacks the
+        // base of an edit asks for the entire row. But in a cache, TryEvict refuses the rows that promises protect.
         if (_shard.KeyGate.HolderOf(dbKeyHash) is not null || _shard.Locks.HolderOf(dbKeyHash) is not null
-            || _shard.Promises.ProtectsValueOf(key))
+            || _shard.Promises.IsPinned(dbKeyHash) || _shard.Promises.ProtectsValueOf(key))
         {
             _queue.Move(entry, DeadlineLane.Deferred);
             return;
@@ -261,8 +271,11 @@ public sealed class ShardExpiry
         {
             _isLogFull = true;
             _queue.Move(entry, DeadlineLane.Deferred);
+            return;
         }
-        else if (_rules.IsCoordinator(key.Partition)) // so that the nodes' counts add up to the cluster's
+        if (entry.Lane == DeadlineLane.Scheduled)
+            _backpressure.OnRemovedOnTime();
+        if (_rules.IsCoordinator(key.Partition)) // so that the nodes' counts add up to the cluster's
         {
             _shard.KeyStats.CountExpiry(new ExpiredParts(Fields: 0, IsWholeKey: true), isBySweep: true);
             _shard.Emit(new NodeEvent(NodeEventKind.Expired, key.Partition));
@@ -283,7 +296,7 @@ public sealed class ShardExpiry
     {
         _diskReads--;
         _endedInTurn++;
-        if (IsEnabled)
+        if (MayRun())
             Examine(entry, finished);
     }
 

@@ -144,6 +144,8 @@ internal sealed class Promises : IResumable
     /// </summary>
     public void Pin(ulong dbKeyHash, Version stamp) => _pinned[dbKeyHash] = stamp;
 
+    public bool IsPinned(ulong dbKeyHash) => _pinned.ContainsKey(dbKeyHash);
+
     public void Unpin(ulong dbKeyHash) => _pinned.Remove(dbKeyHash);
 
     /// <summary>

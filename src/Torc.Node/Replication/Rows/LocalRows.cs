@@ -74,6 +74,9 @@ internal sealed class LocalRows(
     /// <summary>The ID of the local client whose write is being stored, or 0.</summary>
     public long WriterClientId { get; set; }
 
+    /// <summary>Rows with a lower timestamp do not count as new keys for <see cref="ExpiryBackpressure"/>.</summary>
+    public ulong RecentStampMin { get; set; }
+
     /// <summary>Deletes leave no tombstone, because there is no other replica and no log on disk.</summary>
     public bool SkipsTombstones { get; set; }
 
@@ -706,7 +709,7 @@ internal sealed class LocalRows(
             if (key.Keyspace == KeyspaceSettings.OutboxId)
                 Outboxes.OnRow(key, row);
             if (key.Keyspace != KeyspaceSettings.HintsId) // a hint stays until it is delivered, whatever its TTL
-                store.Deadlines.Change(key, oldDeadlineMs, newDeadlineMs);
+                store.Deadlines.Change(key, oldDeadlineMs, newDeadlineMs, row.MaxVersion.Stamp < RecentStampMin);
             // Release the old row's chunks, unless this write edited that same row in place.
             if (row.Large is not LargeEdit edit || edit.Row != current.Large)
                 chunks.OnReplaced(key, current.Large);

@@ -7,7 +7,7 @@ public sealed class ExpiryBackpressureTests
 {
     private const int OfferedPerTick = 100;
 
-    private int _written;
+    private int _written, _removed;
 
     [Fact]
     public void The_backlog_levels_off_if_deletes_are_slower_than_writes()
@@ -47,6 +47,80 @@ public sealed class ExpiryBackpressureTests
 
         cluster[0].Node.ExpiryLagMs.ShouldBeGreaterThan(3_500);
         _written.ShouldBe(200 * OfferedPerTick);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Keys_that_wait_for_a_slow_replica_count_unless_they_expired_while_this_node_was_away(bool wasAway)
+    {
+        LoopCluster cluster = OpenWithSlowPeers();
+        if (wasAway)
+            cluster.Kill(0);
+        cluster.Elapse(5_000);
+        if (wasAway)
+            cluster.RestartLinks(0);
+        cluster.Elapse(2_000);
+
+        RemoveLate(cluster, ticks: 40, offered: "SET key:# # EX 1000");
+
+        (_written < 40 * OfferedPerTick).ShouldBe(!wasAway);
+    }
+
+    [Fact]
+    public void Writes_that_arrive_late_do_not_count_as_new_keys()
+    {
+        LoopCluster cluster = OpenWithSlowPeers();
+        cluster.Elapse(5_000);
+        cluster.Cut(1, 0);
+        cluster.Repeat("SET missed:# v EX 1000", 2_000, node: 1);
+        cluster.Elapse(2_000);
+        RemoveLate(cluster, ticks: 5);
+        cluster[0].Node.TtlPause.UntilMicros.ShouldBe(0);
+
+        cluster.Heal(1, 0);
+        RemoveLate(cluster, ticks: 10);
+
+        cluster[0].LiveRecords().ShouldBeGreaterThan(2_000);
+        cluster[0].Node.TtlPause.UntilMicros.ShouldBe(0);
+    }
+
+    [Fact]
+    public void Local_removals_add_to_the_allowance()
+    {
+        LoopCluster cluster = OpenWithSlowPeers();
+        cluster.Elapse(5_000);
+        for (int tick = 0; tick < 30; tick++)
+            cluster.Repeat($"SET local:# v PX {2_000 + (20 * tick)}", 400, from: 400 * tick);
+        cluster.Elapse(2_200);
+
+        RemoveLate(cluster, ticks: 15, offered: "SET key:# # EX 1000");
+
+        _written.ShouldBe(15 * OfferedPerTick);
+    }
+
+    /// <summary>Node 0 will have expired hash fields that wait for the other nodes, which delete nothing.</summary>
+    private static LoopCluster OpenWithSlowPeers()
+    {
+        LoopCluster cluster = ExpiringCluster.Open(3, new() { ExpiriesOutstandingMax = 8 });
+        cluster[1].Node.DeletesExpired = false;
+        cluster[2].Node.DeletesExpired = false;
+        cluster.Repeat("HSETEX old:# PX 500 FIELDS 1 f v", 1_000);
+        return cluster;
+    }
+
+    /// <summary>Removes a few of the waiting keys in each tick, as a slow replica would.</summary>
+    private void RemoveLate(LoopCluster cluster, int ticks, string? offered = null)
+    {
+        for (int tick = 0; tick < ticks; tick++)
+        {
+            cluster.Repeat("SET old:# v", 4, from: _removed, node: 2);
+            _removed += 4;
+            if (offered is null)
+                cluster.Elapse(20);
+            else
+                Offer(cluster, offered, ticks: 1);
+        }
     }
 
     /// <summary>Keys are on disk when they expire, and the disk serves 32 reads in each tick.</summary>
