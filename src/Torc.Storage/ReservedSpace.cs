@@ -40,7 +40,8 @@ public sealed class ReservedSpace
     /// <param name="grows">False if they only delete or shrink values, and so may use the reserve for deletes.</param>
     /// <param name="addsKeys">Whether some of them have new keys.</param>
     /// <param name="shrinks">Whether some of them shrink a value, which may use less of a disk's reserve.</param>
-    public PutOutcome Admit(long bytes, bool grows, bool addsKeys, bool shrinks = false)
+    /// <param name="delivers">Whether some of them are a <see cref="WritePurpose.Delivery"/>.</param>
+    public PutOutcome Admit(long bytes, bool grows, bool addsKeys, bool shrinks = false, bool delivers = false)
     {
         if (addsKeys && !_limit.CanAdmitNewKey)
             return PutOutcome.MemoryFull;
@@ -52,7 +53,7 @@ public sealed class ReservedSpace
         if (_memoryOnlyBudget is not null)
             return _memoryOnlyBudget.Admits((int)Math.Min(bytes, int.MaxValue), priority) ? PutOutcome.Done : _memoryOnlyBudget.RefusalOutcome;
         if (shrinks && !grows)
-            priority = AppendPriority.Removal;
+            priority = delivers ? AppendPriority.Delivery : AppendPriority.Removal;
         return AdmitOnDisk(bytes, priority) is not PutOutcome.Done and var refusal ? refusal
             : grows && _log.Throttle.Delays(AppendPriority.Replicated) ? PutOutcome.Stalled : PutOutcome.Done;
     }

@@ -116,7 +116,7 @@ public sealed unsafe class ShardStore : IDisposable
 
     /// <summary>
     /// Whether coordinators should delay new writes, because space is used faster than it is freed. That lasts for at
-    /// most half a second at a time.
+    /// most about a second at a time.
     /// </summary>
     public bool IsThrottling => _log.Throttle.MustWait;
 
@@ -600,6 +600,9 @@ public sealed unsafe class ShardStore : IDisposable
     /// compacted records or markers, so request a flush afterward.
     /// </summary>
     public MaintenanceTask? BeginMaintenance(Instant now) => _maintainer.Begin(now);
+
+    /// <summary>Gives throttled writers new credit. Call this regularly, just before retrying stalled writes.</summary>
+    public void Tick(Instant now) => _maintainer.Tick(now);
 
     /// <summary>Applies a task's result. Call this after <see cref="MaintenanceTask.Run"/>.</summary>
     public void EndMaintenance(MaintenanceTask task, Instant now)

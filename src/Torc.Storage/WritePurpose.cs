@@ -13,6 +13,12 @@ public enum WritePurpose
     Replicated,
 
     /// <summary>
+    /// Makes a value longer as a step toward a removal, such as a read by a stream's consumer group. It must leave some
+    /// of the room for <see cref="Removal"/>.
+    /// </summary>
+    Delivery,
+
+    /// <summary>
     /// Like <see cref="Replicated"/>, for a write that adds no data to its key, such as a pop from a queue. It may use
     /// more of the reserve on disk.
     /// </summary>

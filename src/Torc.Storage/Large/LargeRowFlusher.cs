@@ -52,10 +52,21 @@ internal sealed class LargeRowFlusher(
         return NextUnload(AppendPriority.Compaction);
     }
 
-    /// <summary>Returns a task that rewrites one of the rows that pin the oldest segment.</summary>
-    public MaintenanceTask? NextOldest() => TaskFor(
-        rows.All.Find(record => record.OldestSequence == rows.OldestSequence)!, AppendPriority.Compaction,
-        unload: false);
+    /// <summary>
+    /// Returns a task that rewrites one of the rows that pin the oldest segment, if all of them fit into a full disk.
+    /// Rewriting only some would use up the reserve and release nothing. Checkpoints may have taken their whole share,
+    /// and free nothing while their garbage is pinned, so the rows may also take half of the room left for deletes.
+    /// </summary>
+    public MaintenanceTask? NextOldest()
+    {
+        List<LargeRecord> pinning = rows.All.FindAll(record => record.OldestSequence == rows.OldestSequence);
+        long bytes = pinning.Sum(static record => record.AccountedLogBytes);
+        if (bytes <= log.RoomFor(AppendPriority.Checkpoint))
+            return TaskFor(pinning[0], AppendPriority.Checkpoint, unload: false);
+        return bytes <= log.RoomFor(AppendPriority.Delete) / 2
+            ? TaskFor(pinning[0], AppendPriority.Delete, unload: false)
+            : null;
+    }
 
     private FlushTask? NextUnload(AppendPriority priority)
     {

@@ -152,6 +152,7 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
             IsMemoryOnly && length <= record.Row.Length ? AppendPriority.Delete : log.PriorityOf(purpose);
         header = header with { Flags = flags, Version = version, RowLength = EditCodec.HeaderBytes + difference.Length };
         bool isEdit = !IsMemoryOnly && (record.Row.IsManifest || difference.Length < length / EditSizeDivisor);
+        bool isOverdraft = log.Throttle.IsOverdraft(priority);
         PutOutcome outcome = log.Reserve(IsMemoryOnly ? difference.Length : isEdit ? header.Size : (int)size, priority);
         if (outcome != PutOutcome.Done)
             return outcome;
@@ -175,7 +176,7 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
         record.Segment.RemoveLive(location.Size);
         record.Segment.AddLive(header.Size);
         if (record.Row.IsManifest) // the next checkpoint has to write the changed pages
-            log.Throttle.Charge(Math.Max(0, record.Row.MemoryBytes - record.AccountedMemoryBytes));
+            log.Throttle.Charge(Math.Max(0, record.Row.MemoryBytes - record.AccountedMemoryBytes), isOverdraft);
         UpdateMemoryUsage(record);
         return PutOutcome.Done;
     }

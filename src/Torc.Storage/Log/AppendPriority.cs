@@ -14,6 +14,9 @@ internal enum AppendPriority
     /// </summary>
     Replicated,
 
+    /// <summary>Writes that make stream entries pending may use 3/16 of the reserve on disk.</summary>
+    Delivery,
+
     /// <summary>Writes that remove elements may use a quarter of the reserve on disk.</summary>
     Removal,
 

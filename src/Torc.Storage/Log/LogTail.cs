@@ -121,8 +121,10 @@ internal sealed class LogTail : IDisposable
 
     public AppendPriority PriorityOf(WritePurpose purpose) => purpose switch
     {
-        WritePurpose.Replicated or WritePurpose.Removal when _budget != null => AppendPriority.Delete,
+        WritePurpose.Replicated or WritePurpose.Delivery or WritePurpose.Removal when _budget != null =>
+            AppendPriority.Delete,
         WritePurpose.Replicated => AppendPriority.Replicated,
+        WritePurpose.Delivery => AppendPriority.Delivery,
         WritePurpose.Removal => AppendPriority.Removal,
         WritePurpose.Checkpoint when _budget == null => AppendPriority.Checkpoint,
         _ => AppendPriority.Put,
@@ -158,7 +160,7 @@ internal sealed class LogTail : IDisposable
         if (Throttle.Delays(priority) || (!fits && !TryActivateNext()))
             return PutOutcome.Stalled;
         if (priority <= AppendPriority.Removal || ReservedSpace.IsUsingReservation)
-            Throttle.Charge(bytes);
+            Throttle.Charge(bytes, Throttle.IsOverdraft(priority));
         return PutOutcome.Done;
     }
 

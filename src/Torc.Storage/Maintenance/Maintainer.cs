@@ -143,6 +143,9 @@ internal sealed class Maintainer : IDisposable
 
     private bool IsMemoryOnly => _options.Mode == StorageMode.Memory;
 
+    private bool IsMemoryShort => !IsMemoryOnly && _limit.IsExplicit && !_supply.IsDiskFull
+        && _limit.UsedBytes + (_options.SegmentBytes / 2) > _limit.BytesMax - (_limit.BytesMax / FreeMemoryDivisor);
+
     public static int MemorySlots(StorageOptions options) =>
         (int)Math.Clamp(options.ResidentBytesMax / options.SegmentBytes, MemorySlotsMin, MemorySlotsMax - MemorySlotsExtra);
 
@@ -155,13 +158,22 @@ internal sealed class Maintainer : IDisposable
             return null;
         NoteIdleness(now);
         _idleMemory.Observe(now);
-        bool isMemoryShort = !IsMemoryOnly && _limit.IsExplicit && !_supply.IsDiskFull
-            && _limit.UsedBytes + (_options.SegmentBytes / 2) > _limit.BytesMax - (_limit.BytesMax / FreeMemoryDivisor);
-        Backlog.Measure(_log.PutBytesTotal, ignoresResident: isMemoryShort && _limit.Evicts);
-        _compactor.SkipsResident = isMemoryShort && (_limit.Evicts || Backlog.Bytes == 0);
+        MeasureBacklog();
+        _compactor.SkipsResident = IsMemoryShort && (_limit.Evicts || Backlog.Bytes == 0);
         _running = Choose(now);
+        NoteSpaceBeingFreed();
         PaceWriters(now);
         return _running;
+    }
+
+    /// <summary>Gives throttled writers new credit, at a rate that follows the backlog even during a task.</summary>
+    public void Tick(Instant now)
+    {
+        _log.Throttle.Refill(now);
+        if (_running == null || IsMemoryOnly)
+            return;
+        MeasureBacklog();
+        PaceWriters(now);
     }
 
     public void End(MaintenanceTask task, Instant now)
@@ -247,13 +259,20 @@ internal sealed class Maintainer : IDisposable
         ? NextHint(now, onlyOverdue: true) ?? _compactor.Next(now, Pace(now))
         : null;
 
-    private void PaceWriters(Instant now)
+    private void MeasureBacklog() =>
+        Backlog.Measure(_log.PutBytesTotal, ignoresResident: IsMemoryShort && _limit.Evicts);
+
+    private void NoteSpaceBeingFreed()
     {
         // These tasks go first, and are retried while the disk is full, so they say nothing about other work.
         if (_running is not (PrepareTask or SpareTask or ManifestTask))
             _supply.IsCompacting = _compactor.IsBusy || _running is not null;
         _supply.HasReleasedRecords = Backlog.Retained.ReleasedBytes > 0;
         _supply.ExpectsFreeSegment = _supply.IsCompacting && Backlog.CheapGarbageBytes >= _options.SegmentBytes / 2;
+    }
+
+    private void PaceWriters(Instant now)
+    {
         long rate = Backlog.WriteBytesPerSecondMax;
         _log.Throttle.DelaysReplicas = rate <= _options.ThrottledBytesPerSecondMin;
         if (_supply.IsDiskFull)
@@ -263,7 +282,7 @@ internal sealed class Maintainer : IDisposable
                 Math.Max(_log.RoomFor(AppendPriority.Removal), _compactor.IsBusy ? _options.SegmentBytes / 4 : 0);
             rate = Math.Min(rate, roomBytes / FullDiskRoomSeconds);
         }
-        _log.Throttle.Refill(Math.Max(rate, _options.ThrottledBytesPerSecondMin), now);
+        _log.Throttle.SetRate(Math.Max(rate, _options.ThrottledBytesPerSecondMin), now);
     }
 
     private CompactionPace Pace(Instant now)

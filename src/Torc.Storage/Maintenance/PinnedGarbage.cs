@@ -10,7 +10,7 @@ namespace Torc.Storage.Maintenance;
 /// Lets compaction reach the newest garbage when the disk is full. The log then hardly advances, so the segments that
 /// large rows pin, and the active segment, would never be released in the usual way. This class rewrites the rows in
 /// rounds, and seals the active segment early. Both use up reserved space, so they run only when compaction has nothing
-/// else to do, and only if they release enough garbage.
+/// else to do, and only if they release enough garbage. Rows that do not fit are left as they are.
 /// </summary>
 internal sealed class PinnedGarbage(
     StorageOptions options, SegmentTable segments, SegmentSupply supply, LogTail log, LargeRows rows,

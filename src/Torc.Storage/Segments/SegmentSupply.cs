@@ -10,7 +10,8 @@ namespace Torc.Storage.Segments;
 internal sealed class SegmentSupply(int reservedSegments)
 {
     /// <summary>The shares of the reserve for deletes that these appends must leave.</summary>
-    private const double KeptFromReplicas = 7 / 8.0, KeptFromRemovals = 1 / 2.0, KeptFromCheckpoints = 1 / 16.0;
+    private const double KeptFromReplicas = 7 / 8.0, KeptFromDeliveries = 5 / 8.0, KeptFromRemovals = 1 / 2.0,
+        KeptFromCheckpoints = 1 / 16.0;
 
     private readonly SortedSet<long> _spares = [];
     private int _requestedSpares; // for a reservation that needs more than the usual supply
@@ -67,6 +68,7 @@ internal sealed class SegmentSupply(int reservedSegments)
             // While spare files can be created, these would only take the room that waiting puts need.
             < AppendPriority.Delete when !IsDiskFull => reservedSegments,
             AppendPriority.Replicated => forCompaction + (forDeletes * KeptFromReplicas),
+            AppendPriority.Delivery => forCompaction + (forDeletes * KeptFromDeliveries),
             AppendPriority.Removal => forCompaction + (forDeletes * KeptFromRemovals),
             AppendPriority.Checkpoint => forCompaction + (forDeletes * KeptFromCheckpoints),
             AppendPriority.Delete => forCompaction,
@@ -81,7 +83,7 @@ internal sealed class SegmentSupply(int reservedSegments)
     public PutOutcome RefusalOf(AppendPriority priority) => priority switch
     {
         AppendPriority.Put or AppendPriority.Replicated when ExpectsFreeSegment => PutOutcome.Stalled,
-        AppendPriority.Removal when IsCompacting || HasReleasedRecords => PutOutcome.Stalled,
+        AppendPriority.Delivery or AppendPriority.Removal when IsCompacting || HasReleasedRecords => PutOutcome.Stalled,
         AppendPriority.Checkpoint or AppendPriority.Delete when IsCompacting => PutOutcome.Stalled,
         _ => PutOutcome.DiskFull,
     };

@@ -114,6 +114,66 @@ public sealed class LevelOffTests : IDisposable
     }
 
     [Fact]
+    public void Replicated_writes_leave_a_throttled_store_credit_for_its_own_clients()
+    {
+        for (int key = 0; key < 700; key++)
+            _harness.Put(new Name(0, 1, $"key{key}"), new Row(RecordFlags.None, 1, new string('v', 400)));
+        _harness.RunUntilIdle();
+        _harness.Store.RetainedGarbage = new RetainedGarbage(0, ReleasedBytes: _harness.Store.Statistics.LiveBytes);
+        int ownWrites = 0;
+
+        for (int ms = 0; ms < 4_000; ms++)
+        {
+            for (int put = 0; put < 5; put++)
+            {
+                _harness.Find(new Name(0, 0, "peer"), out _, out RecordLocation place);
+                var key = new RecordKey(0, 0, "peer"u8);
+                _harness.Store.Put(key, place, RecordFlags.None, (UInt128)1, new byte[400], WritePurpose.Replicated)
+                    .ShouldBeOneOf(PutOutcome.Done, PutOutcome.Stalled);
+            }
+            Step(int.MaxValue);
+            for (int put = 0; ms >= 2_000 && put < 100 && TryPut("own", 400); put++)
+                ownWrites++;
+        }
+
+        ownWrites.ShouldBeInRange(80, 140); // half of about 48 KB a second, for two seconds
+    }
+
+    /// <summary>All rows pin the first segment, and their full copies are larger than the reserve.</summary>
+    [Fact]
+    public void Pinning_rows_that_do_not_fit_into_a_full_disk_can_be_deleted()
+    {
+        const int rows = 40;
+        _disk.CapacityBytes = (8 * SegmentBytes) + (SegmentBytes / 2);
+        for (int row = 0; row < rows; row++)
+        {
+            _harness.Put(NameOf(row), new Row(RecordFlags.None, 1, new string('r', 1_000)));
+            _harness.Enlarge(NameOf(row));
+        }
+        PutOutcome outcome = PutOutcome.Done;
+        for (int edit = 0; outcome != PutOutcome.DiskFull; edit++)
+        {
+            edit.ShouldBeLessThan(10_000);
+            Row old = _harness.Get(NameOf(edit % rows))!;
+            var longer = new Row(RecordFlags.None, old.Version + 1, old.Bytes + new string('e', 150));
+            outcome = _harness.TryPut(NameOf(edit % rows), longer);
+            _harness.Advance(outcome == PutOutcome.Stalled ? 50 : 0);
+            Step(1_000);
+        }
+        (rows * _harness.Get(NameOf(0))!.Bytes.Length).ShouldBeGreaterThan(2 * SegmentBytes);
+        _harness.RunUntilIdle();
+
+        for (int row = 0; row < rows; row++)
+        {
+            _harness.Put(NameOf(row), new Row(RecordFlags.Tombstone, 1_000, "t"));
+            _harness.RunUntilIdle();
+        }
+
+        _harness.Store.IsDiskFull.ShouldBeFalse();
+        TryPut("new", 400).ShouldBeTrue();
+    }
+
+    [Fact]
     public void Garbage_that_writers_did_not_cause_does_not_slow_them_down()
     {
         for (int key = 0; key < 10_000; key++)

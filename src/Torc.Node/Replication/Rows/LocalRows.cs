@@ -748,7 +748,7 @@ internal sealed class LocalRows(
     }
 
     private WritePurpose PurposeOf(in RowView current, in RowView row) => !_isReplicated ? WritePurpose.Ordinary
-        : store.IsDiskFull && Removals.AddsNoData(current, row) ? WritePurpose.Removal : WritePurpose.Replicated;
+        : store.IsDiskFull ? Removals.PurposeOf(current, row) : WritePurpose.Replicated;
 
     private ApplyOutcome Put(in RecordKey key, in RecordLocation place, in RowView row, WritePurpose purpose)
     {

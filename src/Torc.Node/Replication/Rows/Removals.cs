@@ -1,6 +1,7 @@
 using Torc.Core.Rows;
 using Torc.Core.Rows.Large;
 using Torc.Core.Rows.Streams;
+using Torc.Storage;
 
 namespace Torc.Node.Replication.Rows;
 
@@ -10,29 +11,43 @@ namespace Torc.Node.Replication.Rows;
 /// </summary>
 internal static class Removals
 {
-    /// <summary>Whether a write adds no data to its key.</summary>
-    public static bool AddsNoData(in RowView before, in RowView after)
+    /// <summary>Classifies a write. It is <see cref="WritePurpose.Replicated"/> if it adds data to its key.</summary>
+    public static WritePurpose PurposeOf(in RowView before, in RowView after)
     {
         if (!after.HasValue)
-            return true;
+            return WritePurpose.Removal;
         if (!before.HasValue || before.Kind != after.Kind)
-            return false;
+            return WritePurpose.Replicated;
         bool isLonger = after.Large is LargeEdit edit ? edit.Grows : after.ValueLength > before.ValueLength;
-        return after.Kind switch
+        if (after.Kind == RowKind.Stream)
+            return PurposeOnStream(new(before.WithoutElements.Value), new(after.WithoutElements.Value), isLonger);
+        bool isRemoval = after.Kind switch
         {
-            // A consumer has to read entries, which makes them pending, before it can acknowledge and remove them.
-            RowKind.Stream => AddsNoEntries(new(before.WithoutElements.Value), new(after.WithoutElements.Value)),
-
             // A gap between samples can make their block longer.
-            RowKind.Series => !isLonger || BlocksOf(after) <= BlocksOf(before),
+            RowKind.Series => !isLonger || LosesSamples(before, after),
             RowKind.String =>
                 !isLonger && (after.ValueLength < before.ValueLength || after.ExpiryMs != before.ExpiryMs),
             _ => !isLonger,
         };
+        return isRemoval ? WritePurpose.Removal : WritePurpose.Replicated;
     }
 
-    private static bool AddsNoEntries(StreamHeader before, StreamHeader after) =>
-        after.LastId == before.LastId && after.Count <= before.Count;
+    /// <summary>
+    /// A consumer has to read entries, which makes them pending, before it can acknowledge and remove them.
+    /// </summary>
+    private static WritePurpose PurposeOnStream(StreamHeader before, StreamHeader after, bool isLonger)
+    {
+        if (after.LastId != before.LastId || after.Count > before.Count)
+            return WritePurpose.Replicated;
+        return isLonger && after.Count == before.Count ? WritePurpose.Delivery : WritePurpose.Removal;
+    }
+
+    /// <summary>
+    /// A replica that lacks the old blocks in memory accepts the write, because it would otherwise miss a removal. The
+    /// replica that ran the command has just read them.
+    /// </summary>
+    private static bool LosesSamples(in RowView before, in RowView after) =>
+        BlocksOf(after) <= BlocksOf(before) && SeriesSamples.Gained(before, after) is null or < 0;
 
     private static int BlocksOf(in RowView series) => LargeRow.CountOf(series.Kind, series.WithoutElements.Value);
 }

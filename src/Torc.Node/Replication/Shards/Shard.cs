@@ -653,6 +653,7 @@ public sealed class Shard
         Eviction.OnTick();
         Sampler.OnTick();
         Coalescing.OnTick();
+        Store.Tick(Now);
         OnStorageProgress();
         RepairBudget.BytesPerSecond = RepairBytesPerSecond;
         RepairBudget.Refill(Now);

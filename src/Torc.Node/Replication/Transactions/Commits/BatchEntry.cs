@@ -106,15 +106,21 @@ internal sealed record BatchEntry(byte Keyspace, byte[] Key, Version Stamp, byte
             return ApplyOutcome.LacksBase;
         RowView result = IsPatchFor(row) ? ResultOn(row) : View();
         bool addsKey = result.HasValue && !row.HasValue;
+        WritePurpose purpose = shard.Store.IsDiskFull ? Removals.PurposeOf(row, result) : WritePurpose.Replicated;
         bool grows = addsKey || (result.HasValue && (shard.IsPersistent
-            ? !(shard.Store.IsDiskFull && Removals.AddsNoData(row, result))
+            ? purpose == WritePurpose.Replicated
             : result.ValueLength > row.ValueLength));
         int bytes = BytesOf(shard, row, result);
         long freedBytes = grows || !row.HasValue ? 0 : row.ValueLength - (result.HasValue ? result.ValueLength : 0);
         // The outbox keyspace stores undelivered change feed entries, whose space is counted separately.
         need = Keyspace == FeedKeys.OutboxKeyspace
             ? new SpaceNeed(bytes, Grows: false, addsKey) { OutboxBytes = grows ? bytes : 0 }
-            : new SpaceNeed(bytes, grows, addsKey) { FreedBytes = Math.Max(0, freedBytes), Shrinks = result.HasValue };
+            : new SpaceNeed(bytes, grows, addsKey)
+            {
+                FreedBytes = Math.Max(0, freedBytes),
+                Shrinks = result.HasValue,
+                Delivers = purpose == WritePurpose.Delivery,
+            };
         return result.Large switch
         {
             LargeEdit edit => shard.Chunks.Admit(KeyIn(partition), edit),

@@ -78,7 +78,8 @@ internal sealed class PreparedLog(ShardStore store, bool isPersistent)
         bool isFirst = part.OtherPartsBytes > 0 && isPersistent && part.Batch != _lastSplitBatch;
         // The other parts count twice, because each is logged once when prepared and again when applied.
         long bytes = need.Bytes + _record.Length + (isFirst ? 2L * part.OtherPartsBytes : 0);
-        PutOutcome outcome = store.ReservedSpace.Admit(bytes, grows: !need.MayUseReserve, need.AddsKey, need.Shrinks);
+        PutOutcome outcome =
+            store.ReservedSpace.Admit(bytes, grows: !need.MayUseReserve, need.AddsKey, need.Shrinks, need.Delivers);
         if (isFirst && outcome == PutOutcome.Done)
             _lastSplitBatch = part.Batch;
         if (outcome != PutOutcome.Done || !isPersistent)

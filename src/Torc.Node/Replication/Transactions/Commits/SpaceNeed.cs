@@ -18,6 +18,9 @@ internal readonly record struct SpaceNeed(long Bytes, bool Grows, bool AddsKey)
     /// <summary>Unless <see cref="Grows"/> is set, whether some value is shrunk instead of deleted.</summary>
     public bool Shrinks { get; init; }
 
+    /// <summary>Unless <see cref="Grows"/> is set, whether a consumer group makes some stream longer.</summary>
+    public bool Delivers { get; init; }
+
     /// <summary>How much smaller the values of the keys other than outboxes become.</summary>
     public long FreedBytes { get; init; }
 
@@ -38,5 +41,6 @@ internal readonly record struct SpaceNeed(long Bytes, bool Grows, bool AddsKey)
             OutboxBytes = left.OutboxBytes + right.OutboxBytes,
             FreedBytes = left.FreedBytes + right.FreedBytes,
             Shrinks = left.Shrinks || right.Shrinks,
+            Delivers = left.Delivers || right.Delivers,
         };
 }

@@ -186,7 +186,8 @@ internal sealed class PendingBatches(ShardForLegacyCommits shard)
         if (recordBytes > shard.RecordBytesMax)
             return ResultOf(ApplyOutcome.TooLarge);
         ApplyOutcome room =
-            ApplyOutcomes.Of(shard.Store.ReservedSpace.Admit(needs.Bytes, needs.Grows, needs.AddsKey, needs.Shrinks));
+            ApplyOutcomes.Of(shard.Store.ReservedSpace.Admit(
+                needs.Bytes, needs.Grows, needs.AddsKey, needs.Shrinks, needs.Delivers));
         if (room != ApplyOutcome.Applied)
             return ResultOf(room);
         foreach (BatchEntry entry in batch.Entries)

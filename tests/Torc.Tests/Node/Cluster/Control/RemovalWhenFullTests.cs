@@ -82,6 +82,7 @@ public sealed class RemovalWhenFullTests
         RemoveDeadNode(cluster);
         cluster.Elapse(1_000); // collection frees space gradually, and the writes take more than two segments
 
+        cluster[0].Call("DBSIZE").ShouldBe(":1");
         ShouldAcceptWrites(cluster, written, keyBytes);
     }
 

@@ -68,6 +68,26 @@ public sealed class CappedCollectionTests
         storedBytes.ShouldBeLessThan(Elements * ElementBytes * 6 / 10);
     }
 
+    /// <summary>The value is 8 MB at full scale. It fits into one record, so no chunks are kept for readers.</summary>
+    [Fact]
+    public void Overwrites_of_a_value_that_fits_into_a_record_are_not_slowed_down()
+    {
+        const int valueBytes = 64 * ElementBytes, seconds = 15;
+        LoopCluster cluster = ScaledCluster.Of(1, isPaged: false);
+        long start = cluster.Now.MonotonicMicros, writtenBytes = 0, diskBytesMax = 0;
+
+        for (; cluster.Now.MonotonicMicros - start < seconds * 1_000_000L; writtenBytes += valueBytes)
+        {
+            string value = string.Concat(Enumerable.Range(0, valueBytes / ElementBytes).Select(_ => Text()));
+            cluster.Await($"SET key {value}").ShouldBe("+OK");
+            cluster.Elapse(40);
+            diskBytesMax = Math.Max(diskBytesMax, cluster[0].DiskBytes());
+        }
+
+        diskBytesMax.ShouldBeLessThan((long)(2.5 * valueBytes) + ShardBytes);
+        (writtenBytes / seconds).ShouldBeGreaterThan(ScaledCluster.SegmentBytes * 3);
+    }
+
     private string Text() => string.Concat(Enumerable.Range(0, ElementBytes / 20).Select(_ => $"{_random.Next():d20}"));
 
     private string[] Write(string kind, int number) => kind switch

@@ -93,10 +93,7 @@ public sealed class FullDiskDrainTests
             cluster.Elapse(20);
         }
         cluster.Await("XGROUP CREATE x g 0", "SET text value").ShouldBe("+OK +OK");
-        cluster.Elapse(15_000);
-        for (int node = 0; node < nodes; node++)
-            cluster[node].Disks[0].CapacityBytes = cluster[node].DiskBytes();
-        Fill(cluster, number => $"SET filler{number} {Text()}");
+        FillWithStrings(cluster, nodes);
 
         string[] removals =
         [
@@ -113,6 +110,83 @@ public sealed class FullDiskDrainTests
         Fill(cluster, number => $"RPUSH l {Text()}");
         if (nodes == 1) // several replicas refuse single writes somewhat earlier than transactions
             cluster.Await("MULTI", "LPOP l", $"HSET h new {Text()}", "EXEC").ShouldContain("DISKFULL");
+    }
+
+    /// <summary>The last block has ten equal samples, so a gap between them makes it longer.</summary>
+    [Theory]
+    [InlineData(1, 0)]
+    [InlineData(1, 4)]
+    [InlineData(1, 32)]
+    [InlineData(3, 32)]
+    public void A_transaction_can_delete_samples_but_not_add_them(int nodes, int fullBlocks)
+    {
+        LoopCluster cluster = ScaledCluster.Of(nodes, isPaged: true);
+        int samples = (128 * fullBlocks) + 10;
+        for (int sample = 1; sample <= samples; sample++)
+        {
+            double value = sample > samples - 10 ? 1 : _random.NextDouble();
+            cluster.Await($"TS.ADD t {sample}000 {value:r}").ShouldBe($":{sample}000");
+            cluster.Elapse(sample % 50 == 0 ? 20 : 0);
+        }
+        FillWithStrings(cluster, nodes);
+
+        if (nodes == 1) // several replicas refuse single writes somewhat earlier than transactions
+        {
+            Enumerable.Range(samples + 1, 20)
+                .Select(sample => cluster.Await("MULTI", $"TS.ADD t {sample}000 1", "EXEC"))
+                .ToList()[^1].ShouldContain("DISKFULL");
+        }
+        cluster.Await("MULTI", $"TS.DEL t {samples - 5}000 {samples - 5}000", "EXEC").ShouldEndWith("*1 :1");
+        cluster.Await($"TS.DEL t {samples - 2}000 {samples - 2}000").ShouldBe(":1");
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Unacknowledged_reads_leave_room_to_acknowledge_and_trim(bool usesTransactions)
+    {
+        LoopCluster cluster = ScaledCluster.Of(1, isPaged: true);
+        for (int stream = 0; stream < 800; stream++)
+        {
+            cluster.Await($"XADD x{stream} 1 f v", $"XGROUP CREATE x{stream} g 0").ShouldNotMatch(Error);
+            cluster.Elapse(stream % 50 == 0 ? 20 : 0);
+        }
+        FillWithStrings(cluster, 1);
+
+        for (int stream = 0, refused = 0; refused < 3;)
+        {
+            string read = $"XREADGROUP GROUP g {Text()} STREAMS x{stream} >";
+            string reply = cluster.Await(usesTransactions ? ["MULTI", read, "EXEC"] : [read]);
+            refused = reply.Contains("DISKFULL", StringComparison.Ordinal) ? refused + 1 : 0;
+            stream += refused == 0 ? 1 : 0;
+            stream.ShouldBeLessThan(800);
+            cluster.Elapse(refused > 0 ? 10_000 : 20);
+        }
+
+        for (int stream = 0; stream < 10; stream++)
+            cluster.Await($"XACK x{stream} g 1-0", $"XTRIM x{stream} MAXLEN 0").ShouldBe(":1 :1");
+    }
+
+    [Fact]
+    public void Throttled_writes_continue_during_a_long_maintenance_task()
+    {
+        LoopCluster cluster = ScaledCluster.Of(1, isPaged: true);
+        for (int key = 0; key < 30; key++)
+            cluster.Await($"RPUSH key{key} first {Text()[..300]}").ShouldBe(":2");
+        FillWithStrings(cluster, 1);
+        Instant later = cluster.Now with { MonotonicMicros = cluster.Now.MonotonicMicros + 10_000_000 };
+        cluster.StoreOf(0).BeginMaintenance(later).ShouldNotBeNull(); // the next attempt to create a file
+
+        for (int key = 0; key < 30; key++)
+            cluster.Await($"LPOP key{key}").ShouldBe("$5 first");
+    }
+
+    private void FillWithStrings(LoopCluster cluster, int nodes)
+    {
+        cluster.Elapse(15_000);
+        for (int node = 0; node < nodes; node++)
+            cluster[node].Disks[0].CapacityBytes = cluster[node].DiskBytes();
+        Fill(cluster, number => $"SET filler{number} {Text()}");
     }
 
     private static LoopCluster Open(int nodes, bool isPaged)
