@@ -91,9 +91,12 @@ internal sealed class ShardBounds(SimulatedMachine machine, Shard shard, RunSett
             : Excess("series of commit records", stored.Count, Map.Nodes.Count * shardsMax);
     }
 
+    /// <summary>A chunk that was unreadable at the start has no known key, and stays until the next start.</summary>
     public string? Chunks()
     {
-        long stored = RecordsOf(KeyspaceSettings.ChunksId), used = 0;
+        long stored = 0, used = 0;
+        foreach (ushort partition in Partitions)
+            StoreScan.Run(shard.Store, _disk, KeyspaceSettings.ChunksId, partition, (in RecordView _) => stored++);
         FindRows(_ => stored > 0, (in RecordKey _, in RowView row) =>
         {
             used += row.Large?.Manifest?.AllChunks.Distinct().Count() ?? 0;

@@ -1,6 +1,7 @@
 using Torc.Base;
 using Torc.Node.Replication.Paxos;
 using Torc.Node.Replication.Transactions.Holds;
+using Torc.Protocols.Resp;
 using Torc.Tests.Node.Feeds;
 
 namespace Torc.Tests.Node;
@@ -41,10 +42,10 @@ public sealed class SteadyLoadTests
             .Where(static field => field.Gain > ClientsPerRound / 4).ShouldBeEmpty();
     }
 
-    /// <summary>The two tables have fixed limits, which this load is too short to reach.</summary>
+    /// <summary>The two tables and the buffers have fixed limits, which this load is too short to reach.</summary>
     private static bool IsSkipped(Type type) =>
         type == typeof(HoldLocations) || type == typeof(UnrecordedRequests) || type == typeof(ByteWriter)
-        || type.Namespace?.Split('.') is ["Torc", "Storage" or "Tests" or "Simulator", ..];
+        || type == typeof(CommandBuffer) || type.Namespace?.Split('.') is ["Torc", "Storage" or "Tests" or "Simulator", ..];
 
     private static void RunClient(LoopCluster cluster, int node, int id)
     {

@@ -6,6 +6,7 @@
 // to the replicas that are up without waiting for answers, and repair brings it to the others.
 
 using Torc.Core.Maps;
+using Torc.Core.Replication;
 using Torc.Core.Rows;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Expiry;
@@ -24,7 +25,7 @@ public sealed class ShardEviction : IKeyOwner
     private long _bytesMax, _usedBytes, _largeBytes;
     private long _largeBytesMax = long.MaxValue;
     private long _spareHeapBytes = long.MaxValue;
-    private bool _needsExpiry, _isConfigured; // _needsExpiry: only keys with a TTL may be evicted
+    private bool _needsExpiry, _expectsTotals, _isConfigured; // _needsExpiry: only keys with a TTL may be evicted
 
     internal ShardEviction(ShardForEviction shard) => _shard = shard;
 
@@ -66,7 +67,7 @@ public sealed class ShardEviction : IKeyOwner
         // just removed or extended its TTL. That newer write would win over the eviction, but does not contain the
         // totals, so the key would survive without its count.
         if (!RowView.TryDecode(Version.FromNumber(version), row, out RowView view) || !view.HasExpiry
-            || (_needsExpiry && ExpiryRules.MayHaveCounterTotals(_shard.View.Map, view, isMoving: false)))
+            || (_needsExpiry && MayBeCounter(view, isMoving: false)))
             return long.MaxValue;
         return Math.Max(0, view.ExpiryMs - _shard.Now.WallMs);
     }
@@ -88,7 +89,7 @@ public sealed class ShardEviction : IKeyOwner
             || _shard.Rows.FindValue(key, null, _shard.Outbox, out RowView row, out RecordLocation place)
                 != FindOutcome.Found)
             return false;
-        if (_needsExpiry && map.IsMoving(key.Partition) && ExpiryRules.MayHaveCounterTotals(map, row, isMoving: true))
+        if (_needsExpiry && map.IsMoving(key.Partition) && MayBeCounter(row, isMoving: true))
             return false;
         bool isExpired = row.IsExpired(_shard.Now.EarliestMs);
         _delete.Clear();
@@ -116,10 +117,19 @@ public sealed class ShardEviction : IKeyOwner
         return true;
     }
 
+    /// <summary>
+    /// Whether the row has counter totals, or may have missed some. In one data center, the latter counts only if a
+    /// database writes at a local level, because a cache of ordinary counters could otherwise evict nothing.
+    /// </summary>
+    private bool MayBeCounter(in RowView row, bool isMoving) => row.HasCounterTotals
+        || (_expectsTotals && ExpiryRules.MayHaveCounterTotals(_shard.View.Map, row, isMoving));
+
     internal void OnTick()
     {
         EvictionPolicy policy = _shard.Options.Eviction;
         (_needsExpiry, _isConfigured) = (policy.OnlyKeysWithTtl, true);
+        _expectsTotals = _needsExpiry && _shard.View.Map is { } map
+            && (map.DataCenterCount > 1 || map.Keyspaces.Any(static keyspace => Levels.IsLocal(keyspace.Write)));
         _shard.Store.Cache.LimitHeap(LargeBytesMax);
         _shard.Store.Cache.Configure(
             BytesMax, policy.Rule with { ExemptKeyspaces = _shard.View.Map?.LinearizableMask ?? 0 }, _shard.Now);

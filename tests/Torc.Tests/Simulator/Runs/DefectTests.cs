@@ -99,6 +99,11 @@ public class DefectTests
         [Defect.SweepIgnoresLeases] = ([25], 1),
         [Defect.SweepIgnoresClaims] = ([25], 1),
         [Defect.RetiredTreeForgotten] = ([25], 1),
+    };
+
+    /// <summary>Like <see cref="Expected"/>, for defects in removing garbage and in leaving out absent nodes.</summary>
+    private static readonly Dictionary<Defect, (int[] Invariants, int FirstSeed)> ExpectedOfCollection = new()
+    {
         [Defect.DeadlinesForgotten] = ([34], 1),
         [Defect.TombstonesForgotten] = ([34], 1),
         [Defect.ChunksForgotten] = ([34], 1),
@@ -134,7 +139,8 @@ public class DefectTests
     [MemberData(nameof(Defects))]
     public void A_deliberate_defect_is_caught_by_the_checker_of_its_invariant(Defect defect)
     {
-        (int[] invariants, int firstSeed) = (Expected.ContainsKey(defect) ? Expected : ExpectedOfPipelines)[defect];
+        (int[] invariants, int firstSeed) =
+            Expected.Concat(ExpectedOfCollection).Concat(ExpectedOfPipelines).Single(each => each.Key == defect).Value;
         bool caught = IsCaught(firstSeed, QuickMicros)
             || Enumerable.Range(firstSeed, SeedsMax).Any(seed => IsCaught(seed, DefectMicros));
         caught.ShouldBeTrue();

@@ -1,4 +1,8 @@
 using Torc.Base;
+using Torc.Core.Maps;
+using Torc.Core.Replication;
+using Torc.Core.Topology;
+using Torc.Node.Cluster.Control;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
 using Torc.Storage;
@@ -38,14 +42,18 @@ public sealed class LocalRemovalTests
     }
 
     [Theory]
-    [InlineData(3, true)]
-    [InlineData(5, false)]
-    public void A_volatile_policy_evicts_numbers_only_if_they_cannot_have_totals(int replicas, bool evicts)
+    [InlineData(3, ConsistencyLevel.LocalQuorum, true)]
+    [InlineData(5, ConsistencyLevel.Quorum, true)]
+    [InlineData(5, ConsistencyLevel.LocalQuorum, false)]
+    public void A_volatile_policy_evicts_numbers_unless_they_may_have_totals(
+        int replicas, ConsistencyLevel level, bool evicts)
     {
         var cluster = new LoopCluster(
             replicas, partitions: 4, shards: 1, replicas: replicas,
             options: new() { Eviction = Caches.Policy("volatile-lru") },
             storage: new StorageOptions { SegmentBytes = 64 << 10, Mode = StorageMode.Memory });
+        KeyspaceSettings other = cluster[0].Node.View.Map!.Keyspaces[5] with { Write = level };
+        cluster.Submit(new OperatorRequest.Change(new ChangeRequest.Keyspaces([other])), elapseMs: 3_000);
         cluster[0].SetMemoryLimit(Caches.MemoryBytes);
         cluster.Elapse(20);
         cluster.Repeat("SET number:# 1.5 EX 1000", 50);

@@ -34,6 +34,8 @@ public sealed class PagedCommandTests
                 faults += paged.ShardOf(crashed).Paging.Faults;
                 paged.Crash(crashed, random);
                 paged.MakeCold(crashed, random.Fork("disk"), missChance: 0.3);
+                for (int key = 0; key < 400; key++) // pushes the tree nodes out of memory
+                    paged.Ask(crashed, "SET", $"filler{key}", new string('f', 1_000)).ShouldBe("+OK");
             }
             string[] commands =
                 [.. Enumerable.Range(0, random.Chance(0.1) ? 4 : 1).Select(_ => RandomCommand(types, random, step))];

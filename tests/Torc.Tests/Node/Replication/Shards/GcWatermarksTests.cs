@@ -71,8 +71,8 @@ public sealed class GcWatermarksTests : IDisposable
     public void Only_an_in_sync_replica_drops_the_part_of_a_write_that_is_below_the_watermark()
     {
         Save(new ReplicaWatermark(100, 100, 100));
-        Apply("whole", ValueOnBase(90, 110)).Outcome.ShouldBe(ApplyOutcome.Applied);
-        Read("whole").Base.ShouldBe(GcWatermarks.VersionOf(100));
+        Apply("whole", ValueOnBase(90, 110)).IncludesWrite.ShouldBeFalse();
+        HasRecord("whole").ShouldBeFalse("no value is left, and the implied delete must not spread");
         _shard.SetInSync(0, false);
         Apply("partial", ValueOnBase(90, 110)).Outcome.ShouldBe(ApplyOutcome.Applied);
         Read("partial").Base.Stamp.ShouldBe(90UL, "the replica may have lost the value that the write builds on");
@@ -85,8 +85,8 @@ public sealed class GcWatermarksTests : IDisposable
         _shard.FlushWatermarks.Raise(0, 0, new Version(120, 1), _shard.Store.AppendedOffset);
         Apply("a", ValueOnBase(90, 110)).IncludesWrite.ShouldBeFalse();
         HasRecord("a").ShouldBeFalse("a write below the flush watermark is never stored");
-        Apply("a", ValueOnBase(90, 130)).Outcome.ShouldBe(ApplyOutcome.Applied);
-        Read("a").Base.ShouldBe(new Version(120, 1));
+        Apply("a", ValueOnBase(90, 130)).Winner.ShouldBe(new Version(120, 1));
+        HasRecord("a").ShouldBeFalse();
     }
 
     [Theory]
@@ -117,8 +117,7 @@ public sealed class GcWatermarksTests : IDisposable
         }
         HasRecord("old").ShouldBeFalse();
         HasRecord("new").ShouldBeTrue();
-        (_, Version newest, bool isDeleted) = Read("both");
-        (isDeleted, newest.Stamp).ShouldBe((true, 110UL), "a newer expiry time must not bring back the old value");
+        HasRecord("both").ShouldBeFalse("a newer expiry time must not keep the old value");
     }
 
     [Fact]
