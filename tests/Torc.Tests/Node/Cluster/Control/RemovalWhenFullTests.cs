@@ -80,7 +80,7 @@ public sealed class RemovalWhenFullTests
         int written = Fill(cluster, keyBytes);
 
         RemoveDeadNode(cluster);
-        cluster.Elapse(1_000); // collection frees space gradually, and the writes take more than two segments
+        cluster.Elapse(3_000); // the tombstones must first be collected, and their segments compacted
 
         cluster[0].Call("DBSIZE").ShouldBe(":1");
         ShouldAcceptWrites(cluster, written, keyBytes);
