@@ -109,7 +109,9 @@ internal sealed class ShardBounds(SimulatedMachine machine, Shard shard, RunSett
         ? null
         : Excess("tree nodes that no row reaches", new StoredTrees(shard, _disk).WalkRows().Unreached().Count);
 
-    public string? Promises() => shard.Promises.IsEmpty ? null : "Paxos promises";
+    /// <summary>An idle feed keeps trimming its streams, which takes a promise for each.</summary>
+    public string? Promises() =>
+        Excess("Paxos promises", shard.Promises.Count, Map.Feeds.All.Sum(static feed => feed.Streams));
 
     public string? ReplacedRequests() => shard.ReplacedRequests.IsEmpty ? null : "replaced request IDs";
 

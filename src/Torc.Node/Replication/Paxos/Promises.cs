@@ -95,6 +95,8 @@ internal sealed class Promises : IResumable
     /// <summary>The time within which a promise expires: two generations, and a third for late ticks.</summary>
     public long LifetimeMicrosMax => 3 * _lifeMicros;
 
+    public int Count => _recent.Count + _older.Count + _pinned.Count;
+
     public bool IsEmpty => _recent.Count == 0 && _older.Count == 0 && _pinned.Count == 0;
 
     /// <summary>The key's current promise, below which nothing is accepted.</summary>

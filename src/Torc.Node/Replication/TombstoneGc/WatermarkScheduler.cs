@@ -65,7 +65,8 @@ internal sealed class WatermarkScheduler(ShardForTombstoneGc shard)
         _inProgress.Remove(partition);
         int stepMs = Shorten(ExtraLagStepMs);
         _extraLagMs = Math.Clamp(
-            wasRaised ? _extraLagMs - stepMs : (2 * _extraLagMs) + stepMs, 0, Shorten(ExtraLagMsMax));
+            wasRaised ? _extraLagMs - Math.Max(stepMs, _extraLagMs / 8) : (2 * _extraLagMs) + stepMs,
+            0, Math.Min(ExtraLagMsMax, 2 * shard.Options.ClockSkewMsMax));
         Pause(partition, Shorten(wasRaised && shard.Store.Cache.Evicts ? PauseWhenEvictingMs : PauseMs));
     }
 
