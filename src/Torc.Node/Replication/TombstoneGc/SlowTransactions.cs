@@ -17,7 +17,7 @@ internal sealed class SlowTransactions(ShardForTombstoneGc shard)
 
     public void OnOvertaken(Version stamp)
     {
-        long lagMs = Math.Min(2 * (shard.Now.WallMs - stamp.WallMs), LagMsMax);
+        long lagMs = Math.Min(2 * (shard.Now.WallMs - stamp.WallMs), Math.Min(LagMsMax, shard.Options.TombstoneAgeMs));
         if (lagMs < LagMs)
             return;
         _lagMs = lagMs;
