@@ -48,23 +48,25 @@ internal sealed class FlushSweep(ShardForRows shard) : IScanVisitor, IResumable
             return;
         }
         long live = shard.Store.Counts(keyspace, partition).Live;
-        foreach (byte[] key in _covered)
-        {
-            var record = new RecordKey(keyspace, partition, key);
-            if (shard.Store.Find(record, _finished, out _, out _) == FindOutcome.Found)
-                shard.Store.Forget(record);
-        }
+        bool areForgotten = true;
+        for (int index = 0; areForgotten && index < _covered.Count; index++)
+            areForgotten = TryForget(new RecordKey(keyspace, partition, _covered[index]));
         shard.KeyStats.CountFlushed(live - shard.Store.Counts(keyspace, partition).Live);
+        if (!areForgotten)
+            return; // the log is stalled, so retry this range on the next tick
         foreach (byte[] key in _coveredInPart)
         {
             if (!shard.Rows.TryApplyFlushWatermark(new RecordKey(keyspace, partition, key), _finished, shard.Outbox))
-                return; // the log is stalled, so retry this range on the next tick
+                return;
         }
         _finished = null;
         _from = end;
         if (end == 0)
             shard.FlushWatermarks.SweepFinished();
     }
+
+    private bool TryForget(in RecordKey key) => shard.Store.Find(key, _finished, out _, out _) != FindOutcome.Found
+        || shard.Store.Forget(key) == PutOutcome.Done;
 
     /// <summary>Keeps the completed disk read for the next tick's scan.</summary>
     public void Resume(ColdRead? finished)

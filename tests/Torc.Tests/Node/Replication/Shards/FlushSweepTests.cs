@@ -31,6 +31,25 @@ public sealed class FlushSweepTests
         shard.Store.Dispose();
     }
 
+    /// <summary>Removing a record logs its key, and these long keys need more log space than is preallocated.</summary>
+    [Fact]
+    public void Flushed_rows_are_removed_although_the_log_stalls()
+    {
+        var cluster = new LoopCluster(
+            1, partitions: 1, shards: 1, storage: new StorageOptions { SegmentBytes = 64 << 10 });
+        for (int key = 0; key < 200; key++)
+            cluster[0].CallAndWait("SET", key + new string('k', 2_000), "v").ShouldBe("+OK");
+        cluster.Elapse(100);
+        var flushed = new Version((ulong)cluster.WallMs << Version.CounterBits, 0);
+        cluster.Elapse(100);
+        cluster[0].CallAndWait("SET", "newer", "v").ShouldBe("+OK");
+
+        cluster[0].ShardTurn(0, shard => shard.Rows.RaiseFlushWatermark(0, 0, flushed));
+        cluster.Elapse(2_000);
+
+        cluster[0].Node.Shards[0].Store.Counts(0, 0).Records.ShouldBe(1);
+    }
+
     [Fact]
     public void A_failed_read_of_the_watermark_at_startup_is_retried()
     {
