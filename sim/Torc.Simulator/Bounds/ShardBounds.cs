@@ -120,10 +120,18 @@ internal sealed class ShardBounds(SimulatedMachine machine, Shard shard, RunSett
         ?? Excess("parked messages", shard.ReplicaRequests.ParkedCount)
         ?? (shard.IsWaitingForLogSpace ? "writes that wait for the log" : null);
 
+    /// <summary>
+    /// The only replica keeps its damaged segments for the operator. A segment also ends early if the next record does
+    /// not fit, which matters with the simulator's tiny segments.
+    /// </summary>
     public string? Files()
     {
+        int segmentBytes = settings.Storage.SegmentBytes;
+        int damaged = Map.ReplicasPerPartition == 1 ? shard.Store.Statistics.SegmentsDamaged : 0;
+        long tailBytes = shard.Store.ListSegments().Select(segment => (long)segmentBytes - segment.UsedBytes)
+            .Where(unused => unused < settings.Storage.RecordBytesMax).Sum();
         double logBytesMax = (shard.Store.Statistics.LiveBytes / settings.Storage.CompactionLiveRatioMax)
-            + (ExtraSegmentsMax * settings.Storage.SegmentBytes);
+            + ((ExtraSegmentsMax + damaged) * segmentBytes) + tailBytes;
         long fileBytes = _disk.List().Sum(static file => file.Length);
         return Excess("bytes of segments", shard.Store.Statistics.DiskBytes, (long)logBytesMax)
             ?? Excess("bytes of files", fileBytes, (long)(logBytesMax * (1 + HintFileShareMax)));
