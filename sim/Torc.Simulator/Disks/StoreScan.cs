@@ -4,7 +4,7 @@ namespace Torc.Simulator.Disks;
 
 internal delegate void RecordAction(in RecordView record);
 
-/// <summary>Reads a store's records from outside the node, taking no simulated time and meeting no read fault.</summary>
+/// <summary>Reads a store's records from outside the node, without simulated time or read faults.</summary>
 internal static class StoreScan
 {
     private const int RecordsPerScan = 1024;

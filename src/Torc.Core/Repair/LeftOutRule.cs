@@ -36,7 +36,8 @@ public static class LeftOutRule
     /// </summary>
     public static bool KeepsPromisedWrites(ClusterMap map, int partition, ReadOnlySpan<ushort> leftOut) =>
         !WriteCoverage.MayMissWrites(
-            map, partition, ReplicasAmong(map, partition, leftOut), leftOut.ToArray().Select(node => map.NodeOf(node)!));
+            map, partition, ReplicasAmong(map, partition, leftOut),
+            leftOut.ToArray().Select(node => map.NodeOf(node)!));
 
     private static ReplicaSet ReplicasAmong(ClusterMap map, int partition, ReadOnlySpan<ushort> nodes)
     {

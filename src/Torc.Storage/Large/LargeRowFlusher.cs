@@ -76,7 +76,8 @@ internal sealed class LargeRowFlusher(
     }
 
     private LargeRecord? FirstDue(long oldestAllowedSequence, bool isIdle) =>
-        rows.All.Find(record => record.OldestSequence < oldestAllowedSequence || (isIdle && record.EditedBytes > record.Row.Length / EditSizeDivisor));
+        rows.All.Find(record => record.OldestSequence < oldestAllowedSequence
+            || (isIdle && record.EditedBytes > record.Row.Length / EditSizeDivisor));
 
     /// <summary>Finds a row that was not accessed since the previous pass, using the clock algorithm.</summary>
     private LargeRecord? LeastUsed()

@@ -45,7 +45,7 @@ internal sealed class Maintainer : IDisposable
     /// </summary>
     private const int FullDiskRoomSeconds = 12;
 
-    /// <summary>If a segment takes longer than this to fill, getting its pages from the OS costs next to nothing.</summary>
+    /// <summary>If a segment takes longer than this to fill, getting new pages for it costs little.</summary>
     private const int SlowSegmentMs = 4_000;
 
     private readonly StorageOptions _options;

@@ -34,7 +34,7 @@ internal sealed class PrepareTask : MaintenanceTask
         _spare = supply.TakeSpare() is { } number ? FileNames.Spare(number) : null;
     }
 
-    /// <summary>Whether to release the pages of a reused memory slot, which would stay unused for a long time.</summary>
+    /// <summary>Whether to release the pages of a reused memory slot, which would long stay unused.</summary>
     public bool DiscardsPages { get; init; }
 
     public override void Run(IDisk disk)

@@ -45,7 +45,8 @@ public sealed class SteadyLoadTests
     /// <summary>The two tables and the buffers have fixed limits, which this load is too short to reach.</summary>
     private static bool IsSkipped(Type type) =>
         type == typeof(HoldLocations) || type == typeof(UnrecordedRequests) || type == typeof(ByteWriter)
-        || type == typeof(CommandBuffer) || type.Namespace?.Split('.') is ["Torc", "Storage" or "Tests" or "Simulator", ..];
+        || type == typeof(CommandBuffer)
+        || type.Namespace?.Split('.') is ["Torc", "Storage" or "Tests" or "Simulator", ..];
 
     private static void RunClient(LoopCluster cluster, int node, int id)
     {

@@ -71,7 +71,8 @@ internal sealed class HintReplay(ShardForHints shard) : IScanVisitor, IResumable
 
     /// <inheritdoc cref="HintOwners.Of"/>
     public (ushort[] Owners, int Required) OwnersOf(ushort partition, ushort target) => HintOwners.Of(
-        Map, partition, target, Array.FindAll(_leftOut.GetValueOrDefault(partition, []), node => !shard.View.IsUp(node)));
+        Map, partition, target,
+        Array.FindAll(_leftOut.GetValueOrDefault(partition, []), node => !shard.View.IsUp(node)));
 
     public void OnEnded(bool delivered)
     {

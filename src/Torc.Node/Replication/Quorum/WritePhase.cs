@@ -271,7 +271,9 @@ internal sealed class WritePhase(KeyOperation operation, IWritePhaseOwner owner)
         ushort partition = operation.Request.Partition;
         // A replica that tombstone collection has left out will catch up anyway, so its hints would only pile up.
         bool isUseless = Shard.Tombstones.Participant.HasStayedAway(partition, target) && !MayNeedHint();
-        int fallback = isUseless ? Fallbacks.None : Shard.Fallbacks.Choose(operation.Map, partition, target, _fallbacks);
+        int fallback = isUseless
+            ? Fallbacks.None
+            : Shard.Fallbacks.Choose(operation.Map, partition, target, _fallbacks);
         _fallbacks[replica] = fallback == Fallbacks.None ? Fallbacks.NoNode : (ushort)fallback;
         if (fallback == Fallbacks.None)
             return false;

@@ -2,8 +2,8 @@ namespace Torc.Node.Replication.TombstoneGc;
 
 /// <summary>
 /// Keeps GC watermarks from overtaking a slow transaction on every run. A transaction gets its timestamps before it
-/// runs, and is aborted if a replica has closed them by the time it commits. After such an abort, this shard closes only
-/// timestamps that are twice as old as that transaction was, so that its next run can commit.
+/// runs, and is aborted if a replica has closed them by the time it commits. After such an abort, this shard closes
+/// only timestamps that are twice as old as that transaction was, so that its next run can commit.
 /// </summary>
 internal sealed class SlowTransactions(ShardForTombstoneGc shard)
 {

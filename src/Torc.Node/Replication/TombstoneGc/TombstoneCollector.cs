@@ -46,7 +46,7 @@ internal sealed class TombstoneCollector(ShardForTombstoneGc shard)
         _extraLookups = Math.Max(_extraLookups, LookupsPerTick);
     }
 
-    /// <summary>Cancels a partition's collection, because the replica's state has changed since the agreement.</summary>
+    /// <summary>Cancels a partition's collection, because the replica's state has changed.</summary>
     public void Abandon(ushort partition)
     {
         if (_latest.Remove(partition, out Collection? collection))
@@ -182,7 +182,8 @@ internal sealed class TombstoneCollector(ShardForTombstoneGc shard)
         if (!collection.IsAbandoned)
             _latest.Remove(collection.Partition);
         if (collection.Collected > 0)
-            shard.Emit(new NodeEvent(NodeEventKind.TombstonesCollected, collection.Partition, Count: collection.Collected));
+            shard.Emit(new NodeEvent(
+                NodeEventKind.TombstonesCollected, collection.Partition, Count: collection.Collected));
     }
 
     /// <summary>The work for one watermark: the entries of a partition's list up to a position.</summary>

@@ -36,7 +36,8 @@ internal sealed class TombstoneLists(ShardForTombstoneGc shard)
     public double MeanKeyBytes { get; private set; }
 
     /// <summary>How far a watermark has to pass the arrival of a tombstone with request IDs.</summary>
-    public long RequestHoldMs => Math.Max(0, LifetimeMsOf(RequestId.None) - WatermarkScheduler.UsualLagMs(shard.Options));
+    public long RequestHoldMs =>
+        Math.Max(0, LifetimeMsOf(RequestId.None) - WatermarkScheduler.UsualLagMs(shard.Options));
 
     public TombstoneList? Find(ushort partition) => _lists[partition];
 

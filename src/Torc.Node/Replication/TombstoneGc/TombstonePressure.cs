@@ -3,7 +3,7 @@ using Torc.Storage;
 
 namespace Torc.Node.Replication.TombstoneGc;
 
-/// <summary>Measures how much of a shard's space tombstones take, which decides how urgent their collection is.</summary>
+/// <summary>Decides how urgent collection is, from the share of a shard's space that tombstones take.</summary>
 internal sealed class TombstonePressure(ShardForTombstoneGc shard)
 {
     /// <summary>The memory that a tombstone takes besides its key: its record, directory slot and list entry.</summary>
@@ -47,7 +47,8 @@ internal sealed class TombstonePressure(ShardForTombstoneGc shard)
         _nextMeasureMicros = shard.Deadline(MeasureIntervalMs);
         PartitionCounts counts = shard.Store.SumCounts(KeyspaceSettings.DataKeyspacesMax);
         long bytes = (long)((counts.Records - counts.Live) * (OverheadBytes + shard.Tombstones.Lists.MeanKeyBytes));
-        long memoryBytes = shard.Store.Cache.BytesMax * (shard.IsPersistent && !shard.Store.Cache.Evicts ? SpillFactor : 1);
+        bool canSpill = shard.IsPersistent && !shard.Store.Cache.Evicts;
+        long memoryBytes = shard.Store.Cache.BytesMax * (canSpill ? SpillFactor : 1);
         bool isFull = shard.Now.MonotonicMicros < _fullUntilMicros && bytes > 0;
         IsSpaceShort = isFull || bytes > memoryBytes / ShortDivisor;
         IsCritical = isFull || bytes > memoryBytes / CriticalDivisor;

@@ -22,7 +22,8 @@ internal sealed class WatermarkOperation : Operation
     private readonly ushort[] _leftOut;
     private long _askAgainMicros;
 
-    public WatermarkOperation(ShardForTombstoneGc shard, ushort partition, ulong stamp, ClusterMap map, ushort[] leftOut)
+    public WatermarkOperation(
+        ShardForTombstoneGc shard, ushort partition, ulong stamp, ClusterMap map, ushort[] leftOut)
         : base(shard)
     {
         Shard = shard;

@@ -9,7 +9,7 @@ using Torc.Tests.Node.Replication.Eviction;
 
 namespace Torc.Tests.Node.Replication.TombstoneGc;
 
-/// <summary>Tombstone collection goes on without nodes that are away, where that loses nothing that was promised.</summary>
+/// <summary>Tombstones are collected without absent nodes, where that loses nothing that was promised.</summary>
 public sealed class AbsentNodeTests
 {
     private const int Absent = 2, Keys = 20, Seconds = 30;
@@ -28,12 +28,14 @@ public sealed class AbsentNodeTests
     [InlineData(5, 1, 5)]
     [InlineData(3, 3, 1)]
     [InlineData(6, 3, 1)]
-    public void Records_level_off_while_a_node_or_site_is_away_and_nothing_comes_back(int nodes, int sites, int replicas)
+    public void Records_level_off_while_a_node_or_site_is_away_and_nothing_comes_back(
+        int nodes, int sites, int replicas)
     {
         var cluster = new LoopCluster(
             nodes, partitions: 4, shards: 1, dataCenters: sites, replicas: replicas, options: Impatient,
             storage: Churn.OnDisk);
-        int[] away = [.. Enumerable.Range(0, nodes).Where(node => node == Absent || (sites > 1 && node % sites == Absent))];
+        int[] away =
+            [.. Enumerable.Range(0, nodes).Where(node => node == Absent || (sites > 1 && node % sites == Absent))];
         Fill(cluster);
         Array.ForEach(away, cluster.Kill);
         cluster.Elapse(4_000);
@@ -133,7 +135,8 @@ public sealed class AbsentNodeTests
         int[] replicas = [.. cluster[0].ReplicasOf("k").Select(static node => (int)node)];
         int[] others = [.. Enumerable.Range(0, 5).Except(replicas)];
         int[] near = [replicas[0], replicas[1], others[0]], far = [replicas[2], others[1]];
-        (int From, int To)[] links = [.. near.SelectMany(one => far.SelectMany(other => new[] { (one, other), (other, one) }))];
+        (int From, int To)[] links =
+            [.. near.SelectMany(one => far.SelectMany(other => new[] { (one, other), (other, one) }))];
         Array.ForEach(links, link => cluster.Cut(link.From, link.To));
         cluster.Elapse(6_000);
         cluster[far[0]].CallAndWait("SET", "k", "sloppy").ShouldBe("+OK");
@@ -194,7 +197,8 @@ public sealed class AbsentNodeTests
     public void A_store_in_memory_keeps_accepting_sessions_while_a_node_is_down()
     {
         var cluster = new LoopCluster(
-            3, partitions: 4, shards: 1, storage: new StorageOptions { SegmentBytes = 64 << 10, Mode = StorageMode.Memory });
+            3, partitions: 4, shards: 1,
+            storage: new StorageOptions { SegmentBytes = 64 << 10, Mode = StorageMode.Memory });
         for (int node = 0; node < 3; node++)
             cluster[node].SetMemoryLimit(1 << 20);
         cluster.Kill(Absent);
@@ -249,7 +253,8 @@ public sealed class AbsentNodeTests
 
     private static LoopCluster LeaveOut(NodeOptions? options = null)
     {
-        var cluster = new LoopCluster(3, partitions: 4, shards: 1, options: options ?? Impatient, storage: Churn.OnDisk);
+        var cluster = new LoopCluster(
+            3, partitions: 4, shards: 1, options: options ?? Impatient, storage: Churn.OnDisk);
         Fill(cluster);
         cluster.Kill(Absent);
         Change(cluster);

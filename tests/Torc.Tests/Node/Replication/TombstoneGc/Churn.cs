@@ -27,14 +27,15 @@ internal static class Churn
     }
 
     /// <summary>Counts the records of the first database, including tombstones.</summary>
-    public static long Records(this LoopNode node) => node.Node.Shards.Sum(static shard => shard.Store.SumCounts(1).Records);
+    public static long Records(this LoopNode node) =>
+        node.Node.Shards.Sum(static shard => shard.Store.SumCounts(1).Records);
 
     public static long TombstoneCount(this LoopNode node) => node.Records() - node.LiveRecords();
 
     public static int CountEvents(this LoopCluster cluster, NodeEventKind kind) =>
         cluster.Events.Count(each => each.Kind == kind);
 
-    /// <summary>Gives the first partition of three nodes a watermark, as if they had all missed its collection.</summary>
+    /// <summary>Gives the first partition of three nodes a watermark, whose collection they all miss.</summary>
     public static void RaiseWithoutCollecting(this LoopCluster cluster, long watermarkMs)
     {
         ulong stamp = (ulong)watermarkMs << Torc.Core.Clocks.Version.CounterBits;
@@ -50,7 +51,8 @@ internal static class Churn
     {
         cluster.Kill(node);
         cluster.StartOn(
-            node, [.. cluster[node].Disks.Select(static disk => disk.CrashClone(new SeededRandom(1), new CrashOptions()))]);
+            node,
+            [.. cluster[node].Disks.Select(static disk => disk.CrashClone(new SeededRandom(1), new CrashOptions()))]);
         cluster.RestartLinks(node);
     }
 }

@@ -1,9 +1,10 @@
+using System.Text;
 using Torc.Node;
 using Torc.Node.Cluster.Messages;
 
 namespace Torc.Tests.Node.Replication.TombstoneGc;
 
-/// <summary>A GC watermark lies only seconds in the past, and must not disturb the commands that take as long.</summary>
+/// <summary>A GC watermark lies only seconds in the past, and must not disturb commands that take as long.</summary>
 public sealed class RecentWatermarkTests
 {
     private static readonly NodeOptions Eager = new() { TombstonesPerRound = 1, ClockSkewMsMax = 500 };
@@ -39,7 +40,7 @@ public sealed class RecentWatermarkTests
         var cluster = new LoopCluster(3, partitions, shards: 1, options: Eager);
         for (int key = 0; key < 12; key++)
         {
-            cluster[1].ReceiveFrom(cluster[1].Connect(), System.Text.Encoding.ASCII.GetBytes($"BLPOP queue{key} 0\r\n"));
+            cluster[1].ReceiveFrom(cluster[1].Connect(), Encoding.ASCII.GetBytes($"BLPOP queue{key} 0\r\n"));
             cluster.Elapse(120);
         }
 
