@@ -47,7 +47,8 @@ internal static class FieldExpiryCommands
         name, -6, "7.4.0", $"key {amount} [NX | XX | GT | LT] FIELDS numfields field [field ...]",
         (ref WriteContext context) => OnExpire(ref context, unit), "RW update", summary,
         check: (request, reply) => FieldOptions.Check(request, reply, FieldCommand.Expire, unit))
-        with { TtlArgumentsMin = 6 };
+        with
+    { TtlArgumentsMin = 6 };
 
     private static CommandSpec TtlQuery(string name, Func<long, Instant, long> convert, string summary) => HashCommands.Family.Read(
         name, -5, "7.4.0", "key FIELDS numfields field [field ...]", (in ReadContext context) => OnTtlQuery(context, convert), summary, isFast: true, keyFlags: "RO access",
