@@ -43,11 +43,9 @@ internal sealed class AbsentSites(ShardForExpiry shard)
         if (!IsWaitOver || map != _seen?.Map || map.Level < ClusterLevel.WatermarksWithoutAbsentNodes)
             return false;
         ReadOnlySpan<ushort> absent = CollectionsMarshal.AsSpan(_absent);
-        AbsentNodePolicy policy = shard.Options.AbsentNodes;
-        bool skipsIfSafe = policy == AbsentNodePolicy.SkipIfSafe
-            || (policy == AbsentNodePolicy.Auto && (map.SkipsAbsentNodes || shard.Store.Cache.Evicts));
+        AbsentNodePolicy policy = shard.Tombstones.Absent.PolicyIn(map);
         return policy == AbsentNodePolicy.Skip
-            || (skipsIfSafe && LeftOutRule.KeepsPromisedWrites(map, partition, absent));
+            || (policy == AbsentNodePolicy.SkipIfSafe && LeftOutRule.KeepsPromisedWrites(map, partition, absent));
     }
 
     private void OnView(ClusterView view)

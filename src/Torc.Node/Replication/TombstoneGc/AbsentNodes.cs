@@ -38,6 +38,14 @@ internal sealed class AbsentNodes(ShardForTombstoneGc shard)
         }
     }
 
+    /// <summary>Returns the policy in effect, which is never <see cref="AbsentNodePolicy.Auto"/>.</summary>
+    public AbsentNodePolicy PolicyIn(ClusterMap map) => shard.Options.AbsentNodes switch
+    {
+        AbsentNodePolicy.Auto when map.SkipsAbsentNodes || shard.Store.Cache.Evicts => AbsentNodePolicy.SkipIfSafe,
+        AbsentNodePolicy.Auto => AbsentNodePolicy.Wait,
+        var policy => policy,
+    };
+
     /// <summary>Returns the nodes to leave out, or null if the partition has to wait for some node.</summary>
     public ushort[]? Choose(ClusterMap map, ushort partition)
     {
@@ -101,9 +109,9 @@ internal sealed class AbsentNodes(ShardForTombstoneGc shard)
 
     private bool Allows(ClusterMap map, ushort partition, ReadOnlySpan<ushort> leftOut)
     {
-        AbsentNodePolicy policy = shard.Options.AbsentNodes;
+        AbsentNodePolicy policy = PolicyIn(map);
         bool evicts = shard.Store.Cache.Evicts;
-        if (policy == AbsentNodePolicy.Wait || (policy == AbsentNodePolicy.Auto && !evicts && !map.SkipsAbsentNodes))
+        if (policy == AbsentNodePolicy.Wait)
             return false;
         // If any key may be evicted, a lost write is only another eviction.
         if (evicts && !shard.Options.Eviction.OnlyKeysWithTtl && map.LinearizableMask == 0)
