@@ -56,7 +56,7 @@ internal sealed class HintReplay(ShardForHints shard) : IScanVisitor, IResumable
 
     /// <summary>
     /// Sends a partition's hints for these nodes to the other replicas, for as long as the nodes are down. Tombstone
-    /// collection goes on without them, but not without their hints.
+    /// collection does not wait for those nodes, but it does wait for their hints to be delivered.
     /// </summary>
     public void Redirect(ushort partition, ushort[] leftOut)
     {

@@ -4,7 +4,7 @@ namespace Torc.Node.Replication.TombstoneGc;
 
 /// <summary>
 /// Both sides of the return of a replica that was left out of GC watermarks. It has lost nothing, so it needs only one
-/// peer to catch up (<see cref="CompletionRule.HasRejoined"/>). That peer pauses the partition's agreements meanwhile,
+/// peer to catch up (<see cref="CompletionRule.HasRejoined"/>). That peer pauses the partition's agreements until then,
 /// because every new watermark would restart the catch-up.
 /// </summary>
 /// <remarks>The state is in memory only, so a replica that restarts during its catch-up needs the full one.</remarks>
