@@ -38,7 +38,8 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
 
     private const int BackoffMsMax = 60;
 
-    private const int OutboxRetriesMax = 8;
+    /// <summary>See <see cref="TryKeepTurn"/>.</summary>
+    private const int RetriesInTurnMax = 8;
 
     /// <summary>
     /// Large values are sent to the replicas in chunks before the commit. With more chunks than this, the transaction
@@ -589,7 +590,7 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
             EndValidation(isValid: false);
             return;
         }
-        if (TryRenewOutboxes(commit))
+        if (TryKeepTurn(commit))
             return;
         if (_attempts < AttemptsMax / 2 && commit.TryRepairFullRows(_context))
         {
@@ -622,19 +623,29 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
     }
 
     /// <summary>
-    /// Retries a blocking command whose commit failed because a feed's relay changed an outbox at the same time. Only
-    /// the outboxes are released and held again, because releasing the command's own key would let the next blocked
-    /// client overtake it. The hold on that key is still usable, because no replica stored the aborted write.
+    /// Retries a blocking command's aborted commit without releasing its key, which would let the next blocked client
+    /// overtake it. The hold is still usable, because no replica stored the aborted write. After a conflict with a
+    /// feed's relay, only the outboxes are held again. Any other conflict is usually the previous client's lock on a
+    /// replica that has not applied that commit yet, so a quorum first confirms that the holds are still valid.
     /// </summary>
-    private bool TryRenewOutboxes(HeldCommit commit)
+    private bool TryKeepTurn(HeldCommit commit)
     {
-        if (body is not BlockingPlan || _phase != Phase.Committing || _attempts >= OutboxRetriesMax
-            || commit.Result is not { Outcome: BatchOutcome.Conflict, Error: null } result
-            || !result.Refusals.Any(static refusal => refusal.Key.Entry.Keyspace == FeedKeys.OutboxKeyspace))
+        if (body is not BlockingPlan || _phase != Phase.Committing || _attempts >= RetriesInTurnMax
+            || commit.Result is not { Outcome: BatchOutcome.Conflict, Error: null, Refusals.Count: > 0 } result)
+            return false;
+        bool isOutbox = result.Refusals.Any(static refusal => refusal.Key.Entry.Keyspace == FeedKeys.OutboxKeyspace);
+        if (!isOutbox && result.Refusals.Any(static refusal => refusal.Vote != KeyVote.Conflict))
             return false;
         _attempts++;
-        Release(_rows.Held.Where(static row => row.StorageKeyspace == FeedKeys.OutboxKeyspace));
-        HoldNext();
+        if (isOutbox)
+        {
+            Release(_rows.Held.Where(static row => row.StorageKeyspace == FeedKeys.OutboxKeyspace));
+            HoldNext();
+        }
+        else
+        {
+            BeginCheck(_rows.Held, isValid => ContinueOrRunAgain(isValid, HoldNext));
+        }
         return true;
     }
 

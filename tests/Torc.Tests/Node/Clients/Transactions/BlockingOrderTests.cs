@@ -1,7 +1,9 @@
 using Torc.Core.Rows;
 using Torc.Node;
+using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Rows;
 using Torc.Storage;
+using Torc.Tests.Node.Replication.Transactions.Commits;
 
 namespace Torc.Tests.Node.Clients.Transactions;
 
@@ -28,6 +30,27 @@ public sealed class BlockingOrderTests
 
         first.TakeOutput().ShouldBe("*2 $1 q $1 a");
         later.TakeOutput().ShouldBe("*2 $1 q $1 b");
+    }
+
+    [Fact]
+    public void A_blocked_client_keeps_its_turn_when_its_commit_meets_the_lock_of_the_previous_one()
+    {
+        const int Coordinator = 0, Pusher = 1, Lagging = 2;
+        LoopNode any = new LoopCluster(3, partitions: 4, shards: 1)[0];
+        var stage = new StagedCluster([.. any.ReplicasOf("q").Select(static node => (int)node)]);
+        stage.Call(Coordinator, "BLPOP q 0").ShouldBeEmpty();
+        stage.Cluster.Elapse(40);
+        stage.Call(Lagging, "BLPOP q 0").ShouldBeEmpty();
+
+        // One replica still has the lock of the push, and the vote of the other is late.
+        stage.Delay(static (from, to, kind) => (from, to, kind)
+            is (Pusher, Lagging, PeerMessageKind.Resolve) or (Coordinator, Pusher, PeerMessageKind.Prepare));
+        stage.Exec(Pusher, "RPUSH q a b", "SET a 1").ShouldBe("*2 :2 +OK");
+        stage.Await(Coordinator, 40).ShouldBeEmpty();
+        stage.Heal();
+
+        stage.Await(Coordinator, 1_000).ShouldBe("*2 $1 q $1 a");
+        stage[Lagging].TakeOutput().ShouldBe("*2 $1 q $1 b");
     }
 
     /// <summary>Stores the list [a, b] on the replicas, as a write of another coordinator would.</summary>
