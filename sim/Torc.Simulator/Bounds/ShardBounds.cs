@@ -65,7 +65,8 @@ internal sealed class ShardBounds(SimulatedMachine machine, Shard shard, RunSett
     {
         PartitionCounts counts = shard.Store.SumCounts(KeyspaceSettings.DataKeyspacesMax);
         long futureMs = machine.Clock.Now.WallMs + FutureMs;
-        int inFuture = FindRows(_ => !settings.WrongClocksMs.IsEmpty, (in RecordKey key, in RowView row) =>
+        bool hasWrongClocks = !settings.WrongClocksMs.IsEmpty || settings.Faults.ClockJumpMsMax > FutureMs;
+        int inFuture = FindRows(_ => hasWrongClocks, (in RecordKey key, in RowView row) =>
             key.Keyspace != KeyspaceSettings.SystemId && row.IsDeleted && row.MaxVersion.WallMs > futureMs).Count;
         return Excess("tombstones", counts.Records - counts.Live, inFuture)
             ?? (inFuture > 0 ? null : Excess("listed tombstones", shard.Tombstones.Listed));
