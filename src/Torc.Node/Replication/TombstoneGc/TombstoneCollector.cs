@@ -120,7 +120,7 @@ internal sealed class TombstoneCollector(ShardForTombstoneGc shard)
         shard.Rows.ApplyFlushWatermark(entry.Keyspace, partition, ref row, shard.Outbox);
         if (row.MaxVersion.Stamp > collection.Watermark)
         {
-            Retry(collection, entry, row.MaxVersion.WallMs + 1);
+            Lists.KeepUntilPassed(collection.List, entry, row.MaxVersion);
         }
         else if (!HasRecentClientId(row.RequestIds)
             && shard.Rows.TryForget(key, row.MaxVersion, row.Digest, finished, shard.Outbox))
@@ -147,8 +147,8 @@ internal sealed class TombstoneCollector(ShardForTombstoneGc shard)
         return false;
     }
 
-    private void Retry(Collection collection, in ListedTombstone entry, long atMs = 0) =>
-        Lists.Keep(collection.List, entry with { CollectableAtMs = atMs });
+    private void Retry(Collection collection, in ListedTombstone entry) =>
+        Lists.Keep(collection.List, entry with { CollectableAtMs = 0 });
 
     private void StartColdBatch()
     {

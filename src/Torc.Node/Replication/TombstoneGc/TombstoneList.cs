@@ -23,6 +23,9 @@ internal sealed class TombstoneList
 
     public long LastArrivalMicros { get; private set; }
 
+    /// <summary>The earliest version among the tombstones that have left the list for lying in the future.</summary>
+    public long DeferredUntilMs { get; set; } = long.MaxValue;
+
     /// <summary>
     /// Returns whether the list has tombstones that the other replicas may have collected already, and this watermark
     /// would empty it, so that it leaves no new stragglers.

@@ -39,6 +39,10 @@ internal sealed class TombstoneLists(ShardForTombstoneGc shard)
     public long RequestHoldMs =>
         Math.Max(0, LifetimeMsOf(RequestId.None) - WatermarkScheduler.UsualLagMs(shard.Options));
 
+    /// <summary>No entry waits beyond this time, unless a clock was wrong.</summary>
+    private long HorizonMs => shard.Now.WallMs + (2L * shard.Options.ClockSkewMsMax) + Math.Min(
+        shard.Options.TombstoneAgeMs, Math.Max(InDoubtRequests.ClientIdLifetimeMs, shard.Options.UpdateLifetimeMs));
+
     public TombstoneList? Find(ushort partition) => _lists[partition];
 
     /// <summary>Returns the position after all of the partition's arrivals so far.</summary>
@@ -85,13 +89,31 @@ internal sealed class TombstoneLists(ShardForTombstoneGc shard)
         list.Keep(entry);
     }
 
-    /// <summary>Treats the entries that wait longer than any request ID lasts as if they had just arrived.</summary>
-    public void RewindWrongTimes(ushort partition)
+    /// <summary>
+    /// Keeps an entry whose version no watermark has passed yet. If a wrong clock has put that version far into the
+    /// future, the entry is dropped until then, because it would cause one useless agreement after another.
+    /// </summary>
+    public void KeepUntilPassed(TombstoneList list, in ListedTombstone entry, Version version)
     {
-        long nowMs = shard.Now.WallMs;
-        long longestMs = Math.Max(InDoubtRequests.ClientIdLifetimeMs, shard.Options.UpdateLifetimeMs);
-        longestMs = Math.Min(longestMs, shard.Options.TombstoneAgeMs);
-        _lists[partition]?.Rewind(nowMs + longestMs + (2L * shard.Options.ClockSkewMsMax), nowMs + RequestHoldMs);
+        if (version.WallMs < HorizonMs)
+            Keep(list, entry with { CollectableAtMs = version.WallMs + 1 });
+        else
+            list.DeferredUntilMs = Math.Min(list.DeferredUntilMs, version.WallMs);
+    }
+
+    /// <summary>
+    /// Treats the entries that wait longer than any request ID lasts as if they had just arrived, and scans for the
+    /// dropped ones once the clock or the watermark has reached them.
+    /// </summary>
+    public void ReviewWrongTimes(ushort partition)
+    {
+        if (_lists[partition] is not { } list)
+            return;
+        list.Rewind(HorizonMs, shard.Now.WallMs + RequestHoldMs);
+        if (list.DeferredUntilMs > Math.Max(shard.Now.WallMs, shard.Tombstones.WatermarkMs(partition)))
+            return;
+        list.DeferredUntilMs = long.MaxValue;
+        shard.Tombstones.Sweep.Request(partition);
     }
 
     /// <summary>Empties the list of a partition whose rows have left this node.</summary>

@@ -116,7 +116,7 @@ internal sealed class WatermarkScheduler(ShardForTombstoneGc shard)
     {
         if (!shard.IsMemberOf(partition) && !shard.Rows.HasRowsIn(partition))
             shard.Tombstones.Lists.Clear(partition);
-        shard.Tombstones.Lists.RewindWrongTimes(partition);
+        shard.Tombstones.Lists.ReviewWrongTimes(partition);
         long watermarkMs = NextWatermarkMs(partition);
         if (!shard.IsReplicaOf(partition) || !IsDue(map, partition, watermarkMs))
         {

@@ -1,3 +1,4 @@
+using Torc.Node;
 using Torc.Node.Replication.TombstoneGc;
 
 namespace Torc.Tests.Node.Replication.TombstoneGc;
@@ -39,6 +40,27 @@ public sealed class WatermarkSchedulerTests
         cluster.Elapse(4 * AgeMs);
 
         cluster[0].Node.Shards[0].Tombstones.Collected.ShouldBe(1);
+    }
+
+    [Fact]
+    public void A_tombstone_from_the_future_causes_no_agreements_until_its_time_has_come()
+    {
+        var cluster = new LoopCluster(3, partitions: 1, shards: 1, options: new() { TombstoneAgeMs = AgeMs });
+        cluster.WallMs += HourMs;
+        cluster.Elapse(1_000);
+        cluster[0].CallAndWait("SET", "k", "v").ShouldBe("+OK");
+        cluster[0].CallAndWait("DEL", "k").ShouldBe(":1");
+        cluster.WallMs -= HourMs;
+        cluster.Elapse(4 * AgeMs);
+        int raised = cluster.CountEvents(NodeEventKind.FloorRaised);
+
+        cluster.Elapse(4 * AgeMs);
+        cluster.CountEvents(NodeEventKind.FloorRaised).ShouldBe(raised);
+        cluster[0].TombstoneCount().ShouldBe(1);
+
+        cluster.WallMs += HourMs;
+        cluster.Elapse(4 * AgeMs);
+        Enumerable.Range(0, 3).Sum(node => cluster[node].TombstoneCount()).ShouldBe(0);
     }
 
     [Fact]
