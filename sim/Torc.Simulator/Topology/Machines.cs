@@ -71,12 +71,16 @@ internal sealed class Machines(PlacementLog placements)
     {
         if (placements.Newest is not { } map || NodeOf(lost) is not { } node)
             return false;
-        int votes = map.Voters.Count(voter => voter != node.Id && map.NodeOf(voter) is { } listed && !Of(listed).IsRetired && Of(listed).Birth == listed.Birth);
         bool isReplicated = true;
         for (int partition = 0; partition < map.PartitionCount; partition++)
             isReplicated &= map.ReplicasOf(partition).Length > 1;
-        return isReplicated && votes > map.Voters.Count / 2;
+        return isReplicated && HasVoterMajority(map, without: node);
     }
+
+    /// <summary>Returns whether a majority of a map's voters still have the disks that the map lists.</summary>
+    public bool HasVoterMajority(ClusterMap map, NodeInfo? without = null) => map.Voters.Count / 2 < map.Nodes.Count(
+        node => map.Voters.Contains(node.Id) && node.Id != without?.Id && !Of(node).IsRetired
+            && Of(node).Birth == node.Birth);
 
     /// <summary>The machines in the newest cluster map.</summary>
     public IEnumerable<SimulatedMachine> Members => placements.Newest is { } map ? map.Nodes.Select(Of) : [];

@@ -172,12 +172,23 @@ internal sealed class Operator
             return;
         host.WhenAwake(() =>
         {
-            if (host.Node.View.Map is null || makeRequest(host.Node.View) is not { } wanted)
+            if (host.Node.View.Map is null || makeRequest(host.Node.View) is not { } wanted
+                || WouldLoseVoters(host.Node.View, wanted))
                 return;
             Count(kind);
             host.ControlTurn((control, outbox) => control.Submit(new ClusterRequest(++_requests, wanted), host.Now, outbox));
         });
     }
+
+    /// <summary>
+    /// Returns whether a change would hand the vote to machines whose loss the node has not noticed yet. That equals
+    /// the loss of most voters, which no run causes (<see cref="Machines.CanLose"/>). The node itself must refuse the
+    /// change if it knows that they are down.
+    /// </summary>
+    private bool WouldLoseVoters(ClusterView view, OperatorRequest request) =>
+        request is OperatorRequest.Change { Request: ChangeRequest.Leave or ChangeRequest.Replace } change
+        && ChangePlanner.Plan(view.Map!, change.Request).FirstMap is { } first
+        && !_machines.HasVoterMajority(first) && first.Voters.Count(view.IsAlive) > first.Voters.Count / 2;
 
     /// <summary>Runs periodic housekeeping: eventually shuts down former members, and removes dead members.</summary>
     private void Maintain()

@@ -229,10 +229,7 @@ public sealed class ChangeCoordinator
         switch (request.Operation)
         {
             case OperatorRequest.Change change when change.PlanFor(map) is var plan:
-                if (plan.Refusal is null)
-                    Submit(request, plan.FirstMap!, now);
-                else
-                    Report(request, ClusterRequestState.Refused, plan.Refusal);
+                ProposeChange(request, plan, map, now);
                 break;
             case OperatorRequest.FailOver failover:
                 ProposeFailover(request, failover.PlanFor(map), map, now);
@@ -297,6 +294,18 @@ public sealed class ChangeCoordinator
                 Report(request, ClusterRequestState.Refused, "No cluster change is in progress.");
                 break;
         }
+    }
+
+    private void ProposeChange(ClusterRequest request, PlacementPlan plan, ClusterMap map, Instant now)
+    {
+        if (plan.Refusal is not null)
+            Report(request, ClusterRequestState.Refused, plan.Refusal);
+        else if (!ChangeDriver.CanHandOver(map, plan.FirstMap!, _reports))
+            Report(request, ClusterRequestState.Refused,
+                $"Too many of the new voters (nodes {string.Join(", ", plan.FirstMap!.Voters)}) are down. "
+                + "Start or remove the nodes that are down first (torc status).");
+        else
+            Submit(request, plan.FirstMap!, now);
     }
 
     private void ProposeFeeds(ClusterRequest request, ClusterMap? next, Instant now)

@@ -57,7 +57,25 @@ public static class ChangeDriver
     /// <param name="reports">The status that the nodes have reported.</param>
     /// <param name="movesPerNodeMax">The maximum number of partitions that one node receives at a time.</param>
     /// <param name="mayPostpone">Whether some moves have been stuck for a while (<see cref="IsStuck"/>).</param>
-    public static ClusterMap? Next(ClusterMap map, IReports reports, int movesPerNodeMax, bool mayPostpone)
+    public static ClusterMap? Next(ClusterMap map, IReports reports, int movesPerNodeMax, bool mayPostpone) =>
+        NextStep(map, reports, movesPerNodeMax, mayPostpone) is { } next && CanHandOver(map, next, reports)
+            ? next
+            : null;
+
+    /// <summary>
+    /// Whether the next map keeps the voters, or a majority of its voters is able to vote. Otherwise no further map
+    /// could be decided, not even one that removes or readmits the missing nodes. A node that the next map adds has
+    /// just asked to join, so it counts as alive.
+    /// </summary>
+    public static bool CanHandOver(ClusterMap map, ClusterMap next, IReports reports)
+    {
+        return next.Voters.SequenceEqual(map.Voters) || next.Voters.Count(CanVote) > next.Voters.Count / 2;
+
+        bool CanVote(ushort voter) =>
+            map.NodeOf(voter) is null || (reports.IsAlive(voter) && next.HasMember(voter, reports.BirthOf(voter)));
+    }
+
+    private static ClusterMap? NextStep(ClusterMap map, IReports reports, int movesPerNodeMax, bool mayPostpone)
     {
         if (FeedLoss.Next(map, reports) is { } broken) // marks change feeds as broken if writes were lost
             return broken;

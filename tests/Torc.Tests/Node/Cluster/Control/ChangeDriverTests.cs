@@ -173,6 +173,36 @@ public class ChangeDriverTests
     }
 
     [Fact]
+    public void A_change_does_not_finish_while_the_only_remaining_voter_is_dead()
+    {
+        ClusterMap map = Planner.Create([.. FourNodes.Nodes.Take(3)], 16, 2, FourNodes.Keyspaces, out _);
+        map = ChangePlanner.Plan(map, new ChangeRequest.Leave([2])).FirstMap!;
+        int[] moving = [.. Enumerable.Range(0, 16).Where(partition => map.MoveOf(partition) is not null)];
+        map = ChangeSteps.SetVoters(ChangeSteps.Complete(ChangeSteps.Begin(map, moving), moving), [0, 1, 2]);
+        _reports.Epoch = map.Epoch;
+
+        _reports.Dead.Add(0);
+        Next(map).ShouldBeNull();
+
+        _reports.Dead.Clear();
+        Next(map).ShouldNotBeNull().Voters.ShouldBe([0]);
+    }
+
+    [Fact]
+    public void A_change_that_would_make_a_dead_node_the_only_voter_is_refused()
+    {
+        var cluster = new LoopCluster(2, shards: 1, replicas: 1);
+        ClusterMap before = cluster[0].Node.View.Map!;
+        before.Voters.ShouldBe([0]);
+        cluster.Kill(1);
+        cluster.Elapse(10_000);
+
+        cluster.Submit(new OperatorRequest.Change(new ChangeRequest.Leave([0])), elapseMs: 1_000);
+
+        cluster[0].Node.View.Map!.Epoch.ShouldBe(before.Epoch);
+    }
+
+    [Fact]
     public void A_node_that_leaves_delivers_its_hints_first_unless_it_is_dead()
     {
         ClusterMap map = NodeThreeLeaving;
