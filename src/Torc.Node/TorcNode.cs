@@ -33,7 +33,6 @@ using Torc.Node.Cluster.Control;
 using Torc.Node.Cluster.Links;
 using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Contracts;
-using Torc.Node.Replication.Expiry;
 using Torc.Node.Replication.HotKeys;
 using Torc.Node.Replication.Routing;
 using Torc.Node.Replication.Rows;
@@ -150,7 +149,10 @@ public sealed class TorcNode
     /// <summary>How long the oldest expired key has been waiting for its removal. Thread-safe.</summary>
     public long ExpiryLagMs => Shards.Max(static shard => shard.Expiry.LagMs);
 
-    internal TtlPause TtlPause { get; } = new();
+    internal WriterPause TtlPause { get; } = new();
+
+    /// <summary>Slows down the clients that delete keys while tombstone collection is behind.</summary>
+    internal WriterPause DeletePause { get; } = new();
 
     /// <summary>The number of keys in the shards' deadline queues. Thread-safe.</summary>
     public long ExpiryQueueLength => Shards.Sum(static shard => shard.Expiry.QueueLength);

@@ -14,6 +14,12 @@ public enum ExchangeStep
     AskNodes,
 
     /// <summary>
+    /// Some leaves differ, perhaps only because of writes in flight. Either wait for those and call
+    /// <see cref="PartitionExchange.Recheck"/>, or call <see cref="PartitionExchange.ListDifferences"/>.
+    /// </summary>
+    Settle,
+
+    /// <summary>
     /// Request the peer's listing of <see cref="PartitionExchange.Keyspace"/> from <see cref="PartitionExchange.From"/>
     /// to <see cref="PartitionExchange.To"/>, and pass it to <see cref="PartitionExchange.PeerListed"/>.
     /// </summary>
@@ -95,6 +101,15 @@ public sealed class PartitionExchange : IDisposable
 
     public ExchangeStep Step { get; private set; }
 
+    /// <summary>
+    /// Whether the exchange stops at <see cref="ExchangeStep.Settle"/> before it lists rows. A listing may need a disk
+    /// read for each row on both sides, whereas trees are in memory.
+    /// </summary>
+    public bool Settles { get; init; }
+
+    /// <summary>The number of rechecks so far in the current keyspace.</summary>
+    public int Rechecks { get; private set; }
+
     /// <summary>The keyspace of the current range.</summary>
     public byte Keyspace => _keyspaces[_keyspaceIndex];
 
@@ -172,8 +187,26 @@ public sealed class PartitionExchange : IDisposable
         bool compared = answered && _trees!.TryGetTree(Keyspace, out own) && _descent.TryAcceptReply(hashes, own);
         if (!compared)
             WithoutTree();
+        else if (_descent is { IsFinished: true, Ranges.Count: > 0 } && Settles)
+            Step = ExchangeStep.Settle;
         else if (_descent.IsFinished)
             FirstRange();
+    }
+
+    /// <summary>Compares the differing leaves again.</summary>
+    public void Recheck()
+    {
+        Check.That(Step == ExchangeStep.Settle);
+        Rechecks++;
+        _descent.Recheck();
+        Step = ExchangeStep.AskNodes;
+    }
+
+    /// <summary>Goes on to list the rows of the differing leaves.</summary>
+    public void ListDifferences()
+    {
+        Check.That(Step == ExchangeStep.Settle);
+        FirstRange();
     }
 
     /// <summary>
@@ -300,6 +333,7 @@ public sealed class PartitionExchange : IDisposable
             if (theirs.IsBuilt && isBuilt && own is not null)
             {
                 _descent.Begin(own.Depth, theirs.Depth, bothWays: Prunes);
+                Rechecks = 0;
                 Step = ExchangeStep.AskNodes;
                 return;
             }

@@ -21,6 +21,7 @@ public sealed class TreeDescent
 
     private readonly List<int> _asked = [];
     private readonly List<int> _differing = [];
+    private readonly List<int> _rechecked = []; // the leaves that differed before, during a recheck
     private readonly List<(ulong From, ulong End)> _ranges = [];
     private int _depth, _from;
     private bool _bothWays;
@@ -47,9 +48,30 @@ public sealed class TreeDescent
         IsFinished = false;
         _ranges.Clear();
         _differing.Clear();
+        _rechecked.Clear();
         _asked.Clear();
         _asked.Add(0);
         _from = 0;
+    }
+
+    /// <summary>
+    /// Compares the differing leaves once more, after the descent has finished. Only those that differ again remain,
+    /// because a leaf that was equal at any time has no old row that the local replica lacks.
+    /// </summary>
+    public void Recheck()
+    {
+        Check.That(IsFinished && Level == _depth && _asked.Count > 0);
+        _rechecked.Clear();
+        _rechecked.AddRange(_asked);
+        _asked.Clear();
+        foreach (int leaf in _rechecked)
+        {
+            if (_asked.Count == 0 || _asked[^1] != leaf / MerkleTree.FanOut)
+                _asked.Add(leaf / MerkleTree.FanOut);
+        }
+        _ranges.Clear();
+        Level--;
+        IsFinished = false;
     }
 
     /// <summary>
@@ -82,7 +104,8 @@ public sealed class TreeDescent
             {
                 ulong theirs = BinaryPrimitives.ReadUInt64LittleEndian(hashes);
                 hashes = hashes[sizeof(ulong)..];
-                if ((theirs != 0 || _bothWays) && theirs != own.NodeAt(Level + 1, child))
+                if ((theirs != 0 || _bothWays) && theirs != own.NodeAt(Level + 1, child)
+                    && (_rechecked.Count == 0 || _rechecked.BinarySearch(child) >= 0))
                     _differing.Add(child);
             }
         }

@@ -318,18 +318,18 @@ internal sealed class LoopCluster
         }
     }
 
-    /// <summary>One millisecond passes, in which the frames on the links arrive. Their answers do not.</summary>
-    public void ElapseOneHop()
+    /// <summary>Up to one tick passes, in which the frames on the links arrive. Their answers do not.</summary>
+    public void ElapseOneHop(int milliseconds = 1)
     {
-        _micros += 1_000;
-        WallMs++;
+        _micros += milliseconds * 1_000;
+        WallMs += milliseconds;
         ((int, int), int)[] links = [.. _links.Select(static link => (link.Key, link.Value.Count))];
         foreach (((int from, int to), int frames) in links)
         {
             for (int frame = 0; frame < frames; frame++)
                 Deliver(from, to);
         }
-        foreach (LoopNode node in _nodes.Where(node => WallMs % 20 == 0 && node.Index != Paused))
+        foreach (LoopNode node in _nodes.Where(node => WallMs % 20 < milliseconds && node.Index != Paused))
             node.Tick();
     }
 

@@ -53,7 +53,7 @@ public sealed class Session
     private ulong _uniqueIdCount;
     private readonly CommandLookup _lookup;
     private Instant _now;
-    private TtlWritePause _ttlPause;
+    private BackpressurePause _backpressure;
 
     internal Session(TorcNode node, long id, string address, string localAddress, bool isClusterClient)
     {
@@ -214,7 +214,7 @@ public sealed class Session
     /// Whether <see cref="Receive"/> would accept a command. When this becomes true again, the host offers the
     /// remaining input.
     /// </summary>
-    public bool TakesCommands => HasRoom && Login.Throttle is not { IsPaused: true } && !_ttlPause.IsPaused;
+    public bool TakesCommands => HasRoom && Login.Throttle is not { IsPaused: true } && !_backpressure.IsPaused;
 
     private bool HasRoom => !CloseAfterOutput && _queue.Count < _pipeline.Commands
         && !_scheduler.IsStalled && ReadsInWindow < _window.Reads
@@ -257,7 +257,7 @@ public sealed class Session
     /// reply ends such a pause.
     /// </summary>
     public long UpdateThrottlePause(Instant now) =>
-        Math.Max(Login.Throttle?.UpdatePause(now) ?? 0, _ttlPause.Update(now));
+        Math.Max(Login.Throttle?.UpdatePause(now) ?? 0, _backpressure.Update(now));
 
     /// <summary>
     /// Consumes commands from the front of <paramref name="input"/> until it is empty, <see cref="TakesCommands"/> is
@@ -354,7 +354,7 @@ public sealed class Session
         }
         if (_scheduler.TryDeferAdmitted(request))
             return false;
-        _ttlPause.OnAdmitted(this, request);
+        _backpressure.OnAdmitted(this, request);
         if (Login.Throttle?.TryAdmit(request, MultiQueue, _now, _scratch) == false)
             Refuse(request);
         else if (!_node.Pause.MayDelay || !_scheduler.TryPause(request))

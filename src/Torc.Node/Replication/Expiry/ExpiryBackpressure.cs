@@ -1,12 +1,13 @@
+using Torc.Node.Replication.Shards;
 using Torc.Storage.Deadlines;
 
 namespace Torc.Node.Replication.Expiry;
 
 /// <summary>
 /// Slows down the clients that set TTLs while a shard removes keys seconds too late, which can happen if each removal
-/// needs a quorum or a disk read. They may then add one key for every two that are removed. Keys that cannot be removed
-/// at all do not count, because slowing down would not help them. Nor does the work that an absence of this node has
-/// left behind, because the clients did not cause it.
+/// needs a quorum or a disk read (<see cref="WriterPacing"/>). Keys that cannot be removed at all do not count, because
+/// slowing down would not help them. Nor does the work that an absence of this node has left behind, because the
+/// clients did not cause it.
 /// </summary>
 internal sealed class ExpiryBackpressure(ShardForExpiry shard, Reconnection reconnection)
 {
@@ -22,14 +23,9 @@ internal sealed class ExpiryBackpressure(ShardForExpiry shard, Reconnection reco
     /// <summary>The shard is not behind with fewer waiting keys than this many times its concurrent deletes.</summary>
     private const int BacklogMultiplier = 8;
 
-    private const int KeysPerTickMin = 8, PauseTicksMax = 25, SmoothingTicks = 8;
-
-    /// <summary>Keys beyond the allowance are remembered for at most this many ticks' worth of it.</summary>
-    private const int ExcessTicksMax = 4 * PauseTicksMax;
-
+    private readonly WriterPacing _pacing = new();
     private DeadlineTotals _before;
     private long _behindUntilMicros;
-    private double _removedPerTick, _excessKeys;
     private long _catchingUpAtMs;
     private int _removedOnTime; // since the last tick
 
@@ -52,16 +48,10 @@ internal sealed class ExpiryBackpressure(ShardForExpiry shard, Reconnection reco
         }
         long removed = totals.RemovedDue - _before.RemovedDue + _removedOnTime;
         _removedOnTime = 0;
-        _removedPerTick += (removed - _removedPerTick) / SmoothingTicks;
-        double allowance = KeysPerTickMin + (_removedPerTick / 2);
-        _excessKeys = isBehind
-            ? Math.Clamp(_excessKeys + totals.NewKeys - _before.NewKeys - allowance, 0, ExcessTicksMax * allowance)
-            : 0;
+        int pauseTicks = _pacing.OnTick(isBehind, totals.NewKeys - _before.NewKeys, removed);
         _before = totals;
         queue.LateBeforeMs = shard.Now.EarliestMs - LateMs;
         shard.Rows.RecentStampMin = (ulong)Math.Max(0, shard.Now.WallMs - RecentWriteMs) << Version.CounterBits;
-        // The pause grows with the excess, because each connection may send one more command when it ends.
-        int pauseTicks = (int)Math.Min(Math.Ceiling(_excessKeys / allowance), PauseTicksMax);
         if (pauseTicks > 0)
             shard.TtlPause.ExtendTo(shard.Deadline(pauseTicks * shard.Options.TickIntervalMs));
     }
@@ -80,21 +70,5 @@ internal sealed class ExpiryBackpressure(ShardForExpiry shard, Reconnection reco
                 return true;
         }
         return false;
-    }
-}
-
-/// <summary>The time until which a connection takes no more input after a command that may set a TTL.</summary>
-internal sealed class TtlPause
-{
-    private long _untilMicros;
-
-    /// <summary>The end of the pause in monotonic microseconds. Thread-safe.</summary>
-    public long UntilMicros => Volatile.Read(ref _untilMicros);
-
-    /// <summary>Any shard may call this. If two race, the one that loses calls it again on its next tick.</summary>
-    public void ExtendTo(long micros)
-    {
-        if (micros > UntilMicros)
-            Volatile.Write(ref _untilMicros, micros);
     }
 }

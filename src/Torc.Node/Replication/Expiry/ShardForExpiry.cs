@@ -31,5 +31,5 @@ internal sealed class ShardForExpiry(Shard shard) : ShardCore(shard)
     // Shared by all shards of the node.
     public bool DeletesExpired => Shard.Node.DeletesExpired; // false after DEBUG SET-ACTIVE-EXPIRE 0
     public bool HasFullDisk => Shard.Node.HasFullDisk;
-    public TtlPause TtlPause => Shard.Node.TtlPause; // slows down the clients that set TTLs
+    public WriterPause TtlPause => Shard.Node.TtlPause; // slows down the clients that set TTLs
 }

@@ -37,7 +37,10 @@ internal sealed class CatchUp(ShardForRepair shard)
     private const int SmallPartitionBytes = 1 << 20;
     private const int ScaleMax = 4;
 
-    private const int WanPullFactor = 16;
+    private const int WatermarkPullFactor = 16;
+
+    /// <summary>After a listing has needed the disk, others are expected to need it for this long.</summary>
+    private const int ColdListingsMs = 1_000;
 
     /// <summary>A small transaction may take one operation timeout to prepare, and another to commit.</summary>
     private const int TimeoutsPerWrite = 2;
@@ -58,7 +61,7 @@ internal sealed class CatchUp(ShardForRepair shard)
     private readonly List<ushort> _durablePartitions = [];
     private readonly LocalCatchUp _local = new(shard);
     private long _outageWritesEndMicros; // when the writes that began during the last outage should have ended
-    private long _droppedWritesDueMicros;
+    private long _droppedWritesDueMicros, _coldListingsUntilMicros;
     private int _refreshes, _localExchanges, _watermarkPulls;
     private int _concurrencyMultiplier = 1;
 
@@ -68,9 +71,9 @@ internal sealed class CatchUp(ShardForRepair shard)
 
     /// <summary>
     /// Pulls for tombstone collection have a limit of their own, so that neither they nor other repairs can starve.
-    /// They find few differences, and between data centers they mostly wait for the network.
+    /// It is higher, because they find few differences and mostly wait.
     /// </summary>
-    private int WatermarkPullsMax => shard.Options.ExchangesMax * (shard.View.SiteRoundTripMs > 0 ? WanPullFactor : 1);
+    private int WatermarkPullsMax => shard.Options.ExchangesMax * WatermarkPullFactor;
 
     private bool MayOutageWritesCommit => shard.Now.MonotonicMicros < _outageWritesEndMicros;
 
@@ -178,6 +181,21 @@ internal sealed class CatchUp(ShardForRepair shard)
             : null;
 
     public bool IsInProgress(ushort partition) => _inProgress.ContainsKey(partition);
+
+    /// <summary>
+    /// Whether another pull for tombstone collection may list rows. Listings may need disk reads on both sides, and
+    /// many of those would delay the clients' reads and time out. Between data centers, listings mostly wait for the
+    /// network.
+    /// </summary>
+    public bool MayListForWatermark =>
+        _inProgress.Values.Count(static each => each is { Purpose: ExchangePurpose.Watermark, IsListing: true })
+        < (shard.View.SiteRoundTripMs > 0 ? WatermarkPullsMax : shard.Options.ExchangesMax);
+
+    /// <summary>Whether the listings of those pulls are at their limit, and need this node's disk.</summary>
+    public bool AreWatermarkPullsDiskBound =>
+        shard.Now.MonotonicMicros < _coldListingsUntilMicros && !MayListForWatermark;
+
+    public void OnColdListing() => _coldListingsUntilMicros = shard.Deadline(ColdListingsMs);
 
     /// <summary>A partition that waits for its Merkle trees to be built, or null.</summary>
     public ushort? PartitionAwaitingTrees { get; private set; }

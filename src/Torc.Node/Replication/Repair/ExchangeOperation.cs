@@ -71,6 +71,9 @@ internal sealed class ExchangeOperation(
     /// <summary>After this many attempts in which a row could not be fetched, the next peer is asked first.</summary>
     private const int RowFailuresMax = 16;
 
+    /// <summary>The ticks for which a pull waits before each recheck. The last applies to any further ones.</summary>
+    private static readonly int[] SettleTicks = [1, 3, 9];
+
     private static readonly byte[] KeyspaceOrder =
         [KeyspaceSettings.SystemId, .. Enumerable.Range(0, KeyspaceSettings.DataKeyspacesMax).Select(id => (byte)id)];
 
@@ -79,7 +82,7 @@ internal sealed class ExchangeOperation(
     private PartitionExchange? _exchange;
     private ReplicaSet _finished, // the sources that were pulled from
         _inSyncAtStart; // the finished sources that were in sync when their pull began
-    private int _nextFetch, _merged, _fetchedInTick, _restFailures, _rowFailures;
+    private int _nextFetch, _merged, _fetchedInTick, _restFailures, _rowFailures, _settleTicksLeft;
     private ulong _proposedWatermark, // the GC watermark that was being agreed on when the current pull began
         _peerWatermark, // the current peer's GC watermark
         _peerProven; // the timestamp up to which the current peer is known to have missed no delete
@@ -122,6 +125,10 @@ internal sealed class ExchangeOperation(
     /// <summary>Whether all peers that the exchange still needs are down.</summary>
     public bool IsWaitingForPeers => _exchange is null;
 
+    /// <summary>Whether the exchange is past the comparison of trees, and lists or fetches rows.</summary>
+    public bool IsListing =>
+        _exchange?.Step is ExchangeStep.AskPeer or ExchangeStep.ScanLocal or ExchangeStep.FetchRows;
+
     /// <summary>Whether enough peers were pulled from for the replica to be in sync within its data center.</summary>
     public bool IsLocallyComplete => CompletionRule.IsLocallyInSync(replicas, _finished.And(_inSyncAtStart).Count);
 
@@ -132,6 +139,12 @@ internal sealed class ExchangeOperation(
     /// <summary>Whether this replica has the LOCAL_QUORUM writes of all data centers that lose the partition.</summary>
     public bool HasPulledFromRetiringDataCenters => RetainedReplicaRule.RetiringDataCenters(Shard.View.Map!, partition)
         .All(dataCenter => IsMetInDataCenter(dataCenter, CompletionRule.MeetsLocalQuorums));
+
+    /// <summary>
+    /// Pulls for a watermark run all the time, and most of their differences are writes in flight. The replicas of a
+    /// cache really differ, because each evicts other keys.
+    /// </summary>
+    private bool ExpectsNoDifferences => purpose == ExchangePurpose.Watermark && !Shard.Store.Cache.Evicts;
 
     private bool IsInSync(bool complete, bool isLocallyInSync) =>
         complete || (isLocallyInSync && purpose == ExchangePurpose.RestoreLocalSync);
@@ -163,7 +176,10 @@ internal sealed class ExchangeOperation(
                 continue;
             _exchange = new PartitionExchange(
                 partition, sources[i], KeyspaceOrder, this,
-                onlyTrees: purpose is ExchangePurpose.CompareTrees or ExchangePurpose.Watermark);
+                onlyTrees: purpose is ExchangePurpose.CompareTrees or ExchangePurpose.Watermark)
+            {
+                Settles = ExpectsNoDifferences,
+            };
             _proposedWatermark = Shard.Tombstones.Participant.ProposedWatermarkOf(partition);
             break;
         }
@@ -311,12 +327,17 @@ internal sealed class ExchangeOperation(
 
     public override void OnTimeout() => StartOver();
 
-    /// <summary>Resets the per-tick row limit, and continues fetching.</summary>
+    /// <summary>Ends a wait, or resets the per-tick row limit and continues fetching.</summary>
     public override void OnTick()
     {
         _fetchedInTick = 0;
         if (_waitsForLog || (_foundNoPeer && UnaskedSources.Any(Shard.View.IsUp)))
             StartOver();
+        if (_exchange is { Step: ExchangeStep.Settle } && --_settleTicksLeft == 0)
+        {
+            _exchange.Recheck();
+            Advance();
+        }
         if (_exchange is not { Step: ExchangeStep.FetchRows })
             return;
         // No fetch is in flight because the budget is used up. The peer is not at fault, so extend the deadline.
@@ -395,6 +416,12 @@ internal sealed class ExchangeOperation(
                     TreeNodesMessage.Write(
                         Shard.Outbox.Immediate(exchange.Peer), partition, Id, exchange.Keyspace, exchange.Level,
                         exchange.NodesToExpand);
+                    break;
+                case ExchangeStep.Settle:
+                    _settleTicksLeft = SettleTicks[Math.Min(exchange.Rechecks, SettleTicks.Length - 1)];
+                    more = exchange.Rechecks >= SettleTicks.Length && Shard.CatchUp.MayListForWatermark;
+                    if (more)
+                        exchange.ListDifferences();
                     break;
                 case ExchangeStep.AskPeer:
                     new ListMessage(Id, exchange.Keyspace, exchange.From, exchange.To, Shard.Options.ExchangeRowsPerRange)
@@ -497,6 +524,7 @@ internal sealed class ExchangeOperation(
             out ColdRead? cold);
         if (outcome == ScanOutcome.Cold)
         {
+            Shard.CatchUp.OnColdListing();
             Shard.Park(this, cold);
             return false;
         }

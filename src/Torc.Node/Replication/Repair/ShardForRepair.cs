@@ -13,6 +13,7 @@ namespace Torc.Node.Replication.Repair;
 internal sealed class ShardForRepair(Shard shard) : ShardCore(shard)
 {
     // Components that belong to repair.
+    public CatchUp CatchUp => Shard.CatchUp; // schedules the exchanges
     public RepairBudget RepairBudget => Shard.RepairBudget; // the bandwidth limit
     public RepairProgress Repairs => Shard.Repairs;
 

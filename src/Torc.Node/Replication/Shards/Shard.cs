@@ -292,6 +292,8 @@ public sealed class Shard
     /// <summary>The progress of repair. Any thread may read it and request a round.</summary>
     public RepairProgress Repairs => _repair.Progress;
 
+    internal CatchUp CatchUp => _repair.CatchUp;
+
     /// <summary>The bytes of stored hints, by target node ID. Read it under the shard's lock.</summary>
     public IReadOnlyDictionary<ushort, long> HintBytes => Hints.WaitingBytes;
 

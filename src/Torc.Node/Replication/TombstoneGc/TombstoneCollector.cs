@@ -11,7 +11,8 @@ namespace Torc.Node.Replication.TombstoneGc;
 /// </summary>
 /// <remarks>
 /// The work is spread over turns. Each turn may remove two tombstones for every one that it has added, so writers
-/// cannot outrun the collector. Tombstones that are only on disk are read in batches.
+/// cannot outrun the collector. Tombstones that are only on disk are read in batches, and writers can outrun those
+/// (<see cref="CollectionBackpressure"/>).
 /// </remarks>
 internal sealed class TombstoneCollector(ShardForTombstoneGc shard)
 {
@@ -30,6 +31,9 @@ internal sealed class TombstoneCollector(ShardForTombstoneGc shard)
 
     /// <summary>The number of tombstones collected since the process started. Thread-safe.</summary>
     public long Collected => Volatile.Read(ref _collected);
+
+    /// <summary>Whether collection cannot continue until a disk read has finished.</summary>
+    public bool IsDiskBound => _coldBatches >= ColdBatchesMax;
 
     private TombstoneLists Lists => shard.Tombstones.Lists;
 
@@ -66,7 +70,7 @@ internal sealed class TombstoneCollector(ShardForTombstoneGc shard)
 
     private void Run(long budget)
     {
-        while (budget > 0 && _coldBatches < ColdBatchesMax && _queue.TryPeek(out Collection? collection))
+        while (budget > 0 && !IsDiskBound && _queue.TryPeek(out Collection? collection))
         {
             if (!collection.IsAbandoned && collection.List.Start < collection.End)
             {

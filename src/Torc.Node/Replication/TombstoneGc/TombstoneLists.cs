@@ -33,6 +33,9 @@ internal sealed class TombstoneLists(ShardForTombstoneGc shard)
     /// <summary>The entries that have been added since the process started.</summary>
     public long Added { get; private set; }
 
+    /// <summary>The stored tombstones that were new deletes, as opposed to expired keys, hints and repairs.</summary>
+    public long RecentDeletes { get; private set; }
+
     public double MeanKeyBytes { get; private set; }
 
     /// <summary>How far a watermark has to pass the arrival of a tombstone with request IDs.</summary>
@@ -48,16 +51,22 @@ internal sealed class TombstoneLists(ShardForTombstoneGc shard)
     /// <summary>Returns the position after all of the partition's arrivals so far.</summary>
     public long EndOf(ushort partition) => _lists[partition]?.End ?? 0;
 
-    /// <summary>Whether only the lists below <see cref="EntriesPerPartitionMin"/> still grow.</summary>
-    public bool IsFull =>
-        Count >= Math.Min(shard.Options.ListedTombstonesMax, shard.Store.Cache.BytesMax / MemoryBytesPerEntry);
+    /// <summary>Whether a scan may add only to the lists below half of <see cref="EntriesPerPartitionMin"/>.</summary>
+    public bool IsHalfFull => Count >= CountMax / 2;
 
-    public bool HasRoom(ushort partition) => (_lists[partition]?.Count ?? 0) < EntriesPerPartitionMin || !IsFull;
+    private long CountMax =>
+        Math.Min(shard.Options.ListedTombstonesMax, shard.Store.Cache.BytesMax / MemoryBytesPerEntry);
+
+    /// <summary>A scan leaves half of the room to new tombstones, which would otherwise need another scan.</summary>
+    public bool HasRoomForScan(ushort partition) =>
+        (_lists[partition]?.Count ?? 0) < EntriesPerPartitionMin / 2 || !IsHalfFull;
 
     public void OnStored(in RecordKey key, in RowView tombstone)
     {
-        if (!HasRoom(key.Partition))
+        RecentDeletes += tombstone.MaxVersion.Stamp >= shard.Rows.RecentStampMin ? 1 : 0;
+        if (_lists[key.Partition] is { Count: >= EntriesPerPartitionMin } full && Count >= CountMax)
         {
+            shard.Tombstones.Backpressure.OnOverflow(full);
             shard.Tombstones.Sweep.Request(key.Partition);
             return;
         }

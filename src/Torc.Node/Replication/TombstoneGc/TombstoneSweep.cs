@@ -8,7 +8,7 @@ namespace Torc.Node.Replication.TombstoneGc;
 
 /// <summary>
 /// Scans partitions for the tombstones that <see cref="TombstoneLists"/> lacks: those from before a restart, and those
-/// for which the lists had no room. It only lists them, and pauses while a partition's list is full.
+/// for which the lists had no room. It only lists them, and pauses while the lists are half full.
 /// </summary>
 internal sealed class TombstoneSweep : IScanVisitor, IResumable
 {
@@ -65,7 +65,7 @@ internal sealed class TombstoneSweep : IScanVisitor, IResumable
     private void Step(ColdRead? finished)
     {
         Scan scan = _scans.Peek();
-        if (!_shard.Tombstones.Lists.HasRoom(scan.Partition))
+        if (!_shard.Tombstones.Lists.HasRoomForScan(scan.Partition))
         {
             _scans.Enqueue(_scans.Dequeue());
             return;

@@ -13,6 +13,7 @@ public sealed class Tombstones
     internal Tombstones(ShardForTombstoneGc shard)
     {
         _shard = shard;
+        Backpressure = new CollectionBackpressure(shard);
         Lists = new TombstoneLists(shard);
         Sweep = new TombstoneSweep(shard);
         Pressure = new TombstonePressure(shard);
@@ -45,6 +46,8 @@ public sealed class Tombstones
 
     internal TombstonePressure Pressure { get; }
 
+    internal CollectionBackpressure Backpressure { get; }
+
     internal AbsentNodes Absent { get; }
 
     internal SlowTransactions SlowTransactions { get; }
@@ -67,6 +70,7 @@ public sealed class Tombstones
         Absent.OnTick();
         Rejoins.OnTick();
         Collector.OnTick();
+        Backpressure.OnTick();
         Sweep.Run();
         Scheduler.Run();
     }

@@ -143,6 +143,9 @@ internal sealed class WatermarkParticipant(ShardForTombstoneGc shard)
         if (IsTooFarAhead(partition, stamp) || (isReplica && WasAbandoned(partition, stamp))
             || shard.Tombstones.Rejoins.IsPausedFor(partition, leftOut))
             return WatermarkAnswer.Refused;
+        // The tombstones that the others have collected already would make every pull list this replica's rows.
+        if (shard.Tombstones.Collector.IsCollecting(partition))
+            return WatermarkAnswer.NotYet;
         if (AwaitsHints(partition, leftOut) || shard.LegacyBatches.HasWritesUpTo(partition, stamp)
             || (isReplica ? shard.Tombstones.SlowTransactions.Delays(stamp) : MayStillSend(partition, stamp)))
             return WatermarkAnswer.NotYet;

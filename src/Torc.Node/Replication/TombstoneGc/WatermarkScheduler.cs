@@ -36,9 +36,10 @@ internal sealed class WatermarkScheduler(ShardForTombstoneGc shard)
 
     /// <summary>
     /// The concurrent attempts. More are needed between data centers, where each takes many slow round trips, and
-    /// where space is short, because an attempt may wait for space that only another partition can free.
+    /// where space is short, because an attempt may wait for space that only another partition can free. On an
+    /// overloaded node, each message waits behind the clients' commands, so a backlog needs far more.
     /// </summary>
-    private const int AttemptsMax = 4, UrgentAttemptsMax = 16;
+    private const int AttemptsMax = 4, UrgentAttemptsMax = 16, BacklogAttemptsMax = 64;
 
     /// <summary>The shorter timeout for a shard that evicts keys, which cannot wait for a stuck attempt.</summary>
     private const int TimeoutWhenEvictingMs = 5_000;
@@ -92,8 +93,7 @@ internal sealed class WatermarkScheduler(ShardForTombstoneGc shard)
             return;
         }
         int scale = map.PartitionLimitMultiplier; // above 1 on nodes with many partitions
-        bool isUrgent = Pressure.IsSpaceShort || shard.View.SiteRoundTripMs > 0;
-        int attemptsMax = (isUrgent ? UrgentAttemptsMax : AttemptsMax) * scale;
+        int attemptsMax = AttemptsMaxIn(map) * scale;
         int owned = (map.PartitionCount - shard.Index + shard.ShardCount - 1) / shard.ShardCount;
         for (int left = Math.Min(PartitionsPerTick * scale, owned); left > 0 && _inProgress.Count < attemptsMax; left--)
         {
@@ -110,6 +110,15 @@ internal sealed class WatermarkScheduler(ShardForTombstoneGc shard)
             : Math.Min(_oldestDueMicros, _oldestDueInPassMicros);
         OverdueMs = Math.Max(0, nowMicros - Math.Max(dueMicros, _excessiveSinceMicros ?? nowMicros))
             / Instant.MicrosPerMs;
+    }
+
+    /// <summary>A shard has a backlog if its average partition is due.</summary>
+    private int AttemptsMaxIn(ClusterMap map)
+    {
+        long partitions = Math.Max(1, map.PartitionsOf(shard.View.Self).Length / shard.ShardCount);
+        if (shard.Tombstones.Lists.Count > partitions * TombstonesPerRound(map))
+            return BacklogAttemptsMax;
+        return Pressure.IsSpaceShort || shard.View.SiteRoundTripMs > 0 ? UrgentAttemptsMax : AttemptsMax;
     }
 
     private void Examine(ClusterMap map, ushort partition)
@@ -166,7 +175,7 @@ internal sealed class WatermarkScheduler(ShardForTombstoneGc shard)
     private long TombstonesPerRound(ClusterMap map) => Math.Clamp(
         (long)shard.Options.TombstonesPerRound * Math.Max(1, map.Nodes.Count / map.ReplicasPerPartition)
             * UsualPartitions / Math.Max(UsualPartitions, map.PartitionCount),
-        1, shard.Tombstones.Lists.IsFull ? TombstoneLists.EntriesPerPartitionMin / 2 : long.MaxValue);
+        1, shard.Tombstones.Lists.IsHalfFull ? TombstoneLists.EntriesPerPartitionMin / 2 : long.MaxValue);
 
     private bool MayBegin(ClusterMap map, ushort partition, long watermarkMs)
     {

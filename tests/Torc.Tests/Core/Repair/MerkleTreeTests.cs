@@ -106,6 +106,53 @@ public sealed class MerkleTreeTests
         }
     }
 
+    /// <summary>Between two looks, some missing rows arrive, and the peer gets new ones.</summary>
+    [Fact]
+    public void A_recheck_keeps_every_old_difference_that_lasts_and_adds_no_new_one()
+    {
+        for (ulong seed = 1; seed <= 100; seed++)
+        {
+            var random = new SeededRandom(seed);
+            int depth = 1 + random.Below(4), shift = 64 - (4 * depth);
+            MerkleTree mine = new(depth), theirs = new(depth + random.Below(2));
+            List<(ulong Key, ulong Hash)> missing = AddRows(theirs, random, 1 + random.Below(400));
+            HashSet<ulong> expected = [.. missing.Select(row => row.Key >> shift)];
+            var descent = new TreeDescent();
+            descent.Begin(mine.Depth, theirs.Depth);
+            for (int look = 0; look < 4 && expected.Count > 0; look++)
+            {
+                if (look > 0)
+                {
+                    foreach ((ulong key, ulong hash) in missing.Where(_ => random.Chance(0.7)).ToArray())
+                    {
+                        mine.Change(key, hash);
+                        missing.Remove((key, hash));
+                    }
+                    missing.AddRange(AddRows(theirs, random, random.Below(10)));
+                    expected.IntersectWith(missing.Select(row => row.Key >> shift));
+                    descent.Recheck();
+                }
+                while (!descent.IsFinished)
+                    descent.TryAcceptReply(Answer(descent, theirs), mine).ShouldBeTrue();
+                descent.Ranges.SelectMany(range => LeavesOf(range, shift)).ShouldBe(expected.Order(), $"seed {seed}");
+            }
+        }
+    }
+
+    private static List<(ulong Key, ulong Hash)> AddRows(MerkleTree tree, SeededRandom random, int count)
+    {
+        List<(ulong Key, ulong Hash)> rows =
+            [.. Enumerable.Range(0, count).Select(_ => (random.Next(), random.Next()))];
+        rows.ForEach(row => tree.Change(row.Key, row.Hash));
+        return rows;
+    }
+
+    private static IEnumerable<ulong> LeavesOf((ulong From, ulong End) range, int shift)
+    {
+        for (ulong leaf = range.From >> shift; leaf <= (range.End - 1) >> shift; leaf++)
+            yield return leaf;
+    }
+
     /// <summary>Counts the message bodies of the whole anti-entropy exchange, assuming keys of 40 bytes.</summary>
     [Fact]
     public void One_differing_row_in_a_million_costs_less_than_64_kB()
