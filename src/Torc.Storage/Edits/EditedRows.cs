@@ -85,6 +85,7 @@ internal sealed class EditedRows(StorageOptions options, SegmentTable segments, 
         ReadOnlySpan<byte> before = RecordCodec.Row(segment.Bytes(offset, old.Size));
         if (!EditCodec.TryWrite(before, row, segment.LogEndOf(offset, old.Size), row.Length / EditSizeDivisor, _edit))
             return false;
+        bool isOverdraft = log.Throttle.IsOverdraft(priority);
         outcome = log.Reserve((int)RecordCodec.SizeOf(key.Length, _edit.Length), priority);
         if (outcome != PutOutcome.Done)
             return true;
@@ -97,6 +98,8 @@ internal sealed class EditedRows(StorageOptions options, SegmentTable segments, 
             CloseCurrentBuffer();
             return false;
         }
+        if (segment != buffer.Segment) // the row will be logged in full when the buffer is closed
+            log.Throttle.Charge(header.Size, isOverdraft);
         log.Append(header with { Kind = RecordKind.Edit, RowLength = _edit.Length }, key, _edit.Written);
         buffer.Write(slot, header, key, row, log.AppendedOffset);
         address = segments.AddressOf(buffer.Segment, slot);

@@ -139,6 +139,36 @@ public sealed class LevelOffTests : IDisposable
         ownWrites.ShouldBeInRange(80, 140); // half of about 48 KB a second, for two seconds
     }
 
+    [Fact]
+    public void The_first_edit_of_a_row_is_throttled_like_the_rewrite_that_it_causes()
+    {
+        const int rows = 8, rowBytes = 600;
+        _harness.Store.RetainedGarbage = new RetainedGarbage(0, ReleasedBytes: 1L << 40);
+        for (int ms = 0; ms < 30_000; ms++)
+        {
+            TryPut($"filler{ms}", 400);
+            Step(int.MaxValue);
+        }
+        int edits = 0;
+
+        for (int row = 0; row < rows; row++)
+        {
+            for (int ms = 0; !TryPut($"row{row}", rowBytes); ms++)
+            {
+                ms.ShouldBeLessThan(5_000);
+                Step(int.MaxValue);
+            }
+        }
+        for (int ms = 0; ms < 2_000 && edits < rows; ms++)
+        {
+            edits += TryPut($"row{rows - 1 - edits}", rowBytes + 1) ? 1 : 0;
+            Step(int.MaxValue);
+        }
+
+        _harness.Store.Statistics.EditsTotal.ShouldBe(edits);
+        edits.ShouldBeInRange(1, 4); // an expensive write makes the next wait for half a second
+    }
+
     /// <summary>All rows pin the first segment, and their full copies are larger than the reserve.</summary>
     [Fact]
     public void Pinning_rows_that_do_not_fit_into_a_full_disk_can_be_deleted()

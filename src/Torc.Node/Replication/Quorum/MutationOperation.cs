@@ -316,7 +316,8 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
         ApplyResult applied = (isLocal, Request.Spec.Has(CommandFlags.DenyOutOfMemory)) switch
         {
             (true, true) => Shard.Rows.Apply(RecordKey, delta, row, place, Shard.Outbox),
-            (_, false) when Shard.Store.IsThrottling && delta.HasValue => ApplyResult.Stalled,
+            // A delta that has only a TTL must wait too, because the entire merged row is logged.
+            (_, false) when Shard.Store.IsThrottling && delta.Kind != RowKind.None => ApplyResult.Stalled,
             (true, false) => Shard.Rows.ApplyReplicated(RecordKey, delta, row, place, Shard.Outbox),
             (false, true) => Shard.Apply(RecordKey, delta, CompletedRead),
             (false, false) => Shard.ApplyReplicated(RecordKey, delta, CompletedRead),
