@@ -347,7 +347,8 @@ internal sealed class Maintainer : IDisposable
 
     /// <summary>
     /// Returns a task that writes a hint file. Under write load it waits, because a newly sealed segment may soon be
-    /// dead or compacted, and its hint file would be wasted.
+    /// dead or compacted, and its hint file would be wasted. A segment of chunks does not wait, because its hint file
+    /// is small, and it stays in memory until it has one (<see cref="UnreadMemory"/>).
     /// </summary>
     private HintTask? NextHint(Instant now, bool onlyOverdue)
     {
@@ -362,7 +363,8 @@ internal sealed class Maintainer : IDisposable
             segment.SealedSince ??= now;
             long delayMs = segment.LiveBytes > segment.End * _options.CompactionLiveRatioMax ? HintDelayMs : HalfDeadHintDelayMs;
             long ageMs = now.MsSince(segment.SealedSince.Value);
-            if (onlyOverdue ? ageMs >= HalfDeadHintDelayMs : isEager || ageMs >= delayMs)
+            bool wastesMemory = segment is { IsResident: true, IsFullOfSeldomRead: true } && !_limit.Evicts;
+            if (wastesMemory || (onlyOverdue ? ageMs >= HalfDeadHintDelayMs : isEager || ageMs >= delayMs))
                 return new HintTask(_log.LogId, segment);
         }
         return null;

@@ -268,6 +268,10 @@ internal sealed unsafe class Segment(long sequence, int segmentBytes, int slot)
     /// <summary>Whether <see cref="SeldomReadBytes"/> accounts for nearly all live data.</summary>
     public bool IsSeldomRead => SeldomReadBytes > LiveBytes - (LiveBytes / 64);
 
+    /// <summary>Whether chunks and edits fill the segment, so that it is of no use in memory even while new.</summary>
+    public bool IsFullOfSeldomRead =>
+        IsSeldomRead && SeldomReadBytes + (RecoveryOnlyRecords?.Bytes ?? 0) > End - (End / 8);
+
     /// <summary>Accounts for records that will never be read from this segment's memory.</summary>
     public void AddRecoveryOnlyBytes(long bytes) => (RecoveryOnlyRecords ??= new UnreadRecords()).Add(bytes);
 

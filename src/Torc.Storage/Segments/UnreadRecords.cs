@@ -13,6 +13,8 @@ internal sealed class UnreadRecords
     /// <summary>The holes in offset order. Each begins and ends at a record boundary.</summary>
     public IReadOnlyList<(int From, int To)> Holes => _holes;
 
+    public long Bytes => _bytes;
+
     /// <summary>The bytes added since the holes were last computed.</summary>
     public long NewBytes => _bytes - _bytesSeen;
 

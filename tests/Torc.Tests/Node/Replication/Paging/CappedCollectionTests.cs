@@ -50,6 +50,24 @@ public sealed class CappedCollectionTests
         diskBytesMax.ShouldBeLessThan((long)(2.5 * dataBytes) + ShardBytes);
     }
 
+    /// <summary>The elements are in memory as pages, so the log's copy of them is not needed there.</summary>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Full_segments_leave_memory_while_the_writes_last(bool isPaged)
+    {
+        LoopCluster cluster = ScaledCluster.Of(1, isPaged);
+
+        for (int written = 0; written < 8 * Elements; written += PipelineLength)
+        {
+            cluster.Await([.. Enumerable.Range(written, PipelineLength).SelectMany(next => Write("stream", next))]);
+            cluster.Elapse(40);
+
+            // The active segment, the next one, and one that has just been sealed.
+            cluster.StoreOf(0).Statistics.SegmentsResident.ShouldBeLessThanOrEqualTo(3);
+        }
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
