@@ -1,4 +1,5 @@
 using Torc.Core.Maps;
+using Torc.Core.Rows;
 using Torc.Core.Rows.Chunks;
 using Torc.Core.Rows.Large;
 using Torc.Node.Replication.Paging;
@@ -57,8 +58,7 @@ internal sealed class ChunkOwner(ShardForChunks shard, byte keyspace, ushort par
     /// <summary>When <see cref="ChunkSweep"/>, which deletes unreferenced chunks, next checks this key.</summary>
     public long NextSweepMicros { get; set; }
 
-    /// <summary>Until this time, a reader may still need chunks that the row no longer refers to.</summary>
-    public long ReadUntilMicros { get; set; }
+    public ChunkReaders Readers { get; } = new(shard);
 
     /// <summary>
     /// Set after a <see cref="ChunkFetch"/> from other replicas has failed. It says which incoming rows to refuse, and
@@ -212,6 +212,45 @@ internal sealed class ChunkOwner(ShardForChunks shard, byte keyspace, ushort par
     }
 
     /// <summary>
+    /// Reports the key's garbage to the store. Only the row's content counts as data. Chunks that are waiting for their
+    /// row, or that a reader retains beyond their grace period, count with the journal, because they may stay long.
+    /// </summary>
+    /// <param name="row">The key's row, if it is a large row.</param>
+    /// <param name="used">The chunks that the row and its running checkpoint refer to.</param>
+    public void MeasureGarbage(LargeRow? row, HashSet<ChunkId> used)
+    {
+        long storedBytes = row?.Manifest?.Trees?.Main.Length ?? 0, releasedBytes = 0;
+        long soonMicros = shard.Deadline(ChunkSweep.ReleasedGraceMs(shard));
+        foreach ((ChunkId chunk, long until) in Chunks)
+        {
+            storedBytes += chunk.Length;
+            bool isFreedSoon = until < shard.Now.MonotonicMicros
+                ? !Readers.MayNeed(chunk)
+                : until <= soonMicros || until == InUse;
+            releasedBytes += isFreedSoon && !used.Contains(chunk) ? chunk.Length : 0;
+        }
+        Garbage.JournalBytes = Math.Max(0, storedBytes - releasedBytes - (row?.ContentLength ?? 0));
+        Garbage.ReleasedBytes = releasedBytes;
+    }
+
+    /// <summary>
+    /// Called when the key's row has been replaced, and either row is chunked. The garbage is reported at once, because
+    /// a client can write many values before the next sweep.
+    /// </summary>
+    public void OnReplaced(LargeValue? before, LargeRow? after)
+    {
+        HashSet<ChunkId> used = [.. after?.Manifest?.AllChunks ?? []];
+        if (before?.Manifest is { } manifest)
+        {
+            // Since the last sweep, a fetch may have given them the long retention of chunks that have no row yet.
+            MarkInUse(manifest);
+            if (before is LargeRow { Kind: RowKind.String } && !used.IsSupersetOf(manifest.AllChunks))
+                Readers.OnStringReplaced(manifest);
+        }
+        MeasureGarbage(after, used);
+    }
+
+    /// <summary>
     /// Returns false if the chunk is cold (only on disk), so that the task must wait for a read and retry.
     /// </summary>
     public bool TryView(PendingIo task, ChunkId id, out ReadOnlySpan<byte> bytes, out PendingIoWait wait)
@@ -236,8 +275,7 @@ internal sealed class ChunkOwner(ShardForChunks shard, byte keyspace, ushort par
             wait = new PendingIoWait(cold);
             if (found == FindOutcome.Cold || !TryStore(task, key, bytes))
                 return false;
-            if (task.Purpose == WritePurpose.Checkpoint)
-                Garbage.JournalBytes += bytes.Length; // until the next sweep finds out whether the row has grown
+            Garbage.JournalBytes += bytes.Length; // until MeasureGarbage finds that the row has grown
         }
         Retain(id);
         return true;

@@ -43,9 +43,9 @@ internal sealed class ChunkRequest(ChunkOwner owner, Request request) : PendingI
     private IEnumerable<PendingIoWait> Get()
     {
         // If the current row does not use this chunk, the requester is reading another version of the value. Delay the
-        // deletion of the key's unused chunks, so that it can read the rest.
+        // deletion of that version's chunks, so that it can read the rest.
         if (owner.Chunks.TryGetValue(_chunk, out long until) && until != ChunkOwner.InUse)
-            owner.ReadUntilMicros = Shard.Deadline(ChunkSweep.ReleasedGraceMs(Shard));
+            owner.Readers.OnRead(_chunk);
         bool isAnswered;
         while (!TryAnswerLocally(out isAnswered, out PendingIoWait read))
             yield return read;

@@ -56,6 +56,7 @@ internal sealed class ChunkSweep(ShardForChunks shard, bool discovers) : Pending
 
     private IEnumerable<PendingIoWait> Sweep(ChunkOwner owner)
     {
+        owner.Readers.Prune();
         while (!TryMark(owner, out ColdRead? cold))
         {
             if (cold is null)
@@ -82,7 +83,7 @@ internal sealed class ChunkSweep(ShardForChunks shard, bool discovers) : Pending
     /// </summary>
     private bool IsCollectable(ChunkOwner owner, ChunkId chunk) =>
         owner.Chunks.TryGetValue(chunk, out long until)
-        && until < Shard.Deadline(Shard.Now.MonotonicMicros < owner.ReadUntilMicros ? -UnusedGraceMs(Shard) : 0)
+        && until < Shard.Deadline(owner.Readers.MayNeed(chunk) ? -UnusedGraceMs(Shard) : 0)
         && until < owner.MarkedMicros;
 
     /// <summary>
@@ -115,7 +116,7 @@ internal sealed class ChunkSweep(ShardForChunks shard, bool discovers) : Pending
         foreach ((ChunkId chunk, long until) in owner.Chunks)
             owner.Chunks[chunk] = used.Contains(chunk) ? ChunkOwner.InUse
                 : until == ChunkOwner.InUse || isOutOfSpace ? Math.Min(until, Shard.Deadline(graceMs)) : until;
-        ReportGarbage(owner, row);
+        owner.MeasureGarbage(row, used);
         owner.NeedsIdleCheckpoint = row is not null && Shard.Chunks.NeedsIdleCheckpoint(row);
         // Whether FLUSHDB or FLUSHALL has deleted the row.
         bool isFlushed = !view.IsAbsent && view.MaxVersion <= Shard.FlushWatermarkOf(owner.Key.Keyspace, owner.Key.Partition);
@@ -130,19 +131,6 @@ internal sealed class ChunkSweep(ShardForChunks shard, bool discovers) : Pending
         if (row is not null && (!hasAllChunks || owner.IsDamaged || (isUnchanged && owner.NeedsIdleCheckpoint)))
             Shard.Chunks.Checkpoint(owner, row);
         return true;
-    }
-
-    private void ReportGarbage(ChunkOwner owner, LargeRow? row)
-    {
-        long usedBytes = row?.Manifest?.Trees?.Main.Length ?? 0, releasedBytes = 0;
-        long soonMicros = Shard.Deadline(ReleasedGraceMs(Shard));
-        foreach ((ChunkId chunk, long until) in owner.Chunks)
-        {
-            usedBytes += until == ChunkOwner.InUse ? chunk.Length : 0;
-            releasedBytes += until <= soonMicros ? chunk.Length : 0;
-        }
-        owner.Garbage.JournalBytes = Math.Max(0, usedBytes - (row?.ContentLength ?? 0));
-        owner.Garbage.ReleasedBytes = Shard.Now.MonotonicMicros < owner.ReadUntilMicros ? 0 : releasedBytes;
     }
 
     /// <summary>

@@ -300,7 +300,7 @@ internal sealed class ChunkedRows(ShardForChunks shard)
     }
 
     /// <summary>Called when the key's record has been replaced or deleted.</summary>
-    public void OnReplaced(in RecordKey key, LargeValue? before)
+    public void OnReplaced(in RecordKey key, LargeValue? before, LargeValue? after = null)
     {
         if (before?.Manifest?.Trees is { } trees)
             OwnerOf(key).Trees.Retire(trees, trees.Length);
@@ -309,6 +309,8 @@ internal sealed class ChunkedRows(ShardForChunks shard)
         if (owner.IsDamaged)
             // The damaged row's trees are unknown, so only a scan of the partition can find and delete their nodes.
             shard.Paging.Scrub.Request(key.Partition);
+        if ((before?.Manifest ?? after?.Manifest) is not null)
+            owner.OnReplaced(before, after as LargeRow ?? (after as LargeEdit)?.Row);
         owner.NextSweepMicros = 0;
         owner.ClearDamage();
         if (AreFreedEagerly)

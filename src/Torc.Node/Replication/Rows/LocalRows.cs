@@ -712,7 +712,7 @@ internal sealed class LocalRows(
                 store.Deadlines.Change(key, oldDeadlineMs, newDeadlineMs, row.MaxVersion.Stamp < RecentStampMin);
             // Release the old row's chunks, unless this write edited that same row in place.
             if (row.Large is not LargeEdit edit || edit.Row != current.Large)
-                chunks.OnReplaced(key, current.Large);
+                chunks.OnReplaced(key, current.Large, row.Large);
             promises.OnWritten(key, row.MaxVersion);
             awaited.OnStored(key, row.Kind);
             NotifyWatchers(key, row.MaxVersion);
