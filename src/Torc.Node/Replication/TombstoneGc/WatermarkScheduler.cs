@@ -6,7 +6,7 @@ namespace Torc.Node.Replication.TombstoneGc;
 /// <summary>
 /// Decides when this node starts a <see cref="WatermarkOperation"/> for one of its partitions. An agreement costs the
 /// same for any number of tombstones, so a partition is due when it has enough of them to share that cost, when they
-/// have waited for the tombstone age, or when space is short.
+/// have waited long enough, or when space is short.
 /// </summary>
 /// <remarks>
 /// A watermark lies a few seconds in the past, to stay clear of writes in progress. Safety does not depend on that.
@@ -28,6 +28,12 @@ internal sealed class WatermarkScheduler(ShardForTombstoneGc shard)
 
     /// <summary>Stragglers get a watermark of their own when no tombstone has arrived for this long.</summary>
     private const int QuietMs = 5_000;
+
+    /// <summary>
+    /// Fewer tombstones than a round's are due after this long times the ratio of the two numbers. The cost of keeping
+    /// tombstones grows with both their number and their wait, so a slow load levels off within minutes too.
+    /// </summary>
+    private const int RoundWaitMs = 15_000;
 
     /// <summary>The number of partitions for which <see cref="NodeOptions.TombstonesPerRound"/> is meant.</summary>
     private const int UsualPartitions = 1_024;
@@ -162,7 +168,9 @@ internal sealed class WatermarkScheduler(ShardForTombstoneGc shard)
         if (shard.Tombstones.Lists.Find(partition) is not { Count: > 0 } list)
             return false;
         int collectable = list.CountCollectableAt(watermarkMs);
-        if (Pressure.IsSpaceShort || collectable >= TombstonesPerRound(map))
+        long waitedMs = (shard.Now.MonotonicMicros - list.WaitingSinceMicros) / Instant.MicrosPerMs;
+        if (Pressure.IsSpaceShort
+            || collectable * Math.Max(waitedMs, RoundWaitMs) >= TombstonesPerRound(map) * RoundWaitMs)
             return true;
         return collectable > 0 && (list.WaitingSinceMicros <= oldMicros
             || (list.CanClearStragglersAt(watermarkMs) && list.LastArrivalMicros <= shard.Deadline(-Shorten(QuietMs))));

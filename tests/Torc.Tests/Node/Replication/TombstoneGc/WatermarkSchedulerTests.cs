@@ -25,6 +25,22 @@ public sealed class WatermarkSchedulerTests
         tombstones.Collected.ShouldBe(1);
     }
 
+    [Theory]
+    [InlineData(128, 30)]
+    [InlineData(32, 120)]
+    public void Fewer_tombstones_wait_longer(int tombstones, int dueSeconds)
+    {
+        var cluster = new LoopCluster(3, partitions: 1, shards: 1);
+        for (int key = 0; key < tombstones; key++)
+            cluster[0].Call("SET", $"k{key}", "v", "PX", "100");
+
+        cluster.Elapse((dueSeconds - 2) * 1_000);
+        cluster[0].Records().ShouldBe(tombstones);
+
+        cluster.Elapse(4_000);
+        cluster[0].Records().ShouldBe(0);
+    }
+
     // With two nodes, neither can tell that its own clock is the wrong one.
     [Fact]
     public void An_attempt_by_a_node_whose_clock_was_ahead_does_not_block_later_attempts()
