@@ -46,6 +46,9 @@ public enum ExchangeStep
 /// that the peer had when the exchange began.
 /// <code>
 ///  AskRoots ──OnPeerRoots──► AskNodes ──OnPeerNodes──► (level after level) ──► for each range that differs:
+///                               ▲                               │
+///                               └──────Recheck────── Settle ◄───┘ if wanted; ListDifferences continues
+///
 ///  AskPeer ──PeerListed──► ScanLocal ──LocalListed──► FetchRows ──RowsMerged──► next range or keyspace ──► Finished
 ///                              ▲                          │
 ///                              └── the peer's listing reaches further than the local one

@@ -48,7 +48,7 @@ internal struct BackpressurePause
     private static bool MaySetTtl(Session session, Request request) =>
         request.Spec.Script?.MayWrite(session, request) ?? request.Arguments.Count >= request.Spec.TtlArgumentsMin;
 
-    /// <summary>The writes that remove data are those that Redis allows when memory is full.</summary>
-    private static bool MayDelete(Session session, Request request) => request.Spec.Script?.MayWrite(session, request)
-        ?? (request.Spec.Flags & (CommandFlags.Write | CommandFlags.DenyOutOfMemory)) == CommandFlags.Write;
+    /// <summary>Pops are not paused, because a queue would grow if only its consumers were slowed down.</summary>
+    private static bool MayDelete(Session session, Request request) =>
+        request.Spec.Script?.MayWrite(session, request) ?? request.Spec.Has(CommandTraits.DeletesKeys);
 }

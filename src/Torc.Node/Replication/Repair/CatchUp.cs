@@ -39,9 +39,6 @@ internal sealed class CatchUp(ShardForRepair shard)
 
     private const int WatermarkPullFactor = 16;
 
-    /// <summary>After a listing has needed the disk, others are expected to need it for this long.</summary>
-    private const int ColdListingsMs = 1_000;
-
     /// <summary>A small transaction may take one operation timeout to prepare, and another to commit.</summary>
     private const int TimeoutsPerWrite = 2;
 
@@ -61,7 +58,7 @@ internal sealed class CatchUp(ShardForRepair shard)
     private readonly List<ushort> _durablePartitions = [];
     private readonly LocalCatchUp _local = new(shard);
     private long _outageWritesEndMicros; // when the writes that began during the last outage should have ended
-    private long _droppedWritesDueMicros, _coldListingsUntilMicros;
+    private long _droppedWritesDueMicros;
     private int _refreshes, _localExchanges, _watermarkPulls;
     private int _concurrencyMultiplier = 1;
 
@@ -71,9 +68,17 @@ internal sealed class CatchUp(ShardForRepair shard)
 
     /// <summary>
     /// Pulls for tombstone collection have a limit of their own, so that neither they nor other repairs can starve.
-    /// It is higher, because they find few differences and mostly wait.
+    /// It is higher, because they find few differences and mostly wait. In a cache, nearly all of them list rows.
     /// </summary>
-    private int WatermarkPullsMax => shard.Options.ExchangesMax * WatermarkPullFactor;
+    private int WatermarkPullsMax =>
+        shard.Store.Cache.Evicts ? WatermarkListingsMax : shard.Options.ExchangesMax * WatermarkPullFactor;
+
+    /// <summary>
+    /// Listings may need disk reads on both sides, and many of those would delay the clients' reads and time out.
+    /// Between data centers, listings mostly wait for the network.
+    /// </summary>
+    private int WatermarkListingsMax =>
+        shard.Options.ExchangesMax * (shard.View.SiteRoundTripMs > 0 ? WatermarkPullFactor : 1);
 
     private bool MayOutageWritesCommit => shard.Now.MonotonicMicros < _outageWritesEndMicros;
 
@@ -175,27 +180,19 @@ internal sealed class CatchUp(ShardForRepair shard)
     /// Starts an exchange with all other replicas before a change feed starts, or returns null if this replica is not
     /// ready. The caller limits the number of these exchanges.
     /// </summary>
-    public ExchangeOperation? TryPullFromAll(ushort partition) =>
-        shard.IsInSync(partition) && !_inProgress.ContainsKey(partition) && shard.Trees.IsReady(partition)
+    public ExchangeOperation? TryPullFromAll(ushort partition)
+    {
+        AbandonSettlingPull(partition);
+        return shard.IsInSync(partition) && !_inProgress.ContainsKey(partition) && shard.Trees.IsReady(partition)
             ? Start(partition, SourcesOf(partition), ExchangePurpose.StartFeed)
             : null;
+    }
 
     public bool IsInProgress(ushort partition) => _inProgress.ContainsKey(partition);
 
-    /// <summary>
-    /// Whether another pull for tombstone collection may list rows. Listings may need disk reads on both sides, and
-    /// many of those would delay the clients' reads and time out. Between data centers, listings mostly wait for the
-    /// network.
-    /// </summary>
-    public bool MayListForWatermark =>
-        _inProgress.Values.Count(static each => each is { Purpose: ExchangePurpose.Watermark, IsListing: true })
-        < (shard.View.SiteRoundTripMs > 0 ? WatermarkPullsMax : shard.Options.ExchangesMax);
-
-    /// <summary>Whether the listings of those pulls are at their limit, and need this node's disk.</summary>
-    public bool AreWatermarkPullsDiskBound =>
-        shard.Now.MonotonicMicros < _coldListingsUntilMicros && !MayListForWatermark;
-
-    public void OnColdListing() => _coldListingsUntilMicros = shard.Deadline(ColdListingsMs);
+    /// <summary>Whether another pull for tombstone collection may list rows.</summary>
+    public bool MayListForWatermark => WatermarkListingsMax
+        > _inProgress.Values.Count(static each => each is { Purpose: ExchangePurpose.Watermark, IsListing: true });
 
     /// <summary>A partition that waits for its Merkle trees to be built, or null.</summary>
     public ushort? PartitionAwaitingTrees { get; private set; }
@@ -217,6 +214,8 @@ internal sealed class CatchUp(ShardForRepair shard)
             bool isWanted = shard.OwnsPartition(partition) && (!shard.IsInSync(partition) || shard.IsBehind(partition));
             isWanted = isWanted && !(_local.IsEnabled && _local.IsDue(partition))
                 && !NeedsUnreachableDataCenter(partition);
+            if (isWanted)
+                AbandonSettlingPull(partition);
             if (isWanted && !_inProgress.ContainsKey(partition) && !_awaitingLog.ContainsKey(partition) && IsReady(partition))
                 Start(
                     partition, SourcesOf(partition),
@@ -231,6 +230,7 @@ internal sealed class CatchUp(ShardForRepair shard)
         while (_toRefresh.Count > 0 && _refreshes < refreshesMax * _concurrencyMultiplier && HasFreeSlot)
         {
             (ushort partition, SortedSet<ushort> peers) = _toRefresh.First();
+            AbandonSettlingPull(partition);
             if (shard.IsInSync(partition) && !_inProgress.ContainsKey(partition) && !IsReady(partition))
                 break;
             // Wait for a running comparison. It is short, but cannot replace the refresh, because it may have begun
@@ -293,6 +293,13 @@ internal sealed class CatchUp(ShardForRepair shard)
         }
     }
 
+    /// <summary>A pull for tombstone collection gives way, because its turn to list rows may be far off.</summary>
+    private void AbandonSettlingPull(ushort partition)
+    {
+        if (_inProgress.GetValueOrDefault(partition) is { Purpose: ExchangePurpose.Watermark, IsListing: false } pull)
+            pull.Abandon();
+    }
+
     /// <summary>Frees the slots of such exchanges, because other replicas may need them to get back in sync.</summary>
     private void AbandonWaitsForRetiringDataCenters()
     {
@@ -333,6 +340,7 @@ internal sealed class CatchUp(ShardForRepair shard)
                 continue;
             if (_inProgress.GetValueOrDefault(partition) is { IsWaitingForPeers: true } waiting)
                 waiting.Abandon();
+            AbandonSettlingPull(partition);
             if (_inProgress.ContainsKey(partition) || !IsReady(partition))
                 continue;
             _localExchanges++;

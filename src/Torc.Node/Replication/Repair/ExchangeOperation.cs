@@ -524,7 +524,6 @@ internal sealed class ExchangeOperation(
             out ColdRead? cold);
         if (outcome == ScanOutcome.Cold)
         {
-            Shard.CatchUp.OnColdListing();
             Shard.Park(this, cold);
             return false;
         }

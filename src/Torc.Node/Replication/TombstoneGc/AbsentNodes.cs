@@ -11,6 +11,9 @@ namespace Torc.Node.Replication.TombstoneGc;
 /// </summary>
 internal sealed class AbsentNodes(ShardForTombstoneGc shard)
 {
+    /// <summary>An absence is long after this many times <see cref="NodeOptions.AbsenceMs"/>.</summary>
+    private const int LongAbsenceFactor = 4;
+
     /// <summary>Since when each peer has been down, or has had a replica that is catching up.</summary>
     private readonly Dictionary<ushort, long> _absentSinceMicros = [];
     private readonly List<ushort> _leftOut = [];
@@ -95,6 +98,9 @@ internal sealed class AbsentNodes(ShardForTombstoneGc shard)
     /// <summary>Returns whether collection has waited long enough for a node that cannot take part.</summary>
     private bool IsOverdue(ClusterMap map, PeerState peer)
     {
+        if (Pressure.IsNoticeable && peer is { IsUp: false, IsAlive: false }
+            && IsAbsentFor(peer, LongAbsenceFactor * shard.Options.AbsenceMs))
+            return true;
         if (!Pressure.IsExcessive || (peer.IsUp && peer.MapEpoch != map.Epoch))
             return false;
         // Without files, or with eviction, tombstones take the place of keys, and memory can fill within seconds.
@@ -103,9 +109,12 @@ internal sealed class AbsentNodes(ShardForTombstoneGc shard)
         if (!shard.IsPersistent && Pressure.IsCritical)
             return true;
         // Two nodes that merely cannot reach each other would take turns in putting each other out of sync.
-        return (peer.IsUp || !peer.IsAlive) && _absentSinceMicros.TryGetValue(peer.Node.Id, out long sinceMicros)
-            && sinceMicros <= shard.Deadline(-shard.Options.AbsenceMs);
+        return (peer.IsUp || !peer.IsAlive) && IsAbsentFor(peer, shard.Options.AbsenceMs);
     }
+
+    private bool IsAbsentFor(PeerState peer, int milliseconds) =>
+        _absentSinceMicros.TryGetValue(peer.Node.Id, out long sinceMicros)
+        && sinceMicros <= shard.Deadline(-milliseconds);
 
     private bool Allows(ClusterMap map, ushort partition, ReadOnlySpan<ushort> leftOut)
     {

@@ -3,43 +3,37 @@ using Torc.Node.Replication.Shards;
 namespace Torc.Node.Replication.TombstoneGc;
 
 /// <summary>
-/// Slows down the clients that delete keys or set TTLs (<see cref="WriterPacing"/>) while they outrun a limit of this
-/// shard: the disk from which collection reads, or the size of the lists. Tombstones that wait for another node slow
-/// nobody down, because that would not help them, and one sick node would then stall all others.
+/// Slows down the clients that delete keys or set TTLs (<see cref="WriterPacing"/>) while a shard's collection is
+/// behind, and its tombstones are about to outgrow the lists. It has to begin before that, because replicas whose lists
+/// overflow collect different tombstones, and every later agreement then has to list their rows.
 /// </summary>
+/// <remarks>
+/// Slowing down does not help a collection that waits for something else, such as an absent node. The tombstones that
+/// accumulate then are excused, and only growth beyond them counts.
+/// </remarks>
 internal sealed class CollectionBackpressure(ShardForTombstoneGc shard)
 {
-    /// <summary>The disk is the limit if collection has waited for it in this share of the recent ticks.</summary>
-    private const double DiskBoundShare = 0.75;
+    /// <summary>Collection is behind if a partition has been due for this long.</summary>
+    private const int OverdueMs = 10_000;
 
-    private const int SmoothingTicks = 128;
+    /// <summary>If nothing is collected for this long while clients are slowed down, they are not the cause.</summary>
+    private const int FruitlessMs = 15_000;
 
-    /// <summary>A full list counts only if its partition has had a watermark this recently.</summary>
-    private const int RecentWatermarkMs = 10_000;
-
-    /// <summary>How long the shard is behind after a list has overflowed.</summary>
-    private const int OverflowMs = 1_000;
+    /// <summary>Tombstones may exceed the excused ones by this fraction of the room in the lists.</summary>
+    private const int MarginDivisor = 8;
 
     private readonly WriterPacing _pacing = new();
-    private double _diskBoundShare;
-    private long _overflowUntilMicros, _addedBefore, _collectedBefore;
-
-    public void OnOverflow(TombstoneList list)
-    {
-        if (list.LastCollectionMicros > shard.Deadline(-RecentWatermarkMs))
-            _overflowUntilMicros = shard.Deadline(OverflowMs);
-    }
+    private long _excused = long.MaxValue / 2; // those from before a restart are excused too
+    private long _addedBefore, _collectedBefore, _fruitlessAtMicros;
+    private bool _isFruitless;
 
     public void OnTick()
     {
         Tombstones tombstones = shard.Tombstones;
-        bool isDiskBound = tombstones.Collector.IsDiskBound || shard.CatchUp.AreWatermarkPullsDiskBound;
-        _diskBoundShare += ((isDiskBound ? 1 : 0) - _diskBoundShare) / SmoothingTicks;
-        bool isBehind = tombstones.Pressure.IsExcessive
-            && (_diskBoundShare > DiskBoundShare || shard.Now.MonotonicMicros < _overflowUntilMicros);
         // A key with a TTL counts when it is written, because its tombstone comes too late to slow down its writer.
         long added = shard.Store.Deadlines.Totals.NewKeys + tombstones.Lists.RecentDeletes;
-        int pauseTicks = _pacing.OnTick(isBehind, added - _addedBefore, tombstones.Collected - _collectedBefore);
+        long collected = tombstones.Collected - _collectedBefore;
+        int pauseTicks = _pacing.OnTick(IsBehind(hasCollected: collected > 0), added - _addedBefore, collected);
         _addedBefore = added;
         _collectedBefore = tombstones.Collected;
         if (pauseTicks == 0)
@@ -47,5 +41,19 @@ internal sealed class CollectionBackpressure(ShardForTombstoneGc shard)
         long untilMicros = shard.Deadline(pauseTicks * shard.Options.TickIntervalMs);
         shard.TtlPause.ExtendTo(untilMicros);
         shard.DeletePause.ExtendTo(untilMicros);
+    }
+
+    private bool IsBehind(bool hasCollected)
+    {
+        Tombstones tombstones = shard.Tombstones;
+        long count = tombstones.Pressure.Count, room = tombstones.Lists.CountMax;
+        _isFruitless &= !hasCollected;
+        _excused = _isFruitless || tombstones.Scheduler.IsHeldUp ? count : Math.Min(_excused, count);
+        bool isBehind = tombstones.Pressure.IsExcessive && count > Math.Max(room / 2, _excused + (room / MarginDivisor))
+            && (tombstones.Scheduler.OverdueMs > OverdueMs || tombstones.Sweep.IsPending);
+        if (hasCollected || !isBehind)
+            _fruitlessAtMicros = shard.Deadline(FruitlessMs);
+        _isFruitless |= shard.Now.MonotonicMicros > _fruitlessAtMicros;
+        return isBehind;
     }
 }

@@ -1,6 +1,5 @@
 using Torc.Node.Replication.Hints;
 using Torc.Node.Replication.Quorum;
-using Torc.Node.Replication.Repair;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
 using Torc.Node.Replication.Transactions.Commits;
@@ -16,7 +15,6 @@ internal sealed class ShardForTombstoneGc(Shard shard) : ShardCore(shard)
     public Tombstones Tombstones => Shard.Tombstones; // schedules and runs the collection
 
     // Other components of the shard.
-    public CatchUp CatchUp => Shard.CatchUp; // runs the pulls of the Hold step
     public ShardCommits Commits => Shard.Commits; // the commit protocol for transactions' write batches
     public HintStore Hints => Shard.Hints; // writes kept for replicas that are down
     public HintReplay HintReplay => Shard.HintReplay; // delivers those writes

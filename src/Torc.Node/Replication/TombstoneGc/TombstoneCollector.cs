@@ -32,9 +32,6 @@ internal sealed class TombstoneCollector(ShardForTombstoneGc shard)
     /// <summary>The number of tombstones collected since the process started. Thread-safe.</summary>
     public long Collected => Volatile.Read(ref _collected);
 
-    /// <summary>Whether collection cannot continue until a disk read has finished.</summary>
-    public bool IsDiskBound => _coldBatches >= ColdBatchesMax;
-
     private TombstoneLists Lists => shard.Tombstones.Lists;
 
     public bool IsCollecting(ushort partition) => _latest.ContainsKey(partition);
@@ -70,7 +67,7 @@ internal sealed class TombstoneCollector(ShardForTombstoneGc shard)
 
     private void Run(long budget)
     {
-        while (budget > 0 && !IsDiskBound && _queue.TryPeek(out Collection? collection))
+        while (budget > 0 && _coldBatches < ColdBatchesMax && _queue.TryPeek(out Collection? collection))
         {
             if (!collection.IsAbandoned && collection.List.Start < collection.End)
             {

@@ -26,8 +26,6 @@ internal sealed class TombstoneList
     /// <summary>The earliest version among the tombstones that have left the list for lying in the future.</summary>
     public long DeferredUntilMs { get; set; } = long.MaxValue;
 
-    public long? LastCollectionMicros { get; private set; }
-
     /// <summary>
     /// Returns whether the list has tombstones that the other replicas may have collected already, and this watermark
     /// would empty it, so that it leaves no new stragglers.
@@ -56,7 +54,6 @@ internal sealed class TombstoneList
         _keptUntilMs = 0;
         _addedUntilMs = 0;
         WaitingSinceMicros = nowMicros;
-        LastCollectionMicros = nowMicros;
     }
 
     public ListedTombstone Take()

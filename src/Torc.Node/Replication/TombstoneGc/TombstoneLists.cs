@@ -54,7 +54,8 @@ internal sealed class TombstoneLists(ShardForTombstoneGc shard)
     /// <summary>Whether a scan may add only to the lists below half of <see cref="EntriesPerPartitionMin"/>.</summary>
     public bool IsHalfFull => Count >= CountMax / 2;
 
-    private long CountMax =>
+    /// <summary>Beyond this, only the lists below <see cref="EntriesPerPartitionMin"/> still grow.</summary>
+    public long CountMax =>
         Math.Min(shard.Options.ListedTombstonesMax, shard.Store.Cache.BytesMax / MemoryBytesPerEntry);
 
     /// <summary>A scan leaves half of the room to new tombstones, which would otherwise need another scan.</summary>
@@ -64,9 +65,8 @@ internal sealed class TombstoneLists(ShardForTombstoneGc shard)
     public void OnStored(in RecordKey key, in RowView tombstone)
     {
         RecentDeletes += tombstone.MaxVersion.Stamp >= shard.Rows.RecentStampMin ? 1 : 0;
-        if (_lists[key.Partition] is { Count: >= EntriesPerPartitionMin } full && Count >= CountMax)
+        if (_lists[key.Partition] is { Count: >= EntriesPerPartitionMin } && Count >= CountMax)
         {
-            shard.Tombstones.Backpressure.OnOverflow(full);
             shard.Tombstones.Sweep.Request(key.Partition);
             return;
         }

@@ -24,15 +24,24 @@ internal sealed class TombstonePressure(ShardForTombstoneGc shard)
     /// </summary>
     private const int FullMs = 60_000;
 
+    /// <summary>The fraction of <see cref="NodeOptions.LeaveOutBytesMin"/> that is noticeable.</summary>
+    private const int NoticeableDivisor = 32;
+
     private const int MeasureIntervalMs = 100;
 
     private long _fullUntilMicros, _nextMeasureMicros;
+
+    /// <summary>The number of tombstones, listed or not.</summary>
+    public long Count { get; private set; }
 
     /// <summary>Whether every tombstone should go as soon as possible.</summary>
     public bool IsSpaceShort { get; private set; }
 
     /// <summary>Whether there are so many tombstones that collection should not wait for absent nodes.</summary>
     public bool IsExcessive { get; private set; }
+
+    /// <summary>Whether there are enough tombstones to stop waiting for a node that has been down for long.</summary>
+    public bool IsNoticeable { get; private set; }
 
     /// <summary>Whether collection is more urgent than the catch-up of a replica, which it may disturb.</summary>
     public bool IsCritical { get; private set; }
@@ -46,13 +55,16 @@ internal sealed class TombstonePressure(ShardForTombstoneGc shard)
             return;
         _nextMeasureMicros = shard.Deadline(MeasureIntervalMs);
         PartitionCounts counts = shard.Store.SumCounts(KeyspaceSettings.DataKeyspacesMax);
-        long bytes = (long)((counts.Records - counts.Live) * (OverheadBytes + shard.Tombstones.Lists.MeanKeyBytes));
+        Count = counts.Records - counts.Live;
+        long bytes = (long)(Count * (OverheadBytes + shard.Tombstones.Lists.MeanKeyBytes));
         bool canSpill = shard.IsPersistent && !shard.Store.Cache.Evicts;
         long memoryBytes = shard.Store.Cache.BytesMax * (canSpill ? SpillFactor : 1);
         bool isFull = shard.Now.MonotonicMicros < _fullUntilMicros && bytes > 0;
         IsSpaceShort = isFull || bytes > memoryBytes / ShortDivisor;
         IsCritical = isFull || bytes > memoryBytes / CriticalDivisor;
+        long shareBytes = (counts.Bytes - bytes) / ExcessiveDivisor;
         IsExcessive = isFull || bytes > memoryBytes / ExcessiveDivisor
-            || bytes > Math.Max(shard.Options.LeaveOutBytesMin, (counts.Bytes - bytes) / ExcessiveDivisor);
+            || bytes > Math.Max(shard.Options.LeaveOutBytesMin, shareBytes);
+        IsNoticeable = bytes > Math.Max(shard.Options.LeaveOutBytesMin / NoticeableDivisor, shareBytes);
     }
 }

@@ -29,6 +29,9 @@ internal sealed class TombstoneSweep : IScanVisitor, IResumable
         }
     }
 
+    /// <summary>Whether some tombstones may not be listed yet.</summary>
+    public bool IsPending => _scans.Count > 0;
+
     /// <summary>Schedules a scan that begins after this call.</summary>
     public void Request(ushort partition)
     {

@@ -9,11 +9,12 @@ namespace Torc.Node.Replication.TombstoneGc;
 public sealed class Tombstones
 {
     private readonly ShardForTombstoneGc _shard;
+    private readonly CollectionBackpressure _backpressure;
 
     internal Tombstones(ShardForTombstoneGc shard)
     {
         _shard = shard;
-        Backpressure = new CollectionBackpressure(shard);
+        _backpressure = new CollectionBackpressure(shard);
         Lists = new TombstoneLists(shard);
         Sweep = new TombstoneSweep(shard);
         Pressure = new TombstonePressure(shard);
@@ -46,8 +47,6 @@ public sealed class Tombstones
 
     internal TombstonePressure Pressure { get; }
 
-    internal CollectionBackpressure Backpressure { get; }
-
     internal AbsentNodes Absent { get; }
 
     internal SlowTransactions SlowTransactions { get; }
@@ -70,9 +69,9 @@ public sealed class Tombstones
         Absent.OnTick();
         Rejoins.OnTick();
         Collector.OnTick();
-        Backpressure.OnTick();
         Sweep.Run();
         Scheduler.Run();
+        _backpressure.OnTick();
     }
 
     /// <summary>Called when the local replica of a partition falls out of sync.</summary>

@@ -38,6 +38,9 @@ internal sealed class WatermarkScheduler(ShardForTombstoneGc shard)
     /// <summary>The number of partitions for which <see cref="NodeOptions.TombstonesPerRound"/> is meant.</summary>
     private const int UsualPartitions = 1_024;
 
+    /// <summary>How long one partition that cannot begin counts, which is longer than a pass over all takes.</summary>
+    private const int HeldUpMs = 3_000;
+
     private const int PartitionsPerTick = 32;
 
     /// <summary>
@@ -56,12 +59,18 @@ internal sealed class WatermarkScheduler(ShardForTombstoneGc shard)
     private readonly long?[] _requestedMicros = new long?[shard.PartitionsMax];
     private long? _excessiveSinceMicros;
     private long _oldestDueMicros = long.MaxValue, _oldestDueInPassMicros = long.MaxValue;
+    private long _heldUpUntilMicros;
     private int _next, _extraLagMs;
 
     /// <summary>
     /// How long the most overdue partition has waited for a watermark while the shard has had too many tombstones.
     /// </summary>
     public long OverdueMs { get; private set; }
+
+    /// <summary>
+    /// Whether collection is turned off, or a due partition has just had to wait for a node, a catch-up or a move.
+    /// </summary>
+    public bool IsHeldUp => shard.Now.MonotonicMicros < _heldUpUntilMicros;
 
     private TombstonePressure Pressure => shard.Tombstones.Pressure;
 
@@ -96,6 +105,7 @@ internal sealed class WatermarkScheduler(ShardForTombstoneGc shard)
         if (map.Level < ClusterLevel.GcWatermarks || shard.Options.TombstoneAgeMs <= 0)
         {
             OverdueMs = 0;
+            _heldUpUntilMicros = shard.Deadline(HeldUpMs);
             return;
         }
         int scale = map.PartitionLimitMultiplier; // above 1 on nodes with many partitions
@@ -140,9 +150,12 @@ internal sealed class WatermarkScheduler(ShardForTombstoneGc shard)
         }
         long dueSinceMicros = _dueSinceMicros[partition] ??= shard.Now.MonotonicMicros;
         _oldestDueInPassMicros = Math.Min(_oldestDueInPassMicros, dueSinceMicros);
-        if (MayBegin(map, partition, watermarkMs) && shard.Tombstones.Absent.Choose(map, partition) is { } leftOut
-            && dueSinceMicros <= shard.Deadline(-Rank(map, partition, leftOut) * Shorten(StaggerMs))
-            && !shard.Tombstones.Rejoins.IsPausedFor(partition, leftOut))
+        if (!shard.View.MayAssignTimestamps || !shard.IsInSync(partition) || map.IsMoving(partition)
+            || shard.Tombstones.Absent.Choose(map, partition) is not { } leftOut
+            || shard.Tombstones.Rejoins.IsPausedFor(partition, leftOut))
+            _heldUpUntilMicros = shard.Deadline(HeldUpMs);
+        else if (MayBegin(partition, watermarkMs)
+            && dueSinceMicros <= shard.Deadline(-Rank(map, partition, leftOut) * Shorten(StaggerMs)))
             Begin(map, partition, watermarkMs, leftOut);
     }
 
@@ -185,13 +198,12 @@ internal sealed class WatermarkScheduler(ShardForTombstoneGc shard)
             * UsualPartitions / Math.Max(UsualPartitions, map.PartitionCount),
         1, shard.Tombstones.Lists.IsHalfFull ? TombstoneLists.EntriesPerPartitionMin / 2 : long.MaxValue);
 
-    private bool MayBegin(ClusterMap map, ushort partition, long watermarkMs)
+    private bool MayBegin(ushort partition, long watermarkMs)
     {
         ReplicaWatermark own = shard.GcWatermarks.Of(partition);
         // An unfinished attempt from before this node's clock was set back gives way to the next attempt.
         long highestMs = MsOf(MsOf(own.ClosedUpTo) > shard.Now.WallMs ? own.GcWatermark : own.ClosedUpTo);
         return watermarkMs > highestMs && shard.Now.MonotonicMicros >= _notBeforeMicros[partition]
-            && shard.View.MayAssignTimestamps && shard.IsInSync(partition) && !map.IsMoving(partition)
             && !_inProgress.Contains(partition) && !shard.Tombstones.Collector.IsCollecting(partition);
     }
 

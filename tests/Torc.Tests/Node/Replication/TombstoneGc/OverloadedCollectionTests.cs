@@ -49,7 +49,7 @@ public sealed class OverloadedCollectionTests
         LoopCluster cluster = OpenWithLittleMemory(AbsentNodePolicy.Auto, partitions);
         cluster[0].HeldReads = [];
 
-        long firstPeak = Offer(cluster, commands, seconds: 15);
+        long firstPeak = Offer(cluster, commands, seconds: 20);
         int written = _written;
         long laterPeak = Offer(cluster, commands, seconds: 15);
 
@@ -64,21 +64,39 @@ public sealed class OverloadedCollectionTests
         cluster.Kill(2);
         cluster[0].HeldReads = [];
 
-        Offer(cluster, "SET key:# v|DEL key:#", seconds: 5);
+        Offer(cluster, "SET key:# v PX 100", seconds: 15, keysPerTick: 20);
 
-        cluster[0].TombstoneCount().ShouldBe(_written);
+        _written.ShouldBe(15 * TicksPerSecond * 20);
         cluster[0].Node.DeletePause.UntilMicros.ShouldBe(0);
+    }
+
+    /// <summary>The first node sees nothing wrong, but no agreement can finish.</summary>
+    [Fact]
+    public void Writers_are_released_if_slowing_them_down_does_not_help()
+    {
+        LoopCluster cluster = OpenWithLittleMemory(AbsentNodePolicy.Auto, partitions: 4);
+        cluster.Cut(1, 2);
+        cluster.Cut(2, 1);
+        cluster[0].HeldReads = [];
+        Offer(cluster, "SET key:# v PX 100", seconds: 30, keysPerTick: 20);
+        int written = _written;
+
+        Offer(cluster, "SET key:# v PX 100", seconds: 5, keysPerTick: 20);
+
+        cluster[0].Node.Shards[0].Tombstones.Collected.ShouldBe(0);
+        (_written - written).ShouldBe(5 * TicksPerSecond * 20);
     }
 
     [Theory]
     [InlineData("DEL k", true)]
-    [InlineData("LPOP k", true)]
+    [InlineData("UNLINK k", true)]
+    [InlineData("LPOP k", false)]
     [InlineData("EVAL return 0", true)]
     [InlineData("MULTI|DEL k|EXEC", true)]
     [InlineData("MULTI|DEL k", false)]
     [InlineData("SET k v", false)]
     [InlineData("GET k", false)]
-    public void Only_commands_that_may_delete_a_key_pause_their_connection(string commands, bool pauses)
+    public void Only_deletes_and_scripts_pause_their_connection(string commands, bool pauses)
     {
         var cluster = new LoopCluster(1, partitions: 1, shards: 1);
         cluster[0].Node.DeletePause.ExtendTo(long.MaxValue);
@@ -107,12 +125,11 @@ public sealed class OverloadedCollectionTests
     }
 
     /// <summary>
-    /// Offers 5,000 keys a second, while the first node's disk serves one batch of reads in each tick. Returns the most
-    /// tombstones that the node had.
+    /// Offers keys whenever the connection has taken all earlier ones, while the first node's disk serves one batch of
+    /// reads in each tick. Returns the most tombstones that the node had.
     /// </summary>
-    private long Offer(LoopCluster cluster, string commands, int seconds)
+    private long Offer(LoopCluster cluster, string commands, int seconds, int keysPerTick = 100)
     {
-        const int KeysPerTick = 100;
         LoopNode node = cluster[0];
         long peak = 0;
         for (int tick = 0; tick < seconds * TicksPerSecond; tick++)
@@ -120,9 +137,9 @@ public sealed class OverloadedCollectionTests
             node.Receive([]);
             if (node.IsIdle)
             {
-                node.SendAll(Enumerable.Range(_written, KeysPerTick).SelectMany(
+                node.SendAll(Enumerable.Range(_written, keysPerTick).SelectMany(
                     number => commands.Replace("#", $"{number}").Split('|')));
-                _written += KeysPerTick;
+                _written += keysPerTick;
             }
             cluster.Run();
             ServeReads(node);
