@@ -95,6 +95,19 @@ public sealed class AbsentNodeTests
     }
 
     [Fact]
+    public void A_long_outage_needs_fewer_tombstones()
+    {
+        NodeOptions options = Impatient with { LeaveOutBytesMin = 2 << 20 };
+        var cluster = new LoopCluster(3, partitions: 4, shards: 1, options: options, storage: Churn.OnDisk);
+        cluster.Kill(Absent);
+
+        Churn.Run(cluster, seconds: 3 * options.AbsenceMs / 1_000);
+        cluster.CountEvents(NodeEventKind.FloorRaised).ShouldBe(0);
+
+        Churn.Run(cluster, Seconds).ShouldBeLessThan(RecordsMax + (2 * Churn.KeysPerSecond));
+    }
+
+    [Fact]
     public void Two_nodes_that_only_cannot_reach_each_other_do_not_leave_each_other_out()
     {
         var cluster = new LoopCluster(3, partitions: 4, shards: 1, options: Impatient, storage: Churn.OnDisk);
