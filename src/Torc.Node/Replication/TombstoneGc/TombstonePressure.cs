@@ -34,6 +34,9 @@ internal sealed class TombstonePressure(ShardForTombstoneGc shard)
     /// <summary>The number of tombstones, listed or not.</summary>
     public long Count { get; private set; }
 
+    /// <summary>Whether there are tombstones, and some node has recently been out of memory or disk space.</summary>
+    public bool IsFull { get; private set; }
+
     /// <summary>Whether every tombstone should go as soon as possible.</summary>
     public bool IsSpaceShort { get; private set; }
 
@@ -59,11 +62,11 @@ internal sealed class TombstonePressure(ShardForTombstoneGc shard)
         long bytes = (long)(Count * (OverheadBytes + shard.Tombstones.Lists.MeanKeyBytes));
         bool canSpill = shard.IsPersistent && !shard.Store.Cache.Evicts;
         long memoryBytes = shard.Store.Cache.BytesMax * (canSpill ? SpillFactor : 1);
-        bool isFull = shard.Now.MonotonicMicros < _fullUntilMicros && bytes > 0;
-        IsSpaceShort = isFull || bytes > memoryBytes / ShortDivisor;
-        IsCritical = isFull || bytes > memoryBytes / CriticalDivisor;
+        IsFull = shard.Now.MonotonicMicros < _fullUntilMicros && bytes > 0;
+        IsSpaceShort = IsFull || bytes > memoryBytes / ShortDivisor;
+        IsCritical = IsFull || bytes > memoryBytes / CriticalDivisor;
         long shareBytes = (counts.Bytes - bytes) / ExcessiveDivisor;
-        IsExcessive = isFull || bytes > memoryBytes / ExcessiveDivisor
+        IsExcessive = IsFull || bytes > memoryBytes / ExcessiveDivisor
             || bytes > Math.Max(shard.Options.LeaveOutBytesMin, shareBytes);
         IsNoticeable = bytes > Math.Max(shard.Options.LeaveOutBytesMin / NoticeableDivisor, shareBytes);
     }

@@ -24,7 +24,7 @@ internal sealed class WatermarkScheduler(ShardForTombstoneGc shard)
     private const int PauseMs = 1_000, PauseWhenEvictingMs = 250;
 
     /// <summary>How much longer each replica waits than the one before it.</summary>
-    private const int StaggerMs = 2_000;
+    private const int StaggerMs = 2_000, StaggerWhenFullMs = 100;
 
     /// <summary>Stragglers get a watermark of their own when no tombstone has arrived for this long.</summary>
     private const int QuietMs = 5_000;
@@ -150,12 +150,13 @@ internal sealed class WatermarkScheduler(ShardForTombstoneGc shard)
         }
         long dueSinceMicros = _dueSinceMicros[partition] ??= shard.Now.MonotonicMicros;
         _oldestDueInPassMicros = Math.Min(_oldestDueInPassMicros, dueSinceMicros);
+        int staggerMs = Shorten(Pressure.IsFull ? StaggerWhenFullMs : StaggerMs);
         if (!shard.View.MayAssignTimestamps || !shard.IsInSync(partition) || map.IsMoving(partition)
             || shard.Tombstones.Absent.Choose(map, partition) is not { } leftOut
             || shard.Tombstones.Rejoins.IsPausedFor(partition, leftOut))
             _heldUpUntilMicros = shard.Deadline(HeldUpMs);
         else if (MayBegin(partition, watermarkMs)
-            && dueSinceMicros <= shard.Deadline(-Rank(map, partition, leftOut) * Shorten(StaggerMs)))
+            && dueSinceMicros <= shard.Deadline(-Rank(map, partition, leftOut) * staggerMs))
             Begin(map, partition, watermarkMs, leftOut);
     }
 
