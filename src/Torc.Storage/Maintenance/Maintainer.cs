@@ -59,6 +59,7 @@ internal sealed class Maintainer : IDisposable
     private readonly DirectoryShrink _directoryShrink;
     private readonly Compactor _compactor;
     private readonly Salvager _salvager; // copies the readable records out of damaged segments
+    private readonly DamageRecheck _recheck;
     private readonly Evictor _evictor;
     private readonly EditedRows _editedRows;
     private readonly EditedRowFlusher _editFlusher;
@@ -91,6 +92,7 @@ internal sealed class Maintainer : IDisposable
         _compactor = new Compactor(options, segments, supply, log, mover, edited, Backlog);
         _pinnedGarbage = new PinnedGarbage(options, segments, supply, log, edited.LargeRows, _largeFlusher);
         _salvager = new Salvager(options, segments, log, _compactor, edited);
+        _recheck = new DamageRecheck(options, segments, log.LogId);
         _evictor = new Evictor(options, segments, mover);
         _idleMemory = new IdleMemory(segments);
         _unreadMemory = new UnreadMemory(options, segments, supply, log, _idleMemory, limit);
@@ -224,6 +226,7 @@ internal sealed class Maintainer : IDisposable
         _droppedPartitions.Dispose();
         _editedRows.Dispose();
         _salvager.Dispose();
+        _recheck.Dispose();
     }
 
     private MaintenanceTask? Choose(Instant now) =>
@@ -248,6 +251,7 @@ internal sealed class Maintainer : IDisposable
         ?? _salvager.Next(now)
         ?? _compactor.Next(now, Pace(now))
         ?? _pinnedGarbage.Next()
+        ?? _recheck.Next(now, MaySalvage)
         ?? NextLoad()
         ?? (!IsMemoryOnly && IsIdle(now) && now.MsSince(_appendedSince) >= IdleAfterMs / 2 ? _unreadMemory.NextWhenIdle() : null);
 

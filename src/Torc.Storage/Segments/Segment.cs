@@ -105,6 +105,12 @@ internal sealed unsafe class Segment(long sequence, int segmentBytes, int slot)
     /// <summary>Whether the readable live records of this damaged segment have been copied out.</summary>
     public bool IsSalvaged { get; set; }
 
+    /// <summary>When to check whether the damage was a transient read error, or null if not yet scheduled.</summary>
+    public long? RecheckAtMicros { get; set; }
+
+    /// <summary>The additional pause before that check, which grows with each one.</summary>
+    public long RecheckPauseMicros { get; set; }
+
     /// <summary>Whether the segment was sealed although it had room for more records.</summary>
     public bool IsSealedEarly { get; set; }
 

@@ -92,6 +92,8 @@ public class SalvageTests
         string segment = Corrupt(RowOf(Damaged).Bytes);
         using var harness = new StoreHarness(_disk, Options);
         harness.RunUntilIdle();
+        harness.Advance(60_000);
+        harness.RunUntilIdle();
         harness.Store.HasDamage.ShouldBeTrue();
         harness.Store.Statistics.CompactedBytesTotal.ShouldBe(0);
         Files().ShouldContain(segment);
@@ -110,6 +112,32 @@ public class SalvageTests
         harness.RunUntilIdle();
         harness.Store.HasDamage.ShouldBeFalse();
         AssertAllButDamaged(harness).ShouldBe(FindOutcome.Found);
+    }
+
+    [Fact]
+    public void The_only_replica_trusts_a_segment_again_once_it_is_readable()
+    {
+        Fill();
+        using var harness = new StoreHarness(_disk, Options);
+        foreach (DiskFileInfo file in _disk.List())
+            _disk.FailReads(file.Name, 0, file.Length);
+        RunFor(seconds: 10);
+        harness.Store.HasDamage.ShouldBeTrue();
+
+        _disk.HealReads();
+        RunFor(seconds: 30);
+
+        harness.Store.HasDamage.ShouldBeFalse();
+        AssertAllButDamaged(harness).ShouldBe(FindOutcome.Found);
+
+        void RunFor(int seconds)
+        {
+            for (int second = 0; second < seconds; second++)
+            {
+                harness.RunUntilIdle();
+                harness.Advance(1_000);
+            }
+        }
     }
 
     /// <summary>
