@@ -1,6 +1,7 @@
 using Torc.Core.Rows;
 using Torc.Node.Clients.ScatterGather;
 using Torc.Node.Replication.Chunks;
+using Torc.Node.Replication.Paging;
 using Torc.Node.Replication.Shards;
 using Torc.Storage;
 
@@ -113,7 +114,10 @@ internal sealed class PrefixIndex(Shard shard, byte keyspace, PrefixIndexScope s
                 var walk = new RowWalk(shard, index.Keyspace, partition, key => key.StartsWith(index.Scope.Prefix),
                     (ReadOnlySpan<byte> key, in RowView row) => index.OnScanned(partition, key, row));
                 while (!walk.IsFinished && shard.Store.Counts(index.Keyspace, partition).Records > 0)
+                {
                     yield return walk.Step(CompletedRead) ?? PendingIoWait.Yield;
+                    walk.RepeatIfDamaged();
+                }
                 partitionIndex.IsBuilt = partitionIndex.ResetCount == resets;
             }
             while (partitionIndex.DeferredKeys.TryPeek(out byte[]? key))
@@ -136,7 +140,11 @@ internal sealed class PrefixIndex(Shard shard, byte keyspace, PrefixIndexScope s
             if (found == FindOutcome.Cold)
                 return new PagedRead(new PendingIoWait(cold), null);
             if (found == FindOutcome.Damaged)
+            {
                 shard.OnDamagedRecord(partition);
+                if (shard.IsInSync(partition)) // the only replica
+                    return new PagedRead(null, PageFaults.DamagedError(PagedReader.Describe(name)));
+            }
             if (!row.IsLoaded && index.Scope.Includes(row.Kind))
             {
                 shard.Chunks.Load(key);

@@ -86,6 +86,8 @@ internal sealed class IndexUpkeep(Shard shard, ShardIndexes indexes) : PendingIo
             yield break;
         foreach (StaleKey stale in indexes.Stale.Due(shard.Now.EarliestMs).Take(StalePerTickMax).ToArray())
         {
+            if (shard.Now.MonotonicMicros < stale.RetryMicros)
+                continue;
             int bytes = indexes.Refresh(stale, null, out ColdRead? cold);
             while (cold is not null)
             {
@@ -132,6 +134,7 @@ internal sealed class IndexUpkeep(Shard shard, ShardIndexes indexes) : PendingIo
                 continue;
             }
             finished = null;
+            walk.RepeatIfDamaged();
             long rows = shard.Store.ScannedTotal - before;
             _rowsLeft -= rows;
             foreach (ShardIndex index in walk.IsFinished ? building.Where(index => index.StateOf(partition) == BuildState.Building) : [])

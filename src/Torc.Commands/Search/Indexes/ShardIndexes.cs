@@ -9,6 +9,7 @@
 using Torc.Core.Maps;
 using Torc.Core.Rows;
 using Torc.Node.Clients.ScatterGather;
+using Torc.Node.Replication.Paging;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
 using Torc.Search.Indexing;
@@ -27,6 +28,8 @@ public sealed class ShardIndexes : IRowObserver
     /// After this many JSONPath evaluation steps (about 10 ms), further rows wait until the shard has run other work.
     /// </summary>
     internal const long PathStepsPerSliceMax = 1_000_000;
+
+    private const long UnreadableRetryMicros = 1_000_000;
 
     private readonly Shard _shard;
     private readonly IndexUpkeep _upkeep;
@@ -231,7 +234,17 @@ public sealed class ShardIndexes : IRowObserver
         if (found == FindOutcome.Cold)
             return 0;
         if (found == FindOutcome.Damaged && _shard.IsMemberOf(stale.Partition))
-            _shard.OnDamagedRecord(stale.Partition);
+        {
+            if (stale.RetryMicros == 0 || _shard.View.Map!.MembersOf(stale.Partition).Length > 1)
+                _shard.OnDamagedRecord(stale.Partition);
+            if (_shard.IsInSync(stale.Partition))
+            {
+                // No catch-up will rebuild the only replica's index, so the key stays due and queries on it fail.
+                stale.Error = PageFaults.DamagedError(PagedReader.Describe(stale.Key));
+                stale.RetryMicros = _shard.Now.MonotonicMicros + UnreadableRetryMicros;
+                return 0;
+            }
+        }
         if (row.IsLoaded && PagedReader.IsPaged(row))
         {
             cold = RefreshPaged(stale, key, row);

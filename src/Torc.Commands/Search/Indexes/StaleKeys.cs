@@ -14,6 +14,9 @@ internal sealed record StaleKey(byte[] Key, ushort Partition, long DueMs, long N
 
     /// <summary>Why the key could not be indexed. It stays due, so indexing is tried again.</summary>
     public string? Error { get; set; }
+
+    /// <summary>When to read the key's record from disk again, after that has failed.</summary>
+    public long RetryMicros { get; set; }
 }
 
 /// <summary>

@@ -20,9 +20,10 @@ internal sealed class RowWalk(
     Shard shard, byte keyspace, ushort partition, Func<ReadOnlySpan<byte>, bool> wants, RowVisit visit)
     : IScanVisitor
 {
-    private const int RowsPerStep = 128;
+    private const int RowsPerStep = 128, RepeatsMax = 2;
 
     private ulong _from;
+    private int _repeats;
     private bool _foundNewDamage;
 
     public bool IsFinished { get; private set; }
@@ -46,6 +47,19 @@ internal sealed class RowWalk(
         if (_foundNewDamage)
             shard.OnDamagedRecord(partition);
         return null;
+    }
+
+    /// <summary>
+    /// Starts a finished walk again if the only replica could not read a record, because the error may be transient,
+    /// and no catch-up follows. All rows are then visited again.
+    /// </summary>
+    public void RepeatIfDamaged()
+    {
+        if (!IsFinished || !FoundDamage || _repeats == RepeatsMax || !shard.IsInSync(partition))
+            return;
+        _repeats++;
+        IsFinished = false;
+        FoundDamage = false;
     }
 
     bool IScanVisitor.Wants(ReadOnlySpan<byte> key) => wants(key);
