@@ -84,9 +84,9 @@ internal sealed class WatermarkOperation : Operation
         }
         // This node's own answer must be durable before other nodes act on it.
         Shard.Outbox.RequireDurable(Shard.GcWatermarks.EndOffset);
-        // Pulls between data centers take seconds. Keep messaging the replicas that have finished too, because a
-        // replica that hears nothing assumes that this attempt is over, and starts its own.
-        bool asksAll = _agreement.Step == WatermarkStep.Hold && Shard.View.SiteRoundTripMs > 0;
+        // Pulls can take seconds. Keep messaging the replicas that have finished too, because a replica that hears
+        // nothing assumes that this attempt is over, and starts its own, which would restart the pulls.
+        bool asksAll = _agreement.Step == WatermarkStep.Hold;
         foreach (ushort node in _agreement.Participants)
         {
             if (node != Shard.View.Self && (asksAll || _agreement.Awaits(node)))
