@@ -18,8 +18,8 @@ namespace Torc.Simulator.Bounds;
 /// </summary>
 internal sealed class ShardBounds(SimulatedMachine machine, Shard shard, RunSettings settings)
 {
-    /// <summary>The active segment, the spares, and the garbage that is too little to be worth a compaction.</summary>
-    private const int ExtraSegmentsMax = 8;
+    /// <summary>The active segment, the next one, three spares, and four that rows with edits may pin.</summary>
+    private const int ExtraSegmentsMax = 9;
 
     /// <summary>The size of a segment's hint file, as a share of the segment.</summary>
     private const double HintFileShareMax = 1;
