@@ -111,6 +111,8 @@ internal sealed class TombstoneCollector(ShardForTombstoneGc shard)
         ushort partition = collection.Partition;
         FindOutcome outcome = shard.Store.FindKey(
             entry.Keyspace, partition, entry.KeyHash, finished, ref read, out ReadOnlySpan<byte> name);
+        if (outcome == FindOutcome.Damaged)
+            shard.Tombstones.Sweep.OnUnreadable(partition);
         if (outcome != FindOutcome.Found)
             return outcome != FindOutcome.Cold;
         var key = new RecordKey(entry.Keyspace, partition, entry.KeyHash, name);

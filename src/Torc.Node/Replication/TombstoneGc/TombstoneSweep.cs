@@ -14,9 +14,15 @@ internal sealed class TombstoneSweep : IScanVisitor, IResumable
 {
     private const int RecordsPerScanMax = 1_024;
 
+    /// <summary>The pause before partitions with unreadable records are scanned again. It doubles each time.</summary>
+    private const int RetryMsMin = 1_000, RetryMsMax = 600_000;
+
     private readonly ShardForTombstoneGc _shard;
     private readonly Queue<Scan> _scans = new();
     private readonly Dictionary<ushort, Scan> _byPartition = [];
+    private readonly SortedSet<ushort> _unreadable = [];
+    private long _retryMicros;
+    private int _retryMs = RetryMsMin;
     private bool _isParked;
 
     public TombstoneSweep(ShardForTombstoneGc shard)
@@ -41,9 +47,18 @@ internal sealed class TombstoneSweep : IScanVisitor, IResumable
             _scans.Enqueue(_byPartition[partition] = new Scan(partition));
     }
 
+    /// <summary>Schedules a later scan, because a record that may be a tombstone could not be read.</summary>
+    public void OnUnreadable(ushort partition)
+    {
+        if (_unreadable.Count == 0)
+            _retryMicros = _shard.Deadline(_retryMs);
+        _unreadable.Add(partition);
+    }
+
     /// <summary>Called on each tick. A node with many partitions scans several small partitions per tick.</summary>
     public void Run()
     {
+        RetryUnreadable();
         long scannedMax = _shard.Store.ScannedTotal + RecordsPerScanMax;
         int stepsLeft = Math.Min(_scans.Count, 4 * _shard.View.Map!.PartitionLimitMultiplier);
         while (stepsLeft-- > 0 && !_isParked && _shard.Store.ScannedTotal < scannedMax)
@@ -63,6 +78,18 @@ internal sealed class TombstoneSweep : IScanVisitor, IResumable
         if ((record.Flags & RecordFlags.Tombstone) != 0 && LocalRows.TryDecode(record, out RowView row)
             && LocalRows.IsTombstone(row))
             _shard.Tombstones.Lists.OnFound(new RecordKey(scan.Keyspace, scan.Partition, record.Hash, record.Key), row);
+    }
+
+    private void RetryUnreadable()
+    {
+        if (_unreadable.Count == 0 && _scans.Count == 0)
+            _retryMs = RetryMsMin;
+        if (_unreadable.Count == 0 || _shard.Now.MonotonicMicros < _retryMicros)
+            return;
+        foreach (ushort partition in _unreadable)
+            Request(partition);
+        _unreadable.Clear();
+        _retryMs = Math.Min(2 * _retryMs, RetryMsMax);
     }
 
     private void Step(ColdRead? finished)
@@ -91,6 +118,8 @@ internal sealed class TombstoneSweep : IScanVisitor, IResumable
             _shard.Park(this, cold);
             return;
         }
+        if (outcome == ScanOutcome.Damaged)
+            OnUnreadable(scan.Partition);
         scan.From = end;
         if (end == 0)
             scan.Keyspace++;
