@@ -35,7 +35,7 @@ class Growth:
 def estimate(early: list[Sample], late: list[Sample], node: int, figure: str, segment_bytes: int) -> Growth | None:
     """Returns None if the node was not up for long enough in both windows."""
     means = []
-    noise = float(segment_bytes)
+    noise = 0.0 if figure == "live_bytes" else float(segment_bytes)  # records do not come in segments
     for window in (early, late):
         usable = [sample for sample in window if figure in (sample["nodes"][node] or {})]
         if len(usable) < WINDOW_SAMPLES_MIN:
