@@ -76,10 +76,10 @@ internal sealed class Compactor(
     public long BytesTotal { get; private set; }
 
     /// <summary>
-    /// Whether to skip segments that are in memory. The eviction sweep is about to process them, and copying one would
-    /// temporarily double its memory.
+    /// Segments that are in memory are skipped from this live ratio up. It is low when memory is short, because the
+    /// eviction sweep is about to process them, and their live records would take their memory twice for a while.
     /// </summary>
-    public bool SkipsResident { get; set; }
+    public double ResidentLiveRatioLimit { get; set; } = double.MaxValue;
 
     /// <summary>Whether a sync now would allow a compacted segment to be removed.</summary>
     public bool WaitsForSync
@@ -274,7 +274,7 @@ internal sealed class Compactor(
                 && (1 - ratio) * segment.ReclaimableBytes < options.GarbageBytesMin)
                 continue; // a short segment's header and marks are a larger share of it
             if (!IsCandidate(segment) || !(segment.IsDamaged ? IsProvablyDead(segment) : ratio <= liveRatioMax)
-                || ratio >= bestRatio || (SkipsResident && segment.IsResident))
+                || ratio >= bestRatio || (segment.IsResident && ratio >= ResidentLiveRatioLimit))
                 continue;
             best = segment;
             bestRatio = ratio;

@@ -48,6 +48,9 @@ internal sealed class Maintainer : IDisposable
     /// <summary>If a segment takes longer than this to fill, getting new pages for it costs little.</summary>
     private const int SlowSegmentMs = 4_000;
 
+    /// <summary>Compacting such a segment frees much more memory than its copies take.</summary>
+    private const double NearlyDeadLiveRatio = 0.25;
+
     private readonly StorageOptions _options;
     private readonly SegmentTable _segments;
     private readonly SegmentSupply _supply; // the next segment and the spares
@@ -161,7 +164,7 @@ internal sealed class Maintainer : IDisposable
         NoteIdleness(now);
         _idleMemory.Observe(now);
         MeasureBacklog();
-        _compactor.SkipsResident = IsMemoryShort && (_limit.Evicts || Backlog.Bytes == 0);
+        _compactor.ResidentLiveRatioLimit = ResidentLiveRatioLimit();
         _running = Choose(now);
         NoteSpaceBeingFreed();
         PaceWriters(now);
@@ -262,6 +265,13 @@ internal sealed class Maintainer : IDisposable
     private MaintenanceTask? NextOverdueCompaction(Instant now) => Backlog.Bytes > 0 && _supply.NextSegment != null
         ? NextHint(now, onlyOverdue: true) ?? _compactor.Next(now, Pace(now))
         : null;
+
+    private double ResidentLiveRatioLimit()
+    {
+        if (IsMemoryShort && _limit.Evicts)
+            return 0;
+        return IsMemoryShort && Backlog.Bytes == 0 ? NearlyDeadLiveRatio : double.MaxValue;
+    }
 
     private void MeasureBacklog() =>
         Backlog.Measure(_log.PutBytesTotal, ignoresResident: IsMemoryShort && _limit.Evicts);

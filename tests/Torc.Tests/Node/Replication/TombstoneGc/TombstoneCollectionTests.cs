@@ -1,6 +1,8 @@
 using Torc.Node;
 using Torc.Node.Replication.TombstoneGc;
 using Torc.Storage;
+using Torc.Tests.Node.Replication.Eviction;
+using Torc.Tests.Node.Replication.Expiry;
 
 namespace Torc.Tests.Node.Replication.TombstoneGc;
 
@@ -23,6 +25,26 @@ public sealed class TombstoneCollectionTests
 
         cluster[0].Node.Shards.Sum(static shard => shard.Tombstones.Listed).ShouldBeLessThan(RecordsMax);
         cluster[0].Node.Shards[0].Tombstones.OverdueMs.ShouldBe(0);
+    }
+
+    [Fact]
+    public void Expired_keys_do_not_wait_in_the_log_until_they_leave_a_full_memory()
+    {
+        const int MemoryBytes = 2 << 20;
+        var cluster = new LoopCluster(3, partitions: 4, shards: 1, storage: Churn.OnDisk);
+        cluster[0].SetMemoryLimit(MemoryBytes);
+        string value = new('v', 1_000);
+        for (int key = 0; key < 3_000; key++)
+            cluster[0].CallAndWait("SET", $"lasting:{key}", value).ShouldBe("+OK");
+        long diskBytes = cluster[0].FirstShard().Store.Statistics.DiskBytes;
+
+        for (int tick = 0; tick < 300; tick++)
+        {
+            cluster.Repeat($"SET brief:# {value} PX 100", 10, from: 10 * tick);
+            cluster.Elapse(100);
+        }
+
+        (cluster[0].FirstShard().Store.Statistics.DiskBytes - diskBytes).ShouldBeLessThan(MemoryBytes / 4);
     }
 
     [Fact]
