@@ -361,8 +361,8 @@ internal sealed class Maintainer : IDisposable
 
     /// <summary>
     /// Returns a task that writes a hint file. Under write load it waits, because a newly sealed segment may soon be
-    /// dead or compacted, and its hint file would be wasted. A segment of chunks does not wait, because its hint file
-    /// is small, and it stays in memory until it has one (<see cref="UnreadMemory"/>).
+    /// dead or compacted, and its hint file would be wasted. A segment of chunks, tree nodes and edits does not wait,
+    /// because it stays in memory until it has one (<see cref="UnreadMemory"/>).
     /// </summary>
     private HintTask? NextHint(Instant now, bool onlyOverdue)
     {

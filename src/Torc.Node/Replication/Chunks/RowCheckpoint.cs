@@ -1,3 +1,4 @@
+using Torc.Core.Rows;
 using Torc.Core.Rows.Chunks;
 using Torc.Core.Rows.Large;
 using Torc.Storage;
@@ -69,10 +70,13 @@ internal sealed class RowCheckpoint(ChunkOwner owner, LargeRow row) : PendingIo(
                 yield break;
             Chunks.Add(chunk);
         }
+        ChunkManifest? before = row.Manifest;
         while (CanContinue
             && !row.TrySwitchManifest(row.Journal.WithCheckpoint(header, [.. Chunks], journalBytes), owner.TryRewrite))
             yield return PendingIoWait.NextTickOrLogWrite;
         owner.MarkInUse(row.Journal);
+        if (row.Kind == RowKind.String && before is not null)
+            owner.Readers.OnStringReplaced(before); // a reader may still have that manifest
     }
 
     /// <summary>

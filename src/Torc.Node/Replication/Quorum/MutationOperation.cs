@@ -412,7 +412,7 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
         ApplyOutcome.DiskFull => DiskFullError,
         ApplyOutcome.MemoryFull => CommandErrors.MemoryFull,
         ApplyOutcome.LacksBase =>
-            "UNAVAILABLE no replica that is up has all chunks of this value; wait for nodes to come back",
+            "UNAVAILABLE no replica that is up has all chunks of this value; try again, or wait for nodes to come back",
         _ => $"{ErrorKinds.ValueTooLarge}: the limit for a key and its value or elements is "
             + $"{shard.Rows.Chunks.BytesMaxOf(default)} bytes ({shard.RecordBytesMax} with field TTLs or a very long "
             + $"key), and one command can write {shard.RecordBytesMax} bytes "

@@ -35,8 +35,10 @@ public sealed class OverwrittenChunksTests
         ((long)_values * valueBytes).ShouldBeGreaterThan(ShardBytes);
     }
 
-    [Fact]
-    public void A_slow_reader_retains_only_the_value_that_it_reads()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_slow_reader_retains_only_the_value_that_it_reads(bool hasCheckpoint)
     {
         const int valueBytes = 320_000;
         LoopCluster cluster = ScaledCluster.Of(1, isPaged: false);
@@ -48,6 +50,9 @@ public sealed class OverwrittenChunksTests
         cluster[0].ReceiveFrom(reader, "GET key\r\n"u8);
         cluster.Run();
         long startMs = cluster.WallMs;
+        cluster[0].HeldReads = null;
+        if (hasCheckpoint) // it releases only the chunks that the reader needs last
+            WriteFor(cluster, 1_000, valueBytes / 8, $"SETRANGE key {valueBytes * 7 / 8} {{0}}");
 
         while (reads.Count > 0)
         {
