@@ -84,10 +84,8 @@ internal sealed class IndexUpkeep(Shard shard, ShardIndexes indexes) : PendingIo
     {
         if (!indexes.Stale.IsAnyDue(shard.Now.EarliestMs))
             yield break;
-        foreach (StaleKey stale in indexes.Stale.Due(shard.Now.EarliestMs).Take(StalePerTickMax).ToArray())
+        foreach (StaleKey stale in indexes.RefreshableKeys(StalePerTickMax))
         {
-            if (shard.Now.MonotonicMicros < stale.RetryMicros)
-                continue;
             int bytes = indexes.Refresh(stale, null, out ColdRead? cold);
             while (cold is not null)
             {

@@ -210,13 +210,20 @@ public sealed class ShardIndexes : IRowObserver
             Stale.Remove(key);
     }
 
+    /// <summary>Returns due stale keys, except those that have just failed to be read.</summary>
+    internal StaleKey[] RefreshableKeys(int countMax) =>
+    [
+        .. Stale.Due(_shard.Now.EarliestMs)
+            .Where(stale => stale.RetryMicros <= _shard.Now.MonotonicMicros).Take(countMax),
+    ];
+
     /// <summary>Reindexes a limited number of due stale keys, if their rows are in memory.</summary>
     internal void RefreshSomeStaleKeys()
     {
         if (!Stale.IsAnyDue(_shard.Now.EarliestMs))
             return;
         long stepsEnd = PathSteps + PathStepsPerSliceMax;
-        foreach (StaleKey stale in Stale.Due(_shard.Now.EarliestMs).Take(RefreshedAtOnceMax).ToArray())
+        foreach (StaleKey stale in RefreshableKeys(RefreshedAtOnceMax))
         {
             if (PathSteps < stepsEnd)
                 Refresh(stale, null, out _);
