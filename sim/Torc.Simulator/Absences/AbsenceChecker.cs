@@ -29,9 +29,14 @@ internal sealed class AbsenceChecker(RunPlan plan, Absence absence, CallerContex
     /// <summary>A shard waits for absent nodes until tombstones of this size take 1/16 as much as its data.</summary>
     private const int LiveBytesPerTombstone = 16 * 80;
 
+    private const long PollMicros = 200_000;
+
+    /// <summary>The time that a scan gets after a replica has stopped waiting for a promise.</summary>
+    private const long ScanMicrosMax = 2_000_000;
+
     private readonly ChurnClients _clients = new(Clients, context, random);
     private readonly List<Violation> _violations = [];
-    private long _auditMicros = long.MaxValue;
+    private long _auditMicros = long.MaxValue, _promiseWaitMicros;
 
     public IEnumerable<Violation> Violations => _violations.Concat(_clients.Violations);
 
@@ -42,6 +47,7 @@ internal sealed class AbsenceChecker(RunPlan plan, Absence absence, CallerContex
         _clients.Start();
         context.Queue.At(Absence.EndMicros(plan.DurationMicros) - 1, Label, CheckTombstones);
         context.Queue.At(Absence.SecondFailedMicros(plan.DurationMicros), Label, _clients.Probe);
+        context.Queue.At(Absence.SecondFailedMicros(plan.DurationMicros), Label, NotePromiseWaits);
     }
 
     /// <summary>Called at the end of the faults, while the second node is still down.</summary>
@@ -49,7 +55,8 @@ internal sealed class AbsenceChecker(RunPlan plan, Absence absence, CallerContex
     {
         _clients.Stop();
         long failedMicros = Absence.SecondFailedMicros(plan.DurationMicros);
-        if (!Absence.FitsIn(plan.DurationMicros) || _clients.LastScanMicros >= failedMicros)
+        if (!Absence.FitsIn(plan.DurationMicros) || _clients.LastScanMicros >= failedMicros
+            || _promiseWaitMicros > context.Queue.NowMicros - ScanMicrosMax)
             return;
         _violations.Add(new Violation(
             Invariant, $"no scan has succeeded since the second failure of {absence}: {_clients.LastScanError}"));
@@ -59,6 +66,19 @@ internal sealed class AbsenceChecker(RunPlan plan, Absence absence, CallerContex
     {
         _auditMicros = context.Queue.NowMicros;
         _clients.Audit();
+    }
+
+    /// <summary>
+    /// A replica that has pulled everything may not count until a promise that it bypassed has ended, which can take
+    /// as long as the second node is down.
+    /// </summary>
+    private void NotePromiseWaits()
+    {
+        if (context.Machines().SelectMany(static machine => machine.Host?.Node.Shards ?? [])
+            .Any(static shard => shard.CatchUp.AwaitsBypassedPromise))
+            _promiseWaitMicros = context.Queue.NowMicros;
+        if (context.Queue.NowMicros + PollMicros < plan.DurationMicros)
+            context.Queue.At(context.Queue.NowMicros + PollMicros, Label, NotePromiseWaits);
     }
 
     private void CheckTombstones()

@@ -200,6 +200,9 @@ internal sealed class CatchUp(ShardForRepair shard)
     /// <summary>Whether a finished exchange waits for its rows to become durable.</summary>
     public bool AwaitsLog => _awaitingLog.Count > 0;
 
+    /// <summary>Whether a replica has caught up, but may not count until a promise that it bypassed ends.</summary>
+    public bool AwaitsBypassedPromise => _awaitingLog.Keys.Any(shard.Promises.IsAnyBypassed);
+
     public void Run()
     {
         PartitionAwaitingTrees = null;
