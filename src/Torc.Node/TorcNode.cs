@@ -151,8 +151,8 @@ public sealed class TorcNode
 
     internal WriterPause TtlPause { get; } = new();
 
-    /// <summary>Slows down the clients that delete keys while tombstone collection is behind.</summary>
-    internal WriterPause DeletePause { get; } = new();
+    /// <summary>Slows down the clients that write while tombstone collection is behind.</summary>
+    internal WriterPause WritePause { get; } = new();
 
     /// <summary>The number of keys in the shards' deadline queues. Thread-safe.</summary>
     public long ExpiryQueueLength => Shards.Sum(static shard => shard.Expiry.QueueLength);

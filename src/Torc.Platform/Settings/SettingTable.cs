@@ -213,7 +213,7 @@ public static class SettingTable
 
     public static readonly Setting<int> TombstoneAgeMinutes = Number(StorageGroup, "tombstone-age-minutes", 10, 0,
         1_000_000, " minutes; 0: never",
-        "How long a partition with only a few tombstones waits before it collects them. Larger amounts are collected "
+        "The longest time that a partition waits before it collects its tombstones. Large amounts are collected "
         + "within seconds. 0 turns collection off.")
         with
     { IsRuntimeMutable = true };

@@ -5,9 +5,9 @@ using Torc.Node.Replication.TombstoneGc;
 namespace Torc.Node.Clients.Sessions;
 
 /// <summary>
-/// Makes a connection's input wait in its socket after a command that may set a TTL or delete a key, while the removal
-/// of such keys is behind (<see cref="ExpiryBackpressure"/>, <see cref="CollectionBackpressure"/>). The command itself
-/// runs, so every connection makes progress.
+/// Makes a connection's input wait in its socket after a command that may set a TTL while expiry is behind
+/// (<see cref="ExpiryBackpressure"/>), and after any write while tombstone collection is behind
+/// (<see cref="CollectionBackpressure"/>). The command itself runs, so every connection makes progress.
 /// </summary>
 internal struct BackpressurePause
 {
@@ -30,13 +30,13 @@ internal struct BackpressurePause
     public void OnAdmitted(Session session, Request request)
     {
         long nowMicros = session.Now.MonotonicMicros;
-        long ttlMicros = session.Node.TtlPause.UntilMicros, deleteMicros = session.Node.DeletePause.UntilMicros;
-        if (Math.Max(ttlMicros, deleteMicros) <= nowMicros || !_hostSetsTimers)
+        long ttlMicros = session.Node.TtlPause.UntilMicros, writeMicros = session.Node.WritePause.UntilMicros;
+        if (Math.Max(ttlMicros, writeMicros) <= nowMicros || !_hostSetsTimers)
             return;
         if (ttlMicros > nowMicros && Starts(session, request, MaySetTtl))
-            _untilMicros = ttlMicros;
-        else if (deleteMicros > nowMicros && Starts(session, request, MayDelete))
-            _untilMicros = deleteMicros;
+            _untilMicros = Math.Max(ttlMicros, writeMicros);
+        else if (writeMicros > nowMicros && Starts(session, request, MayWrite))
+            _untilMicros = writeMicros;
     }
 
     private static bool Starts(Session session, Request request, Func<Session, Request, bool> isPaused) =>
@@ -48,7 +48,6 @@ internal struct BackpressurePause
     private static bool MaySetTtl(Session session, Request request) =>
         request.Spec.Script?.MayWrite(session, request) ?? request.Arguments.Count >= request.Spec.TtlArgumentsMin;
 
-    /// <summary>Pops are not paused, because a queue would grow if only its consumers were slowed down.</summary>
-    private static bool MayDelete(Session session, Request request) =>
-        request.Spec.Script?.MayWrite(session, request) ?? request.Spec.Has(CommandTraits.DeletesKeys);
+    private static bool MayWrite(Session session, Request request) =>
+        request.Spec.Script?.MayWrite(session, request) ?? (request.Spec.Flags & CommandFlags.Write) != 0;
 }

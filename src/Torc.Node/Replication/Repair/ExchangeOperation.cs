@@ -71,8 +71,10 @@ internal sealed class ExchangeOperation(
     /// <summary>After this many attempts in which a row could not be fetched, the next peer is asked first.</summary>
     private const int RowFailuresMax = 16;
 
-    /// <summary>The ticks for which a pull waits before each recheck. The last applies to any further ones.</summary>
-    private static readonly int[] SettleTicks = [1, 3, 9];
+    /// <summary>
+    /// How long a pull waits before each recheck, which happens on a tick. The last applies to any further ones.
+    /// </summary>
+    private static readonly int[] SettleMs = [0, 50, 170];
 
     private static readonly byte[] KeyspaceOrder =
         [KeyspaceSettings.SystemId, .. Enumerable.Range(0, KeyspaceSettings.DataKeyspacesMax).Select(id => (byte)id)];
@@ -82,7 +84,8 @@ internal sealed class ExchangeOperation(
     private PartitionExchange? _exchange;
     private ReplicaSet _finished, // the sources that were pulled from
         _inSyncAtStart; // the finished sources that were in sync when their pull began
-    private int _nextFetch, _merged, _fetchedInTick, _restFailures, _rowFailures, _settleTicksLeft;
+    private int _nextFetch, _merged, _fetchedInTick, _restFailures, _rowFailures;
+    private long _recheckMicros;
     private ulong _proposedWatermark, // the GC watermark that was being agreed on when the current pull began
         _peerWatermark, // the current peer's GC watermark
         _peerProven; // the timestamp up to which the current peer is known to have missed no delete
@@ -333,7 +336,7 @@ internal sealed class ExchangeOperation(
         _fetchedInTick = 0;
         if (_waitsForLog || (_foundNoPeer && UnaskedSources.Any(Shard.View.IsUp)))
             StartOver();
-        if (_exchange is { Step: ExchangeStep.Settle } && --_settleTicksLeft == 0)
+        if (_exchange is { Step: ExchangeStep.Settle } && Shard.Now.MonotonicMicros >= _recheckMicros)
         {
             _exchange.Recheck();
             Advance();
@@ -418,8 +421,8 @@ internal sealed class ExchangeOperation(
                         exchange.NodesToExpand);
                     break;
                 case ExchangeStep.Settle:
-                    _settleTicksLeft = SettleTicks[Math.Min(exchange.Rechecks, SettleTicks.Length - 1)];
-                    more = exchange.Rechecks >= SettleTicks.Length && Shard.CatchUp.MayListForWatermark;
+                    _recheckMicros = Shard.Deadline(SettleMs[Math.Min(exchange.Rechecks, SettleMs.Length - 1)]);
+                    more = exchange.Rechecks >= SettleMs.Length && Shard.CatchUp.MayListForWatermark;
                     if (more)
                         exchange.ListDifferences();
                     break;

@@ -16,6 +16,7 @@ internal sealed class AbsentNodes(ShardForTombstoneGc shard)
 
     /// <summary>Since when each peer has been down, or has had a replica that is catching up.</summary>
     private readonly Dictionary<ushort, long> _absentSinceMicros = [];
+    private readonly Dictionary<ushort, long> _downSinceMicros = [];
     private readonly List<ushort> _leftOut = [];
     private ClusterView? _seen;
 
@@ -29,7 +30,10 @@ internal sealed class AbsentNodes(ShardForTombstoneGc shard)
         if (view.Map != _seen?.Map)
         {
             foreach (ushort node in _absentSinceMicros.Keys.Where(node => view.PeerOf(node) is null).ToArray())
+            {
                 _absentSinceMicros.Remove(node);
+                _downSinceMicros.Remove(node);
+            }
         }
         _seen = view;
         foreach (PeerState peer in view.Peers)
@@ -38,6 +42,10 @@ internal sealed class AbsentNodes(ShardForTombstoneGc shard)
                 _absentSinceMicros.Remove(peer.Node.Id);
             else
                 _absentSinceMicros.TryAdd(peer.Node.Id, shard.Now.MonotonicMicros);
+            if (peer.IsUp || peer.IsAlive)
+                _downSinceMicros.Remove(peer.Node.Id);
+            else
+                _downSinceMicros.TryAdd(peer.Node.Id, shard.Now.MonotonicMicros);
         }
     }
 
@@ -98,8 +106,7 @@ internal sealed class AbsentNodes(ShardForTombstoneGc shard)
     /// <summary>Returns whether collection has waited long enough for a node that cannot take part.</summary>
     private bool IsOverdue(ClusterMap map, PeerState peer)
     {
-        if (Pressure.IsNoticeable && peer is { IsUp: false, IsAlive: false }
-            && IsAbsentFor(peer, LongAbsenceFactor * shard.Options.AbsenceMs))
+        if (Pressure.IsNoticeable && HasLasted(_downSinceMicros, peer, LongAbsenceFactor * shard.Options.AbsenceMs))
             return true;
         if (!Pressure.IsExcessive || (peer.IsUp && peer.MapEpoch != map.Epoch))
             return false;
@@ -109,12 +116,11 @@ internal sealed class AbsentNodes(ShardForTombstoneGc shard)
         if (!shard.IsPersistent && Pressure.IsCritical)
             return true;
         // Two nodes that merely cannot reach each other would take turns in putting each other out of sync.
-        return (peer.IsUp || !peer.IsAlive) && IsAbsentFor(peer, shard.Options.AbsenceMs);
+        return (peer.IsUp || !peer.IsAlive) && HasLasted(_absentSinceMicros, peer, shard.Options.AbsenceMs);
     }
 
-    private bool IsAbsentFor(PeerState peer, int milliseconds) =>
-        _absentSinceMicros.TryGetValue(peer.Node.Id, out long sinceMicros)
-        && sinceMicros <= shard.Deadline(-milliseconds);
+    private bool HasLasted(Dictionary<ushort, long> sinceMicros, PeerState peer, int milliseconds) =>
+        sinceMicros.TryGetValue(peer.Node.Id, out long micros) && micros <= shard.Deadline(-milliseconds);
 
     private bool Allows(ClusterMap map, ushort partition, ReadOnlySpan<ushort> leftOut)
     {

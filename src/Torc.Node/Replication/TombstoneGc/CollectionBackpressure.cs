@@ -3,11 +3,12 @@ using Torc.Node.Replication.Shards;
 namespace Torc.Node.Replication.TombstoneGc;
 
 /// <summary>
-/// Slows down the clients that delete keys or set TTLs (<see cref="WriterPacing"/>) while a shard's collection is
-/// behind, and its tombstones are about to outgrow the lists. It has to begin before that, because replicas whose lists
-/// overflow collect different tombstones, and every later agreement then has to list their rows.
+/// Slows down the clients that write (<see cref="WriterPacing"/>) while a shard's collection is behind, and its
+/// tombstones are about to outgrow the lists. It has to begin before that, because replicas whose lists overflow
+/// collect different tombstones, and every later agreement then has to list their rows.
 /// </summary>
 /// <remarks>
+/// All writes are affected, because any removal can empty a key, and a queue would grow if only its pops waited.
 /// Slowing down does not help a collection that waits for something else, such as an absent node. The tombstones that
 /// accumulate then are excused, and only growth beyond them counts.
 /// </remarks>
@@ -36,11 +37,8 @@ internal sealed class CollectionBackpressure(ShardForTombstoneGc shard)
         int pauseTicks = _pacing.OnTick(IsBehind(hasCollected: collected > 0), added - _addedBefore, collected);
         _addedBefore = added;
         _collectedBefore = tombstones.Collected;
-        if (pauseTicks == 0)
-            return;
-        long untilMicros = shard.Deadline(pauseTicks * shard.Options.TickIntervalMs);
-        shard.TtlPause.ExtendTo(untilMicros);
-        shard.DeletePause.ExtendTo(untilMicros);
+        if (pauseTicks > 0)
+            shard.WritePause.ExtendTo(shard.Deadline(pauseTicks * shard.Options.TickIntervalMs));
     }
 
     private bool IsBehind(bool hasCollected)

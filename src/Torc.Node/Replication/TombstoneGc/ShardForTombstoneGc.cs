@@ -32,6 +32,5 @@ internal sealed class ShardForTombstoneGc(Shard shard) : ShardCore(shard)
     // Shared by all shards of the node.
     public int PartitionsMax => Shard.Node.PartitionCount; // known before the cluster has formed
     public bool HasFullDisk => Shard.Node.HasFullDisk;
-    public WriterPause TtlPause => Shard.Node.TtlPause; // slows down the clients that set TTLs
-    public WriterPause DeletePause => Shard.Node.DeletePause; // slows down the clients that delete keys
+    public WriterPause WritePause => Shard.Node.WritePause; // slows down the clients that write
 }

@@ -86,10 +86,25 @@ internal sealed class TombstoneSweep : IScanVisitor, IResumable
             _retryMs = RetryMsMin;
         if (_unreadable.Count == 0 || _shard.Now.MonotonicMicros < _retryMicros)
             return;
-        foreach (ushort partition in _unreadable)
+        // The others stay in the set, because stale entries in their lists may hide a missing one for now.
+        foreach (ushort partition in _unreadable.Where(HasUnlisted).ToArray())
+        {
             Request(partition);
-        _unreadable.Clear();
+            _unreadable.Remove(partition);
+        }
         _retryMs = Math.Min(2 * _retryMs, RetryMsMax);
+        _retryMicros = _shard.Deadline(_retryMs);
+    }
+
+    private bool HasUnlisted(ushort partition)
+    {
+        long tombstones = 0;
+        for (byte keyspace = 0; keyspace < KeyspaceSettings.DataKeyspacesMax; keyspace++)
+        {
+            PartitionCounts counts = _shard.Store.Counts(keyspace, partition);
+            tombstones += counts.Records - counts.Live;
+        }
+        return tombstones > (_shard.Tombstones.Lists.Find(partition)?.Count ?? 0);
     }
 
     private void Step(ColdRead? finished)

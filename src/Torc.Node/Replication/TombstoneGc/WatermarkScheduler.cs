@@ -142,6 +142,8 @@ internal sealed class WatermarkScheduler(ShardForTombstoneGc shard)
         if (!shard.IsMemberOf(partition) && !shard.Rows.HasRowsIn(partition))
             shard.Tombstones.Lists.Clear(partition);
         shard.Tombstones.Lists.ReviewWrongTimes(partition);
+        if (map.IsIncomingReplica(partition, shard.View.Self))
+            _heldUpUntilMicros = shard.Deadline(HeldUpMs); // the copied tombstones wait for the end of the move
         long watermarkMs = NextWatermarkMs(partition);
         if (!shard.IsReplicaOf(partition) || !IsDue(map, partition, watermarkMs))
         {

@@ -67,7 +67,7 @@ public sealed class OverloadedCollectionTests
         Offer(cluster, "SET key:# v PX 100", seconds: 15, keysPerTick: 20);
 
         _written.ShouldBe(15 * TicksPerSecond * 20);
-        cluster[0].Node.DeletePause.UntilMicros.ShouldBe(0);
+        cluster[0].Node.WritePause.UntilMicros.ShouldBe(0);
     }
 
     /// <summary>The first node sees nothing wrong, but no agreement can finish.</summary>
@@ -89,17 +89,17 @@ public sealed class OverloadedCollectionTests
 
     [Theory]
     [InlineData("DEL k", true)]
-    [InlineData("UNLINK k", true)]
-    [InlineData("LPOP k", false)]
+    [InlineData("GETDEL k", true)]
+    [InlineData("LPOP k", true)]
     [InlineData("EVAL return 0", true)]
     [InlineData("MULTI|DEL k|EXEC", true)]
     [InlineData("MULTI|DEL k", false)]
-    [InlineData("SET k v", false)]
+    [InlineData("SET k v", true)]
     [InlineData("GET k", false)]
-    public void Only_deletes_and_scripts_pause_their_connection(string commands, bool pauses)
+    public void Only_writes_pause_their_connection(string commands, bool pauses)
     {
         var cluster = new LoopCluster(1, partitions: 1, shards: 1);
-        cluster[0].Node.DeletePause.ExtendTo(long.MaxValue);
+        cluster[0].Node.WritePause.ExtendTo(long.MaxValue);
 
         cluster[0].SendAll(commands.Split('|'));
         cluster.Run();
