@@ -14,7 +14,7 @@ from steady_soak import audit
 from steady_soak.ledger import Ledger
 from steady_soak.levels import OUTAGE
 
-RATE_SCALES = {Limiter: 0.15, Sessions: 0.03, Jobs: 0.2, Capped: 0.2, Series: 0.02}
+RATE_SCALES = {Limiter: 0.15, Sessions: 0.2, Jobs: 0.2, Capped: 0.2, Series: 0.2}
 DATA_SCALE = 0.2
 PIPELINE_INTERVAL_S = 0.2
 SAMPLES_MIN = 60

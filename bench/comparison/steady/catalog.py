@@ -91,7 +91,7 @@ class Sessions(Load):
     """A session is created, and then read and renewed twice before it expires."""
 
     name = "sessions"
-    default_rate = 2_000
+    default_rate = 300
     prefix = b"session:"
     TTL_S = 10
     RENEWAL_S = 4
@@ -203,7 +203,7 @@ class Capped(Load):
 
 class Series(Load):
     name = "series"
-    default_rate = 5_000
+    default_rate = 500
     SERIES = 20
     RETENTION_MS = 30_000
 
