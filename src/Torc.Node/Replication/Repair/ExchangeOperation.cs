@@ -149,6 +149,9 @@ internal sealed class ExchangeOperation(
     /// </summary>
     private bool ExpectsNoDifferences => purpose == ExchangePurpose.Watermark && !Shard.Store.Cache.Evicts;
 
+    /// <summary>Between data centers, a recheck takes a round trip, which is also enough for the writes.</summary>
+    private int RechecksMin => Shard.View.SiteRoundTripMs > 0 ? 1 : SettleMs.Length;
+
     private bool IsInSync(bool complete, bool isLocallyInSync) =>
         complete || (isLocallyInSync && purpose == ExchangePurpose.RestoreLocalSync);
 
@@ -422,7 +425,7 @@ internal sealed class ExchangeOperation(
                     break;
                 case ExchangeStep.Settle:
                     _recheckMicros = Shard.Deadline(SettleMs[Math.Min(exchange.Rechecks, SettleMs.Length - 1)]);
-                    more = exchange.Rechecks >= SettleMs.Length && Shard.CatchUp.MayListForWatermark;
+                    more = exchange.Rechecks >= RechecksMin && Shard.CatchUp.MayListForWatermark;
                     if (more)
                         exchange.ListDifferences();
                     break;

@@ -19,7 +19,7 @@ internal sealed class WatermarkOperation : Operation
 
     private readonly WatermarkAgreement _agreement;
     private readonly ushort _partition;
-    private readonly ushort[] _leftOut;
+    private readonly ushort[] _leftOut, _replicas;
     private long _askAgainMicros;
 
     public WatermarkOperation(
@@ -29,8 +29,8 @@ internal sealed class WatermarkOperation : Operation
         Shard = shard;
         _partition = partition;
         _leftOut = leftOut;
-        ushort[] replicas = [.. map.ReplicasOf(partition).ToArray().Except(leftOut)];
-        _agreement = new WatermarkAgreement(stamp, map.Nodes.Select(node => node.Id).Except(leftOut), replicas);
+        _replicas = [.. map.ReplicasOf(partition).ToArray().Except(leftOut)];
+        _agreement = new WatermarkAgreement(stamp, map.Nodes.Select(node => node.Id).Except(leftOut), _replicas);
     }
 
     private ShardForTombstoneGc Shard { get; }
@@ -84,12 +84,12 @@ internal sealed class WatermarkOperation : Operation
         }
         // This node's own answer must be durable before other nodes act on it.
         Shard.Outbox.RequireDurable(Shard.GcWatermarks.EndOffset);
-        // Pulls can take seconds. Keep messaging the replicas that have finished too, because a replica that hears
-        // nothing assumes that this attempt is over, and starts its own, which would restart the pulls.
-        bool asksAll = _agreement.Step == WatermarkStep.Hold;
+        // A step can take seconds. Keep messaging the replicas that have finished it too, because a replica that hears
+        // nothing assumes that this attempt is over, and starts its own, which would supersede this one.
+        bool asksReplicas = _agreement.Step != WatermarkStep.Raise;
         foreach (ushort node in _agreement.Participants)
         {
-            if (node != Shard.View.Self && (asksAll || _agreement.Awaits(node)))
+            if (node != Shard.View.Self && (_agreement.Awaits(node) || (asksReplicas && _replicas.Contains(node))))
                 new WatermarkMessage(Id, _agreement.Step, _agreement.Stamp, _leftOut)
                     .Write(Shard.Outbox.WhenDurable(node), _partition);
         }
