@@ -23,6 +23,9 @@ internal sealed class TombstoneCollector(ShardForTombstoneGc shard)
 
     private const int ColdBatchSize = 64, ColdBatchesMax = 4;
 
+    private const int PrefetchesMax = 16;
+
+    private readonly RecordPrefetch[] _prefetches = new RecordPrefetch[PrefetchesMax];
     private readonly Queue<Collection> _queue = new();
     private readonly Dictionary<ushort, Collection> _latest = []; // each partition's last collection in the queue
     private long _collected, _addedBefore;
@@ -67,19 +70,44 @@ internal sealed class TombstoneCollector(ShardForTombstoneGc shard)
 
     private void Run(long budget)
     {
+        int prefetched = 0;
         while (budget > 0 && _coldBatches < ColdBatchesMax && _queue.TryPeek(out Collection? collection))
         {
             if (!collection.IsAbandoned && collection.List.Start < collection.End)
             {
+                if (prefetched == 0)
+                    prefetched = Prefetch(collection);
+                prefetched--;
                 budget -= Examine(collection, Lists.Take(collection.List));
                 continue;
             }
+            prefetched = 0;
             _queue.Dequeue();
             StartColdBatch();
             collection.IsTaken = true;
             EndIfDone(collection);
         }
         StartColdBatch();
+    }
+
+    /// <summary>
+    /// Loads the next entries' records into the CPU cache, so that their misses overlap. Returns the number of entries.
+    /// </summary>
+    private int Prefetch(Collection collection)
+    {
+        int count = 0, entries = 0;
+        foreach (ListedTombstone entry in collection.List)
+        {
+            if (entry.CollectableAtMs <= collection.WatermarkMs)
+            {
+                shard.Store.Prefetch(
+                    entry.Keyspace, collection.Partition, entry.KeyHash, RecordUse.Write, ref _prefetches[count++]);
+            }
+            if (++entries == PrefetchesMax || collection.List.Start + entries == collection.End)
+                break;
+        }
+        shard.Store.FinishPrefetch(_prefetches.AsSpan(0, count));
+        return entries;
     }
 
     /// <summary>Returns the cost, in skipped entries.</summary>

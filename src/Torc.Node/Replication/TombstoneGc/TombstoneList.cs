@@ -36,6 +36,8 @@ internal sealed class TombstoneList
     /// <summary>Counts the entries, except those of which it is known that this watermark is too early.</summary>
     public int CountCollectableAt(long watermarkMs) => watermarkMs >= _keptUntilMs ? Count : Count - _kept;
 
+    public Queue<ListedTombstone>.Enumerator GetEnumerator() => _entries.GetEnumerator();
+
     public void Add(in ListedTombstone entry, long nowMicros)
     {
         if (_entries.Count == 0)
