@@ -558,7 +558,17 @@ public sealed unsafe class ShardStore : IDisposable
 
     public LiveRecords GetLiveRecords() => new(_segments, _partitions, _editedRows.LargeRows, _log.LogId);
 
-    public LogExtent[] ListSegments() => [.. _segments.InLogOrder.Select(static segment => new LogExtent(segment.Sequence, segment.End, segment.IsCompacted))];
+    public LogExtent[] ListSegments() =>
+    [
+        .. _segments.InLogOrder.Where(static segment => segment.FileState != SegmentFileState.Deleted)
+            .Select(static segment => new LogExtent(
+                segment.Sequence, segment.End,
+                segment.IsCompacted || segment.FileState == SegmentFileState.BeingDeleted)),
+    ];
+
+    /// <summary>Whether a copy of the listed segments omits a damaged one, and so may lack records.</summary>
+    public bool OmitsDamagedSegment =>
+        _segments.InLogOrder.Any(static segment => segment.FileState != SegmentFileState.Present);
 
     public PartitionCounts Counts(byte keyspace, ushort partition) => _partitions.Get(keyspace, partition)?.Counts ?? default;
 

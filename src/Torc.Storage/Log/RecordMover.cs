@@ -53,7 +53,10 @@ internal sealed class RecordMover(SegmentTable segments, PartitionTable partitio
     {
         // These records store the log offset in their version field.
         var coversUpTo = (long)header.Version.Low;
-        int oldest = segments.InLogOrder[0] == source ? 1 : 0;
+        int oldest = 0;
+        while (oldest < segments.InLogOrder.Count && segments.InLogOrder[oldest] is var segment
+            && (segment == source || segment.FileState == SegmentFileState.Deleted))
+            oldest++;
         if (oldest == segments.InLogOrder.Count || segments.InLogOrder[oldest].BaseOffset >= coversUpTo)
             return true;
         if (log.Reserve(record.Length, AppendPriority.Compaction) != PutOutcome.Done)

@@ -232,8 +232,8 @@ internal sealed class Compactor(
         bool isNeeded = false;
         foreach (Segment segment in segments.InLogOrder)
         {
-            isNeeded |= segment.IsDamaged && !segment.IsCompacted;
-            controlBytes += isNeeded ? 0 : segment.ControlBytes;
+            isNeeded |= segment is { IsDamaged: true, IsCompacted: false, FileState: not SegmentFileState.Deleted };
+            controlBytes += isNeeded || segment.FileState == SegmentFileState.Deleted ? 0 : segment.ControlBytes;
             bytes += segment.End;
         }
         if (controlBytes <= Math.Max(options.SegmentBytes, bytes / ControlShareDivisor))
@@ -269,7 +269,7 @@ internal sealed class Compactor(
         {
             double ratio =
                 (segment.LiveBytes + (isOldest ? 0 : segment.ControlBytes)) / (double)segment.ReclaimableBytes;
-            isOldest = false;
+            isOldest &= segment.FileState == SegmentFileState.Deleted;
             if (ratio > options.CompactionLiveRatioWhenFullMax && log.IsNearlyExhausted
                 && (1 - ratio) * segment.ReclaimableBytes < options.GarbageBytesMin)
                 continue; // a short segment's header and marks are a larger share of it
@@ -492,6 +492,11 @@ internal sealed class Compactor(
             string name = FileNames.Segment(segment.Sequence);
             if (segment.HasHintFile)
                 disk.Delete(FileNames.Hint(segment.Sequence));
+            if (segment.FileState == SegmentFileState.Deleted)
+            {
+                _spareNumber = 0;
+                return;
+            }
             if (!disk.ReleaseForReuse(name, segment.End))
                 _spareNumber = 0;
             if (_spareNumber > 0)

@@ -63,6 +63,7 @@ internal sealed class Maintainer : IDisposable
     private readonly Compactor _compactor;
     private readonly Salvager _salvager; // copies the readable records out of damaged segments
     private readonly DamageRecheck _recheck;
+    private readonly DamagedFileRemoval _damagedFiles;
     private readonly Evictor _evictor;
     private readonly EditedRows _editedRows;
     private readonly EditedRowFlusher _editFlusher;
@@ -96,6 +97,7 @@ internal sealed class Maintainer : IDisposable
         _pinnedGarbage = new PinnedGarbage(options, segments, supply, log, edited.LargeRows, _largeFlusher);
         _salvager = new Salvager(options, segments, log, _compactor, edited);
         _recheck = new DamageRecheck(options, segments, log.LogId);
+        _damagedFiles = new DamagedFileRemoval(options, segments, log, edited);
         _evictor = new Evictor(options, segments, mover);
         _idleMemory = new IdleMemory(segments);
         _unreadMemory = new UnreadMemory(options, segments, supply, log, _idleMemory, limit);
@@ -252,6 +254,7 @@ internal sealed class Maintainer : IDisposable
         ?? NextOverdueCompaction(now)
         ?? NextHint(now, onlyOverdue: false)
         ?? _salvager.Next(now)
+        ?? (MaySalvage ? _damagedFiles.Next(now) : null)
         ?? _compactor.Next(now, Pace(now))
         ?? _pinnedGarbage.Next()
         ?? _recheck.Next(now, MaySalvage)

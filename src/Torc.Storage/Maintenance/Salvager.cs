@@ -17,7 +17,7 @@ namespace Torc.Storage.Maintenance;
 /// An unreadable live record pins its segment until the key is overwritten or the node restarts. The segment's hint
 /// file (its index) is deleted, so that the next recovery scans the segment, omits the record and reports the damage.
 /// An unreadable control record pins the segment too. The keys that it removed may reappear after the restart, but the
-/// replica is then not considered in sync.
+/// replica is then not considered in sync. <see cref="DamagedFileRemoval"/> limits the cost of a pinned segment.
 /// </remarks>
 internal sealed class Salvager(StorageOptions options, SegmentTable segments, LogTail log, Compactor compactor, EditedRows editedRows) : IDisposable
 {
@@ -97,8 +97,11 @@ internal sealed class Salvager(StorageOptions options, SegmentTable segments, Lo
 
     private void Finish(Segment source)
     {
-        source.IsSalvaged = true;
-        source.RemoveControlRecords(_controlsCopied);
+        source.SalvagedAtOffset = log.AppendedOffset;
+        source.NeedsSecondSalvage = !source.NeedsSecondSalvage && _walker!.HasReadError;
+        int newControls = Math.Max(0, _controlsCopied - source.SalvagedControlRecords);
+        source.SalvagedControlRecords += newControls;
+        source.RemoveControlRecords(newControls);
         if (!_foundDamage || Compactor.IsProvablyDead(source))
             compactor.ScheduleRemoval(source);
         Reset();

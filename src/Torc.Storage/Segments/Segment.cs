@@ -5,6 +5,14 @@ using Torc.Storage.Large;
 
 namespace Torc.Storage.Segments;
 
+/// <summary>Whether recovery would find a segment's file (<see cref="Maintenance.DamagedFileRemoval"/>).</summary>
+internal enum SegmentFileState
+{
+    Present,
+    BeingDeleted,
+    Deleted,
+}
+
 /// <summary>
 /// One segment of the log: its position, its file, and its memory while it is resident. In a store with files, the
 /// bytes below <see cref="End"/> never change, so they can be read outside the lock. Maintenance or eviction releases
@@ -103,7 +111,18 @@ internal sealed unsafe class Segment(long sequence, int segmentBytes, int slot)
     public bool IsDamaged { get; set; }
 
     /// <summary>Whether the readable live records of this damaged segment have been copied out.</summary>
-    public bool IsSalvaged { get; set; }
+    public bool IsSalvaged => SalvagedAtOffset >= 0;
+
+    /// <summary>The log offset after those copies, or -1.</summary>
+    public long SalvagedAtOffset { get; set; } = -1;
+
+    /// <summary>The control records that salvage has copied, in its most successful pass.</summary>
+    public int SalvagedControlRecords { get; set; }
+
+    /// <summary>Whether the first pass met a read error, so that another may find more records.</summary>
+    public bool NeedsSecondSalvage { get; set; }
+
+    public SegmentFileState FileState { get; set; }
 
     /// <summary>When to check whether the damage was a transient read error, or null if not yet scheduled.</summary>
     public long? RecheckAtMicros { get; set; }

@@ -55,6 +55,36 @@ public class SalvageTests
         AssertAllButDamaged(harness).ShouldBe(FindOutcome.NotFound);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void The_log_levels_off_although_an_unreadable_record_stays(bool isRepairedLater)
+    {
+        Fill();
+        string segment = Corrupt(RowOf(Damaged).Bytes);
+        using StoreHarness harness = OpenAndSalvage();
+        harness.Forget(NameOf(0));
+
+        int segmentsMax = Churn(harness, firstKey: 1_000);
+
+        Churn(harness, firstKey: 10_000).ShouldBeLessThanOrEqualTo(segmentsMax + 1);
+        Files().ShouldNotContain(segment);
+        harness.Store.OmitsDamagedSegment.ShouldBeTrue();
+        harness.Store.ListSegments().Length.ShouldBe(harness.Store.Statistics.Segments - 1);
+        harness.Find(NameOf(Damaged), out _).ShouldBe(FindOutcome.Damaged);
+        if (isRepairedLater)
+            harness.Put(NameOf(Damaged), RowOf(Damaged));
+        harness.RunUntilIdle();
+        harness.Store.OmitsDamagedSegment.ShouldBe(!isRepairedLater);
+
+        harness.CloseClean();
+        harness.Open();
+        harness.Report.Damages.Any().ShouldBe(!isRepairedLater);
+        for (int key = 0; key < Keys; key++)
+            harness.Get(NameOf(key)).ShouldBe(key == 0 || (key == Damaged && !isRepairedLater) ? null : RowOf(key));
+        harness.Store.Statistics.Records.ShouldBe(Keys - (isRepairedLater ? 1 : 2));
+    }
+
     [Fact]
     public void One_salvage_step_reads_only_part_of_a_large_segment()
     {
@@ -173,6 +203,21 @@ public class SalvageTests
             harness.Report.Damages.ShouldNotBeEmpty();
         else
             harness.Find(NameOf(Forgotten), out _).ShouldBe(FindOutcome.NotFound);
+    }
+
+    /// <summary>Adds and removes keys, and returns the most segments that the log had.</summary>
+    private static int Churn(StoreHarness harness, int firstKey)
+    {
+        int segmentsMax = 0;
+        for (int key = firstKey; key < firstKey + 2_000; key++)
+        {
+            harness.Put(NameOf(key), RowOf(key));
+            harness.Forget(NameOf(key));
+            harness.Advance(10);
+            harness.RunUntilIdle();
+            segmentsMax = Math.Max(segmentsMax, harness.Store.Statistics.Segments);
+        }
+        return segmentsMax;
     }
 
     private static Name NameOf(int key) => new(0, 0, $"key-{key:d3}");

@@ -19,6 +19,9 @@ internal sealed record LogState(int Shard, long EndOffset, LogExtent[] Segments,
     /// </summary>
     internal long ClockOrderViolations { get; init; }
 
+    /// <summary>Whether the node has deleted a damaged segment, whose unreadable records the log now lacks.</summary>
+    internal bool OmitsDamagedSegment { get; init; }
+
     /// <summary>
     /// Whether the clock has ordered every effect after its cause since an earlier state. This requires that all nodes
     /// support causal time, and that no violation has occurred since.

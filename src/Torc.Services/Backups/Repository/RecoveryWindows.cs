@@ -195,6 +195,10 @@ internal sealed class RecoveryWindows(BackupFolder folder, Action<string, int, i
         private readonly List<StoredSegment> _segments = [.. start.Segments];
         private readonly HashSet<long> _inBase = [.. start.Segments.Select(static segment => segment.Sequence)];
         private readonly long _startOffset = start.EndOffset;
+
+        /// <summary>A restore may not see the damage itself, because the base may omit the damaged segment.</summary>
+        private readonly bool _isBaseDamaged = start is { Whole: [], HintsSettledMs: long.MaxValue };
+
         private ShardSnapshot _last = start;
 
         internal void Add(ShardArchiveRange increment, long wallMs)
@@ -219,11 +223,12 @@ internal sealed class RecoveryWindows(BackupFolder folder, Action<string, int, i
                     Pieces = [.. parts.SelectMany(static part => part.Pieces).Distinct()
                         .OrderBy(static piece => piece.Offset).ThenByDescending(static piece => piece.Bytes)],
                 });
-            return _last with
+            ShardSnapshot log = _last with
             {
                 Segments = [.. segments.Where(static segment => segment.Bytes > SegmentHeaderBytes)
                     .OrderBy(static segment => segment.Sequence)]
             };
+            return _isBaseDamaged ? log.AsDamaged() : log;
         }
     }
 }

@@ -170,6 +170,7 @@ internal sealed class NodeLogs(NodeHost host, RetainedSegments retained, int seg
             {
                 HintsSettledMs = HintsSettledMs(shard.Index),
                 ClockOrderViolations = Clock.OrderViolations,
+                OmitsDamagedSegment = shard.Store.OmitsDamagedSegment,
             };
             return underLock?.Invoke(shard, state) ?? state;
         }

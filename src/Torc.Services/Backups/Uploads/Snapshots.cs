@@ -155,6 +155,7 @@ internal sealed class Snapshots(NodeInfo self, NodeLogs logs, UploadLedger ledge
     {
         EndOffset = Math.Max(first.EndOffset, second.EndOffset),
         Segments = NodeLogs.Union(logs.LiveSegments(first), logs.LiveSegments(second)),
+        OmitsDamagedSegment = first.OmitsDamagedSegment || second.OmitsDamagedSegment,
     };
 
     private NodeSnapshot Describe(LogState[] states, List<SentLog> sent, long takenMs)
@@ -175,7 +176,9 @@ internal sealed class Snapshots(NodeInfo self, NodeLogs logs, UploadLedger ledge
     {
         await logs.WhenWritten(state, folder.Cancelled);
         var segments = new List<StoredSegment>();
-        bool isDamaged = false;
+        bool isDamaged = state.OmitsDamagedSegment;
+        if (isDamaged)
+            _progress = _progress with { Damage = $"shard {state.Shard}: a damaged segment has been deleted" };
         foreach (LogExtent extent in logs.LiveSegments(state))
         {
             long sentBefore = Uploader.SentBytes;
