@@ -1,5 +1,4 @@
 using System.Text;
-using Torc.Base;
 using Torc.Node.Clients.Sessions;
 using Torc.Storage;
 using Torc.Tests.Node.Replication.Paging;
