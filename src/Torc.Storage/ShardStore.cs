@@ -44,6 +44,7 @@ public sealed unsafe class ShardStore : IDisposable
     private readonly PartitionTable _partitions;
     private readonly LogTail _log;
     private readonly Suspects _suspects;
+    private readonly KeyBirths _births;
     private readonly RecordLookup _lookup;
     private readonly ImmediateReader _immediate;
     private readonly HashScan _scan;
@@ -70,7 +71,8 @@ public sealed unsafe class ShardStore : IDisposable
         LargeRows = new LargeRowMemory(edited.LargeRows, segments, log, () => _changeCount++);
         _scan = new HashScan(segments, log.LogId);
         _hashLookup = new HashLookup(segments, log.LogId);
-        var mover = new RecordMover(segments, partitions, _suspects, log);
+        _births = new KeyBirths(options, segments);
+        var mover = new RecordMover(segments, partitions, _suspects, log, _births);
         _maintainer =
             new Maintainer(options, segments, supply, limit, budget, mover, _suspects, log, edited, partitions);
         _promotion = new ColdPromotion(options, limit, mover, log);
@@ -403,8 +405,10 @@ public sealed unsafe class ShardStore : IDisposable
         }
         if (outcome != PutOutcome.Done)
             return CountIfStalled(outcome);
-        _segments.SegmentAt(address, out _).AddLive(size);
+        Segment segment = _segments.SegmentAt(address, out int offset), active = _log.ActiveSegment!;
+        segment.AddLive(size);
         PartitionState partition = old.Partition!;
+        _births.Note(segment, offset, BirthOf(key, old, active), active);
         if (old.Segment != null)
         {
             partition.Remove(old.Flags, old.Size);
@@ -425,6 +429,15 @@ public sealed unsafe class ShardStore : IDisposable
         _changeCount++;
         return PutOutcome.Done;
     }
+
+    /// <summary>
+    /// The birth of a key that is being written. If the directory already has an entry that may be the key's, that
+    /// record may be unreadable, so the key is not known to be new.
+    /// </summary>
+    private long BirthOf(in RecordKey key, in RecordLocation old, Segment active) =>
+        old.Segment != null ? old.Segment.Births.Of(_segments.OffsetOf(old.Address))
+        : old.Partition!.Directory.Candidates(key.Hash).MoveNext() ? KeyBirths.Unknown
+        : active.Sequence;
 
     /// <summary>The minimum size at which a row is converted to a large row.</summary>
     public int LargeBytesMin { get; }
@@ -499,7 +512,8 @@ public sealed unsafe class ShardStore : IDisposable
 
     private PutOutcome Forget(in RecordKey key, PartitionState partition, in LocatedRecord old, bool isDamaged)
     {
-        PutOutcome logged = _log.AppendRemoval(RecordKind.Forget, key.Keyspace, key.Partition, key.Key);
+        long birth = old.Segment?.Births.Of(_segments.OffsetOf(old.Address)) ?? KeyBirths.Unknown;
+        PutOutcome logged = _log.AppendRemoval(RecordKind.Forget, key.Keyspace, key.Partition, key.Key, birth);
         if (logged != PutOutcome.Done)
             return CountIfStalled(logged);
         if (old.Segment != null)

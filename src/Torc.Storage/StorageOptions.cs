@@ -91,6 +91,11 @@ public sealed record StorageOptions
     /// </summary>
     public long CompactionBacklogBytesMax { get; init; } = 384L << 20;
 
+    /// <summary>
+    /// The length of the log whose records remember when their keys were inserted, in 1/32 of that much memory.
+    /// </summary>
+    public long KeyBirthsLogBytesMax { get; init; } = 512L << 20;
+
     /// <summary>The rate at which clients may always append to the log while they are slowed down.</summary>
     public long ThrottledBytesPerSecondMin { get; init; } = 256 << 10;
 

@@ -208,7 +208,8 @@ internal sealed class LogTail : IDisposable
     /// Appends a record that cancels all earlier records of a key (Forget) or partition (Drop). Only recovery reads it,
     /// so a store without files appends nothing and always succeeds.
     /// </summary>
-    public PutOutcome AppendRemoval(RecordKind kind, byte keyspace, ushort partition, ReadOnlySpan<byte> key)
+    public PutOutcome AppendRemoval(
+        RecordKind kind, byte keyspace, ushort partition, ReadOnlySpan<byte> key, long birth = KeyBirths.Unknown)
     {
         if (_budget != null)
         {
@@ -220,19 +221,23 @@ internal sealed class LogTail : IDisposable
         if (reserved != PutOutcome.Done)
             return reserved;
         Segment active = ActiveSegment!; // Reserve may have switched segments
-        Append(new RecordHeader(kind, RecordFlags.None, keyspace, partition, (ulong)active.EndOffset, key.Length, 0), key, default);
-        active.AddControlRecord(size); // counts the segment's removal records
+        var range = new RemovalRange(active.EndOffset, birth);
+        var header = new RecordHeader(kind, RecordFlags.None, keyspace, partition, range.AsVersion, key.Length, 0);
+        Append(header, key, default);
+        active.AddControlRecord(size, range);
         return PutOutcome.Done;
     }
 
-    /// <summary>Appends a copy of a record. Only its checksum changes, because that depends on the position.</summary>
-    public long AppendCopy(ReadOnlySpan<byte> record)
+    /// <summary>Appends a copy of a record, with a new checksum, because that depends on the position.</summary>
+    public long AppendCopy(ReadOnlySpan<byte> record, Unsigned128? newVersion = null)
     {
         Segment active = ActiveSegment!;
         int offset = active.End;
         Check.That(Fits(active, record.Length));
         Span<byte> to = active.Writable(offset, record.Length);
         record.CopyTo(to);
+        if (newVersion is { } version)
+            RecordCodec.WriteVersion(to, version);
         if (IsMemoryOnly)
             RecordCodec.ClearSlack(to); // the copy has no unused space after it
         else

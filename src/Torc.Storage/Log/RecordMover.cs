@@ -20,7 +20,8 @@ internal enum MoveOutcome
 /// Copies live records to the tail of the log, for compaction or to keep them in memory. The copy replaces the original
 /// as the latest record of its key.
 /// </summary>
-internal sealed class RecordMover(SegmentTable segments, PartitionTable partitions, Suspects suspects, LogTail log)
+internal sealed class RecordMover(
+    SegmentTable segments, PartitionTable partitions, Suspects suspects, LogTail log, KeyBirths births)
 {
     /// <summary>Prefetches the directory bucket of a key whose record is about to be moved.</summary>
     public void Prefetch(byte keyspace, ushort partition, ulong hash) => partitions.Get(keyspace, partition)?.Directory.Prefetch(hash);
@@ -42,6 +43,7 @@ internal sealed class RecordMover(SegmentTable segments, PartitionTable partitio
         Check.That(partition!.Directory.Replace(hash, segments.AddressOf(source, offset), to));
         source.RemoveLive(record.Length);
         log.ActiveSegment!.AddLive(record.Length);
+        births.Note(log.ActiveSegment, segments.OffsetOf(to), source.Births.Of(offset), log.ActiveSegment);
         return MoveOutcome.Moved;
     }
 
@@ -51,18 +53,13 @@ internal sealed class RecordMover(SegmentTable segments, PartitionTable partitio
     /// </summary>
     public bool MoveRemovalRecord(Segment source, ReadOnlySpan<byte> record, in RecordHeader header)
     {
-        // These records store the log offset in their version field.
-        var coversUpTo = (long)header.Version.Low;
-        int oldest = 0;
-        while (oldest < segments.InLogOrder.Count && segments.InLogOrder[oldest] is var segment
-            && (segment == source || segment.FileState == SegmentFileState.Deleted))
-            oldest++;
-        if (oldest == segments.InLogOrder.Count || segments.InLogOrder[oldest].BaseOffset >= coversUpTo)
+        var range = RemovalRange.Of(header.Version);
+        if (!segments.HasFileBetween(range.FirstSequence, range.EndOffset, source))
             return true;
         if (log.Reserve(record.Length, AppendPriority.Compaction) != PutOutcome.Done)
             return false;
-        log.AppendCopy(record);
-        log.ActiveSegment!.AddControlRecord(record.Length); // counts the segment's removal records
+        log.AppendCopy(record, range.Copied.AsVersion);
+        log.ActiveSegment!.AddControlRecord(record.Length, range.Copied);
         return true;
     }
 

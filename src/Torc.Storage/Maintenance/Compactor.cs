@@ -32,7 +32,7 @@ internal enum CompactionPace
 /// scanned in chunks outside the lock (<see cref="CompactionScan"/>). A damaged segment is left to the
 /// <see cref="Salvager"/> until it has no live records.
 /// Control records (Forget and Drop) cancel the earlier records of a key or partition, so they must be kept as long as
-/// an older segment exists.
+/// an older segment may hold one (<see cref="KeyBirths"/>).
 /// A segment is also pinned while recovery needs it to rebuild an edited row, which is logged as a series of diffs. A
 /// segment's swept part is the prefix that eviction or compaction has already processed. A removed segment's file may
 /// be kept as a spare for a future segment, and its hint file (its index) is deleted.
@@ -48,6 +48,9 @@ internal sealed class Compactor(
     public const int SmallSegmentDivisor = 4;
 
     private const int SmallSegmentsMax = 8;
+
+    /// <summary>A segment that retains a later one's Forget records goes first even if it is this much fuller.</summary>
+    private const double EarlyPenalty = 0.125;
 
     /// <summary>Compaction is far behind if the live ratio drops to this fraction of the configured ratio.</summary>
     private const double FarBehindShare = 0.75;
@@ -260,24 +263,34 @@ internal sealed class Compactor(
         return true;
     }
 
+    /// <summary>
+    /// The Forget records of short-lived keys count as garbage, unless they must outlive a segment that is about to be
+    /// removed, which should go first. They also count as data on a full disk, which has no room for a wrong guess.
+    /// </summary>
     private Segment? LeastLive(double liveRatioMax)
     {
+        long leavingSequence = 0;
         Segment? best = null;
-        double bestRatio = double.MaxValue;
+        double bestRank = double.MaxValue;
         bool isOldest = true;
         foreach (Segment segment in segments.InLogOrder)
         {
-            double ratio =
-                (segment.LiveBytes + (isOldest ? 0 : segment.ControlBytes)) / (double)segment.ReclaimableBytes;
+            long keptBytes = segment.LiveBytes + (isOldest ? 0 : segment.ControlBytes - segment.ExpiringControlBytes);
+            bool isEarly = leavingSequence >= segment.ExpiringFirstSequence;
+            if (!segment.IsDamaged && keptBytes <= segment.ReclaimableBytes * options.CompactionLiveRatioMax)
+                leavingSequence = segment.Sequence;
+            keptBytes += !isOldest && (isEarly || supply.IsDiskFull) ? segment.ExpiringControlBytes : 0;
+            double ratio = keptBytes / (double)segment.ReclaimableBytes;
+            double rank = ratio + (isEarly && !supply.IsDiskFull ? EarlyPenalty : 0);
             isOldest &= segment.FileState == SegmentFileState.Deleted;
             if (ratio > options.CompactionLiveRatioWhenFullMax && log.IsNearlyExhausted
                 && (1 - ratio) * segment.ReclaimableBytes < options.GarbageBytesMin)
                 continue; // a short segment's header and marks are a larger share of it
             if (!IsCandidate(segment) || !(segment.IsDamaged ? IsProvablyDead(segment) : ratio <= liveRatioMax)
-                || ratio >= bestRatio || (segment.IsResident && ratio >= ResidentLiveRatioLimit))
+                || rank >= bestRank || (segment.IsResident && ratio >= ResidentLiveRatioLimit))
                 continue;
             best = segment;
-            bestRatio = ratio;
+            bestRank = rank;
         }
         return best;
     }

@@ -10,7 +10,7 @@ internal enum RecordKind : byte
     /// <summary>Sets the key's row.</summary>
     Put = 1,
 
-    /// <summary>Cancels the key's records before the log offset in the version field.</summary>
+    /// <summary>Cancels the key's records in the <see cref="RemovalRange"/> of the version field.</summary>
     Forget = 2,
 
     /// <summary>Cancels all records of the (keyspace, partition) before the log offset in the version field.</summary>
@@ -168,6 +168,9 @@ internal static class RecordCodec
         for (int padding = HeaderBytes + key.Length + row.Length; padding < to.Length; padding++)
             to[padding] = 0;
     }
+
+    /// <summary>Changes the version of a copied record. The caller must then recompute the checksum.</summary>
+    public static void WriteVersion(Span<byte> record, Unsigned128 version) => version.WriteLittleEndian(record[16..]);
 
     /// <summary>Sets the checksum of a record that has been written or copied to a new position.</summary>
     public static void WriteChecksum(Span<byte> record, uint seed) =>

@@ -115,7 +115,7 @@ internal sealed unsafe class DirectoryReplay(SegmentTable segments, PartitionTab
         {
             PartitionReplay replay = ReplayOf(record.Keyspace, record.Partition);
             if (record.Kind is RecordKind.Forget or RecordKind.Drop)
-                segment.AddControlRecord(record.Size); // counts the segment's removal records
+                segment.AddControlRecord(record.Size, RemovalRange.Of(record.Version));
             if (record.Kind == RecordKind.Drop)
             {
                 // A Drop record stores its log offset in the version field.

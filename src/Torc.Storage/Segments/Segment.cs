@@ -2,6 +2,7 @@ using System.Runtime.Intrinsics.X86;
 using Torc.Base;
 using Torc.Storage.Disk;
 using Torc.Storage.Large;
+using Torc.Storage.Records;
 
 namespace Torc.Storage.Segments;
 
@@ -157,6 +158,12 @@ internal sealed unsafe class Segment(long sequence, int segmentBytes, int slot)
 
     public long ControlBytes { get; private set; }
 
+    /// <summary>The part of <see cref="ControlBytes"/> that compaction will probably not have to copy.</summary>
+    public long ExpiringControlBytes { get; private set; }
+
+    /// <summary>The oldest segment that those records may have to outlive.</summary>
+    public long ExpiringFirstSequence { get; private set; } = long.MaxValue;
+
     /// <summary>
     /// The log offset that must be durable before the file is deleted. Negative until compaction has copied all live
     /// records.
@@ -181,8 +188,13 @@ internal sealed unsafe class Segment(long sequence, int segmentBytes, int slot)
         LiveRecords++;
     }
 
-    public void AddControlRecord(long bytes)
+    public void AddControlRecord(long bytes, in RemovalRange range)
     {
+        if (range.IsProbablyGarbage)
+        {
+            ExpiringControlBytes += bytes;
+            ExpiringFirstSequence = Math.Min(ExpiringFirstSequence, range.FirstSequence);
+        }
         ControlBytes += bytes;
         ControlRecords++;
     }
@@ -192,6 +204,7 @@ internal sealed unsafe class Segment(long sequence, int segmentBytes, int slot)
     {
         ControlBytes -= ControlRecords == 0 ? 0 : ControlBytes * Math.Min(count, ControlRecords) / ControlRecords;
         ControlRecords = Math.Max(0, ControlRecords - count);
+        ExpiringControlBytes = Math.Min(ExpiringControlBytes, ControlBytes);
     }
 
     public void RemoveLive(long bytes)
@@ -280,8 +293,14 @@ internal sealed unsafe class Segment(long sequence, int segmentBytes, int slot)
             _dead.Drop();
     }
 
-    /// <summary>Prefetches the dead mark of a record that is about to be replaced.</summary>
-    public void PrefetchDeadMark(int offset) => _dead.Prefetch(offset);
+    /// <summary>Prefetches the dead mark and the birth of a record that is about to be replaced.</summary>
+    public void PrefetchMarks(int offset)
+    {
+        _dead.Prefetch(offset);
+        Births.Prefetch(offset);
+    }
+
+    public RecordBirths Births { get; } = new(segmentBytes);
 
     public bool IsKnownDead(int offset) => _dead.IsMarked(offset);
 
@@ -305,6 +324,7 @@ internal sealed unsafe class Segment(long sequence, int segmentBytes, int slot)
     {
         _touched.Clear();
         _dead.Clear();
+        Births.Clear();
     }
 
     /// <summary>

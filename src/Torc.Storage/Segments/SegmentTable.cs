@@ -124,6 +124,29 @@ internal sealed unsafe class SegmentTable : IHashSource, IDisposable
         return [.. sequences];
     }
 
+    /// <summary>
+    /// Whether recovery would read a segment other than <paramref name="except"/> that starts before a log offset, and
+    /// has at least the given sequence number.
+    /// </summary>
+    public bool HasFileBetween(long firstSequence, long endOffset, Segment except)
+    {
+        int low = 0, high = _ordered.Count;
+        while (low < high)
+        {
+            int middle = (low + high) / 2;
+            if (_ordered[middle].Sequence < firstSequence)
+                low = middle + 1;
+            else
+                high = middle;
+        }
+        for (; low < _ordered.Count && _ordered[low].BaseOffset < endOffset; low++)
+        {
+            if (_ordered[low] != except && _ordered[low].FileState != SegmentFileState.Deleted)
+                return true;
+        }
+        return false;
+    }
+
     public int OffsetOf(long address) => (int)(address & _unitMask) << UnitShift;
 
     public long AddressOf(Segment segment, int offset) => ((long)segment.Slot << _unitBits) | (uint)(offset >> UnitShift);
@@ -144,7 +167,7 @@ internal sealed unsafe class SegmentTable : IHashSource, IDisposable
         if (!Sse.IsSupported || !segment.IsResident)
             return null;
         if (isReplaced)
-            segment.PrefetchDeadMark(offset);
+            segment.PrefetchMarks(offset);
         return segment.Memory + offset;
     }
 

@@ -62,7 +62,7 @@ public class SalvageTests
     {
         Fill();
         string segment = Corrupt(RowOf(Damaged).Bytes);
-        using StoreHarness harness = OpenAndSalvage();
+        using StoreHarness harness = OpenAndSalvage(Options with { KeyBirthsLogBytesMax = 0 }); // as for old keys
         harness.Forget(NameOf(0));
 
         int segmentsMax = Churn(harness, firstKey: 1_000);
@@ -233,9 +233,9 @@ public class SalvageTests
         writer.CloseClean();
     }
 
-    private StoreHarness OpenAndSalvage()
+    private StoreHarness OpenAndSalvage(StorageOptions? options = null)
     {
-        var harness = new StoreHarness(_disk, Options);
+        var harness = new StoreHarness(_disk, options ?? Options);
         harness.RunUntilIdle(); // loads segments into memory, and finds the damage
         harness.Store.HasDamage.ShouldBeTrue();
         harness.Store.MaySalvage = true;
