@@ -4,6 +4,9 @@
 // heap, such as indexes and client buffers, is estimated as the minimum heap size, excluding large rows, since the last
 // full collection, because anything above that may be garbage. Near the limit, the budget requests a collection
 // whenever the estimate may be out of date.
+//
+// Far from the limit, it requests a collection once the garbage is a fraction of the heap. The runtime would wait until
+// the heap has doubled, so collections whose elements come and go would take twice their size, and rise for minutes.
 
 namespace Torc.Hosting.Shards;
 
@@ -24,6 +27,14 @@ internal sealed class HeapBudget(long limitBytes)
     /// allocates too little to trigger one.
     /// </summary>
     private const long CollectionIntervalMicros = 30_000_000;
+
+    /// <summary>Garbage is worth a collection from 1/8 of the heap, if that is more than the young objects.</summary>
+    private const int GarbageDivisor = 8;
+    private const long GarbageBytesMin = 48L << 20;
+
+    /// <summary>Such collections are far enough apart to take only a few percent of a CPU, whatever the heap.</summary>
+    private const long GarbageIntervalMicrosMin = 10_000_000;
+    private const int CollectedBytesPerMicroMax = 32;
 
     private readonly long _usableBytes =
         limitBytes - Math.Max(limitBytes / ReserveDivisor, Math.Min(ReserveBytesMin, limitBytes / 4));
@@ -58,7 +69,11 @@ internal sealed class HeapBudget(long limitBytes)
         if (lastCollection != _lastCollection)
             _lastCollectionMicros = nowMicros;
         _lastCollection = lastCollection;
-        return (heapBytes > _usableBytes / 4 * 3 && otherBytes - _otherBytes > limitBytes / UnmeasuredDivisor)
-            || (IsTight && nowMicros - _lastCollectionMicros > CollectionIntervalMicros);
+        long garbageBytes = otherBytes - _otherBytes;
+        long waitedMicros = nowMicros - _lastCollectionMicros;
+        return (heapBytes > _usableBytes / 4 * 3 && garbageBytes > limitBytes / UnmeasuredDivisor)
+            || (IsTight && waitedMicros > CollectionIntervalMicros)
+            || (garbageBytes > Math.Max(GarbageBytesMin, heapBytes / GarbageDivisor)
+                && waitedMicros > Math.Max(GarbageIntervalMicrosMin, heapBytes / CollectedBytesPerMicroMax));
     }
 }

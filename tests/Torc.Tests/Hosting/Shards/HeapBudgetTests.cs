@@ -35,6 +35,17 @@ public sealed class HeapBudgetTests
     }
 
     [Fact]
+    public void Garbage_is_collected_long_before_the_heap_has_doubled()
+    {
+        Measure(heap: 280, large: 250, collection: 1, second: 100).ShouldBeFalse();
+
+        Measure(heap: 340, large: 250, collection: 1, second: 105).ShouldBeFalse("the last collection is too recent");
+        Measure(heap: 310, large: 250, collection: 1, second: 115).ShouldBeFalse("these may be young objects");
+        Measure(heap: 600, large: 570, collection: 1, second: 130).ShouldBeFalse("the data has grown");
+        Measure(heap: 340, large: 250, collection: 1, second: 135).ShouldBeTrue();
+    }
+
+    [Fact]
     public void Indexes_get_the_memory_that_large_rows_do_not_use()
     {
         Measure(heap: 750, large: 700, collection: 1);
