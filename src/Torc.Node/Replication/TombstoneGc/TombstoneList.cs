@@ -6,6 +6,9 @@ namespace Torc.Node.Replication.TombstoneGc;
 /// </summary>
 internal sealed class TombstoneList
 {
+    /// <summary>Enough to cover all cache lines of an instance.</summary>
+    public const int ObjectBytes = 160;
+
     private readonly Queue<ListedTombstone> _entries = new();
     private long _stragglersEnd; // the position after the last straggler
     private int _kept;
@@ -37,6 +40,9 @@ internal sealed class TombstoneList
     public int CountCollectableAt(long watermarkMs) => watermarkMs >= _keptUntilMs ? Count : Count - _kept;
 
     public Queue<ListedTombstone>.Enumerator GetEnumerator() => _entries.GetEnumerator();
+
+    /// <summary>Reads the header of the queue's array, which <see cref="Add"/> would otherwise wait for.</summary>
+    public void PrefetchEntries() => _entries.TryPeek(out _);
 
     public void Add(in ListedTombstone entry, long nowMicros)
     {

@@ -62,6 +62,18 @@ internal sealed class TombstoneLists(ShardForTombstoneGc shard)
     public bool HasRoomForScan(ushort partition) =>
         (_lists[partition]?.Count ?? 0) < EntriesPerPartitionMin / 2 || !IsHalfFull;
 
+    /// <summary>Loads lists that are about to grow into the CPU cache, so that their misses overlap.</summary>
+    public void Prefetch(ReadOnlySpan<ushort> partitions)
+    {
+        foreach (ushort partition in partitions)
+        {
+            if (_lists[partition] is { } list)
+                CpuCache.Prefetch(list, TombstoneList.ObjectBytes);
+        }
+        foreach (ushort partition in partitions)
+            _lists[partition]?.PrefetchEntries();
+    }
+
     public void OnStored(in RecordKey key, in RowView tombstone)
     {
         RecentDeletes += tombstone.MaxVersion.Stamp >= shard.Rows.RecentStampMin ? 1 : 0;
