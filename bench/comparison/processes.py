@@ -70,6 +70,11 @@ class Process:
         with open(f"/proc/{self.process.pid}/status") as status:
             return next(int(line.split()[1]) * 1024 for line in status if line.startswith("VmRSS"))
 
+    def allocated_bytes(self) -> int:
+        """The resident memory without the program's files, whose pages the kernel drops and reloads at will."""
+        with open(f"/proc/{self.process.pid}/status") as status:
+            return sum(int(line.split()[1]) * 1024 for line in status if line.startswith(("RssAnon", "RssShmem")))
+
     def is_running(self) -> bool:
         return self.process is not None and self.process.poll() is None
 

@@ -15,7 +15,7 @@ LEGEND_WIDTH = 180
 LINES = {HEALTHY: ("Healthy", "#0072b2"), DOWN: ("One node down", "#d55e00"),
          PAGED: ("Larger than memory", "#009e73"), REDIS: ("Redis", "#777777")}
 PANELS: dict[str, Callable[[Run, Sample], Any]] = {
-    "Memory per node, MB": lambda _, sample: highest(sample, "memory") / 1e6,
+    "Memory per node, MB": lambda _, sample: highest(sample, "memory_peak") / 1e6,
     "Disk per node, MB": lambda _, sample: highest(sample, "disk") / 1e6,
     "Keys of the load (DBSIZE)": lambda run, sample: sample["dbsize"] and sample["dbsize"] - run["ballast_keys"],
     "p99 latency, ms": lambda _, sample: sample["p99_ms"]}

@@ -38,7 +38,7 @@ def of_nodes(servers: Contender) -> list[dict[str, float] | None]:
 
 def of_process(servers: Contender, node: int, directory: str) -> dict[str, float]:
     process = servers.processes[node]
-    figures = {"memory": process.resident_bytes(), "memory_peak": process.peak_bytes(),
+    figures = {"memory": process.allocated_bytes(), "memory_peak": process.peak_bytes(),
                "disk": machine.disk_bytes(directory), "cpu_s": process.processor_seconds()}
     process.reset_peak()
     return figures
