@@ -92,7 +92,7 @@ public sealed record StorageOptions
     public long CompactionBacklogBytesMax { get; init; } = 384L << 20;
 
     /// <summary>
-    /// The length of the log whose records remember when their keys were inserted, in 1/32 of that much memory.
+    /// How much of the recent log keeps its <see cref="Log.KeyBirths"/>, which take 1/32 of its size in memory.
     /// </summary>
     public long KeyBirthsLogBytesMax { get; init; } = 512L << 20;
 

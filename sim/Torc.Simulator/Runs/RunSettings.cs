@@ -406,6 +406,7 @@ public sealed record RunSettings
         EditedBytesMax = random.Between(1 << 10, 1 << 16),
         CompactionBacklogBytesMax = 1L << (int)random.Fork("backlog").Between(15, 24),
         ThrottledBytesPerSecondMin = 1L << (int)random.Fork("throttle").Between(15, 18),
+        KeyBirthsLogBytesMax = 1L << (int)random.Fork("births").Between(15, 24),
         LargeRows = random.Fork("large rows").Chance(0.8) ? new LargeCollections((int)random.Fork("large row").Between(8, 200)) : null,
     };
 }

@@ -6,7 +6,7 @@
 // whenever the estimate may be out of date.
 //
 // Far from the limit, it requests a collection once the garbage is a fraction of the heap. The runtime would wait until
-// the heap has doubled, so collections whose elements come and go would take twice their size, and rise for minutes.
+// the heap has doubled, so a capped stream or list would take twice its size, and its memory would rise for minutes.
 
 namespace Torc.Hosting.Shards;
 
@@ -28,7 +28,7 @@ internal sealed class HeapBudget(long limitBytes)
     /// </summary>
     private const long CollectionIntervalMicros = 30_000_000;
 
-    /// <summary>Garbage is worth a collection from 1/8 of the heap, if that is more than the young objects.</summary>
+    /// <summary>Garbage is worth a full collection from 1/8 of the heap.</summary>
     private const int GarbageDivisor = 8;
     private const long GarbageBytesMin = 48L << 20;
 
@@ -61,7 +61,8 @@ internal sealed class HeapBudget(long limitBytes)
     /// <param name="largeBytes">The size of all large rows.</param>
     /// <param name="lastCollection">A number that changes whenever a full collection has ended.</param>
     /// <param name="nowMicros">The monotonic time.</param>
-    internal bool Measure(long heapBytes, long largeBytes, long lastCollection, long nowMicros)
+    /// <param name="hasYoungGarbage">False if a collection of any generation has just ended.</param>
+    internal bool Measure(long heapBytes, long largeBytes, long lastCollection, long nowMicros, bool hasYoungGarbage)
     {
         long otherBytes = Math.Max(0, heapBytes - largeBytes);
         _largeBytes = largeBytes;
@@ -73,7 +74,7 @@ internal sealed class HeapBudget(long limitBytes)
         long waitedMicros = nowMicros - _lastCollectionMicros;
         return (heapBytes > _usableBytes / 4 * 3 && garbageBytes > limitBytes / UnmeasuredDivisor)
             || (IsTight && waitedMicros > CollectionIntervalMicros)
-            || (garbageBytes > Math.Max(GarbageBytesMin, heapBytes / GarbageDivisor)
+            || (!hasYoungGarbage && garbageBytes > Math.Max(GarbageBytesMin, heapBytes / GarbageDivisor)
                 && waitedMicros > Math.Max(GarbageIntervalMicrosMin, heapBytes / CollectedBytesPerMicroMax));
     }
 }

@@ -20,7 +20,7 @@ public readonly ref struct InspectedRecord
         Flags = header.Flags;
         Keyspace = header.Keyspace;
         Partition = header.Partition;
-        Version = header.Version;
+        Version = header.Kind == RecordKind.Forget ? header.Version.Low : header.Version;
         RowLength = header.RowLength;
         Key = key;
         Row = row;

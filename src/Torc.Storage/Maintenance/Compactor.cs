@@ -219,27 +219,38 @@ internal sealed class Compactor(
     private bool TryChoose(double liveRatioMax)
     {
         _position = SegmentHeader.Bytes;
+        if (HasTooManyControls(countsExpiring: true))
+            liveRatioMax = Math.Max(liveRatioMax, options.CompactionLiveRatioMax);
         _source = Oldest() ?? LeastLive(liveRatioMax) ?? Smallest() ?? FirstOutdated();
         return _source != null;
     }
 
     /// <summary>
-    /// Returns the oldest segment if control records take too much space. They must outlive every older segment, so one
-    /// long-lived segment would retain them forever. Moving it to the tail lets those that predate the next segment be
-    /// dropped. Control records after a damaged segment are not counted, because they are needed as long as that
-    /// segment remains, and compacting for their sake would never end.
+    /// Control records after a damaged segment are not counted, because they are needed as long as that segment
+    /// remains, and compacting for their sake would never end.
     /// </summary>
-    private Segment? Oldest()
+    private bool HasTooManyControls(bool countsExpiring)
     {
         long controlBytes = 0, bytes = 0;
         bool isNeeded = false;
         foreach (Segment segment in segments.InLogOrder)
         {
             isNeeded |= segment is { IsDamaged: true, IsCompacted: false, FileState: not SegmentFileState.Deleted };
-            controlBytes += isNeeded || segment.FileState == SegmentFileState.Deleted ? 0 : segment.ControlBytes;
+            if (!isNeeded && segment.FileState != SegmentFileState.Deleted)
+                controlBytes += segment.ControlBytes - (countsExpiring ? 0 : segment.ExpiringControlBytes);
             bytes += segment.End;
         }
-        if (controlBytes <= Math.Max(options.SegmentBytes, bytes / ControlShareDivisor))
+        return controlBytes > Math.Max(options.SegmentBytes, bytes / ControlShareDivisor);
+    }
+
+    /// <summary>
+    /// Returns the oldest segment if the control records that must outlive every older segment take too much space. One
+    /// long-lived segment would retain them forever. Moving it to the tail lets those that predate the next segment be
+    /// dropped.
+    /// </summary>
+    private Segment? Oldest()
+    {
+        if (!HasTooManyControls(countsExpiring: supply.IsDiskFull))
             return null;
         foreach (Segment segment in segments.InLogOrder)
         {

@@ -7,8 +7,8 @@ using Torc.Storage.Records;
 namespace Torc.Storage.Segments;
 
 /// <summary>
-/// The <see cref="KeyBirths"/> of one segment's records, with one byte for each, indexed by offset and allocated on
-/// first use. A byte holds the distance of the birth from a reference sequence number, or 0 if it is unknown.
+/// The <see cref="KeyBirths"/> of one segment's records, in an array with one byte for every 32 bytes of the segment,
+/// allocated on first use. A byte holds the birth's distance from a reference sequence number, or 0 if it is unknown.
 /// </summary>
 internal sealed class RecordBirths(int segmentBytes)
 {

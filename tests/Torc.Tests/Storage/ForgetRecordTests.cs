@@ -40,6 +40,16 @@ public sealed class ForgetRecordTests : IDisposable
         _harness.Report.Records.ShouldBe(ColdKeys);
     }
 
+    [Fact]
+    public void Old_data_is_not_copied_for_the_removals_of_short_lived_keys()
+    {
+        WriteColdKeys();
+
+        Churn(20_000, rowBytes: 8, lastingOneIn: 2_000);
+
+        _disk.List().ShouldContain(static file => file.Name == FirstSegment);
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -154,11 +164,13 @@ public sealed class ForgetRecordTests : IDisposable
     }
 
     /// <summary>Writes keys that are renewed, deleted and forgotten, each step some records after the last.</summary>
-    private void Churn(int keys, int rowBytes = 100)
+    private void Churn(int keys, int rowBytes = 100, int lastingOneIn = int.MaxValue)
     {
         const int renewedAfter = 3, deletedAfter = 20, forgottenAfter = 60;
         for (int step = 0; step < keys + forgottenAfter; step++)
         {
+            if ((step + 1) % lastingOneIn == 0)
+                _harness.Put(new Name(0, 1, $"lasting{step}"), RowOf(1));
             if (NameAt(step) is { } added)
                 _harness.Put(added, RowOf(1, rowBytes));
             if (NameAt(step - renewedAfter) is { } renewed)
