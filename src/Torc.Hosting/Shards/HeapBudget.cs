@@ -6,7 +6,8 @@
 // whenever the estimate may be out of date.
 //
 // Far from the limit, it requests a collection once the garbage is a fraction of the heap. The runtime would wait until
-// the heap has doubled, so a capped stream or list would take twice its size, and its memory would rise for minutes.
+// the heap has doubled, or the young objects are as large as the CPU's cache. A capped stream would then take twice its
+// size, and the memory of a node with a light load would rise for a quarter of an hour.
 
 namespace Torc.Hosting.Shards;
 
@@ -28,12 +29,11 @@ internal sealed class HeapBudget(long limitBytes)
     /// </summary>
     private const long CollectionIntervalMicros = 30_000_000;
 
-    /// <summary>Garbage is worth a full collection from 1/8 of the heap.</summary>
+    /// <summary>Garbage is worth a collection from 1/8 of the heap.</summary>
     private const int GarbageDivisor = 8;
-    private const long GarbageBytesMin = 48L << 20;
 
     /// <summary>Such collections are far enough apart to take only a few percent of a CPU, whatever the heap.</summary>
-    private const long GarbageIntervalMicrosMin = 10_000_000;
+    private const long GarbageIntervalMicrosMin = 15_000_000;
     private const int CollectedBytesPerMicroMax = 32;
 
     private readonly long _usableBytes =
@@ -61,8 +61,7 @@ internal sealed class HeapBudget(long limitBytes)
     /// <param name="largeBytes">The size of all large rows.</param>
     /// <param name="lastCollection">A number that changes whenever a full collection has ended.</param>
     /// <param name="nowMicros">The monotonic time.</param>
-    /// <param name="hasYoungGarbage">False if a collection of any generation has just ended.</param>
-    internal bool Measure(long heapBytes, long largeBytes, long lastCollection, long nowMicros, bool hasYoungGarbage)
+    internal bool Measure(long heapBytes, long largeBytes, long lastCollection, long nowMicros)
     {
         long otherBytes = Math.Max(0, heapBytes - largeBytes);
         _largeBytes = largeBytes;
@@ -74,7 +73,7 @@ internal sealed class HeapBudget(long limitBytes)
         long waitedMicros = nowMicros - _lastCollectionMicros;
         return (heapBytes > _usableBytes / 4 * 3 && garbageBytes > limitBytes / UnmeasuredDivisor)
             || (IsTight && waitedMicros > CollectionIntervalMicros)
-            || (!hasYoungGarbage && garbageBytes > Math.Max(GarbageBytesMin, heapBytes / GarbageDivisor)
+            || (garbageBytes > heapBytes / GarbageDivisor
                 && waitedMicros > Math.Max(GarbageIntervalMicrosMin, heapBytes / CollectedBytesPerMicroMax));
     }
 }

@@ -17,7 +17,6 @@ internal sealed class HeapGovernor(IReadOnlyList<Shard> shards, ILogger log)
     private readonly long[] _largeBytes = new long[shards.Count];
     private long _nextMeasureMicros;
     private long _nextWarningMicros;
-    private int _collections;
     private Task _collecting = Task.CompletedTask;
 
     /// <summary>Call it before each tick of the shards, from one thread.</summary>
@@ -28,14 +27,10 @@ internal sealed class HeapGovernor(IReadOnlyList<Shard> shards, ILogger log)
             return;
         _nextMeasureMicros = now + MeasureIntervalMicros;
         long lastCollection = LastCollection();
-        int collections = GC.CollectionCount(0);
         for (int index = 0; index < shards.Count; index++)
             _largeBytes[index] = shards[index].Eviction.LargeBytes;
         long heapBytes = GC.GetTotalMemory(forceFullCollection: false);
-        bool hasYoungGarbage = collections == _collections;
-        _collections = collections;
-        if (_budget.Measure(heapBytes, _largeBytes.Sum(), lastCollection, now, hasYoungGarbage)
-            && _collecting.IsCompleted)
+        if (_budget.Measure(heapBytes, _largeBytes.Sum(), lastCollection, now) && _collecting.IsCompleted)
             _collecting = Task.Run(static () => GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: false));
 
         long largeShare = MemoryShares.FairShare(_budget.LargeBytesMax, _largeBytes);

@@ -40,8 +40,7 @@ public sealed class HeapBudgetTests
         Measure(heap: 280, large: 250, collection: 1, second: 100).ShouldBeFalse();
 
         Measure(heap: 340, large: 250, collection: 1, second: 105).ShouldBeFalse("the last collection is too recent");
-        Measure(heap: 310, large: 250, collection: 1, second: 115).ShouldBeFalse("there is little garbage");
-        Measure(heap: 400, large: 250, collection: 1, second: 120, hasYoungGarbage: true).ShouldBeFalse();
+        Measure(heap: 310, large: 250, collection: 1, second: 120).ShouldBeFalse("there is little garbage");
         Measure(heap: 600, large: 570, collection: 1, second: 130).ShouldBeFalse("the data has grown");
         Measure(heap: 340, large: 250, collection: 1, second: 135).ShouldBeTrue();
     }
@@ -54,6 +53,6 @@ public sealed class HeapBudgetTests
         (_budget.IndexBytesMax >> 20).ShouldBe(200);
     }
 
-    private bool Measure(long heap, long large, long collection, long second = 0, bool hasYoungGarbage = false) =>
-        _budget.Measure(heap << 20, large << 20, collection, second * 1_000_000, hasYoungGarbage);
+    private bool Measure(long heap, long large, long collection, long second = 0) =>
+        _budget.Measure(heap << 20, large << 20, collection, second * 1_000_000);
 }
