@@ -54,6 +54,7 @@ internal sealed class NodeHost : IDisposable
     private readonly ControlHost _control;
     private readonly BrokerHost _broker;
     private readonly IdleMemoryTrimmer _memoryTrimmer = new();
+    private readonly NativeHeapTrimmer _nativeHeapTrimmer = new();
     private ShardHost[] _shards = [];
     private PeerListener? _peerListener;
     private PeerDialers? _dialers;
@@ -452,6 +453,7 @@ internal sealed class NodeHost : IDisposable
         long now = HostClock.MonotonicMicros;
         // The trimmer uses the allocation total and the count of throttled pipelines to judge the node's activity.
         _memoryTrimmer.Tick(GC.GetTotalAllocatedBytes(), _parts.Node.Pipelines.Waits);
+        _nativeHeapTrimmer.Tick(now);
         Clients.EndOverdue(now, _live.Current.Get(SettingTable.Timeout), _live.Current.Get(SettingTable.OutputStallSeconds));
         Clients.DivideOutput(_governor!.IsEnforcing ? _clientBudget.SharedOutputBytes : long.MaxValue);
         ProcessEnvironment.Sample();
