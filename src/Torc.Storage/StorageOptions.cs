@@ -93,6 +93,7 @@ public sealed record StorageOptions
 
     /// <summary>
     /// How much of the recent log keeps its <see cref="Log.KeyBirths"/>, which take 1/32 of its size in memory.
+    /// They are kept by whole segments, and always for the last three.
     /// </summary>
     public long KeyBirthsLogBytesMax { get; init; } = 512L << 20;
 
