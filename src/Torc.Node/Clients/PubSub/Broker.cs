@@ -444,7 +444,7 @@ public sealed class Broker
             return false;
         if (publication.Kind == TopicKind.KeyEvents)
         {
-            _tracker.Handle(publication);
+            _tracker.Handle(from, publication);
             return true;
         }
         _topics.Match(publication.Kind, publication.Channel, _matches);

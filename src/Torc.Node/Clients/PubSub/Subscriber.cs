@@ -12,6 +12,7 @@ public sealed class Subscriber(Session session)
     private readonly HashSet<Topic>[] _topics = [[], [], []]; // by kind
     private int _channels, _patterns, _shardChannels;
     private Tracking? _tracking;
+    private volatile bool _mayMissOwnWrites;
 
     internal Session Session => session;
 
@@ -34,6 +35,17 @@ public sealed class Subscriber(Session session)
     {
         get => Volatile.Read(ref _tracking);
         internal set => Volatile.Write(ref _tracking, value);
+    }
+
+    /// <summary>
+    /// Whether a read may have missed the connection's own write, because the write timed out or a consistency level
+    /// was below QUORUM. The client can then have cached the old value, so NOLOOP must not hide that the write has
+    /// reached another replica. The session sets this.
+    /// </summary>
+    internal bool MayMissOwnWrites
+    {
+        get => _mayMissOwnWrites;
+        set => _mayMissOwnWrites = value;
     }
 
     /// <summary>The total size of the subscribed channel names and patterns.</summary>

@@ -35,6 +35,16 @@ internal sealed class TrackedPrefixes(ulong seed)
         _groups.RemoveAll(static group => group.Clients.Count == 0);
     }
 
+    public bool Covers(ReadOnlySpan<byte> key)
+    {
+        foreach (Group group in _groups)
+        {
+            if (key.StartsWith(group.Prefix))
+                return true;
+        }
+        return false;
+    }
+
     /// <summary>Records that a key has changed.</summary>
     /// <param name="key">The changed key.</param>
     /// <param name="author">The ID of the local client that changed the key, or 0 if no local client did.</param>

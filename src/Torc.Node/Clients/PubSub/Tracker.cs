@@ -9,6 +9,9 @@
 // keeps a stale value forever. Reporting each write only once, when it is acknowledged, would miss the writes that
 // reach a replica later, such as one that timed out or whose coordinator died.
 //
+// The first report of a change removes the key's readers from the table, so they are notified once. BCAST and NOLOOP
+// clients stay registered, so the reports are combined for them first (ReplicaReports).
+//
 // A key may change between a read and its reply. The node therefore numbers all changes (ChangeNumbers). Each read
 // carries the latest number from before its command started, and the client is notified at once if the key has changed
 // since.
@@ -16,10 +19,13 @@
 // Clients must invalidate their whole cache after FLUSHDB, and whenever messages between nodes may have been lost: when
 // a link breaks, when a node learns late that it has to report, or when a node has fallen behind.
 
+using System.Buffers.Binary;
 using System.Globalization;
 using System.Text;
+using Torc.Core.Maps;
 using Torc.Node.Clients.Sessions;
 using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Notifications;
 using Torc.Protocols.Resp;
 
@@ -28,10 +34,7 @@ namespace Torc.Node.Clients.PubSub;
 /// <summary>The part of the broker that serves tracking clients.</summary>
 internal sealed class Tracker
 {
-    /// <summary>
-    /// The size of the hash table of last-change numbers. Keys that share a slot may cause spurious invalidations.
-    /// </summary>
-    private const int ChangeSlots = 1 << 14;
+    private const int ReportBytes = sizeof(ulong) + sizeof(long);
 
     /// <summary>
     /// A FLUSHDB arrives as many events. Clients are notified once the events stop, or after this many ticks.
@@ -53,7 +56,9 @@ internal sealed class Tracker
     private readonly TrackingTable _table;
     private readonly TrackedPrefixes _prefixes;
     private readonly List<long> _readers = [];
-    private readonly long[] _changes = new long[ChangeSlots];
+    private readonly HashSet<long> _noLoopClients = [];
+    private readonly ReplicaReports _reports;
+    private readonly LastChanges _reported = new(), _combined = new();
     private Topic? _topic; // null while there are no tracking clients
     private long _flushed; // the change number of the last full invalidation
     // _hasFlushed: a local flush has yet to be reported to other nodes. _mayFlushMore: a full invalidation was
@@ -70,6 +75,15 @@ internal sealed class Tracker
         // The incarnation is new at each start of the node, and serves as a hash seed.
         _table = new TrackingTable(node.Identity.Incarnation, _clients.ContainsKey);
         _prefixes = new TrackedPrefixes(node.Identity.Incarnation);
+        _reports = new ReplicaReports(node, OnCombined);
+    }
+
+    /// <summary>Which readers of a key to notify.</summary>
+    private enum Readers
+    {
+        All,
+        WithoutNoLoop,
+        WithNoLoop,
     }
 
     public ChangeNumbers Numbers { get; } = new();
@@ -102,6 +116,15 @@ internal sealed class Tracker
     {
         foreach (byte[] prefix in tracking.Prefixes)
             _prefixes.Add(client, prefix);
+        if (tracking.NoLoop)
+        {
+            _noLoopClients.Add(client.Session.Id);
+        }
+        else if (_noLoopClients.Contains(client.Session.Id))
+        {
+            _reports.PassOnAll(); // the client would no longer be among those who wait for them
+            _noLoopClients.Remove(client.Session.Id);
+        }
         client.Tracking = tracking with { StartChangeNumber = client.Tracking?.StartChangeNumber ?? Numbers.Next() };
     }
 
@@ -112,9 +135,11 @@ internal sealed class Tracker
         if (!_clients.Remove(client.Session.Id))
             return;
         _prefixes.Remove(client);
+        _noLoopClients.Remove(client.Session.Id);
         if (_clients.Count > 0)
             return;
         _table.Clear();
+        _reports.Clear();
         _topic!.PendingCount--;
         _announcements.MarkChanged(_topic);
         _topic = null;
@@ -130,9 +155,7 @@ internal sealed class Tracker
                 OnRead(keyEvent);
                 break;
             case KeyEventRecord.Stored:
-                foreach ((ushort node, _) in NodesToNotify)
-                    PublicationMessage.Write(_broker.Outbox.WhenDurable(node), TopicKind.KeyEvents, keyEvent.Key, default);
-                OnChanged(keyEvent.Key, keyEvent.Client, keyEvent.ChangeNumber);
+                OnStoredHere(keyEvent);
                 break;
             default:
                 _hasFlushed = true;
@@ -142,13 +165,16 @@ internal sealed class Tracker
     }
 
     /// <summary>Handles a write or flush that another node has reported.</summary>
-    public void Handle(in PublicationMessage stored)
+    public void Handle(ushort from, in PublicationMessage stored)
     {
-        // The channel is the key that was written. A nonempty payload means that any key may have changed.
-        if (stored.Payload.IsEmpty)
-            OnChanged(stored.Channel, author: 0, Numbers.Next());
-        else
+        if (stored.Payload.Length is not (0 or ReportBytes))
+        {
             InvalidateAll();
+            return;
+        }
+        var report = new ByteReader(stored.Payload);
+        (ulong changeId, long author) = stored.Payload.IsEmpty ? default : (report.ReadUInt64(), report.ReadInt64());
+        OnReported(from, stored.Channel, changeId, author, Numbers.Next());
     }
 
     /// <summary>
@@ -160,6 +186,7 @@ internal sealed class Tracker
         if (_topic is null)
             return;
         _table.Clear();
+        _reports.Clear();
         _flushed = Numbers.Next();
         _mustInvalidateAll = _mayFlushMore = true;
     }
@@ -183,6 +210,7 @@ internal sealed class Tracker
 
     public void Tick()
     {
+        _reports.Tick(_broker.Now);
         if (_mustInvalidateAll && (!_mayFlushMore || ++_flushTicks >= FlushTicksMax))
         {
             _mustInvalidateAll = false;
@@ -215,7 +243,7 @@ internal sealed class Tracker
         _prefixes.Drain(InvalidatePrefix);
         int keysMax = _node.Options.TrackedKeysMax;
         while (keysMax > 0 && _table.Keys > keysMax)
-            InvalidateReaders(_table.PickKeyToEvict(), author: 0);
+            InvalidateReaders(_table.PickKeyToEvict(), Readers.All, author: 0);
         var counts = new TrackingCounts(_clients.Count, _table.Keys, _table.Items, _prefixes.Count);
         if (counts != _counts)
             Volatile.Write(ref _counts, counts);
@@ -231,7 +259,9 @@ internal sealed class Tracker
     {
         if (!_clients.TryGetValue(read.Client, out Subscriber? client) || client.Tracking is not { } tracking)
             return;
-        if (Math.Max(LastChangeOf(read.Key), _flushed) > read.ChangeNumber)
+        long lastChange = (tracking.AwaitsAllReplicas ? _combined : _reported)
+            .Of(read.Key, without: tracking.NoLoop ? read.Client : 0);
+        if (Math.Max(lastChange, _flushed) > read.ChangeNumber)
         {
             if (!tracking.IsBroadcast || MatchesPrefix(tracking, read.Key))
                 Invalidate(client, WriteKey(read.Key));
@@ -252,23 +282,47 @@ internal sealed class Tracker
         return false;
     }
 
-    private void OnChanged(ReadOnlySpan<byte> key, long author, long change)
+    private void OnStoredHere(in KeyEventRecord stored)
+    {
+        ushort self = _node.View.Self;
+        Span<byte> report = stackalloc byte[ReportBytes];
+        BinaryPrimitives.WriteUInt64LittleEndian(report, stored.ChangeId);
+        bool hasReport = _node.View.Map?.Level >= ClusterLevel.ChangeAuthors;
+        foreach ((ushort node, _) in NodesToNotify)
+        {
+            long author = Writers.ClientAt(node, stored.Client, self);
+            BinaryPrimitives.WriteInt64LittleEndian(report[sizeof(ulong)..], author);
+            PublicationMessage.Write(
+                _broker.Outbox.WhenDurable(node), TopicKind.KeyEvents, stored.Key, hasReport ? report : default);
+        }
+        OnReported(self, stored.Key, stored.ChangeId, Writers.ClientAt(self, stored.Client, self), stored.ChangeNumber);
+    }
+
+    private void OnReported(ushort from, ReadOnlySpan<byte> key, ulong changeId, long author, long number)
     {
         if (_topic is null)
             return;
-        ref long last = ref LastChangeOf(key);
-        last = Math.Max(last, change);
-        _prefixes.OnChanged(key, author);
-        InvalidateReaders(key, author);
+        _reported.Add(key, number, author: 0);
+        InvalidateReaders(key, Readers.WithoutNoLoop, author: 0);
+        if (_noLoopClients.Count > 0 || _prefixes.Covers(key))
+            _reports.Add(from, key, changeId, author, number, _broker.Now);
     }
 
-    private ref long LastChangeOf(ReadOnlySpan<byte> key) => ref _changes[StableHash.Hash64(key) % ChangeSlots];
+    private void OnCombined(ReadOnlySpan<byte> key, long author, long number)
+    {
+        if (_clients.GetValueOrDefault(author) is { MayMissOwnWrites: true })
+            author = 0;
+        _combined.Add(key, number, author);
+        _prefixes.OnChanged(key, author);
+        if (_noLoopClients.Count > 0)
+            InvalidateReaders(key, Readers.WithNoLoop, author);
+    }
 
     /// <summary>
     /// Invalidates a key for the clients that have read it. A NOLOOP client that wrote the key is not notified, but
     /// stays registered for the next change, because it may have cached the value that it wrote.
     /// </summary>
-    private void InvalidateReaders(ReadOnlySpan<byte> key, long author)
+    private void InvalidateReaders(ReadOnlySpan<byte> key, Readers which, long author)
     {
         _readers.Clear();
         _readers.AddRange(_table.Take(key));
@@ -279,7 +333,8 @@ internal sealed class Tracker
         {
             if (!_clients.TryGetValue(reader, out Subscriber? client) || client.Tracking is not { IsBroadcast: false } tracking)
                 continue;
-            if (tracking.NoLoop && reader == author)
+            if (which == (tracking.NoLoop ? Readers.WithoutNoLoop : Readers.WithNoLoop)
+                || (tracking.NoLoop && reader == author))
                 _table.Add(key, reader);
             else
                 Invalidate(client, written);

@@ -21,6 +21,9 @@ public sealed record Tracking
     /// <summary>NOLOOP: the client is not notified of writes that are known to be its own.</summary>
     public bool NoLoop { get; init; }
 
+    /// <summary>Whether the client is notified only when <see cref="ReplicaReports"/> has combined a change.</summary>
+    internal bool AwaitsAllReplicas => IsBroadcast || NoLoop;
+
     /// <summary>REDIRECT: the ID of the connection that receives the invalidations, or 0 for this connection.</summary>
     public long Redirect { get; init; }
 

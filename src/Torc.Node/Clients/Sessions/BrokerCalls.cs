@@ -1,3 +1,4 @@
+using Torc.Core.Replication;
 using Torc.Node.Clients.PubSub;
 using Torc.Node.Clients.Transactions;
 using Torc.Node.Replication.Contracts;
@@ -148,6 +149,16 @@ public sealed class BrokerCalls(Session session)
     /// <summary>The client's tracked reads, or null until it runs a command with CLIENT TRACKING enabled.</summary>
     internal TrackedReads? ReadTracker => _reads;
 
+    /// <summary>Whether the client has asked not to be notified of its own writes. Thread-safe.</summary>
+    internal bool UsesNoLoop => Subscriber?.Tracking is { NoLoop: true };
+
+    /// <summary>Called when a command has ended with TIMEOUT.</summary>
+    internal void OnTimeout(Request request)
+    {
+        if (Subscriber is { } subscriber && request.Spec?.Has(CommandFlags.ReadOnly) != true)
+            subscriber.MayMissOwnWrites |= session.Node.MayHaveOtherReplicas;
+    }
+
     /// <summary>Applies a CLIENT CACHING command that has been validated against the tracking mode.</summary>
     internal void OnClientCaching(Request request, Tracking tracking)
     {
@@ -162,9 +173,18 @@ public sealed class BrokerCalls(Session session)
     internal void OnRun(Request request)
     {
         if (Subscriber?.Tracking is { } tracking)
-            (_reads ??= new TrackedReads(session)).OnRun(request, tracking);
+            OnRunWithTracking(request, Subscriber, tracking);
         else if (session.MultiQueue is { } queue)
             OnRunInMulti(request, queue);
+    }
+
+    private void OnRunWithTracking(Request request, Subscriber subscriber, Tracking tracking)
+    {
+        (_reads ??= new TrackedReads(session)).OnRun(request, tracking);
+        if (request.Kind is CommandKind.Session or CommandKind.Broker || !session.Node.MayHaveOtherReplicas)
+            return;
+        subscriber.MayMissOwnWrites |= request.ReadLevel != Levels.AtLeastGlobalQuorum(request.ReadLevel)
+            || request.WriteLevel != Levels.AtLeastGlobalQuorum(request.WriteLevel);
     }
 
     private void OnRunInMulti(Request request, MultiQueue queue)

@@ -792,7 +792,10 @@ public sealed class Session
         Login.Throttle?.ChargeBytes(reply.Length, _now);
         _meter.Answered(request, reply, _now);
         if (reply is [(byte)'-', ..] && reply.StartsWith("-TIMEOUT"u8))
+        {
             _scheduler.TimedOutWrites.OnTimeout(request, _lastCommandNumber);
+            Broker.OnTimeout(request);
+        }
     }
 
     private void FailProtocol(RespError error)

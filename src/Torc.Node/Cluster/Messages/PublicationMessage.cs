@@ -6,7 +6,8 @@ namespace Torc.Node.Cluster.Messages;
 /// </summary>
 /// <remarks>
 /// With <see cref="TopicKind.KeyEvents"/> it is a cache invalidation for CLIENT TRACKING: the channel is a key that was
-/// written, and a nonempty payload means that any key may have changed.
+/// written. From cluster level 10 on, the payload is <c>change ID u64 | author u64</c>, where the author is the ID of a
+/// client of the receiver, or 0. Below that level it is empty. Any other payload means that any key may have changed.
 /// </remarks>
 public readonly ref struct PublicationMessage
 {

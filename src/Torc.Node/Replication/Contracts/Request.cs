@@ -264,10 +264,18 @@ public sealed class Request
     /// <summary>Hot-key sampling or coalescing needs to see the reply.</summary>
     internal bool IsReplyObserved => ReplyListener is not null || SampleWeight > 0;
 
-    /// <summary>
-    /// The ID of the local connection that makes this write, or 0 if there is no single such connection.
-    /// </summary>
-    internal long WriterClientId => IsCoalesced ? 0 : Session?.Id ?? 0;
+    /// <summary>The connection that makes this write (<see cref="Writers"/>), or 0 if there is no single one.</summary>
+    internal long WriterClientId => IsCoalesced ? 0 : Session?.Id ?? ForwardedWriter;
+
+    /// <summary>The writer that arrived in a <see cref="ForwardMessage"/>, or 0.</summary>
+    internal long ForwardedWriter { get; set; }
+
+    /// <summary>The writer to name when the request is forwarded, or 0 if its client does not use NOLOOP.</summary>
+    internal long WriterToForward => Session is not { } session ? ForwardedWriter
+        : session.Broker.UsesNoLoop && Kind is CommandKind.Write or CommandKind.ReadModifyWrite
+            && session.View.Map?.Level >= ClusterLevel.ChangeAuthors
+            ? Writers.Qualify(session.View.Self, WriterClientId)
+            : 0;
 
     public ReadOnlySpan<byte> Key => Arguments[KeyIndex];
 
@@ -364,6 +372,7 @@ public sealed class Request
         NeedsTransaction = false;
         NeedsStrictQuorum = false;
         IsForwardedAsValkey = false;
+        ForwardedWriter = 0;
         DirectReadEpoch = 0;
         Policy = KeyspacePolicy.Lww;
         CommandSequence = 0;

@@ -2,14 +2,14 @@ namespace Torc.Node.Replication.Notifications;
 
 /// <summary>
 /// A key event on its way from a shard or session to the node's pub/sub broker: <c>event code u8 | keyspace u8 | key
-/// blob</c>. Events for client-side caching have reserved codes, and append <c>client u64 | change number u64</c>. A
-/// MONITOR line uses the same format, with its text in place of the key, so that it is sent at the same time as the
-/// replies to its batch of requests.
+/// blob</c>. Events for client-side caching have reserved codes, and append <c>client u64 | change number u64 |
+/// change ID u64</c>. A MONITOR line uses the same format, with its text in place of the key, so that it is sent at the
+/// same time as the replies to its batch of requests.
 /// </summary>
 public readonly ref struct KeyEventRecord
 {
     /// <summary>
-    /// A row was stored. <see cref="Client"/> is the writer, or 0 if that is not a client of this node, and
+    /// A row was stored. <see cref="Client"/> is the writer (<see cref="Contracts.Writers"/>), and
     /// <see cref="ChangeNumber"/> is the write's sequence number.
     /// </summary>
     internal const byte Stored = 255;
@@ -40,6 +40,9 @@ public readonly ref struct KeyEventRecord
     /// </summary>
     internal long ChangeNumber { get; private init; }
 
+    /// <summary>For <see cref="Stored"/>, a number that is the same on all replicas that store the row.</summary>
+    internal ulong ChangeId { get; private init; }
+
     internal bool IsTrackingEvent => EventCode >= WasRead;
 
     public static void Write(ByteWriter to, byte number, byte keyspace, ReadOnlySpan<byte> key)
@@ -49,18 +52,20 @@ public readonly ref struct KeyEventRecord
         to.WriteBlob(key);
     }
 
-    internal static void Write(ByteWriter to, byte number, ReadOnlySpan<byte> key, long client, long change)
+    internal static void Write(
+        ByteWriter to, byte number, ReadOnlySpan<byte> key, long client, long change, ulong changeId = 0)
     {
         Write(to, number, keyspace: 0, key);
         to.WriteUInt64((ulong)client);
         to.WriteUInt64((ulong)change);
+        to.WriteUInt64(changeId);
     }
 
     public static KeyEventRecord Read(ref ByteReader from)
     {
         var record = new KeyEventRecord { EventCode = from.ReadByte(), Keyspace = from.ReadByte(), Key = from.ReadBlob() };
         return record.IsTrackingEvent
-            ? record with { Client = (long)from.ReadUInt64(), ChangeNumber = (long)from.ReadUInt64() }
+            ? record with { Client = from.ReadInt64(), ChangeNumber = from.ReadInt64(), ChangeId = from.ReadUInt64() }
             : record;
     }
 }

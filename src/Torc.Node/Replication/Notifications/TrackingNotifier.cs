@@ -8,9 +8,8 @@ namespace Torc.Node.Replication.Notifications;
 /// </summary>
 internal sealed class TrackingNotifier(ChangeNumbers numbers) : IKeyListener
 {
-    // The author is the ID of the local client that wrote the key, or 0. The outbox collects the shard's output.
-    public void OnStored(ReadOnlySpan<byte> key, long author, Outbox outbox) =>
-        KeyEventRecord.Write(outbox.KeyEvents, KeyEventRecord.Stored, key, author, numbers.Next());
+    public void OnStored(ReadOnlySpan<byte> key, ulong changeId, long author, Outbox outbox) =>
+        KeyEventRecord.Write(outbox.KeyEvents, KeyEventRecord.Stored, key, author, numbers.Next(), changeId);
 
     public void OnFlushed(Outbox outbox) =>
         KeyEventRecord.Write(outbox.KeyEvents, KeyEventRecord.Flushed, default, client: 0, numbers.Next());

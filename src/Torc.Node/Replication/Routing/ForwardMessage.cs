@@ -14,12 +14,14 @@ namespace Torc.Node.Replication.Routing;
 /// <remarks>
 /// <code>
 /// operation u64 | keyspace u8 | protocol u8 | kind u8 | key index u8 | read level u8 | write level u8 |
-/// argument count u32 | argument blobs
+/// argument count u32 | argument blobs | [writer u64]
 /// </code>
 /// From <see cref="ClusterLevel.Dialects"/> on, the highest bit of the protocol selects <see cref="Dialect.Valkey"/>.
 /// From <see cref="ClusterLevel.DirectReads"/> on, the next bit marks a <see cref="DirectRead"/>, for which the sender
 /// itself confirms the reply with the rest of the quorum. From <see cref="ClusterLevel.StrictWrites"/> on, the third
-/// bit is <see cref="Request.NeedsStrictQuorum"/>. A cluster level is a feature version that all nodes support.
+/// bit is <see cref="Request.NeedsStrictQuorum"/>. From <see cref="ClusterLevel.ChangeAuthors"/> on, the body ends
+/// with one of the <see cref="Writers"/> if the client uses NOLOOP. A cluster level is a feature version that all nodes
+/// support.
 /// </remarks>
 public static class ForwardMessage
 {
@@ -48,6 +50,8 @@ public static class ForwardMessage
         body.WriteUInt32((uint)request.Arguments.Count);
         for (int i = 0; i < request.Arguments.Count; i++)
             body.WriteBlob(request.Arguments[i]);
+        if (request.WriterToForward is not 0 and long writer)
+            body.WriteInt64(writer);
     }
 
     /// <summary>Extracts the key without decoding the rest of the request.</summary>
@@ -89,6 +93,8 @@ public static class ForwardMessage
             return false;
         for (uint i = 0; i < count && !reader.Failed; i++)
             into.Arguments.Add(reader.ReadBlob());
+        if (reader.Remaining == sizeof(long))
+            into.ForwardedWriter = reader.ReadInt64();
         if (!reader.IsFullyRead || keyIndex >= into.Arguments.Count || table.Find(into.Arguments[0]) is not { } spec)
             return false;
         into.Spec = into.Arguments.Count > 1 ? spec.FindSubcommand(into.Arguments[1]) ?? spec : spec;

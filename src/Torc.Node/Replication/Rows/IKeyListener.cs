@@ -7,9 +7,10 @@ namespace Torc.Node.Replication.Rows;
 internal interface IKeyListener
 {
     /// <param name="key">The key that was written.</param>
-    /// <param name="author">The ID of the local client that wrote the key, or 0 for any other writer.</param>
+    /// <param name="changeId">A number that is the same on all replicas that store the same row.</param>
+    /// <param name="author">The client that wrote the key (<see cref="Contracts.Writers"/>).</param>
     /// <param name="outbox">Collects the shard's output, such as events, for the current batch of inputs.</param>
-    void OnStored(ReadOnlySpan<byte> key, long author, Outbox outbox);
+    void OnStored(ReadOnlySpan<byte> key, ulong changeId, long author, Outbox outbox);
 
     /// <summary>Called when a database has been flushed in one partition.</summary>
     void OnFlushed(Outbox outbox);

@@ -722,10 +722,13 @@ internal sealed class LocalRows(
             else if (isData && !forgets)
                 TombstoneLists.OnStored(key, row);
             if (Listener is { } listener && key.Keyspace < KeyspaceSettings.UserKeyspacesMax)
-                listener.OnStored(key.Key, WriterClientId, outbox);
+                listener.OnStored(key.Key, ChangeIdOf(key, row), WriterClientId, outbox);
         }
         return outcome;
     }
+
+    private static ulong ChangeIdOf(in RecordKey key, in RowView row) =>
+        StableHash.Combine(Promises.DbKeyHashOf(key), row.Digest);
 
     /// <summary>Keeps the request IDs that the key's row is about to lose.</summary>
     [MethodImpl(MethodImplOptions.NoInlining)]

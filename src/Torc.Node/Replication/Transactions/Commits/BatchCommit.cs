@@ -12,6 +12,7 @@
 
 using Torc.Core.Maps;
 using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Quorum;
 
 namespace Torc.Node.Replication.Transactions.Commits;
@@ -415,7 +416,10 @@ internal sealed class BatchCommit
             ByteWriter body = isDeferred
                 ? links.BeginDeferred(PeerMessageKind.Resolve, part.Partition)
                 : links.BeginRequest(part.Node, PeerMessageKind.Resolve, part.Partition);
-            new ResolveMessage(Id, part.Number, isCommitted, part.Node == _shard.View.Self ? _writerClientId : 0).Write(body);
+            long writer = part.Node == _shard.View.Self ? _writerClientId
+                : _map.Level >= ClusterLevel.ChangeAuthors ? Writers.Qualify(_shard.View.Self, _writerClientId)
+                : 0;
+            new ResolveMessage(Id, part.Number, isCommitted, writer).Write(body);
             links.End();
         }
     }

@@ -9,7 +9,7 @@ namespace Torc.Node.Replication.Transactions.Commits;
 /// <param name="Batch">The batch.</param>
 /// <param name="Part">The number of the batch's part that the replica has prepared.</param>
 /// <param name="IsCommitted">Whether to apply or discard the part.</param>
-/// <param name="WriterClientId">The ID of the client that wrote the batch if it is connected to the receiver, or 0.</param>
+/// <param name="WriterClientId">The client that wrote the batch (<see cref="Contracts.Writers"/>).</param>
 internal readonly record struct ResolveMessage(BatchId Batch, ushort Part, bool IsCommitted, long WriterClientId)
 {
     public static bool TryRead(ReadOnlySpan<byte> body, out ResolveMessage message)

@@ -21,15 +21,20 @@ public sealed class TrackingCacheTests
     [InlineData(4, true)]
     [InlineData(5, true)]
     [InlineData(6, true)]
-    public void No_client_caches_a_stale_value(int seed, bool isBroadcast)
+    [InlineData(7, false, true)]
+    [InlineData(8, false, true)]
+    [InlineData(9, true, true)]
+    [InlineData(10, true, true)]
+    public void No_client_caches_a_stale_value(int seed, bool isBroadcast, bool isNoLoop = false)
     {
         var random = new SeededRandom((ulong)seed);
         var cluster = new LoopCluster(Nodes);
-        Reader[] readers = [.. Enumerable.Range(0, Nodes).Select(node => new Reader(cluster[node]))];
+        Reader[] readers = [.. Enumerable.Range(0, Nodes).Select(node => new Reader(cluster[node], isNoLoop))];
         foreach (Reader reader in readers)
         {
             reader.Node.Call("HELLO", "3").ShouldNotBeEmpty();
-            reader.Node.Call(isBroadcast ? ["CLIENT", "TRACKING", "ON", "BCAST"] : ["CLIENT", "TRACKING", "ON"]).ShouldBe("+OK");
+            reader.Node.CallPipelined($"CLIENT TRACKING ON{(isBroadcast ? " BCAST" : "")}{(isNoLoop ? " NOLOOP" : "")}")
+                .ShouldBe("+OK");
         }
         for (int round = 0; round < 40; round++)
         {
@@ -95,11 +100,12 @@ public sealed class TrackingCacheTests
         readers.ShouldAllBe(static reader => reader.Waiting == 0);
     }
 
-    private sealed class Reader(LoopNode node)
+    /// <summary>With NOLOOP, the client itself removes the keys that it writes from its cache.</summary>
+    private sealed class Reader(LoopNode node, bool isNoLoop)
     {
         private readonly Dictionary<string, string> _cache = [];
         // For each pending reply, the key to cache it under, or null if the command is not a read.
-        private readonly Queue<string?> _pending = new();
+        private readonly Queue<(string? Key, string[] Command)> _pending = new();
 
         private string _last = "";
 
@@ -113,7 +119,7 @@ public sealed class TrackingCacheTests
         {
             using var bytes = new ByteWriter();
             bytes.Command(command);
-            _pending.Enqueue(key);
+            _pending.Enqueue((key, command));
             node.Receive(bytes.Written);
         }
 
@@ -148,8 +154,11 @@ public sealed class TrackingCacheTests
             }
         }
 
-        private void CacheReply(string? key, RespValue value)
+        private void CacheReply((string? Key, string[] Command) sent, RespValue value)
         {
+            string? key = sent.Key;
+            if (key is null && isNoLoop)
+                Array.ForEach(sent.Command, argument => _cache.Remove(argument));
             if (key is null || value.Kind == RespKind.Error)
                 return;
             _last = value.Kind == RespKind.Null ? "(null)" : value.Text;

@@ -9,6 +9,7 @@ namespace Torc.Tests.Node.Clients.PubSub;
 public sealed class TrackingTests
 {
     private const string InvalidateAll = ">2 $10 invalidate _";
+    private const string InvalidateK = ">2 $10 invalidate *1 $1 k";
     private readonly LoopCluster _cluster = new(3);
 
     [Theory]
@@ -138,6 +139,70 @@ public sealed class TrackingTests
         string pushes = _cluster[0].TakeOutput();
         pushes.ShouldContain(">2 $10 invalidate *1 $6 user:1");
         pushes.ShouldNotContain("other");
+    }
+
+    [Theory]
+    [InlineData("SET k w")]
+    [InlineData("RPUSH k a")]
+    [InlineData("MSET k 1 other 2")]
+    public void BCAST_sends_one_invalidation_for_a_write(string command)
+    {
+        Track(0, "BCAST", "PREFIX", "k");
+        _cluster[1].CallPipelined(command).ShouldNotStartWith("-");
+        _cluster.Elapse(400);
+        _cluster[0].TakeOutput().ShouldBe(InvalidateK);
+    }
+
+    [Fact]
+    public void BCAST_does_not_wait_for_a_late_replica_and_repeats_the_invalidation_when_it_has_the_write()
+    {
+        Track(0, "BCAST");
+        _cluster.Paused = 2;
+        _cluster[1].Call("SET", "k", "v").ShouldBe("+OK");
+        _cluster.Elapse(60);
+        _cluster[0].TakeOutput().ShouldBe(InvalidateK);
+        _cluster.Paused = -1;
+        _cluster.Elapse(60);
+        _cluster[0].TakeOutput().ShouldBe(InvalidateK);
+    }
+
+    /// <summary>Of the five nodes, one coordinates the key, two more store it, and two forward its requests.</summary>
+    [Theory]
+    [InlineData("NOLOOP")]
+    [InlineData("NOLOOP BCAST")]
+    public void NOLOOP_hides_only_the_writes_of_the_client_itself_on_any_node(string options)
+    {
+        string[] writes =
+        [
+            "SET k 1", "INCR k", "APPEND k 0", "EXPIRE k 100", "MSET k 1 other 2", "DEL k", "TORC.REQUEST a INCR k",
+            "EVAL return(redis.call('INCR',KEYS[1])) 1 k", "MULTI|INCR k|EXEC", "INCR k|GET k|INCR k",
+        ];
+        for (int index = 0; index < 5; index++)
+        {
+            var cluster = new LoopCluster(5);
+            LoopNode node = cluster[index];
+            node.CallPipelined("HELLO 3", $"CLIENT TRACKING ON {options}", "GET k").ShouldEndWith("+OK _");
+            foreach (string write in writes)
+            {
+                string output = node.CallPipelined(write.Split('|'));
+                cluster.Elapse(200);
+                (output + node.TakeOutput()).ShouldNotContain("invalidate", customMessage: $"{write} on node {index}");
+                node.IsIdle.ShouldBeTrue();
+            }
+            cluster[(index + 1) % 5].Call("INCR", "k").ShouldBe(":6");
+            cluster.Elapse(200);
+            node.TakeOutput().ShouldBe(InvalidateK);
+        }
+    }
+
+    [Fact]
+    public void NOLOOP_does_not_hide_a_write_that_a_read_at_level_ONE_could_miss()
+    {
+        Track(0, "NOLOOP");
+        _cluster[0].CallPipelined("TORC.CONSISTENCY READ ONE", "GET k").ShouldBe("+OK _");
+        string output = _cluster[0].Call("SET", "k", "v");
+        _cluster.Elapse(200);
+        (output + _cluster[0].TakeOutput()).ShouldContain(InvalidateK);
     }
 
     [Fact]
