@@ -4,7 +4,6 @@ using Torc.Node.Clients.Plans;
 using Torc.Node.Clients.Transactions;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Paxos;
-using Torc.Node.Replication.Transactions.Commits;
 using Torc.Node.Replication.Transactions.Execution;
 using Torc.Protocols.Resp;
 
@@ -59,22 +58,10 @@ internal sealed class CapturedCommandPlan : CommandPlan, ITransactionBody
         return false;
     }
 
-    public override void Start(PlanContext context)
-    {
-        // Marking the optimistic attempt as rejected makes the transaction hold its keys from the start.
-        _transaction ??= Prepare(context)
-            ?? new Transaction(context, this) { UsesCommandKeys = true, OptimisticOutcome = BatchOutcome.Rejected };
-        _transaction.Begin();
-    }
+    public override void Start(PlanContext context) => Prepare(context).Begin();
 
-    /// <summary>
-    /// Prepares an optimistic run. Returns null if the command must hold its keys instead, because only that path can
-    /// detect a retry by its request ID, or identify the writer for CLIENT TRACKING NOLOOP.
-    /// </summary>
-    internal override Transaction? Prepare(PlanContext context) =>
-        !context.Call.RequestId.IsNone || context.Session.Broker.Subscriber?.Tracking is { NoLoop: true }
-            ? null
-            : _transaction ??= new Transaction(context, this) { UsesCommandKeys = true };
+    internal override Transaction Prepare(PlanContext context) =>
+        _transaction ??= new Transaction(context, this) { UsesCommandKeys = true };
 
     public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply) =>
         _transaction!.OnReply(part, reply);

@@ -15,12 +15,13 @@ internal static class PortableTransactions
 {
     /// <summary>
     /// Whether the transaction can run on another node. It cannot while MONITOR is active, because the monitor must see
-    /// the commands that scripts run.
+    /// the commands that scripts run, or if the keys that it reads are tracked, because a home does not return them.
     /// </summary>
     public static bool IsPortable(Transaction transaction)
     {
         Session session = transaction.Context.Session;
-        if (!transaction.Body.CanRunOnOtherNode || session.Node.Broker.Monitors.IsActive)
+        if (!transaction.Body.CanRunOnOtherNode || session.Node.Broker.Monitors.IsActive
+            || transaction.Tracked is { TracksReads: true })
             return false;
         foreach (Request command in CommandsOf(transaction))
         {

@@ -373,9 +373,8 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
                 : (spec.IsScript || spec.IsTransaction is not null || spec.Has(CommandTraits.AtomicAtQuorum)
                     || CapturedCommandPlan.CoversPlan(spec, request, session.View.Map)) && MayGather);
 
-    /// <summary>Whether plans may run as a group, which CLIENT TRACKING, CLIENT PAUSE and MONITOR prevent.</summary>
-    private bool MayGather =>
-        session.Broker.ReadTracker is null && !session.Node.Pause.MayDelay && !session.Node.Broker.Monitors.IsActive;
+    /// <summary>Whether plans may run as a group, which CLIENT PAUSE and MONITOR prevent.</summary>
+    private bool MayGather => !session.Node.Pause.MayDelay && !session.Node.Broker.Monitors.IsActive;
 
     public void RunAtBroker(Request request) => StartOrWait(request, mayStart: session.Broker.MayDispatch(commands.Count));
 

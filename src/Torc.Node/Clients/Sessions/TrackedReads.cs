@@ -14,9 +14,9 @@ internal sealed class TrackedReads(Session session)
     private readonly record struct Command(long CommandNumber, long ChangeNumber);
 
     private readonly Queue<Command> _commands = new(); // unanswered commands that may read tracked keys
-    // The keys that the running transaction or script has read. The incarnation, a random ID, seeds their hashes.
-    private readonly HashSet<byte[]> _transactionKeys = new(new NameComparer(session.Node.Identity.Incarnation));
-    private bool _tracksReads;
+    private readonly Dictionary<long, TrackedTransaction> _transactions = []; // those among them, by command number
+    private readonly NameComparer _comparer = new(session.Node.Identity.Incarnation); // seeded with a random ID
+    private TrackedTransaction? _latest;
 
     /// <summary>Whether CLIENT CACHING was sent for the next command.</summary>
     public bool HasClientCaching { get; set; }
@@ -27,34 +27,25 @@ internal sealed class TrackedReads(Session session)
         HasClientCaching &= !request.Spec.Has(CommandTraits.SetsTracking);
         if (request.Spec.Has(CommandTraits.KeepsCachingChoice))
             return; // CLIENT CACHING still applies to the command after this one
-        _tracksReads = !(tracking.OptsIn && !HasClientCaching) && !(tracking.OptsOut && HasClientCaching);
+        bool tracksReads = !(tracking.OptsIn && !HasClientCaching) && !(tracking.OptsOut && HasClientCaching);
         HasClientCaching = false;
-        bool isTransaction = IsTransaction(request.Spec);
-        if (isTransaction)
-            BeginTransaction();
-        if (isTransaction || (_tracksReads && request.Spec.Has(CommandFlags.ReadOnly) && !request.Spec.Keys.IsNone))
-            _commands.Enqueue(new Command(request.CommandSequence, session.Node.Broker.Changes.Last));
+        if (request.Spec.IsScript || request.Spec.Has(CommandTraits.RunsTransaction))
+            BeginTransaction(request, tracksReads);
+        else if (tracksReads && request.Spec.Has(CommandFlags.ReadOnly) && !request.Spec.Keys.IsNone)
+            Begin(request);
     }
 
     /// <summary>Called when an EXEC starts whose queued commands include CLIENT TRACKING.</summary>
-    public void OnExecThatEnablesTracking(Request exec)
-    {
-        _tracksReads = true;
-        BeginTransaction();
-        _commands.Enqueue(new Command(exec.CommandSequence, session.Node.Broker.Changes.Last));
-    }
+    public void OnExecThatEnablesTracking(Request exec) => BeginTransaction(exec, tracksReads: true);
 
     /// <summary>
-    /// Applies a CLIENT CACHING between MULTI and EXEC, which affects all later commands of the transaction.
+    /// Applies a CLIENT CACHING between MULTI and EXEC, which affects all later commands of the transaction. No command
+    /// starts while EXEC runs, so its transaction is the latest.
     /// </summary>
-    public void OnCachingInTransaction(Tracking tracking) => _tracksReads = tracking.OptsIn;
+    public void OnCachingInTransaction(Tracking tracking) => _latest?.TracksReads = tracking.OptsIn;
 
-    /// <summary>Records a key that a command in a transaction or script reads.</summary>
-    public void OnReadInTransaction(Request read)
-    {
-        if (_tracksReads)
-            _transactionKeys.GetAlternateLookup<ReadOnlySpan<byte>>().Add(read.Key);
-    }
+    /// <summary>Returns null unless the command is an EXEC or a script whose reads are to be reported.</summary>
+    public TrackedTransaction? TransactionOf(Request call) => _transactions.GetValueOrDefault(call.CommandSequence);
 
     /// <summary>
     /// Reports the keys that a command has read when its reply is sent. Replies are sent in command order.
@@ -65,18 +56,25 @@ internal sealed class TrackedReads(Session session)
             return;
         _commands.Dequeue();
         BrokerCalls broker = session.Broker;
-        if (!IsTransaction(request.Spec))
+        if (!_transactions.Remove(command.CommandNumber, out TrackedTransaction? transaction))
         {
             foreach (int position in request.Spec.Keys.Of(request.Arguments))
                 broker.ReportRead(request.Arguments[position], command.ChangeNumber);
             return;
         }
-        foreach (byte[] key in _transactionKeys)
+        foreach (byte[] key in transaction.Keys)
             broker.ReportRead(key, command.ChangeNumber);
-        BeginTransaction();
+        if (transaction == _latest)
+            _latest = null;
     }
 
-    private static bool IsTransaction(CommandSpec spec) => spec.IsScript || spec.Has(CommandTraits.RunsTransaction);
+    private void Begin(Request request) =>
+        _commands.Enqueue(new Command(request.CommandSequence, session.Node.Broker.Changes.Last));
 
-    private void BeginTransaction() => _transactionKeys.Clear();
+    private void BeginTransaction(Request request, bool tracksReads)
+    {
+        Begin(request);
+        _latest = new TrackedTransaction(_comparer) { TracksReads = tracksReads };
+        _transactions[request.CommandSequence] = _latest;
+    }
 }

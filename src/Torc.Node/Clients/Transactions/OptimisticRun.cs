@@ -65,7 +65,7 @@ internal sealed class OptimisticRun : TransactionSeries, IShardWork
         Session session = context.Session;
         ClusterMap map = session.View.Map!;
         var placement = new KeyPlacement(session.Node, map);
-        if (!first.TryPlace(ref placement) || !placement.HasKeys || first.ReportsReads)
+        if (!first.TryPlace(ref placement) || !placement.HasKeys || first.NeedsHolds)
             return null;
         bool isOnlyReplica = placement is { IsOnOneShard: true, Route: not { IsBusy: true } }
             && map.ReplicasPerPartition == 1;
@@ -185,7 +185,8 @@ internal sealed class OptimisticRun : TransactionSeries, IShardWork
     private static bool TryJoin(Transaction later, ref KeyPlacement placement, bool isOnlyReplica)
     {
         KeyPlacement joined = placement;
-        if (!later.TryPlace(ref joined) || !(isOnlyReplica ? joined.IsOnOneShard : MayCommitInBatch(later)))
+        if (later.NeedsHolds || !later.TryPlace(ref joined)
+            || !(isOnlyReplica ? joined.IsOnOneShard : MayCommitInBatch(later)))
             return false;
         placement = joined;
         return true;

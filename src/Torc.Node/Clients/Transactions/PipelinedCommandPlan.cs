@@ -90,7 +90,7 @@ internal sealed class PipelinedCommandPlan : CommandPlan, ITransactionBody
         Request call = context.Call;
         ClusterMap map = context.Session.View.Map!;
         // CLIENT TRACKING NOLOOP must know which client wrote a key, and a group does not record that.
-        bool needsAuthor = !IsRead && context.Session.Broker.Subscriber?.Tracking is { NoLoop: true };
+        bool needsAuthor = !IsRead && context.Session.Broker.UsesNoLoop;
         return call.RequestId.IsNone && !needsAuthor
             && !call.Spec.Has(NeedsStoredRow) && !call.Spec.Has(CommandTraits.ReadsAccessTime)
             && map.PolicyAt(context.Databases.StorageIdOf(call.Keyspace)) switch

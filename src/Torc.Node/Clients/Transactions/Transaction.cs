@@ -91,10 +91,16 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
         Levels.AtLeastGlobalQuorum(body.IsRead ? context.Call.ReadLevel : context.Call.WriteLevel);
 
     /// <summary>
-    /// Whether the run must report its reads for CLIENT TRACKING. A plain command need not, because its keys are taken
-    /// from its arguments.
+    /// Collects the reads of an EXEC or a script for CLIENT TRACKING. It is null for other commands, whose keys are
+    /// taken from their arguments.
     /// </summary>
-    public bool ReportsReads => body.Usage is null && context.Session.Broker.ReadTracker is not null;
+    public TrackedTransaction? Tracked { get; } = context.Session.Broker.ReadTracker?.TransactionOf(context.Call);
+
+    /// <summary>
+    /// Whether only a run on held keys will do. A group has many authors, so it cannot name the writer for CLIENT
+    /// TRACKING NOLOOP, and it does not ask the replicas about a request ID.
+    /// </summary>
+    public bool NeedsHolds => (MayWrite && context.Session.Broker.UsesNoLoop) || !context.Call.RequestId.IsNone;
 
     public ReadOnlySpan<byte> PendingEvents => _events is null ? default : _events.Written;
 

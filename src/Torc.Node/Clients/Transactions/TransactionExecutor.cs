@@ -181,8 +181,7 @@ internal sealed class TransactionExecutor(Transaction transaction, KeyUsage? usa
 
     private void OnRead(Request request, TransactionRow row)
     {
-        if (transaction.ReportsReads)
-            Session.Broker.ReadTracker!.OnReadInTransaction(request);
+        transaction.Tracked?.OnRead(request.Key);
         if (request.Spec.Has(CommandTraits.AlwaysTouches) && transaction.Workspace is { } workspace)
             TransactionTouch.Apply(workspace.Shard, row, request);
     }

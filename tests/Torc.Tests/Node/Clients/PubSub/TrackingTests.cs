@@ -205,6 +205,30 @@ public sealed class TrackingTests
         (output + _cluster[0].TakeOutput()).ShouldContain(InvalidateK);
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    [InlineData(5)]
+    public void The_transactions_of_a_tracking_client_take_no_holds_and_each_reports_its_reads(int nodes)
+    {
+        const string Script = "EVAL redis.call('INCR',KEYS[1])return(redis.call('GET',ARGV[1])) 1 {t}n";
+        var cluster = new LoopCluster(nodes, shards: 1);
+        LoopNode node = cluster[0];
+        node.CallPipelined("HELLO 3", "CLIENT TRACKING ON OPTIN").ShouldEndWith("+OK");
+        node.CallPipelined("CLIENT CACHING YES", $"{Script} a", $"{Script} b", "CLIENT CACHING YES", $"{Script} c")
+            .ShouldBe("+OK _ _ +OK _");
+        node.CallPipelined("CLIENT CACHING YES", "MULTI", "INCR {t}n", "GET d", "EXEC").ShouldEndWith("*2 :4 _");
+        node.Call("INFO", "writestats").ShouldMatch(@"holds\D+0\b");
+
+        foreach (string key in (string[])["a", "b", "c", "d"])
+        {
+            string output = node.Call("SET", key, "v");
+            cluster.Elapse(100);
+            (output + node.TakeOutput()).Contains($"invalidate *1 $1 {key}", StringComparison.Ordinal)
+                .ShouldBe(key != "b", key);
+        }
+    }
+
     [Fact]
     public void Nodes_without_tracking_clients_receive_no_invalidations()
     {
