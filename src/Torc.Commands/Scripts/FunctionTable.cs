@@ -13,6 +13,7 @@ internal sealed class FunctionTable
     public static readonly StringComparer NameComparer = StringComparer.OrdinalIgnoreCase;
 
     private readonly Dictionary<string, (FunctionLibrary Library, ScriptFunction Function)> _functions = new(NameComparer);
+    private readonly Dictionary<FunctionLibrary, byte[]> _hashes = [];
 
     public FunctionTable(Version version, IReadOnlyList<FunctionLibrary> libraries)
     {
@@ -20,6 +21,7 @@ internal sealed class FunctionTable
         Libraries = libraries;
         foreach (FunctionLibrary library in libraries)
         {
+            _hashes[library] = ScriptStore.Bytes(ScriptHash.Compute(library.Source.Span));
             foreach (ScriptFunction function in library.Functions)
                 _functions[function.Name] = (library, function);
         }
@@ -32,6 +34,9 @@ internal sealed class FunctionTable
     public IReadOnlyList<FunctionLibrary> Libraries { get; }
 
     public int FunctionCount => _functions.Count;
+
+    /// <summary>The hash of the source of one of the libraries, in hexadecimal digits.</summary>
+    public ReadOnlySpan<byte> HashOf(FunctionLibrary library) => _hashes[library];
 
     public bool TryFind(string name, [NotNullWhen(true)] out FunctionLibrary? library, [NotNullWhen(true)] out ScriptFunction? function)
     {

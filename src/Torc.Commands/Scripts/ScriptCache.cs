@@ -32,6 +32,8 @@ public sealed class ScriptCache
     /// <summary>The function libraries as last read from the store.</summary>
     internal FunctionTable Functions { get; set; } = FunctionTable.Empty;
 
+    internal GuestFunctions GuestFunctions { get; } = new();
+
     internal RunningScripts Running { get; } = new();
 
     public int Count => _evaluated.Count + _stored.Count;

@@ -52,12 +52,11 @@ internal sealed class ScriptCall
     public static string HashOf(ReadOnlySpan<byte> argument) => argument.Text().ToLowerInvariant();
 
     /// <summary>
-    /// Finds the code in the given libraries or the node's cache, or compiles it. On failure, writes an error and
+    /// Finds the code that the call has pinned or the node has cached, or compiles it. On failure, writes an error and
     /// returns false.
     /// </summary>
     public static bool TryFind(
-        Session session, Request call, ByteWriter reply, [NotNullWhen(true)] out ScriptCall? found,
-        FunctionTable? functions = null)
+        Session session, Request call, ByteWriter reply, [NotNullWhen(true)] out ScriptCall? found)
     {
         found = null;
         bool isReadOnly = call.Spec.Name.EndsWith("_ro", StringComparison.Ordinal);
@@ -65,7 +64,8 @@ internal sealed class ScriptCall
         ReadOnlySpan<byte> name = call.Arguments[1];
         if (IsFunctionCommand(call.Spec))
         {
-            functions ??= cache.Functions;
+            FunctionTable functions = call.PinnedCode as FunctionTable ?? cache.Functions;
+            name = session.IsGuest ? GuestFunctions.NameOf(name) : name;
             if (!functions.TryFind(name.Text(), out FunctionLibrary? library, out ScriptFunction? function))
             {
                 reply.Error("ERR Function not found"u8);

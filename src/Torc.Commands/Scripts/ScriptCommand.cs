@@ -1,3 +1,4 @@
+using Torc.Core.Maps;
 using Torc.Node;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Clients.Sessions;
@@ -9,10 +10,9 @@ using Torc.Scripts;
 namespace Torc.Commands.Scripts;
 
 /// <summary>Lets the engine inspect a call of EVAL, EVALSHA or FCALL, and run it inside a transaction.</summary>
-/// <param name="functions">The libraries to use, or null for those in the node's cache.</param>
-internal sealed class ScriptCommand(FunctionTable? functions) : IScriptCommand
+internal sealed class ScriptCommand : IScriptCommand
 {
-    public static ScriptCommand Instance { get; } = new(null);
+    public static ScriptCommand Instance { get; } = new();
 
     public IScriptLoader? Load(PlanContext context, IEnumerable<Request> commands)
     {
@@ -28,25 +28,35 @@ internal sealed class ScriptCommand(FunctionTable? functions) : IScriptCommand
     public bool MayWrite(Session session, Request call)
     {
         using var ignored = new ByteWriter();
-        return !ScriptCall.TryFind(session, call, ignored, out ScriptCall? found, functions) || !found.IsReadOnly;
+        return !ScriptCall.TryFind(session, call, ignored, out ScriptCall? found) || !found.IsReadOnly;
     }
 
     /// <summary>Whether the call can be sent to another node, which would run it identically.</summary>
     public bool CanRunOnAnyNode(Session session, Request call)
     {
         using var ignored = new ByteWriter();
-        return !ScriptCall.IsFunctionCommand(call.Spec) && ScriptTrace.CreateIfEnabled(session) is null
-            && call.Spec.Check!(call, ignored) && (!ScriptCall.IsByHash(call.Spec) || ScriptCall.TryPin(session, call))
+        return ScriptTrace.CreateIfEnabled(session) is null && call.Spec.Check!(call, ignored) && TryPin(session, call)
             && ScriptCall.TryFind(session, call, ignored, out _);
+    }
+
+    private static bool TryPin(Session session, Request call)
+    {
+        if (!ScriptCall.IsFunctionCommand(call.Spec))
+            return !ScriptCall.IsByHash(call.Spec) || ScriptCall.TryPin(session, call);
+        return session.IsGuest
+            ? session.Node.Scripts.GuestFunctions.TryPin(call)
+            : call.PinnedCode is not null && session.View.Map!.Level >= ClusterLevel.FunctionsAtHomes;
     }
 
     public ulong LimitsDigestOf(TorcNode node) =>
         StableHash.Combine((ulong)node.Options.Scripts.StepsMax, (ulong)node.Options.Scripts.MemoryBytesMax);
 
-    /// <summary>Rewrites EVALSHA as EVAL. Returns null for other commands, or if the script is not cached.</summary>
-    public CommandBuffer? WithSource(Session session, Request call)
+    /// <summary>Adds the library to an FCALL and, if the source is wanted, rewrites EVALSHA as EVAL.</summary>
+    public CommandBuffer? ForOtherNode(Session session, Request call, bool withSource)
     {
-        if (!ScriptCall.IsByHash(call.Spec) || ScriptCall.FindByHash(session, call) is not { } script)
+        if (ScriptCall.IsFunctionCommand(call.Spec))
+            return GuestFunctions.Encode(call, withSource);
+        if (!withSource || !ScriptCall.IsByHash(call.Spec) || ScriptCall.FindByHash(session, call) is not { } script)
             return null;
         var arguments = new CommandBuffer();
         arguments.Add(call.Spec.Name == "evalsha" ? "eval"u8 : "eval_ro"u8);
@@ -58,7 +68,7 @@ internal sealed class ScriptCommand(FunctionTable? functions) : IScriptCommand
 
     public ISuspendedScript? RunInTransaction(TransactionExecutor commands, Request call, int seed, ByteWriter reply)
     {
-        if (!ScriptCall.TryFind(commands.Session, call, reply, out ScriptCall? script, functions))
+        if (!ScriptCall.TryFind(commands.Session, call, reply, out ScriptCall? script))
             return null;
         var run = new QueuedScript(commands, call, script, seed);
         if (!run.Start(reply))

@@ -7,7 +7,8 @@ namespace Torc.Commands.Scripts;
 
 /// <summary>
 /// Reads the code of some calls from the <see cref="ScriptStore"/>, one lookup at a time: each script that this node
-/// has not cached, and the function libraries, which may have changed on another node.
+/// has not cached, and the function libraries, which may have changed on another node. Each call keeps the code that
+/// was read for it (<see cref="Request.PinnedCode"/>).
 /// </summary>
 internal sealed class ScriptLoader : IScriptLoader
 {
@@ -28,15 +29,13 @@ internal sealed class ScriptLoader : IScriptLoader
 
     public bool IsWaiting => _lookup is not null;
 
-    /// <summary>The libraries, if a call needed them.</summary>
-    public FunctionTable? Functions { get; private set; }
-
-    public IScriptCommand Command => new ScriptCommand(Functions);
-
     /// <summary>Pins the script of an EVALSHA if it is cached, and returns whether the call needs a loader.</summary>
     public static bool PinOrNeedsLookup(PlanContext context, Request call) =>
-        (call.Spec.IsScript && ScriptCall.IsFunctionCommand(call.Spec))
-        || (ScriptCall.IsByHash(call.Spec) && !ScriptCall.TryPin(context.Session, call));
+        LacksLibraries(call) || (ScriptCall.IsByHash(call.Spec) && !ScriptCall.TryPin(context.Session, call));
+
+    /// <summary>Whether a command is an FCALL for which the libraries have not been read yet.</summary>
+    public static bool LacksLibraries(Request call) =>
+        call.Spec.IsScript && ScriptCall.IsFunctionCommand(call.Spec) && call.PinnedCode is null;
 
     public bool TryAccept(int part, ReadOnlySpan<byte> reply)
     {
@@ -49,7 +48,9 @@ internal sealed class ScriptLoader : IScriptLoader
         IGrouping<string?, Request> calls = _wanted.Dequeue();
         if (calls.Key is null)
         {
-            Functions = ScriptStore.CacheFunctions(cache, reply);
+            FunctionTable functions = ScriptStore.CacheFunctions(cache, reply);
+            foreach (Request call in calls)
+                call.PinnedCode = functions;
         }
         else if (!ReplyReader.IsNull(reply)
             && CompiledScript.TryCompile(ReplyReader.BulkOf(reply), out CompiledScript? script, out _))

@@ -47,20 +47,24 @@ internal sealed class ScriptPlan : CommandPlan, ITransactionBody
             _transaction.Begin();
             return;
         }
-        if (ScriptLoader.PinOrNeedsLookup(context, context.Call))
-            _loader = new ScriptLoader(context, context.Call);
-        else
+        if (!ScriptLoader.PinOrNeedsLookup(context, context.Call))
+        {
             Begin();
+            return;
+        }
+        // The pipeline has already arrived, so this read of the libraries is recent enough for its functions too.
+        IEnumerable<Request> later = context.Session.PipelinedPlans.Select(static plan => plan.Call);
+        _loader = new ScriptLoader(context, [context.Call, .. later.Where(ScriptLoader.LacksLibraries)]);
     }
 
     /// <summary>
-    /// Creates the transaction before the plan starts, if the script is known. Returns null for a function, because its
-    /// library may have changed on another node.
+    /// Creates the transaction before the plan starts, if the script is known. A function is known only once its
+    /// library has been read, because that may have changed on another node.
     /// </summary>
     internal override Transaction? Prepare(PlanContext context)
     {
         _context = context;
-        if (_transaction is null && !ScriptCall.IsFunctionCommand(context.Call.Spec) && FindScript() is null)
+        if (_transaction is null && !ScriptLoader.LacksLibraries(context.Call) && FindScript() is null)
             context.Reply.Clear();
         return _transaction;
     }
@@ -174,7 +178,7 @@ internal sealed class ScriptPlan : CommandPlan, ITransactionBody
 
     /// <summary>Creates the transaction, or writes the error and returns null.</summary>
     private Transaction? FindScript() =>
-        _transaction = ScriptCall.TryFind(_context.Session, _context.Call, _context.Reply, out _script, _loader?.Functions)
+        _transaction = ScriptCall.TryFind(_context.Session, _context.Call, _context.Reply, out _script)
             ? new Transaction(_context, this) { UsesCommandKeys = true }
             : null;
 

@@ -51,8 +51,8 @@ internal static class PortableTransactions
         PortableCall.WriteHeader(to, traits, rules == 0 ? [] : AclStrings.Bytes(user.Name), rules, commands.Count);
         foreach (Request command in commands)
         {
-            using CommandBuffer? withSource = withScripts ? command.Spec.Script?.WithSource(session, command) : null;
-            PortableCall.WriteCommand(to, command.Keyspace, command.Protocol, withSource ?? command.Arguments);
+            using CommandBuffer? withCode = command.Spec.Script?.ForOtherNode(session, command, withScripts);
+            PortableCall.WriteCommand(to, command.Keyspace, command.Protocol, withCode ?? command.Arguments);
         }
         return true;
     }

@@ -221,7 +221,7 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
         for (int i = _next; i < _end; i++)
         {
             Request request = _queued.Commands[i];
-            if (request.Spec.IsWrite || ScriptOf(request)?.MayWrite(_context.Session, request) == true)
+            if (request.Spec.IsWrite || request.Spec.Script?.MayWrite(_context.Session, request) == true)
                 return true;
         }
         return false;
@@ -286,9 +286,6 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
             BeginTransaction();
         }
     }
-
-    private IScriptCommand? ScriptOf(Request request) =>
-        request.Spec.Script is { } script ? _loader?.Command ?? script : null;
 
     private void OnExternalDone()
     {
@@ -371,7 +368,7 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
     /// <summary>Returns false if the command has to wait.</summary>
     private bool TryRun(Request request)
     {
-        if (ScriptOf(request) is { } script)
+        if (request.Spec.Script is { } script)
         {
             _script = script.RunInTransaction(_executor, request, _seed + _position, _context.Reply);
             return _script is null || TryRunExternal();

@@ -18,8 +18,8 @@ internal interface IScriptCommand
     bool MayWrite(Session session, Request call);
 
     /// <summary>
-    /// Whether this node has the call's script, and any node that has it would run it identically. That is not true of
-    /// a function, whose library may differ between nodes. The call keeps its script from then on.
+    /// Whether this node has the call's code, and any node that has it would run it identically. The call keeps its
+    /// code from then on.
     /// </summary>
     bool CanRunOnAnyNode(Session session, Request call);
 
@@ -29,9 +29,10 @@ internal interface IScriptCommand
     ulong LimitsDigestOf(TorcNode node);
 
     /// <summary>
-    /// Returns the call with the script's source text in place of its hash, or null if there is nothing to replace.
+    /// Returns the arguments with which another node finds the same code, by its hash or else with its source text.
+    /// Returns null if they are the call's own. <see cref="CanRunOnAnyNode"/> must be true.
     /// </summary>
-    CommandBuffer? WithSource(Session session, Request call);
+    CommandBuffer? ForOtherNode(Session session, Request call, bool withSource);
 
     /// <summary>
     /// Runs a script between MULTI and EXEC, on the transaction's rows. Returns null if the script has finished and

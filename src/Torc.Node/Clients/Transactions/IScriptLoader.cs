@@ -9,12 +9,6 @@ internal interface IScriptLoader
     bool IsWaiting { get; }
 
     /// <summary>
-    /// Runs the transaction's script commands with the code that this loader has read, even if the node's script cache
-    /// has changed since.
-    /// </summary>
-    IScriptCommand Command { get; }
-
-    /// <summary>
     /// Handles the reply to any request that EXEC has issued, where the part is that request's sequence number. Returns
     /// false if the reply is an error that ends the load.
     /// </summary>
