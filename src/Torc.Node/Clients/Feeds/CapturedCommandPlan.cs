@@ -1,10 +1,7 @@
 using Torc.Core.Maps;
-using Torc.Core.Rows;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Clients.Transactions;
 using Torc.Node.Replication.Contracts;
-using Torc.Node.Replication.Paxos;
-using Torc.Node.Replication.Transactions.Execution;
 using Torc.Protocols.Resp;
 
 namespace Torc.Node.Clients.Feeds;
@@ -16,9 +13,6 @@ namespace Torc.Node.Clients.Feeds;
 /// </summary>
 internal sealed class CapturedCommandPlan : CommandPlan, ITransactionBody
 {
-    private const string ResultLostError =
-        "TIMEOUT the outcome is not known: the command was retried, and its result is no longer known";
-
     /// <summary>
     /// A command that is larger than a quarter of a log record may produce too many feed entries for one transaction.
     /// </summary>
@@ -70,30 +64,8 @@ internal sealed class CapturedCommandPlan : CommandPlan, ITransactionBody
 
     public TransactionOutcome Run(Transaction transaction)
     {
-        Request call = transaction.Context.Call;
-        ByteWriter reply = transaction.Context.Reply;
-        var executor = new TransactionExecutor(transaction, Usage.Begin());
-        reply.Clear();
-        TransactionRow? row = call.RequestId.IsNone
-            ? null
-            : transaction.Find(call.Keyspace, call.Arguments[call.Spec.FirstKeyIn(call.Arguments)]);
-        // If the stored row already has this request ID, the command is a retry, and gets its original reply.
-        if (AppliedRequests.TryFind(row?.Base?.RequestIds, call.RequestId, out ReadOnlySpan<byte> recorded))
-        {
-            reply.Write(RecordedReply.ReplyOf(recorded));
-            AppliedRequests.ConvertNullReply(reply, call.Protocol);
-            if (reply.Length == 0)
-                reply.Error(ResultLostError);
-            return TransactionOutcome.Done;
-        }
-        if (row?.Base is { } read && ArchivedRequestIds.IsFull(
-            read.RequestIds, transaction.Now.WallMs, transaction.Context.Session.Node.Shards[0].RecordBytesMax))
-        {
-            reply.Error(ArchivedRequestIds.FullError);
-            return TransactionOutcome.Done;
-        }
-        executor.Run(call, reply);
-        row?.NewRequestRecord = AppliedRequests.Encode(call.RequestId, transaction.Now.WallMs, reply.Written);
+        transaction.Context.Reply.Clear();
+        new TransactionExecutor(transaction, Usage.Begin()).Run(transaction.Context.Call, transaction.Context.Reply);
         return TransactionOutcome.Done;
     }
 

@@ -53,7 +53,7 @@ internal static class CommandGate
                 + "are allowed in this context");
             return false;
         }
-        if (RequestCommand.Is(spec))
+        if (RequestCommand.Is(spec) && !RequestCommand.IsIdOfTransaction(session, request, isFromScript))
         {
             return RequestCommand.TryUnwrap(request, isFromScript || session.MultiQueue is not null, reply)
                 && TryAdmit(session, request, reply, isFromScript)

@@ -63,7 +63,7 @@ internal sealed class TrackedReads(Session session)
             return;
         }
         foreach (byte[] key in transaction.Keys)
-            broker.ReportRead(key, command.ChangeNumber);
+            broker.ReportRead(key, transaction.IsOutdated ? long.MinValue : command.ChangeNumber);
         if (transaction == _latest)
             _latest = null;
     }

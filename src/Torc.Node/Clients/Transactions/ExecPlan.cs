@@ -71,6 +71,8 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
 
     int ITransactionBody.ReplyStart => _start;
 
+    bool ITransactionBody.IsAborted => _isAborted;
+
     string ITransactionBody.Description => _next == 0 ? "the transaction" : "this part of the transaction";
 
     public override void Start(PlanContext context)
@@ -98,6 +100,12 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
         if (hasWatchFailed)
         {
             Fail("EXECABORT Transaction discarded because an earlier WATCH failed; start again with WATCH"u8);
+            return;
+        }
+        if (RequestCommand.IdentifyExec(context.Call, transaction) is { } problem)
+        {
+            context.Reply.Error($"EXECABORT Transaction discarded because {problem}");
+            Finish();
             return;
         }
         context.Reply.ArrayHeader(transaction.Commands.Count);
@@ -158,6 +166,8 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
 
     void ITransactionBody.OnDone(Transaction transaction)
     {
+        EndScript(); // an earlier run may have been suspended in a script
+        _isAborted &= transaction.RetryCheck is not { HasAnswered: true };
         if (_isAborted)
         {
             Abort();
@@ -319,6 +329,12 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
             Request request = _queued.Commands[i];
             foreach (int keyIndex in request.Spec.Keys.Of(request.Arguments))
                 _current.Add(request.Keyspace, request.Arguments[keyIndex]);
+        }
+        if (!_context.Call.RequestId.IsNone)
+        {
+            Request write = _queued.Commands.First(static command => RequestCommand.KeyForId(command) > 0);
+            byte[] key = write.Arguments[RequestCommand.KeyForId(write)].ToArray();
+            _current.RetryCheck = new RetryCheck(write.Keyspace, key);
         }
         _current.Begin();
     }

@@ -62,6 +62,9 @@ internal interface ITransactionBody
     /// </summary>
     string? Description => null;
 
+    /// <summary>Whether the latest run has ended before its first command, because a watched key has changed.</summary>
+    bool IsAborted => false;
+
     /// <summary>Runs the body from the start.</summary>
     TransactionOutcome Run(Transaction transaction);
 

@@ -67,7 +67,8 @@ internal sealed class MultiKeyPlan(KeyUsage? readUsage = null) : CommandPlan, IT
         transaction.Context.Reply.Clear();
         // TS.MADD also writes the downsampled series of its keys, so it can exceed the key limit even if its arguments
         // do not. Commands marked AtomicAtQuorum can also run without a transaction, so fall back to that.
-        if (transaction.Rows.CountKeys() > Transaction.KeysMax && transaction.Context.Call.Spec.Has(CommandTraits.AtomicAtQuorum))
+        if (transaction.Rows.CountKeys() > Transaction.KeysMax && transaction.RetryCheck is null
+            && transaction.Context.Call.Spec.Has(CommandTraits.AtomicAtQuorum))
         {
             _keyByKey = new DatabaseWideCommand(transaction.Context, transaction.Context.Call, transaction: null);
             return;

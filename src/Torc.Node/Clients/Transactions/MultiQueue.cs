@@ -18,6 +18,9 @@ internal sealed class MultiQueue(Session session)
     /// <summary>Whether a command was refused, so that EXEC will abort.</summary>
     public bool IsFailed { get; private set; }
 
+    /// <summary>Whether TORC.REQUEST has been queued.</summary>
+    public bool HasRequestId { get; private set; }
+
     public void Fail() => IsFailed = true;
 
     /// <summary>
@@ -79,6 +82,7 @@ internal sealed class MultiQueue(Session session)
         copy.ReadLevel = request.ReadLevel;
         copy.WriteLevel = request.WriteLevel;
         _commands.Add(copy);
+        HasRequestId |= RequestCommand.Is(copy.Spec);
         ArgumentBytes += copy.Arguments.ArgumentBytes;
         reply.SimpleString("QUEUED"u8);
     }
@@ -96,11 +100,15 @@ internal sealed class MultiQueue(Session session)
             Request request = _commands[_split];
             if (SplitsTransaction(request))
                 break;
-            if (!TransactionExecutor.IsDatabaseWide(request) && !request.Spec.Has(CommandTraits.SelectsDatabase))
+            if (ExtendsTransaction(request))
                 end = _split + 1;
         }
         return end;
     }
+
+    /// <summary>Whether a command runs inside the transaction even if it is the last one.</summary>
+    public static bool ExtendsTransaction(Request request) =>
+        !TransactionExecutor.IsDatabaseWide(request) && !request.Spec.Has(CommandTraits.SelectsDatabase);
 
     /// <summary>Whether a command may change a whole database or the server, which cannot be undone.</summary>
     public static bool IsDatabaseWideChange(Request request) =>
@@ -113,7 +121,7 @@ internal sealed class MultiQueue(Session session)
     /// queries (recognized by the ReadOnly and NoScript flags), because only a commit puts earlier writes into a search
     /// index.
     /// </summary>
-    private static bool SplitsTransaction(Request request) =>
+    public static bool SplitsTransaction(Request request) =>
         IsDatabaseWideChange(request)
         || (TransactionExecutor.IsDatabaseWide(request)
             && request.Spec.Has(CommandFlags.ReadOnly) && request.Spec.Has(CommandFlags.NoScript));

@@ -76,6 +76,11 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     /// </summary>
     public bool UsesCommandKeys { get; init; }
 
+    /// <summary>
+    /// Detects a retry if the call has a request ID. With <see cref="UsesCommandKeys"/>, it uses the first key.
+    /// </summary>
+    public RetryCheck? RetryCheck { get; set; }
+
     /// <summary>How an <see cref="OptimisticRun"/> ended for this transaction; null if none has tried it.</summary>
     public BatchOutcome? OptimisticOutcome { get; set; }
 
@@ -197,6 +202,9 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
         LimitError ??= [.. error, .. Encoding.ASCII.GetBytes(note)];
     }
 
+    /// <summary>Makes the run fail with an error as soon as its reads are confirmed.</summary>
+    public void FailRun(ReadOnlySpan<byte> error) => LimitError = error.ToArray();
+
     /// <summary>Declares a key before the transaction begins.</summary>
     public void Add(byte keyspace, ReadOnlySpan<byte> key) => Rows.FindOrAdd(keyspace, key);
 
@@ -220,7 +228,11 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
         {
             _phase = Phase.Held;
             foreach (int position in KeysOfCall)
+            {
                 Add(context.Call.Keyspace, context.Arguments[position]);
+                if (!context.Call.RequestId.IsNone)
+                    RetryCheck ??= new RetryCheck(context.Call.Keyspace, context.Arguments[position].ToArray());
+            }
             AddOutboxes();
             Held.HoldNext();
         }
@@ -426,7 +438,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
         HasRemoteRows = Rows.Held.Any(static row => row.IsRemote);
         if (!HasRemoteRows || !Rows.Held.Any(static row => row.Remote is { WereEvaluated: true }))
             Now = context.Session.View.Clock.Correct(context.Session.Now);
-        Continue(body.Run(this));
+        Continue(RetryCheck?.TryAnswer(this) == true ? TransactionOutcome.Done : body.Run(this));
     }
 
     /// <summary>Continues after the body has run on held rows, to its end or until it has to wait.</summary>
@@ -434,6 +446,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     {
         if (outcome != TransactionOutcome.Done)
             return;
+        RetryCheck?.Record(this);
         if (IsMissingRows && context.IssuedCount == 0)
             Begin(); // a script declared no keys, but has now used some, so a shard can be chosen to run it
         else

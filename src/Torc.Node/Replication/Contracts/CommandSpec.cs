@@ -287,12 +287,17 @@ public sealed record CommandSpec
             ? new BlockingPlan(Blocking)
         // MultiKeyPlan runs the command as a transaction, which is also needed if a change feed captures its keys.
         : OnTransaction is not null || CapturedCommandPlan.CoversPlan(this, call, map) ? new MultiKeyPlan()
+        : !call.RequestId.IsNone && CanRunAsTransaction(call.Arguments) ? new MultiKeyPlan()
         : IsTransaction is not null && IsTransaction(call.Arguments) && map.Level >= ClusterLevel.Collections
             && (!Levels.IsLocal(call.WriteLevel)
                 || PolicyOf(call, map) is KeyspacePolicy.Siblings or KeyspacePolicy.ActiveActive) ? new MultiKeyPlan()
         : Has(CommandTraits.AtomicAtQuorum) && IsAtomicAt(call, map)
             ? new MultiKeyPlan(Has(CommandFlags.ReadOnly) ? new KeyUsage() : null)
         : MakePlan?.Invoke() ?? new ChunkedSetPlan(); // a SET whose value must be split into chunks
+
+    /// <summary>Whether a call on several keys can run as a transaction of its own, without waiting for data.</summary>
+    internal bool CanRunAsTransaction(CommandBuffer arguments) => Blocking is null
+        && (OnTransaction is not null || IsTransaction?.Invoke(arguments) == true || Has(CommandTraits.AtomicAtQuorum));
 
     private static KeyspacePolicy PolicyOf(Request call, ClusterMap map) =>
         map.PolicyAt(map.StorageIds.StorageIdOf(call.Keyspace));

@@ -132,8 +132,8 @@ internal static class AppliedRequests
     }
 
     /// <summary>
-    /// Appends a record from <see cref="Encode"/> to a row's list. Only keys with change feeds have such records, so
-    /// the cluster level allows <see cref="ArchivedRequestIds"/>.
+    /// Appends a record from <see cref="Encode"/> to a row's list. Transactions have request IDs only at a cluster
+    /// level that allows <see cref="ArchivedRequestIds"/>.
     /// </summary>
     public static byte[] Append(ReadOnlySpan<byte> recorded, ReadOnlySpan<byte> record)
     {

@@ -7,6 +7,9 @@ namespace Torc.Tests.Node.Replication.Paxos;
 /// </summary>
 public sealed class ReadModifyWriteTests
 {
+    private const string Unsupported =
+        "-ERR TORC.REQUEST requires a command that writes keys without blocking, or a script that declares a key";
+
     private readonly LoopCluster _cluster = new(3, options: LoopCluster.TwoRounds);
     private readonly string _key;
 
@@ -165,10 +168,13 @@ public sealed class ReadModifyWriteTests
     [Theory]
     [InlineData("-ERR wrong number of arguments for 'torc.request' command", "TORC.REQUEST", "a")]
     [InlineData("-ERR wrong number of arguments for 'incr' command", "TORC.REQUEST", "a", "INCR")]
-    [InlineData("-ERR TORC.REQUEST requires a command that writes exactly one key", "TORC.REQUEST", "a", "GET", "k")]
-    [InlineData("-ERR TORC.REQUEST requires a command that writes exactly one key", "TORC.REQUEST", "a", "PING")]
-    [InlineData("-ERR TORC.REQUEST requires a command that writes exactly one key", "TORC.REQUEST", "a", "DEL", "k", "l")]
-    [InlineData("-ERR TORC.REQUEST requires a command that writes exactly one key", "TORC.REQUEST", "a", "TORC.REQUEST", "b", "INCR", "k")]
+    [InlineData(Unsupported, "TORC.REQUEST", "a", "GET", "k")]
+    [InlineData(Unsupported, "TORC.REQUEST", "a", "PING")]
+    [InlineData(Unsupported, "TORC.REQUEST", "a", "BLPOP", "k", "0")]
+    [InlineData(Unsupported, "TORC.REQUEST", "a", "MGET", "k", "l")]
+    [InlineData(Unsupported, "TORC.REQUEST", "a", "EVAL", "return 1", "0")]
+    [InlineData(Unsupported, "TORC.REQUEST", "a", "FLUSHDB")]
+    [InlineData(Unsupported, "TORC.REQUEST", "a", "TORC.REQUEST", "b", "INCR", "k")]
     [InlineData("-ERR unknown command 'nothing', with args beginning with:", "TORC.REQUEST", "a", "nothing")]
     public void TORC_REQUEST_refuses_invalid_and_unsupported_commands(string error, params string[] command)
     {
