@@ -23,12 +23,6 @@ namespace Torc.Node.Clients.Transactions;
 
 internal sealed class BlockingPlan(Blocking blocking) : CommandPlan, ITransactionBody, IUnblockable
 {
-    /// <summary>
-    /// The length of one wait at a coordinator. It is shorter than the timeout after which a forwarded request counts
-    /// as lost.
-    /// </summary>
-    private const int WaitMsMax = 1_500;
-
     private sealed record Awaited(int ArgumentIndex, byte[] Key)
     {
         public Version SeenVersion { get; set; } // the row version in which the command last found no data
@@ -226,7 +220,7 @@ internal sealed class BlockingPlan(Blocking blocking) : CommandPlan, ITransactio
 
     private void Wait(Awaited awaited)
     {
-        int limitMs = Math.Min(_retryMs ?? WaitMsMax, WaitMsMax);
+        int limitMs = Math.Min(_retryMs ?? int.MaxValue, AwaitedRow.TimeoutMsMax);
         int forMs = _timeoutMs == 0 ? limitMs : (int)Math.Clamp(Math.Ceiling(LeftMs), 1, limitMs);
         awaited.HoldId = _context.Session.NextUniqueId();
         Request request = HoldCommands.NewRequest(

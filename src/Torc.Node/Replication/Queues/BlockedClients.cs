@@ -14,8 +14,17 @@ namespace Torc.Node.Replication.Queues;
 /// client that has waited longest is woken and takes the hold. The next client is woken only after the first has taken
 /// its element.
 /// </summary>
+/// <remarks>
+/// A wait expires regularly, and the client's node then sends a new one. The client keeps its place in between: no
+/// later client is served until the new wait has arrived, or <see cref="RenewalMsMax"/> have passed.
+/// </remarks>
 internal sealed class BlockedClients(AwaitedKeys awaited, KeyGate gate)
 {
+    /// <summary>How long a place is kept for a client that may have left, plus a round trip between sites.</summary>
+    private const int RenewalMsMax = 100;
+
+    private readonly Dictionary<ulong, List<KeptPlace>> _keptPlaces = [];
+    private readonly Queue<KeptPlace> _keptPlacesByAge = new();
     private readonly Dictionary<ulong, List<HoldOperation>> _byKey = []; // by a hash of database and key
     private HashSet<ulong> _cancelled = [], _cancelledBefore = []; // two generations, rotated by OnTick
     private long _rotatedMicros;
@@ -39,6 +48,49 @@ internal sealed class BlockedClients(AwaitedKeys awaited, KeyGate gate)
         waiting.Remove(operation);
         if (waiting.Count == 0)
             _byKey.Remove(operation.DbKeyHash);
+    }
+
+    /// <summary>Keeps the place of a client whose wait has expired.</summary>
+    public void KeepPlace(HoldOperation expired)
+    {
+        long untilMicros = expired.Shard.Deadline(expired.Shard.View.AddWanRoundTrips(RenewalMsMax, 1));
+        var place = new KeptPlace(expired.DbKeyHash, expired.AwaitedKind, expired.Awaited.SinceMs, untilMicros);
+        if (!_keptPlaces.TryGetValue(place.Key, out List<KeptPlace>? places))
+            _keptPlaces.Add(place.Key, places = []);
+        places.Add(place);
+        _keptPlacesByAge.Enqueue(place);
+    }
+
+    /// <summary>Frees the place that was kept for a wait, if any. The wait must be first in its key's queue.</summary>
+    public void OnRenewed(HoldOperation wait)
+    {
+        if (_keptPlaces.GetValueOrDefault(wait.DbKeyHash)?.Find(
+            place => place.Kind == wait.AwaitedKind && place.SinceMs == wait.Awaited.SinceMs) is { } kept)
+            Free(kept);
+    }
+
+    /// <summary>Whether the data in a row is for a client that has waited longer than the given one.</summary>
+    public bool HasEarlierClient(HoldOperation wait, in RowView row)
+    {
+        if (!wait.Awaited.TakesData)
+            return false;
+        HoldOperation? first =
+            _byKey.GetValueOrDefault(wait.DbKeyHash)?.Find(other => other.AwaitedKind == wait.AwaitedKind);
+        return FindPlaceBefore(wait) is not null
+            || (first is not null && first.CameBefore(wait) && first.Awaited.IsMetBy(row, isLive: true));
+    }
+
+    private KeptPlace? FindPlaceBefore(HoldOperation wait) => _keptPlaces.GetValueOrDefault(wait.DbKeyHash)?.Find(
+        place => place.Kind == wait.AwaitedKind && place.SinceMs < wait.Awaited.SinceMs);
+
+    private void Free(KeptPlace place)
+    {
+        if (!_keptPlaces.TryGetValue(place.Key, out List<KeptPlace>? places) || !places.Remove(place))
+            return;
+        if (places.Count == 0)
+            _keptPlaces.Remove(place.Key);
+        if (place.HasDelayedOthers)
+            awaited.MarkReady(place.Key, place.Kind);
     }
 
     /// <summary>Returns the waiting operation with the given hold ID, or null.</summary>
@@ -96,10 +148,13 @@ internal sealed class BlockedClients(AwaitedKeys awaited, KeyGate gate)
             && (_cancelled.Contains(hash) || _cancelledBefore.Contains(hash));
 
     /// <summary>
-    /// Discards old cancellations. A hold request is never in flight for longer than <paramref name="lifeMicros"/>.
+    /// Discards old places and cancellations. A hold request is never in flight for longer than
+    /// <paramref name="lifeMicros"/>.
     /// </summary>
     public void OnTick(Instant now, long lifeMicros)
     {
+        while (_keptPlacesByAge.TryPeek(out KeptPlace? oldest) && oldest.UntilMicros <= now.MonotonicMicros)
+            Free(_keptPlacesByAge.Dequeue());
         if (now.MonotonicMicros - _rotatedMicros < lifeMicros)
             return;
         _rotatedMicros = now.MonotonicMicros;
@@ -118,8 +173,27 @@ internal sealed class BlockedClients(AwaitedKeys awaited, KeyGate gate)
             // A client that was already woken wakes the next one when it is done, and must not be overtaken.
             if (gate.WaitersOf(key).First?.Value is HoldOperation { WasWoken: true })
                 continue;
+            if (FindPlaceBefore(first) is { } place)
+            {
+                place.HasDelayedOthers = true;
+                continue;
+            }
             Remove(first);
             first.Wake(gate.EnterFirst(first)); // goes to the front of the key's queue
         }
+    }
+
+    private sealed class KeptPlace(ulong key, RowKind kind, long sinceMs, long untilMicros)
+    {
+        public ulong Key => key;
+
+        public RowKind Kind => kind;
+
+        public long SinceMs => sinceMs;
+
+        public long UntilMicros => untilMicros;
+
+        /// <summary>Whether data has arrived, for which a later client must be woken once this is free.</summary>
+        public bool HasDelayedOthers { get; set; }
     }
 }

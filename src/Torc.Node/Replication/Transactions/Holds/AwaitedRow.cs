@@ -20,6 +20,12 @@ namespace Torc.Node.Replication.Transactions.Holds;
 /// <param name="EndsOnKeyDeletion">The wait also ends if the key is deleted or changes its type.</param>
 internal readonly record struct AwaitedRow(RowKind Kind, Version Seen, long SinceMs, int TimeoutMs, bool EndsOnKeyDeletion)
 {
+    /// <summary>
+    /// The length of one wait at a coordinator, after which the client's node renews it. It is shorter than the timeout
+    /// after which a forwarded request counts as lost.
+    /// </summary>
+    public const int TimeoutMsMax = 1_500;
+
     private const int FirstIndex = 3, ArgumentCount = 6;
 
     public static AwaitedRow Of(CommandBuffer arguments) => arguments.Count < FirstIndex + ArgumentCount
@@ -30,6 +36,9 @@ internal readonly record struct AwaitedRow(RowKind Kind, Version Seen, long Sinc
             (long)NumberArgument.At(arguments, FirstIndex + 3),
             (int)NumberArgument.At(arguments, FirstIndex + 4),
             NumberArgument.At(arguments, FirstIndex + 5) != 0);
+
+    /// <summary>Whether the client removes the data that it waits for, so that the order of clients matters.</summary>
+    public bool TakesData => Kind is not (RowKind.None or RowKind.Stream);
 
     public void AddTo(CommandBuffer arguments)
     {

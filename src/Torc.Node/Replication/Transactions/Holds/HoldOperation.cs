@@ -78,6 +78,8 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
 
     public RowKind AwaitedKind => _awaited.Kind;
 
+    public AwaitedRow Awaited => _awaited;
+
     public override bool BlocksReaders => true;
 
     /// <summary>
@@ -269,6 +271,7 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
         {
             _isAwaiting = true;
             Shard.AwaitedKeys.Add(DbKeyHash); // register before reading, so that no later write is missed
+            Shard.BlockedClients.OnRenewed(this);
         }
         if (_claim.MustYield(Request, HoldId))
             Park(null);
@@ -303,17 +306,25 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
             base.OnReady(row, stamp);
         else if (Shard.BlockedClients.IsCancelled(DbKeyHash, HoldId))
             GiveUp();
-        else if (_awaited.IsMetBy(row, row.IsLive(Shard.Now.EarliestMs)) && !WouldOvertake())
-            Grant(row, stamp);
-        else
+        else if (!_awaited.IsMetBy(row, row.IsLive(Shard.Now.EarliestMs)) || WouldOvertake())
             Wait();
+        else if (Shard.BlockedClients.HasEarlierClient(this, row))
+            LetEarlierClientGo();
+        else
+            Grant(row, stamp);
+    }
+
+    private void LetEarlierClientGo()
+    {
+        Shard.AwaitedKeys.MarkReady(DbKeyHash, AwaitedKind);
+        Wait();
     }
 
     /// <summary>
     /// Whether data arrived during this blocked client's read, and woke a client that has waited longer. That client
     /// wakes the next one when it is done. A stream's reader might not, because the entries may be old to it.
     /// </summary>
-    private bool WouldOvertake() => AwaitedKind is not (RowKind.None or RowKind.Stream)
+    private bool WouldOvertake() => _awaited.TakesData
         && Shard.KeyGate.WaitersOf(DbKeyHash).First?.Value is HoldOperation { WasWoken: true } woken
         && woken.AwaitedKind == AwaitedKind && woken.CameBefore(this);
 
@@ -454,6 +465,8 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
 
     public override void OnTimeout()
     {
+        if (_state == State.Waiting && _awaited is { TakesData: true, TimeoutMs: AwaitedRow.TimeoutMsMax })
+            Shard.BlockedClients.KeepPlace(this);
         if (_state is State.Waiting or State.Locked)
             GiveUp(); // if the key is held, the client's node is unreachable or the transaction is too slow
         else if (_state == State.Committing)

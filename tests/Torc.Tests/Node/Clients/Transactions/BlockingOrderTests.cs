@@ -53,6 +53,54 @@ public sealed class BlockingOrderTests
         stage[Lagging].TakeOutput().ShouldBe("*2 $1 q $1 b");
     }
 
+    /// <summary>The first client's wait has expired, and its renewal has come a number of message delays.</summary>
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    [InlineData(2)]
+    public void A_blocked_client_keeps_its_turn_while_its_wait_is_renewed(int hops)
+    {
+        LoopCluster cluster = ExpireFirstOfTwoWaits(out LoopNode[] replicas);
+        for (int hop = 0; hop < hops; hop++)
+            cluster.Hop();
+        cluster.Cut(replicas[1].Index, replicas[0].Index);
+
+        StoreList(replicas, cluster.WallMs + 1);
+        cluster.Elapse(40);
+        cluster.Heal(replicas[1].Index, replicas[0].Index);
+        cluster.Elapse(1_000);
+
+        replicas[1].TakeOutput().ShouldBe("*2 $1 q $1 a");
+        replicas[2].TakeOutput().ShouldBe("*2 $1 q $1 b");
+    }
+
+    [Fact]
+    public void A_client_that_leaves_instead_of_renewing_its_wait_does_not_block_the_next_one()
+    {
+        LoopCluster cluster = ExpireFirstOfTwoWaits(out LoopNode[] replicas);
+        replicas[1].Reconnect();
+
+        StoreList(replicas, cluster.WallMs + 1);
+        cluster.Elapse(200);
+
+        replicas[2].TakeOutput().ShouldBe("*2 $1 q $1 a");
+    }
+
+    private static LoopCluster ExpireFirstOfTwoWaits(out LoopNode[] replicas)
+    {
+        var cluster = new LoopCluster(3, shards: 1);
+        replicas = Array.ConvertAll(cluster[0].ReplicasOf("q"), node => cluster[node]);
+        replicas[1].Call("BLPOP", "q", "0").ShouldBeEmpty();
+        cluster.Elapse(500);
+        replicas[2].Call("BLPOP", "q", "0").ShouldBeEmpty();
+        for (int ms = 0; replicas[0].Node.Shards[0].BlockedClients.All.Count() == 2; ms++)
+        {
+            ms.ShouldBeLessThan(2_000);
+            cluster.ElapseOneHop();
+        }
+        return cluster;
+    }
+
     /// <summary>Stores the list [a, b] on the replicas, as a write of another coordinator would.</summary>
     private static void StoreList(LoopNode[] replicas, long wallMs)
     {
