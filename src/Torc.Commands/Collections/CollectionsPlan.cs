@@ -7,9 +7,9 @@ using Torc.Protocols.Resp;
 namespace Torc.Commands.Collections;
 
 /// <summary>
-/// A command that combines the collections of several keys into a reply, or into the new value of another key. For a
-/// reply, each key is read separately at the connection's consistency level, so the result is not a snapshot. A command
-/// that stores its result runs as a transaction (<see cref="CommandSpec.IsTransaction"/>).
+/// A command that combines the collections of several keys into a reply, or into the new value of another key. The
+/// plan reads each key with a request of its own. The engine makes those reads a snapshot
+/// (<see cref="CommandSpec.ReadsSeveralKeys"/>), or a transaction if the command stores its result.
 /// </summary>
 /// <remarks>
 /// If the command <see cref="ReadsSubsets"/>, the first phase only counts the members of large sets and sorted sets,

@@ -11,16 +11,13 @@ namespace Torc.Commands.Sorting;
 internal static class SortCommand
 {
     private const string Syntax = "key [BY pattern] [LIMIT offset count] [GET pattern [GET pattern ...]] [ASC | DESC] [ALPHA]";
-    private const string ConsistencyRemark =
-        " Without STORE, each key is read separately, so concurrent writes may or may not be reflected.";
 
     public static IEnumerable<CommandSpec> Specs =>
     [
         Make("sort", "1.0.0", Syntax + " [STORE destination]", mayStore: true,
-            "Orders the contents of a list, set or sorted set, and returns the result or stores it as a "
-                + "list." + ConsistencyRemark)
+            "Orders the contents of a list, set or sorted set, and returns the result or stores it as a list.")
             with { EventsOfPlan = EventsOf },
-        Make("sort_ro", "7.0.0", Syntax, mayStore: false, "Like SORT, but read-only." + ConsistencyRemark),
+        Make("sort_ro", "7.0.0", Syntax, mayStore: false, "Like SORT, but read-only."),
     ];
 
     private static CommandSpec Make(string name, string since, string syntax, bool mayStore, string summary) => new()
@@ -33,6 +30,8 @@ internal static class SortCommand
             ? static arguments => SortOptions.TryParse(arguments, mayStore: true, out SortOptions options).IsEmpty
             && options.StoreAt > 0
             : null,
+        ReadsUndeclaredKeys = arguments => SortOptions.TryParse(arguments, mayStore, out SortOptions options).IsEmpty
+            && (options.By is not null || options.Get.Exists(static pattern => pattern.NamesKey)),
         Check = (request, reply) => Check(request, mayStore, reply),
         Flags = CommandFlags.MovableKeys | (mayStore ? CommandFlags.Write | CommandFlags.DenyOutOfMemory : CommandFlags.ReadOnly),
         Keys = mayStore ? KeyPositions.One with { FindKeyInOptions = FindDestination } : KeyPositions.One,

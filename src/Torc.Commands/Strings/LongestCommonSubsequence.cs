@@ -23,7 +23,7 @@ internal static class LongestCommonSubsequence
             Flags = CommandFlags.ReadOnly, Keys = new KeyPositions(1, 2, 1), Categories = CategoryNames.StringReadSlow,
             Group = "string", Since = "7.0.0", Syntax = "key1 key2 [LEN] [IDX] [MINMATCHLEN min-match-len] [WITHMATCHLEN]",
             Complexity = "O(N*M) for strings of N and M bytes; N*M is limited to 16777216",
-            Summary = "Compares two strings and returns their longest common subsequence. Each key is read separately.",
+            Summary = "Compares two strings and returns their longest common subsequence.",
         },
     ];
 

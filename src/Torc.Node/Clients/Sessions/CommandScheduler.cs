@@ -523,8 +523,8 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
             session.Send(plan.Call);
             return;
         }
-        // MultiKeyPlan and BlockingPlan publish their notifications when they commit.
-        if (plan.Plan is not (MultiKeyPlan or BlockingPlan))
+        // These plans publish their notifications when they commit.
+        if (plan.Plan is not (MultiKeyPlan or SnapshotReadPlan or BlockingPlan))
             PlanEvents.Publish(plan);
         if (plan.LogWaitPart < 0)
             session.Finish(plan.Call, plan.Reply.Written);

@@ -30,10 +30,12 @@ internal sealed class KeyUsage
     /// <summary>Records a command that has just run on a row.</summary>
     public void Record(TransactionExecutor executor, TransactionRow row, Request request, int replyBytes)
     {
-        _hits += row.WasFound == true ? 1 : 0;
-        _misses += row.WasFound == false ? 1 : 0;
         bool isRead = request.Kind == CommandKind.Read;
-        if (isRead && row.WasFound == false)
+        // As outside a transaction, the internal reads of a command such as SUNION are not counted.
+        bool? wasFound = isRead && request.Spec.Has(CommandFlags.Internal) ? null : row.WasFound;
+        _hits += wasFound == true ? 1 : 0;
+        _misses += wasFound == false ? 1 : 0;
+        if (isRead && wasFound == false)
             executor.Notify(KeyMiss, request.Keyspace, request.Key);
         // A transaction has a workspace (its working copies of rows) only while it runs on a shard's thread.
         if (executor.Transaction.Workspace is not { } workspace || executor.WillBeRepeated)

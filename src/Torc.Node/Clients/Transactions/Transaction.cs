@@ -119,7 +119,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     /// </summary>
     private bool FollowsFlush => body is RowsAfterFlush;
 
-    private bool MayWrite => context.Call.Spec?.Has(CommandFlags.ReadOnly) != true;
+    private bool MayWrite => !body.IsRead && context.Call.Spec?.Has(CommandFlags.ReadOnly) != true;
 
     private HeldRun Held => _held ??= new HeldRun(this, body);
 

@@ -262,6 +262,9 @@ public sealed record CommandSpec
     /// </summary>
     internal Func<CommandBuffer, int>? CountKeys { get; init; }
 
+    /// <summary>Whether a call also reads keys that are not among its arguments, as SORT BY does.</summary>
+    internal Func<CommandBuffer, bool>? ReadsUndeclaredKeys { get; init; }
+
     /// <summary>Null unless the command runs a script or a function.</summary>
     internal IScriptCommand? Script { get; init; }
 
@@ -293,11 +296,20 @@ public sealed record CommandSpec
                 || PolicyOf(call, map) is KeyspacePolicy.Siblings or KeyspacePolicy.ActiveActive) ? new MultiKeyPlan()
         : Has(CommandTraits.AtomicAtQuorum) && IsAtomicAt(call, map)
             ? new MultiKeyPlan(Has(CommandFlags.ReadOnly) ? new KeyUsage() : null)
+        : ReadsSeveralKeys(call.Arguments) && IsAtomicRead(call, map) ? new SnapshotReadPlan()
         : MakePlan?.Invoke() ?? new ChunkedSetPlan(); // a SET whose value must be split into chunks
 
     /// <summary>Whether a call on several keys can run as a transaction of its own, without waiting for data.</summary>
     internal bool CanRunAsTransaction(CommandBuffer arguments) => Blocking is null
         && (OnTransaction is not null || IsTransaction?.Invoke(arguments) == true || Has(CommandTraits.AtomicAtQuorum));
+
+    /// <summary>
+    /// Whether a call reads several keys and writes none. This follows from the command's flags and key positions, so a
+    /// new command needs no mark of its own to see only whole transactions.
+    /// </summary>
+    internal bool ReadsSeveralKeys(CommandBuffer arguments) =>
+        (Has(CommandFlags.ReadOnly) || IsTransaction?.Invoke(arguments) == false)
+        && (Keys.CountIn(arguments) > 1 || ReadsUndeclaredKeys?.Invoke(arguments) == true);
 
     private static KeyspacePolicy PolicyOf(Request call, ClusterMap map) =>
         map.PolicyAt(map.StorageIds.StorageIdOf(call.Keyspace));
@@ -310,8 +322,9 @@ public sealed record CommandSpec
         call.Order != PipelineOrder.Key && Keys.CountIn(call.Arguments) <= Transaction.KeysMax
         && PolicyOf(call, map) switch
         {
-            KeyspacePolicy.ActiveActive => call.ReadLevel == Levels.AtLeastGlobalQuorum(call.ReadLevel),
-            KeyspacePolicy policy => policy != KeyspacePolicy.Siblings,
+            KeyspacePolicy.Lww or KeyspacePolicy.ActiveActive =>
+                call.ReadLevel == Levels.AtLeastGlobalQuorum(call.ReadLevel),
+            KeyspacePolicy policy => policy == KeyspacePolicy.Linearizable,
         };
 
     private bool IsAtomicWrite(Request call, ClusterMap map) =>

@@ -9,9 +9,9 @@ internal static class Interleavings
 
     /// <summary>Checks that the clients always get the replies of one of the two serial orders.</summary>
     /// <remarks>Commands are separated by "|", and "@" stands for a key prefix that is new in each round.</remarks>
-    public static void ShouldBeSerializable(string setup, string first, string second)
+    public static void ShouldBeSerializable(string setup, string first, string second, int nodes = 3)
     {
-        var cluster = new LoopCluster(3, shards: 1);
+        var cluster = new LoopCluster(nodes, shards: 1);
         var random = new SeededRandom(1);
         List<string> serial = [];
         for (int round = 0; round < Rounds; round++)
@@ -25,10 +25,10 @@ internal static class Interleavings
             if (isSerial)
                 Await(cluster);
             for (int frames = random.Below(HeadStartFramesMax); frames > 0; frames--)
-                DeliverOneFrame(cluster, random);
+                DeliverOneFrame(cluster, nodes, random);
             Send(cluster[round == 1 ? 0 : 1], round == 1 ? first : second, prefix);
             for (int frames = 0; frames < 5 * HeadStartFramesMax; frames++)
-                DeliverOneFrame(cluster, random);
+                DeliverOneFrame(cluster, nodes, random);
             Await(cluster);
             string replies = $"{cluster[0].TakeOutput()} | {cluster[1].TakeOutput()}"
                 .Replace(prefix, "@", StringComparison.Ordinal);
@@ -38,10 +38,10 @@ internal static class Interleavings
         }
     }
 
-    private static void DeliverOneFrame(LoopCluster cluster, SeededRandom random)
+    private static void DeliverOneFrame(LoopCluster cluster, int nodes, SeededRandom random)
     {
-        int from = random.Below(3);
-        cluster.Deliver(from, (from + 1 + random.Below(2)) % 3);
+        int from = random.Below(nodes);
+        cluster.Deliver(from, (from + 1 + random.Below(nodes - 1)) % nodes);
     }
 
     private static void Send(LoopNode node, string commands, string prefix) => node.Receive(
