@@ -13,7 +13,7 @@ internal static class ChangeArguments
 {
     public const string Syntax = "JOIN [address ...] | LEAVE node [node ...] | REMOVE node [node ...] | REPLACE node [address] | WEIGHT node weight | "
         + "REBALANCE | REPLICAS number-or-dc:number,... | "
-        + "DATABASE db [READ level] [WRITE level] [PIPELINE-ORDER order] | "
+        + "DATABASE db [READ level] [WRITE level] [PIPELINE-ORDER order] [SLOPPY-QUORUM <ON | OFF>] | "
         + "FAILOVER dc [FORCE] | FAILBACK dc [FORGET]";
 
     /// <summary>
@@ -152,13 +152,14 @@ internal static class ChangeArguments
             problem = $"ERR database {id} does not exist";
             return null;
         }
-        const string expected = "expected DATABASE db [READ level] [WRITE level] [PIPELINE-ORDER order]";
+        const string expected =
+            "expected DATABASE db [READ level] [WRITE level] [PIPELINE-ORDER order] [SLOPPY-QUORUM on|off]";
         HashSet<string> given = [];
         problem = "";
         for (at++; at < arguments.Count; at += 2)
         {
             string option = arguments[at].Text().ToUpperInvariant(), value = arguments[at + 1].Text();
-            if (option is not ("READ" or "WRITE" or "PIPELINE-ORDER"))
+            if (option is not ("READ" or "WRITE" or "PIPELINE-ORDER" or "SLOPPY-QUORUM"))
                 problem = $"ERR unexpected argument '{arguments[at].Text()}'; {expected}";
             else if (!given.Add(option))
                 problem = $"ERR {option} is given twice; {expected}";
@@ -166,12 +167,23 @@ internal static class ChangeArguments
                 settings = settings with { PipelineOrder = order };
             else if (option == "PIPELINE-ORDER")
                 problem = $"ERR unknown pipeline order '{value}'; the orders are {PipelineOrders.AllNames}";
+            else if (option == "SLOPPY-QUORUM" && (arguments[at + 1].Is("ON"u8) || arguments[at + 1].Is("OFF"u8)))
+                settings = settings with { Sloppy = arguments[at + 1].Is("ON"u8) };
+            else if (option == "SLOPPY-QUORUM")
+                problem = $"ERR SLOPPY-QUORUM must be on or off, not '{value}'";
             else if (Levels.TryParse(value, out ConsistencyLevel level))
                 settings = option == "READ" ? settings with { Read = level } : settings with { Write = level };
             else
                 problem = $"ERR unknown consistency level '{value}'; the levels are {Levels.AllNames}";
             if (problem.Length > 0)
                 return null;
+        }
+        // A node of an earlier release may drive the change, and would not refuse it.
+        if (given.Contains("SLOPPY-QUORUM") && view.Map!.Level < ClusterLevel.SloppyQuorumChanges)
+        {
+            problem = $"ERR SLOPPY-QUORUM requires cluster level {ClusterLevel.SloppyQuorumChanges}, but the cluster "
+                + $"is at level {view.Map.Level}; upgrade all nodes or raise cluster-level-max";
+            return null;
         }
         return new ChangeRequest.Keyspaces([settings]);
     }

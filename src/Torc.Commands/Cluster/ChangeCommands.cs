@@ -32,8 +32,8 @@ internal static class ChangeCommands
         "REBALANCE", "    Move replicas to neighbors in a ring, so that each node has few peers.",
         "REPLICAS <number> | <dc>:<number>[,<dc>:<number> ...]",
         "    Change the replication factor, for the cluster or for each data center.",
-        "DATABASE <db> [READ <level>] [WRITE <level>] [PIPELINE-ORDER <order>]",
-        "    Change a database's default consistency levels and pipeline order.",
+        "DATABASE <db> [READ <level>] [WRITE <level>] [PIPELINE-ORDER <order>] [SLOPPY-QUORUM on|off]",
+        "    Change a database's default consistency levels, pipeline order and use of sloppy quorums.",
         "POLICY <db> [lww | linearizable | siblings | active-active]",
         "    Show a database's conflict policy, or change it if the database is empty.",
         "FAILOVER <dc> [FORCE]", "    Declare an unreachable data center lost, and continue without it.",
@@ -73,8 +73,9 @@ internal static class ChangeCommands
                 {
                     PreferredName = "torc.cluster|replicas",
                 },
-                Make("keyspace", -5, OnChange, "db [READ level] [WRITE level] [PIPELINE-ORDER order]",
-                    "Changes a database's default consistency levels and pipeline order.") with
+                Make("keyspace", -5, OnChange,
+                    "db [READ level] [WRITE level] [PIPELINE-ORDER order] [SLOPPY-QUORUM <ON | OFF>]",
+                    "Changes a database's default consistency levels, pipeline order and use of sloppy quorums.") with
                 {
                     PreferredName = "torc.cluster|database",
                 },

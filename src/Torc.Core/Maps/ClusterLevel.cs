@@ -276,6 +276,9 @@ public static class ClusterLevel
     /// <summary>From this level on an FCALL can run at the home of its keys.</summary>
     public const byte FunctionsAtHomes = 10;
 
+    /// <summary>From this level on a database's sloppy quorums can be turned on and off.</summary>
+    public const byte SloppyQuorumChanges = 10;
+
     /// <summary>From this level on a scan sends its pattern to the other replicas.</summary>
     public const byte ScanPatterns = 10;
 

@@ -18,7 +18,8 @@ namespace Torc.Core.Maps;
 ///  removed nodes:  count 2, then for each: ID 2, birth 8
 ///  voters:         a node set, which is count 1, then for each node: ID 2
 ///  databases:      count 1, then for each: ID 1, read level 1, write level 1, flags 1, fence epoch 8 if fenced
-///                  flags = sloppy + 2 * policy + 32 * pipeline order (level 8) + 128 if fenced (level 6)
+///                  flags = sloppy + 2 * policy + 16 if it was sloppy (level 10) + 32 * pipeline order (level 8)
+///                  + 128 if fenced (level 6)
 ///  partitions:     for each: epoch of its last change 8, node set, move stage 1, target node set unless stage is 0
 ///  storage:        for each database: storage number 1. Present after SWAPDB or if more follows (level 5).
 ///  sections:       users, indexes, scaling, failovers and feeds, up to the last nonempty one: length 4, bytes
@@ -27,6 +28,7 @@ namespace Torc.Core.Maps;
 internal static class ClusterMapCodec
 {
     private const int FencedBit = 0x80, OrderBits = 0x60, OrderShift = 5, SkipsAbsentBit = 0x80;
+    private const int WasSloppyBit = 0x10;
 
     public static void Write(ByteWriter to, ClusterMap map)
     {
@@ -93,7 +95,8 @@ internal static class ClusterMapCodec
         to.WriteByte((byte)keyspace.Write);
         int fenced = keyspace.FenceEpoch == 0 ? 0 : FencedBit;
         int order = (int)keyspace.PipelineOrder << OrderShift;
-        to.WriteByte((byte)((keyspace.Sloppy ? 1 : 0) | (int)keyspace.Policy << 1 | order | fenced));
+        int sloppy = (keyspace.Sloppy ? 1 : 0) | (keyspace.WasSloppy ? WasSloppyBit : 0);
+        to.WriteByte((byte)(sloppy | (int)keyspace.Policy << 1 | order | fenced));
         if (fenced != 0)
             to.WriteUInt64(keyspace.FenceEpoch);
     }
@@ -252,10 +255,11 @@ internal static class ClusterMapCodec
         byte id = from.ReadByte(), read = from.ReadByte(), write = from.ReadByte(), flags = from.ReadByte();
         bool isFenced = (flags & FencedBit) != 0;
         ulong fenceEpoch = isFenced ? from.ReadUInt64() : 0;
-        var policy = (KeyspacePolicy)((flags & ~(FencedBit | OrderBits)) >> 1);
+        var policy = (KeyspacePolicy)((flags & ~(FencedBit | OrderBits | WasSloppyBit)) >> 1);
         keyspace = new KeyspaceSettings(id, (ConsistencyLevel)read, (ConsistencyLevel)write, (flags & 1) != 0, policy)
         {
             FenceEpoch = fenceEpoch,
+            WasSloppy = (flags & WasSloppyBit) != 0,
             PipelineOrder = (PipelineOrder)((flags & OrderBits) >> OrderShift),
         };
         return !from.Failed && isFenced == (fenceEpoch != 0);

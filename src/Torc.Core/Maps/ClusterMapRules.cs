@@ -106,6 +106,8 @@ internal static class ClusterMapRules
             PipelineOrder order = keyspaces[index].PipelineOrder;
             if (!Enum.IsDefined(order) || (order != PipelineOrder.Bulk && level < ClusterLevel.PipelineOrders))
                 return $"pipeline order of keyspace {keyspaces[index].Id}";
+            if (keyspaces[index].WasSloppy && level < ClusterLevel.SloppyQuorumChanges)
+                return $"sloppy quorum of keyspace {keyspaces[index].Id}";
         }
         return null;
     }

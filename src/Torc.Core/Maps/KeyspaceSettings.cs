@@ -7,7 +7,7 @@ namespace Torc.Core.Maps;
 /// <param name="Read">The default consistency level of reads.</param>
 /// <param name="Write">The default consistency level of writes.</param>
 /// <param name="Sloppy">
-/// Whether a hint for a replica that is down counts toward the consistency level of a plain write (sloppy quorum).
+/// Whether hints count toward the consistency level of a plain write when too few replicas are up (sloppy quorum).
 /// </param>
 /// <param name="Policy">The conflict policy for concurrent writes.</param>
 public sealed record KeyspaceSettings(byte Id, ConsistencyLevel Read, ConsistencyLevel Write, bool Sloppy = true, KeyspacePolicy Policy = KeyspacePolicy.Lww)
@@ -50,6 +50,15 @@ public sealed record KeyspaceSettings(byte Id, ConsistencyLevel Read, Consistenc
     /// <see cref="ClusterLevel.PipelineOrders"/>.
     /// </summary>
     public PipelineOrder PipelineOrder { get; init; }
+
+    /// <summary>
+    /// Whether sloppy quorums have been turned off after the cluster was created. Earlier writes may then still exist
+    /// only on one replica and in hints. It needs <see cref="ClusterLevel.SloppyQuorumChanges"/>.
+    /// </summary>
+    public bool WasSloppy { get; init; }
+
+    /// <summary>Whether a hint may ever have counted toward a write of the database.</summary>
+    public bool MayHaveSloppyWrites => Sloppy || WasSloppy;
 
     /// <summary>
     /// Changes the policy. Switching to active-active sets the default levels to LOCAL_QUORUM, and switching away

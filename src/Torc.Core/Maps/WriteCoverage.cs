@@ -23,7 +23,7 @@ public static class WriteCoverage
         ushort[] replicas = map.ReplicasOf(partition).ToArray();
         // While a partition moves, the coordinator may be a node of the new set.
         ushort[] coordinators = [.. replicas.Where((_, index) => missing.Contains(index) || map.IsMoving(partition))];
-        ReplicaSet acknowledging = map.Keyspaces.Any(static keyspace => keyspace.Sloppy)
+        ReplicaSet acknowledging = map.Keyspaces.Any(static keyspace => keyspace.MayHaveSloppyWrites)
             ? WithHinted(missing, map, replicas, withMissingHints)
             : missing;
         return map.Keyspaces.Select(static keyspace => keyspace.Write).Append(ConsistencyLevel.Quorum).Distinct()

@@ -27,12 +27,14 @@ public enum WriteDecision
 /// Replicas that are catching up store the write but do not count, because they may have lost a newer version that the
 /// quorum must detect. The first answer that reports a newer version decides Superseded, because further answers could
 /// only reveal a still higher version, which the next attempt finds anyway. A hint (a write that a fallback node stores
-/// for an unavailable replica) counts only if the caller registers it with <see cref="AwaitHint"/>.
+/// for an unavailable replica) counts only if the caller registers it with <see cref="AwaitHint"/>, and only if too few
+/// replicas can be reached to meet the level. Otherwise a fallback that is faster than a healthy replica would end the
+/// write, and a quorum read could miss it.
 /// </remarks>
 public sealed class QuorumWrite
 {
     private QuorumRule _rule;
-    private ReplicaSet _all, _answered, _counted, _failed, _hintsAwaited;
+    private ReplicaSet _all, _answered, _counted, _failed, _refused, _hintsAwaited, _hintsStored;
 
     public WriteDecision Decision { get; private set; }
 
@@ -55,7 +57,10 @@ public sealed class QuorumWrite
     public ReplicaSet Counted => _counted;
 
     /// <summary>The replicas that count because a fallback node has stored a hint for them.</summary>
-    public ReplicaSet Hinted { get; private set; }
+    public ReplicaSet Hinted => UsableHints(_hintsStored, reachable: _counted.Or(_refused).Or(Outstanding));
+
+    /// <summary>Whether a fallback node has stored a hint for a replica, even if that hint does not count.</summary>
+    public bool HasHintFor(int replica) => _hintsStored.Contains(replica);
 
     /// <summary>Replicas that neither answered nor failed.</summary>
     public ReplicaSet Outstanding => _all.Except(_answered).Except(_failed);
@@ -67,7 +72,7 @@ public sealed class QuorumWrite
         Check.That(replicas is > 0 and <= ReplicaSet.ReplicasMax);
         _rule = rule;
         _all = ReplicaSet.FirstN(replicas);
-        _answered = _counted = _failed = _hintsAwaited = Stored = Hinted = ReplicaSet.Empty;
+        _answered = _counted = _failed = _refused = _hintsAwaited = _hintsStored = Stored = ReplicaSet.Empty;
         Winner = Version.None;
         Decision = WriteDecision.Waiting;
     }
@@ -125,7 +130,7 @@ public sealed class QuorumWrite
         _hintsAwaited = _hintsAwaited.Without(replica);
         Winner = Version.Max(Winner, winner);
         if (reflected)
-            Hinted = Hinted.With(replica);
+            _hintsStored = _hintsStored.With(replica);
         else if (Decision == WriteDecision.Waiting)
             Decision = WriteDecision.Superseded;
         Decide();
@@ -139,8 +144,16 @@ public sealed class QuorumWrite
     }
 
     /// <summary>
-    /// Records that a replica will not acknowledge, because its link is down, it refused, or its disk is full.
+    /// Records that an in-sync replica has refused the write, for example because its disk is full. It still answers
+    /// reads, so it counts as reachable.
     /// </summary>
+    public void Refuse(int replica)
+    {
+        _refused = _refused.Or(Outstanding.And(ReplicaSet.Single(replica)));
+        Fail(replica);
+    }
+
+    /// <summary>Records that a replica will not acknowledge, for example because its link is down.</summary>
     public void Fail(int replica)
     {
         if (!_all.Contains(replica) || _answered.Contains(replica))
@@ -155,7 +168,13 @@ public sealed class QuorumWrite
             return;
         if (_rule.IsMetBy(_counted.Or(Hinted)))
             Decision = WriteDecision.Acknowledged;
-        else if (!_rule.IsMetBy(_counted.Or(Hinted).Or(Outstanding).Or(_hintsAwaited)))
+        else if (!_rule.IsMetBy(_counted.Or(Outstanding).Or(PossibleHints)))
             Decision = WriteDecision.CannotReach;
     }
+
+    /// <summary>The hints that may yet count, which they would if the outstanding replicas went down.</summary>
+    private ReplicaSet PossibleHints => UsableHints(_hintsStored.Or(_hintsAwaited), reachable: _counted.Or(_refused));
+
+    private ReplicaSet UsableHints(ReplicaSet hints, ReplicaSet reachable) =>
+        hints.IsEmpty ? hints : hints.And(_rule.StillUseful(reachable));
 }

@@ -145,8 +145,15 @@ public static class ChangePlanner
             if (keyspace.PipelineOrder != PipelineOrder.Bulk && draft.Level < ClusterLevel.PipelineOrders)
                 return LevelRefusal(draft, ClusterLevel.PipelineOrders, "A database's pipeline order");
             KeyspaceSettings present = draft.Keyspaces[index]; // the request may come from a node with an older map
+            if (keyspace.Sloppy != present.Sloppy && draft.Level < ClusterLevel.SloppyQuorumChanges)
+                return LevelRefusal(draft, ClusterLevel.SloppyQuorumChanges, "Changing a database's sloppy quorums");
             // Keep the conflict policy and the state of any change to it, which have their own procedure.
-            draft.Keyspaces[index] = keyspace with { Policy = present.Policy, FenceEpoch = present.FenceEpoch };
+            draft.Keyspaces[index] = keyspace with
+            {
+                Policy = present.Policy,
+                FenceEpoch = present.FenceEpoch,
+                WasSloppy = !keyspace.Sloppy && present.MayHaveSloppyWrites,
+            };
         }
         return settings.Count == 0 ? "No database was specified." : null;
     }

@@ -188,11 +188,11 @@ public static class SettingTable
     { IsRuntimeMutable = true };
 
     public static readonly Setting<SwitchChoice> SloppyQuorum = Choice(Requests, "sloppy-quorum", SwitchChoice.On,
-        "Whether a hint stored for a replica that is down counts toward the consistency level of a plain write below "
-        + "ALL. With off, only replicas count. It is fixed when the cluster is created, and must be the same on all "
-        + "first nodes.", ("on", SwitchChoice.On), ("off", SwitchChoice.Off))
+        "Whether hints count toward the consistency level of a plain write below ALL when too few replicas can be "
+        + "reached. With off, the write fails instead. It must be the same on all first nodes.",
+        ("on", SwitchChoice.On), ("off", SwitchChoice.Off))
         with
-    { HowToChange = FixedWithCluster };
+    { HowToChange = UseKeyspaceCommand };
     public static readonly Setting<long> HintBytesMax = Size(Requests, "hint-bytes-max", "1gb", "0", "1tb",
         "Maximum size of the hints that this node stores for one replica that is down. Further hints are refused.")
         with

@@ -17,7 +17,7 @@ public sealed class CommandsPageTests
 
         | Kind | With the default settings |
         | --- | --- |
-        | Read | Sees acknowledged writes, but may read [several keys](guarantees.md#reads-of-several-keys) separately |
+        | Read | Sees acknowledged writes, and [whole transactions](guarantees.md#reads-of-several-keys) if it names several keys |
         | Write | A [plain write](guarantees.md#writes-of-one-key). Of two concurrent ones, the later wins |
         | Update | An atomic [read-modify-write](guarantees.md#read-modify-write-commands) of one key |
         | Transaction | Changes [all of its keys or none](guarantees.md#transactions-and-scripts) |

@@ -487,7 +487,10 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
             if (Replicas[replica] != Shard.View.Self && Shard.View.PeerOf(Replicas[replica]) is { HasFullDisk: true })
                 writable = writable.Without(replica);
         }
-        return RuleOf(Request.WriteLevel).IsMetBy(
-            HintsCountTowardQuorum ? writable.Or(Shard.Fallbacks.Hintable(Map, Request.Partition)) : writable);
+        QuorumRule rule = RuleOf(Request.WriteLevel);
+        ReplicaSet missing = rule.StillUseful(InSyncReplicas); // hints count only where too few replicas are up
+        if (HintsCountTowardQuorum)
+            writable = writable.Or(Shard.Fallbacks.Hintable(Map, Request.Partition).And(missing));
+        return rule.IsMetBy(writable);
     }
 }

@@ -187,7 +187,9 @@ internal sealed class WritePhase(KeyOperation operation, IWritePhaseOwner owner)
         // supersedes it deletes everything that it would have deleted.
         bool isReflected = reply.Status == WriteStatus.Applied || operation.Request.Kind == CommandKind.PartitionFlush;
         bool isRemoteConflict = !isReflected && operation.Request.IsOrderedPerDataCenter && Shard.IsRemote(operation.Map, from);
-        if (reply.Status == WriteStatus.Refused || isRemoteConflict)
+        if (reply.Status == WriteStatus.Refused && Counts(replica, reply))
+            _quorum.Refuse(replica);
+        else if (reply.Status == WriteStatus.Refused || isRemoteConflict)
             _quorum.Fail(replica);
         else
             _quorum.Acknowledge(replica, isReflected, reply.Winner, Counts(replica, reply));
@@ -231,7 +233,7 @@ internal sealed class WritePhase(KeyOperation operation, IWritePhaseOwner owner)
         int hintTarget = _hasHints ? Array.IndexOf(_fallbacks, node) : -1;
         if (replica >= 0 && _quorum.Outstanding.Contains(replica))
             FailOver(replica);
-        else if (hintTarget >= 0 && !_quorum.Hinted.Contains(hintTarget))
+        else if (hintTarget >= 0 && !_quorum.HasHintFor(hintTarget))
             TryNextFallback(hintTarget);
         Decide();
     }
@@ -306,7 +308,7 @@ internal sealed class WritePhase(KeyOperation operation, IWritePhaseOwner owner)
                 _isActive = false;
                 Shard.TraceLevelMet(
                     operation.Request, operation.Map, _version, _quorum.Counted, _quorum.Required,
-                    _quorum.Hinted.Except(_quorum.Counted), Shard.Now.MonotonicMicros - _beganMicros);
+                    _quorum.Hinted, Shard.Now.MonotonicMicros - _beganMicros);
                 owner.OnAcknowledged();
                 return;
             case WriteDecision.Superseded:

@@ -95,7 +95,8 @@ internal sealed class ExpiredPromiseFence(ShardForRows shard)
             return false; // a minority cannot rewrite a row
         KeyspaceSettings? database = map.KeyspaceOf(map.StorageIds.DatabaseOf(key.Keyspace));
         int required = Levels.Required(database?.Write ?? ConsistencyLevel.Quorum, replicas.Length);
-        return (database is { Sloppy: true } ? map.Nodes.Count(node => IsDown(node.Id)) : down) >= required;
+        bool countsHints = database is { MayHaveSloppyWrites: true };
+        return (countsHints ? map.Nodes.Count(node => IsDown(node.Id)) : down) >= required;
     }
 
     private bool IsDown(ushort node) => !shard.View.IsUp(node);

@@ -10,6 +10,23 @@ public sealed class QuorumWriteTests
     private readonly QuorumWrite _write = new();
 
     [Fact]
+    public void A_hint_does_not_stand_in_for_a_reachable_replica_that_refuses()
+    {
+        var write = new QuorumWrite();
+        write.Begin(3, QuorumRule.Of(ReplicaSet.FirstN(3), 2));
+        write.Acknowledge(0, reflected: true, Version.None, inSync: true);
+        write.AwaitHint(2);
+        write.Fail(2);
+        write.AcknowledgeHint(2, reflected: true, Version.None);
+        write.Decision.ShouldBe(WriteDecision.Waiting);
+
+        write.Refuse(1);
+
+        write.Decision.ShouldBe(WriteDecision.CannotReach);
+        write.Acknowledged.ShouldBe(1);
+    }
+
+    [Fact]
     public void A_write_is_acknowledged_once_enough_replicas_have_replied()
     {
         _write.Begin(3, 2);

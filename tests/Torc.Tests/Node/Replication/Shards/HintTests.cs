@@ -37,6 +37,21 @@ public class HintTests
     }
 
     [Fact]
+    public void A_hint_does_not_count_while_a_majority_of_the_replicas_is_up()
+    {
+        LoopCluster cluster = Make(out string key, out int[] replicas, out _);
+        cluster.Kill(replicas[2]);
+        cluster.Cut(0, replicas[1]);
+
+        cluster[0].Call("put", key, "v").ShouldBe("");
+        HintBytes(cluster, replicas[2]).ShouldBeGreaterThan(0);
+
+        cluster.Heal(0, replicas[1]);
+        cluster.Run();
+        cluster[0].TakeOutput().ShouldBe("+OK");
+    }
+
+    [Fact]
     public void Without_sloppy_quorums_hints_are_stored_and_delivered_but_never_counted()
     {
         LoopCluster cluster = Make(out string key, out int[] replicas, out _, sloppy: false);
@@ -77,7 +92,7 @@ public class HintTests
     }
 
     [Fact]
-    public void A_hint_replaces_a_replica_that_goes_down_during_the_write()
+    public void Hints_count_once_the_majority_goes_down_during_the_write()
     {
         LoopCluster cluster = Make(out string key, out int[] replicas, out _);
         cluster.Cut(0, replicas[1]);
@@ -85,9 +100,12 @@ public class HintTests
         cluster[0].Call("put", key, "v").ShouldBe("");
         cluster.Kill(replicas[2]);
         cluster.Run();
-        cluster[0].TakeOutput().ShouldBe("+OK");
+        cluster[0].TakeOutput().ShouldBe("");
         HintBytes(cluster, replicas[1]).ShouldBe(0);
         HintBytes(cluster, replicas[2]).ShouldBeGreaterThan(0);
+        cluster.Kill(replicas[1]);
+        cluster.Run();
+        cluster[0].TakeOutput().ShouldBe("+OK");
     }
 
     [Fact]
