@@ -53,6 +53,7 @@ public sealed unsafe class ShardStore : IDisposable
     private readonly ColdPromotion _promotion; // brings repeatedly read records back into memory
     private readonly StorageOptions _options;
     private readonly EditedRows _editedRows;
+    private long _requestedSyncOffset;
     private UpcomingRecords _recordPrefetcher;
     private ColdRead? _lastCompletedRead;
     private long _changeCount = 1; // Incremented to invalidate the record locations that Find has returned.
@@ -596,7 +597,7 @@ public sealed unsafe class ShardStore : IDisposable
     /// Starts a flush group that writes all appended records, and syncs them if the durability setting requires it.
     /// Returns null if there is nothing to do or a flush is in progress.
     /// </summary>
-    public FlushGroup? BeginFlush(Instant now) => _log.BeginFlush(now, _maintainer.WaitsForSync);
+    public FlushGroup? BeginFlush(Instant now) => _log.BeginFlush(now, MustSync);
 
     /// <summary>
     /// Whether to use <see cref="BeginWrite"/> and <see cref="BeginSync"/> next, instead of <see cref="BeginFlush"/>.
@@ -614,7 +615,14 @@ public sealed unsafe class ShardStore : IDisposable
     /// if no sync is due, a sync is in progress, or <see cref="SyncsSeparately"/> is false. Writes continue during the
     /// sync.
     /// </summary>
-    public FlushGroup? BeginSync(Instant now) => _log.BeginSync(now, _maintainer.WaitsForSync);
+    public FlushGroup? BeginSync(Instant now) => _log.BeginSync(now, MustSync);
+
+    /// <summary>
+    /// Makes a sync due, whatever the durability setting, until <see cref="DurableOffset"/> reaches the returned offset.
+    /// </summary>
+    public long RequestSync() => _requestedSyncOffset = AppendedOffset;
+
+    private bool MustSync => _maintainer.WaitsForSync || DurableOffset < _requestedSyncOffset;
 
     /// <summary>After <see cref="FlushGroup.Run"/>: advances <see cref="WrittenOffset"/> and <see cref="DurableOffset"/>.</summary>
     public void EndFlush(FlushGroup group) => _log.EndFlush(group);

@@ -1,14 +1,11 @@
-using Torc.Core.Replication;
-using Torc.Node;
-using Torc.Node.Clients.Plans;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
 
 namespace Torc.Commands.Connection;
 
 /// <summary>
-/// WAIT and WAITAOF. They never block, because each write was acknowledged only after it reached the number of replicas
-/// that its consistency level requires.
+/// WAIT and WAITAOF, which <see cref="WaitPlan"/> runs. One replica of each key stands for Redis's master, so WAIT
+/// counts the others.
 /// </summary>
 internal static class WaitCommand
 {
@@ -16,21 +13,21 @@ internal static class WaitCommand
     [
         new()
         {
-            Name = "wait", Arity = 3, Kind = CommandKind.Plan, MakePlan = static () => new Plan(), Check = Check,
+            Name = "wait", Arity = 3, Kind = CommandKind.Plan, Check = Check,
+            MakePlan = static () => new WaitPlan(needsSync: false), Traits = CommandTraits.LongPoll,
             Tips = ["request_policy:all_shards", "response_policy:agg_min"], Categories = CategoryNames.ConnectionSlow, Group = "generic", Since = "3.0.0",
             Syntax = "numreplicas timeout",
-            Summary = "Returns how many replicas, besides the coordinator, are guaranteed to have all of this "
-                + "connection's writes. The number follows from the write level (see TORC.CONSISTENCY). The remaining "
-                + "replicas are sent each write immediately, but WAIT does not wait for them.",
+            Summary = "Waits until a number of replicas, besides the first, have all of this connection's writes, and "
+                + "returns how many do. With three replicas, the result is at most 2.",
         },
         new()
         {
-            Name = "waitaof", Arity = 4, Kind = CommandKind.Plan, MakePlan = static () => new WaitAofPlan(), Check = CheckWaitAof,
+            Name = "waitaof", Arity = 4, Kind = CommandKind.Plan, Check = CheckWaitAof,
+            MakePlan = static () => new WaitPlan(needsSync: true), Traits = CommandTraits.LongPoll,
             Tips = ["request_policy:all_shards", "response_policy:agg_min"], Categories = CategoryNames.ConnectionSlow, Group = "generic", Since = "7.2.0",
             Syntax = "numlocal numreplicas timeout",
-            Summary = "Returns how many logs are guaranteed to have all of this connection's writes on disk: the "
-                + "coordinator's, and those of the replicas that WAIT counts. Unless this node's durability is always, "
-                + "it immediately returns 0 and 0. It assumes that all nodes have the same durability setting.",
+            Summary = "Like WAIT, but the replicas must have synced the writes to disk. The first of them counts as "
+                + "local. If this node's durability is always, it assumes the same for the other nodes.",
         },
     ];
 
@@ -64,40 +61,5 @@ internal static class WaitCommand
         else
             return true;
         return false;
-    }
-
-    /// <summary>
-    /// Replies immediately, because a plan starts only after all earlier commands have been answered.
-    /// </summary>
-    private class Plan : CommandPlan
-    {
-        public override void Start(PlanContext context)
-        {
-            Answer(context, Levels.Required(context.Call.WriteLevel, context.Session.View.Map!.ReplicasPerPartition) - 1);
-            context.Finish();
-        }
-
-        protected virtual void Answer(PlanContext context, int replicas) => context.Reply.Integer(replicas);
-
-        public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply) =>
-            throw new InvariantException("WAIT issues no requests, but received a reply");
-    }
-
-    private sealed class WaitAofPlan : Plan
-    {
-        protected override void Answer(PlanContext context, int replicas)
-        {
-            StorageDescription storage = context.Session.Host.Storage;
-            bool isLogged = storage.Mode != "memory";
-            if (!isLogged && context.Arguments[1].Is("1"u8))
-            {
-                context.Reply.Error("ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled."u8);
-                return;
-            }
-            bool isSynced = isLogged && storage.Durability == "always";
-            context.Reply.ArrayHeader(2);
-            context.Reply.Integer(isSynced ? 1 : 0);
-            context.Reply.Integer(isSynced ? replicas : 0);
-        }
     }
 }

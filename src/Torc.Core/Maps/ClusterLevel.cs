@@ -279,6 +279,9 @@ public static class ClusterLevel
     /// <summary>From this level on a database's sloppy quorums can be turned on and off.</summary>
     public const byte SloppyQuorumChanges = 10;
 
+    /// <summary>From this level on WAIT can ask the replicas whether they have a connection's writes.</summary>
+    public const byte ReplicaChecks = 10;
+
     /// <summary>From this level on a scan sends its pattern to the other replicas.</summary>
     public const byte ScanPatterns = 10;
 

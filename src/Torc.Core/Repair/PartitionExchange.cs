@@ -110,6 +110,9 @@ public sealed class PartitionExchange : IDisposable
     /// </summary>
     public bool Settles { get; init; }
 
+    /// <summary>Limits the exchange to the rows with one key hash. It then compares no trees.</summary>
+    public (byte Keyspace, ulong Hash)? OnlyKey { get; init; }
+
     /// <summary>The number of rechecks so far in the current keyspace.</summary>
     public int Rechecks { get; private set; }
 
@@ -174,7 +177,14 @@ public sealed class PartitionExchange : IDisposable
             return false;
         PeerWasInSync = peerIsInSync;
         Watermarks = watermarks;
-        NextKeyspace();
+        if (OnlyKey is not { } key)
+        {
+            NextKeyspace();
+            return true;
+        }
+        _keyspaceIndex = Array.IndexOf(_keyspaces, key.Keyspace);
+        (From, To) = (key.Hash, unchecked(key.Hash + 1));
+        Step = ExchangeStep.AskPeer;
         return true;
     }
 
@@ -314,7 +324,10 @@ public sealed class PartitionExchange : IDisposable
             return;
         }
         _rangeIndex++;
-        NextRange();
+        if (OnlyKey is null)
+            NextRange();
+        else
+            Step = ExchangeStep.Finished;
     }
 
     private void NextKeyspace()

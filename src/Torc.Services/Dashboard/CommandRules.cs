@@ -97,7 +97,7 @@ internal static partial class CommandRules
         "xreadgroup" => Number(words, After("BLOCK", words, from: 4)) / 1000,
         "torc.watch" => Number(words, After("WAIT", words, from: 2)) is > 0 and var ms ? ms / 1000 : null,
         "blmpop" or "bzmpop" => Number(words, 1),
-        "wait" or "waitaof" => null,
+        "wait" or "waitaof" => Number(words, words.Length - 1) / 1000,
         _ => spec.Has(CommandFlags.Blocking) ? Number(words, words.Length - 1) : null,
     };
 

@@ -272,8 +272,8 @@ internal sealed class LogTail : IDisposable
     }
 
     /// <summary>
-    /// See <see cref="ShardStore.BeginFlush"/>. <paramref name="mustSync"/> forces a sync, because the removal of a
-    /// compacted segment is waiting for it.
+    /// See <see cref="ShardStore.BeginFlush"/>. <paramref name="mustSync"/> forces a sync, because a client or the
+    /// removal of a compacted segment is waiting for it.
     /// </summary>
     public FlushGroup? BeginFlush(Instant now, bool mustSync)
     {
@@ -298,8 +298,8 @@ internal sealed class LogTail : IDisposable
     }
 
     /// <summary>
-    /// See <see cref="ShardStore.BeginSync"/>. <paramref name="mustSync"/> forces a sync, because the removal of a
-    /// compacted segment is waiting for it.
+    /// See <see cref="ShardStore.BeginSync"/>. <paramref name="mustSync"/> forces a sync, because a client or the
+    /// removal of a compacted segment is waiting for it.
     /// </summary>
     public FlushGroup? BeginSync(Instant now, bool mustSync)
     {

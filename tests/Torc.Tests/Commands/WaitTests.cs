@@ -1,24 +1,226 @@
+using Torc.Core.Maps;
+using Torc.Node;
+using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.Rows;
+using Torc.Storage;
 using Torc.Tests.Node;
+using Torc.Tests.Node.Replication.Chunks;
 
 namespace Torc.Tests.Commands;
 
-/// <summary>
-/// Tests WAITAOF, which counts the replicas that are guaranteed to have a connection's writes on disk. The count
-/// depends on the durability setting and the write consistency level.
-/// </summary>
+/// <summary>Tests WAIT and WAITAOF. Commands are separated by "|".</summary>
 public sealed class WaitTests
 {
-    [Theory]
-    [InlineData("log", "always", "QUORUM", "*2 :1 :1")]
-    [InlineData("log", "always", "ALL", "*2 :1 :2")]
-    [InlineData("log", "always", "ONE", "*2 :1 :0")]
-    [InlineData("log", "everysec", "ALL", "*2 :0 :0")]
-    [InlineData("log", "os", "ALL", "*2 :0 :0")]
-    [InlineData("memory", "always", "ALL", "-ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.")]
-    public void WAITAOF_counts_only_replicas_that_are_guaranteed_to_have_synced(string storage, string durability, string level, string reply)
+    private static string ManyWrites => string.Join('|', Enumerable.Range(0, 50).Select(static key => $"SET k{key} v"));
+
+    public static TheoryData<string, string, string> Writes => new()
     {
-        var host = new TestHost();
-        var cluster = new LoopCluster(3, nodeHost: new TestHost { Storage = host.Storage with { Mode = storage, Durability = durability } });
-        cluster[0].CallPipelined($"TORC.CONSISTENCY WRITE {level}", "SET k v", "WAITAOF 1 2 0").ShouldBe("+OK +OK " + reply);
+        { "SET k new", "GET k", "$3 new" },
+        { "DEL k", "EXISTS k", ":0" },
+        { "APPEND k er", "GET k", "$5 older" },
+        { "PEXPIREAT k 1900000000000", "PEXPIRETIME k", ":1900000000000" },
+        { "MSET other 1 k new", "GET k", "$3 new" },
+        { "MULTI|SET other 1|SET k new|EXEC", "GET k", "$3 new" },
+        { "EVAL redis.call('SET','k','new') 1 other", "GET k", "$3 new" },
+        { "FLUSHDB", "EXISTS k", ":0" },
+        { $"{ManyWrites}|SET k new", "GET k", "$3 new" },
+    };
+
+    [Theory]
+    [InlineData(3, "QUORUM")]
+    [InlineData(3, "ONE")]
+    [InlineData(6, "QUORUM")]
+    public void All_replicas_are_counted_on_a_healthy_cluster(int nodes, string level)
+    {
+        var cluster = new LoopCluster(nodes);
+        Ask(cluster, "WAIT 2 1000").ShouldBe(":2");
+        Ask(cluster, $"TORC.CONSISTENCY WRITE {level}");
+
+        for (int key = 0; key < 20; key++)
+            cluster[0].CallPipelined($"SET k{key} v", "WAIT 2 1000").ShouldBe("+OK :2");
     }
+
+    [Theory]
+    [MemberData(nameof(Writes))]
+    public void A_replica_counts_only_when_it_has_the_write(string writes, string read, string reply)
+    {
+        var cluster = new LoopCluster(3);
+        cluster.Ask(1, "SET", "k", "old");
+        cluster.Ask(2, "TORC.CONSISTENCY", "READ", "ONE");
+        cluster[2].Interceptor = MessageFilter.Only();
+        Ask(cluster, writes).ShouldNotMatch("(^| )-");
+        Ask(cluster, "WAIT 1 0").ShouldBe(":1");
+        Ask(cluster, "WAIT 2 200").ShouldBe(":1");
+        cluster[2].Interceptor = null;
+        cluster[2].Call("GET", "k").ShouldBe("$3 old");
+
+        Ask(cluster, "WAIT 2 15000").ShouldBe(":2");
+
+        cluster[2].Call(read.Split(' ')).ShouldBe(reply);
+    }
+
+    [Fact]
+    public void A_replica_that_has_missed_a_write_fetches_it_at_once()
+    {
+        var cluster = new LoopCluster(3);
+        cluster[2].Interceptor = MessageFilter.Only();
+        cluster[0].Call("SET", "k", "v").ShouldBe("+OK");
+        cluster[2].Interceptor = null;
+        cluster[2].LiveRecords().ShouldBe(0);
+
+        cluster[0].Call("WAIT", "2", "0").ShouldBe(":2");
+
+        cluster[2].LiveRecords().ShouldBe(1);
+    }
+
+    [Fact]
+    public void A_large_value_on_disk_is_fetched_too()
+    {
+        LoopCluster cluster = ChunkedCluster.Of(3, residentBytes: 1 << 20);
+        cluster[2].Interceptor = MessageFilter.Only();
+        cluster.FillHash("k", thousands: 12);
+        cluster[2].Interceptor = null;
+
+        Ask(cluster, "WAIT 2 10000").ShouldBe(":2");
+
+        cluster.Ask(2, "TORC.CONSISTENCY", "READ", "ONE");
+        cluster.Ask(2, "HLEN", "k").ShouldBe(":12000");
+    }
+
+    [Fact]
+    public void The_wait_lasts_until_its_timeout_or_until_a_node_returns()
+    {
+        var cluster = new LoopCluster(3);
+        cluster.Kill(2);
+        cluster[0].CallPipelined("SET k v", "WAIT 2 500").ShouldBe("+OK");
+        cluster.Elapse(480);
+        cluster[0].TakeOutput().ShouldBe("");
+        cluster.Elapse(60);
+        cluster[0].TakeOutput().ShouldBe(":1");
+
+        cluster[0].Call("WAIT", "2", "0").ShouldBe("");
+        cluster.Elapse(20_000);
+        cluster[0].TakeOutput().ShouldBe("");
+        cluster.RestartLinks(2);
+        cluster.Elapse(2_000);
+
+        cluster[0].TakeOutput().ShouldBe(":2");
+        cluster[2].LiveRecords().ShouldBe(1);
+    }
+
+    [Fact]
+    public void Writes_at_ONE_can_be_confirmed_while_a_node_is_down()
+    {
+        var cluster = new LoopCluster(3);
+        Ask(cluster, "TORC.CONSISTENCY WRITE ONE|SET a 1|WAIT 1 0").ShouldStartWith("+OK +OK :");
+        cluster.Kill(2);
+
+        Ask(cluster, "SET b 1|WAIT 1 1000").ShouldBe("+OK :1");
+    }
+
+    [Fact]
+    public void A_write_whose_only_replica_is_down_is_not_confirmed()
+    {
+        var cluster = new LoopCluster(4);
+        string key = Enumerable.Range(0, 100).Select(static number => $"k{number}")
+            .First(name => !cluster[0].ReplicasOf(name).Contains((ushort)0));
+        Ask(cluster, "TORC.CONSISTENCY WRITE ONE");
+        for (int node = 1; node < 4; node++)
+            cluster[node].Interceptor = MessageFilter.Without(PeerMessageKind.Write);
+        Ask(cluster, $"SET {key} v").ShouldBe("+OK");
+        cluster.Kill(Enumerable.Range(1, 3).Single(node => cluster[node].LiveRecords() == 1));
+
+        Ask(cluster, "WAIT 1 300").ShouldBe(":0");
+    }
+
+    [Fact]
+    public void Local_replicas_are_counted_while_the_other_data_center_is_down()
+    {
+        var cluster = new LoopCluster(6, dataCenters: 2, replicas: 6);
+        Ask(cluster, "TORC.CONSISTENCY WRITE LOCAL_QUORUM|SET a 1|WAIT 5 1000").ShouldBe("+OK +OK :5");
+        Array.ForEach([1, 3, 5], cluster.Kill);
+
+        Ask(cluster, "SET b 1|WAIT 5 300").ShouldBe("+OK :2");
+    }
+
+    [Theory]
+    [InlineData(false, ":2")]
+    [InlineData(true, "-UNBLOCKED client unblocked via CLIENT UNBLOCK")]
+    public void A_wait_for_more_replicas_than_exist_can_be_unblocked(bool withError, string reply)
+    {
+        var cluster = new LoopCluster(3);
+        cluster[0].CallPipelined("SET k v", $"WAIT {long.MaxValue} 0").ShouldBe("+OK");
+        cluster[0].Session.IsBlocked.ShouldBeTrue();
+
+        cluster[0].Session.Unblock(withError, cluster.Now);
+        cluster.Elapse(500);
+
+        cluster[0].TakeOutput().ShouldBe(reply);
+        Ask(cluster, "GET k").ShouldBe("$1 v");
+    }
+
+    [Theory]
+    [InlineData(ClusterLevel.Newest, "SET k v|MULTI|WAIT 3 0|EXEC", "+OK +OK +QUEUED *1 :1")]
+    [InlineData(9, "SET k v|WAIT 3 0", "+OK :1")]
+    public void Inside_a_transaction_or_during_an_upgrade_the_known_count_is_returned(
+        byte level, string commands, string replies) =>
+        Ask(new LoopCluster(3, levelMax: level), commands).ShouldBe(replies);
+
+    [Theory]
+    [InlineData(1, Durability.EverySecond, "WAITAOF 1 0 500", "*2 :1 :0")]
+    [InlineData(3, Durability.EverySecond, "WAITAOF 1 2 500", "*2 :1 :2")]
+    [InlineData(3, Durability.OperatingSystem, "WAITAOF 1 2 500", "*2 :1 :2")]
+    [InlineData(3, Durability.Always, "WAITAOF 1 2 500", "*2 :1 :2")]
+    public void WAITAOF_makes_the_replicas_sync(int nodes, Durability durability, string command, string reply)
+    {
+        LoopCluster cluster = WithLog(nodes, durability);
+        Ask(cluster, "SET k v").ShouldBe("+OK");
+        ShardStore[] stores = [.. Enumerable.Range(0, nodes).Select(node => cluster.StoreOf(node))];
+        long[] written = [.. stores.Select(static store => store.AppendedOffset)];
+
+        Ask(cluster, command).ShouldBe(reply);
+
+        for (int node = 0; node < nodes && durability != Durability.Always; node++)
+            stores[node].DurableOffset.ShouldBeGreaterThanOrEqualTo(written[node]);
+    }
+
+    [Fact]
+    public void WAITAOF_does_not_count_a_replica_whose_disk_hangs()
+    {
+        LoopCluster cluster = WithLog(3, Durability.EverySecond);
+        cluster[2].HangDisks();
+
+        Ask(cluster, "SET k v|WAITAOF 1 2 500").ShouldBe("+OK *2 :1 :1");
+    }
+
+    [Fact]
+    public void WAITAOF_counts_nothing_without_a_log()
+    {
+        var cluster = new LoopCluster(3);
+
+        Ask(cluster, "SET k v|WAITAOF 0 1 100").ShouldBe("+OK *2 :0 :0");
+        Ask(cluster, "WAITAOF 1 0 0")
+            .ShouldBe("-ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.");
+    }
+
+    private static LoopCluster WithLog(int nodes, Durability durability)
+    {
+        StorageDescription storage = new TestHost().Storage with
+        {
+            Mode = "log",
+            Durability = durability == Durability.Always ? "always" : "everysec",
+        };
+        return new LoopCluster(
+            nodes, shards: 1, nodeHost: new TestHost { Storage = storage },
+            storage: new StorageOptions
+            {
+                SegmentBytes = 1 << 20,
+                Mode = StorageMode.Log,
+                Durability = durability,
+                LargeRows = new LargeCollections(),
+            });
+    }
+
+    private static string Ask(LoopCluster cluster, string commands) =>
+        string.Join(' ', commands.Split('|').Select(command => cluster.Ask(0, command.Split(' '))));
 }

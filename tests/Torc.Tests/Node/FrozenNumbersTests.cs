@@ -67,7 +67,7 @@ public class FrozenNumbersTests
         [
             "1 Compute", "2 ComputeWithDigests", "3 DigestsOnly", "4 MerkleRoots", "5 List", "6 Repair",
             "7 ConfirmReplicaSets", "8 Cancel",
-            "9 Pause", "10 HotKeys", "11 SurveyKeys", "12 SurveyRecords", "13 Conflicts"
+            "9 Pause", "10 HotKeys", "11 SurveyKeys", "12 SurveyRecords", "13 Conflicts", "14 CheckReplica"
         ]);
         Enum.GetValues<GatherStatus>().Select(status => $"{(byte)status} {status}").ShouldBe(["1 Done", "2 Refused", "3 Failed", "4 Misdirected"]);
     }

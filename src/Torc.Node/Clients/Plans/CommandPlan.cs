@@ -101,6 +101,9 @@ public sealed class PlanContext(Session session, Request call, CommandPlan plan)
     /// </summary>
     internal Transaction? EnclosingTransaction { get; init; }
 
+    /// <summary>Whether the command runs for another one, as it does between MULTI and EXEC or in a script.</summary>
+    internal bool IsNested => _parts is not null;
+
     public Session Session { get; } = session;
 
     /// <summary>The client's command, unchanged until <see cref="Finish"/>.</summary>

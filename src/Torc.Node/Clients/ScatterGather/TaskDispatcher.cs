@@ -27,6 +27,9 @@ internal sealed class TaskDispatcher(Shard shard)
 
     public bool IsFull => _running.Count >= RunningMax;
 
+    /// <summary>The number of repair exchanges that <see cref="ReplicaCheckOperation"/> is running.</summary>
+    public int Pulls { get; set; }
+
     public void Take(Request request)
     {
         if (request.Arguments.Count < TaskCommand.CommandAt
@@ -50,6 +53,8 @@ internal sealed class TaskDispatcher(Shard shard)
             shard.Commits.Parts.WaitForLocks(partition: null, new WaitingScan(shard.For.Commits, request));
         else if (task.Purpose is TaskPurpose.SurveyKeys or TaskPurpose.SurveyRecords)
             ShardSurvey.Answer(shard, request, task);
+        else if (task.Purpose == TaskPurpose.CheckReplica)
+            ReplicaCheckOperation.Begin(shard, this, request, task);
         else
             Run(request, task);
     }

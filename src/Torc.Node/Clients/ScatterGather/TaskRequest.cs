@@ -56,6 +56,9 @@ public enum TaskPurpose : byte
     /// Return the node's latest write conflicts. <see cref="TaskRequest.Argument"/> is the number of conflicts.
     /// </summary>
     Conflicts = 13,
+
+    /// <summary>Describe some rows of this replica, or pull them from another (<see cref="ReplicaCheck"/>).</summary>
+    CheckReplica = 14,
 }
 
 /// <summary>
@@ -92,7 +95,7 @@ internal readonly record struct TaskRequest(TaskPurpose Purpose, ushort Node, us
 
     public int MsLeft { get; init; }
 
-    /// <summary>The keys to repair, for <see cref="TaskPurpose.Repair"/>.</summary>
+    /// <summary>The keys for <see cref="TaskPurpose.Repair"/>, or an encoded <see cref="ReplicaCheck"/>.</summary>
     public ReadOnlyMemory<byte> Keys { get; init; }
 
     public void Write(ByteWriter to)
@@ -125,7 +128,7 @@ internal readonly record struct TaskRequest(TaskPurpose Purpose, ushort Node, us
             Keys = from.TakeRest().ToArray(),
         };
         return !from.Failed
-            && task is { Purpose: >= TaskPurpose.Compute and <= TaskPurpose.Conflicts, MsLeft: >= 0 }
+            && task is { Purpose: >= TaskPurpose.Compute and <= TaskPurpose.CheckReplica, MsLeft: >= 0 }
             && !task.Partitions.AsSpan().ContainsAnyExceptInRange((ushort)0, (ushort)(partitionCount - 1));
     }
 

@@ -147,6 +147,14 @@ public sealed class Session
     /// <summary>The keys that WATCH has registered for the next EXEC.</summary>
     internal WatchList Watched { get; } = new();
 
+    /// <summary>
+    /// The writes since the last WAIT. A shard may add to them while it runs this session's transaction.
+    /// </summary>
+    internal WrittenKeys RecentWrites => field ??= new WrittenKeys();
+
+    /// <summary>The writes before the last WAIT, which matter if a later WAIT asks for more replicas.</summary>
+    internal WrittenKeys EarlierWrites => field ??= new WrittenKeys();
+
     /// <summary>The level set by TORC.CONSISTENCY, or null for the database's default.</summary>
     public ConsistencyLevel? ReadLevel { get; set; }
 
@@ -600,6 +608,10 @@ public sealed class Session
     /// </summary>
     internal void Dispatch(Request request)
     {
+        if (request.Kind is CommandKind.Write or CommandKind.ReadModifyWrite)
+            RecentWrites.Add(new(request.Partition, request.Keyspace, request.KeyHash), request.WriteLevel, View);
+        else if (request.Kind == CommandKind.PartitionFlush)
+            RecentWrites.Add(new(request.Partition), request.WriteLevel, View);
         if (!request.KeepsKeyOrder || AdmitInKeyOrder(request))
             Enqueue(request);
     }

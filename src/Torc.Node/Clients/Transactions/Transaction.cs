@@ -7,6 +7,7 @@
 
 using System.Text;
 using Torc.Core.Feeds;
+using Torc.Core.Maps;
 using Torc.Core.Replication;
 using Torc.Core.Rows;
 using Torc.Node.Clients.Feeds;
@@ -268,6 +269,32 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
         context.Reply.Write(result.Reply);
         foreach ((Request message, int at) in result.Messages)
             Publish(message, at < 0 ? at : body.ReplyStart + at);
+        if (MayWrite)
+            RecordWritesAtHome();
+    }
+
+    /// <summary>Records a key that the transaction may write, for a later WAIT.</summary>
+    public void RecordWrite(byte storageKeyspace, int partition, ulong keyHash) =>
+        context.Session.RecentWrites.Add(
+            new RowRange((ushort)partition, storageKeyspace, keyHash), WriteLevel, context.Session.View);
+
+    /// <summary>A home does not report the keys that were written, and a script need not have declared them.</summary>
+    private void RecordWritesAtHome()
+    {
+        Session session = context.Session;
+        if (body.QueuedCommands?.Any(static command => command.Spec.IsScript) ?? context.Call.Spec.IsScript)
+        {
+            session.RecentWrites.AddAll(WriteLevel, session.View);
+            return;
+        }
+        for (int index = 0; index < _rows?.Count; index++)
+            RecordWrite(Rows[index].StorageKeyspace, Rows[index].Partition, StableHash.Hash64(Rows[index].Key));
+        foreach (int position in KeysOfCall)
+        {
+            ReadOnlySpan<byte> key = context.Arguments[position];
+            int partition = session.View.Map!.PartitionOf(Slots.Of(key));
+            RecordWrite(context.Databases.StorageIdOf(context.Call.Keyspace), partition, StableHash.Hash64(key));
+        }
     }
 
     public void DeclareKeys(Workspace workspace)

@@ -158,6 +158,8 @@ internal sealed class TransactionExecutor(Transaction transaction, KeyUsage? usa
         row.LastCommandNumber = ++_commands;
         if (request.Kind == CommandKind.Read)
             OnRead(request, row);
+        else
+            transaction.RecordWrite(row.StorageKeyspace, row.Partition, request.KeyHash);
         int replyStart = reply.Length;
         KeyEventList events =
             transaction.Workspace?.Run(row, request, reply)

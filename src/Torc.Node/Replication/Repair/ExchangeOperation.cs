@@ -47,6 +47,9 @@ internal enum ExchangePurpose
 
     /// <summary>Pulls once from all replicas, before a change feed starts.</summary>
     StartFeed,
+
+    /// <summary>Pulls once from one replica for a client's WAIT, beside any exchange that CatchUp runs.</summary>
+    Wait,
 }
 
 /// <summary>Pulls one partition from the given peers.</summary>
@@ -101,6 +104,14 @@ internal sealed class ExchangeOperation(
     public ExchangePurpose Purpose => purpose;
 
     public bool IsEnded => _isEnded;
+
+    /// <inheritdoc cref="PartitionExchange.OnlyKey"/>
+    public (byte Keyspace, ulong Hash)? OnlyKey { get; init; }
+
+    /// <summary>Takes the result of an exchange that <see cref="CatchUp"/> has not started.</summary>
+    public Action<ExchangeOperation>? OnEnded { get; init; }
+
+    public bool HasPulledFromInSyncPeer => !_finished.And(_inSyncAtStart).IsEmpty;
 
     /// <summary>Whether the exchange has skipped nothing.</summary>
     public bool ComparedEverything { get; private set; } = true;
@@ -185,6 +196,7 @@ internal sealed class ExchangeOperation(
                 onlyTrees: purpose is ExchangePurpose.CompareTrees or ExchangePurpose.Watermark)
             {
                 Settles = ExpectsNoDifferences,
+                OnlyKey = OnlyKey,
             };
             _proposedWatermark = Shard.Tombstones.Participant.ProposedWatermarkOf(partition);
             break;
@@ -487,7 +499,7 @@ internal sealed class ExchangeOperation(
 
     private void RecordPeerWatermarks(PartitionExchange exchange)
     {
-        if (!exchange.PeerWasInSync || exchange.SkippedKeyspace)
+        if (!exchange.PeerWasInSync || exchange.SkippedKeyspace || purpose == ExchangePurpose.Wait)
             return;
         PeerWatermarkMax = Math.Max(PeerWatermarkMax, _peerWatermark);
         PeerProvenLiveMax = Math.Max(PeerProvenLiveMax, _peerProven);
@@ -590,7 +602,10 @@ internal sealed class ExchangeOperation(
         EndPeerExchange();
         _isEnded = true;
         Unregister();
-        Shard.OnRepairExchangeEnded(this);
+        if (OnEnded is null)
+            Shard.OnRepairExchangeEnded(this);
+        else
+            OnEnded(this);
     }
 
     private void ExtendDeadline() =>
