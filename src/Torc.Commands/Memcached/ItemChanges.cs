@@ -80,14 +80,16 @@ internal static class ItemChanges
         if (!ItemCommands.TryAnswer(context.Row, item, options, context.Request, context.Reply) || (!wins && expiryMs == context.Row.ExpiryMs))
             return;
         context.Event = expiryMs == context.Row.ExpiryMs ? (byte)0 : Touched;
-        if (context.Row.ValueLength <= BytesMax(context))
+        // Writing the value again could undo a write of another data center. A chunked value has no attributes.
+        bool keepsValue = !wins && context.Request.IsOrderedPerDataCenter && !context.WritesFullRow;
+        if (!keepsValue && context.Row.ValueLength <= BytesMax(context))
             Begin(
                 ref context, wins ? before with { Marks = before.Marks | ItemMarks.Claimed } : before, expiryMs,
                 isRelative: false)?.Write(context.Row.Value);
         else if (HasPassed(context, expiryMs))
             context.Delete();
         else
-            context.SetExpiry(expiryMs); // A value this large is chunked, and cannot store memcached attributes.
+            context.SetExpiry(expiryMs);
     }
 
     public static void OnIncrement(ref WriteContext context)

@@ -65,6 +65,7 @@ internal static class ItemCommands
             + "returns the item.") with
     {
         OnWrite = ItemChanges.OnTouch,
+        Traits = CommandTraits.ChangesOnlyExpiry,
         TtlArgumentsMin = OptionsAfterKey + 2,
         Flags = NotInTransactions | CommandFlags.Write | CommandFlags.Fast,
         KeySpecFlags = ["RW access update"],

@@ -28,7 +28,7 @@ internal static class GetCommands
         new()
         {
             Name = "getex", Arity = -2, Kind = CommandKind.ReadModifyWrite, KindFor = GetExKind, Check = CheckGetEx, OnRead = OnGet, OnWrite = OnGetEx,
-            Event = "expire", TtlArgumentsMin = 4,
+            Event = "expire", TtlArgumentsMin = 4, Traits = CommandTraits.ChangesOnlyExpiry,
             Flags = CommandFlags.Write | CommandFlags.Fast, Keys = KeyPositions.One, Categories = CategoryNames.StringWrite,
             Group = "string", Since = "6.2.0",
             Syntax = "key [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | PERSIST]",

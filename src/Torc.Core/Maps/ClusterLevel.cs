@@ -282,6 +282,9 @@ public static class ClusterLevel
     /// <summary>From this level on WAIT can ask the replicas whether they have a connection's writes.</summary>
     public const byte ReplicaChecks = 10;
 
+    /// <summary>From this level on an active-active database merges a change of a TTL with other writes.</summary>
+    public const byte MergedExpiryChanges = 10;
+
     /// <summary>From this level on a scan sends its pattern to the other replicas.</summary>
     public const byte ScanPatterns = 10;
 

@@ -20,6 +20,12 @@ public sealed class Lineage
     /// <summary>The <see cref="WriterSite"/> of a row that a quorum of every data center has agreed on.</summary>
     public const uint AllSites = 0;
 
+    /// <summary>
+    /// The entry that has the timestamp of the last change of only the TTL. No data center has this ID, because theirs
+    /// are odd.
+    /// </summary>
+    public const uint ExpiryChanges = 2;
+
     private const int HeaderBytes = 12, EntryBytes = 24;
     /// <summary>The entry's request ID. Its node is 0xFFFC, one of the reserved IDs at the top of the range.</summary>
     private static readonly RequestId Id = new(RequestId.PlainWriteNode - 2, 1);
@@ -118,7 +124,7 @@ public sealed class Lineage
     {
         foreach (Entry entry in _entries)
         {
-            if (entry.Site != site && entry.Touched >= stamp)
+            if (entry.Site != site && entry.Site != ExpiryChanges && entry.Touched >= stamp)
                 return true;
         }
         return false;

@@ -146,6 +146,9 @@ public ref struct RowView
     /// <summary>Whether a single write produced the entire row, so that all components have the same version.</summary>
     public readonly bool IsSingleVersion => !_encoded.IsEmpty && BaseVersion == MaxVersion;
 
+    /// <summary>Whether the row is the result of one write, and of a later change of only its TTL.</summary>
+    public readonly bool HasOnlyNewerExpiry => !IsAbsent && !IsSingleVersion && ContentVersion == BaseVersion;
+
     /// <summary>Whether there is no row at all. A tombstone is not absent.</summary>
     public readonly bool IsAbsent => _encoded.IsEmpty;
 

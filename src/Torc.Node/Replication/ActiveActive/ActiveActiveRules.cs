@@ -36,6 +36,15 @@ internal static class ActiveActiveRules
         && (spec.Has(CommandFlags.ReadOnly) || (spec.IsWrite && !spec.Keys.IsNone));
 
     /// <summary>
+    /// Whether a request changes a TTL at a local level, and so must not write the key's value under a new version.
+    /// That would undo a delete or an overwrite that another data center has made meanwhile.
+    /// </summary>
+    public static bool MustMergeExpiry(ClusterMap map, Request request) =>
+        request.IsOrderedPerDataCenter && request.Spec.Has(CommandTraits.ChangesOnlyExpiry)
+        && request.Kind != CommandKind.Read && map.DataCenterCount > 1
+        && map.Level >= ClusterLevel.MergedExpiryChanges;
+
+    /// <summary>
     /// Whether a request at a local level runs Paxos among the local replicas. An increment does not, because a counter
     /// keeps a separate total for each coordinating node, and totals from different data centers merge without
     /// conflict.

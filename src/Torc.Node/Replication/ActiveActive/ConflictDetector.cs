@@ -32,7 +32,8 @@ internal sealed class ConflictDetector(ShardForActiveActive shard)
 
     /// <summary>Whether another data center wrote the row at a local level, and so without asking this one.</summary>
     public bool IsRemote(byte keyspace, in RowView row) =>
-        IsActiveActive(keyspace) && row.IsSingleVersion && WriterOf(row) is not Lineage.AllSites and uint site && site != OwnSite;
+        IsActiveActive(keyspace) && (row.IsSingleVersion || row.HasOnlyNewerExpiry)
+        && WriterOf(row) is not Lineage.AllSites and uint site && site != OwnSite;
 
     /// <summary>Whether the request uses only this data center's replicas, and another one wrote the row.</summary>
     public bool IsRemoteTo(Request request, in RowView row) =>
@@ -86,8 +87,22 @@ internal sealed class ConflictDetector(ShardForActiveActive shard)
         // If no other data center has written since, the newer row was built on a quorum read in this one, which saw
         // every acknowledged write. Any write that it lacks was never acknowledged, and does not count as lost. Counter
         // increments do count, because they bypass Paxos and can be acknowledged after that read.
-        return _newer.HasOtherSiteSince(site, missing.LastStamp) || older.HasCounterTotals ? missing : default;
+        if (!_newer.HasOtherSiteSince(site, missing.LastStamp) && !older.HasCounterTotals)
+            missing = default;
+        return IsExpiryChangeLost(older, newer)
+            ? new LostWrites(missing.Count + 1, older.ExpiryVersion.Stamp)
+            : missing;
     }
+
+    /// <summary>
+    /// Whether a later write of another data center replaces a TTL that this one has set, without having seen it. The
+    /// newer row's lineage must be loaded.
+    /// </summary>
+    private bool IsExpiryChangeLost(in RowView older, in RowView newer) =>
+        older.HasOnlyNewerExpiry && older.HasValue && older.ExpiryVersion < newer.BaseVersion
+        && SiteOf(older.ExpiryVersion.Actor.NodeId) == OwnSite
+        && older.ExpiryVersion.Stamp > Math.Max(_newer.LastWriteOf(Lineage.ExpiryChanges), _newer.DiscardedUpTo)
+        && _newer.HasOtherSiteSince(OwnSite, older.ExpiryVersion.Stamp);
 
     /// <summary>
     /// Compares the rows that two replicas returned to a local quorum read, and reports the writes that the newer row
@@ -111,17 +126,21 @@ internal sealed class ConflictDetector(ShardForActiveActive shard)
 
     private uint WriterOf(in RowView row)
     {
+        if (row.HasOnlyNewerExpiry)
+            return SiteOf(row.ExpiryVersion.Actor.NodeId);
         _newer.Load(row);
         return _newer.WriterSite;
     }
 
     /// <summary>
     /// Loads a row's lineage. A counter keeps a total per node without the number of increments, so each total counts
-    /// as one write.
+    /// as one write. A change of only the TTL leaves the stored lineage alone, so it is added here too.
     /// </summary>
     private void Load(Lineage lineage, in RowView row, ulong collectedUpTo = 0)
     {
         lineage.Load(row, collectedUpTo);
+        if (row.HasOnlyNewerExpiry && shard.View.Map!.Level >= ClusterLevel.MergedExpiryChanges)
+            lineage.Add(Lineage.ExpiryChanges, row.ExpiryVersion.Stamp, isChange: true);
         if (!row.HasCounterTotals)
             return;
         foreach (RowCell cell in row.Cells)

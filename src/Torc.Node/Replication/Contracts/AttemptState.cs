@@ -54,6 +54,9 @@ internal sealed class AttemptState
     /// </summary>
     public bool IsUpgradedToGlobalQuorum { get; set; }
 
+    /// <summary>The command usually writes only a TTL, but this call deletes the key or has a chunked value.</summary>
+    public bool WritesWholeRow { get; set; }
+
     /// <summary>
     /// This coordinator has already tried to commit the forwarded command in a single round trip to the replicas, and
     /// must now use full Paxos.
@@ -96,7 +99,7 @@ internal sealed class AttemptState
         IsOneRoundOnly = false;
         MayBeOvertaken = false;
         FirstEpoch = null;
-        IsCountedInStatistics = false;
+        IsCountedInStatistics = WritesWholeRow = false;
         MayBeApplied = IsUpgradedToGlobalQuorum = IsSupersededLocally = WasForwarded = false;
         Work = null;
         FirstUnsettled = InProgressNumber = 0;

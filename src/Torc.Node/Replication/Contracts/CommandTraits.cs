@@ -80,7 +80,7 @@ internal enum CommandTraits
     /// <summary>At a local consistency level, merges with the increments of other data centers: INCR.</summary>
     MergesAcrossDataCenters = 1 << 21,
 
-    /// <summary>Changes the key's TTL and not its value: EXPIRE.</summary>
+    /// <summary>Changes the key's TTL and normally not its value: EXPIRE and GETEX.</summary>
     ChangesOnlyExpiry = 1 << 22,
 
     /// <summary>

@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using Torc.Core.Feeds;
+using Torc.Core.Maps;
 using Torc.Core.Rows;
 using Torc.Core.Rows.Chunks;
 using Torc.Core.Rows.Counters;
@@ -495,7 +496,9 @@ public ref struct WriteContext
             (DeltaVersion, Changed) = (RowWriter.WithExpiry(_delta, _stamp, Row, expiryMs), true);
             return;
         }
-        DeltaVersion = Row.HasExpiry && Row.HasValue && !Row.HasCounterTotals
+        // A replica of an active-active database needs the request IDs that come with the value to detect lost writes.
+        bool needsValue = Row.HasExpiry || Request.Policy == KeyspacePolicy.ActiveActive;
+        DeltaVersion = needsValue && Row.HasValue && !Row.HasCounterTotals
             ? RowWriter.ChangeExpiry(_delta, _stamp, Row, expiryMs)
             : RowWriter.Expiry(_delta, _stamp, Row.BaseVersion, Row.Kind, expiryMs);
         Changed = true;

@@ -20,9 +20,11 @@ internal readonly record struct EarlierAttempt(RequestId RequestId, bool MayBeAp
 {
     /// <summary>
     /// Returns whether the row is a merge of several writes, and so may include the attempt's effect without its ID.
-    /// One of those writes may have dropped the row's request IDs, as a write at LOCAL_QUORUM can.
+    /// One of those writes may have dropped the row's request IDs, as a write at LOCAL_QUORUM can. The change of a TTL
+    /// in an active-active database keeps them.
     /// </summary>
-    public bool MayBeMergedInto(in RowView row) => MayBeApplied && !row.IsAbsent && !row.IsSingleVersion;
+    public bool MayBeMergedInto(in RowView row) =>
+        MayBeApplied && !row.IsAbsent && !row.IsSingleVersion && !(row.HasOnlyNewerExpiry && Lineage.IsIn(row));
 
     /// <summary>
     /// Returns whether a writer may have dropped the request's ID as expired. Despite <see cref="RequestIdClock"/>,

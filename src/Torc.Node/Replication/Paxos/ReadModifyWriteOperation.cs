@@ -27,6 +27,7 @@ using Torc.Core.Rows;
 using Torc.Core.Rows.Large;
 using Torc.Core.Rows.Trees;
 using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.ActiveActive;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Paging;
 using Torc.Node.Replication.Quorum;
@@ -236,7 +237,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
             Wait();
         else if (Shard.Chunks.NeedsLoad(Request, row))
             AdoptChunkedRow(row);
-        else if (!TryDelegateCounterExpiry(row))
+        else if (!TryDelegateExpiry(row))
             OnReady(row, _promise);
     }
 
@@ -249,13 +250,21 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         && (Shard.Chunks.NeedsLoad(Request, row) || !(ReadPhase.IsAgreed || ReadPhase.IsRepaired));
 
     /// <summary>
-    /// Hands the change of a counter's TTL to a <see cref="LocalUpdateOperation"/>, because writing the entire row
-    /// would discard the increments that other data centers are making.
+    /// Hands the change of a TTL to a <see cref="LocalUpdateOperation"/>, because writing the entire row would discard
+    /// the writes that other data centers are making. Until the whole cluster can merge such changes, this applies
+    /// only to counters.
     /// </summary>
-    private bool TryDelegateCounterExpiry(in RowView row)
+    private bool TryDelegateExpiry(in RowView row)
     {
-        if (!Request.IsOrderedPerDataCenter || !Request.Spec.Has(CommandTraits.ChangesOnlyExpiry) || !row.HasCounterTotals
-            || MayBeApplied || Request.RequestId.Node == RequestId.ClientSuppliedNode)
+        if (!Request.IsOrderedPerDataCenter || !Request.Spec.Has(CommandTraits.ChangesOnlyExpiry) || IsRead || WasSent
+            || Request.Attempt.WritesWholeRow)
+            return false;
+        // Only this operation can answer a request that the row has recorded, or that a later one has overtaken.
+        bool delegates = ActiveActiveRules.MustMergeExpiry(Map, Request)
+            ? !RowRequestIds.TryFind(row.RequestIds, Request.RequestId, out _)
+                && !Shard.InDoubt.IsOvertaken(Request, RecordKey, row)
+            : row.HasCounterTotals && !MayBeApplied && Request.RequestId.Node != RequestId.ClientSuppliedNode;
+        if (!delegates)
             return false;
         Shard.Pool.TakeLocalUpdate().Begin(Request, isNext: true);
         End();
@@ -496,7 +505,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
             OnCannotCoordinate(); // the request is deferred until the key's write batch has finished
             return;
         }
-        if (!TryRead(finished, out RowView row, out _) || TryDelegateCounterExpiry(row))
+        if (!TryRead(finished, out RowView row, out _) || TryDelegateExpiry(row))
             return;
         if (Shard.Now.MonotonicMicros < _yieldsUntilMicros && row.MaxVersion < VersionLowerBound)
         {

@@ -1,6 +1,8 @@
 using Torc.Core.Maps;
 using Torc.Core.Replication;
 using Torc.Core.Rows;
+using Torc.Node.Replication.ActiveActive;
+using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Paxos;
 using Torc.Node.Replication.Routing;
 using Torc.Node.Replication.Shards;
@@ -70,16 +72,45 @@ internal sealed class LocalUpdateOperation(ShardForQuorum shard) : ReadThenWrite
             RunUpdate(row);
     }
 
+    /// <summary>Checks that a change of a TTL in an active-active database can do without Paxos.</summary>
+    protected override bool TryEndBeforeWrite(in WriteResult result)
+    {
+        if (!ActiveActiveRules.MustMergeExpiry(Map, Request))
+            return false;
+        if (!result.IsChanged && Request.MayBeApplied)
+        {
+            AnswerUnknown("the command was retried, and its first attempt may have changed the expiry time");
+            return true;
+        }
+        if (!result.IsChanged || !result.Delta.IsSingleVersion)
+            return false;
+        ReturnToPaxos(); // a delete or a new value has to record which writes it replaces
+        return true;
+    }
+
+    private void ReturnToPaxos()
+    {
+        Request.Attempt.WritesWholeRow = true;
+        Shard.Pool.TakeReadModifyWrite().Begin(Request, isNext: true);
+        End();
+    }
+
     /// <summary>
     /// Upgrades the update of a chunked row (a large value stored in pieces) to an atomic read-modify-write. Concurrent
-    /// updates of such a row cannot be merged, so they need one order across all data centers. Returns true if this
-    /// operation has ended.
+    /// updates of such a row cannot be merged, so they need one order across all data centers, unless the database is
+    /// active-active. There, the change of a TTL needs that order only to record a client's request ID. Returns true if
+    /// this operation has ended.
     /// </summary>
     private bool TryUpgrade(in RowView row)
     {
-        if (!row.IsChunked || Replicas.Length == 1 || Request.Owner is not null)
+        bool isExpiry = ActiveActiveRules.MustMergeExpiry(Map, Request);
+        bool needsId = isExpiry && Request.RequestId.Node == RequestId.ClientSuppliedNode;
+        if (!(row.IsChunked || needsId) || Replicas.Length == 1 || Request.Owner is not null)
             return false;
-        Upgrade();
+        if (isExpiry && !needsId && !WasSent)
+            ReturnToPaxos();
+        else
+            Upgrade();
         return true;
     }
 

@@ -288,6 +288,8 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
             WaitForPage(fault);
             return;
         }
+        if (!_wasSent && TryEndBeforeWrite(result))
+            return;
         if (!_wasSent)
             result.Statistics.AddTo(Shard.KeyStats);
         if (!result.IsChanged)
@@ -333,6 +335,9 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
         _changedOnlyExpiry = delta.BaseVersion != delta.MaxVersion && delta.ExpiryVersion == delta.MaxVersion;
         Send(result.Version, _delta, applied, last: default);
     }
+
+    /// <summary>Called with the handler's first result. Returns true if the operation has ended instead.</summary>
+    protected virtual bool TryEndBeforeWrite(in WriteResult result) => false;
 
     /// <summary>
     /// Ends the operation if a change feed has begun to cover its key. The write must then run as a transaction, which

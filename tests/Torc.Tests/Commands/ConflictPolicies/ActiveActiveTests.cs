@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using Torc.Base;
 using Torc.Core.Maps;
 using Torc.Node;
 using Torc.Node.Replication.ActiveActive;
@@ -134,11 +135,10 @@ public sealed class ActiveActiveTests
 
     [Theory]
     [InlineData("HSET k f 1", "DEL k", "+none")]
-    [InlineData("DEL k", "EXPIRE k 100", "+hash")]
+    [InlineData("HSET k f 1", "EXPIRE k 0", "+none")]
     [InlineData("HSET k f 1", "SET k 1", "+string")]
     [InlineData("HSET k f 1", "DEL k;INCR k", "+string")]
     [InlineData("PEXPIRE k 1", "HSET k f 1", "+hash")]
-    [InlineData("HSET k f 1", "PEXPIRE k 1", "+none")]
     public void Deletes_and_expiry_conflict_like_other_writes_however_long_the_cut(string lost, string won, string type)
     {
         Ask(East, Increment).ShouldBe(":1");
@@ -153,6 +153,131 @@ public sealed class ActiveActiveTests
         Ask(East, "TYPE k").ShouldBe(type);
         Ask(West, "TYPE k").ShouldBe(type);
         Conflicts().ShouldBe(["k dc0 1"]);
+    }
+
+    [Theory]
+    [InlineData("EXPIRE # 900", true)]
+    [InlineData("PEXPIRE # 900000 GT", false)]
+    [InlineData("EXPIREAT # 1900000000", true)]
+    [InlineData("PEXPIREAT # 1900000000000", false)]
+    [InlineData("PERSIST #", true)]
+    [InlineData("GETEX # EX 900", false)]
+    [InlineData("GETEX # PERSIST", true)]
+    [InlineData("TORC.MCTOUCH # TTL 900", false)]
+    public void A_new_TTL_does_not_undo_a_delete_or_an_overwrite(string command, bool dropsMessages)
+    {
+        WriteLocally(East, "SET deleted old EX 100");
+        WriteLocally(East, "SET replaced old EX 100");
+        Cut();
+        WriteLocally(East, "DEL deleted");
+        WriteLocally(East, "SET replaced new EX 100");
+        foreach (int node in new[] { West, 3, 5 })
+        {
+            WriteLocally(node, command.Replace("#", "deleted", StringComparison.Ordinal));
+            WriteLocally(node, command.Replace("#", "replaced", StringComparison.Ordinal));
+        }
+        string expiry = Ask(West, "PEXPIRETIME replaced");
+
+        Heal(dropsMessages);
+
+        for (int node = 0; node < 6; node++)
+        {
+            Ask(node, "MGET deleted replaced").ShouldBe("*2 $-1 $3 new");
+            Ask(node, "PEXPIRETIME replaced").ShouldBe(expiry);
+        }
+        Conflicts().ShouldBeEmpty();
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(100_000)]
+    public void The_first_TTL_of_a_hash_does_not_restore_it_and_hides_no_conflict(int bytes)
+    {
+        WriteLocally(East, $"HSET deleted f {new string('x', bytes)}");
+        WriteLocally(East, $"HSET changed f {new string('x', bytes)}");
+        Cut();
+        WriteLocally(West, "HSET changed side west");
+        WriteLocally(East, "HSET changed side east");
+        WriteLocally(East, "DEL deleted");
+        WriteLocally(West, "EXPIRE deleted 100");
+        WriteLocally(West, "EXPIRE changed 100");
+
+        Heal(dropsMessages: true);
+
+        Ask(East, "EXISTS deleted").ShouldBe(":0");
+        Ask(West, "EXISTS deleted").ShouldBe(":0");
+        Ask(West, "HGET changed side").ShouldBe("$4 east");
+        Conflicts().ShouldBe(["changed dc1 1"]);
+        WriteLocally(West, "HSET changed more 1");
+        Ask(East, "HLEN changed").ShouldBe(":3");
+        Ask(East, "TTL changed").ShouldMatch(@"^:9\d$");
+    }
+
+    [Fact]
+    public void A_TTL_that_is_extended_during_a_cut_keeps_the_key_on_both_sides()
+    {
+        WriteLocally(East, "SET k v PX 1000");
+        Cut();
+        WriteLocally(West, "EXPIRE k 100");
+        Loop.Elapse(5_000);
+        Ask(East, "GET k").ShouldBe("$-1");
+
+        Heal(dropsMessages: true);
+
+        Ask(East, "GET k").ShouldBe("$1 v");
+        WriteLocally(East, "APPEND k w");
+        Conflicts().ShouldBeEmpty();
+    }
+
+    [Fact]
+    public void The_TTL_of_a_chunked_value_can_be_changed_during_a_cut()
+    {
+        for (int field = 0; field < 8; field++)
+            WriteLocally(East, $"HSET k {field} {new string('x', 100_000)}");
+        Loop.Elapse(1_000);
+        Cut();
+
+        WriteLocally(West, "PEXPIREAT k 1900000000000");
+
+        Heal();
+        Ask(East, "PEXPIRETIME k").ShouldBe(":1900000000000");
+    }
+
+    [Fact]
+    public void A_new_TTL_with_a_request_ID_needs_both_data_centers()
+    {
+        WriteLocally(East, "SET k v");
+        Ask(West, "TORC.REQUEST first EXPIRE k 100 NX").ShouldBe(":1");
+        Ask(3, "TORC.REQUEST first EXPIRE k 100 NX").ShouldBe(":1");
+        Cut();
+        Loop.Elapse(5_000);
+        WriteLocally(East, "DEL k");
+
+        Ask(West, "TORC.REQUEST second EXPIRE k 100").ShouldStartWith("-UNAVAILABLE");
+
+        Heal();
+        Ask(West, "EXISTS k").ShouldBe(":0");
+    }
+
+    [Fact]
+    public void A_write_that_races_with_a_new_TTL_from_the_other_data_center_is_applied_once()
+    {
+        var random = new SeededRandom(1);
+        for (int round = 1; round <= 60; round++)
+        {
+            _cluster[East].SendPipelined("HINCRBY k n 1");
+            for (int step = 0, start = random.Below(60); step < 400; step++)
+            {
+                if (step == start)
+                    _cluster[West].SendPipelined("EXPIRE k 100");
+                int from = random.Below(6);
+                Loop.Deliver(from, (from + 1 + random.Below(5)) % 6);
+            }
+            Loop.Elapse(200);
+
+            _cluster[East].TakeOutput().ShouldBe($":{round}");
+            _cluster[West].TakeOutput().ShouldMatch("^:[01]$");
+        }
     }
 
     [Theory]
