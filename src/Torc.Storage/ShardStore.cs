@@ -618,7 +618,7 @@ public sealed unsafe class ShardStore : IDisposable
     public FlushGroup? BeginSync(Instant now) => _log.BeginSync(now, MustSync);
 
     /// <summary>
-    /// Makes a sync due, whatever the durability setting, until <see cref="DurableOffset"/> reaches the returned offset.
+    /// Makes a sync due at any durability setting, until <see cref="DurableOffset"/> reaches the returned offset.
     /// </summary>
     public long RequestSync() => _requestedSyncOffset = AppendedOffset;
 

@@ -166,8 +166,8 @@ public static class SettingTable
     public static readonly Setting<PipelineOrder> DefaultPipelineOrder = Choice(
         Requests, "pipeline-order", PipelineOrder.Bulk,
         "Which of a connection's pipelined commands other clients see in order. With strict, all of them. With bulk, "
-        + "all but eight or more consecutive calls of one command. With key, only the commands on one key, and MGET "
-        + "and EXISTS can see part of a transaction. A connection can override it with TORC.CONSISTENCY.",
+        + "all but eight or more consecutive calls of one command. With key, only the commands on one key, and reads "
+        + "of several keys can see part of a transaction. A connection can override it with TORC.CONSISTENCY.",
         ("strict", PipelineOrder.Strict), ("bulk", PipelineOrder.Bulk), ("key", PipelineOrder.Key))
         with
     { HowToChange = UseKeyspaceCommand };

@@ -1,7 +1,7 @@
-// Runs a read-only plan on the store, and finds out whether its reads were a snapshot. It reads each key's version before
-// the plan first uses the key, and again after the plan has ended. If no version has changed, all keys had the values
-// that the plan saw at the moment when it ended. A quorum read waits for a key that a prepared write batch has locked,
-// so no transaction was half visible at that moment.
+// Runs a read-only plan on the store, and finds out whether its reads were a snapshot. It reads each key's version
+// before the plan first uses the key, and again after the plan has ended. If no version has changed, all keys had the
+// values that the plan saw at the moment when it ended. A quorum read waits for a key that a prepared write batch has
+// locked, so no transaction was half visible at that moment.
 
 using Torc.Core.Maps;
 using Torc.Node.Clients.Plans;

@@ -72,6 +72,17 @@ public sealed class SnapshotReadTests
         cluster[0].Node.TransactionMemory.ReservedBytes.ShouldBe(0);
     }
 
+    [Fact]
+    public void SORT_can_read_more_keys_than_a_transaction()
+    {
+        var cluster = new LoopCluster(1);
+        foreach (int[] elements in Enumerable.Range(0, 100_100).Chunk(1_000))
+            cluster.Ask(0, ["RPUSH", "list", .. elements.Select(static element => $"{element}")]);
+        cluster.Ask(0, "SET", "w7", "-1").ShouldBe("+OK");
+
+        cluster.Ask(0, "SORT_RO", "list", "BY", "w*", "LIMIT", "0", "1").ShouldBe("*1 $1 7");
+    }
+
     [Theory]
     [InlineData(2)]
     [InlineData(40)]
@@ -112,7 +123,8 @@ public sealed class SnapshotReadTests
     /// <summary>Decides by the syntax that COMMAND reports, and not by the rule under test.</summary>
     private static bool CanReadSeveralKeys(CommandSpec spec) => !spec.IsScript
         && (spec.KeySpecFlags.Contains("? RO access")
-            || (spec.Has(CommandFlags.ReadOnly) && !spec.Keys.IsNone && spec.Keys.Last != Math.Max(spec.Keys.First, 1)));
+            || (spec.Has(CommandFlags.ReadOnly) && !spec.Keys.IsNone
+                && spec.Keys.Last != Math.Max(spec.Keys.First, 1)));
 
     private static LoopCluster WithLargeSets(out string[] keys)
     {
