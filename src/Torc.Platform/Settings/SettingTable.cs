@@ -192,7 +192,7 @@ public static class SettingTable
         + "reached. With off, the write fails instead. It must be the same on all first nodes.",
         ("on", SwitchChoice.On), ("off", SwitchChoice.Off))
         with
-    { HowToChange = UseKeyspaceCommand };
+    { HowToChange = "the cluster has stored its own value since it was created; change it with 'torc database'" };
     public static readonly Setting<long> HintBytesMax = Size(Requests, "hint-bytes-max", "1gb", "0", "1tb",
         "Maximum size of the hints that this node stores for one replica that is down. Further hints are refused.")
         with

@@ -47,7 +47,8 @@ public sealed class FixedSettingsTests
                 + "since it was created; change it with 'torc database', or for one connection with TORC.CONSISTENCY",
             "replication-factor is 1, not 3 (option --replication-factor): the cluster has stored its own value "
                 + "since it was created; change it with 'torc replicas'",
-            "sloppy-quorum is on, not off (option --sloppy-quorum): it was fixed when the cluster was created",
+            "sloppy-quorum is on, not off (option --sloppy-quorum): the cluster has stored its own value since it was "
+                + "created; change it with 'torc database'",
             "weight is 100, not 200 (option --weight): the cluster has stored the weight since the node joined; change it with 'torc weight'",
         ]);
         IReadOnlyDictionary<string, string> shown = NodeConfiguration.ConfigValues(settings, 16379, effective);
