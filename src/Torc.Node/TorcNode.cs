@@ -304,7 +304,7 @@ public sealed class TorcNode
     /// Whether a coordinator may have to wait for other replicas. The coordinator may have a newer map with more
     /// replicas than this node knows of, so the answer is false only in a cluster of one node.
     /// </summary>
-    internal bool MayHaveOtherReplicas => View.Map!.Nodes.Count > 1;
+    internal bool MayHaveOtherReplicas => View.Map?.Nodes.Count > 1;
 
     /// <inheritdoc cref="Shard.WaitsForSync"/>
     internal bool WaitsForSync => Shards[0].WaitsForSync;

@@ -98,6 +98,35 @@ public class ClusterClientTests
         cluster[1].Call("DBSIZE").ShouldBe($":{200 - first}");
     }
 
+    [Theory]
+    [InlineData("SCAN")]
+    [InlineData("FLUSHDB")]
+    public void A_node_does_not_cover_the_slots_that_it_has_given_back_after_an_outage(string command)
+    {
+        var cluster = new LoopCluster(3);
+        for (int i = 0; i < 200; i++)
+            cluster[0].Call("SET", $"key:{i}", "v");
+        cluster.Kill(2);
+        cluster.Elapse(3 * SettleMs);
+        cluster.RestartLinks(2);
+        cluster.Elapse(3 * SettleMs);
+        LoopNode[] nodes = [cluster[0], cluster[1], cluster[2]];
+        Array.ForEach(nodes, static node => node.Reconnect(isClusterClient: true));
+        long returned = Ask(cluster[2], "DBSIZE").Integer;
+        returned.ShouldBeGreaterThan(0);
+        Array.ForEach(nodes, static node => node.Call("DBSIZE"));
+        cluster.Elapse(SettleMs);
+
+        if (command == "SCAN")
+        {
+            nodes.Sum(static node => Scan(node).Count).ShouldBe(200);
+            return;
+        }
+        cluster[0].Call(command).ShouldBe("+OK");
+        cluster[1].Call(command).ShouldBe("+OK");
+        Ask(cluster[2], "DBSIZE").Integer.ShouldBe(returned);
+    }
+
     /// <summary>
     /// Node 0 is stopping and no longer presents itself as a master, but the other nodes do not know yet. No node
     /// therefore considers itself the master of node 0's slots.

@@ -60,6 +60,23 @@ public sealed class WaitTests
     }
 
     [Fact]
+    public void A_transaction_counts_as_a_write_of_the_connection_that_retries_it()
+    {
+        string[] transaction = ["MULTI", "TORC.REQUEST id", "INCR n", "EXEC"];
+        var cluster = new LoopCluster(3);
+        cluster[2].Interceptor = MessageFilter.Only();
+        Ask(cluster, string.Join('|', transaction)).ShouldEndWith(":1");
+        cluster[0].Reconnect();
+
+        Ask(cluster, string.Join('|', transaction)).ShouldEndWith(":1");
+
+        cluster[2].Interceptor = null;
+        cluster[2].LiveRecords().ShouldBe(0);
+        Ask(cluster, "WAIT 2 15000").ShouldBe(":2");
+        cluster[2].LiveRecords().ShouldBe(1);
+    }
+
+    [Fact]
     public void A_replica_that_has_missed_a_write_fetches_it_at_once()
     {
         var cluster = new LoopCluster(3);

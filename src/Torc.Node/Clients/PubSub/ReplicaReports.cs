@@ -17,12 +17,16 @@ internal delegate void ChangeHandler(ReadOnlySpan<byte> key, long author, long n
 /// <remarks>
 /// Reports are delayed, but never dropped: each one is followed by a call of the handler. Passing on the first report
 /// and dropping the others would be faster, but a client could then cache what a late replica still had. The wait ends
-/// when all responsive replicas of this data center have reported, or after <see cref="WaitMicrosMax"/>. Any later
+/// when all responsive replicas of this data center have reported, or after <see cref="WaitMsMax"/>. Any later
 /// reports wait for each other in the same way.
+/// <para>
+/// Hiding a change from its author is safe only if the author's later reads see it. That is not so if hints have
+/// acknowledged the write, so a change loses its author unless it reaches a majority of the replicas promptly.
+/// </para>
 /// </remarks>
 internal sealed class ReplicaReports(TorcNode node, ChangeHandler handler)
 {
-    private const long WaitMicrosMax = 40 * Instant.MicrosPerMs;
+    private const int WaitMsMax = 40;
 
     /// <summary>How long a change's author is remembered for the replicas that have not reported yet.</summary>
     private const long RetentionMicros = 2_000 * Instant.MicrosPerMs;
@@ -44,11 +48,14 @@ internal sealed class ReplicaReports(TorcNode node, ChangeHandler handler)
         }
         if (!_byId.TryGetValue(changeId, out Change? change))
             change = Begin(changeId, key, map.PartitionOf(Slots.Of(key)), now);
-        if (map.ReplicasOf(change.Partition).IndexOf(from) is >= 0 and int replica)
+        ReadOnlySpan<ushort> replicas = map.ReplicasOf(change.Partition);
+        change.IsMajorityLate |=
+            now.MonotonicMicros > change.MajorityDueMicros && change.Reporters.Count <= replicas.Length / 2;
+        if (replicas.IndexOf(from) is >= 0 and int replica)
             change.Reporters = change.Reporters.With(replica);
         change.Author = change.Author == 0 ? author : change.Author;
         change.Number = Math.Max(change.Number, number);
-        change.DueMicros ??= now.MonotonicMicros + WaitMicrosMax;
+        change.DueMicros ??= now.MonotonicMicros + (WaitMsMax * Instant.MicrosPerMs);
         if (!AwaitsReplica(change, inAllDataCenters: change.WasPassedOn))
             PassOn(change);
         DropOldest(now);
@@ -79,9 +86,25 @@ internal sealed class ReplicaReports(TorcNode node, ChangeHandler handler)
         _keyBytes = 0;
     }
 
+    /// <summary>Whether this node can write a key without hints, as far as it knows.</summary>
+    public bool ReachesMajorityOf(ReadOnlySpan<byte> key)
+    {
+        ClusterView view = node.View;
+        if (view.Map is not { } map)
+            return false;
+        ReadOnlySpan<ushort> replicas = map.ReplicasOf(map.PartitionOf(Slots.Of(key)));
+        int reachable = 0;
+        foreach (ushort replica in replicas)
+            reachable += view.IsUp(replica) && !view.IsStalled(replica) ? 1 : 0;
+        return reachable > replicas.Length / 2;
+    }
+
     private Change Begin(ulong changeId, ReadOnlySpan<byte> key, int partition, Instant now)
     {
-        var change = new Change(changeId, key.ToArray(), partition, now.MonotonicMicros + RetentionMicros);
+        var change = new Change(changeId, key.ToArray(), partition, now.MonotonicMicros + RetentionMicros)
+        {
+            MajorityDueMicros = now.MonotonicMicros + (node.View.AddWanRoundTrips(WaitMsMax, 2) * Instant.MicrosPerMs),
+        };
         _byId.Add(changeId, change);
         _byAge.Enqueue(change);
         _keyBytes += key.Length;
@@ -108,7 +131,7 @@ internal sealed class ReplicaReports(TorcNode node, ChangeHandler handler)
     {
         change.DueMicros = null;
         change.WasPassedOn = true;
-        handler(change.Key, change.Author, change.Number);
+        handler(change.Key, change.IsMajorityLate ? 0 : change.Author, change.Number);
     }
 
     private void DropOldest(Instant now)
@@ -129,6 +152,10 @@ internal sealed class ReplicaReports(TorcNode node, ChangeHandler handler)
         public ReplicaSet Reporters { get; set; }
 
         public long Author { get; set; }
+
+        public long MajorityDueMicros { get; init; }
+
+        public bool IsMajorityLate { get; set; }
 
         public long Number { get; set; }
 

@@ -34,6 +34,9 @@ namespace Torc.Node.Clients.PubSub;
 /// <summary>The part of the broker that serves tracking clients.</summary>
 internal sealed class Tracker
 {
+    /// <summary>In place of a read's change number, makes the reader empty its cache.</summary>
+    public const long AnyKeyIsOutdated = long.MinValue;
+
     private const int ReportBytes = sizeof(ulong) + sizeof(long);
 
     /// <summary>
@@ -259,6 +262,11 @@ internal sealed class Tracker
     {
         if (!_clients.TryGetValue(read.Client, out Subscriber? client) || client.Tracking is not { } tracking)
             return;
+        if (read.ChangeNumber == AnyKeyIsOutdated)
+        {
+            Invalidate(client, WriteNull());
+            return;
+        }
         long lastChange = (tracking.AwaitsAllReplicas ? _combined : _reported)
             .Of(read.Key, without: tracking.NoLoop ? read.Client : 0);
         if (Math.Max(lastChange, _flushed) > read.ChangeNumber)
@@ -288,14 +296,15 @@ internal sealed class Tracker
         Span<byte> report = stackalloc byte[ReportBytes];
         BinaryPrimitives.WriteUInt64LittleEndian(report, stored.ChangeId);
         bool hasReport = _node.View.Map?.Level >= ClusterLevel.ChangeAuthors;
+        long writer = stored.Client > 0 && _reports.ReachesMajorityOf(stored.Key) ? stored.Client : 0;
         foreach ((ushort node, _) in NodesToNotify)
         {
-            long author = Writers.ClientAt(node, stored.Client, self);
+            long author = Writers.ClientAt(node, writer, self);
             BinaryPrimitives.WriteInt64LittleEndian(report[sizeof(ulong)..], author);
             PublicationMessage.Write(
                 _broker.Outbox.WhenDurable(node), TopicKind.KeyEvents, stored.Key, hasReport ? report : default);
         }
-        OnReported(self, stored.Key, stored.ChangeId, Writers.ClientAt(self, stored.Client, self), stored.ChangeNumber);
+        OnReported(self, stored.Key, stored.ChangeId, Writers.ClientAt(self, writer, self), stored.ChangeNumber);
     }
 
     private void OnReported(ushort from, ReadOnlySpan<byte> key, ulong changeId, long author, long number)
@@ -306,6 +315,8 @@ internal sealed class Tracker
         InvalidateReaders(key, Readers.WithoutNoLoop, author: 0);
         if (_noLoopClients.Count > 0 || _prefixes.Covers(key))
             _reports.Add(from, key, changeId, author, number, _broker.Now);
+        else
+            _combined.Add(key, number, author: 0); // a transaction that has read the key may yet turn on either mode
     }
 
     private void OnCombined(ReadOnlySpan<byte> key, long author, long number)

@@ -68,7 +68,7 @@ internal static class RequestCommand
             reply.Error(problem);
             return false;
         }
-        request.RequestId = IdOf(NumberOf(request.Session!, request.Arguments[1]));
+        request.RequestId = IdOf(request.Session!, request.Arguments[1]);
         request.Arguments.RemoveFirst(WrapperArguments);
         return true;
     }
@@ -103,10 +103,8 @@ internal static class RequestCommand
             return $"TORC.REQUEST cannot cover '{other.Spec.Name}', which runs outside the transaction";
         if (!commands.Any(static command => KeyForId(command) > 0))
             return "TORC.REQUEST requires a transaction that writes a key, or has a script that declares one";
-        // A reply with another number of elements would break the protocol, so such a transaction gets another ID.
-        ulong number = NumberOf(exec.Session!, commands.First(static command => Is(command.Spec)).Arguments[1]);
-        int last = commands.Index().Last(static each => MultiQueue.ExtendsTransaction(each.Item)).Index;
-        exec.RequestId = IdOf(StableHash.Combine(number, (ulong)last));
+        Request wrapper = commands.First(static command => Is(command.Spec));
+        exec.RequestId = IdOf(exec.Session!, wrapper.Arguments[1]);
         return FindObstacle(exec, exec.Session!.View.Map!, isTransaction: true);
     }
 
@@ -134,13 +132,14 @@ internal static class RequestCommand
             : null;
     }
 
-    /// <summary>The low bit keeps the number from being 0, and from naming a block of ArchivedRequestIds.</summary>
-    private static RequestId IdOf(ulong number) => new(RequestId.ClientSuppliedNode, number | 1);
-
     /// <summary>
     /// Hashes the client's ID together with the user name. The hash is cryptographic, so that a user cannot forge
     /// another user's ID and receive that user's stored reply.
     /// </summary>
-    private static ulong NumberOf(Session session, ReadOnlySpan<byte> id) => BinaryPrimitives.ReadUInt64LittleEndian(
-        SHA256.HashData([.. AclStrings.Bytes(session.Login.UserName), 0, .. id]));
+    private static RequestId IdOf(Session session, ReadOnlySpan<byte> id)
+    {
+        byte[] hash = SHA256.HashData([.. AclStrings.Bytes(session.Login.UserName), 0, .. id]);
+        // Setting the low bit keeps the number from being 0, and from naming a block of ArchivedRequestIds.
+        return new RequestId(RequestId.ClientSuppliedNode, BinaryPrimitives.ReadUInt64LittleEndian(hash) | 1);
+    }
 }

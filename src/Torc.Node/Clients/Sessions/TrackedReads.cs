@@ -63,7 +63,9 @@ internal sealed class TrackedReads(Session session)
             return;
         }
         foreach (byte[] key in transaction.Keys)
-            broker.ReportRead(key, transaction.IsOutdated ? long.MinValue : command.ChangeNumber);
+            broker.ReportRead(key, command.ChangeNumber);
+        if (transaction.IsOutdated)
+            broker.ReportRead(default, Tracker.AnyKeyIsOutdated);
         if (transaction == _latest)
             _latest = null;
     }

@@ -334,7 +334,7 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
         {
             Request write = _queued.Commands.First(static command => RequestCommand.KeyForId(command) > 0);
             byte[] key = write.Arguments[RequestCommand.KeyForId(write)].ToArray();
-            _current.RetryCheck = new RetryCheck(write.Keyspace, key);
+            _current.RetryCheck = new RetryCheck(write.Keyspace, key, queuedCommands: _end - _next);
         }
         _current.Begin();
     }

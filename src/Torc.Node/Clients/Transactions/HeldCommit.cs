@@ -31,11 +31,13 @@ internal sealed class HeldCommit : IShardWork
         ChunkedRows chunks = transaction.Context.Session.Node.Shards[0].Chunks;
         BatchKey[] keys = Array.ConvertAll(rows, row => row.ToBatchKey(chunks, transaction.Now.EarliestMs, scratch));
         _captures = Array.ConvertAll(rows, static row => row.FeedCapture);
+        // NOLOOP must not hide another client's write, which this batch may bring to a quorum.
+        bool writesBack = Array.Exists(rows, static row => row is { IsToBeWritten: true, IsChanged: false });
         _proposal = new BatchProposal(keys, transaction.WriteLevel, OnEnded)
         {
             Attempt = attempts,
             SlowAttempts = slowAttempts,
-            WriterClientId = transaction.Context.Session.Id,
+            WriterClientId = writesBack ? 0 : transaction.Context.Session.Id,
         };
         Part = transaction.Context.SendWork(this, keys[0].Partition);
     }

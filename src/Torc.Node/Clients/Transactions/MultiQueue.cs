@@ -100,15 +100,11 @@ internal sealed class MultiQueue(Session session)
             Request request = _commands[_split];
             if (SplitsTransaction(request))
                 break;
-            if (ExtendsTransaction(request))
+            if (!TransactionExecutor.IsDatabaseWide(request) && !request.Spec.Has(CommandTraits.SelectsDatabase))
                 end = _split + 1;
         }
         return end;
     }
-
-    /// <summary>Whether a command runs inside the transaction even if it is the last one.</summary>
-    public static bool ExtendsTransaction(Request request) =>
-        !TransactionExecutor.IsDatabaseWide(request) && !request.Spec.Has(CommandTraits.SelectsDatabase);
 
     /// <summary>Whether a command may change a whole database or the server, which cannot be undone.</summary>
     public static bool IsDatabaseWideChange(Request request) =>

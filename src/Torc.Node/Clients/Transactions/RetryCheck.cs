@@ -11,11 +11,13 @@ namespace Torc.Node.Clients.Transactions;
 /// <summary>
 /// Applies a <see cref="Transaction"/> with a request ID only once. The ID and the reply are stored in the row of one
 /// of its keys, where a single-key write would store them, and are committed together with the transaction's changes.
-/// All attempts write that row, even if their commands leave it alone, so at most one of them can commit.
+/// All attempts write that row, even if their commands leave it alone, so at most one of them can commit. A retry
+/// looks for the ID in all of its keys, because the client may have built it again with the keys in another order.
 /// </summary>
 /// <param name="keyspace">The database of the key.</param>
-/// <param name="key">A declared key, which must be the same in every attempt.</param>
-internal sealed class RetryCheck(byte keyspace, byte[] key)
+/// <param name="key">The declared key that is to store the ID.</param>
+/// <param name="queuedCommands">For EXEC, the number of commands that run inside the transaction.</param>
+internal sealed class RetryCheck(byte keyspace, byte[] key, int? queuedCommands = null)
 {
     private static ReadOnlySpan<byte> ResultLostError =>
         "TIMEOUT the outcome is not known: the command was retried, and its result is no longer known"u8;
@@ -30,11 +32,16 @@ internal sealed class RetryCheck(byte keyspace, byte[] key)
     public bool TryAnswer(Transaction transaction)
     {
         PlanContext context = transaction.Context;
-        byte[]? ids = transaction.Find(keyspace, key).Base?.RequestIds;
         HasAnswered = true;
-        if (AppliedRequests.TryFind(ids, context.Call.RequestId, out ReadOnlySpan<byte> recorded))
+        foreach (TransactionRow row in transaction.Rows.Held)
+        {
+            if (!AppliedRequests.TryFind(row.RequestIds, context.Call.RequestId, out ReadOnlySpan<byte> recorded))
+                continue;
             Replay(transaction, RecordedReply.ReplyOf(recorded));
-        else if (ArchivedRequestIds.IsFull(ids, transaction.Now.WallMs, context.Session.Node.Shards[0].RecordBytesMax))
+            return true;
+        }
+        ReadOnlySpan<byte> ids = transaction.Find(keyspace, key).RequestIds;
+        if (ArchivedRequestIds.IsFull(ids, transaction.Now.WallMs, context.Session.Node.Shards[0].RecordBytesMax))
             transaction.FailRun(Encoding.ASCII.GetBytes(ArchivedRequestIds.FullError));
         else
             HasAnswered = false;
@@ -48,23 +55,35 @@ internal sealed class RetryCheck(byte keyspace, byte[] key)
         if (HasAnswered || transaction.Body.IsAborted || !row.IsHeld || row.IsFlushed)
             return;
         using var reply = new ByteWriter();
+        WriteHeader(reply);
         WriteReply(transaction, reply);
         row.NewRequestRecord =
             AppliedRequests.Encode(transaction.Context.Call.RequestId, transaction.Now.WallMs, reply.Written);
     }
 
-    private static void Replay(Transaction transaction, ReadOnlySpan<byte> recorded)
+    private void Replay(Transaction transaction, ReadOnlySpan<byte> recorded)
     {
-        ByteWriter reply = transaction.Context.Reply;
-        reply.Truncate(transaction.Body.ReplyStart);
-        reply.Write(recorded);
-        AppliedRequests.ConvertNullReply(reply, transaction.Context.Call.Protocol);
         transaction.Body.Usage?.Begin();
         transaction.Tracked?.IsOutdated = true;
-        foreach (TransactionRow row in transaction.Rows.Held)
-            transaction.Tracked?.OnRead(row.Key);
-        if (recorded.IsEmpty)
+        transaction.RecordPossibleWrites();
+        using var header = new ByteWriter();
+        WriteHeader(header);
+        // EXEC has to give one reply for each command, which the record of a different transaction may not have.
+        if (recorded.IsEmpty || !recorded.StartsWith(header.Written))
+        {
             transaction.FailRun(ResultLostError);
+            return;
+        }
+        ByteWriter reply = transaction.Context.Reply;
+        reply.Truncate(transaction.Body.ReplyStart);
+        reply.Write(recorded[header.Length..]);
+        AppliedRequests.ConvertNullReply(reply, transaction.Context.Call.Protocol);
+    }
+
+    private void WriteHeader(ByteWriter to)
+    {
+        if (queuedCommands is { } count)
+            to.ArrayHeader(count);
     }
 
     /// <summary>

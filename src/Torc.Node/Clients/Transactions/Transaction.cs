@@ -270,7 +270,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
         foreach ((Request message, int at) in result.Messages)
             Publish(message, at < 0 ? at : body.ReplyStart + at);
         if (MayWrite)
-            RecordWritesAtHome();
+            RecordPossibleWrites();
     }
 
     /// <summary>Records a key that the transaction may write, for a later WAIT.</summary>
@@ -278,8 +278,11 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
         context.Session.RecentWrites.Add(
             new RowRange((ushort)partition, storageKeyspace, keyHash), WriteLevel, context.Session.View);
 
-    /// <summary>A home does not report the keys that were written, and a script need not have declared them.</summary>
-    private void RecordWritesAtHome()
+    /// <summary>
+    /// Records the writes of a run at a home or in an earlier attempt. Neither reports the keys that were written, and
+    /// a script need not have declared them.
+    /// </summary>
+    public void RecordPossibleWrites()
     {
         Session session = context.Session;
         if (body.QueuedCommands?.Any(static command => command.Spec.IsScript) ?? context.Call.Spec.IsScript)

@@ -40,7 +40,7 @@ public readonly ref struct KeyEventRecord
     /// </summary>
     internal long ChangeNumber { get; private init; }
 
-    /// <summary>For <see cref="Stored"/>, a number that is the same on all replicas that store the row.</summary>
+    /// <summary>For <see cref="Stored"/>, a number that is the same on all replicas that make the change.</summary>
     internal ulong ChangeId { get; private init; }
 
     internal bool IsTrackingEvent => EventCode >= WasRead;

@@ -674,7 +674,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         if (!HasRoom(newRow, row))
             return;
         PreviousWrite previous = LastWriter.Describe(Shard, row, newRow, last, _edit, _difference);
-        ApplyResult applied = ApplyHere(newRow, row, _batch.Count > 0 ? 0 : Request.WriterClientId);
+        ApplyResult applied = ApplyHere(newRow, row, changes && _batch.Count == 0 ? Request.WriterClientId : 0);
         if (applied.Outcome != ApplyOutcome.Applied)
         {
             OnNotApplied(applied);

@@ -7,7 +7,7 @@ namespace Torc.Node.Replication.Rows;
 internal interface IKeyListener
 {
     /// <param name="key">The key that was written.</param>
-    /// <param name="changeId">A number that is the same on all replicas that store the same row.</param>
+    /// <param name="changeId">A number that is the same on all replicas that make the same change.</param>
     /// <param name="author">The client that wrote the key (<see cref="Contracts.Writers"/>).</param>
     /// <param name="outbox">Collects the shard's output, such as events, for the current batch of inputs.</param>
     void OnStored(ReadOnlySpan<byte> key, ulong changeId, long author, Outbox outbox);

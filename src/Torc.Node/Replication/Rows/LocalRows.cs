@@ -694,6 +694,7 @@ internal sealed class LocalRows(
             replaced.Add(key, current.RequestIds);
         if (forgets || current.HasRequestIds)
             RememberRequests(key, current, row, forgets);
+        ulong changeId = Listener is null ? 0 : ChangeIdOf(key, current, row);
         long oldDeadlineMs = Expirations.EarliestMs(current);
         long newDeadlineMs = forgets ? DeadlineQueue.None : Expirations.EarliestMs(row);
         ApplyOutcome outcome = forgets ? ApplyOutcomes.Of(store.Forget(key))
@@ -722,13 +723,16 @@ internal sealed class LocalRows(
             else if (isData && !forgets)
                 TombstoneLists.OnStored(key, row);
             if (Listener is { } listener && key.Keyspace < KeyspaceSettings.UserKeyspacesMax)
-                listener.OnStored(key.Key, ChangeIdOf(key, row), WriterClientId, outbox);
+                listener.OnStored(key.Key, changeId, WriterClientId, outbox);
         }
         return outcome;
     }
 
-    private static ulong ChangeIdOf(in RecordKey key, in RowView row) =>
-        StableHash.Combine(Promises.DbKeyHashOf(key), row.Digest);
+    /// <summary>
+    /// A row that merges several writes does not say which of them has just arrived, so the previous row counts too.
+    /// </summary>
+    private static ulong ChangeIdOf(in RecordKey key, in RowView current, in RowView row) => StableHash.Combine(
+        Promises.DbKeyHashOf(key), row.IsSingleVersion ? row.Digest : StableHash.Combine(current.Digest, row.Digest));
 
     /// <summary>Keeps the request IDs that the key's row is about to lose.</summary>
     [MethodImpl(MethodImplOptions.NoInlining)]

@@ -1,4 +1,8 @@
+using Torc.Core.Maps;
+using Torc.Core.Rows;
 using Torc.Node;
+using Torc.Node.Replication.Rows;
+using Torc.Storage;
 
 namespace Torc.Tests.Node.Clients.PubSub;
 
@@ -205,6 +209,125 @@ public sealed class TrackingTests
         (output + _cluster[0].TakeOutput()).ShouldContain(InvalidateK);
     }
 
+    /// <summary>Another client's write has reached one replica, from which this client's command spreads it.</summary>
+    [Theory]
+    [InlineData("TORC.REQUEST id SETNX k mine")]
+    [InlineData("WATCH other|MULTI|EXISTS k|SET other 1|EXEC")]
+    [InlineData("MULTI|TORC.REQUEST id|SETNX k mine|EXEC")]
+    public void NOLOOP_does_not_hide_the_write_of_another_client_that_a_command_writes_back(string commands)
+    {
+        LoopNode node = _cluster[_cluster[0].ReplicasOf("k")[0]];
+        Track(node.Index, "NOLOOP", "BCAST", "PREFIX", "k");
+        LoopNode source = new LoopCluster(1, shards: 1) { WallMs = _cluster.WallMs }[0];
+        source.Call("SET", "k", "theirs").ShouldBe("+OK");
+        CopyK(source, node, author: 0);
+        _cluster.Elapse(100);
+        node.TakeOutput().ShouldBe(InvalidateK);
+
+        string output = node.CallPipelined(commands.Split('|'));
+        _cluster.Elapse(100);
+
+        (output + node.TakeOutput()).ShouldContain(InvalidateK);
+    }
+
+    /// <summary>
+    /// Two replicas get another client's value and then this client's TTL. The third arrives at the same row in one
+    /// step, which is not only this client's change.
+    /// </summary>
+    [Fact]
+    public void NOLOOP_does_not_hide_the_write_of_another_client_that_is_merged_with_its_own()
+    {
+        Track(0, "NOLOOP", "BCAST");
+        byte mergesTtls = ClusterLevel.AtomicUpdates - 1;
+        LoopNode source = new LoopCluster(3, shards: 1, levelMax: mergesTtls) { WallMs = _cluster.WallMs }[0];
+        source.Call("SET", "k", "theirs").ShouldBe("+OK");
+        CopyK(source, _cluster[0], author: 0);
+        CopyK(source, _cluster[2], author: 0);
+        source.Call("EXPIRE", "k", "100").ShouldBe(":1");
+        CopyK(source, _cluster[0], author: _cluster[0].Session.Id);
+        CopyK(source, _cluster[2], author: 0);
+        _cluster.Elapse(100);
+        _cluster[0].TakeOutput().ShouldBe(InvalidateK);
+
+        CopyK(source, _cluster[1], author: 0);
+        _cluster.Elapse(100);
+
+        _cluster[0].TakeOutput().ShouldBe(InvalidateK);
+    }
+
+    /// <summary>Hints may have acknowledged the write, so the client may since have read the old value.</summary>
+    [Fact]
+    public void NOLOOP_does_not_hide_a_write_that_reaches_a_majority_late()
+    {
+        Track(0, "NOLOOP", "BCAST");
+        LoopNode source = new LoopCluster(1, shards: 1) { WallMs = _cluster.WallMs }[0];
+        source.Call("SET", "k", "mine").ShouldBe("+OK");
+        CopyK(source, _cluster[0], author: _cluster[0].Session.Id);
+        _cluster.Elapse(200);
+        _cluster[0].TakeOutput().ShouldBeEmpty();
+
+        CopyK(source, _cluster[1], author: 0);
+        _cluster.Elapse(100);
+
+        _cluster[0].TakeOutput().ShouldBe(InvalidateK);
+    }
+
+    [Fact]
+    public void NOLOOP_does_not_hide_a_write_while_most_replicas_are_down()
+    {
+        Track(0, "NOLOOP", "BCAST");
+        LoopNode source = new LoopCluster(1, shards: 1) { WallMs = _cluster.WallMs }[0];
+        source.Call("SET", "k", "mine").ShouldBe("+OK");
+        _cluster.Kill(1);
+        _cluster.Kill(2);
+        _cluster.Elapse(5_000);
+        _cluster[0].TakeOutput();
+
+        CopyK(source, _cluster[0], author: _cluster[0].Session.Id);
+        _cluster.Elapse(100);
+
+        _cluster[0].TakeOutput().ShouldBe(InvalidateK);
+    }
+
+    [Theory]
+    [InlineData("BCAST")]
+    [InlineData("NOLOOP")]
+    public void A_key_that_changes_before_a_queued_CLIENT_TRACKING_takes_effect_is_invalidated(string option)
+    {
+        var cluster = new LoopCluster(1, shards: 1);
+        cluster[0].ReceiveFromOther("CLIENT TRACKING ON\r\n"u8);
+        cluster.Elapse(100);
+        cluster[0].Call("HELLO", "3").ShouldNotBeEmpty();
+
+        string output = cluster[0].CallPipelined("MULTI", $"CLIENT TRACKING ON {option}", "GET k", "SET k v", "EXEC");
+        cluster.Elapse(100);
+
+        (output + cluster[0].TakeOutput()).ShouldContain(InvalidateK);
+    }
+
+    [Fact]
+    public void The_reply_of_an_earlier_attempt_invalidates_the_keys_that_a_script_has_not_declared()
+    {
+        const string Script = "TORC.REQUEST id EVAL return(redis.call('GET','k')) 1 a";
+        _cluster[1].Call("SET", "k", "old").ShouldBe("+OK");
+        _cluster[1].CallPipelined(Script).ShouldBe("$3 old");
+        _cluster[1].Call("SET", "k", "new").ShouldBe("+OK");
+        Track(0);
+
+        string output = _cluster[0].CallPipelined(Script);
+        _cluster.Elapse(100);
+
+        $"{output} {_cluster[0].TakeOutput()}".Trim().ShouldBe($"$3 old {InvalidateAll}");
+    }
+
+    [Fact]
+    public void A_tracking_client_can_use_a_node_that_has_not_joined_a_cluster()
+    {
+        LoopNode joiner = _cluster[_cluster.AddJoiner(birth: 7)];
+        joiner.Call("CLIENT", "TRACKING", "ON").ShouldBe("+OK");
+        joiner.Call("INFO", "server").ShouldContain("redis_version");
+    }
+
     [Theory]
     [InlineData(1)]
     [InlineData(3)]
@@ -257,6 +380,15 @@ public sealed class TrackingTests
         cluster.Elapse(40);
         cluster[0].Node.Broker.TrackingStatistics.ShouldBe(new(Clients: 1, Keys: 10, Items: 10, Prefixes: 0));
     }
+
+    private static void CopyK(LoopNode source, LoopNode to, long author) => to.ShardTurn(to.ShardOf("k"), shard =>
+    {
+        var key = new RecordKey(0, (ushort)to.PartitionOf("k"), "k"u8);
+        source.Node.Shards[0].Rows.Read(key, null, new Outbox(), out RowView row, out _);
+        shard.Rows.WriterClientId = author;
+        shard.Apply(key, row, null).Outcome.ShouldBe(ApplyOutcome.Applied);
+        shard.Rows.WriterClientId = 0;
+    });
 
     private void CutOff(int node, bool isCut)
     {

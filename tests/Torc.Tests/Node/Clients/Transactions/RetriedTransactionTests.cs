@@ -98,6 +98,26 @@ public sealed class RetriedTransactionTests
         }
     }
 
+    /// <summary>An application that builds its request again may not arrive at exactly the same commands.</summary>
+    [Theory]
+    [InlineData(Transfer, "MULTI|TORC.REQUEST id|DECR a|INCR n|GET b|EXEC", "-TIMEOUT the outcome is not known")]
+    [InlineData(Transfer, "MULTI|SELECT 0|TORC.REQUEST id|DECR a|INCR n|EXEC", "-TIMEOUT the outcome is not known")]
+    [InlineData(Transfer, "MULTI|TORC.REQUEST id|INCR n|DECR a|EXEC", "*3 +OK :-1 :1")]
+    [InlineData(Transfer, "MULTI|TORC.REQUEST id|DECR a|INCR n|DBSIZE|EXEC", "*4 +OK :-1 :1 :2")]
+    [InlineData("MULTI|TORC.REQUEST id|INCR n|EXEC", "TORC.REQUEST id INCR n", "*2 +OK :1")]
+    [InlineData("TORC.REQUEST id INCR n", "MULTI|TORC.REQUEST id|INCR n|EXEC", "-TIMEOUT the outcome is not known")]
+    [InlineData("TORC.REQUEST id MSET a 1 n 1", "TORC.REQUEST id MSET n 2 a 2", "+OK")]
+    public void A_retry_with_other_commands_is_not_applied(string first, string retry, string reply)
+    {
+        var cluster = new HomeCluster(nodes: 3);
+        Run(cluster, cluster.Loop[0], first);
+
+        string replies = Run(cluster, cluster.Loop[1], retry);
+
+        Run(cluster, cluster.Loop[2], "GET n").ShouldBe("$1 1");
+        replies.ShouldContain(reply);
+    }
+
     [Fact]
     public void An_aborted_transaction_does_not_use_up_its_ID_and_an_applied_one_is_not_aborted()
     {
