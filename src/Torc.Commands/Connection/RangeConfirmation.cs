@@ -25,6 +25,8 @@ internal sealed class RangeConfirmation(RowRange range, WrittenKeys writes, bool
     private ReplicaSet _described, _durable, _busy, _failed;
     private ulong? _epoch;
 
+    public RowRange Range => range;
+
     public WrittenKeys Writes => writes;
 
     /// <summary>The number of replicas that are known to have the writes. It never falls.</summary>
@@ -116,13 +118,16 @@ internal sealed class RangeConfirmation(RowRange range, WrittenKeys writes, bool
         return null;
     }
 
-    /// <summary>The replicas that may have writes which the given replica lacks.</summary>
+    /// <summary>
+    /// The replicas that may have writes which the given replica lacks. That includes a replica that was down when a
+    /// write was sent, because it may have returned in time to coordinate the write.
+    /// </summary>
     private ReplicaSet UncoveredBy(int replica, ClusterView view)
     {
         ReplicaSet uncovered = ReplicaSet.Empty;
         foreach (int other in ReplicaSet.FirstN(_replicas.Length).Except(_covered[replica]))
         {
-            if (writes.MayBeOn(_replicas[other]) || MustBeCovered(other, view))
+            if (writes.MayBeOn(_replicas[other]) || CanAnswer(other, view))
                 uncovered = uncovered.With(other);
         }
         return uncovered;
@@ -133,8 +138,10 @@ internal sealed class RangeConfirmation(RowRange range, WrittenKeys writes, bool
     /// spare nodes, or in other data centers.
     /// </summary>
     private bool MustBeCovered(int replica, ClusterView view) =>
-        (view.Map!.Nodes.Count > _replicas.Length || writes.HasLocalLevel)
-        && view.IsUp(_replicas[replica]) && view.IsPeerInSync(_replicas[replica], range.Partition);
+        (view.Map!.Nodes.Count > _replicas.Length || writes.HasLocalLevel) && CanAnswer(replica, view);
+
+    private bool CanAnswer(int replica, ClusterView view) =>
+        view.IsUp(_replicas[replica]) && view.IsPeerInSync(_replicas[replica], range.Partition);
 
     private bool HasWrites(int replica, ClusterView view)
     {

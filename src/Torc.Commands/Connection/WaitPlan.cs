@@ -17,7 +17,10 @@ namespace Torc.Commands.Connection;
 /// <param name="needsSync">True for WAITAOF.</param>
 internal sealed class WaitPlan(bool needsSync) : CommandPlan, IUnblockable
 {
-    /// <summary>No further range is begun while this many checks are in flight.</summary>
+    /// <summary>
+    /// No further range is begun while this many checks of the current retry interval are in flight. Older checks do
+    /// not count, so that a replica that does not answer cannot keep the others from being asked.
+    /// </summary>
     private const int ChecksOutstandingMax = 128;
 
     private const int RetryIntervalMs = 100;
@@ -29,6 +32,7 @@ internal sealed class WaitPlan(bool needsSync) : CommandPlan, IUnblockable
     private WrittenKeys[] _writes = []; // the connection's records that are not empty
     private long _wantedCopies, _timeoutMs, _startedMicros;
     private int _unconfirmed; // the ranges that have too few copies
+    private int _firstRecentPart, _recentChecks; // the checks in flight that were sent in this retry interval
     private bool _hasLog, _syncsAlways;
 
     public override bool CancelsOnDisconnect => true;
@@ -75,6 +79,7 @@ internal sealed class WaitPlan(bool needsSync) : CommandPlan, IUnblockable
             OnTimer(reply);
             return;
         }
+        _recentChecks -= part >= _firstRecentPart ? 1 : 0;
         bool wasConfirmed = sent.Range.Copies >= TargetCopies;
         sent.Range.OnReply(sent.Check, reply, View);
         if (sent.Range.Copies < TargetCopies)
@@ -135,6 +140,8 @@ internal sealed class WaitPlan(bool needsSync) : CommandPlan, IUnblockable
             _toAdvance.Enqueue(range);
         }
         _unconfirmed = _toAdvance.Count;
+        _firstRecentPart = _context.IssuedCount;
+        _recentChecks = 0;
         SendChecks();
         Request timer = _context.NewRequest(InternalCommands.AwaitTick);
         long leftMs = _timeoutMs == 0 ? RetryIntervalMs : _timeoutMs - ElapsedMs;
@@ -144,10 +151,13 @@ internal sealed class WaitPlan(bool needsSync) : CommandPlan, IUnblockable
 
     private void SendChecks()
     {
-        while (_checks.Count < ChecksOutstandingMax && _toAdvance.TryDequeue(out RangeConfirmation? range))
+        while (_recentChecks < ChecksOutstandingMax && _toAdvance.TryDequeue(out RangeConfirmation? range))
         {
             while (range.Copies < TargetCopies && range.TakeNextCheck(View) is { } sent)
+            {
                 _checks.Add(sent.Check.Issue(_context, sent.Node), (range, sent));
+                _recentChecks++;
+            }
         }
     }
 
@@ -166,16 +176,42 @@ internal sealed class WaitPlan(bool needsSync) : CommandPlan, IUnblockable
         return needsSync && !_hasLog ? 0 : Math.Min(map.ReplicasPerPartition, map.Nodes.Count(n => View.IsUp(n.Id)));
     }
 
-    /// <summary>Replies, and remembers the result, so that the next WAIT need check only the later writes.</summary>
+    /// <summary>Replies, and remembers the result, so that the next WAIT need not check the confirmed writes.</summary>
     private void End()
     {
         Reply();
-        foreach (WrittenKeys writes in _writes)
-            writes.OnConfirmed(FoundCopiesOf(writes), needsSync);
-        WrittenKeys earlier = _context.Session.EarlierWrites;
-        _context.Session.RecentWrites.MoveTo(earlier);
+        WrittenKeys earlier = _context.Session.EarlierWrites, recent = _context.Session.RecentWrites;
+        if (_ranges.Count == 0)
+            recent.MoveTo(earlier);
+        else
+            SortCheckedRanges(earlier, recent);
         if ((_hasLog && !_syncsAlways ? earlier.SyncedCopies : earlier.Copies) >= View.Map!.ReplicasPerPartition)
             earlier.Clear();
+    }
+
+    /// <summary>
+    /// Leaves only the unconfirmed ranges among the recent writes. Otherwise a client that repeats WAIT with a short
+    /// timeout would start over each time, and might never succeed.
+    /// </summary>
+    private void SortCheckedRanges(WrittenKeys earlier, WrittenKeys recent)
+    {
+        WrittenKeys confirmed = new(), unconfirmed = new();
+        foreach (RangeConfirmation range in _ranges)
+        {
+            if (range.Copies >= TargetCopies)
+                confirmed.AddChecked(range.Writes, range.Range, range.Copies, needsSync);
+            else
+                unconfirmed.AddChecked(range.Writes, range.Range, copies: 0, areSynced: false);
+        }
+        foreach (WrittenKeys writes in _writes)
+        {
+            if (_ranges.Exists(range => range.Writes == writes))
+                writes.Clear();
+            else
+                writes.MoveTo(confirmed);
+        }
+        confirmed.MoveTo(earlier);
+        unconfirmed.MoveTo(recent);
     }
 
     private void Reply()

@@ -5,6 +5,7 @@ using Torc.Node.Replication.Rows;
 using Torc.Storage;
 using Torc.Tests.Node;
 using Torc.Tests.Node.Replication.Chunks;
+using Torc.Tests.Node.Replication.Transactions.Homes;
 
 namespace Torc.Tests.Commands;
 
@@ -126,6 +127,60 @@ public sealed class WaitTests
     }
 
     [Fact]
+    public void A_wait_that_times_out_leaves_less_to_do_for_the_next()
+    {
+        var cluster = new LoopCluster(3, partitions: 256, shards: 1);
+        WriteToAllPartitions(cluster);
+        List<string> replies = [];
+
+        while (replies.Count < 20 && !replies.Contains(":2"))
+        {
+            cluster[0].SendPipelined("WAIT 2 50");
+            while (!cluster[0].IsIdle)
+                cluster.ElapseOneHop(20);
+            replies.Add(cluster[0].TakeOutput());
+        }
+
+        replies.Distinct().ShouldBe([":1", ":2"]);
+    }
+
+    [Fact]
+    public void A_wait_that_times_out_remembers_the_writes_that_it_could_not_confirm()
+    {
+        var cluster = new LoopCluster(3);
+        Ask(cluster, "SET early v");
+        cluster[2].Interceptor = MessageFilter.Only();
+        Ask(cluster, "SET late v");
+        cluster[2].Interceptor = MessageFilter.Only(PeerMessageKind.Forward);
+        Ask(cluster, "WAIT 2 200|WAIT 1 0|WAIT 2 200").ShouldBe(":1 :1 :1");
+        cluster[2].Interceptor = null;
+
+        Ask(cluster, "WAIT 2 15000").ShouldBe(":2");
+
+        cluster[2].LiveRecords().ShouldBe(2);
+    }
+
+    [Theory]
+    [InlineData("COPY {q}a {q}b DB 1", "{q}b")]
+    [InlineData("MOVE {q}a 1", "{q}a")]
+    public void A_write_to_another_database_is_confirmed_if_it_ran_at_a_home(string write, string key)
+    {
+        var cluster = new HomeCluster();
+        (LoopNode client, LoopNode lagging) = (cluster.Outsider, cluster.LastReplica);
+        cluster.Run(cluster.Home, "SET {q}a v").ShouldBe("+OK");
+        cluster.Loop.RouteTo(HomeCluster.Tag, isBusy: true, "{q}a", "{q}b");
+        lagging.Interceptor = MessageFilter.Only();
+        cluster.Run(client, write).ShouldBe(":1");
+        cluster.Loop.Elapse(100);
+        cluster.Outcomes.ShouldNotBeEmpty();
+        lagging.Interceptor = null;
+
+        cluster.Run(client, "WAIT 2 1000").ShouldBe(":2");
+
+        cluster.Run(lagging, "SELECT 1", "TORC.CONSISTENCY READ ONE", $"GET {key}").ShouldBe("+OK +OK $1 v");
+    }
+
+    [Fact]
     public void Writes_at_ONE_can_be_confirmed_while_a_node_is_down()
     {
         var cluster = new LoopCluster(3);
@@ -211,6 +266,16 @@ public sealed class WaitTests
     }
 
     [Fact]
+    public void A_replica_that_does_not_answer_does_not_keep_the_others_from_being_asked()
+    {
+        LoopCluster cluster = WithLog(3, Durability.EverySecond, partitions: 256);
+        WriteToAllPartitions(cluster);
+        cluster[2].Interceptor = MessageFilter.Only();
+
+        Ask(cluster, "WAITAOF 1 1 2000").ShouldBe("*2 :1 :1");
+    }
+
+    [Fact]
     public void WAITAOF_counts_nothing_without_a_log()
     {
         var cluster = new LoopCluster(3);
@@ -220,7 +285,11 @@ public sealed class WaitTests
             .ShouldBe("-ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.");
     }
 
-    private static LoopCluster WithLog(int nodes, Durability durability)
+    private static void WriteToAllPartitions(LoopCluster cluster) =>
+        cluster.Ask(0, ["MSET", .. Enumerable.Range(0, 2_000).SelectMany(static key => (string[])[$"k{key}", "v"])])
+            .ShouldBe("+OK");
+
+    private static LoopCluster WithLog(int nodes, Durability durability, int partitions = 8)
     {
         StorageDescription storage = new TestHost().Storage with
         {
@@ -228,7 +297,7 @@ public sealed class WaitTests
             Durability = durability == Durability.Always ? "always" : "everysec",
         };
         return new LoopCluster(
-            nodes, shards: 1, nodeHost: new TestHost { Storage = storage },
+            nodes, partitions, shards: 1, nodeHost: new TestHost { Storage = storage },
             storage: new StorageOptions
             {
                 SegmentBytes = 1 << 20,

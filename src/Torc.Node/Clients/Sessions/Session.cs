@@ -148,11 +148,11 @@ public sealed class Session
     internal WatchList Watched { get; } = new();
 
     /// <summary>
-    /// The writes since the last WAIT. A shard may add to them while it runs this session's transaction.
+    /// The writes that no WAIT has confirmed. A shard may add to them while it runs this session's transaction.
     /// </summary>
     internal WrittenKeys RecentWrites => field ??= new WrittenKeys();
 
-    /// <summary>The writes before the last WAIT, which matter if a later WAIT asks for more replicas.</summary>
+    /// <summary>The writes that a WAIT has confirmed, which matter if a later WAIT asks for more replicas.</summary>
     internal WrittenKeys EarlierWrites => field ??= new WrittenKeys();
 
     /// <summary>The level set by TORC.CONSISTENCY, or null for the database's default.</summary>

@@ -76,13 +76,14 @@ internal sealed class WrittenKeys
         }
     }
 
-    /// <summary>Records that a number of replicas have been found to have each write.</summary>
-    public void OnConfirmed(int copies, bool areSynced)
+    /// <summary>Adds one range of another record, whose writes were found on the given number of replicas.</summary>
+    public void AddChecked(WrittenKeys source, in RowRange range, int copies, bool areSynced)
     {
-        if (copies > Copies)
-            (Copies, _holders, _lastView) = (copies, ulong.MaxValue, null);
-        if (areSynced)
-            SyncedCopies = Math.Max(SyncedCopies, copies);
+        Add(range);
+        Copies = Math.Min(Copies, Math.Max(source.Copies, copies));
+        SyncedCopies = Math.Min(SyncedCopies, Math.Max(source.SyncedCopies, areSynced ? copies : 0));
+        _holders |= copies > source.Copies ? ulong.MaxValue : source._holders;
+        HasLocalLevel |= source.HasLocalLevel;
     }
 
     /// <summary>Adds these writes to another record, and forgets them here.</summary>

@@ -280,12 +280,12 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
 
     /// <summary>
     /// Records the writes of a run at a home or in an earlier attempt. Neither reports the keys that were written, and
-    /// a script need not have declared them.
+    /// a script or another plan may write keys that it has not declared, as COPY does in another database.
     /// </summary>
     public void RecordPossibleWrites()
     {
         Session session = context.Session;
-        if (body.QueuedCommands?.Any(static command => command.Spec.IsScript) ?? context.Call.Spec.IsScript)
+        if (body.QueuedCommands?.Any(IsWritingPlan) ?? IsWritingPlan(context.Call))
         {
             session.RecentWrites.AddAll(WriteLevel, session.View);
             return;
@@ -299,6 +299,9 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
             RecordWrite(context.Databases.StorageIdOf(context.Call.Keyspace), partition, StableHash.Hash64(key));
         }
     }
+
+    private static bool IsWritingPlan(Request command) =>
+        command.Kind == CommandKind.Plan && !command.Spec.Has(CommandFlags.ReadOnly);
 
     public void DeclareKeys(Workspace workspace)
     {

@@ -1,5 +1,6 @@
 using Torc.Core.Maps;
 using Torc.Core.Replication;
+using Torc.Core.Rows;
 using Torc.Node.Replication.Contracts;
 
 namespace Torc.Node.Replication.ActiveActive;
@@ -43,6 +44,14 @@ internal static class ActiveActiveRules
         request.IsOrderedPerDataCenter && request.Spec.Has(CommandTraits.ChangesOnlyExpiry)
         && request.Kind != CommandKind.Read && map.DataCenterCount > 1
         && map.Level >= ClusterLevel.MergedExpiryChanges;
+
+    /// <summary>
+    /// Whether a request that changes nothing must write back only the row's TTL. The value was settled before its TTL
+    /// was changed, and a new version of it would undo another data center's write like a new TTL would.
+    /// </summary>
+    public static bool WritesBackOnlyExpiry(ClusterMap map, Request request, in RowView row, long wallMs) =>
+        request.IsOrderedPerDataCenter && map.Level >= ClusterLevel.MergedExpiryChanges && row.HasOnlyNewerExpiry
+        && row.IsLive(wallMs) && Lineage.IsIn(row);
 
     /// <summary>
     /// Whether a request at a local level runs Paxos among the local replicas. An increment does not, because a counter

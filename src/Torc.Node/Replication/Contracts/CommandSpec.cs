@@ -305,10 +305,10 @@ public sealed record CommandSpec
 
     /// <summary>
     /// Whether a call reads several keys and writes none. This follows from the command's flags and key positions, so a
-    /// new command needs no mark of its own to see only whole transactions.
+    /// new command needs no mark of its own to see only whole transactions. A script is a transaction already.
     /// </summary>
     internal bool ReadsSeveralKeys(CommandBuffer arguments) =>
-        (Has(CommandFlags.ReadOnly) || IsTransaction?.Invoke(arguments) == false)
+        !IsScript && (Has(CommandFlags.ReadOnly) || IsTransaction?.Invoke(arguments) == false)
         && (Keys.CountIn(arguments) > 1 || ReadsUndeclaredKeys?.Invoke(arguments) == true);
 
     private static KeyspacePolicy PolicyOf(Request call, ClusterMap map) =>

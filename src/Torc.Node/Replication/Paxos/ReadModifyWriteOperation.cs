@@ -64,6 +64,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     private bool _maySkipRead;
     private bool _hasCheckedOutcome;
     private bool _isTtlRefused; // by the latest run of the handler
+    private bool _isUnrecorded; // the latest write is for a forwarded command, but does not record its ID
     private bool _isCounted; // the command is already in the keyspace statistics
     private ExpiredParts _expired; // what the latest write removes because it has expired
     private EarlierOutcome _earlier;
@@ -161,6 +162,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         _expired = default;
         _earlier = EarlierOutcome.Unknown;
         _hasCheckedOutcome = false;
+        _isUnrecorded = false;
         _batch.Clear();
         _edit = null;
         _maySkipRead = true;
@@ -407,6 +409,8 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     protected override void OnAnswering()
     {
         _batch.OnAcknowledged();
+        if (_isUnrecorded)
+            Shard.InDoubt.AnsweredWithoutWrite(Request, Reply.Written);
         if (_expired != default)
             ChosenVersions.OnExpired(this, _expired);
     }
@@ -650,6 +654,8 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
             return;
         }
         _expired = default;
+        if (!mustRecord && !isApplied && TryWriteBackExpiry(row, stamp))
+            return;
         if (!changes)
             _edit = ChosenVersions.Rewrite(this, Delta, stamp, row, out _expired);
         _row.Clear();
@@ -684,6 +690,24 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
             _batch.TakeAsEdits(WritePhase, skippedRead: !last.IsNone, ref stamp, ref applied, ref previous);
         _batch.OnSent();
         Send(stamp, _row, applied, previous);
+    }
+
+    /// <summary>Completes the change of a TTL in an active-active database, without rewriting the value.</summary>
+    private bool TryWriteBackExpiry(in RowView row, Version stamp)
+    {
+        if (!ActiveActiveRules.WritesBackOnlyExpiry(Map, Request, row, Shard.Now.EarliestMs))
+            return false;
+        _row.Clear();
+        DecodeDelta(Request, RowWriter.ChangeExpiry(_row, stamp, row, row.ExpiryMs), _row, out RowView newRow);
+        if (Request.Spec.Name == InternalCommands.ReadMetadata)
+            ReadOperation.Answer(Shard.ForQuorum, Request, newRow, Reply);
+        _isUnrecorded = !IsRead && Request.Session is null;
+        ApplyResult applied = ApplyHere(newRow, row, author: 0);
+        if (applied.Outcome == ApplyOutcome.Applied)
+            Send(stamp, _row, applied, last: default);
+        else
+            OnNotApplied(applied);
+        return true;
     }
 
     /// <summary>Returns true if the handler lacked a page, or its TTL was refused.</summary>
@@ -768,6 +792,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         _edit = null;
         _fault = null;
         _isTtlRefused = false;
+        _isUnrecorded = false;
         bool isApplied = AppliedRequests.TryFind(row.RequestIds, Request.RequestId, out answer);
         answer = RecordedReply.ReplyOf(answer);
         Reply.Write(answer);

@@ -213,6 +213,31 @@ public sealed class ActiveActiveTests
         Ask(East, "TTL changed").ShouldMatch(@"^:9\d$");
     }
 
+    [Theory]
+    [InlineData("SET k other NX", "$-1", 0)]
+    [InlineData("SET k other NX", "$-1", 2)]
+    [InlineData("SETNX k other", ":0", 0)]
+    public void Completing_a_new_TTL_that_a_replica_has_missed_does_not_undo_a_delete(
+        string command, string reply, int client)
+    {
+        int[] west = [.. Loop[0].ReplicasOf("k").Where(static node => node % 2 == West)];
+        WriteLocally(East, "SET k v EX 100");
+        Cut();
+        WriteLocally(East, "DEL k");
+        Loop[west[2]].Interceptor = MessageFilter.Only();
+        Ask(west[0], "PEXPIREAT k 1900000000000").ShouldBe(":1");
+        Loop[west[2]].Interceptor = null;
+        Loop[west[1]].Interceptor = MessageFilter.Only();
+
+        Ask(west[client], command).ShouldBe(reply);
+
+        Ask(west[2], "PEXPIRETIME k").ShouldBe(":1900000000000");
+        Loop[west[1]].Interceptor = null;
+        Heal();
+        Ask(East, "EXISTS k").ShouldBe(":0");
+        Ask(West, "EXISTS k").ShouldBe(":0");
+    }
+
     [Fact]
     public void A_TTL_that_is_extended_during_a_cut_keeps_the_key_on_both_sides()
     {

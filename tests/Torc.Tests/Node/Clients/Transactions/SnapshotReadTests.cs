@@ -1,5 +1,11 @@
+using Torc.Core.Maps;
+using Torc.Node;
 using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Paging;
+using Torc.Node.Replication.Rows;
+using Torc.Storage;
 using Torc.Tests.Node.Replication.Chunks;
+using Torc.Tests.Node.Replication.Transactions.Homes;
 
 namespace Torc.Tests.Node.Clients.Transactions;
 
@@ -118,6 +124,106 @@ public sealed class SnapshotReadTests
 
         cluster.Kill(1);
         cluster.Ask(0, "SUNION", "a", "b").ShouldStartWith("-UNAVAILABLE");
+    }
+
+    [Fact]
+    public void Read_only_scripts_with_several_keys_run_as_scripts()
+    {
+        const string code = "#!lua name=lib\nredis.register_function{function_name='both',flags={'no-writes'},"
+            + "callback=function(keys)return(redis.call('MGET',keys[1],keys[2]))end}";
+        var cluster = new LoopCluster(3);
+        cluster.Ask(0, "MSET", "a", "1", "b", "2").ShouldBe("+OK");
+        cluster.Ask(0, "FUNCTION", "LOAD", code).ShouldBe("$3 lib");
+
+        cluster.Ask(0, "EVAL_RO", "return redis.call('MGET', KEYS[1], KEYS[2])", "2", "a", "b")
+            .ShouldBe("*2 $1 1 $1 2");
+        cluster.Ask(0, "FCALL_RO", "both", "2", "a", "b").ShouldBe("*2 $1 1 $1 2");
+    }
+
+    [Theory]
+    [InlineData("SUNION {q}a {q}b")]
+    [InlineData("SORT {q}a BY {q}w*")]
+    public void A_read_survives_the_failure_of_the_home_that_it_was_sent_to(string read)
+    {
+        var cluster = new HomeCluster();
+        cluster.Run(cluster.Home, "SADD {q}a 1").ShouldBe(":1");
+        cluster.Loop.RouteTo(HomeCluster.Tag, isBusy: true, "{q}a", "{q}b");
+        LoopNode client = cluster.Outsider;
+        cluster.Home.Interceptor = MessageFilter.Only();
+        cluster.Send(client, read);
+        cluster.Loop.Run();
+
+        cluster.Loop.Kill(cluster.Home.Index);
+
+        cluster.AwaitReplies(client);
+        client.TakeOutput().ShouldBe("*1 $1 1");
+    }
+
+    [Theory]
+    [InlineData(1, false, ClusterLevel.Newest)]
+    [InlineData(4, false, ClusterLevel.Newest)]
+    [InlineData(4, true, ClusterLevel.Newest)]
+    [InlineData(4, true, 9)]
+    [InlineData(4, false, ClusterLevel.AtomicCommits)]
+    public void Large_values_on_disk_give_the_same_replies_as_separate_reads(int nodes, bool isPaged, byte level)
+    {
+        string[] reads =
+        [
+            "SINTER small big", "SINTERCARD 2 big big2", "SDIFF small big", "SUNION big small missing",
+            "ZINTER 2 small big WITHSCORES", "SINTER big text", "SORT small BY w* GET w* ALPHA", "LCS w1 w2",
+            "SORT_RO big BY w* LIMIT 0 3", "SORT small ALPHA GET text*", "PFCOUNT text w1",
+            "TOUCH big big2 text missing", "XREAD COUNT 2 STREAMS x missing 0 0", "XREAD STREAMS x missing $ $",
+        ];
+        LoopCluster cluster = WithLargeValuesOnDisk(nodes, isPaged, level);
+        string[] AskAll() => [.. reads.Select(read => cluster.Ask(0, read.Split(' ')))];
+        string[] atQuorum = AskAll();
+        cluster.Ask(0, "TORC.CONSISTENCY", "READ", "ALL").ShouldBe("+OK");
+        string[] atAll = AskAll();
+        cluster.Ask(0, "TORC.CONSISTENCY", "READ", "ONE").ShouldBe("+OK");
+        string[] separately = AskAll();
+        cluster.Ask(0, "TORC.CONSISTENCY", "READ", "QUORUM").ShouldBe("+OK");
+        if (nodes > 1)
+            cluster.Kill(1);
+        string[] withNodeDown = AskAll();
+
+        separately[0].ShouldBe("*2 $1 1 $1 2");
+        for (int read = 0; read < reads.Length; read++)
+        {
+            string[] replies = [atQuorum[read], atAll[read], withNodeDown[read]];
+            string starts = string.Join(" | ", replies.Append(separately[read]).Select(StartOf));
+            replies.Count(reply => reply == separately[read]).ShouldBe(3, $"{reads[read]}: {starts}");
+        }
+    }
+
+    private static string StartOf(string reply) => reply[..Math.Min(reply.Length, 60)];
+
+    private static LoopCluster WithLargeValuesOnDisk(int nodes, bool isPaged, byte level)
+    {
+        var paging = new PagingOptions { RowBytesMin = isPaged ? 64 << 10 : int.MaxValue };
+        var cluster = new LoopCluster(
+            nodes, levelMax: level, options: new NodeOptions { ChunkBytes = 4 << 10, Paging = paging },
+            storage: new StorageOptions
+            {
+                SegmentBytes = 2 * ChunkedCluster.RecordBytes,
+                Mode = StorageMode.Log,
+                ResidentBytesMax = 1 << 20,
+                LargeRows = new LargeCollections(),
+            });
+        cluster.Ask(0, "SADD", "small", "1", "2", "other").ShouldBe(":3");
+        cluster.Ask(0, "MSET", "w1", "7", "w2", "5").ShouldBe("+OK");
+        cluster.Ask(0, "XADD", "x", "1", "f", "v").ShouldBe("$3 1-0");
+        foreach (string key in new[] { "text", "text1" })
+            cluster.Ask(0, "SET", key, ChunkedCluster.Text(200_000)).ShouldBe("+OK");
+        foreach (int[] members in Enumerable.Range(0, 3_000).Chunk(500))
+        {
+            string[] names = [.. members.Select(static member => $"{member}".PadLeft(member < 10 ? 0 : 60, '0'))];
+            cluster.Ask(0, ["SADD", "big", .. names]).ShouldBe(":500");
+            cluster.Ask(0, ["SADD", "big2", .. names]).ShouldBe(":500");
+        }
+        for (int filler = 0; filler < 100; filler++)
+            cluster.Ask(0, "SET", $"filler{filler}", new string('x', 50_000)).ShouldBe("+OK");
+        cluster.Elapse(1_000);
+        return cluster;
     }
 
     /// <summary>Decides by the syntax that COMMAND reports, and not by the rule under test.</summary>
