@@ -52,5 +52,7 @@ public static class FamilyState
         internal ISqlRunner? Sql => (host as IServiceHost)?.Sql;
 
         internal IBackupDispatcher? Backups => (host as IServiceHost)?.Backups;
+
+        internal ISaveRunner? Saves => (host as IServiceHost)?.Saves;
     }
 }

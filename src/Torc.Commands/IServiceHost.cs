@@ -17,6 +17,9 @@ public interface IServiceHost
     /// <summary>Runs TORC.BACKUP. Null if no backup destination is configured.</summary>
     IBackupDispatcher? Backups { get; }
 
+    /// <summary>Runs BGSAVE. Null if it is not available.</summary>
+    ISaveRunner? Saves { get; }
+
     /// <summary>Runs MIGRATE and SYNC. Null if they are not available.</summary>
     ITransferRunner? Transfers { get; }
 }

@@ -216,6 +216,8 @@ internal sealed class ProcessEnvironment(LiveSettings settings, int clusterPort,
     /// <summary>Null if no backup destination is configured.</summary>
     public IBackupDispatcher? Backups { get; internal set; }
 
+    public ISaveRunner? Saves { get; internal set; }
+
     /// <summary>
     /// Submits an operator's cluster change, and returns the number under which its outcome is reported.
     /// </summary>

@@ -101,8 +101,7 @@ internal static class ServerProcess
         using var users = new UsersHost(host.Parts.Node, live, log);
         using IDisposable? telemetry = NodeTelemetry.Start(
             settings, host.Parts.Node.Metrics, monitor.Operations, report.WriteMetrics, loggers.CreateLogger("Telemetry"));
-        using BackupHost? backups = BackupHost.Open(host, storage.Directory, loggers.CreateLogger("Backups"));
-        host.ProcessEnvironment.Backups = backups?.Dispatcher;
+        using BackupHost? backups = OpenBackups(host, storage, loggers.CreateLogger("Backups"));
         host.ProcessEnvironment.StopRequested = stop.Request;
         EmbeddedSqlite.Register();
         var sql = new SqlRunner(live, clients, host.OpenClient);
@@ -146,6 +145,14 @@ internal static class ServerProcess
             scaling.Sample(host.Totals(), monitor.DiskSpace() is (long free, > 0) ? free : null);
         };
         return monitor;
+    }
+
+    private static BackupHost? OpenBackups(NodeHost host, NodeStorage storage, ILogger log)
+    {
+        BackupHost? backups = BackupHost.Open(host, storage.Directory, log);
+        host.ProcessEnvironment.Backups = backups?.Dispatcher;
+        host.ProcessEnvironment.Saves = backups is null ? new IgnoredSaves(log) : backups.Saves;
+        return backups;
     }
 
     private static void WarnOfDataDirectory(string path, ILogger log)

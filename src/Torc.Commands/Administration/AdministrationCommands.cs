@@ -1,3 +1,4 @@
+using Torc.Commands.Backups;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
 
@@ -7,7 +8,6 @@ namespace Torc.Commands.Administration;
 internal static class AdministrationCommands
 {
     private const CommandFlags Flags = CommandFlags.Admin | CommandFlags.NoScript;
-    private const CommandFlags SaveFlags = Flags | CommandFlags.NoAsyncLoading;
     private static readonly IReadOnlyList<string> FastAdminCategories = ["admin", "fast", "dangerous"];
     private static readonly string[] ModuleHelp = ["LIST",
         "    List the Redis modules whose commands are built into Torc."];
@@ -19,22 +19,9 @@ internal static class AdministrationCommands
         {
             Flags = CommandFlags.NoScript | CommandFlags.Loading | CommandFlags.Stale | CommandFlags.Fast, Categories = FastAdminCategories,
         },
-        Make("lastsave", "1.0.0", OnLastSave,
-            "Returns this node's current time, because every write is logged before it is acknowledged.") with
-        {
-            Flags = CommandFlags.Loading | CommandFlags.Stale | CommandFlags.Fast, Categories = FastAdminCategories, Tips = CommandTips.Nondeterministic,
-        },
-        Make("save", "1.0.0", static (in context) => OnSave(context, "OK"),
-            "Accepted for compatibility. There is nothing to save, because every write is logged before it is "
-                + "acknowledged.") with { Flags = SaveFlags | CommandFlags.NoMulti },
-        Make("bgsave", "1.0.0", static (in context) => OnSave(context, "Background saving started"),
-            "Accepted for compatibility. There is nothing to save, because every write is logged before it is "
-                + "acknowledged.") with
-        {
-            Arity = -1, Syntax = "[SCHEDULE]", Flags = SaveFlags,
-        },
-        Make("bgrewriteaof", "1.0.0", static (in context) => OnSave(context, "Background append only file rewriting started"),
-            "Accepted for compatibility. Torc compacts its log continuously.") with { Flags = SaveFlags },
+        .. SaveCommands.Specs,
+        Make("bgrewriteaof", "1.0.0", OnRewriteLog, "Accepted for compatibility. Torc compacts its log continuously.")
+            with { Flags = Flags | CommandFlags.NoAsyncLoading },
         new()
         {
             Name = "module", Arity = -2, Kind = CommandKind.Session, Categories = CategoryNames.Slow, Group = "server", Since = "4.0.0",
@@ -69,16 +56,9 @@ internal static class AdministrationCommands
         context.Reply.ArrayHeader(0);
     }
 
-    private static void OnLastSave(in SessionContext context) => context.Reply.Integer(context.Now.WallMs / 1000);
-
-    private static void OnSave(in SessionContext context, string answer)
+    private static void OnRewriteLog(in SessionContext context)
     {
-        if (context.Arguments.Count > 2 || (context.Arguments.Count == 2 && !context.Arguments[1].Is("SCHEDULE"u8)))
-            context.Reply.Error(CommandErrors.Syntax);
-        else if (context.Host.Storage.Mode == "memory")
-            context.Reply.Error("ERR this node keeps its data in memory only, so it cannot save; change the storage "u8
-                + "setting to keep data on disk"u8);
-        else
-            context.Reply.SimpleString(System.Text.Encoding.ASCII.GetBytes(answer));
+        if (SaveCommands.CheckStorage(context.Host, context.Reply))
+            context.Reply.SimpleString("Background append only file rewriting started"u8);
     }
 }

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Torc.Commands.Backups;
 using Torc.Commands.Search.Indexes;
 using Torc.Node;
 using Torc.Node.Clients.ClusterMode;
@@ -165,14 +166,14 @@ internal static class InfoSections
         // Clients that wait for "loading:0" before they send commands (ioredis) wait until the cluster is formed.
         Line(text, "loading", session.View.IsFormed ? 0 : 1);
         Line(text, "async_loading", 0);
-        // Torc takes no RDB snapshots, so these fields match those of a Redis server that has never saved.
+        SaveStatus saves = session.Host.Saves?.Status ?? default; // backups take the place of RDB snapshots
         Line(text, "rdb_changes_since_last_save", session.Node.ChangesSinceStart);
-        Line(text, "rdb_bgsave_in_progress", 0);
-        Line(text, "rdb_last_save_time", session.Host.Process.StartedUnixSeconds);
-        Line(text, "rdb_last_bgsave_status", "ok");
+        Line(text, "rdb_bgsave_in_progress", saves.IsRunning ? 1 : 0);
+        Line(text, "rdb_last_save_time", SaveCommands.LastSaveSeconds(session.Host));
+        Line(text, "rdb_last_bgsave_status", saves.HasFailed ? "err" : "ok");
         Line(text, "rdb_last_bgsave_time_sec", -1);
         Line(text, "rdb_current_bgsave_time_sec", -1);
-        Line(text, "rdb_saves", 0);
+        Line(text, "rdb_saves", saves.Saves);
         Line(text, "aof_enabled", storage.Mode == "log" ? 1 : 0);
         Line(text, "aof_rewrite_in_progress", 0);
         Line(text, "aof_rewrite_scheduled", 0);

@@ -14,11 +14,14 @@ public interface IBackupDispatcher
     void Begin(BackupCall call);
 }
 
-/// <summary>A pending TORC.BACKUP command.</summary>
+/// <summary>A pending TORC.BACKUP or SAVE command.</summary>
 /// <param name="Session">The client's session. Only the thread that owns the session may use it.</param>
 /// <param name="Arguments">The subcommand in lower case, then its arguments.</param>
 public sealed record BackupCall(Session Session, string[] Arguments, RespProtocol Protocol)
 {
+    /// <summary>Takes the place of the subcommand for SAVE.</summary>
+    public const string Save = "save";
+
     internal byte[]? Reply { get; private set; }
 
     /// <summary>Whether the client has stopped waiting for the reply.</summary>
@@ -83,7 +86,7 @@ internal static class BackupCommands
 
     private static string? AliasOf(string subcommand) => subcommand == "moments" ? "archive-ranges" : null;
 
-    internal sealed class BackupPlan(string subcommand) : CommandPlan, IUnblockable
+    internal class BackupPlan(string subcommand) : CommandPlan, IUnblockable
     {
         private const int ArgumentsMax = 3, ArgumentBytesMax = 64;
 

@@ -22,8 +22,11 @@ internal sealed class BackupDispatcher(BackupHost host, KeyRing keys, ILogger lo
     /// </summary>
     private const int CallsMax = 8;
 
+    /// <summary>Limits the SAVE commands that wait, including those whose clients have disconnected.</summary>
+    private const int WaitingSavesMax = 256;
+
     private readonly BackupVerifier _verifier = new(keys, log.BackupTrouble);
-    private int _calls, _changeLock;
+    private int _calls, _waitingSaves, _changeLock;
 
     public void Begin(BackupCall call)
     {
@@ -34,10 +37,13 @@ internal sealed class BackupDispatcher(BackupHost host, KeyRing keys, ILogger lo
             using var reply = new ByteWriter();
             try
             {
-                BackupReplies.Write(reply, call.Arguments[0] == "status"
-                    ? Status()
-                    : await Task.Run(() => Execute(call.Arguments)).WaitAsync(TimeSpan.FromMilliseconds(TimeoutMs)),
-                    call.Protocol);
+                object result = call.Arguments[0] switch
+                {
+                    "status" => Status(),
+                    BackupCall.Save => await Save(),
+                    _ => await Task.Run(() => Execute(call.Arguments)).WaitAsync(TimeSpan.FromMilliseconds(TimeoutMs)),
+                };
+                BackupReplies.Write(reply, result, call.Protocol);
             }
             catch (Exception error)
             {
@@ -53,6 +59,21 @@ internal sealed class BackupDispatcher(BackupHost host, KeyRing keys, ILogger lo
 
     private Dictionary<string, object> Status() => BackupReplies.Status(host.Destination.Address, host.State, host.Catalog?.Current, _verifier.RunningId);
 
+    /// <summary>It has no timeout, because SAVE waits for as long as the backup takes.</summary>
+    private async Task<object> Save()
+    {
+        try
+        {
+            if (Interlocked.Increment(ref _waitingSaves) > WaitingSavesMax)
+                throw new BackupException($"{WaitingSavesMax} SAVE commands are already waiting; use BGSAVE");
+            return await host.Saves.Save() is { } problem ? throw new BackupException(problem) : BackupReplies.Ok;
+        }
+        finally
+        {
+            Interlocked.Decrement(ref _waitingSaves);
+        }
+    }
+
     private async Task<object> Execute(string[] words)
     {
         try
@@ -60,8 +81,7 @@ internal sealed class BackupDispatcher(BackupHost host, KeyRing keys, ILogger lo
             if (Interlocked.Increment(ref _calls) > CallsMax)
                 throw new BackupException(
                     $"{CallsMax} commands are already waiting for {host.Destination.Address}; try again later");
-            BackupCatalogReader reader = host.Catalog
-                ?? throw new BackupException("this node is not currently a member of a cluster");
+            BackupCatalogReader reader = host.MemberCatalog;
             return await (words switch
             {
                 ["list", .. string[] id] => List(reader, id.FirstOrDefault()),
@@ -98,14 +118,10 @@ internal sealed class BackupDispatcher(BackupHost host, KeyRing keys, ILogger lo
         BackupCatalog catalog = await reader.Read();
         switch (words)
         {
-            case ["take"] when !host.View.ClockIsTrusted:
-                throw new BackupException(
-                    "this node's clock differs too much from the other nodes', so the backup would get a wrong date; "
-                    + "use another node");
             case ["take"]:
                 return catalog.Requests is [BackupRequest request, ..]
                     ? throw new BackupException($"backup {request.Id} is in progress; try again when it has finished")
-                    : (await reader.RequestBackup(catalog, HostClock.Now.WallMs, isScheduled: false)).Id;
+                    : (await host.RequestBackup(catalog)).Id;
             case ["verify", string id]:
                 _ = _verifier.Begin(reader, FindFinished(catalog, id), host.Throttle);
                 break;

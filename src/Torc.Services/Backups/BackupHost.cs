@@ -65,6 +65,7 @@ internal sealed class BackupHost : IDisposable
         directory.BeforeSegmentRemoval = _retained.BeforeRemoval;
         Throttle = new BackupThrottle(() => host.Settings.Current.Get(BackupSettings.BytesPerSecondMax), IsBusy);
         Dispatcher = new BackupDispatcher(this, directory.Encryption.Keys, log);
+        Saves = new SaveRunner(this, log);
     }
 
     internal IBackupDestination Destination { get; }
@@ -73,8 +74,14 @@ internal sealed class BackupHost : IDisposable
 
     internal BackupDispatcher Dispatcher { get; }
 
+    internal SaveRunner Saves { get; }
+
     /// <summary>The catalog reader, or null while the node is not a cluster member.</summary>
     internal BackupCatalogReader? Catalog => Self is null ? null : _reader.Value;
+
+    /// <summary>Like <see cref="Catalog"/>, but throws an error for the client.</summary>
+    internal BackupCatalogReader MemberCatalog =>
+        Catalog ?? throw new BackupException("this node is not currently a member of a cluster");
 
     internal ClusterView View => _host.View;
 
@@ -156,6 +163,16 @@ internal sealed class BackupHost : IDisposable
         await Task.WhenAny(_running, Task.Delay(StopTimeout));
     }
 
+    /// <summary>Requests a backup on behalf of a client.</summary>
+    internal Task<BackupRequest> RequestBackup(BackupCatalog catalog) => View.ClockIsTrusted
+        ? MemberCatalog.RequestBackup(catalog, HostClock.Now.WallMs, isScheduled: false)
+        : throw new BackupException(
+            "this node's clock differs too much from the other nodes', so the backup would get a wrong date; "
+            + "use another node");
+
+    /// <summary>Sleeps for a fraction of the polling interval, and returns false if the node is stopping.</summary>
+    internal Task<bool> PauseForStep() => Pause(PollMs / StepsPerPoll);
+
     public void Dispose()
     {
         if (!_running.IsCompleted)
@@ -170,7 +187,7 @@ internal sealed class BackupHost : IDisposable
     private static string FolderIn(DataDirectory directory) => Path.Combine(directory.Path, FolderName);
 
     /// <summary>Describes a damaged or incomplete backup.</summary>
-    private static string DescribeFailure(Manifest backup) => backup.IsComplete
+    internal static string DescribeFailure(Manifest backup) => backup.IsComplete
         ? $"backup {backup.Id} is damaged"
         : $"backup {backup.Id} is incomplete: {backup.Uncovered.Count} partitions may lack writes ({backup.IncompleteReason})";
 
@@ -185,7 +202,7 @@ internal sealed class BackupHost : IDisposable
         NodeInfo? self;
         while ((self = Self) is null)
         {
-            if (!await Pause(PollMs / StepsPerPoll))
+            if (!await PauseForStep())
                 return;
         }
         BackupCatalogReader reader = _reader.Value;
@@ -220,7 +237,7 @@ internal sealed class BackupHost : IDisposable
     private async Task RunWorker(BackupCatalogReader reader, BackupWorker worker)
     {
         // Run until the node stops, or is no longer part of the cluster.
-        while (await Pause(PollMs / StepsPerPoll) && View.Membership < MembershipState.Removed)
+        while (await PauseForStep() && View.Membership < MembershipState.Removed)
         {
             if (reader.Current is { } catalog && HasCausalTime)
                 await worker.Step(catalog, View);

@@ -94,6 +94,9 @@ public sealed record NodeVitals
     /// </summary>
     public bool HasUnfinishedImport { get; init; }
 
+    /// <summary>Whether the node has recently received SAVE or BGSAVE without having a backup destination.</summary>
+    public bool HasIgnoredSave { get; init; }
+
     /// <summary>The backup status, or null if the node has no backup destination (<c>backup-destination</c>).</summary>
     public BackupVitals? Backup { get; init; }
 

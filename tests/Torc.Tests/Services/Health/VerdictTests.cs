@@ -74,6 +74,9 @@ public sealed class VerdictTests
             static node =>
             node with { Vitals = new() { Backup = new(0, false, 0, 0, "the scheduled backup is overdue") } },
             Severity.Warning, "Backups have a problem"),
+        ["save-ignored"] = (
+            static node => node with { Vitals = new() { HasIgnoredSave = true } },
+            Severity.Warning, "Node 1 received SAVE or BGSAVE, but saved nothing"),
         ["catching-up"] = (
             static node => node with { State = "incomplete", Problem = "they catch up", IncompletePartitions = 3 },
             Severity.Notice, "Node 1 is catching up"),

@@ -1,0 +1,102 @@
+using Torc.Commands.Backups;
+using Torc.Platform.Runtime;
+using Torc.Services.Backups.Destinations;
+using Torc.Services.Backups.Repository;
+
+namespace Torc.Services.Backups;
+
+/// <summary>
+/// Takes backups for SAVE and BGSAVE. A backup that is already in progress may lack the caller's writes, so a save
+/// waits for it and takes the next one. All saves that arrive in the meantime share that next backup.
+/// </summary>
+internal sealed class SaveRunner(BackupHost host, ILogger log) : ISaveRunner
+{
+    private readonly Lock _lock = new();
+    private TaskCompletionSource<string?>? _waiting; // shared by the saves that have not begun
+    private bool _isRunning;
+    private long _failedMs, _saves;
+
+    public SaveStatus Status
+    {
+        get
+        {
+            lock (_lock)
+            {
+                BackupCatalog catalog = host.Catalog?.Current ?? BackupCatalog.Empty;
+                long completeMs = catalog.LastGood?.AskedMs ?? 0;
+                return new SaveStatus(
+                    completeMs, _isRunning || catalog.Requests.Count > 0, _failedMs > completeMs, _saves);
+            }
+        }
+    }
+
+    public void Start() => _ = Save();
+
+    /// <summary>Returns null when the backup is complete, and otherwise the reason why it failed.</summary>
+    internal Task<string?> Save()
+    {
+        lock (_lock)
+        {
+            _waiting ??= new TaskCompletionSource<string?>(TaskCreationOptions.RunContinuationsAsynchronously);
+            if (!_isRunning)
+                _ = Task.Run(RunNext);
+            _isRunning = true;
+            return _waiting.Task;
+        }
+    }
+
+    private async Task RunNext()
+    {
+        TaskCompletionSource<string?> save;
+        lock (_lock)
+        {
+            save = _waiting!;
+            _waiting = null;
+        }
+        string? problem = null;
+        try
+        {
+            await TakeBackup();
+        }
+        catch (Exception error)
+        {
+            problem = error.Message;
+            log.BackupTrouble($"SAVE or BGSAVE failed: {problem}");
+        }
+        lock (_lock)
+        {
+            _failedMs = problem is null ? 0 : HostClock.Now.WallMs;
+            _saves += problem is null ? 1 : 0;
+            _isRunning = _waiting is not null;
+            if (_isRunning)
+                _ = Task.Run(RunNext);
+        }
+        save.SetResult(problem);
+    }
+
+    private async Task TakeBackup()
+    {
+        BackupCatalog catalog = await host.MemberCatalog.Read();
+        catalog = await AwaitEnd(catalog.Requests);
+        // A request that is open now was made after the save, for example by the same job through another node.
+        BackupRequest request = catalog.Requests is [BackupRequest later, ..] ? later : await host.RequestBackup(catalog);
+        catalog = await AwaitEnd([request]);
+        Manifest backup = catalog.Backups.FirstOrDefault(backup => backup.Id == request.Id)
+            ?? throw new BackupException($"backup {request.Id} was removed or cannot be read; take another one");
+        if (!catalog.IsGood(backup))
+            throw new BackupException(BackupHost.DescribeFailure(backup));
+    }
+
+    /// <summary>Waits without requests to the destination, because the scheduler keeps the catalog current.</summary>
+    private async Task<BackupCatalog> AwaitEnd(IReadOnlyList<BackupRequest> requests)
+    {
+        while (true)
+        {
+            BackupCatalog catalog = host.MemberCatalog.Current!;
+            if (!catalog.Requests.Any(open => requests.Any(request => request.Id == open.Id)))
+                return catalog;
+            if (!await host.PauseForStep())
+                throw new BackupException("the node is shutting down; torc backup list shows how the backup ends");
+        }
+    }
+}
