@@ -143,12 +143,19 @@ internal static class NodeFindings
             "received SAVE or BGSAVE, but saved nothing", static node => node.Vitals is { HasIgnoredSave: true },
             static _ => "A backup job that relies on these commands makes no backups.",
             "Set backup-destination on every node, or stop the job.") { ExplainsProblem = false },
-        new(Severity.Notice, "starting", "is starting", "are starting", static node => node.State == "starting",
+        new(Severity.Notice, Finding.Starting, "is starting", "are starting", static node => node.State == "starting",
             static _ => "", "Do not stop another node until loading has finished."),
-        new(Severity.Notice, "catching-up", "is catching up", "are catching up", static node => node.State == "incomplete",
+        new(Severity.Notice, Finding.CatchingUp, "is catching up", "are catching up",
+            static node => node.State == "incomplete",
             static found =>
                 $"{found.Sum(static node => node.IncompletePartitions)} of {found.Sum(static node => node.Partitions)} "
                 + "replicas are not in sync yet.", "Do not stop another node until all replicas are in sync."),
+        new(Severity.Notice, Finding.CatchingUp, "is fetching missed writes", "are fetching missed writes",
+            static node => node is { State: "up", Vitals.PartitionsMissingWrites: > 0 },
+            static found => $"{found.Sum(static node => node.Vitals!.PartitionsMissingWrites)} of "
+                + $"{found.Sum(static node => node.Partitions)} replicas may lack recent writes, which quorum reads "
+                + "find on the other replicas.",
+            "Wait for this to finish before you stop another node.") { ExplainsProblem = false },
         new(Severity.Notice, "busy", "is using all of its CPUs", "are using all of their CPUs", static node =>
             node.Vitals is { Load: { } load } vitals && load.Processors >= BusyCpuFractionMin * vitals.Processors,
             static _ => "More load will increase latency.",

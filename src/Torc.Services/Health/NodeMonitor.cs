@@ -99,6 +99,7 @@ internal sealed class NodeMonitor(TorcNode node, string? directory)
             IsTimeDisputed = node.View.Clock.Basis == ClockBasis.Disputed,
             IsTimeUnknown = node.View.Clock.Basis == ClockBasis.Unknown,
             DamagedSegments = totals.Sum(static shard => shard.SegmentsDamaged),
+            PartitionsMissingWrites = node.Shards.Sum(static shard => shard.Repairs.PartitionsMissingWrites),
             HintBytes = totals.HintBytes.Values.Sum(),
             Tombstones = totals.Tombstones,
             Behind = _backlogs.Current,

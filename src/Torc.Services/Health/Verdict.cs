@@ -34,6 +34,9 @@ public sealed record Finding(Severity Severity, string Kind, string Title, strin
     /// <summary>The kind of the findings that come from <see cref="NodeStatus.Warnings"/>.</summary>
     public const string Security = "security";
 
+    /// <summary>The kinds of the findings about a node that does not have all of its data yet.</summary>
+    public const string Starting = "starting", CatchingUp = "catching-up";
+
     /// <summary>The IDs of the affected nodes.</summary>
     public IReadOnlyList<int> Nodes { get; init => field = value ?? []; } = [];
 
@@ -62,6 +65,8 @@ public sealed record Verdict(Severity Severity, string Headline, string Summary,
             Severity.Critical when cluster.Outlook is { SplitFrom.Length: > 0 } => "Split brain",
             Severity.Critical => "Requests are refused",
             Severity.Warning => "Needs attention",
+            _ when findings.Any(static finding => finding.Kind is Finding.Starting or Finding.CatchingUp) =>
+                "Catching up",
             _ => "All is well",
         };
         return new Verdict(worst, headline, Summarize(cluster, worst), findings);

@@ -65,6 +65,9 @@ public sealed record NodeVitals
 
     public long DamagedSegments { get; init; }
 
+    /// <summary>The partitions that have yet to fetch the writes that they missed in a restart or an outage.</summary>
+    public int PartitionsMissingWrites { get; init; }
+
     /// <summary>The size of the hints that the node stores for replicas that are down.</summary>
     public long HintBytes { get; init; }
 

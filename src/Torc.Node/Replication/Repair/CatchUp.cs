@@ -55,6 +55,7 @@ internal sealed class CatchUp(ShardForRepair shard)
     private readonly SortedSet<(ushort Partition, ushort Peer)> _earlyRefreshes = []; // right after an outage
     private readonly SortedSet<ushort> _withDroppedWrites = []; // partitions
     private readonly SortedDictionary<ushort, long> _changedPartitions = []; // with the time of their refresh
+    private readonly HashSet<ushort> _missingWrites = []; // partitions not yet refreshed after a restart or an outage
     private readonly List<ushort> _durablePartitions = [];
     private readonly LocalCatchUp _local = new(shard);
     private long _outageWritesEndMicros; // when the writes that began during the last outage should have ended
@@ -99,7 +100,7 @@ internal sealed class CatchUp(ShardForRepair shard)
             if (isNew || Map.MembersOf(partition).Length == 1)
                 shard.SetInSync(partition, true);
             else
-                Refresh(partition, SourcesOf(partition));
+                FetchMissedWrites(partition, SourcesOf(partition));
         }
     }
 
@@ -142,7 +143,7 @@ internal sealed class CatchUp(ShardForRepair shard)
             if (!Map.IsReplica(partition, node) || !shard.IsMemberOf(partition))
                 continue;
             _outageWritesEndMicros = shard.Deadline(TimeoutsPerWrite * shard.Options.OperationTimeoutMs);
-            Refresh(partition, [node]);
+            FetchMissedWrites(partition, [node]);
             _local.OnOutageEnded(partition, node);
         }
     }
@@ -207,6 +208,7 @@ internal sealed class CatchUp(ShardForRepair shard)
     {
         PartitionAwaitingTrees = null;
         FinishLoggedExchanges();
+        ForgetRefreshedPartitions();
         AbandonWaitsForRetiringDataCenters();
         if (_local.IsEnabled)
             StartLocalExchanges();
@@ -473,6 +475,26 @@ internal sealed class CatchUp(ShardForRepair shard)
     }
 
     private bool IsSource(ushort replica) => replica != shard.View.Self && Map.NodeOf(replica)!.State != NodeState.Gone;
+
+    private void FetchMissedWrites(ushort partition, IEnumerable<ushort> peers)
+    {
+        Refresh(partition, peers);
+        _missingWrites.Add(partition);
+        shard.Repairs.PartitionsMissingWrites = _missingWrites.Count;
+    }
+
+    private void ForgetRefreshedPartitions()
+    {
+        if (_missingWrites.Count == 0)
+            return;
+        _missingWrites.RemoveWhere(partition => !shard.IsMemberOf(partition) || IsRefreshed(partition));
+        shard.Repairs.PartitionsMissingWrites = _missingWrites.Count;
+    }
+
+    private bool IsRefreshed(ushort partition) =>
+        !_toRefresh.ContainsKey(partition) && shard.IsInSync(partition) && !_awaitingLog.ContainsKey(partition)
+        && _inProgress.GetValueOrDefault(partition)?.Purpose
+            is not (ExchangePurpose.Refresh or ExchangePurpose.CatchUp);
 
     private void Refresh(ushort partition, IEnumerable<ushort> peers)
     {

@@ -27,6 +27,16 @@ public sealed class RepairProgress(int partitions)
     /// <summary>The number of rounds that compared every partition with each of its other replicas.</summary>
     public long Rounds => Volatile.Read(ref _rounds);
 
+    /// <summary>
+    /// The number of partitions that have yet to fetch the writes that they may have missed during a restart or an
+    /// outage.
+    /// </summary>
+    public int PartitionsMissingWrites
+    {
+        get => Volatile.Read(ref field);
+        internal set => Volatile.Write(ref field, value);
+    }
+
     /// <summary>The progress of the current or last background round.</summary>
     public PairTally Round { get; } = new();
 

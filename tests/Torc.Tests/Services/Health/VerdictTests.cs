@@ -236,8 +236,21 @@ public sealed class VerdictTests
         (Func<NodeStatus, NodeStatus> make, Severity severity, string title) = ProblemsOfNodeOne[kind];
         Verdict verdict = Verdict.Of(With(Cluster(3), 1, make));
         Finding finding = verdict.Findings.ShouldHaveSingleItem();
-        (finding.Kind, finding.Title, verdict.Severity, verdict.Headline == "All is well").ShouldBe((kind, title, severity, severity == Severity.Notice));
+        (finding.Kind, finding.Title, verdict.Severity).ShouldBe((kind, title, severity));
+        (verdict.Headline == "All is well").ShouldBe(severity == Severity.Notice && kind != Finding.CatchingUp);
         finding.Advice.ShouldEndWith(".");
+    }
+
+    [Fact]
+    public void A_node_that_is_in_sync_but_lacks_recent_writes_is_catching_up()
+    {
+        ClusterStatus cluster =
+            With(Cluster(3), 1, static node => node with { Vitals = new() { PartitionsMissingWrites = 5 } });
+
+        var verdict = Verdict.Of(cluster);
+
+        (verdict.Severity, verdict.Headline).ShouldBe((Severity.Notice, "Catching up"));
+        verdict.Findings.ShouldHaveSingleItem().Title.ShouldBe("Node 1 is fetching missed writes");
     }
 
     [Fact]
